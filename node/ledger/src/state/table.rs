@@ -164,17 +164,19 @@ impl<K: Key, R> Table<K, R> {
         storage.alike(&[hashed(table, key, 0)])[0].iter().map(place_of).find(|place| is_it(*place))
     }
 
-    /// Finds the records with these keys. Those that are not in memory are read side by side, and the index
-    /// knows them from then on.
+    /// Reads the records with these keys side by side, and the index knows them from then on. Their numbers are
+    /// only for reading further ahead: rarely, one is that of another record with the same hash.
     pub(crate) fn read_ahead(&mut self, keys: impl Iterator<Item = K>) -> Vec<RecordNo<R>> {
         let (mut found, mut absent) = (Vec::new(), Vec::new());
         for key in keys {
-            let is_it = |place: usize| self.rows.is_resident(place) && self.rows[place].key == key;
-            match self.index.find(key, is_it) {
+            // A record leaves memory before it leaves the index.
+            let may_be_it = |place: usize| !self.rows.is_resident(place) || self.rows[place].key == key;
+            match self.index.find(key, may_be_it) {
                 Some(place) => found.push(RecordNo::new(place)),
                 None => absent.push(key),
             }
         }
+        self.read_numbers(&found);
         let is_needed = !absent.is_empty() && self.index.len() < self.len();
         let Some((storage, table)) = self.rows.storage().filter(|_| is_needed) else { return found };
         let hashes: Vec<StoredKey> = absent.iter().map(|key| hashed(table, *key, 0)).collect();
@@ -221,9 +223,13 @@ impl<K: Key, R> Table<K, R> {
 impl<K: Key, R> Table<K, R> {
     /// The number of the record with this key. The index knows it from then on.
     pub(crate) fn seek(&mut self, key: K) -> Option<RecordNo<R>> {
-        let is_it = |place: usize| self.rows.is_resident(place) && self.rows[place].key == key;
-        let known = self.index.find(key, is_it).map(RecordNo::new);
-        known.or_else(|| self.read_ahead(core::iter::once(key)).pop())
+        let is_it = |place: usize| self.rows[place].key == key;
+        if let Some(place) = self.index.find(key, is_it) {
+            return Some(RecordNo::new(place));
+        }
+        let place = self.find_stored(key, is_it)?;
+        self.index.insert(key, place);
+        Some(RecordNo::new(place))
     }
 }
 

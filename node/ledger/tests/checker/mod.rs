@@ -12,6 +12,7 @@ pub use report::Report;
 use crate::chance::{Dice, Sender, Start, Step};
 use crate::model::Model;
 use ledger::{Answer, At, Position, Stamp, Transaction, apply, audit, forecast};
+use std::io::Write;
 
 /// An error describes the difference.
 pub type Law = Result<(), String>;
@@ -194,6 +195,8 @@ pub fn play_flood(kind: u8, report: &mut Report) -> Result<u64, String> {
 /// Shortens a history with a difference. It ends at the first difference, and no step can be left
 /// out.
 fn cut_down(start: Start, mut steps: Vec<Step>, mut what: String) -> String {
+    // Shortening takes minutes, and the test runner would hold back a printed line until then.
+    writeln!(std::io::stderr(), "a difference, whose history is being shortened: {what}").expect("written");
     let differs = |steps: &[Step], care| -> Option<(usize, String)> {
         let mut pair = Pair::new(care);
         let mut silent = Report::new();

@@ -1,6 +1,7 @@
-//! Tables with more records than 32 bits can number.
+//! Tables whose records have left memory, and those with more records than 32 bits can number.
 
 use super::*;
+use alloc::collections::BTreeMap;
 use alloc::vec;
 
 impl Key for u64 {}
@@ -49,4 +50,24 @@ fn a_table_holds_more_than_four_billion_records() {
     table.take_image(9, usize::MAX, &mut parts);
     let last = parts.last().expect("the last chunk has changed");
     assert_eq!(last.name(), [9, 4, 0, 0, 1]);
+}
+
+#[test]
+fn a_record_that_has_left_memory_but_not_the_index_is_not_added_again() {
+    let mut table = Table::<u64, u64>::default();
+    (0..CHUNK as u64).for_each(|key| *table.at(key) = 100 + key);
+    let (mut parts, mut stored) = (Vec::new(), BTreeMap::<Vec<u8>, Vec<u8>>::new());
+    table.begin_image(9, false);
+    table.take_image(9, usize::MAX, &mut parts);
+    for part in parts {
+        part.write(stored.entry(part.name().to_vec()).or_default());
+    }
+    table.store_in(&(Arc::new(stored) as Arc<dyn Storage>), 9);
+    // The first visit only notes that a record is unused.
+    table.rows.evict();
+    table.rows.evict();
+    assert!(!table.rows.is_resident(7) && table.index.len() == CHUNK);
+    assert_eq!(table.read_ahead([7, 999].into_iter()), [RecordNo::new(7)]);
+    assert_eq!(*table.at(8), 108);
+    assert_eq!(table.len(), CHUNK);
 }
