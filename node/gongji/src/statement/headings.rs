@@ -7,12 +7,19 @@ use super::words;
 use crate::text::{decoded, is_blank, narrow};
 use std::collections::HashMap;
 use std::io::Read;
+use std::sync::LazyLock;
 
 /// The part of a file in which the headings must appear, in bytes and in lines.
 pub const HEAD_BYTES: u64 = 64 << 10;
 const HEAD_LINES: usize = 50;
 /// Characters that may separate cells.
 const DELIMITERS: [u8; 3] = [b',', b'\t', b';'];
+
+/// The English names of our own Chinese headings. If two pages have the same heading, the first one counts.
+static OURS: LazyLock<HashMap<String, &str>> = LazyLock::new(|| {
+    let columns = [DETAILS, SUMMARY, LINES].into_iter().flatten().rev();
+    columns.map(|column| (narrow(column.zh).into_owned(), column.en)).collect()
+});
 
 /// The position of each column by its English name. None if its heading appears twice.
 pub type Headings = HashMap<String, Option<usize>>;
@@ -98,9 +105,8 @@ fn named(heading: &[u8], tables: &[&[&str]]) -> String {
     if let Some((name, _)) = others.find(|(_, headings)| headings.contains(&heading)) {
         return (*name).to_owned();
     }
-    let mut known = [DETAILS, SUMMARY, LINES].into_iter().flatten();
     // Programs of others mix Chinese headings with names of the interface.
-    known.find(|column| narrow(column.zh) == heading).map_or(heading, |column| column.en).to_owned()
+    OURS.get(heading).copied().unwrap_or(heading).to_owned()
 }
 
 /// Returns the number of records up to the headings, the position of each column, and the width of the table. `name` finds

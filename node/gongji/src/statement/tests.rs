@@ -315,13 +315,18 @@ fn fuzz_statements() {
     };
     let folder = tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir()).expect("a folder");
     let place = folder.path().join("theirs.csv");
+    let [summary, details] = ["summary", "details"].map(|page| {
+        let ours = folder.path().join(golden(page).file_name().expect("a name"));
+        fs::write(&ours, begun(page)).expect("written");
+        ours
+    });
     let words: &[&[u8]] = &[b"\"", b",", b"\r\n", b"-", b"320500", b"24-0-0", b"9999999999999999999999.99"];
     let test = "-p gongji --bin gongji fuzz_statements";
     let samples = [&*begun("summary"), &begun("details")];
     fuzz_reader("statement", test, &samples, words, |bytes| {
         fs::write(&place, bytes).expect("written");
-        let [summary, details] = ["summary", "details"].map(|page| diff(&golden(page), &place, 5).map(drop));
-        let compared = summary.or_else(|why| details.map_err(|_| why));
+        let with = |ours: &Path| diff(ours, &place, 5).map(drop);
+        let compared = with(&summary).or_else(|why| with(&details).map_err(|_| why));
         compared.map_err(|why| why.to_string().replace(&*folder.path().to_string_lossy(), ""))
     });
 }
