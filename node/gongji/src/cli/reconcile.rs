@@ -142,8 +142,8 @@ impl Day {
                 let parts = row.parts.as_ref().and_then(parts);
                 let parts = parts.ok_or_else(|| node.unread(tr!("a row without its amounts")))?;
                 let undone = !row.is_refund && !row.refund.is_empty();
-                let own_ids = [row.reference, row.bill];
-                comparing.row(DayRow { id: row.position, own_ids, refund: row.is_refund, undone }, parts);
+                let (id, payment, own_ids) = (row.position, row.payment, [row.reference, row.bill]);
+                comparing.row(DayRow { id, payment, own_ids, refund: row.is_refund, undone }, parts);
             }
             if part.last {
                 self.over = part.day_over;

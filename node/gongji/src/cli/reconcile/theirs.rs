@@ -34,6 +34,8 @@ const NAMES: [&str; 5] = ["setl_id", "medins_setl_id", "msgid", "reference", "bi
 pub struct DayRow {
     /// The id of the settlement, of the refund, or of its reversal: `1311-0`.
     pub id: String,
+    /// The id of the settlement that the row belongs to.
+    pub payment: String,
     /// The institution's own ids of the payment: its reference and the bill.
     pub own_ids: [String; 2],
     /// True for a refund.
@@ -108,9 +110,10 @@ impl Difference {
     }
 }
 
-/// The other side's rows by their ids. A refund may have the id of its payment.
+/// The other side's rows by their ids. A refund may have the id of its payment. An id may have several rows:
+/// a payment is refunded in parts, or a bill is paid again after its refund.
 #[derive(Clone, Debug, Default)]
-pub struct Theirs(HashMap<RowName, Parts>);
+pub struct Theirs(HashMap<RowName, Vec<Parts>>);
 
 /// The id of a row, and true for an amount below zero.
 type RowName = (String, bool);
@@ -122,7 +125,7 @@ impl Theirs {
         let tables = NAMES.map(|name| [name, amount, own, aid, cash]);
         let mut records = Records::begin(file, &tables.each_ref().map(|table| &table[..]))?;
         let named = NAMES.into_iter().find(|name| records.has(name)).unwrap_or(NAMES[0]);
-        let mut rows = HashMap::new();
+        let mut rows: HashMap<RowName, Vec<Parts>> = HashMap::new();
         while records.advance_to(named)? {
             let id = records.id(named)?;
             let mut parts = [0; 4];
@@ -132,7 +135,9 @@ impl Theirs {
             let id = records.read(named, &tr!("id such as 1311-0: keep the column as text"), |_| {
                 is_id(named, &id).then(|| id.clone())
             })?;
-            if rows.insert((id.clone(), parts[0] < 0), Parts::of_hospital(parts)).is_some() {
+            let same = rows.entry((id.clone(), parts[0] < 0)).or_insert_with(|| Vec::with_capacity(1));
+            same.push(Parts::of_hospital(parts));
+            if same.len() > 1 && parts[0] >= 0 && named == NAMES[0] && place(&id).is_some() {
                 return Err(tr!("line {}: {id} appears twice", records.line()));
             }
         }
@@ -144,10 +149,10 @@ impl Theirs {
 
     /// Starts a comparison that lists at most `most` differences.
     pub fn compare(self, most: usize) -> Comparing {
-        let sum = self.0.values().fold(Parts::default(), |sum, parts| sum.plus(*parts));
+        let sum = self.0.values().flatten().fold(Parts::default(), |sum, parts| sum.plus(*parts));
         let compared = Compared {
             centre: (0, Parts::default()),
-            theirs: (self.0.len() as u64, sum),
+            theirs: (self.0.values().flatten().count() as u64, sum),
             counted: RowResult::ALL.map(|result| (result, 0)),
             differences: Vec::new(),
         };
@@ -157,7 +162,7 @@ impl Theirs {
 
 /// A running comparison.
 pub struct Comparing {
-    left: HashMap<RowName, Parts>,
+    left: HashMap<RowName, Vec<Parts>>,
     most: usize,
     compared: Compared,
 }
@@ -180,18 +185,24 @@ impl Comparing {
     pub fn row(&mut self, row: DayRow, parts: Parts) {
         self.compared.centre.0 += 1;
         self.compared.centre.1 = self.compared.centre.1.plus(parts);
-        let names = [&row.id, &row.own_ids[0], &row.own_ids[1]].into_iter().filter(|name| !name.is_empty());
-        let theirs = names.cloned().find_map(|name| self.left.remove(&(name, parts.0[0] < 0)));
+        let names = [&row.id, &row.own_ids[0], &row.own_ids[1], &row.payment];
+        let theirs = names.into_iter().filter(|name| !name.is_empty()).find_map(|name| {
+            let rows = self.left.get_mut(&(name.clone(), parts.0[0] < 0))?;
+            let best = rows.iter().position(|theirs| *theirs == parts).unwrap_or(0);
+            (!rows.is_empty()).then(|| rows.remove(best))
+        });
         self.record(Difference { row, centre: Some(parts), theirs });
     }
 
     /// Ends the comparison after the last row of the ledger.
     pub fn end(mut self) -> Compared {
-        let mut left: Vec<(RowName, Parts)> = self.left.drain().collect();
+        let mut left: Vec<_> = self.left.drain().filter(|(_, rows)| !rows.is_empty()).collect();
         left.sort_by(|((one, _), _), ((other, _), _)| (place(one), one).cmp(&(place(other), other)));
-        for ((id, _), parts) in left {
-            let row = DayRow { id, ..DayRow::default() };
-            self.record(Difference { row, centre: None, theirs: Some(parts) });
+        for ((id, _), rows) in left {
+            for parts in rows {
+                let row = DayRow { id: id.clone(), ..DayRow::default() };
+                self.record(Difference { row, centre: None, theirs: Some(parts) });
+            }
         }
         self.compared
     }
@@ -306,8 +317,7 @@ mod tests {
     #[test]
     fn rows_are_found_by_the_ids_of_the_institution() {
         let paid = |id: &str, own: [&str; 2], fen| {
-            let row =
-                DayRow { id: id.into(), own_ids: own.map(str::to_owned), refund: fen < 0, undone: false };
+            let row = DayRow { own_ids: own.map(str::to_owned), refund: fen < 0, ..row(id) };
             (row, Parts([fen, 0, fen, 0]))
         };
         let (bill, message) = ("410000202610030007", "H41010000001202610030915000007");
@@ -346,5 +356,21 @@ mod tests {
             rows.sort_by(|(one, _), (other, _)| one.cmp(other));
             Ok(format!("{rows:?}"))
         });
+    }
+
+    #[test]
+    fn refunds_in_parts_may_have_the_id_of_their_payment() {
+        for id in ["14-7", "B-2026-17"] {
+            let rows = [9, -2, -1, -1].map(|yuan| format!("{id},{yuan},0,0,{yuan}\n")).concat();
+            let file = format!("setl_id,{}\n{rows}", AMOUNTS.join(","));
+            let mut comparing = Theirs::from_reader(file.as_bytes()).expect("rows").compare(9);
+            for (id, fen) in [("14-7", 900), ("15-0", -100), ("16-0", -200)] {
+                let own_ids = [String::new(), "B-2026-17".to_owned()];
+                comparing.row(DayRow { payment: "14-7".into(), own_ids, ..row(id) }, Parts([fen, 0, 0, fen]));
+            }
+            let compared = comparing.end();
+            assert_eq!(compared.counted.map(|(_, rows)| rows), [3, 0, 1, 0], "{id}: one row is too many");
+            assert_eq!(compared.theirs.0, 4);
+        }
     }
 }
