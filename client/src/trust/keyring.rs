@@ -282,7 +282,21 @@ fn read_closed(path: &Path) -> io::Result<Vec<u8>> {
             return Err(io::Error::new(io::ErrorKind::PermissionDenied, problem));
         }
     }
-    fs::read(path)
+    fs::read(path).map(unmarked)
+}
+
+/// A file without the byte order mark of Notepad or PowerShell, in UTF-8. DER never begins with one.
+fn unmarked(bytes: Vec<u8>) -> Vec<u8> {
+    let utf16 = |text: &[u8], unit: fn([u8; 2]) -> u16| {
+        let units: Vec<u16> = text.chunks_exact(2).map(|two| unit([two[0], two[1]])).collect();
+        String::from_utf16_lossy(&units).into_bytes()
+    };
+    match bytes.as_slice() {
+        [0xef, 0xbb, 0xbf, text @ ..] => text.to_vec(),
+        [0xff, 0xfe, text @ ..] => utf16(text, u16::from_le_bytes),
+        [0xfe, 0xff, text @ ..] => utf16(text, u16::from_be_bytes),
+        _ => bytes,
+    }
 }
 
 impl CertificateKeyPair {
@@ -443,5 +457,21 @@ impl Authorities {
     /// The reason why the other end will refuse it.
     pub fn own(&self, pair: &CertificateKeyPair) -> Result<Holder, CertificateRefused> {
         self.check(&pair.ledger, &pair.chain, UnixTime::now(), KeyUsage::client_auth())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::unmarked;
+
+    #[test]
+    fn a_byte_order_mark_is_no_part_of_a_file() {
+        let text = "-----BEGIN CERTIFICATE-----\r\n";
+        let marked = format!("\u{feff}{text}");
+        let utf16 = |bytes: fn(u16) -> [u8; 2]| marked.encode_utf16().flat_map(bytes).collect::<Vec<u8>>();
+        for saved in [marked.as_bytes().to_vec(), utf16(u16::to_le_bytes), utf16(u16::to_be_bytes)] {
+            assert_eq!(unmarked(saved), text.as_bytes());
+        }
+        assert_eq!(unmarked(vec![0x30, 0xff, 0xfe]), [0x30_u8, 0xff, 0xfe], "DER stays as it is");
     }
 }
