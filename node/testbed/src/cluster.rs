@@ -109,15 +109,24 @@ impl Cluster {
     /// A node does not start, or the cluster is not formed in time.
     pub async fn start(settings: Settings) -> Result<Cluster, Error> {
         let mut cluster = Cluster::create(settings)?;
-        let places = 0..cluster.nodes.len();
-        for place in places.clone() {
-            cluster.spawn(place).map_err(|exit| cluster.not_started(place, exit))?;
-        }
-        for place in places {
-            cluster.ready(place).await.map_err(|exit| cluster.not_started(place, exit))?;
-        }
+        cluster.start_all().await?;
         cluster.form().await?;
         Ok(cluster)
+    }
+
+    /// Starts all nodes side by side, and waits until they are ready.
+    ///
+    /// # Errors
+    /// A node does not start.
+    pub async fn start_all(&mut self) -> Result<(), Error> {
+        let places = 0..self.nodes.len();
+        for place in places.clone() {
+            self.spawn(place).map_err(|exit| self.not_started(place, exit))?;
+        }
+        for place in places {
+            self.ready(place).await.map_err(|exit| self.not_started(place, exit))?;
+        }
+        Ok(())
     }
 
     fn not_started(&self, place: usize, exit: Exit) -> Error {

@@ -7,7 +7,7 @@ use std::fmt::Write;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, SystemTime};
 
 /// The answer that a call must get.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -77,6 +77,8 @@ pub struct History {
     started: Instant,
     ops: Arc<Mutex<Vec<Op>>>,
     answered: Arc<AtomicUsize>,
+    /// The time by which the clocks of the cluster are set back.
+    behind: Duration,
 }
 
 /// The index of an operation in its history.
@@ -92,7 +94,30 @@ impl Default for History {
 impl History {
     /// Creates an empty history that starts now.
     pub fn new() -> History {
-        History { started: Instant::now(), ops: Arc::default(), answered: Arc::default() }
+        History {
+            started: Instant::now(),
+            ops: Arc::default(),
+            answered: Arc::default(),
+            behind: Duration::ZERO,
+        }
+    }
+
+    /// The same history, for a cluster whose clocks are set back.
+    pub fn earlier(&self, behind: Duration) -> History {
+        History { behind, ..self.clone() }
+    }
+
+    /// The time that the clocks of the cluster show.
+    pub fn now(&self) -> SystemTime {
+        SystemTime::now() - self.behind
+    }
+
+    /// The transaction of a request, with an id of the cluster's time.
+    pub(crate) fn with_id(&self, ask: country::Ask) -> v1::Transaction {
+        match self.behind.is_zero() {
+            true => country::transaction(ask),
+            false => country::numbered(ask, self.now(), self.ops.lock().len() as u64),
+        }
     }
 
     /// Records a transaction before it is first sent.

@@ -3,7 +3,7 @@
 use crate::history::{Expect, History, OpId};
 use crate::{Error, poll};
 use client::{BATCH_MAX, Client, Outcome, Reason};
-use country::{Ask, Family, Plan, transaction};
+use country::{Ask, Family, Plan};
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
@@ -12,9 +12,17 @@ use std::time::{Duration, SystemTime};
 const OPENS_IN: Duration = Duration::from_millis(300);
 const OPENING_TRIES: u32 = 8;
 
+/// The time that the clocks of the cluster show.
+fn now(history: Option<&History>) -> SystemTime {
+    history.map_or_else(SystemTime::now, History::now)
+}
+
 /// Submits requests in batches until every outcome is known. All must be done, or refused for one of these reasons. A
 /// history keeps the calls.
-async fn submit(
+///
+/// # Errors
+/// The cluster does not answer, or refuses for another reason.
+pub async fn submit(
     client: &Client,
     history: Option<&History>,
     asks: Vec<Ask>,
@@ -24,7 +32,8 @@ async fn submit(
     for part in asks.chunks(BATCH_MAX) {
         let history = history.cloned().unwrap_or_default();
         let expect = if fine.is_empty() { Expect::Done } else { Expect::Either(fine) };
-        let ops: Vec<OpId> = part.iter().map(|ask| history.begin(transaction(ask.clone()), expect)).collect();
+        let ops: Vec<OpId> =
+            part.iter().map(|ask| history.begin(history.with_id(ask.clone()), expect)).collect();
         outcomes.extend(history.settle(client, &ops).await?);
     }
     let is_fine = |outcome: &Outcome| match outcome {
@@ -51,7 +60,7 @@ pub async fn register(
     submit(client, history, registered, &[Reason::AreaExists]).await?;
     let mut closed = areas.to_vec();
     for attempt in 0..OPENING_TRIES {
-        let from = SystemTime::now() + OPENS_IN * (1 << attempt);
+        let from = now(history) + OPENS_IN * (1 << attempt);
         let opened = closed.iter().map(|area| country::open(area, from));
         // An area that was opened as often as possible is open.
         let fine = &[Reason::EffectiveInPast, Reason::OpeningsFull];
@@ -66,8 +75,7 @@ pub async fn register(
         if closed.is_empty() {
             // A leader's clock may be a little behind.
             let opened = from + Duration::from_millis(50);
-            poll(2 * OPENS_IN * (1 << OPENING_TRIES), async || (SystemTime::now() > opened).then_some(()))
-                .await;
+            poll(2 * OPENS_IN * (1 << OPENING_TRIES), async || (now(history) > opened).then_some(())).await;
             return Ok(());
         }
     }
@@ -89,7 +97,7 @@ pub async fn settle_families(
     history: Option<&History>,
     plan: &Plan,
 ) -> Result<Arc<[Family]>, Error> {
-    let (now, mut families) = (SystemTime::now(), plan.families());
+    let (now, mut families) = (now(history), plan.families());
     for part in families.chunks_mut(BATCH_MAX / TRANSACTIONS_PER_FAMILY) {
         let enrolled = part.iter().flat_map(|family| family.enrol(plan.credit, now)).collect();
         submit(client, history, enrolled, &[]).await?;

@@ -31,7 +31,7 @@ const PAUSE: Duration = Duration::from_millis(30);
 /// After so many payments, a donor's account and quota get the money for as many.
 const PAYMENTS_PER_CREDIT: u64 = 10;
 /// The rules that may refuse a transaction of the load, because the money is spent.
-const SPENT: &[Reason] = &[Reason::NotCovered, Reason::BalanceExceeded];
+pub const SPENT: &[Reason] = &[Reason::NotCovered, Reason::BalanceExceeded];
 
 /// Runs the load, kills the leader, brings it back, and asks again about everything that is
 /// unknown. Returns the killed node's place.

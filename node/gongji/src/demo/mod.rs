@@ -1,6 +1,7 @@
 //! `gongji demo`: it all on this machine, with the real parts, told and checked.
 
 mod load;
+mod month;
 mod page;
 mod say;
 mod story;
@@ -18,6 +19,7 @@ use client::v1::HandOverRequest;
 use country::{Family, Habits, Plan, hospital, month_of};
 use gateway::Gateway;
 use indicatif::ProgressBar;
+use month::LastMonth;
 use page::{Page, Stop};
 use say::Say;
 use std::net::Ipv4Addr;
@@ -130,6 +132,9 @@ async fn show(args: DemoArgs) -> Result<Exit> {
     settings.flags.extend(SMALL.iter().chain(&pace).map(|flag| (*flag).to_owned()));
     let drill = scratch.path().join("drill");
     settings.flags.extend(["--drill".to_owned(), drill.display().to_string()]);
+    let history = History::new();
+    let last = LastMonth::begin(scratch.path(), &mut settings.flags, &history)?;
+    let month = &last.name;
     let mut cluster = Cluster::start(settings).await.map_err(CliError::from)?;
     let formed = began.elapsed();
     let names: Vec<String> =
@@ -143,23 +148,29 @@ async fn show(args: DemoArgs) -> Result<Exit> {
         scratch.path().display()
     ));
 
-    say.part(&tr!("A family's story (amounts in yuan)"));
-    let (client, history) = (cluster.client(0), History::new());
+    say.part(&tr!("Last month: the clocks of the nodes are set back to {month}"));
+    let (client, then) = (cluster.client(0), Some(&last.history));
     let areas: Vec<&str> = provinces.iter().map(|province| province.area).collect();
-    register(&client, Some(&history), &areas).await.map_err(CliError::from)?;
-    let told = story::tell(&client, seed, &mut say).await?;
-
-    say.part(&tr!("A load, and the leader killed in the middle"));
+    register(&client, then, &areas).await.map_err(CliError::from)?;
     let plan = Plan { areas, families: COUPLES, credit: CREDIT, quota: QUOTA, with_account: 0.0, seed };
-    let families = settle_families(&client, Some(&history), &plan).await.map_err(CliError::from)?;
-    say.line(tr!("{COUPLES} donors and as many relatives, over all provinces, pay, refund and raise quotas"));
+    let families = settle_families(&client, then, &plan).await.map_err(CliError::from)?;
     let mix = mix::read("settle=70,refund=20,set_quota=10").map_err(CliError::usage)?;
     let habits = Habits { mix, amount_max: AMOUNT_MAX, all_or_nothing: 0.2, odd: 0.0 };
+    last.pay(&cluster, &families, &habits, seed).await?;
+    say.line(tr!("{COUPLES} families join and pay"));
+    last.close(&mut cluster, &history, &say).await?;
+
+    say.part(&tr!("A family's story (amounts in yuan)"));
+    let told = story::tell(&cluster.client(0), seed, &mut say).await?;
+
+    say.part(&tr!("A load, and the leader killed in the middle"));
+    say.line(tr!("{COUPLES} donors and as many relatives, over all provinces, pay, refund and raise quotas"));
     let killed = load::run(&mut cluster, &families, &habits, seed, &history, &say).await?;
 
     say.part(&tr!("What is true now"));
     verify(&cluster, killed, &history, &mut say).await?;
     prove(&cluster, &told.payment, count, &mut say).await?;
+    let workbook = statement_of_jiangsu(&cluster, month, &scratch.path().join("statement")).await?;
     say.line(tr!("{} MiB resident; {:.1} s in all", memory(&cluster) >> 20, began.elapsed().as_secs_f64()));
     say.line(tr!("replay: {} demo --provinces {count} --voters {voters} --seed {seed} --exit", program()));
 
@@ -177,8 +188,11 @@ async fn show(args: DemoArgs) -> Result<Exit> {
         say.part(&tr!("What became of the two above, in the console:"));
         say.line(format!("{console}#/payment/{}", told.payment));
         say.line(format!("{console}#/person/{}", told.daughter));
-        say.part(&tr!("What Jiangsu owes and is owed, to open with a spreadsheet (preliminary, until the month is closed):"));
-        say.line(statement_of_jiangsu(&cluster, &scratch.path().join("statement")).await?.to_string_lossy());
+        say.part(&tr!(
+            "The closed month {month} in the console, and the statement of Jiangsu for a spreadsheet:"
+        ));
+        say.line(format!("{console}#/months/{month}"));
+        say.line(workbook.to_string_lossy());
         let page = Page { client: cluster.client(0), console, stop: wish }.serve(listener);
         let hospitals = async {
             if let Some((gateway, listener)) = gateway {
@@ -196,11 +210,11 @@ async fn show(args: DemoArgs) -> Result<Exit> {
     Ok(exit)
 }
 
-/// Writes the statement of Jiangsu for the current month, and returns its workbook.
-async fn statement_of_jiangsu(cluster: &Cluster, folder: &Path) -> Result<PathBuf, CliError> {
-    let month = statement::month(&month_of(node::clock::time_of_day())).map_err(CliError::usage)?;
+/// Writes the statement of Jiangsu for a month, and returns its workbook. Fails unless the month is closed.
+async fn statement_of_jiangsu(cluster: &Cluster, month: &str, folder: &Path) -> Result<PathBuf, CliError> {
+    let month = statement::month(month).map_err(CliError::usage)?;
     let province = ledger::Province::new(JIANGSU).expect("a province");
-    let (_, report) = statement::build(&bench::nodes_of(cluster), month, province, true, folder).await?;
+    let (_, report) = statement::build(&bench::nodes_of(cluster), month, province, false, folder).await?;
     let workbook = report.files.iter().find(|file| file.name.ends_with(".xlsx"));
     Ok(folder.join(&workbook.expect("a statement has a workbook").name))
 }

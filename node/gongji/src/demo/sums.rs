@@ -102,13 +102,13 @@ impl Sums {
         let what = tr!(
             "{} accounts: credited {} = available {} + frozen {} + spent {}",
             self.owners.len(),
-            yuan::text(credited),
-            yuan::text(available),
-            yuan::text(reserved),
-            yuan::text(self.spent)
+            yuan::grouped(credited),
+            yuan::grouped(available),
+            yuan::grouped(reserved),
+            yuan::grouped(self.spent)
         );
         let holds = credited == self.credited && credited == available + reserved + self.spent;
-        say.check(&what, holds, tr!("the journal credits {}", yuan::text(self.credited)));
+        say.check(&what, holds, tr!("the journal credits {}", yuan::grouped(self.credited)));
         Ok(())
     }
 
@@ -126,13 +126,13 @@ impl Sums {
         let what = tr!(
             "{} obligations between areas, {} in all, fit every payment and refund",
             kept.len(),
-            yuan::text(kept.values().sum())
+            yuan::grouped(kept.values().sum())
         );
         say.check(&what, kept == self.owed, tr!("the journal gives {} obligations", self.owed.len()));
         for month in months {
             let owed = |payer: &str, payee: &str| {
                 let key = (month.clone(), payer.to_owned(), payee.to_owned());
-                yuan::text(kept.get(&key).copied().unwrap_or(0))
+                yuan::grouped(kept.get(&key).copied().unwrap_or(0))
             };
             say.line(tr!(
                 "for {month} Suzhou (320500) owes Henan (410100) {}, Henan owes Suzhou {}",

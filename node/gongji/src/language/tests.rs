@@ -52,3 +52,16 @@ fn the_first_place_that_names_a_language_counts() {
     assert!(!speaks(&["status", "--lang", "en"], &[("GONGJI_LANG", "zh")]));
     assert!(speaks(&["--lang=zh", "status"], &[]));
 }
+
+#[test]
+fn damaged_files_are_told_in_chinese() {
+    for (english, chinese) in [
+        ("the certificates in c cannot be used: a.crt: it holds no certificate", "a.crt：其中没有证书"),
+        ("the certificates in c cannot be used: a.key: no items found", "a.key：其中没有"),
+        ("not a JSON object: key must be a string (column 2)", "半角双引号中（第 2 列）"),
+        ("a line is not one of a witness policy", "公钥文件"),
+    ] {
+        let said = in_chinese(|| heard(english));
+        assert!(said.contains(chinese), "{said}");
+    }
+}

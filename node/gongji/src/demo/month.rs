@@ -1,0 +1,92 @@
+//! The demo's ledger begins in the last month, because only a month that is over can be closed.
+
+use super::say::Say;
+use crate::cli_error::CliError;
+use client::Caller;
+use client::v1::ClosePeriod;
+use client::v1::transaction::Call;
+use country::{Family, Habits, Traffic, month_of};
+use node::clock::time_of_day;
+use node::fault::Fault;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::{Duration, SystemTime};
+use testbed::cluster::Cluster;
+use testbed::history::History;
+use testbed::setup::submit;
+
+const DAY: Duration = Duration::from_secs(86_400);
+
+/// The month before this one, and the clocks of the nodes while they show it.
+pub struct LastMonth {
+    /// The month, such as "2026-11".
+    pub name: String,
+    /// The demo's history, for calls of that month.
+    pub history: History,
+    /// The file from which nodes read the lead of their clocks.
+    file: PathBuf,
+}
+
+impl LastMonth {
+    /// Sets the clocks back for nodes that start with these flags.
+    pub fn begin(folder: &Path, flags: &mut Vec<String>, history: &History) -> Result<LastMonth, CliError> {
+        let (behind, file) = (behind(time_of_day()), folder.join("clock"));
+        let written = std::fs::write(&file, format!("-{}", behind.as_millis()));
+        written.map_err(|error| Fault::io("write file", &file, error))?;
+        flags.extend(["--clock-ahead".to_owned(), file.display().to_string()]);
+        let history = history.earlier(behind);
+        Ok(LastMonth { name: month_of(history.now()), history, file })
+    }
+
+    /// Sends as many requests as there are families.
+    pub async fn pay(
+        &self,
+        cluster: &Cluster,
+        families: &Arc<[Family]>,
+        habits: &Habits,
+        seed: u64,
+    ) -> Result<(), CliError> {
+        let mut traffic = Traffic::new(families.clone(), habits.clone(), !seed);
+        let asks = families.iter().map(|_| traffic.ask(self.history.now())).collect();
+        submit(&cluster.client(0), Some(&self.history), asks, super::load::SPENT).await?;
+        Ok(())
+    }
+
+    /// Brings the cluster to today, and closes the month.
+    pub async fn close(&self, cluster: &mut Cluster, history: &History, say: &Say) -> Result<(), CliError> {
+        // Running nodes would see their clocks jump one after the other, and take the first ones for wrong.
+        cluster.kill_all();
+        std::fs::remove_file(&self.file).map_err(|error| Fault::io("remove file", &self.file, error))?;
+        cluster.start_all().await?;
+        let month = &self.name;
+        let close = (Caller::National, Call::ClosePeriod(ClosePeriod { month: month.clone() }));
+        submit(&cluster.client(0), Some(history), vec![close], &[]).await?;
+        say.line(tr!("all nodes start again with today's date, and the national agency closes {month}"));
+        Ok(())
+    }
+}
+
+/// The time since the last day but one of the last month. So that month does not end at the next midnight.
+fn behind(now: SystemTime) -> Duration {
+    let mut behind = DAY;
+    while month_of(now - behind) == month_of(now) {
+        behind += DAY;
+    }
+    behind + DAY
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn at_any_hour_the_ledger_begins_in_the_last_month_with_a_day_left() {
+        // Midnight in China on 1 December 2026.
+        let december = SystemTime::UNIX_EPOCH + Duration::from_secs(1_796_054_400);
+        for hour in 0..31 * 24 {
+            let now = december + DAY / 24 * hour;
+            let then = now - behind(now);
+            assert_eq!([month_of(then), month_of(then + DAY)], ["2026-11"; 2], "hour {hour}");
+        }
+    }
+}
