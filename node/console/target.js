@@ -73,7 +73,7 @@ export function amountOf(text) {
 
 /** The word before a value on a receipt. */
 const LABEL =
-  /[\u4e00-\u9fff]*(?:号码?|代码|单据|账单|金额|合计|费用)[: ]*|\b(?:payment|reference|bill|institution|amount)[: ]+/gi;
+  /[\u4e00-\u9fff]*(?:号码?|[代编]码|结算 ?ID|单据|账单|金额|合计|费用)[: ]*|\b(?:payment|reference|bill|institution|amount)[: ]+/gi;
 
 /**
  * Returns the address, and the words for it. A text that needs more has only words. Null if nobody can read it.

@@ -161,7 +161,16 @@ impl Shape {
                 "is not a time, such as \"2026-10-03T09:00:00+08:00\"".into()
             }
             _ if !text.starts_with("invalid type") => return None,
-            Kind::String if !given.is_empty() => format!("must be in quotes: \"{given}\""),
+            Kind::String if !given.is_empty() => {
+                // A number has lost the zeros that an amount needs.
+                let zeros = match given.split_once('.') {
+                    Some((_, decimals)) if decimals.len() == 1 => "0",
+                    None if name == "amount" && given.parse::<u64>().is_ok() => ".00",
+                    _ => "",
+                };
+                let given = format!("{given}{zeros}");
+                format!("must be in quotes: \"{given}\"")
+            }
             Kind::String => "must be a text in quotes".into(),
             Kind::Bool => "must be true or false, without quotes".into(),
             Kind::Message(_) => "must be an object: {…}".into(),
@@ -331,8 +340,8 @@ mod tests {
             format!("{} {}", malformed.field, malformed.problem)
         };
         let settle = |field: &str| problem(&format!(r#"{{"settle":{{{field}}}}}"#));
-        assert_eq!(settle(r#""amount":98.60"#), r#"settle.amount must be in quotes: "98.6""#);
-        assert_eq!(settle(r#""amount":98"#), r#"settle.amount must be in quotes: "98""#);
+        assert_eq!(settle(r#""amount":98.60"#), r#"settle.amount must be in quotes: "98.60""#);
+        assert_eq!(settle(r#""amount":98"#), r#"settle.amount must be in quotes: "98.00""#);
         assert_eq!(
             settle(r#""amount":null,"all_or_nothing":"yes""#),
             "settle.all_or_nothing must be true or false, without quotes"

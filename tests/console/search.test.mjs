@@ -30,6 +30,8 @@ test('ids, references and institutions are understood with what stands before th
     ['14－9', 'payment/14-9'],
     ['14 – 9', 'payment/14-9'],
     ['付款编号：47311206-2', 'payment/47311206-2'],
+    ['结算 ID：47311206-2', 'payment/47311206-2'],
+    ['机构编码 H41010000001', 'payment/H41010000001'],
     ['T7/2026-17', 'payment/any/T7%2F2026-17'],
     ['单据号T7/2026-17', 'payment/any/T7%2F2026-17'],
     ['账单号： B-2026-17', 'payment/any/B-2026-17'],

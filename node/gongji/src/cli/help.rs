@@ -114,10 +114,10 @@ fn page(text: &str, width: usize) -> String {
     text.lines().map(line).collect::<Vec<_>>().join("\n")
 }
 
-/// Splits a line where it may be broken: in Chinese, between most characters, but never within a flag.
+/// Splits a line where it may be broken: in Chinese, between most characters, but not in a flag or a path.
 fn split_words(line: &str) -> Box<dyn Iterator<Item = Word<'_>> + '_> {
     let ends = linebreaks(line).map(|(end, _)| end);
-    let ends = ends.filter(|end| *end == line.len() || !line[..*end].ends_with('-'));
+    let ends = ends.filter(|end| *end == line.len() || !line[..*end].ends_with(['-', '/']));
     let mut start = 0;
     Box::new(ends.map(move |end| Word::from(&line[std::mem::replace(&mut start, end)..end])))
 }
@@ -210,5 +210,10 @@ mod tests {
         assert_eq!(lines[0], "选项：");
         assert!(lines.len() > 2 && lines.iter().all(|line| display_width(line) <= 60), "{shown}");
         assert!(lines[2].starts_with(&" ".repeat(26)) && !lines[2].contains("  ，"), "{shown}");
+    }
+
+    #[test]
+    fn a_path_is_not_broken() {
+        assert_eq!(split_words("theirs/gongji-details.csv").count(), 1);
     }
 }

@@ -24,7 +24,8 @@ type Text<R> = Chain<Cursor<Vec<u8>>, SavedText<Chain<Cursor<Vec<u8>>, R>>>;
 
 /// Reads the rows of a table one by one. Every error is a description with the line and the column.
 pub struct Records<R: Read> {
-    rows: csv::Reader<Text<R>>,
+    /// The text, with a line end behind it: [`Records::line`] counts back from the end of a row.
+    rows: csv::Reader<Chain<Text<R>, &'static [u8]>>,
     delimiter: u8,
     columns: Headings,
     /// The number of cells up to the last column that is needed.
@@ -64,7 +65,7 @@ impl<R: Read> Records<R> {
     /// Moves to the headings.
     fn below(place: HeadingsPlace, text: Text<R>) -> Result<Records<R>, String> {
         let HeadingsPlace { delimiter, records, columns, width } = place;
-        let (mut rows, mut record) = (reader(text, delimiter), ByteRecord::new());
+        let (mut rows, mut record) = (reader(text.chain(&b"\n"[..]), delimiter), ByteRecord::new());
         for _ in 0..records {
             rows.read_byte_record(&mut record).map_err(|problem| problem.to_string())?;
         }
@@ -131,7 +132,10 @@ impl<R: Read> Records<R> {
 
     /// The line of the current row, from 1.
     pub fn line(&self) -> u64 {
-        self.record.position().map_or(0, csv::Position::line)
+        // The position of a record lies before the blank lines above it.
+        let above = self.record.position().map_or(0, csv::Position::line);
+        let lines = self.record.as_slice().split(|byte| *byte == b'\n').count() as u64;
+        self.rows.position().line().saturating_sub(lines).max(above)
     }
 
     /// A cell of the current row, as it was read.
@@ -368,5 +372,13 @@ mod tests {
         let open = "row,amount,note\n1-0,1,\"x\n2-0,2,y\n3-0,3,z\n";
         assert_eq!(rows(open).unwrap_err(), lost);
         assert_eq!(rows(open.replace("z", "\"z")).unwrap_err(), lost);
+    }
+
+    #[test]
+    fn blank_lines_are_counted() {
+        for last in ["2-0,x", "2-0,x\n", "2-0,x,\"two\nlines\"\n\n"] {
+            let problem = rows(format!("row,amount,note\n1-0,1\n\n\n{last}")).expect_err(last);
+            assert!(problem.starts_with("line 5,"), "{problem}");
+        }
     }
 }
