@@ -24,10 +24,11 @@ pub fn fuzz_reader(
     test: &'static str,
     samples: &[&str],
     words: &'static [&[u8]],
+    inputs: u64,
     read: impl Fn(&[u8]) -> Result<(), String>,
 ) {
     let samples = samples.iter().map(|sample| sample.as_bytes().to_vec()).collect();
-    let format = fuzz::Format { name, test, samples, words, seal: None, inputs: 10_000 };
+    let format = fuzz::Format { name, test, samples, words, seal: None, inputs };
     fuzz::run(&format, |bytes| match read(bytes) {
         Ok(()) => fuzz::Read::Same(bytes.to_vec()),
         Err(why) => fuzz::Read::Refused(why),

@@ -287,7 +287,7 @@ mod tests {
             column("", "row", ColumnType::Count, 8),
             column("", "words", ColumnType::Words, 8),
         ];
-        fuzz_reader("csv", "-p gongji --bin gongji fuzz_csv", &samples, words, |bytes| {
+        fuzz_reader("csv", "-p gongji --bin gongji fuzz_csv", &samples, words, 10_000, |bytes| {
             let mut records = Records::begin(bytes, &[&["amount", "row"]])?;
             while records.cells(&columns)?.is_some() {}
             Ok(())

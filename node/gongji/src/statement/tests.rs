@@ -323,7 +323,8 @@ fn fuzz_statements() {
     let words: &[&[u8]] = &[b"\"", b",", b"\r\n", b"-", b"320500", b"24-0-0", b"9999999999999999999999.99"];
     let test = "-p gongji --bin gongji fuzz_statements";
     let samples = [&*begun("summary"), &begun("details")];
-    fuzz_reader("statement", test, &samples, words, |bytes| {
+    // Each input is a file that is opened several times.
+    fuzz_reader("statement", test, &samples, words, 2_000, |bytes| {
         fs::write(&place, bytes).expect("written");
         let with = |ours: &Path| diff(ours, &place, 5).map(drop);
         let compared = with(&summary).or_else(|why| with(&details).map_err(|_| why));
