@@ -134,6 +134,44 @@ fn the_export_of_an_old_format_gives_a_ledger() {
 }
 
 #[test]
+fn an_official_case_number_waits_for_the_end_of_the_upgrade() {
+    run("releases", "an_official_case_number_waits_for_the_end_of_the_upgrade", async |_| {
+        let mut cluster = Cluster::create(ALONE);
+        let data = cluster.nodes[0].data.clone();
+        fs::create_dir(&data).expect("a folder");
+        let archive = Path::new(env!("CARGO_MANIFEST_DIR")).join("releases/0.1.0.tar.gz");
+        tar(&["--extract", "--exclude=expected", "--file"], &archive, &data);
+        cluster.allow_copies(0);
+        cluster.start_node(0).await;
+        cluster.converged().await;
+        let address = cluster.address(0);
+        let ask = |command: &[&str], input: &str| {
+            let ran = program::run([command, &["--addr", &address]].concat(), input.as_bytes());
+            (ran.code, ran.stdout + &ran.stderr)
+        };
+        let (shop, number) = (country::hospital("410100"), "豫医保罚〔2026〕3号");
+        let suspend = format!(
+            r#"{{"caller":{{"national":{{}}}},"suspend":{{"party":{{"institution":"{shop}"}},"reason":"SUSPENSION_REASON_OTHER","file":"{number}"}}}}"#
+        );
+        for (language, cause) in
+            [("en", "official case number, which needs the rules of level 4"), ("zh", "第 4 级规则")]
+        {
+            let (code, said) = ask(&["submit", "--lang", language], &suspend);
+            assert!(code != Some(0) && said.contains(cause), "{said}");
+        }
+        for (command, input) in [(&["upgrade", "finalize"][..], ""), (&["submit"], &suspend)] {
+            let (code, said) = ask(command, input);
+            assert_eq!(code, Some(0), "{said}");
+        }
+        cluster.terminate(0).await;
+        cluster.start_node(0).await;
+        cluster.converged().await;
+        let (_, said) = ask(&["query", "institution", &shop], "");
+        assert!(said.contains(number), "{said}");
+    });
+}
+
+#[test]
 fn the_data_of_every_release_can_be_opened() {
     run("releases", "the_data_of_every_release_can_be_opened", async |seed| {
         let releases = Path::new(env!("CARGO_MANIFEST_DIR")).join("releases");

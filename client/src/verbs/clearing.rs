@@ -24,7 +24,7 @@ impl Client {
         Call::new(self, pb::ConfirmClearing { month, payer, payee, amount })
     }
 
-    /// Disputes a clearing line. `file` is the case number: letters, digits and hyphens.
+    /// Disputes a clearing line. `file` is the case number: `2026-3` or `豫医保异〔2026〕3号`.
     pub fn dispute_clearing(
         &self,
         month: impl Into<String>,

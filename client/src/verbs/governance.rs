@@ -111,7 +111,7 @@ impl Client {
         Call::new(self, pb::RegisterInstitution { institution, kind: kind as i32, area, wallet_open })
     }
 
-    /// Stops all spending of a person. `file` is the case number: letters, digits and hyphens.
+    /// Stops all spending of a person. `file` is the case number: `2026-3` or `豫医保罚〔2026〕3号`.
     pub fn suspend_person(
         &self,
         person: impl Into<String>,
@@ -121,8 +121,7 @@ impl Client {
         self.suspend(party::Who::Person(person.into()), reason, file.into())
     }
 
-    /// Stops all spending at an institution. `file` is the case number: letters, digits and
-    /// hyphens.
+    /// Stops all spending at an institution. `file` is the case number: `2026-3` or `豫医保罚〔2026〕3号`.
     pub fn suspend_institution(
         &self,
         institution: impl Into<String>,

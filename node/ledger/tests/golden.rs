@@ -20,8 +20,8 @@ use ledger::rules::*;
 use ledger::stamp::Month;
 use ledger::state::{HoldRecord, PaymentRecord};
 use ledger::{
-    Area, At, Call, Caller, Event, Fen, Hint, Institution, MedType, Outcome, PaymentId, Policy, Position,
-    Province, Refusal, RequestId, State, Transaction, apply,
+    Area, At, Call, Caller, Event, Fen, FileNumber, Hint, Institution, MedType, Outcome, PaymentId, Policy,
+    Position, Province, Refusal, RequestId, State, Transaction, apply,
 };
 use names::{AT, RELATION, REQUEST, USER, area, fen, invoice, province, shop};
 use samples::{calls, events, full, golden};
@@ -30,6 +30,8 @@ use state::state;
 use std::fmt::Write;
 use std::path::Path;
 use variants::{name_of, variants};
+
+const OFFICIAL: &str = "豫医保异〔2026〕3号";
 
 fn hex(bytes: &[u8]) -> String {
     bytes.iter().map(|byte| format!("{byte:02x}")).collect()
@@ -97,6 +99,7 @@ fn all_bytes() -> String {
     for (name, bytes) in calls.into_iter().chain(events).chain(later()) {
         line(format!("later {name} {}", hex(&bytes)));
     }
+    line(format!("official case number {}", hex(&encode(&FileNumber::new(OFFICIAL).expect("a number")))));
     out
 }
 
@@ -284,5 +287,38 @@ fn bytes_that_are_no_value_do_not_decode() {
     assert_eq!(decode::<Institution>(&encode(b"X41010000001")), Err(DecodeError::Layout));
     assert_eq!(decode::<Month>(&encode(&(2026_u16, 13_u8))), Err(DecodeError::Layout));
     assert_eq!(decode::<ledger::MedType>(&encode(b"1\0\0\0\0\0\0\0")), Err(DecodeError::Layout));
-    assert_eq!(decode::<ledger::FileNumber>(&encode(&[b'.'; 24])), Err(DecodeError::Layout));
+    assert_eq!(decode::<FileNumber>(&encode(&[b'.'; 24])), Err(DecodeError::Layout));
+}
+
+#[test]
+fn case_numbers_of_both_forms_are_read_again() {
+    let longest = format!("{}〔2026〕第123456号", "医".repeat(12));
+    for (text, stored) in [("A", 24), (&"9".repeat(24), 24), (OFFICIAL, 64), (&longest, 64)] {
+        let file = FileNumber::new(text).expect(text);
+        assert_eq!((file.as_str(), encode(&file).len()), (text, 1 + stored));
+        assert_eq!(decode(&encode(&(file, 7_u8))), Ok((file, 7_u8)));
+        // The other form of stored values.
+        let (_, payment) =
+            state().payments.iter().map(|(id, record)| (id, record.clone())).next().expect("one");
+        let both = (file, PaymentRecord { skipped: Some([].into()), ..payment });
+        assert_eq!((encode(&both)[0], decode(&encode(&both))), (GROWN, Ok(both)));
+    }
+    let (long, longer) = ("9".repeat(25), format!("医{longest}"));
+    for text in [
+        "",
+        &long,
+        &longer,
+        "张三",
+        "〔2026〕3号",
+        "豫〔26〕3号",
+        "豫〔2026〕号",
+        "A〔2026〕3号",
+        "豫〔2026〕3",
+    ] {
+        assert_eq!(FileNumber::new(text), None, "{text}");
+    }
+    let mut bytes = encode(&FileNumber::new(OFFICIAL).expect("a number"));
+    assert_eq!(decode::<FileNumber>(&bytes[..25]), Err(DecodeError::Layout));
+    bytes[64] = b'1';
+    assert_eq!(decode::<FileNumber>(&bytes), Err(DecodeError::Layout));
 }

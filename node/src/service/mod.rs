@@ -120,15 +120,25 @@ impl Shared {
         }
         // If the state is gone, the node stops and reports the reason elsewhere.
         let is_active = |level| self.state.reader().is_ok_and(|reader| reader.rule_level() >= level);
-        match call.level() {
-            1 => Ok(()),
-            level if is_active(level) => Ok(()),
-            level => {
+        let level = call.level();
+        if level == 1 || is_active(level) {
+            return Ok(());
+        }
+        let field = match call {
+            Call::Suspend(_) => "suspend.file",
+            Call::LiftSuspension(_) => "lift_suspension.file",
+            Call::DisputeClearing(_) => "dispute_clearing.file",
+            _ => {
                 let problem =
                     format!("needs the rules of level {level}: finish the upgrade of all nodes first");
-                Err(wire::BadField::new("call", problem))
+                return Err(wire::BadField::new("call", problem));
             }
-        }
+        };
+        let problem = format!(
+            "is an official case number, which needs the rules of level {level}: finish the upgrade of all nodes \
+             first, or write it like 2026-3"
+        );
+        Err(wire::BadField::new(field, problem))
     }
 }
 

@@ -262,7 +262,8 @@ pub fn file(text: &str) -> Result<FileNumber, Problem> {
     if is_identity_number(text) {
         return Err("is an identity number; the ledger takes case numbers only");
     }
-    FileNumber::new(text).ok_or("is not a case number: 1 to 24 letters, digits and hyphens")
+    FileNumber::new(text)
+        .ok_or("is not a case number: 1 to 24 letters, digits and hyphens, or like 豫医保异〔2026〕3号")
 }
 
 /// Writes a case number.

@@ -123,7 +123,7 @@ fn lines(file: &[u8]) -> Result<MarkedLines, String> {
             (false, _) => {}
         }
         let mark = |text: &str| words::meant(text.replace(':', "：").as_bytes(), &Mark::ALL, Mark::word);
-        let line = MarkedLine {
+        let mut line = MarkedLine {
             row,
             payer: records.read("payer", &expected_area(), area)?,
             payee: records.read("payee", &expected_area(), area)?,
@@ -136,12 +136,14 @@ fn lines(file: &[u8]) -> Result<MarkedLines, String> {
             Mark::Dispute(_) if line.number.is_empty() => {
                 return Err(tr!("row {row} needs the case number of the dispute"));
             }
-            Mark::Dispute(_) if FileNumber::new(&line.number).is_none() => {
+            Mark::Dispute(_) => {
                 let number = &line.number;
-                return Err(tr!(
-                    "row {row}: the ledger keeps case numbers of 1 to 24 letters, digits and hyphens, and not \
-                     {number:?}. Write it like 2026-3"
-                ));
+                line.number = case_number(number).ok_or_else(|| {
+                    tr!(
+                        "row {row}: {number:?} is not a case number. Write it like 豫医保异〔2026〕3号, or with 1 to 24 \
+                         letters, digits and hyphens"
+                    )
+                })?;
             }
             Mark::Pay if line.number.is_empty() => {
                 return Err(tr!("row {row} needs the bank's reference of the payment"));
@@ -165,6 +167,16 @@ fn lines(file: &[u8]) -> Result<MarkedLines, String> {
         return Err(tr!("the columns 月份 and 省份 are missing"));
     };
     Ok(MarkedLines { month, province, lines })
+}
+
+/// A case number as the ledger keeps it. Keyboards have no `〔〕`, so people type other brackets around the year.
+fn case_number(typed: &str) -> Option<String> {
+    let official = || {
+        let text =
+            typed.replace(['[', '(', '【', '﹝', '〖'], "〔").replace([']', ')', '】', '﹞', '〗'], "〕");
+        FileNumber::new(&text.replace(' ', "")).filter(|number| !number.as_str().is_ascii())
+    };
+    FileNumber::new(typed).or_else(official).map(|number| number.as_str().to_owned())
 }
 
 /// The reason why a file has no lines to mark.
@@ -302,7 +314,19 @@ mod tests {
 
         let good = marked_with(&|sheet| drop(sheet.write_string(1, 1, "１２－3")));
         assert_eq!(good.expect("a text stays as it is").lines[0].number, "12-3");
-        let official = marked_with(&|sheet| drop(sheet.write_string(1, 1, "苏医保异〔2026〕17号")));
-        assert!(official.expect_err("the ledger has no room").contains("letters, digits and hyphens"));
+    }
+
+    #[test]
+    fn an_official_case_number_is_read_with_any_brackets() {
+        let number = |typed: &str| {
+            let row = format!("{HEADS}有异议：其他,{typed},2026-10,32,320500,410100,9,9\n");
+            marked(row.as_bytes()).map(|marked| marked.lines[0].number.clone())
+        };
+        for year in ["〔2026〕", "[2026]", "【2026】", "（２０２６）", "﹝2026﹞", " [2026] "] {
+            assert_eq!(number(&format!("豫医保异{year}3号")).as_deref(), Ok("豫医保异〔2026〕3号"));
+        }
+        for wrong in ["张三的异议", "豫医保异2026年3号", "JS 17"] {
+            assert!(number(wrong).expect_err(wrong).contains("is not a case number. Write it like"));
+        }
     }
 }

@@ -31,6 +31,10 @@ impl Verb for DisputeClearing {
         is_side(caller, self.payer, self.payee).is_some()
     }
 
+    fn level(&self) -> u16 {
+        self.file.level()
+    }
+
     fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {
         let &DisputeClearing { month, payer, payee, reason, file } = self;
         let province = is_side(caller, payer, payee).ok_or(Refusal::NotPermitted)?;

@@ -26,6 +26,10 @@ impl Verb for LiftSuspension {
         supervises(state, caller, &self.party)
     }
 
+    fn level(&self) -> u16 {
+        self.file.level()
+    }
+
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
         let party = self.party;
         match party {

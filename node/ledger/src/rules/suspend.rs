@@ -29,6 +29,10 @@ impl Verb for Suspend {
         supervises(state, caller, &self.party)
     }
 
+    fn level(&self) -> u16 {
+        self.file.level()
+    }
+
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
         let &Suspend { party, reason, file } = self;
         let suspension = Suspension { reason, file, since: state.now };

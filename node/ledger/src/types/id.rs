@@ -2,7 +2,8 @@
 
 use core::fmt;
 use core::hash::{Hash, Hasher};
-use serde::de::{Error, Visitor};
+use serde::de::{Error, SeqAccess, Visitor};
+use serde::ser::SerializeTuple;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 /// A province by its code: the first two digits of GB/T 2260. The XPCC (兵团) is 66.
@@ -201,33 +202,95 @@ pub struct RefundId(pub Position);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct CaseId(pub Position);
 
-/// The number of a case file that is kept elsewhere, for a suspension or a dispute. It has 1 to 24
-/// ASCII letters, digits and hyphens, padded with zeros. It must not contain a name or a
-/// certificate number.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(try_from = "[u8; 24]")]
-pub struct FileNumber([u8; 24]);
-
-impl TryFrom<[u8; 24]> for FileNumber {
-    type Error = &'static str;
-
-    fn try_from(bytes: [u8; 24]) -> Result<FileNumber, &'static str> {
-        FileNumber::new(padded(&bytes))
-            .filter(|number| number.0 == bytes)
-            .ok_or("not the form of a file number")
-    }
-}
+/// The number of a case file that is kept elsewhere, for a suspension or a dispute. It must not contain a name or a
+/// certificate number, so it has one of two forms (rule 5f.1):
+///
+/// * A plain number has 1 to 24 ASCII letters, digits and hyphens. It is stored in 24 bytes.
+/// * An official number (发文字号) names the office, the year and the document: `豫医保异〔2026〕3号`. It is stored in
+///   64 bytes. Its first byte is not ASCII, which tells the two apart.
+///
+/// Both are padded with zeros.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct FileNumber([u8; FileNumber::OFFICIAL_BYTES]);
 
 impl FileNumber {
+    const PLAIN_BYTES: usize = 24;
+    const OFFICIAL_BYTES: usize = 64;
+
     /// The file number, if it is well-formed.
     pub fn new(text: &str) -> Option<FileNumber> {
-        let fits = text.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-');
-        pad(text).filter(|_| fits && !text.is_empty()).map(FileNumber)
+        let is_plain = (1..=Self::PLAIN_BYTES).contains(&text.len())
+            && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-');
+        pad(text).filter(|_| is_plain || Self::official(text).is_some()).map(FileNumber)
+    }
+
+    /// Checks the form of an official number: up to 12 Chinese characters, the year, and up to 6 digits.
+    fn official(text: &str) -> Option<()> {
+        let (office, rest) = text.strip_suffix('号')?.split_once('〔')?;
+        let (year, serial) = rest.split_once('〕')?;
+        let serial = serial.strip_prefix('第').unwrap_or(serial);
+        let fits = (1..=12).contains(&office.chars().count())
+            && office.chars().all(|letter| matches!(letter, '\u{4e00}'..='\u{9fff}'))
+            && year.len() == 4
+            && (1..=6).contains(&serial.len())
+            && year.bytes().chain(serial.bytes()).all(|byte| byte.is_ascii_digit());
+        fits.then_some(())
     }
 
     /// The number as text.
     pub fn as_str(&self) -> &str {
         padded(&self.0)
+    }
+
+    /// The lowest level of the rules at which all nodes can read this number.
+    pub(crate) fn level(&self) -> u16 {
+        if self.0[0].is_ascii() { 1 } else { 4 }
+    }
+
+    /// The bytes that are stored. The first one says how many they are.
+    fn stored(bytes: &[u8; Self::OFFICIAL_BYTES]) -> &[u8] {
+        if bytes[0].is_ascii() { &bytes[..Self::PLAIN_BYTES] } else { bytes }
+    }
+}
+
+impl fmt::Debug for FileNumber {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("FileNumber").field(&Self::stored(&self.0)).finish()
+    }
+}
+
+/// A tuple is stored without its length.
+impl Serialize for FileNumber {
+    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        let bytes = Self::stored(&self.0);
+        let mut tuple = to.serialize_tuple(bytes.len())?;
+        bytes.iter().try_for_each(|byte| tuple.serialize_element(byte))?;
+        tuple.end()
+    }
+}
+
+impl<'de> Deserialize<'de> for FileNumber {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<FileNumber, D::Error> {
+        struct Bytes;
+        impl<'de> Visitor<'de> for Bytes {
+            type Value = FileNumber;
+
+            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                f.write_str("a file number")
+            }
+
+            fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<FileNumber, A::Error> {
+                let (mut bytes, mut read) = ([0; FileNumber::OFFICIAL_BYTES], 0);
+                while read < FileNumber::stored(&bytes).len() {
+                    bytes[read] = items.next_element()?.ok_or_else(|| Error::invalid_length(read, &self))?;
+                    read += 1;
+                }
+                FileNumber::new(padded(&bytes))
+                    .filter(|number| number.0 == bytes)
+                    .ok_or_else(|| Error::custom("not the form of a file number"))
+            }
+        }
+        from.deserialize_tuple(FileNumber::OFFICIAL_BYTES, Bytes)
     }
 }
 

@@ -59,7 +59,8 @@ impl Sender {
                 (Caller::Province(side.province()), call)
             }
             Verb::DisputeClearing => {
-                let (reason, file) = (DisputeReason::SumDiffers, FileNumber::new("D-1").expect("a number"));
+                let number = if d % 2 == 0 { "D-1" } else { "豫医保异〔2026〕3号" };
+                let (reason, file) = (DisputeReason::SumDiffers, FileNumber::new(number).expect("a number"));
                 let call = Call::DisputeClearing(DisputeClearing { month, payer, payee, reason, file });
                 (Caller::Province(side.province()), call)
             }

@@ -115,7 +115,8 @@ impl Sender {
             Some(place) if c < 100 => Caller::Province(place.province()),
             _ => Caller::National,
         };
-        let file = FileNumber::new("2026-17").expect("a number");
+        let number = if c % 2 == 0 { "2026-17" } else { "郑医保处字〔2026〕第17号" };
+        let file = FileNumber::new(number).expect("a number");
         let reasons =
             [SuspensionReason::Impersonation, SuspensionReason::FalseSettlement, SuspensionReason::Other];
         let reason = reasons[usize::from(d) % 3];

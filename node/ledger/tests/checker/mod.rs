@@ -11,7 +11,8 @@ pub use report::Report;
 
 use crate::chance::{Dice, Sender, Start, Step};
 use crate::model::Model;
-use ledger::{Answer, At, Position, Stamp, Transaction, apply, audit, forecast};
+use ledger::rules::{DisputeClearing, LiftSuspension, Suspend};
+use ledger::{Answer, At, Call, Position, Stamp, Transaction, apply, audit, forecast};
 use std::io::Write;
 
 /// An error describes the difference.
@@ -104,6 +105,13 @@ impl Pair {
         self.model.open_entry(stamp);
         for (place, (asked, is)) in transactions.iter().zip(&answers).enumerate() {
             let position = Position { index: at.index, offset: place as u16 };
+            if let Call::Suspend(Suspend { file, .. })
+            | Call::LiftSuspension(LiftSuspension { file, .. })
+            | Call::DisputeClearing(DisputeClearing { file, .. }) = asked.call
+                && self.model.knows(file) != (asked.call.level() <= self.model.rule_level)
+            {
+                return Err(format!("{position} {asked:?} needs another level"));
+            }
             let should = self.model.answer(position, asked);
             if *is != should {
                 return Err(format!("{position} {asked:?}\n  contract: {is:?}\n  naive:    {should:?}"));

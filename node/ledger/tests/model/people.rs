@@ -111,6 +111,11 @@ impl Model {
         }
     }
 
+    /// True if the rules in force have this form of a case number. Only plain ones are older than level 4.
+    pub fn knows(&self, file: FileNumber) -> bool {
+        self.rule_level >= 4 || !file.as_str().ends_with('号')
+    }
+
     pub(super) fn suspend(&mut self, party: Party, reason: SuspensionReason, file: FileNumber) -> RuleResult {
         let since = self.now;
         let place = self.suspension(party)?;

@@ -253,6 +253,10 @@ pub const RULINGS: &[(&str, &str)] = &[
     ("5e.6", "Where quotas pay is said by the beneficiary's area; direct aid needs no such opening."),
     ("5e.7", "A province without a prepayment fund has no hard stop."),
     ("5e.8", "Quota of the first wallet is taken over whatever is open."),
+    (
+        "5f.1",
+        "A case number is plain or, from level 4 on, official: the office, the year in 〔〕, and a number with 号. Other text could hold a name.",
+    ),
 ];
 
 /// The requests, the queries, and the work of ticks.

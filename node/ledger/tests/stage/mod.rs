@@ -172,7 +172,13 @@ impl Stage {
 
     fn step(&mut self, line: &str, out: &mut String) -> Result<()> {
         let asked = self.ask(line)?;
-        self.entry(vec![asked], out);
+        // A node keeps such a request out of the log.
+        match asked.transaction.call.level() {
+            level if level > self.state.rule_level().max(1) => {
+                writeln!(out, "refused before level {level}").expect("strings take text");
+            }
+            _ => self.entry(vec![asked], out),
+        }
         Ok(())
     }
 

@@ -318,7 +318,7 @@ fn malformed_calls_of_the_whole_rule_book_are_named() {
     let person = || Some(pb::party::Who::Person(somebody()));
     let (year, day) = ("is not a year from 2000 to 9999", "is not a day, such as \"2026-10-03\"");
     let service = "is not a med_type of 2 to 8 digits, such as \"11\"";
-    let file = "is not a case number: 1 to 24 letters, digits and hyphens";
+    let file = "is not a case number: 1 to 24 letters, digits and hyphens, or like 豫医保异〔2026〕3号";
     let table = [
         (status(0), "set_insurance_status.status", "is not given"),
         (status(5), "set_insurance_status.status", "is set by terminate_insurance"),
@@ -346,6 +346,7 @@ fn malformed_calls_of_the_whole_rule_book_are_named() {
         ),
         (suspend(person(), ""), "suspend.file", "is empty"),
         (suspend(person(), "A 1"), "suspend.file", file),
+        (suspend(person(), "张三"), "suspend.file", file),
         (suspend(person(), "A-12345678901234567890123"), "suspend.file", file),
         (
             suspend(person(), "11010519491231002X"),

@@ -124,8 +124,12 @@ random_values! {
     Month: |rng| Month::new(rng.random_range(0..=9_999), rng.random_range(1..=12)).expect("of the year");
     MedType: |rng| MedType::new(&text_of(rng, 2..=8, DIGITS)).expect("of that form");
     FileNumber: |rng| loop {
+        let text = match rng.random_range(0..4) {
+            0 => format!("豫医保异〔2026〕{}号", text_of(rng, 1..=6, DIGITS)),
+            _ => text_of(rng, 1..=24, &format!("{LETTERS}-")),
+        };
         // Identity numbers are turned away.
-        if let Ok(file) = text::file(&text_of(rng, 1..=24, &format!("{LETTERS}-"))) {
+        if let Ok(file) = text::file(&text) {
             return file;
         }
     };

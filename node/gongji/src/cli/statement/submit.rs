@@ -200,7 +200,9 @@ fn state(answer: Result<Outcome, Error>, done: MarkState) -> Result<MarkState, C
         }
         Ok(Outcome::Reversed { by, .. }) => MarkState::Refused(tr!("it was reversed at {by}")),
         Ok(Outcome::Unknown(_)) => MarkState::Unknown,
-        Err(Error::Malformed { field, problem }) => MarkState::Refused(format!("{field} {problem}")),
+        Err(Error::Malformed { field, problem }) => {
+            MarkState::Refused(format!("{field} {}", language::heard(&problem)))
+        }
         Err(error) => return Err(unanswered(error)),
     })
 }
