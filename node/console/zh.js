@@ -13,7 +13,7 @@ export const zh = {
   here: '{name}节点', other: 'English', dark: '深色', light: '浅色', keys: '按键：1–7 换页，/ 查找，L 语言，D 深浅',
   copy: '复制', copied: '已复制',
   command: '对应命令',
-  asOf: '截至 {time}，账目位置 {index}',
+  asOf: '截至 {time}，账本序号 {index}',
   list: { comma: '、', more: '{first}等 {count} 省' },
   comma: '，', stop: '。',
   state: {
@@ -80,7 +80,7 @@ export const zh = {
   role: { leader: '主节点', voter: '投票', learner: '只同步', none: '没有节点' },
   nation: {
     rate: '每秒付款', now: '现在', from: '{seconds} 秒前', commit: '确认用时', today: '今天付款',
-    refused: '最近一分钟拒绝', index: '账目位置', digest: '账目校验码', voters: '投票节点', lately: '最近动态',
+    refused: '最近一分钟拒绝', index: '账本序号', digest: '账目校验码', voters: '投票节点', lately: '最近动态',
     amber: '落后或有提示', quiet: '打开这一页以来没有变化。', lag: '右上的数：落后多少条，不到 100 条不写。', map: '按方位排列，不是地图。',
   },
   margin: {
@@ -133,7 +133,7 @@ export const zh = {
   lookup: {
     payment: '查一笔付款', 'payment.more': '看它由谁支付、退过多少、清算到哪一步。',
     'payment.missing': '没有找到 {text}',
-    forms: '照凭证填一项：付款、退费或预授权的编号，单据号、机构流水号，机构代码，或金额。', latest: '最近的付款',
+    forms: '照凭证填一项：付款、退费或预授权的编号，单据号、机构流水号，机构编码，或金额。', latest: '最近的付款',
     older: '更早的', 'of.text': '写有 {value} 的付款', 'of.institution': '付给 {value} 的款', 'of.amount': '{value} 元的付款', 'of.more': '最近的在前，点一笔看它的经过。',
     people: '最近付过款的人', person: '查一个人', 'person.more': '看他现在能用多少钱，钱从哪里来。', 'person.missing': '账本里没有这个人',
     again: '核对编号，再查一次。', find: '查找',
@@ -142,14 +142,14 @@ export const zh = {
   seek: {
     all: '查过了全部付款的个人负担金额。', shares: '查过了最近 {count}笔付款的个人负担金额。',
     sums: '也查过了最近 {count} 笔付款的其他金额。', asked: '查过了最近收款的 {count} 家机构的单据号和流水号。',
-    add: '别的机构要先写机构代码，例如 H41010000001 {text}。',
+    add: '别的机构要先写机构编码，例如 H41010000001 {text}。',
     institution: '{institution} 没有这样的单据号、流水号或金额。核对后再查一次。',
   },
   payment: {
     aid: '{amount} 元，{part}由{city}的{donor}支付', family: '{amount} 元，{part}由 {count} 位亲属支付',
     own: '{amount} 元，{part}由自己的账户支付', all: '全部', some: '其中 {part} 元',
     cash: '{amount} 元，全部付了现金', reversed: '{amount} 元，已冲正', several: '有 {count} 笔付款',
-    'several.more': '单据号或流水号都是 {reference}。选一笔。', another: '查另一笔', payment: '编号', institution: '机构代码',
+    'several.more': '单据号或流水号都是 {reference}。选一笔。', another: '查另一笔', payment: '编号', institution: '机构编码',
     use: '用途', reference: '机构流水号', bill: '单据号', total: '总费用', fund: '基金支付', check: '凭证',
     passed: '{donor}没有代付', 'passed.more': '{reason}。',
   },
@@ -213,7 +213,7 @@ export const zh = {
     'differs.more': '保留它的文件，它可能独有几笔已确认的付款。', none: '没有这个节点',
     'none.more': '集群有 {count} 个节点，都在下面。', next: '下一步', log: '日志', kept: '保留自 {index}',
     snapshot: '快照 {index}', checkpoint: '检查点 {index}', applied: '已记账 {index}', lag: '落后主节点',
-    entries: '{shown} 条', id: '节点号', api: '地址', clock: '时钟快慢', started: '已运行', days: '{days} 天',
+    entries: '{shown} 条', id: '节点编号', api: '地址', clock: '时钟快慢', started: '已运行', days: '{days} 天',
     today: '不到一天',
   },
 

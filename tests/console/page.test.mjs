@@ -213,7 +213,7 @@ scene('the search finds a payment by whatever is on its receipt', 'nation', {}, 
   await search('B-2026-18');
   await page.getByText('没有找到 B-2026-18').waitFor();
   assert.ok(mock.asked.includes('/v1/institutions/P41010000007/payments/B-2026-18'), 'the ledger was asked');
-  assert.match(await text('.answer p'), /^查过了最近收款的 2 家机构的单据号和流水号。别的机构要先写机构代码/);
+  assert.match(await text('.answer p'), /^查过了最近收款的 2 家机构的单据号和流水号。别的机构要先写机构编码/);
   await search('H41010000001 B-2026-18');
   await page.getByText('没有找到 H41010000001 B-2026-18').waitFor();
   mock.asked = [];

@@ -202,20 +202,42 @@ fn no_english_stands_inside_a_chinese_sentence() {
     assert!(mixed.is_empty(), "{}", mixed.join("\n"));
 }
 
-/// Words that have another word for the same thing, which the workbook of a statement has, too.
-const ONE_WORD: [(&str, &str); 3] = [("清分", "关账"), ("结算单", "对账单"), ("账单号", "单据号")];
+/// The handbook's list of terms: the words for a thing, and those that are not used for it.
+fn terms(handbook: &str) -> Vec<(&str, Vec<&str>)> {
+    let rows = handbook.lines().filter(|line| line.starts_with('|')).skip(2);
+    let cells = rows.map(|row| row.split('|').map(str::trim).collect::<Vec<_>>());
+    cells.map(|cells| (cells[1], cells[3].split('，').filter(|word| !word.is_empty()).collect())).collect()
+}
 
 #[test]
 fn one_thing_has_one_word() {
-    let reasons = (0..10_000).filter_map(|number| Reason::try_from(number).ok()).map(proto::catalogue::text);
-    let reasons = reasons.flat_map(|text| [text.zh.to_owned(), text.hint_zh.to_owned()]);
-    let texts = language::parts().into_values().flat_map(BTreeMap::into_values).chain(reasons);
-    let texts: Vec<String> = texts.chain([language::CONSOLE.to_owned()]).collect();
-    for (word, known) in ONE_WORD {
-        let found: Vec<&str> =
-            texts.iter().flat_map(|text| text.lines()).filter(|line| line.contains(word)).collect();
-        assert!(found.is_empty(), "{known} is the word for {word}:\n{}", found.join("\n"));
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
+    let read = |path: &Path| fs::read_to_string(root.join(path)).expect("a text");
+    let handbook = read(Path::new("docs/zh/README.md"));
+    let (_, list) = handbook.split_once("## 用语").expect("the list of terms");
+    let mut texts = vec![read(Path::new("README.zh.md"))];
+    let folders = "docs docs/zh proto/gongji/v1 node/console node/src/console node/gongji/src/demo/page node/gongji/src/language";
+    for folder in folders.split(' ') {
+        let files =
+            fs::read_dir(root.join(folder)).expect("a folder").map(|file| file.expect("a file").path());
+        // The search understands what people type.
+        let files = files.filter(|file| file.is_file() && !file.ends_with("target.js"));
+        texts.extend(files.map(|file| read(&file).replace(list, "")));
     }
+    // Headings in files of others are read, not written.
+    texts.extend(sources("node/gongji/src").iter().map(|text| match text.split_once("pub const HEADINGS") {
+        Some((before, rest)) => format!("{before}{}", rest.split_once("\n];").expect("their end").1),
+        None => text.clone(),
+    }));
+    let (terms, mut found) = (terms(list), Vec::new());
+    assert!(terms.iter().any(|(_, others)| !others.is_empty()));
+    for (known, others) in terms {
+        for other in others {
+            let lines = texts.iter().flat_map(|text| text.lines()).filter(|line| line.contains(other));
+            found.extend(lines.map(|line| format!("{other} is {known}: {line}")));
+        }
+    }
+    assert!(found.is_empty(), "{}", found.join("\n"));
 }
 
 #[test]
