@@ -145,7 +145,7 @@ impl Styles {
             id: variants(plain().set_indent(1).set_shrink().set_num_format("@")),
             // The underscore leaves room at the right.
             money: variants(plain().set_shrink().set_num_format("#,##0.00_ ;[Red]-#,##0.00_ ")),
-            large: variants(plain().set_shrink().set_num_format("@").set_align(FormatAlign::Right)),
+            large: variants(plain().set_shrink().set_num_format("@_ ").set_align(FormatAlign::Right)),
             count: variants(plain().set_num_format("#,##0")),
             day: variants(plain().set_num_format("yyyy-mm-dd").set_align(FormatAlign::Center)),
             entry,
@@ -275,12 +275,12 @@ impl<'a> SheetWriter<'a> {
             // A printed cell stays empty where nothing is owed.
             Cell::Money(0) | Cell::Blank if variant < 2 => sheet.write_blank(row, place, style)?,
             Cell::Blank => return Ok(()),
-            // Below this bound, no amount loses a fen as a floating-point number with fifteen digits.
+            // Below this bound, no amount loses a fen as a floating-point number.
             Cell::Money(fen) if fen.abs() <= yuan::NUMBER_MAX => {
                 sheet.write_number_with_format(row, place, *fen as f64 / 100.0, style)?
             }
             Cell::Money(fen) => {
-                sheet.write_string_with_format(row, place, yuan::text(*fen), &styles.large[variant])?
+                sheet.write_string_with_format(row, place, yuan::grouped(*fen), &styles.large[variant])?
             }
             Cell::Count(count) => sheet.write_number_with_format(row, place, *count as f64, style)?,
         };

@@ -262,15 +262,21 @@ fn details_beyond_what_a_sheet_takes_are_in_the_csv_only() {
 fn amounts_beyond_what_a_spreadsheet_keeps_are_text() {
     let stage = stage(&[STORY, CLOSE]);
     let dir = tempfile::tempdir().expect("a folder");
-    let mut large = facts(&stage.state, 32);
-    charge(&mut large, yuan::NUMBER_MAX);
-    let report = write(&stage.state, large, dir.path(), book::DETAILS_MAX);
-    assert!(!report.agrees(), "what was changed is noticed");
-    let mut book = workbook(&dir, "gongji-2026-10-32.xlsx");
-    let summary = book.worksheet_range("汇总").expect("summary");
-    let large = column(&summary, "应付").into_iter().find(|cell| matches!(cell, Data::String(_)));
-    let text = large.expect("an amount as text").to_string();
-    assert!(yuan::parse(&text).is_some_and(|fen| fen > yuan::NUMBER_MAX), "{text}");
+    // LibreOffice prints the second one as 10,000,000,000,000.00 if it is a number.
+    for (fen, shown) in [
+        (99_999_999_999_999, Data::Float(999_999_999_999.99)),
+        (999_999_999_999_999, Data::String("9,999,999,999,999.99".into())),
+        (i128::from(u64::MAX), Data::String("184,467,440,737,095,516.15".into())),
+    ] {
+        let mut large = facts(&stage.state, 32);
+        let line = &mut large.closed.as_mut().expect("closed").lines[0];
+        (line.amount, line.advanced) = (fen, fen);
+        let report = write(&stage.state, large, dir.path(), book::DETAILS_MAX);
+        assert!(!report.agrees(), "what was changed is noticed");
+        let cover = workbook(&dir, "gongji-2026-10-32.xlsx").worksheet_range("对账单").expect("the cover");
+        assert!(cover.cells().any(|(.., cell)| *cell == shown), "{shown}: {cover:?}");
+        assert_eq!(yuan::written(&shown.to_string()), Some(fen));
+    }
 }
 
 #[test]

@@ -4,9 +4,9 @@
 use crate::text::narrow;
 pub use node::wire::of_fen as text;
 
-/// The largest amount that is written as a number, in fen. Spreadsheets keep only fifteen digits,
-/// so larger amounts are written as text.
-pub const NUMBER_MAX: i128 = 999_999_999_999_999;
+/// The largest amount that is written as a number, in fen. Spreadsheets keep fifteen digits, and
+/// LibreOffice may round the last one when it prints. So larger amounts are written as text.
+pub const NUMBER_MAX: i128 = 99_999_999_999_999;
 
 /// The amount with thousands separators: `-1,234.50`.
 pub fn grouped(fen: i128) -> String {
@@ -159,7 +159,7 @@ mod tests {
             (10_010_000, "壹拾万零壹佰元整"),
             (1_010_203_000, "壹仟零壹拾万贰仟零叁拾元整"),
             (10_000_000_100, "壹亿零壹元整"),
-            (NUMBER_MAX, "玖万玖仟玖佰玖拾玖亿玖仟玖佰玖拾玖万玖仟玖佰玖拾玖元玖角玖分"),
+            (999_999_999_999_999, "玖万玖仟玖佰玖拾玖亿玖仟玖佰玖拾玖万玖仟玖佰玖拾玖元玖角玖分"),
         ] {
             assert_eq!(capitals(fen), format!("人民币{text}"), "{fen}");
         }
@@ -222,7 +222,7 @@ mod tests {
 
     #[test]
     fn a_number_in_a_spreadsheet_shows_every_fen() {
-        for fen in [1_i64, 10_001, 123_456_789_012_345, NUMBER_MAX as i64] {
+        for fen in [1_i64, 10_001, 12_345_678_901_234, NUMBER_MAX as i64] {
             let number = fen as f64 / 100.0;
             assert_eq!(format!("{number:.2}"), text(i128::from(fen)));
             // A spreadsheet saves only fifteen digits.
