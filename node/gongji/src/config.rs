@@ -2,10 +2,12 @@
 //!
 //! A setting can come from four places. A flag of the command wins over an environment variable, then comes
 //! the settings file, and then the default. [`keys`] lists all settings, `file` reads the settings file, and
-//! [`value`] reads durations and sizes. [`Config`] combines them and remembers the origin of each value.
+//! [`value`] reads durations and sizes. [`Config`] combines them and remembers the origin of each value. [`syntax`]
+//! explains mistakes in a file.
 
 pub mod file;
 pub mod keys;
+pub mod syntax;
 pub mod value;
 
 use crate::cli_error::{CliError, nearest};

@@ -23,9 +23,12 @@ fn sources(folder: &str) -> Vec<String> {
         for entry in fs::read_dir(&folder).expect("a folder").map(|entry| entry.expect("an entry").path()) {
             let is_test =
                 |path: &PathBuf| path.file_stem().is_some_and(|name| name == "tests" || name == "texts");
+            if is_test(&entry) {
+                continue;
+            }
             if entry.is_dir() {
                 folders.push(entry);
-            } else if entry.extension().is_some_and(|ending| ending == "rs") && !is_test(&entry) {
+            } else if entry.extension().is_some_and(|ending| ending == "rs") {
                 let text = fs::read_to_string(&entry).expect("a source");
                 texts.push(text.split("#[cfg(test)]\nmod tests").next().unwrap_or_default().to_owned());
             }
@@ -145,7 +148,8 @@ fn every_text_has_its_chinese_and_the_catalogue_has_no_other() {
     );
 
     // Texts of libraries are found in the source, too. Those of clap and of the system are not here.
-    let libraries = ["client/src", "node/src", "node/ledger/src", "node/testbed/src", "node/gongji/src"];
+    let libraries =
+        ["client/src", "gateway/src", "node/src", "node/ledger/src", "node/testbed/src", "node/gongji/src"];
     let libraries: BTreeSet<String> = libraries
         .into_iter()
         .flat_map(sources)
@@ -264,6 +268,24 @@ fn every_error_can_be_said_in_chinese() {
         }
     }
     assert!(english.is_empty(), "use tr! for these:\n{}", english.into_iter().collect::<Vec<_>>().join("\n"));
+}
+
+#[test]
+fn every_problem_of_a_field_or_a_setting_can_be_said_in_chinese() {
+    // The problem of a field goes on where its name ends.
+    let verbs = ["is ", "has ", "does ", "looks ", "must ", "names ", "needs "];
+    let mut problems = BTreeSet::new();
+    for text in sources("node/src/wire") {
+        let strings = text.match_indices('"').filter_map(|(at, _)| string(&text[at..]));
+        problems.extend(strings.filter(|text| verbs.iter().any(|verb| text.starts_with(verb))));
+    }
+    for text in sources("gateway/src") {
+        let behind = text.split("BadSettings(").skip(1);
+        problems.extend(behind.filter_map(|rest| string(rest.strip_prefix("format!(").unwrap_or(rest))));
+    }
+    assert!(problems.len() > 30, "{problems:?}");
+    problems.retain(|text| !language::in_chinese(|| language::heard(&filled(text))).contains(is_chinese));
+    assert!(problems.is_empty(), "language/zh.toml lacks these: {problems:#?}");
 }
 
 #[test]

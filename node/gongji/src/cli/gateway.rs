@@ -5,13 +5,15 @@ use super::connect::reach;
 use crate::bench::unless_interrupted;
 use crate::cli_error::{CliError, Exit};
 use crate::config::file::read_text;
+use crate::config::syntax;
 use crate::log;
 use anyhow::Result;
 use client::trust::Purpose;
 use gateway::{Gateway, Settings};
+use std::fmt::Display;
 use std::io::Write;
 use std::net::SocketAddr;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use tokio::net::TcpListener;
 use tokio::signal::unix::{SignalKind, signal};
 
@@ -30,7 +32,7 @@ pub struct GatewayArgs {
 
 pub async fn run(args: GatewayArgs) -> Result<Exit> {
     let mut settings = match &args.config {
-        Some(path) => Settings::parse(&read_text(path)?).map_err(|problem| wrong(&problem))?,
+        Some(path) => read(path)?,
         None => Settings::default(),
     };
     settings.listen = args.listen.unwrap_or(settings.listen);
@@ -63,7 +65,15 @@ pub async fn run(args: GatewayArgs) -> Result<Exit> {
     .await
 }
 
-fn wrong(problem: &gateway::BadSettings) -> CliError {
+fn read(path: &Path) -> Result<Settings, CliError> {
+    let text = read_text(path)?;
+    toml::from_str(&text).map_err(|problem| {
+        let (line, why) = syntax::explain(&text, &problem);
+        wrong(&tr!("{} line {line}", path.display())).because(why)
+    })
+}
+
+fn wrong(problem: &impl Display) -> CliError {
     CliError::usage(tr!("the settings of the gateway are wrong"))
         .because(problem)
         .next(tr!("docs/gateway.md explains each setting"))

@@ -1,6 +1,7 @@
 //! Reads the settings file. It is TOML, and each value keeps its line number for errors.
 
 use super::keys::{self, KEYS};
+use super::syntax;
 use crate::cli_error::{CliError, Exit, nearest};
 use crate::text::read_to_string;
 use std::fs::File;
@@ -38,30 +39,28 @@ pub fn read_text(path: &Path) -> Result<String, CliError> {
 
 /// Reads the text of a settings file. `place` is the name of the file for errors.
 pub fn parse(text: &str, place: &str) -> Result<Vec<FileSetting>, CliError> {
-    let line_of =
-        |at: usize| text.as_bytes()[..at.min(text.len())].iter().filter(|byte| **byte == b'\n').count() + 1;
     let document = DeTable::parse(text).map_err(|problem| {
-        let line = problem.span().map_or(1, |span| line_of(span.start));
+        let (line, why) = syntax::explain(text, &problem);
         CliError::usage(tr!("{place} line {line}: not TOML"))
-            .because(problem.message())
+            .because(why)
             .next(tr!("correct line {line}, then gongji config check {place}"))
     })?;
     let mut lines = Vec::new();
-    let reader = Reader { place, line_of: &line_of };
+    let reader = Reader { place, text };
     reader.table(document.get_ref(), "", &mut lines)?;
     Ok(lines)
 }
 
 struct Reader<'a> {
     place: &'a str,
-    line_of: &'a dyn Fn(usize) -> usize,
+    text: &'a str,
 }
 
 impl Reader<'_> {
     fn table(&self, table: &DeTable<'_>, above: &str, lines: &mut Vec<FileSetting>) -> Result<(), CliError> {
         for (key, value) in table {
             let name = format!("{above}{}", key.get_ref());
-            let line = (self.line_of)(key.span().start);
+            let line = syntax::line_of(self.text, key.span().start);
             if let DeValue::Table(inner) = value.get_ref()
                 && KEYS.iter().any(|key| key.name.starts_with(&format!("{name}.")))
             {
@@ -72,11 +71,10 @@ impl Reader<'_> {
             let text = match value.get_ref() {
                 DeValue::String(text) => text.to_string(),
                 DeValue::Integer(number) if number.radix() == 10 => number.as_str().to_owned(),
-                other => {
+                _ => {
                     return Err(CliError::usage(tr!(
-                        "{} line {line}: {name} must be a text or a whole number, not a {}",
-                        self.place,
-                        other.type_str()
+                        "{} line {line}: {name} must be a text or a whole number",
+                        self.place
                     ))
                     .next(format!("{name} = \"{}\"", known.default.unwrap_or("…"))));
                 }
