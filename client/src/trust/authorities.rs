@@ -1,7 +1,7 @@
 //! Certificate authorities, and the names for which they may issue certificates.
 
 use super::Name;
-use rustls::pki_types::pem::PemObject;
+use rustls::pki_types::pem::{self, PemObject};
 use rustls::pki_types::{CertificateDer, CertificateRevocationListDer, TrustAnchor, UnixTime};
 use rustls::{CertificateError, DistinguishedName, OtherError};
 use std::collections::BTreeMap;
@@ -43,6 +43,9 @@ impl Holder {
         self.until.duration_since(SystemTime::now()).unwrap_or_default()
     }
 }
+
+/// The problem of a file in PEM that cannot be read. The library's own words list its bytes.
+pub(super) const DAMAGED: &str = "it is damaged or cut off";
 
 /// The reason why a certificate is refused.
 #[derive(Clone, Debug, thiserror::Error)]
@@ -88,7 +91,10 @@ impl Authorities {
     pub(super) fn of(files: &BTreeMap<String, Vec<u8>>) -> Result<Authorities, String> {
         let mut authorities = Authorities::default();
         for (name, bytes) in files {
-            authorities.add(name, bytes).map_err(|error| format!("{name}: {error}"))?;
+            authorities.add(name, bytes).map_err(|error| match error.is::<pem::Error>() {
+                true => format!("{name}: {DAMAGED}"),
+                false => format!("{name}: {error}"),
+            })?;
         }
         if authorities.national.is_empty() {
             return Err("ca.crt, the certificate of the authority, is missing or empty".into());

@@ -11,13 +11,13 @@
 //! certificates take effect without a restart. If a file is damaged, does not match its key, or
 //! would lock its owner out, the previous one stays in force.
 
-use super::authorities::{CertificateRefused, is_revocation_list, own_names};
+use super::authorities::{CertificateRefused, DAMAGED, is_revocation_list, own_names};
 use super::crypto::provider;
 use super::{Authorities, Holder, Name};
 use crate::caller::Caller;
 use crate::error::Error;
 use rustls::SignatureScheme;
-use rustls::pki_types::pem::PemObject;
+use rustls::pki_types::pem::{self, PemObject};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, UnixTime};
 use rustls::sign::{CertifiedKey, SigningKey};
 use std::collections::BTreeMap;
@@ -303,12 +303,20 @@ impl CertificateKeyPair {
     fn of(file: &str, certificate: &[u8], key: &[u8]) -> Result<CertificateKeyPair, String> {
         let wrong = |error: &dyn fmt::Display| format!("{file}.crt: {error}");
         let chain = CertificateDer::pem_slice_iter(certificate).collect::<Result<Vec<_>, _>>();
-        let chain = chain.map_err(|error| wrong(&error))?;
+        let chain = chain.map_err(|_| wrong(&DAMAGED))?;
         let first = chain.first().ok_or_else(|| wrong(&"it holds no certificate"))?;
         let (ledger, names) = own_names(first).map_err(|error| wrong(&error))?;
-        let key = PrivateKeyDer::from_pem_slice(key).map_err(|error| format!("{file}.key: {error}"))?;
-        let certified = CertifiedKey::from_der(chain.clone(), key.clone_key(), provider())
-            .map_err(|error| format!("{file}.key does not fit {file}.crt: {error}"))?;
+        let key = PrivateKeyDer::from_pem_slice(key).map_err(|error| match error {
+            pem::Error::NoItemsFound => {
+                format!("{file}.key: it holds no private key, or one with a password")
+            }
+            _ => format!("{file}.key: {DAMAGED}"),
+        })?;
+        let certified = CertifiedKey::from_der(chain.clone(), key.clone_key(), provider());
+        let certified = certified.map_err(|error| match error {
+            rustls::Error::InconsistentKeys(_) => format!("{file}.key does not fit {file}.crt"),
+            _ => format!("{file}.key: it is damaged, or not a key for ECDSA, Ed25519 or RSA"),
+        })?;
         let signing_key = certified.key;
         Ok(CertificateKeyPair { file: file.to_owned(), ledger, names, chain, key, signing_key })
     }

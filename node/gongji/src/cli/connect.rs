@@ -73,6 +73,13 @@ pub fn unusable(error: &client::Error) -> CliError {
         why if why.starts_with("there is no certificate") => {
             tr!("put the certificate that the authority sent back beside its key; for a first one: gongji cert request NAME")
         }
+        why if why.contains(".key: ") => tr!(
+            "put a good copy of this key into {place}. Without one, move the key and its certificate away, then: \
+             gongji cert request NAME"
+        ),
+        why if why.contains(".key does not fit") => {
+            tr!("put the certificate that was issued for this key into {place}, or the key for which it was requested")
+        }
         _ => tr!("copy this file into {place} again; the key can stay as it is"),
     })
 }

@@ -57,7 +57,10 @@ fn the_first_place_that_names_a_language_counts() {
 fn damaged_files_are_told_in_chinese() {
     for (english, chinese) in [
         ("the certificates in c cannot be used: a.crt: it holds no certificate", "a.crt：其中没有证书"),
-        ("the certificates in c cannot be used: a.key: no items found", "a.key：其中没有"),
+        (
+            "the certificates in c cannot be used: a.key: it holds no private key, or one with a password",
+            "a.key：其中没有",
+        ),
         ("not a JSON object: key must be a string (column 2)", "半角双引号中（第 2 列）"),
         ("a line is not one of a witness policy", "公钥文件"),
     ] {

@@ -25,3 +25,27 @@ async fn a_certificate_is_requested_signed_shown_and_used() {
     let node = Node::start(Settings { keyring, ..settings(NODE, &dir.path().join("data")) }).await;
     node.expect("it starts").shutdown().await;
 }
+
+#[tokio::test]
+async fn a_damaged_key_is_not_told_to_stay() {
+    let dir = tempfile::tempdir().expect("a folder");
+    let path = |name: &str| dir.path().join(name).display().to_string();
+    let run = async |words: &[&str]| gongji([&["cert"], words].concat()).await;
+    run(&["ca", "--out", &path("ca")]).await.done("");
+    run(&["request", "auditor", "--out", &path("own")]).await.done("");
+    run(&["sign", &path("own/auditor.csr"), "auditor", "--ca", &path("ca")]).await.done("");
+    fs::copy(path("ca/ca.crt"), path("own/ca.crt")).expect("copied");
+    let [key, other] = ["own/auditor.key", "ca/ca.key"].map(|name| fs::read_to_string(path(name)).expect("a key"));
+    for (text, cause, step) in [
+        (key[..key.len() / 2].to_owned(), "damaged or cut off", "a good copy of this key"),
+        (key.replacen("\nM", "\nA", 1), "it is damaged, or not a key", "a good copy of this key"),
+        (key.replace("PRIVATE", "ENCRYPTED PRIVATE"), "with a password", "a good copy of this key"),
+        (other, "does not fit auditor.crt", "issued for this key"),
+    ] {
+        fs::write(path("own/auditor.key"), text).expect("written");
+        let said = run(&["show", &path("own")]).await.err;
+        assert!(said.contains(cause) && said.contains(step) && !said.contains("can stay"), "{said}");
+        let said = run(&["show", &path("own"), "--lang", "zh"]).await.err;
+        assert!(said.contains("auditor.key") && !said.contains(cause), "{said}");
+    }
+}
