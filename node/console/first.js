@@ -1,13 +1,16 @@
-// Sets the theme before anything is drawn, and asks for the first answers while the modules are still on their way.
+// Sets the theme before anything is drawn, and asks for the texts and the first answers while the modules are on their way.
 {
-  let kept = null;
+  let kept = null, lang = null;
   try {
     kept = localStorage.getItem('theme');
+    lang = localStorage.getItem('lang');
   } catch {
     // No storage.
   }
   const dark = matchMedia('(prefers-color-scheme: dark)').matches;
   document.documentElement.dataset.theme = kept || (dark ? 'dark' : 'light');
+  const texts = { rel: 'modulepreload', href: lang === 'en' ? 'en.js' : 'zh.js' };
+  document.head.append(Object.assign(document.createElement('link'), texts));
 
   const control = new AbortController(), headers = { accept: 'application/vnd.gongji+json' };
   const paths = ['/v1/server', '/v1/cluster?local=true'];

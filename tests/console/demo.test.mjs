@@ -104,6 +104,14 @@ test('the receipt of a payment is checked in the browser', async () => {
   rmSync(folder, { recursive: true });
 });
 
+test('the status of the cluster is compressed for browsers that accept it', async () => {
+  for (const [accepted, sent] of [['gzip', 'gzip'], ['identity', null]]) {
+    const response = await fetch(`${site}/v1/cluster`, { headers: { 'accept-encoding': accepted } });
+    assert.equal(response.headers.get('content-encoding'), sent);
+    assert.equal((await response.json()).nodes.length, 5);
+  }
+});
+
 for (const lang of ['zh', 'en']) test(`every page works in ${lang}`, () => everyPage(site, lang));
 
 test('when the leader is killed, its tile changes and the sentence says what to do', async () => {

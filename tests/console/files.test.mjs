@@ -80,7 +80,7 @@ function needed(name, found = new Set()) {
 
 test('the first page asks for all its modules at once', () => {
   const asked = [...files.get('index.html').matchAll(/(?:modulepreload" href|module" src)="(.+?)"/g)].map(([, name]) => name);
-  assert.deepEqual(asked.sort(), [...needed('main.js'), 'zh.js'].sort());
+  assert.deepEqual(asked.sort(), [...needed('main.js')].sort());
 });
 
 test('the page is small', () => {

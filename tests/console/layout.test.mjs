@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { open } from './browser.mjs';
+import { FATHER } from './family.mjs';
 import { start } from './mock.mjs';
 import { scene } from './scene.mjs';
 
@@ -68,6 +69,17 @@ for (const lang of ['zh', 'en'])
     { lang },
   );
 
+scene('no page is wider than a phone, a window at 200 % zoom, or a large screen', 'nation', {}, async ({ page, visit }) => {
+  for (const address of ['nation', 'months/2026-10/32/41', 'payment/47311206-2', `person/${FATHER}`, 'node', 'proof']) {
+    await visit(address);
+    for (const [width, height] of [WINDOWS[0], [512, 384], [683, 340], [960, 480], [2560, 1440]]) {
+      await page.setViewportSize({ width, height });
+      const found = await page.evaluate(measure);
+      assert.ok(found.wide <= 0 && !found.covered, `${address} at ${width} x ${height}: ${JSON.stringify(found)}`);
+    }
+  }
+});
+
 for (const theme of ['light', 'dark'])
   scene(`the marks of the matrix are seen on every shade, ${theme}`, 'months', {}, async ({ page }) => {
     await page.emulateMedia({ colorScheme: theme });
@@ -94,6 +106,18 @@ for (const theme of ['light', 'dark'])
     assert.ok(contrasts.length > 20);
     assert.ok(Math.min(...contrasts) >= 4.5, `${Math.min(...contrasts)}`);
   });
+
+for (const lang of ['zh', 'en'])
+  scene(
+    `only the texts in ${lang} are asked for, before the modules have run`,
+    'nation',
+    {},
+    async ({ page, mock }) => {
+      assert.equal(await page.locator(`link[rel="modulepreload"][href="${lang}.js"]`).count(), 1);
+      assert.ok(!mock.asked.includes(lang === 'zh' ? '/en.js' : '/zh.js'));
+    },
+    { lang },
+  );
 
 test('the first page appears within a second on a slow line', async () => {
   const mock = await start(0, {}, true);

@@ -109,6 +109,12 @@ export async function start(port = 0, scene = {}, secure = false) {
       path = url.pathname;
     const send = (code, type, body) =>
       response.writeHead(code, { 'content-type': type, 'content-security-policy': "default-src 'self'" }).end(body);
+    /** @param {string | Buffer} body */
+    const pack = body => {
+      if (!/gzip/.test(request.headers['accept-encoding'])) return body;
+      response.setHeader('content-encoding', 'gzip');
+      return gzipSync(body);
+    };
     mock.asked.push(path);
     if (path === '/drill') {
       if (request.method === 'POST') mock.scene = { ...mock.scene, ...scenes.killed() };
@@ -129,14 +135,13 @@ export async function start(port = 0, scene = {}, secure = false) {
           reason: 'REASON_RECORD_UNKNOWN',
         },
       };
-      return send(found ? 200 : 404, 'application/json', JSON.stringify(found || missing));
+      const text = JSON.stringify(found || missing);
+      return send(found ? 200 : 404, 'application/json', path === '/v1/cluster' ? pack(text) : text);
     }
     const name = path === '/' ? 'index.html' : path.slice(1);
     const file = /^[\w.]+$/.test(name) && (await readFile(new URL(name, PAGE)).catch(() => null));
     if (!file) return send(404, 'text/plain', 'not found');
-    const packed = /gzip/.test(request.headers['accept-encoding']);
-    if (packed) response.setHeader('content-encoding', 'gzip');
-    return send(200, `${TYPES[extname(name)]}; charset=utf-8`, packed ? gzipSync(file) : file);
+    return send(200, `${TYPES[extname(name)]}; charset=utf-8`, pack(file));
   }
   await new Promise(ready => server.listen(port, '127.0.0.1', ready));
   return Object.assign(mock, {

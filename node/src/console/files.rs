@@ -1,11 +1,9 @@
 //! The files of the console's page.
 
+use super::gzip;
 use axum::extract::Request;
 use axum::response::{IntoResponse, Response};
-use flate2::Compression;
-use flate2::read::GzEncoder;
 use std::borrow::Cow;
-use std::io::Read;
 use std::path::{Component, Path, PathBuf};
 use tonic::codegen::http::StatusCode;
 
@@ -20,8 +18,7 @@ pub(super) fn file(folder: Option<&Path>, request: &Request) -> Response {
         name => name,
     };
     let Some(bytes) = read(folder, name) else { return StatusCode::NOT_FOUND.into_response() };
-    let accepted = request.headers().get("accept-encoding").and_then(|accepted| accepted.to_str().ok());
-    let is_packed = accepted.is_some_and(|accepted| accepted.contains("gzip"));
+    let is_packed = gzip::is_accepted(request);
     // Both forms of a file have tags of their own.
     let tag = format!("\"{}{}\"", &blake3::hash(&bytes).to_hex()[..16], if is_packed { "-gzip" } else { "" });
     // The browser keeps the file, and asks each time if it is still the same.
@@ -37,9 +34,7 @@ pub(super) fn file(folder: Option<&Path>, request: &Request) -> Response {
     if !is_packed {
         return (headers, bytes).into_response();
     }
-    let mut packed = Vec::new();
-    GzEncoder::new(&*bytes, Compression::default()).read_to_end(&mut packed).expect("memory can be read");
-    (headers, [("content-encoding", "gzip")], packed).into_response()
+    (headers, [("content-encoding", "gzip")], gzip::packed(&bytes)).into_response()
 }
 
 fn read(folder: Option<&Path>, name: &str) -> Option<Cow<'static, [u8]>> {
@@ -70,6 +65,7 @@ mod tests {
     use super::*;
     use axum::body::{Body, to_bytes};
     use flate2::read::GzDecoder;
+    use std::io::Read;
 
     /// Asks for a file of the program, and returns its encoding and its bytes.
     async fn get(name: &str, accepted: &str) -> (Option<String>, Vec<u8>) {

@@ -13,6 +13,7 @@
 //! From there on, all checks are those of gRPC.
 
 mod files;
+mod gzip;
 mod metrics;
 mod sessions;
 mod verify;
@@ -86,6 +87,7 @@ pub(crate) async fn serve(
     }
     let routes = routes
         .fallback(async move |request: Request| files::file(files.as_deref(), &request))
+        .layer(middleware::from_fn(gzip::status))
         .layer(middleware::map_request(move |request| std::future::ready(identified(&known, request))))
         .layer(middleware::map_response(with_headers));
     listener::serve(routes, connections, WINDOW, stop).await;

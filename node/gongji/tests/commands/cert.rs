@@ -35,7 +35,8 @@ async fn a_damaged_key_is_not_told_to_stay() {
     run(&["request", "auditor", "--out", &path("own")]).await.done("");
     run(&["sign", &path("own/auditor.csr"), "auditor", "--ca", &path("ca")]).await.done("");
     fs::copy(path("ca/ca.crt"), path("own/ca.crt")).expect("copied");
-    let [key, other] = ["own/auditor.key", "ca/ca.key"].map(|name| fs::read_to_string(path(name)).expect("a key"));
+    let [key, other] =
+        ["own/auditor.key", "ca/ca.key"].map(|name| fs::read_to_string(path(name)).expect("a key"));
     for (text, cause, step) in [
         (key[..key.len() / 2].to_owned(), "damaged or cut off", "a good copy of this key"),
         (key.replacen("\nM", "\nA", 1), "it is damaged, or not a key", "a good copy of this key"),

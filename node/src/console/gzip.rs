@@ -1,0 +1,38 @@
+//! Compresses what the first page waits for, because browsers reach a node over slow lines.
+
+use axum::body::{Body, to_bytes};
+use axum::extract::Request;
+use axum::middleware::Next;
+use axum::response::{IntoResponse, Response};
+use flate2::Compression;
+use flate2::read::GzEncoder;
+use std::io::Read;
+use tonic::codegen::http::{HeaderValue, StatusCode};
+
+/// True if the browser reads compressed answers.
+pub(super) fn is_accepted(request: &Request) -> bool {
+    let accepted = request.headers().get("accept-encoding").and_then(|accepted| accepted.to_str().ok());
+    accepted.is_some_and(|accepted| accepted.contains("gzip"))
+}
+
+pub(super) fn packed(bytes: &[u8]) -> Vec<u8> {
+    let mut packed = Vec::new();
+    GzEncoder::new(bytes, Compression::default()).read_to_end(&mut packed).expect("memory can be read");
+    packed
+}
+
+/// Compresses the status of the cluster. Records of persons stay as they are: the length of a compressed answer
+/// tells something about its contents, even through TLS.
+pub(super) async fn status(request: Request, next: Next) -> Response {
+    if request.uri().path() != "/v1/cluster" || !is_accepted(&request) {
+        return next.run(request).await;
+    }
+    let (mut head, body) = next.run(request).await.into_parts();
+    let Ok(bytes) = to_bytes(body, usize::MAX).await else {
+        return StatusCode::INTERNAL_SERVER_ERROR.into_response();
+    };
+    head.headers.remove("content-length");
+    head.headers.insert("content-encoding", HeaderValue::from_static("gzip"));
+    head.headers.append("vary", HeaderValue::from_static("accept-encoding"));
+    Response::from_parts(head, Body::from(packed(&bytes)))
+}
