@@ -96,10 +96,18 @@ fn written(path: &Path, text: &str) -> Result<Exit, CliError> {
     Ok(Exit::Done)
 }
 
+/// The reason why a text is refused. A download that failed leaves an empty file, which nobody has changed.
+fn cause(text: &str, why: impl ToString) -> String {
+    if text.trim().is_empty() { tr!("it is empty") } else { why.to_string() }
+}
+
 /// Reads an earlier head.
 fn earlier(path: &Path) -> Result<TreeHead, CliError> {
-    let head = read(path)?.parse::<Continuation>().map_err(|why| {
-        CliError::usage(tr!("{} is not a head", path.display())).because(why).next("gongji head --out FILE")
+    let text = read(path)?;
+    let head = text.parse::<Continuation>().map_err(|why| {
+        CliError::usage(tr!("{} is not a head", path.display()))
+            .because(cause(&text, why))
+            .next("gongji head --out FILE")
     });
     Ok(head?.head().clone())
 }
@@ -109,7 +117,7 @@ fn policy_of(path: &Path) -> Result<(String, WitnessPolicy), CliError> {
     let keys = read(path)?;
     let policy = keys.parse().map_err(|why| {
         let what = tr!("{} does not name the witnesses", path.display());
-        CliError::usage(what).because(why).next("gongji witnesses --out FILE")
+        CliError::usage(what).because(cause(&keys, why)).next("gongji witnesses --out FILE")
     })?;
     Ok((keys, policy))
 }
@@ -127,7 +135,7 @@ fn verify(path: &Path, since: Option<&Path>, witnesses: &Path) -> Result<Exit, C
     };
     let said: Result<String, ProofRefused> = said;
     show::line(said.map_err(|why| {
-        CliError::new(Exit::Differs, tr!("{} proves nothing", path.display())).because(why)
+        CliError::new(Exit::Differs, tr!("{} proves nothing", path.display())).because(cause(&text, why))
     })?);
     Ok(Exit::Done)
 }

@@ -62,6 +62,8 @@ fn damaged_files_are_told_in_chinese() {
             "a.key：其中没有",
         ),
         ("not a JSON object: key must be a string (column 2)", "半角双引号中（第 2 列）"),
+        ("not a JSON object: invalid type: string \"caller\", expected a map (column 8)", "写在一行内"),
+        ("not a JSON object: expected `,` or `}` (column 8)", "半角逗号"),
         ("a line is not one of a witness policy", "公钥文件"),
     ] {
         let said = in_chinese(|| heard(english));

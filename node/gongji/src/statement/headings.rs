@@ -4,6 +4,7 @@ use super::details::DETAILS;
 use super::forms::LINES;
 use super::summary::SUMMARY;
 use super::words;
+use crate::language::is_chinese;
 use crate::text::{decoded, is_blank, narrow};
 use std::collections::HashMap;
 use std::io::Read;
@@ -46,7 +47,7 @@ impl HeadingsPlace {
     /// Finds the headings at the beginning of a text.
     pub fn find(head: &[u8], tables: &[&[&str]]) -> Result<HeadingsPlace, Missing> {
         let head = &head[..head.len().min(HEAD_BYTES as usize)];
-        let columns = tables[0].join(", ");
+        let columns = listed(tables[0]);
         let mut nearest = Missing { found: 0, why: tr!("no line has the columns {columns}") };
         // Workbooks of earlier versions have an English line of headings below the Chinese one, so the
         // English ones are looked for first.
@@ -64,6 +65,19 @@ impl HeadingsPlace {
         }
         Err(nearest)
     }
+}
+
+/// Names columns for people. Those who read Chinese may have seen only the Chinese headings.
+fn listed(names: &[&str]) -> String {
+    let named = |name: &&str| {
+        let usual = words::HEADINGS.iter().find(|(known, _)| known == name).map(|(_, headings)| headings[0]);
+        let ours = || [DETAILS, SUMMARY, LINES].into_iter().flatten().find(|column| column.en == *name);
+        match usual.or_else(|| ours().map(|column| column.zh)).filter(|_| is_chinese()) {
+            Some(heading) => format!("{}（{name}）", heading.to_uppercase()),
+            None => (*name).to_owned(),
+        }
+    };
+    names.iter().map(named).collect::<Vec<_>>().join(&tr!(", "))
 }
 
 /// Finds the sheet with the headings. Its rows are lines of a csv file.
@@ -133,7 +147,7 @@ fn headings(
                 return Ok((records, columns, last.map_or(0, |last| last + 1)));
             }
             if found > nearest.found {
-                let (line, missing) = (record.position().map_or(0, csv::Position::line), missing.join(", "));
+                let (line, missing) = (record.position().map_or(0, csv::Position::line), listed(&missing));
                 nearest = Missing { found, why: tr!("line {line} has no column {missing}") };
             }
         }

@@ -356,6 +356,8 @@ mod tests {
         ] {
             assert_eq!(problem(file), why);
         }
+        let chinese = crate::language::in_chinese(|| problem("行号,金\n1-0,1\n"));
+        assert!(chinese.contains("缺少 金额（amount）"), "{chinese}");
         assert!(problem("PK\u{3}\u{4}…").contains("damaged"));
         assert!(problem("\r\n<html><table><tr><td>row").contains("web page"));
     }

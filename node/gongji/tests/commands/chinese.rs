@@ -1,6 +1,6 @@
 //! The program in Chinese, against a node.
 
-use crate::program::{one, text};
+use crate::program::{gongji, one, text};
 use serde_json::Value;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -29,4 +29,16 @@ async fn every_example_is_a_transaction_that_the_node_understands() {
         assert!(matches!(outcome, Some("OUTCOME_DONE" | "OUTCOME_REFUSED")), "{example}: {result}");
     }
     one.node.shutdown().await;
+}
+
+#[tokio::test]
+async fn an_empty_receipt_or_list_of_witnesses_is_called_empty() {
+    let empty = tempfile::NamedTempFile::new().expect("a file");
+    let vector = |name: &str| format!("{}/../../tests/vectors/{name}", env!("CARGO_MANIFEST_DIR"));
+    let (empty, receipt, witnesses) = (text(empty.path()), vector("receipt.tlog-proof"), vector("witnesses"));
+    for (receipt, witnesses, code) in [(empty, &*witnesses, 8), (&*receipt, empty, 2)] {
+        gongji(["verify", receipt, "--witnesses", witnesses, "--lang", "zh"])
+            .await
+            .failed(code, "文件是空的");
+    }
 }
