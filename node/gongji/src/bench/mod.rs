@@ -4,6 +4,7 @@ mod http;
 pub mod mix;
 mod report;
 mod run;
+mod schedule;
 
 use crate::cli::connect::{plain, reach, refused};
 use crate::cli::{Nodes, Output};
@@ -58,6 +59,10 @@ pub struct BenchArgs {
     /// Transactions per call
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=client::BATCH_MAX as i64))]
     batch: u16,
+    /// Transactions a second, on a fixed schedule; the latency counts from the moment at which a call was due
+    /// [default: as many as possible]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=10_000_000))]
+    rate: Option<u32>,
     /// Duration of the measurement
     #[arg(long, default_value_t = 10, value_parser = clap::value_parser!(u32).range(1..=86_400))]
     seconds: u32,
@@ -181,6 +186,7 @@ async fn measure(args: BenchArgs) -> Result<Exit> {
         mode: if mode == Mode::Http { Mode::Unary } else { mode },
         clients,
         batch: usize::from(args.batch),
+        rate: args.rate,
         habits: Habits { mix: args.mix, amount_max: AMOUNT_MAX, all_or_nothing: 0.0, odd: 0.0 },
         warm_up: Duration::from_secs(args.warm_up.into()),
         length: Duration::from_secs(args.seconds.into()),

@@ -33,6 +33,8 @@ pub fn json(work: &Work, found: &Measured, status: &v1::StatusResponse) -> Value
         "mode": mode(work.mode),
         "clients": work.clients,
         "batch": work.batch,
+        "rate": work.rate,
+        "overdue": found.overdue,
         "nodes": status.nodes.len(),
         "seconds": round(found.time.as_secs_f64()),
         "transactions": found.decided(),
@@ -76,6 +78,9 @@ pub fn table(work: &Work, found: &Measured, status: &v1::StatusResponse) -> Stri
     );
     line("transactions", format!("{} in {:.1} s", found.decided(), found.time.as_secs_f64()));
     line("per second", format!("{:.0}", found.per_second()));
+    if let Some(rate) = work.rate {
+        line("schedule", format!("{rate} a second, {} overdue at the end", found.overdue));
+    }
     let latency = |percentile: f64| found.latency.value_at_percentile(percentile) as f64 / 1_000.0;
     let latencies: Vec<String> =
         PERCENTILES.iter().map(|(name, at)| format!("{name} {:.1}", latency(*at))).collect();

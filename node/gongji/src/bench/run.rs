@@ -1,6 +1,7 @@
 //! The measurement: callers that ask, wait for the answer, and ask again.
 
 use super::http;
+use super::schedule::Schedule;
 use crate::cli_error::CliError;
 use client::v1::Transaction;
 use client::{Client, Error, Outcome, Prepared, Submitter};
@@ -35,6 +36,8 @@ pub struct Work {
     pub clients: usize,
     /// Transactions per call.
     pub batch: usize,
+    /// Transactions a second. Without it, a caller asks again as soon as it has its answer.
+    pub rate: Option<u32>,
     /// The traffic.
     pub habits: Habits,
     /// Before measuring.
@@ -54,6 +57,8 @@ pub struct Measured {
     pub time: Duration,
     /// The transactions.
     pub counts: Counts,
+    /// Transactions that were due at the end, and that no caller was free to send.
+    pub overdue: u64,
     /// Of calls, in microseconds.
     pub latency: Histogram<u64>,
     /// CPU of all nodes.
@@ -108,12 +113,15 @@ const STOP: u8 = 2;
 pub async fn run(client: &Client, families: &Arc<[Family]>, work: &Work) -> Result<Measured, CliError> {
     let phase = Arc::new(AtomicU8::new(WARM_UP));
     let submitter = client.submitter();
+    let schedule =
+        work.rate.map(|rate| Arc::new(Schedule::new(rate, work.batch, work.warm_up + work.length)));
     let mut callers = JoinSet::new();
     // Each caller draws from all families: two callers rarely meet at one account, as in life.
     for number in 0..work.clients as u64 {
         let traffic = Traffic::new(families.clone(), work.habits.clone(), work.seed.wrapping_add(number));
-        let (client, phase) = (client.clone(), phase.clone());
-        let caller = Caller { client, traffic, phase, counts: Counts::default(), latencies: Vec::new() };
+        let (client, phase, schedule) = (client.clone(), phase.clone(), schedule.clone());
+        let (counts, latencies) = Default::default();
+        let caller = Caller { client, traffic, phase, schedule, counts, latencies };
         match work.mode {
             Mode::Batch => callers.spawn(caller.batches(work.batch)),
             mode => callers.spawn(caller.singles(mode, submitter.clone())),
@@ -135,6 +143,7 @@ pub async fn run(client: &Client, families: &Arc<[Family]>, work: &Work) -> Resu
     let mut measured = Measured {
         time,
         counts: Counts::default(),
+        overdue: schedule.map_or(0, |schedule| schedule.left()),
         latency: Histogram::new_with_bounds(1, LATENCY_MAX, 3).expect("the bounds are well-formed"),
         cpu_servers,
         cpu_client,
@@ -163,12 +172,22 @@ struct Caller {
     client: Client,
     traffic: Traffic,
     phase: Arc<AtomicU8>,
+    schedule: Option<Arc<Schedule>>,
     counts: Counts,
     /// The latency of each call, in microseconds.
     latencies: Vec<u32>,
 }
 
 impl Caller {
+    /// Waits until the next call is due. Returns none at the end, and else the moment that a schedule has set for it.
+    async fn turn(&self) -> Option<Option<Instant>> {
+        match &self.schedule {
+            _ if self.phase() == STOP => None,
+            Some(schedule) => Some(Some(schedule.next().await?)),
+            None => Some(None),
+        }
+    }
+
     /// The next transaction, and its encoded form.
     fn ask(&mut self) -> (Transaction, Prepared) {
         let transaction = country::transaction(self.traffic.ask(node::clock::time_of_day()));
@@ -178,9 +197,9 @@ impl Caller {
 
     /// Sends one transaction after the other.
     async fn singles(mut self, mode: Mode, submitter: Submitter) -> (Counts, Vec<u32>) {
-        while self.phase() != STOP {
+        while let Some(due) = self.turn().await {
             let (transaction, prepared) = self.ask();
-            let asked = Instant::now();
+            let asked = due.unwrap_or_else(Instant::now);
             let answer = match mode {
                 Mode::Stream => submitter.submit(prepared).await,
                 Mode::Http => {
@@ -195,9 +214,9 @@ impl Caller {
     }
 
     async fn batches(mut self, size: usize) -> (Counts, Vec<u32>) {
-        while self.phase() != STOP {
+        while let Some(due) = self.turn().await {
             let (transactions, batch): (Vec<_>, Vec<_>) = (0..size).map(|_| self.ask()).unzip();
-            let asked = Instant::now();
+            let asked = due.unwrap_or_else(Instant::now);
             let answers = self.client.submit_batch(&batch).await;
             self.answered(asked);
             for (transaction, answer) in transactions.iter().zip(answers) {
@@ -212,7 +231,8 @@ impl Caller {
     }
 
     fn answered(&mut self, asked: Instant) {
-        if self.phase() == MEASURE {
+        // On a schedule, a pause counts even if it outlasts the measurement.
+        if self.phase() == MEASURE || (self.phase() == STOP && self.schedule.is_some()) {
             self.latencies.push(u32::try_from(asked.elapsed().as_micros()).unwrap_or(u32::MAX));
         }
     }

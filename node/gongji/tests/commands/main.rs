@@ -1,6 +1,7 @@
 //! Runs the program's commands against nodes in this process.
 
 mod audit;
+mod bench;
 mod cert;
 mod chinese;
 mod clocks;

@@ -1,0 +1,24 @@
+//! `gongji bench` on a schedule.
+
+use crate::program::{gongji, one};
+use serde_json::Value;
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_rate_is_kept_and_waiting_counts_as_latency() {
+    let (_dir, one) = one().await;
+    let bench = async |flags: &str| {
+        let line = format!("bench --couples 5 --warm-up 0 --seconds 2 -o json {flags}");
+        one.gongji(line.split(' ')).await.json(0)
+    };
+    let number = |value: &Value| value.as_f64().expect("a number");
+
+    let slow = bench("--rate 10").await;
+    assert!((1.0..=20.0).contains(&number(&slow["transactions"])), "{slow}");
+    assert_eq!((number(&slow["rate"]), number(&slow["overdue"])), (10.0, 0.0), "{slow}");
+
+    // One caller cannot keep up. Its last call was due in the first moments.
+    let late = bench("--rate 10000000 --clients 1").await;
+    assert!(number(&late["overdue"]) > 1e7 && number(&late["latency_ms"]["max"]) > 1_500.0, "{late}");
+
+    gongji(["bench", "--rate", "0"]).await.failed(2, "--rate");
+}
