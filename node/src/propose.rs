@@ -26,6 +26,7 @@ use ledger::rules::SetPriority;
 use ledger::{Answer, Call, Caller, Stamp, Transaction, codec};
 use proto::status;
 use proto::v1::Reason;
+use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
@@ -117,8 +118,8 @@ impl Proposer {
         let commit_times = Arc::<CommitTimes>::default();
         let forwarder = Arc::new(Forwarder { consensus, pool, commit_times: commit_times.clone() });
         let in_flight = Arc::new(Semaphore::new(IN_FLIGHT_MAX));
-        let batcher = Batcher { submissions, left_over: None, forwarder, in_flight };
-        fatal.guard("the proposer", batcher.run());
+        let batcher = Batcher { submissions, left_over: VecDeque::new() };
+        fatal.guard("the proposer", batcher.run(forwarder, in_flight));
         Proposer { queue, room: Arc::new(Semaphore::new(QUEUE_KIB_MAX)), commit_times }
     }
 
@@ -219,17 +220,15 @@ struct Group {
 /// Gathers everything that waits in the queue into groups.
 struct Batcher {
     submissions: mpsc::Receiver<Submission>,
-    /// A submission that did not fit into the last group.
-    left_over: Option<Submission>,
-    forwarder: Arc<Forwarder>,
-    /// Has a permit for each log entry that may be in flight.
-    in_flight: Arc<Semaphore>,
+    /// Submissions that did not fit into the last group, in their order. They come before those in the queue.
+    left_over: VecDeque<Submission>,
 }
 
 impl Batcher {
-    async fn run(mut self) {
+    /// Runs until the node stops. `in_flight` has a permit for each log entry that may be in flight.
+    async fn run(mut self, forwarder: Arc<Forwarder>, in_flight: Arc<Semaphore>) {
         loop {
-            let permit = self.in_flight.clone().acquire_owned();
+            let permit = in_flight.clone().acquire_owned();
             let permit = match tokio::time::timeout(LEADER_TIMEOUT, permit).await {
                 Ok(Ok(permit)) => permit,
                 Ok(Err(_)) => return,
@@ -237,22 +236,28 @@ impl Batcher {
                     // Nothing has been decided for a while, as under a leader that has lost its
                     // quorum. The transactions in the queue have not been proposed, so their
                     // callers may be told that there is no leader.
-                    let left_over = self.left_over.take();
-                    let queued = std::iter::from_fn(|| self.submissions.try_recv().ok());
-                    let all = left_over.into_iter().chain(queued);
+                    let all = std::iter::from_fn(|| self.take_waiting());
                     answer(all.map(|submission| submission.waiter).collect(), Err(ProposeError::NoLeader));
                     continue;
                 }
             };
             let Some(group) = self.next_group().await else { return };
-            self.forwarder.clone().decide(group, permit).await;
+            forwarder.clone().decide(group, permit).await;
         }
+    }
+
+    /// Takes the oldest submission, if one waits.
+    fn take_waiting(&mut self) -> Option<Submission> {
+        self.left_over.pop_front().or_else(|| self.submissions.try_recv().ok())
     }
 
     /// Waits for a submission, and adds what else is in the queue, up to the limits of a log entry.
     /// Returns none when the node stops.
+    ///
+    /// Forwarded submissions share no group with those of this node's clients. A leader gets the two kinds mixed, so a
+    /// group passes over the other kind, which makes the next group. Otherwise each change would cost a round trip.
     async fn next_group(&mut self) -> Option<Group> {
-        let first = match self.left_over.take() {
+        let first = match self.left_over.pop_front() {
             Some(submission) => submission,
             None => {
                 let first = self.submissions.recv().await?;
@@ -263,16 +268,24 @@ impl Batcher {
         };
         let Submission { content, mut bytes, forwarded, waiter } = first;
         let mut group = Group { content, forwarded, waiters: vec![waiter] };
-        while let Ok(next) = self.submissions.try_recv() {
+        let mut passed = Vec::new();
+        while passed.len() < BATCH_MAX
+            && let Some(next) = self.take_waiting()
+        {
+            if next.forwarded != forwarded {
+                passed.push(next);
+                continue;
+            }
             bytes += next.bytes;
             let count = group.content.transactions.len() + next.content.transactions.len();
-            if next.forwarded != forwarded || count > BATCH_MAX || bytes > BATCH_BYTES_MAX {
-                self.left_over = Some(next);
+            if count > BATCH_MAX || bytes > BATCH_BYTES_MAX {
+                passed.push(next);
                 break;
             }
             group.content.append(next.content);
             group.waiters.push(next.waiter);
         }
+        passed.into_iter().rev().for_each(|submission| self.left_over.push_front(submission));
         Some(group)
     }
 }
@@ -408,5 +421,39 @@ impl Forwarder {
             Ok(answers) if answers.len() == count => Ok(answers.into()),
             Ok(_) | Err(_) => Err(ProposeError::Unknown),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use ledger::rules::Tick;
+
+    /// The groups that a queue gives. Submissions and groups are written as their kind and their transactions.
+    async fn groups(waiting: &[(bool, usize)]) -> Vec<(bool, Vec<usize>)> {
+        let (queue, submissions) = mpsc::channel(QUEUE_MAX);
+        let room = Arc::new(Semaphore::new(QUEUE_KIB_MAX));
+        for (forwarded, count) in waiting.iter().copied() {
+            let content = vec![unsigned(Stamp(1), Caller::Node, Call::Tick(Tick)); count].into();
+            let _room = room.clone().try_acquire_owned().expect("room");
+            let waiter = Waiter { count, reply: oneshot::channel().0, _room };
+            assert!(queue.try_send(Submission { content, bytes: 1, forwarded, waiter }).is_ok());
+        }
+        drop(queue);
+        let (mut batcher, mut groups) = (Batcher { submissions, left_over: VecDeque::new() }, Vec::new());
+        while let Some(group) = batcher.next_group().await {
+            groups.push((group.forwarded, group.waiters.iter().map(|waiter| waiter.count).collect()));
+        }
+        groups
+    }
+
+    #[tokio::test]
+    async fn mixed_submissions_make_one_group_of_each_kind() {
+        let mixed = [(true, 1), (false, 2), (true, 3), (false, 4), (true, 5)];
+        assert_eq!(groups(&mixed).await, [(true, vec![1, 3, 5]), (false, vec![2, 4])]);
+        // Each kind keeps its order when a group is full.
+        let full = [(true, 1), (false, 2), (true, BATCH_MAX), (true, 3), (false, 4)];
+        let wanted = [(true, vec![1]), (false, vec![2, 4]), (true, vec![BATCH_MAX]), (true, vec![3])];
+        assert_eq!(groups(&full).await, wanted);
     }
 }
