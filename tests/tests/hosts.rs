@@ -1,0 +1,229 @@
+//! A cluster on hosts with delays and thin lines, which `scripts/hosts.sh` makes. Payments come at a fixed rate through
+//! all provinces, and the leader is killed again and again. No acknowledged payment may be lost, and every node must catch
+//! up. The test also measures the bytes of a payment on the lines.
+
+use client::v1::{NodeStatus, Role};
+use country::{Habits, Kind, Mix, Plan, Traffic};
+use futures::future::join_all;
+use std::ops::Range;
+use std::path::Path;
+use std::time::{Duration, SystemTime};
+use testbed::cluster::{CONVERGE_MAX, Cluster, READY_MAX, Settings};
+use testbed::entries::EntryStream;
+use testbed::history::{Expect, History, OpId};
+use testbed::setup::{register, settle_families};
+use testbed::{checker, process};
+use tests::harness::{assert_clean, machine_lock, number_from_env, seed, wait_for};
+use tests::program;
+use tests::recorder::{AREAS, Recorder};
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep, sleep_until};
+
+/// The time for which a caller waits for its answer.
+const PATIENCE: Duration = Duration::from_secs(30);
+/// The most time for a node to catch up after the load, and the pause between two looks at it.
+const CATCH_UP: (Duration, Duration) = (Duration::from_secs(3_600), Duration::from_secs(3));
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs hosts: run scripts/hosts.sh"]
+async fn nothing_is_lost_on_hosts_with_delays() {
+    let hosts = std::env::var("GONGJI_TEST_HOSTS").expect("scripts/hosts.sh has made hosts");
+    let is_thin: Vec<bool> = hosts.split_whitespace().map(|host| host.contains(':')).collect();
+    let (thin, wide): (Vec<usize>, Vec<usize>) = (0..is_thin.len()).partition(|place| is_thin[*place]);
+    let number = |name, usual| u32::try_from(number_from_env(name, usual)).expect("a smaller number");
+    let (rate, kills) = (number("GONGJI_TEST_RATE", 1_500), number("GONGJI_TEST_KILLS", 10));
+    let round = Duration::from_secs(number_from_env("GONGJI_TEST_SECONDS", 60));
+    let (_turn, seed) = (machine_lock(), seed());
+    let folder = tempfile::Builder::new().prefix("gongji-hosts-").tempdir().expect("a folder").keep();
+    eprintln!("seed {seed}, hosts {hosts}; after a failure, the nodes' data stay in {}", folder.display());
+
+    let mut cluster =
+        start(&folder, is_thin.len(), wide.len().min(number("GONGJI_TEST_VOTERS", 7) as usize)).await;
+    let (history, client) = (History::new(), cluster.client(0).within(PATIENCE).attempting(PATIENCE));
+    let (areas, credit, quota) = (AREAS.to_vec(), 1_000_000_000, 500_000_000);
+    let plan = Plan { areas, families: 1_000, credit, quota, with_account: 0.0, seed };
+    register(&client, Some(&history), &AREAS).await.expect("areas");
+    let families = settle_families(&client, Some(&history), &plan).await.expect("families");
+    let (setup_ops, setup_index) = (history.sent(), history.last_index());
+    let mix = Mix(vec![(Kind::Settle, 1)]);
+    let traffic =
+        Traffic::new(families, Habits { mix, amount_max: 30_000, all_or_nothing: 0.0, odd: 0.0 }, seed);
+    let callers = wide.iter().map(|place| Recorder::new(&cluster.client(*place).within(PATIENCE), &history));
+
+    let (began, payments) = (Instant::now(), (round * kills * rate).as_secs());
+    let load = tokio::spawn(pay(callers.collect(), traffic, rate, payments));
+    for kill in 0..kills {
+        // The bytes are counted between the failures, while no node with a wide line has to catch up.
+        sleep_until(began + round * kill + round / 4).await;
+        let first = leader(&cluster).await;
+        let measured = measure(&cluster, &history, first, &wide, began + round * kill + round * 3 / 4).await;
+        let last = leader(&cluster).await;
+        eprintln!("{}", if first == last { &measured } else { "the leader has changed by itself" });
+        cluster.kill(last);
+        let killed = Instant::now();
+        leader(&cluster).await;
+        let (at, leaderless) = ((killed - began).as_secs(), killed.elapsed());
+        cluster.restart(last).await.unwrap_or_else(|exit| panic!("host {} does not start: {exit}", last + 1));
+        eprintln!(
+            "{at} s: killed host {}; a new leader after {leaderless:.1?}, back after {:.1?}",
+            last + 1,
+            killed.elapsed()
+        );
+    }
+    let unanswered = load.await.expect("the load ends");
+    eprintln!("{} of {payments} payments had no answer in {PATIENCE:?}", unanswered.len());
+    assert!(unanswered.len() as u64 <= payments / 100, "the cluster has not kept up with the rate");
+    history.settle(&client, &unanswered).await.expect("every payment is decided in the end");
+
+    let (ended, last) = (Instant::now(), history.last_index());
+    for place in thin {
+        let applied = catch_up(&cluster, place, last).await;
+        eprintln!(
+            "host {} was at index {applied} of {last}, and caught up in {:.0?}",
+            place + 1,
+            ended.elapsed()
+        );
+    }
+    let nodes = wait_for(CONVERGE_MAX, "all nodes at one index", async || {
+        let nodes: Vec<NodeStatus> =
+            statuses(&cluster, 0..is_thin.len()).await.into_iter().collect::<Option<_>>()?;
+        let index = nodes.iter().map(|node| node.last_log_index).max()?.max(last);
+        nodes.iter().all(|node| node.digest_index == index).then_some(nodes)
+    })
+    .await;
+    assert_clean(&checker::digests_equal(&nodes));
+    let index = nodes[0].digest_index;
+    eprintln!("{} nodes have the digest {} at index {index}", nodes.len(), nodes[0].digest);
+
+    // The checks need the memory of the other nodes.
+    (cluster.settings.voters..nodes.len()).for_each(|place| cluster.kill(place));
+    let stream = EntryStream::read(&cluster.client_of(0), index).await.expect("the ledger");
+    assert_eq!(stream.from, 1, "the first host has the whole journal");
+    drop(cluster);
+    let (ops, entries) = (history.ops(), stream.entries);
+    assert_clean(&checker::stream_in_order("the first host", &entries));
+    assert_clean(&checker::acknowledged_once(&ops, &entries));
+    assert_clean(&checker::only_client_requests(&ops, &entries));
+    assert_clean(&checker::as_expected(&ops));
+    assert_clean(&checker::not_vacuous(&entries, setup_index, payments as usize, &["Settled"]));
+    let mut waited: Vec<Duration> =
+        ops[setup_ops..].iter().map(|op| op.attempts[0].returned - op.attempts[0].invoked).collect();
+    waited.sort_unstable();
+    let [p50, p99, max] = [50, 99, 100].map(|percent| waited[(waited.len() - 1) * percent / 100]);
+    eprintln!("{payments} payments stand once; latency: p50 {p50:.0?}, p99 {p99:.1?}, max {max:.1?}");
+    std::fs::remove_dir_all(folder).expect("the nodes' data are removed");
+}
+
+/// Starts a node with certificates and the usual settings on each host, and forms a cluster. The first hosts vote.
+async fn start(folder: &Path, hosts: usize, voters: usize) -> Cluster {
+    let provinces = ledger::Province::ALL.get(..hosts).expect("a province for each host");
+    let nodes: Vec<u64> = provinces.iter().map(|code| u64::from(*code) * 1_000_000 + 1).collect();
+    let addresses: Vec<String> = (1..=hosts).map(|host| format!("10.0.0.{host}")).collect();
+    node::issue::for_this_machine(&folder.join("certs"), &nodes, &addresses).expect("certificates");
+    let flags = std::env::var("GONGJI_TEST_FLAGS").unwrap_or_default();
+    let settings = Settings {
+        program: program::gongji().to_path_buf(),
+        folder: folder.to_path_buf(),
+        nodes,
+        voters,
+        flags: flags.split_whitespace().map(str::to_owned).collect(),
+        insecure: false,
+        ready_max: READY_MAX,
+    };
+    let mut cluster = Cluster::create(settings).expect("the certificates are there");
+    for ((host, node), address) in (1..).zip(&mut cluster.nodes).zip(addresses) {
+        (node.peers, node.clients) = (format!("{address}:7700"), format!("{address}:7701"));
+        node.runner = ["ip", "netns", "exec", &format!("host{host}")].map(str::to_owned).to_vec();
+    }
+    cluster.start_all().await.unwrap_or_else(|error| panic!("{error}"));
+    cluster.form().await.unwrap_or_else(|error| panic!("{error}"));
+    cluster
+}
+
+/// Sends payments at a fixed rate, whether earlier ones are answered or not. Returns those without an answer.
+async fn pay(callers: Vec<Recorder>, mut traffic: Traffic, rate: u32, payments: u64) -> Vec<OpId> {
+    let (began, mut calls, mut unanswered) = (Instant::now(), JoinSet::new(), Vec::new());
+    for (number, caller) in (0..payments).zip(callers.into_iter().cycle()) {
+        sleep_until(began + Duration::from_secs(number) / rate).await;
+        let ask = traffic.ask(SystemTime::now());
+        calls.spawn(async move {
+            let (op, _) = caller.submit(ask, Expect::Done).await;
+            (!caller.history.is_answered(op)).then_some(op)
+        });
+        while let Some(ended) = calls.try_join_next() {
+            unanswered.extend(ended.expect("a call ends"));
+        }
+    }
+    unanswered.extend(calls.join_all().await.into_iter().flatten());
+    unanswered
+}
+
+/// Asks nodes side by side, because each answer takes several round trips.
+async fn statuses(cluster: &Cluster, places: Range<usize>) -> Vec<Option<NodeStatus>> {
+    join_all(places.map(|place| cluster.status(place))).await
+}
+
+/// Waits for a leader that a majority of the voters follows.
+async fn leader(cluster: &Cluster) -> usize {
+    wait_for(CONVERGE_MAX, "a leader", async || {
+        let voters = statuses(cluster, 0..cluster.settings.voters).await;
+        let followers = |id| voters.iter().flatten().filter(|voter| voter.leader == id).count();
+        let leads =
+            |voter: &NodeStatus| voter.role() == Role::Leader && 2 * followers(voter.node) > voters.len();
+        voters.iter().position(|voter| voter.as_ref().is_some_and(leads))
+    })
+    .await
+}
+
+/// Waits until a node has applied an index. Returns the index that it had at first.
+async fn catch_up(cluster: &Cluster, place: usize, index: u64) -> u64 {
+    let applied = async || cluster.status(place).await.map(|status| status.applied_index);
+    let first = wait_for(CONVERGE_MAX, "a status over the thin line", applied).await;
+    wait_for(CATCH_UP.0, format!("host {} to catch up", place + 1), async || {
+        sleep(CATCH_UP.1).await;
+        applied().await.filter(|applied| *applied >= index)
+    })
+    .await;
+    first
+}
+
+/// The bytes that a node's host has received and sent, with the headers of IP, TCP and TLS.
+fn bytes(cluster: &Cluster, place: usize) -> [u64; 2] {
+    let table = std::fs::read_to_string(format!("/proc/{}/net/dev", cluster.process(place)));
+    let table = table.unwrap_or_else(|_| panic!("the node of host {} has ended", place + 1));
+    let row = table.lines().find_map(|line| line.trim_start().strip_prefix("eth0:")).expect("an interface");
+    [0, 8].map(|column| {
+        row.split_whitespace().nth(column).and_then(|count| count.parse().ok()).expect("a count")
+    })
+}
+
+/// Counts payments and bytes until a moment, and describes them.
+async fn measure(
+    cluster: &Cluster,
+    history: &History,
+    leader: usize,
+    wide: &[usize],
+    until: Instant,
+) -> String {
+    let count = || cluster.running().into_iter().map(|place| bytes(cluster, place)).collect::<Vec<_>>();
+    let (began, answered, before) = (Instant::now(), history.answered(), count());
+    sleep_until(until).await;
+    let (seconds, payments, after) =
+        (began.elapsed().as_secs_f64(), (history.answered() - answered) as f64, count());
+    let each = |place: usize, way: usize| (after[place][way] - before[place][way]) as f64 / payments;
+    let followers: Vec<usize> = wide.iter().copied().filter(|place| *place != leader).collect();
+    let mean = |way| followers.iter().map(|place| each(*place, way)).sum::<f64>() / followers.len() as f64;
+    let memory: u64 =
+        cluster.running().into_iter().map(|place| process::memory(cluster.process(place)).1).sum();
+    format!(
+        "{:.0} payments a second; bytes a payment: the leader sends {:.0} ({:.0} a follower) and receives {:.0}, \
+         a follower receives {:.0} and sends {:.0}; all nodes take {} MiB",
+        payments / seconds,
+        each(leader, 1),
+        each(leader, 1) / (after.len() - 1) as f64,
+        each(leader, 0),
+        mean(0),
+        mean(1),
+        memory >> 20
+    )
+}
