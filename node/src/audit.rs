@@ -43,8 +43,7 @@ pub enum Ended {
     Fault(#[from] Fault),
 }
 
-/// Audits the current state as it is on disk. This needs as much memory again as the state. The node applies
-/// entries meanwhile, but checkpoints wait until the state has been read. Fails with the reason why the audit
+/// Audits the current state as it is on disk. The node goes on meanwhile. Fails with the reason why the audit
 /// ended early. A violated invariant is a finding, not an error.
 pub fn audit(state: &State, node: NodeId, run: &Run) -> Result<pb::AuditReport, Ended> {
     let begun = Instant::now();
@@ -52,8 +51,8 @@ pub fn audit(state: &State, node: NodeId, run: &Run) -> Result<pb::AuditReport, 
         run.records.fetch_add(records as u64, Ordering::Relaxed);
         !run.stopped.load(Ordering::Relaxed)
     };
-    let Reread { applied, ledger, same, different } = state.reread(&goes_on)?.ok_or(Ended::Stopped)?;
-    let audit = ledger::audit(&ledger);
+    let Reread { applied, mut ledger, same, different } = state.reread(&goes_on)?.ok_or(Ended::Stopped)?;
+    let audit = state.audit(&mut ledger, &goes_on)?.ok_or(Ended::Stopped)?;
     let findings = |number: u8| {
         audit.findings.iter().filter(|finding| finding.invariant.number() == number).count() as u64
     };
@@ -96,7 +95,7 @@ pub fn audit(state: &State, node: NodeId, run: &Run) -> Result<pb::AuditReport, 
 /// not read. Fails if the directory is in use, is not a node's, or cannot be read.
 pub fn audit_stopped(dir: &Path, run: &Run) -> Result<pb::AuditReport, Ended> {
     let data_dir = DataDir::open(dir)?;
-    let state = State::open(dir, StateSettings { cluster: data_dir.cluster(), ..Default::default() })?;
+    let state = State::open(dir, StateSettings { cluster: data_dir.cluster(), ..StateSettings::offline() })?;
     let report = audit(&state, data_dir.node, run);
     state.close();
     report

@@ -6,7 +6,7 @@
 //!
 //! # From a backup
 //!
-//! A folder of backups has two kinds of files. A backup is the whole state at one log index. An archive
+//! A folder of backups has two kinds of files. A backup is the whole state at one log index, or the changes since such a one. An archive
 //! has the log entries from one index to another:
 //!
 //! ```text
@@ -53,7 +53,7 @@ use crate::raft::log::{LogSettings, LogStore};
 use crate::raft::types::founding;
 use crate::raft::{Member, NodeId};
 use crate::state::backup::{
-    ArchiveHead, BackupHead, archive_head, backup_head, entries, load, load_snapshot,
+    ArchiveHead, BackupHead, archive_head, backup_head, entries, load, load_snapshot, without_base,
 };
 use crate::state::{Entry, LogId, State, StateSettings, covered, files, newest_snapshot};
 use crate::wire;
@@ -63,6 +63,8 @@ use std::path::{Path, PathBuf};
 
 /// The file extension of backups.
 pub const BACKUP: &str = ".backup";
+/// The file extension of the changes since a backup.
+pub const CHANGES: &str = ".changes";
 /// The file extension of log archives.
 pub const ARCHIVE: &str = ".log";
 /// The most log entries of a cluster per millisecond. Each entry takes a sync, so no cluster writes more.
@@ -150,7 +152,7 @@ impl Folder {
     fn gather(path: &Path, archive_head: fn(&Path) -> Result<ArchiveHead, Fault>) -> Result<Folder, Fault> {
         let mut folder = Folder::default();
         for (name, path) in files::list(path)? {
-            let read = if name.ends_with(BACKUP) {
+            let read = if name.ends_with(BACKUP) || name.ends_with(CHANGES) {
                 backup_head(&path).map(|head| folder.backups.push((path, head)))
             } else if name.ends_with(ARCHIVE) {
                 archive_head(&path).map(|head| folder.archives.push((path, head)))
@@ -159,6 +161,11 @@ impl Folder {
             };
             folder.damaged.extend(read.err());
         }
+        let all = folder.backups.clone();
+        let has_base =
+            |head: &BackupHead| head.base.is_none() || all.iter().any(|(_, other)| other.is_base_of(head));
+        let alone = folder.backups.extract_if(.., |(_, head)| !has_base(head));
+        folder.damaged.extend(alone.map(|(path, head)| without_base(&path, &head)));
         folder.backups.sort_by_cached_key(|(_, head)| (head.cluster.clone(), head.index));
         folder.archives.sort_by_cached_key(|(_, head)| (head.cluster.clone(), head.from, head.until));
         Ok(folder)
@@ -221,7 +228,7 @@ impl Folder {
 /// written.
 pub fn rebuild(source: &Source, dir: &Path) -> Result<State, Fault> {
     let BackupHead { term, node, index, .. } = load(&source.path, dir)?;
-    let state = State::open(dir, StateSettings::default())?;
+    let state = State::open(dir, StateSettings::offline())?;
     let mut reached = index;
     for (path, head) in &source.archives {
         entries(path, |index, bytes| {
@@ -274,7 +281,7 @@ pub fn create<E: From<Fault>>(
     fill: impl FnOnce(&State) -> Result<LogId, E>,
 ) -> Result<Founded, E> {
     let data_dir = DataDir::reserve(&founder.data_dir, founder.node)?;
-    let state = State::open(&data_dir.path, StateSettings::default())?;
+    let state = State::open(&data_dir.path, StateSettings::offline())?;
     let founded = fill(&state).and_then(|last| Ok(found(founder, &data_dir, state, last)?));
     founded.inspect_err(|_| clear(&data_dir.path))
 }
@@ -411,7 +418,7 @@ fn recovered(
     let (history, journal) = (old.join("journal"), new.join("journal"));
     copy_files(&history, &journal)?;
     files::sync_tree(&journal)?;
-    let state = State::open(new, StateSettings::default()).map_err(|fault| match fault {
+    let state = State::open(new, StateSettings::offline()).map_err(|fault| match fault {
         Fault::Corrupt { place, what, .. } => {
             let history = history.display();
             let hint = format!(

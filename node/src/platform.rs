@@ -44,8 +44,8 @@ pub trait Table: Send + Sync {
     fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, Fault>;
     /// Makes changes. They are durable after the next sync.
     fn change(&self, changes: Vec<TableChange>) -> Result<(), Fault>;
-    /// Passes on all rows before a key, in the order of their keys.
-    fn each(&self, until: &[u8], take: EachRow<'_>) -> Result<(), Fault>;
+    /// Passes on all rows with `from <= key < until`, in the order of their keys.
+    fn each(&self, from: &[u8], until: &[u8], take: EachRow<'_>) -> Result<(), Fault>;
     /// Makes all changes durable.
     fn sync(&self) -> Result<(), Fault>;
 }

@@ -37,18 +37,20 @@ const MANY: u64 = 2_000;
 
 /// Places that crashes must hit. Each is synced or written to in every script, or in every
 /// installation.
-const PLACES: [&str; 14] = [
+const PLACES: [&str; 16] = [
     "VERSION",
     "VOTE",
     "log",
     "journal",
     "sm/parts",
+    "sm/pages",
     "sm/index",
     "sm/CURRENT",
     "snap",
     "snap/part",
     "snap, installing",
     "sm/parts, installing",
+    "sm/pages, installing",
     "sm/index, installing",
     "sm/CURRENT, installing",
     "journal, installing",
@@ -365,7 +367,9 @@ fn a_flipped_bit_of_any_file_is_reported_repaired_or_harmless() {
             counts.told, counts.repaired, counts.harmless
         );
     }
-    for kind in ["log", "journal", "snap", "sm/parts", "sm/index", "sm/CURRENT", "VERSION", "VOTE"] {
+    for kind in
+        ["log", "journal", "snap", "sm/parts", "sm/pages", "sm/index", "sm/CURRENT", "VERSION", "VOTE"]
+    {
         let counts = all.get(kind).copied().unwrap_or_default();
         assert!(counts.told + counts.repaired > 0, "no flip in {kind} was noticed: {counts:?}");
     }

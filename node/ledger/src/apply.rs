@@ -1,9 +1,11 @@
 //! Applies log entries to the state. Nothing else changes it.
 
+mod ahead;
+
 use crate::codec;
 use crate::decision::{Answer, Outcome, Refusal};
 use crate::limits::ENTRY_TRANSACTIONS_MAX;
-use crate::rules::{ANY_BODY, AuthoriseSpend, Call, RuleResult, Settle, Transaction, ensure, hint};
+use crate::rules::{ANY_BODY, Call, RuleResult, Transaction, ensure, hint};
 use crate::stamp::At;
 use crate::state::{RequestRecord, State};
 use alloc::boxed::Box;
@@ -16,7 +18,7 @@ use alloc::vec::Vec;
 /// If the entry holds more than [`ENTRY_TRANSACTIONS_MAX`] transactions.
 pub fn apply(state: &mut State, at: At, transactions: &[Transaction]) -> Vec<Answer> {
     assert!(transactions.len() <= ENTRY_TRANSACTIONS_MAX, "an entry of {} transactions", transactions.len());
-    read_ahead(state, transactions);
+    ahead::read(state, transactions);
     state.open(at);
     let mut answers = Vec::with_capacity(transactions.len());
     for (offset, transaction) in transactions.iter().enumerate() {
@@ -25,29 +27,6 @@ pub fn apply(state: &mut State, at: At, transactions: &[Transaction]) -> Vec<Ans
     }
     state.close();
     answers
-}
-
-/// Reads most of the records that an entry needs, before the first decision. It decides nothing. The
-/// processor fetches these records from memory in parallel, and the storage reads the others side by side.
-/// Without this, each decision would wait for its own.
-fn read_ahead(state: &mut State, transactions: &[Transaction]) {
-    let mut seen = 0;
-    for transaction in transactions {
-        seen += usize::from(state.requests.get((transaction.request, transaction.caller)).is_some());
-    }
-    let spends = transactions.iter().filter_map(|transaction| match &transaction.call {
-        Call::Settle(Settle(spend)) | Call::AuthoriseSpend(AuthoriseSpend(spend)) => Some(spend),
-        _ => None,
-    });
-    state.institutions.read_ahead(spends.clone().map(|spend| spend.institution));
-    let persons = state.persons.read_ahead(spends.map(|spend| spend.beneficiary));
-    let donors = persons.iter().flat_map(|person| &state.persons[*person].donors);
-    let relations: Vec<_> = donors.copied().take(2 * transactions.len()).collect();
-    state.relations.read_numbers(&relations);
-    let donors: Vec<_> = relations.iter().map(|relation| state.relations[*relation].donor).collect();
-    state.persons.read_numbers(&donors);
-    seen += donors.iter().filter(|donor| state.persons[**donor].wallet_active).count();
-    core::hint::black_box(seen);
 }
 
 /// Returns the outcome that a transaction would have now (预结算). Nothing changes, and nothing is

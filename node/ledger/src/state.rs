@@ -2,7 +2,7 @@
 //!
 //! A [`Table`] gives each record a number when it is added, and finds it by a hash of its key.
 //! Records refer to each other by number, which saves memory and time. A [`Map`] keeps its records
-//! in the order of their keys, and can remove them.
+//! in the order of their keys, and can remove them. A [`Shelf`] is a map whose records may leave memory.
 //!
 //! ```
 //! use ledger::{Person, State};
@@ -21,7 +21,7 @@
 //! * A checkpoint writes only the [`Part`]s that have changed. [`State::begin_image`] fixes the
 //!   moment, and entries can be applied while [`State::take_image`] returns the parts.
 //!
-//! The macro `state!` below lists all tables. Those under `derived` are indexes. They can be rebuilt from
+//! The call of `state!` below lists all tables. Those under `derived` are indexes. They can be rebuilt from
 //! the records, so their keys are no parts. A node stores them beside the parts ([`State::take_keys`]). With
 //! them, [`State::take_over`] needs few parts at a start, and rules read the others from [`Storage`] when they need them.
 
@@ -40,14 +40,16 @@ mod person;
 mod relation;
 mod requests;
 mod scheme;
+mod shelf;
 mod storage;
 mod table;
+mod tables;
 mod undo;
 
-use derive::Known;
 use scheme::in_force;
 
 pub use case::{CaseRecord, CaseState, PortabilityRecord};
+pub(crate) use derive::Indexed;
 pub(crate) use keys::Keys;
 pub use map::Map;
 pub(crate) use months::within;
@@ -66,8 +68,9 @@ pub use scheme::{
     AreaRecord, CalendarRecord, InstitutionRecord, LedgerRecord, PastRecord, ProvinceRecord, Suspension,
     TariffRecord,
 };
+pub use shelf::Shelf;
 use storage::Evict;
-pub use storage::{ALIKE, EVICTIONS, FIRST_SET, HASHED, KeyChange, Storage, StoredKey};
+pub use storage::{ALIKE, EVICTIONS, HASHED, KeyChange, Storage, StoredKey};
 pub use table::{Key, Table};
 use undo::Undo;
 
@@ -103,233 +106,9 @@ pub type ObligationNo = RecordNo<[ObligationRecord; Use::ALL.len()]>;
 pub type CaseNo = RecordNo<CaseRecord>;
 
 /// The number of the ledger's own record in the names of parts.
-const OWN: u8 = 1;
+pub const OWN: u8 = 1;
 
-macro_rules! state {
-    (
-        kept { $($(#[$kept_doc:meta])* $number:literal $kept:ident: $kept_kind:ty,)* }
-        derived { $($(#[$derived_doc:meta])* $set:literal $derived:ident: $derived_kind:ty,)* }
-    ) => {
-        /// The whole state.
-        #[derive(Clone, Debug)]
-        pub struct State {
-            /// The ledger's own record, or none before genesis.
-            pub ledger: Option<LedgerRecord>,
-            /// Facts that are needed after ledger time was set back.
-            pub past: PastRecord,
-            /// The parameters by effective date. If two have the same date, the later
-            /// one in the list counts.
-            pub policies: Vec<(Stamp, Policy)>,
-            /// Ledger time of the current entry.
-            pub now: Stamp,
-            /// The leader's clock at the current entry.
-            pub stamp: Stamp,
-            /// The calendar month of `now`, to which payments and refunds are booked.
-            pub month: Month,
-            /// The position of the current transaction.
-            pub position: Position,
-            /// The request id of the current transaction.
-            pub request: RequestId,
-            /// The hash of all changes since genesis. It is the same on every node at
-            /// the same index.
-            pub root: [u8; 32],
-            /// The parameters in force.
-            pub policy: Policy,
-            /// Scratch space for encoding.
-            pub(crate) buffer: Vec<u8>,
-            /// The first part of an image that is being taken.
-            image: Option<Part>,
-            /// True until an image that has begun is stored.
-            is_imaged: bool,
-            $($(#[$kept_doc])* pub $kept: $kept_kind,)*
-            $($(#[$derived_doc])* pub(crate) $derived: $derived_kind,)*
-        }
-
-        impl Default for State {
-            fn default() -> State {
-                State::new()
-            }
-        }
-
-        impl State {
-            /// The numbers of all tables. The names of their parts begin with them.
-            pub const TABLES: &[u8] = &[OWN, $($number,)*];
-
-            /// A state before genesis.
-            pub fn new() -> State {
-                let now = Stamp(0);
-                State {
-                    ledger: None,
-                    past: PastRecord::default(),
-                    policies: Vec::new(),
-                    now,
-                    stamp: now,
-                    month: now.month(),
-                    position: Position { index: 0, offset: 0 },
-                    request: RequestId([0; 16]),
-                    root: [0; 32],
-                    policy: Policy::default(),
-                    buffer: Vec::new(),
-                    image: None,
-                    is_imaged: false,
-                    $($kept: <$kept_kind>::default(),)*
-                    $($derived: <$derived_kind>::default(),)*
-                }
-            }
-
-            fn begin(&mut self, keeps_old: bool) {
-                $(self.$kept.begin(keeps_old);)*
-                $(self.$derived.begin(keeps_old);)*
-            }
-
-            /// Undoes the changes of a forecast.
-            fn undo(&mut self) {
-                $(self.$kept.undo();)*
-                $(self.$derived.undo();)*
-            }
-
-            /// Rebuilds the indexes, and tells for each if it was correct.
-            pub(crate) fn compare_derived(&self) -> Vec<(&'static str, bool)> {
-                let mut again = State { $($derived: <$derived_kind>::default(),)* ..self.clone() };
-                again.derive(Known::default()).expect("offers name their relations");
-                alloc::vec![$((stringify!($derived), again.$derived == self.$derived),)*]
-            }
-
-            /// Begins an image of the present state. It has the parts that have changed
-            /// since the last image, or all of them. The newest part of each name is
-            /// enough to rebuild the state.
-            pub fn begin_image(&mut self, all: bool) {
-                let own = (&self.ledger, &self.past, &self.policies, self.position, self.root);
-                self.image = Some(Part::record(OWN, (), Some(own), true));
-                self.is_imaged = true;
-                $(self.$kept.begin_image($number, all);)*
-                self.begin_keys();
-            }
-
-            /// Returns about so many parts of the image, and none at its end. Entries
-            /// may be applied between two calls. They do not change the image.
-            pub fn take_image(&mut self, most: usize) -> Vec<Part> {
-                let mut parts: Vec<Part> = self.image.take().into_iter().collect();
-                $(self.$kept.take_image($number, most, &mut parts);)*
-                parts
-            }
-
-            /// All parts, whether they have changed or not.
-            pub fn parts(&self) -> Vec<Part> {
-                let own = (&self.ledger, &self.past, &self.policies, self.position, self.root);
-                let mut parts = alloc::vec![Part::record(OWN, (), Some(own), true)];
-                $(self.$kept.parts($number, &mut parts);)*
-                parts
-            }
-
-            /// Begins an image of the keys alone, while a state is loaded.
-            pub fn begin_keys(&mut self) {
-                $(self.$kept.begin_keys();)*
-                $(self.$derived.begin_keys();)*
-            }
-
-            /// Returns up to so many key changes of the image, and none at its end.
-            /// Entries may be applied between two calls.
-            pub fn take_keys(&mut self, most: usize) -> Vec<KeyChange> {
-                let mut keys = Vec::new();
-                $(self.$kept.take_keys($number, most, &mut keys);)*
-                $(self.$derived.take_keys($set, most, &mut keys);)*
-                keys
-            }
-
-            /// Notes that the parts and keys of the last image are stored.
-            pub fn image_stored(&mut self) {
-                self.is_imaged = false;
-                $(self.$kept.keys_stored();)*
-                $(self.$derived.keys_stored();)*
-            }
-
-            /// A state before genesis whose records may leave memory.
-            pub fn stored_in(storage: &Arc<dyn Storage>) -> State {
-                let mut state = State::new();
-                $(state.$kept.store_in(storage, $number);)*
-                $(state.$derived.store_in(storage, $set);)*
-                state
-            }
-
-            /// The size in bytes of the records that may leave memory, and of the
-            /// indexes. Lists inside records do not count.
-            pub fn resident_bytes(&self) -> usize {
-                let kept: usize = [$(self.$kept.resident_bytes(),)*].iter().sum();
-                let derived: usize = [$(self.$derived.resident_bytes(),)*].iter().sum();
-                kept + derived
-            }
-
-            /// Removes records from memory that were not used lately. Each call looks
-            /// at a part of them, and [`EVICTIONS`] calls look at all. Nothing is
-            /// removed until an image that has begun is stored.
-            pub fn evict(&mut self) {
-                if !self.is_imaged {
-                    $(self.$kept.evict();)*
-                }
-            }
-
-            /// Says that there is room for more records than are used.
-            pub fn relax(&mut self) {
-                $(self.$kept.relax();)*
-            }
-
-            /// True if [`State::take_over`] needs only the last part of this table.
-            pub fn opens(table: u8) -> bool {
-                match table {
-                    $($number => <$kept_kind as Evict>::OPENS,)*
-                    _ => false,
-                }
-            }
-
-            /// Takes over a whole table that is stored. The last part is given.
-            /// [`State::loaded`] must follow the last table.
-            ///
-            /// # Errors
-            /// The part is damaged, or the table must be loaded.
-            pub fn take_over(&mut self, name: &[u8], value: &[u8]) -> Result<(), DecodeError> {
-                let (table, name) = name.split_first().ok_or(DecodeError::Layout)?;
-                match *table {
-                    $($number => self.$kept.open(name, value),)*
-                    _ => Err(DecodeError::Layout),
-                }
-            }
-
-            /// Loads a stored part, and returns the number of its records. Parts must
-            /// come in the order of their names. [`State::loaded`] must follow the last
-            /// one.
-            ///
-            /// # Errors
-            /// The part is damaged or out of order.
-            pub fn load(&mut self, name: &[u8], value: &[u8]) -> Result<usize, DecodeError> {
-                let (table, name) = name.split_first().ok_or(DecodeError::Layout)?;
-                let known = self.known();
-                let loaded = match *table {
-                    OWN if name.is_empty() => {
-                        let own = codec::decode(value)?;
-                        (self.ledger, self.past, self.policies, self.position, self.root) = own;
-                        Ok(1)
-                    }
-                    $($number => self.$kept.load(name, value),)*
-                    _ => Err(DecodeError::Layout),
-                }?;
-                self.derive(known)?;
-                Ok(loaded)
-            }
-
-            /// Appends the bytes of all records that the last entry has changed, table by table.
-            pub(crate) fn write_changes(&mut self, out: &mut Vec<u8>) {
-                codec::append(&(&self.ledger, &self.past, &self.policies), out);
-                $(
-                    out.push($number);
-                    self.$kept.write_changes(out);
-                )*
-            }
-        }
-    };
-}
-
-state! {
+tables::state! {
     // A number is never reused.
     kept {
         /// Provinces of the scheme.
@@ -353,7 +132,7 @@ state! {
         /// Holds of authorised spending.
         18 holds: Table<HoldId, HoldRecord>,
         /// The payment for a person's premium of a year. There is none if it was refunded in full.
-        20 premiums: Map<(PersonNo, Premium, u16), PaymentNo>,
+        20 premiums: Shelf<(PersonNo, Premium, u16), PaymentNo>,
         /// Refunds, and undone refunds.
         21 refunds: Table<RefundId, RefundRecord>,
         /// Transfers to another province.
@@ -365,7 +144,7 @@ state! {
         /// Months that are closed or being closed.
         27 periods: Map<Month, PeriodRecord>,
         /// Clearing lines: the debt of a payer's area to a payee's area for a closed month.
-        28 lines: Map<(Month, Area, Area), ClearingRecord>,
+        28 lines: Shelf<(Month, Area, Area), ClearingRecord>,
         /// Provinces' prepayment funds.
         29 funds: Map<Province, PrepaymentRecord>,
         /// Money that donors of one province paid for beneficiaries of another, for the statistics.
@@ -410,37 +189,35 @@ state! {
 }
 
 impl Key for Institution {}
-impl Key for (Institution, Reference) {}
 impl Key for Person {}
 impl Key for (Month, Area, Area) {}
 impl Key for (Month, Province, Province, Scope, Use) {}
 
+impl Key for (Institution, Reference) {
+    const LISTS: usize = 64;
+}
+
 impl Key for Position {
-    const ASCENDS: bool = true;
+    const POSITION: Option<fn(Position) -> Position> = Some(|position| position);
 }
 
-impl Key for RelationId {
-    const ASCENDS: bool = true;
+/// Ids that are positions in the log, with the usual size of the lists in their records.
+macro_rules! positions {
+    ($($id:ty: $lists:literal,)*) => {$(
+        impl Key for $id {
+            const POSITION: Option<fn($id) -> Position> = Some(|id| id.0);
+            const LISTS: usize = $lists;
+        }
+    )*};
 }
 
-impl Key for OfferId {
-    const ASCENDS: bool = true;
-}
-
-impl Key for HoldId {
-    const ASCENDS: bool = true;
-}
-
-impl Key for CaseId {
-    const ASCENDS: bool = true;
-}
-
-impl Key for PaymentId {
-    const ASCENDS: bool = true;
-}
-
-impl Key for RefundId {
-    const ASCENDS: bool = true;
+positions! {
+    RelationId: 0,
+    OfferId: 0,
+    HoldId: 160,
+    CaseId: 0,
+    PaymentId: 160,
+    RefundId: 64,
 }
 
 impl State {

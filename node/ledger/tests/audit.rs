@@ -294,7 +294,7 @@ fn a_closed_month_that_changed_is_found() {
 fn a_record_that_is_gone_is_found() {
     macro_rules! gone {
         ($($table:ident: $invariant:ident,)*) => {$(
-            let key = *SOUND.state.$table.iter().next().expect("a record").0;
+            let key = SOUND.state.$table.iter().next().expect("a record").0.to_owned();
             damage($invariant, |state| state.$table.remove(key));
         )*};
     }

@@ -99,7 +99,7 @@ fn all_bytes() -> String {
     for (name, bytes) in calls.into_iter().chain(events).chain(later()) {
         line(format!("later {name} {}", hex(&bytes)));
     }
-    line(format!("official case number {}", hex(&encode(&FileNumber::new(OFFICIAL).expect("a number")))));
+    line(format!("official FileNumber {}", hex(&encode(&FileNumber::new(OFFICIAL).expect("a number")))));
     out
 }
 

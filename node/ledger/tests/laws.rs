@@ -190,7 +190,8 @@ fn how_transactions_are_batched_changes_no_balance() {
             hold!(is.map(figures) == Some(figures(was)), "{id:?} differs");
         }
         hold!(alone.obligations.iter().eq(state.obligations.iter()), "the obligations differ");
-        hold!(alone.lines == state.lines, "the lines differ");
+        let lines = |state: &ledger::State| state.lines.iter().collect::<BTreeMap<_, _>>();
+        hold!(lines(&alone) == lines(state), "the lines differ");
         hold!(alone.funds == state.funds, "the funds differ");
         hold!(alone.tallies.iter().eq(state.tallies.iter()), "the tallies differ");
         Ok(())

@@ -51,7 +51,8 @@ fn live(dir: &Path, folder: &Path) -> BTreeMap<u64, String> {
         digests.insert(index, hex(&state.applied().digest));
         if index == 3 || index == 10 {
             let snapshot = state.build_snapshot().expect("a snapshot");
-            let mut backup = Outgoing::open(&snapshot, CLUSTER.into(), NODE, Stamp(index)).expect("a backup");
+            let mut backup =
+                Outgoing::open(&snapshot, None, CLUSTER.into(), NODE, Stamp(index)).expect("a backup");
             let (length, mut bytes) = (backup.bytes(), Vec::new());
             while let Some(piece) = backup.piece().expect("read") {
                 bytes.extend(piece);

@@ -4,12 +4,12 @@
 //! arrived, and so do the log entries that the node needs next. Nothing waits for a node that takes nothing.
 
 use super::types::NodeId;
-use crate::state::Snapshot;
+use crate::fault::Fault;
+use crate::state::{Parts, Snapshot};
 use parking_lot::Mutex;
 use std::collections::HashMap;
 use std::fs::File;
-use std::io;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 use tokio::time::Instant;
 
@@ -20,7 +20,24 @@ const PATIENCE: (Duration, Duration) = (Duration::from_secs(10), Duration::from_
 #[derive(Debug)]
 pub(super) struct Parcel {
     pub snapshot: Snapshot,
+    /// The whole snapshot, or the list of its pages.
     pub file: File,
+    pub bytes: u64,
+    /// The parts, if the receiver asks for them.
+    pub parts: Option<Arc<Parts>>,
+}
+
+impl Parcel {
+    /// Opens a snapshot for a node that collects its parts, or for one that needs it in one file.
+    pub(super) fn open(snapshot: Snapshot, by_parts: bool) -> Result<Parcel, Fault> {
+        let (path, parts) = match by_parts {
+            true => snapshot.by_parts().map(|(list, parts)| (list, Some(parts)))?,
+            false => (snapshot.in_one_file()?.path, None),
+        };
+        let file = File::open(&path).map_err(|e| Fault::io("open file", &path, e))?;
+        let bytes = file.metadata().map_err(|e| Fault::io("look at file", &path, e))?.len();
+        Ok(Parcel { snapshot, file, bytes, parts })
+    }
 }
 
 /// The part of the log and the snapshot that a node is receiving.
@@ -42,12 +59,16 @@ impl Delivery {
 
 /// All nodes that are receiving something.
 #[derive(Debug, Default)]
-pub struct Deliveries(Mutex<HashMap<NodeId, Delivery>>);
+pub struct Deliveries {
+    all: Mutex<HashMap<NodeId, Delivery>>,
+    /// The snapshots that somebody still sends, even if nothing waits for their receivers.
+    open: Mutex<Vec<Weak<Parcel>>>,
+}
 
 impl Deliveries {
     /// Records that a node has the log up to an entry.
     pub(super) fn entries(&self, to: NodeId, has: u64) {
-        let mut all = self.0.lock();
+        let mut all = self.all.lock();
         // Heartbeats go on while a node takes a snapshot.
         let waits = all.get(&to).is_some_and(|known| known.snapshot.is_some() && has < known.has);
         if !waits {
@@ -57,32 +78,45 @@ impl Deliveries {
 
     /// Records that a node still takes its snapshot.
     pub(super) fn goes_on(&self, to: NodeId) {
-        if let Some(delivery) = self.0.lock().get_mut(&to) {
+        if let Some(delivery) = self.all.lock().get_mut(&to) {
             delivery.at = Instant::now();
         }
     }
 
     /// Lets nothing wait any more.
     pub(super) fn give_up(&self) {
-        self.0.lock().clear();
+        self.all.lock().clear();
     }
 
-    /// Records that a node takes a snapshot. Fails if its file is gone.
-    pub(super) fn snapshot(&self, to: NodeId, snapshot: &Snapshot) -> io::Result<Arc<Parcel>> {
-        let mut all = self.0.lock();
-        let sent = all.values().filter_map(|delivery| delivery.snapshot.as_ref());
-        let parcel = match sent.into_iter().find(|parcel| parcel.snapshot.id == snapshot.id) {
-            Some(parcel) => parcel.clone(),
-            None => Arc::new(Parcel { snapshot: snapshot.clone(), file: File::open(&snapshot.path)? }),
-        };
-        let (has, at) = (snapshot.applied.index(), Instant::now());
-        all.insert(to, Delivery { has, snapshot: Some(parcel.clone()), at });
-        Ok(parcel)
+    fn parcels(&self) -> Vec<Arc<Parcel>> {
+        self.open.lock().iter().filter_map(Weak::upgrade).collect()
+    }
+
+    /// The snapshot with this id, if it is being sent in this way.
+    pub(super) fn parcel(&self, id: &str, by_parts: bool) -> Option<Arc<Parcel>> {
+        self.parcels()
+            .into_iter()
+            .find(|parcel| parcel.snapshot.id == id && parcel.parts.is_some() == by_parts)
+    }
+
+    /// The parts of the snapshots that are being sent, with their ids.
+    pub(crate) fn parts(&self) -> Vec<(String, Arc<Parts>)> {
+        let parcels = self.parcels().into_iter();
+        parcels.filter_map(|parcel| Some((parcel.snapshot.id.clone(), parcel.parts.clone()?))).collect()
+    }
+
+    /// Records that a node takes a snapshot.
+    pub(super) fn snapshot(&self, to: NodeId, parcel: &Arc<Parcel>) {
+        let (mut open, new) = (self.open.lock(), Arc::downgrade(parcel));
+        open.retain(|known| known.strong_count() > 0 && !known.ptr_eq(&new));
+        open.push(new);
+        let (has, at) = (parcel.snapshot.applied.index(), Instant::now());
+        self.all.lock().insert(to, Delivery { has, snapshot: Some(parcel.clone()), at });
     }
 
     /// The newest snapshot that is being sent.
     pub(super) fn sent_snapshot(&self) -> Option<Snapshot> {
-        let mut all = self.0.lock();
+        let mut all = self.all.lock();
         all.retain(|_, delivery| delivery.is_under_way());
         let sent = all.values().filter_map(|delivery| Some(&delivery.snapshot.as_ref()?.snapshot));
         sent.max_by_key(|snapshot| snapshot.applied.index()).cloned()
@@ -90,7 +124,7 @@ impl Deliveries {
 
     /// The last log entry that no receiving node needs. None if nobody receives anything.
     pub(super) fn unneeded(&self) -> Option<u64> {
-        let mut all = self.0.lock();
+        let mut all = self.all.lock();
         all.retain(|_, delivery| delivery.is_under_way());
         all.values().map(|delivery| delivery.has).min()
     }
@@ -108,17 +142,19 @@ mod tests {
             let path = folder.path().join(index.to_string());
             std::fs::write(&path, "a state").expect("written");
             let log = Some(LogId { term: 1, node: 1, index });
-            Snapshot { id: index.to_string(), applied: Applied { log, ..Applied::default() }, path, bytes: 7 }
+            let applied = Applied { log, ..Applied::default() };
+            let snapshot = Snapshot { id: index.to_string(), applied, path, bytes: 7 };
+            Arc::new(Parcel::open(snapshot, false).expect("its file is there"))
         };
         let deliveries = Deliveries::default();
         assert!(deliveries.sent_snapshot().is_none() && deliveries.unneeded().is_none());
         let first = snapshot(10);
-        deliveries.snapshot(2, &first).expect("its file is there");
-        std::fs::remove_file(&first.path).expect("a newer one replaces it");
+        deliveries.snapshot(2, &first);
+        std::fs::remove_file(&first.snapshot.path).expect("a newer one replaces it");
         for _ in 0..100 {
             tokio::time::advance(PATIENCE.1 / 2).await;
             let sent = deliveries.sent_snapshot().expect("it is being sent");
-            deliveries.snapshot(2, &sent).expect("it can still be read");
+            deliveries.snapshot(2, &deliveries.parcel(&sent.id, false).expect("it can still be read"));
             deliveries.entries(3, 25);
             deliveries.entries(2, 4);
             assert_eq!((sent.applied.index(), deliveries.unneeded()), (10, Some(10)));
@@ -126,8 +162,15 @@ mod tests {
         deliveries.entries(2, 12);
         assert!(deliveries.sent_snapshot().is_none(), "it has arrived");
         assert_eq!(deliveries.unneeded(), Some(12));
-        deliveries.snapshot(2, &snapshot(30)).expect("the next one");
+        deliveries.snapshot(2, &snapshot(30));
         tokio::time::advance(PATIENCE.1).await;
         assert!(deliveries.sent_snapshot().is_none() && deliveries.unneeded().is_none());
+        // A leader whose disk is nearly full keeps no log for anybody, but goes on sending.
+        let last = snapshot(40);
+        deliveries.snapshot(2, &last);
+        deliveries.give_up();
+        assert!(deliveries.unneeded().is_none() && deliveries.parcel("40", false).is_some());
+        drop(last);
+        assert!(deliveries.parcel("40", false).is_none());
     }
 }

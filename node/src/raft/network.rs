@@ -2,8 +2,9 @@
 //!
 //! Entries go through one long stream per follower, in messages that fit the speed of the line (see `window`).
 //! Heartbeats, votes and transfers of leadership are single calls on another connection, so that they never wait
-//! behind entries. Snapshots are sent in pieces. If a transfer breaks off, the next one continues it.
+//! behind entries. Of a snapshot, the list of its pages is sent in pieces, or all of it to a node with an older program. If a transfer breaks off, the next one continues it.
 
+use super::delivery::Parcel;
 use super::entry_stream::{replies, requests};
 use super::log::LogStore;
 use super::message::write_append;
@@ -145,22 +146,41 @@ impl PeerNetwork {
         Ok(given.into())
     }
 
+    /// The file that the peer takes of a snapshot, its name there, and the bytes of it that have arrived.
+    async fn parcel(&self, snapshot: &Snapshot) -> Result<(Arc<Parcel>, String, u64), RpcError> {
+        let offset_of = async |name: &str| {
+            let asked = proto::v1::SnapshotOffsetRequest { header: self.header(), snapshot: name.into() };
+            ask(SNAPSHOT_TIMEOUT, self.client(TrafficClass::Snapshot)?.snapshot_offset(asked)).await
+        };
+        // Each node has its own pages.
+        let mut name = format!("{}-{}", snapshot.id, self.pool.node());
+        let mut answer = offset_of(&name).await?;
+        let by_parts = answer.collects && snapshot.has_pages();
+        if !by_parts {
+            name.clone_from(&snapshot.id);
+            answer = offset_of(&name).await?;
+        }
+        let (known, snapshot) = (self.pool.deliveries.parcel(&snapshot.id, by_parts), snapshot.clone());
+        let open = move || known.map_or_else(|| Parcel::open(snapshot, by_parts).map(Arc::new), Ok);
+        let parcel =
+            platform::blocking(open).await.map_err(|e| failed(&e))?.map_err(|fault| failed(&fault))?;
+        Ok((parcel, name, answer.offset))
+    }
+
     async fn send_snapshot(
         &self,
         vote: Vote,
         snapshot: Snapshot,
     ) -> Result<SnapshotResponse<TypeConfig>, RpcError> {
-        // The snapshot refers to files of this node. Other nodes get one file.
-        let written = platform::blocking(move || snapshot.in_one_file()).await.map_err(|e| failed(&e))?;
-        let snapshot = written.map_err(|fault| failed(&fault))?;
+        let (parcel, name, offset) = self.parcel(&snapshot).await?;
+        self.pool.deliveries.snapshot(self.to, &parcel);
         let mut client = self.client(TrafficClass::Snapshot)?;
-        let name = snapshot.id.clone();
-        let asked = proto::v1::SnapshotOffsetRequest { header: self.header(), snapshot: name.clone() };
-        let offset = ask(SNAPSHOT_TIMEOUT, client.snapshot_offset(asked)).await?.offset;
-        let (header, total, term) = (self.header(), snapshot.bytes, vote.leader_id.term);
+        let (header, total, term) = (self.header(), parcel.bytes, vote.leader_id.term);
+        let mut members = Bytes::from(codec::encode(&self.pool.members()));
         let body = Bytes::from(codec::encode(&VoteBytes::from(&vote)));
         let (sender, pieces) = tokio::sync::mpsc::channel(4);
-        let parcel = self.pool.deliveries.snapshot(self.to, &snapshot).map_err(|error| failed(&error))?;
+        // The peer asks for parts until it has answered.
+        let _open = parcel.clone();
         let reading = async move {
             let mut at = offset.min(total);
             loop {
@@ -180,6 +200,7 @@ impl PeerNetwork {
                     crc32: crc32fast::hash(&chunk),
                     chunk: Bytes::from(chunk),
                     last: next == total,
+                    members: std::mem::take(&mut members),
                 };
                 let sent = tokio::time::timeout(SNAPSHOT_TIMEOUT, sender.send(piece)).await?;
                 // A closed channel means that the peer ended the call. The response says why.

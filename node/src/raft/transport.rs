@@ -151,7 +151,7 @@ pub struct ConnectionPool {
     /// Promises that peers made to this node.
     pub(super) promises: Promises,
     /// The snapshots and entries that other nodes are receiving from this node.
-    pub(super) deliveries: Deliveries,
+    pub(crate) deliveries: Deliveries,
     overrides: Mutex<HashMap<NodeId, AddressOverride>>,
     /// The source of the membership, once consensus has started.
     metrics: OnceLock<Metrics>,
@@ -233,6 +233,13 @@ impl ConnectionPool {
     /// A member's current entry in the membership, as far as this node knows.
     pub(crate) fn member(&self, node: NodeId) -> Option<Member> {
         self.metrics.get()?.borrow_watched().membership_config.get_node(&node).cloned()
+    }
+
+    /// All members with the addresses that are in use now.
+    pub(super) fn members(&self) -> Vec<(NodeId, Member)> {
+        let Some(metrics) = self.metrics.get() else { return Vec::new() };
+        let membership = metrics.borrow_watched().membership_config.clone();
+        membership.nodes().map(|(node, member)| (*node, self.resolve(*node, member))).collect()
     }
 
     /// Uses other addresses for a member until its entry in the membership changes.

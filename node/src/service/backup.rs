@@ -1,6 +1,6 @@
 //! Sends backups to operators: the ledger as a file, and the log entries behind it.
 
-use super::peer::check_room;
+use super::check_room;
 use crate::clock;
 use crate::fault::{Fault, hex};
 use crate::listener::{Budget, Origin, Share};
@@ -32,10 +32,11 @@ enum Sending {
     Open(Box<Outgoing>, Share),
 }
 
-/// Sends the state as a backup file.
+/// Sends the state as a backup file, or its changes since a log index.
 pub(super) fn send(
     shared: &Arc<Shared>,
     backups: &Budget,
+    since: Option<u64>,
     origin: Origin,
 ) -> Result<BoxStream<'static, Result<pb::BackupResponse, Status>>, Status> {
     let cluster = formed(shared)?;
@@ -45,7 +46,7 @@ pub(super) fn send(
     let (state, node) = (shared.state.clone(), shared.pool.node());
     // The work continues even if its client has gone, so it keeps the share of the budget.
     let open = move || {
-        let backup = Outgoing::open(&state.build_snapshot()?, cluster, node, clock::now())?;
+        let backup = Outgoing::open(&state.build_snapshot()?, since, cluster, node, clock::now())?;
         Ok::<_, Fault>((Box::new(backup), share))
     };
     let sending = Sending::Opening(async { Ok(platform::blocking(open).await??) }.boxed());

@@ -16,6 +16,7 @@ use crate::shared::Shared;
 use crate::state::Snapshot;
 use crate::wire;
 use futures::StreamExt;
+use futures::TryStreamExt;
 use futures::stream::BoxStream;
 use ledger::command::{KinshipScope, Policy};
 use ledger::rules::{ActivateRules, Genesis, RegisterProvince};
@@ -200,7 +201,18 @@ impl pb::cluster_server::Cluster for ClusterService {
 
     async fn backup(&self, request: Request<pb::BackupRequest>) -> Reply<Self::BackupStream> {
         let origin = Origin::of(request.extensions());
-        super::backup::send(&self.shared, &self.backups, origin).map(Response::new)
+        super::backup::send(&self.shared, &self.backups, None, origin).map(Response::new)
+    }
+
+    type BackupChangesStream = BoxStream<'static, Result<pb::BackupChangesResponse, Status>>;
+
+    async fn backup_changes(
+        &self,
+        request: Request<pb::BackupChangesRequest>,
+    ) -> Reply<Self::BackupChangesStream> {
+        let (origin, since) = (Origin::of(request.extensions()), request.get_ref().since);
+        let pieces = super::backup::send(&self.shared, &self.backups, Some(since), origin)?;
+        Ok(Response::new(Box::pin(pieces.map_ok(|piece| pb::BackupChangesResponse { backup: Some(piece) }))))
     }
 
     type ReadLogStream = BoxStream<'static, Result<pb::ReadLogResponse, Status>>;

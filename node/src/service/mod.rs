@@ -50,11 +50,13 @@ pub mod peer;
 mod prove;
 pub mod query;
 pub(crate) mod rest;
+mod room;
 pub(crate) mod serve;
 mod visibility;
 mod watch;
 
 pub(crate) use arrival::Arrival;
+use room::check_room;
 
 use crate::fault::Fault;
 use crate::listener::{Origin, Share};

@@ -1,30 +1,32 @@
 //! The service for other nodes: Raft's messages, forwarded transactions, read indexes, digests and snapshots.
 
-use super::{Arrival, Reply};
+mod collect;
+mod snapshots;
+
+use super::Reply;
 use crate::clock;
 use crate::identity::Identity;
 use crate::platform;
 use crate::promise_check;
 use crate::propose::ProposeError;
-use crate::raft::network::SNAPSHOT_TIMEOUT;
 use crate::seal::SealedTransactions;
 use crate::shared::Shared;
+use crate::state::Named;
 use bytes::Bytes;
 use futures::StreamExt;
 use futures::stream::BoxStream;
 use ledger::codec;
 use proto::status;
 use proto::v1::{self as pb, Reason};
+use snapshots::receive_path;
 use std::collections::HashSet;
-use std::io::{Seek, SeekFrom, Write};
-use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use tonic::{Request, Response, Status, Streaming};
 
-/// The most snapshots that are received at the same time: one from the leader, and one from the
-/// leader before it.
-const RECEIVING_MAX: usize = 2;
+/// The most names of parts in one message, and the most bytes of parts before the last one.
+const NAMES_MAX: usize = 1 << 14;
+const PARTS_BYTES_MAX: u32 = 4 << 20;
 
 /// The gRPC service `gongji.v1.Peer`.
 pub struct PeerService {
@@ -110,35 +112,6 @@ fn opened<T>(request: Request<T>) -> Result<(Identity, T), Status> {
     Ok((Identity::of(request.extensions())?, request.into_inner()))
 }
 
-/// The right of one stream to write a snapshot.
-struct SnapshotWriter {
-    receiving: Arc<parking_lot::Mutex<HashSet<String>>>,
-    snapshot: String,
-}
-
-impl SnapshotWriter {
-    /// Reserves a snapshot for this stream, and deletes unfinished snapshots that nobody sends any more.
-    fn take(service: &PeerService, snapshot: &str) -> Result<SnapshotWriter, Status> {
-        let mut receiving = service.receiving.lock();
-        if receiving.contains(snapshot) {
-            return Err(Status::already_exists("this snapshot is being received already"));
-        }
-        if receiving.len() >= RECEIVING_MAX {
-            return Err(status::status(Reason::Overloaded, "other snapshots are being received"));
-        }
-        receiving.insert(snapshot.to_string());
-        let state = &service.shared.state;
-        state.keep_received(&receiving.iter().map(|name| state.receive_path(name)).collect::<Vec<_>>());
-        Ok(SnapshotWriter { receiving: service.receiving.clone(), snapshot: snapshot.to_string() })
-    }
-}
-
-impl Drop for SnapshotWriter {
-    fn drop(&mut self) {
-        self.receiving.lock().remove(&self.snapshot);
-    }
-}
-
 #[tonic::async_trait]
 impl pb::peer_server::Peer for PeerService {
     async fn append(&self, request: Request<pb::AppendRequest>) -> Reply<pb::AppendResponse> {
@@ -212,7 +185,7 @@ impl pb::peer_server::Peer for PeerService {
         let header = Some(self.check(&identity, asked.header.as_ref())?);
         let path = receive_path(&self.shared, &asked.snapshot)?;
         let offset = std::fs::metadata(path).map_or(0, |found| found.len());
-        Ok(Response::new(pb::SnapshotOffsetResponse { header, offset }))
+        Ok(Response::new(pb::SnapshotOffsetResponse { header, offset, collects: true }))
     }
 
     async fn install_snapshot(
@@ -223,32 +196,32 @@ impl pb::peer_server::Peer for PeerService {
         let first =
             pieces.message().await?.ok_or_else(|| Status::invalid_argument("a snapshot without a piece"))?;
         let header = Some(self.check_promises(&identity, first.header.as_ref()).await?);
-        let path = receive_path(&self.shared, &first.snapshot)?;
-        let turn = SnapshotWriter::take(self, &first.snapshot)?;
-        let vote = first.body.clone();
-        let path = receive(first, &mut pieces, path, &self.shared.arrival).await?;
-        let shared = self.shared.clone();
-        // The sender may give up, which ends this call. But nobody else may write or delete the
-        // file before it is installed.
-        let installed = platform::spawn(async move {
-            let _turn = turn;
-            let state = shared.state.clone();
-            let verified = platform::blocking(move || {
-                let verified = state.received(&path);
-                if verified.is_err() {
-                    // The damaged file is deleted, so that the next transfer starts from the beginning.
-                    state.discard_received(&path);
-                }
-                verified
-            });
-            let verified = verified.await?;
-            let snapshot = verified.map_err(|fault| Status::data_loss(fault.to_string()))?;
-            let installed = shared.consensus.on_snapshot(&vote, snapshot).await;
-            shared.arrival.ended();
-            installed
-        });
-        let body = installed.await??;
+        let body = self.receive_snapshot(first, &mut pieces).await?;
         Ok(Response::new(pb::InstallSnapshotResponse { header, body: body.into() }))
+    }
+
+    async fn list_parts(&self, request: Request<pb::ListPartsRequest>) -> Reply<pb::ListPartsResponse> {
+        let (identity, asked) = opened(request)?;
+        let header = Some(self.check_member(&identity, asked.header.as_ref())?);
+        let sent = self.shared.pool.deliveries.parts().into_iter().find(|(id, _)| *id == asked.snapshot);
+        let (_, parts) = sent.ok_or_else(|| Status::not_found("this snapshot is not being sent"))?;
+        let names = platform::blocking(move || parts.names(&asked.from, &asked.until, NAMES_MAX)).await?;
+        let names = names.map_err(|fault| Status::data_loss(fault.to_string()))?;
+        Ok(Response::new(pb::ListPartsResponse { header, parts: codec::encode(&names).into() }))
+    }
+
+    async fn get_parts(&self, request: Request<pb::GetPartsRequest>) -> Reply<pb::GetPartsResponse> {
+        let (identity, asked) = opened(request)?;
+        let header = Some(self.check_member(&identity, asked.header.as_ref())?);
+        let mut wanted: Vec<Named> =
+            codec::decode(&asked.wanted).map_err(|error| status::bad_field("wanted", &error.to_string()))?;
+        wanted.truncate(NAMES_MAX);
+        let sent: Vec<_> = self.shared.pool.deliveries.parts().into_iter().map(|(_, parts)| parts).collect();
+        let (state, most) = (self.shared.state.clone(), asked.most_bytes.min(PARTS_BYTES_MAX) as usize);
+        let parts = platform::blocking(move || state.parts_for(&wanted, &sent, most)).await?;
+        let (parts, stored_bytes) =
+            (parts.into_iter().map(Bytes::from).collect(), self.shared.state.parts_bytes());
+        Ok(Response::new(pb::GetPartsResponse { header, parts, stored_bytes }))
     }
 
     async fn propose(&self, request: Request<pb::ProposeRequest>) -> Reply<pb::ProposeResponse> {
@@ -300,7 +273,8 @@ impl pb::peer_server::Peer for PeerService {
         Ok(Response::new(pb::NodeStatusResponse {
             removed: header.as_ref().is_some_and(|header| self.shared.was_removed(header.to)),
             log: Some(log),
-            membership: membership.into(),
+            // Nodes compare digests every two seconds. With 32 members, this would take a quarter of a thin line.
+            membership: if asked.digest_index == 0 { membership.into() } else { Bytes::new() },
             header,
             status,
             digest: digest.map(|digest| Bytes::copy_from_slice(&digest)).unwrap_or_default(),
@@ -335,122 +309,5 @@ impl pb::peer_server::Peer for PeerService {
         let header = Some(self.check_member(&identity, asked.header.as_ref())?);
         let ends = super::prove::tree_ends(&self.shared, asked.size, asked.signed).await?;
         Ok(Response::new(pb::GetTreeResponse { header, ..ends }))
-    }
-}
-
-/// Returns the file for a snapshot that is being received. Checks the name, because it comes from
-/// another node.
-fn receive_path(shared: &Shared, name: &str) -> Result<PathBuf, Status> {
-    let plain = !name.is_empty()
-        && name.len() <= 128
-        && name.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'-' || b == b'_');
-    if !plain {
-        return Err(status::bad_field("snapshot", "is not the name of a snapshot"));
-    }
-    Ok(shared.state.receive_path(name))
-}
-
-/// Checks that a snapshot leaves half of the free space, because the new state needs some, too.
-pub(super) fn check_room(path: &Path, total: u64, received: u64) -> Result<(), Status> {
-    let folder = path.parent().unwrap_or(path);
-    let disk = rustix::fs::statvfs(folder)
-        .map_err(|error| Status::internal(format!("get the free space of {}: {error}", folder.display())))?;
-    let free = disk.f_bavail.saturating_mul(disk.f_frsize);
-    if total.saturating_sub(received) > free / 2 {
-        tracing::warn!(total, free, folder = %folder.display(), "a snapshot is refused: too little free space");
-        return Err(status::status(Reason::Overloaded, "there is too little free space for this snapshot"));
-    }
-    Ok(())
-}
-
-/// Checks that a piece continues the file without a gap, and does not exceed the total size.
-fn check_piece(piece: &pb::InstallSnapshotRequest, total: u64, received: u64) -> Result<(), Status> {
-    if crc32fast::hash(&piece.chunk) != piece.crc32 {
-        return Err(Status::data_loss("a piece of the snapshot does not match its checksum"));
-    }
-    let end = piece.offset.checked_add(piece.chunk.len() as u64).filter(|end| *end <= total);
-    let Some(end) = end.filter(|_| piece.total_bytes == total && piece.offset <= received) else {
-        return Err(status::bad_field("offset", "leaves a gap in the snapshot"));
-    };
-    if piece.last && end != total {
-        return Err(status::bad_field("last", "the snapshot is incomplete"));
-    }
-    Ok(())
-}
-
-/// Writes the pieces to a file. Returns the complete, synced file.
-async fn receive(
-    first: pb::InstallSnapshotRequest,
-    pieces: &mut Streaming<pb::InstallSnapshotRequest>,
-    path: PathBuf,
-    arrival: &Arrival,
-) -> Result<PathBuf, Status> {
-    let disk = |error: std::io::Error| Status::internal(format!("write a received snapshot: {error}"));
-    let mut file =
-        std::fs::OpenOptions::new().create(true).truncate(false).write(true).open(&path).map_err(disk)?;
-    let (total, mut piece) = (first.total_bytes, first);
-    let mut received = file.metadata().map_err(disk)?.len();
-    check_room(&path, total, received)?;
-    loop {
-        check_piece(&piece, total, received)?;
-        let (at, last) = (piece.offset, piece.last);
-        received = received.max(at + piece.chunk.len() as u64);
-        arrival.reached(received, total);
-        let chunk = piece.chunk;
-        let place = path.clone();
-        let written = platform::blocking(move || {
-            file.seek(SeekFrom::Start(at))?;
-            file.write_all(&chunk)?;
-            if last {
-                file.set_len(total)?;
-                platform::sync_all(&file, &place)?;
-            }
-            Ok::<_, std::io::Error>(file)
-        });
-        file = written.await?.map_err(disk)?;
-        if last {
-            return Ok(path);
-        }
-        let next = tokio::time::timeout(SNAPSHOT_TIMEOUT, pieces.message()).await;
-        let next = next.map_err(|_| Status::aborted("the next piece of the snapshot did not arrive"))??;
-        piece = next.ok_or_else(|| Status::aborted("the snapshot ended early"))?;
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn pieces_leave_no_hole_and_stay_within_the_whole() {
-        let piece = |offset: u64, length: usize, last: bool| {
-            let chunk = Bytes::from(vec![7; length]);
-            let crc32 = crc32fast::hash(&chunk);
-            pb::InstallSnapshotRequest { offset, chunk, crc32, last, total_bytes: 100, ..Default::default() }
-        };
-        for (offset, length, last, good) in [
-            (0, 50, false, true),
-            (50, 50, true, true),
-            (100, 0, true, true),
-            (51, 10, false, false),
-            (500 << 30, 10, false, false),
-            (u64::MAX, 10, false, false),
-            (50, 51, false, false),
-            (50, 49, true, false),
-        ] {
-            let received = if offset == 100 { 100 } else { 50 };
-            let checked = check_piece(&piece(offset, length, last), 100, received);
-            assert_eq!(checked.is_ok(), good, "{offset} {length} {last}: {checked:?}");
-        }
-        assert!(check_piece(&piece(0, 50, false), 99, 50).is_err(), "another total than at first");
-    }
-
-    #[test]
-    fn a_snapshot_that_would_fill_the_disk_is_refused() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let path = folder.path().join("a.part");
-        assert!(check_room(&path, 1, 0).is_ok());
-        let refused = check_room(&path, u64::MAX, 1).expect_err("no disk is so large");
-        assert_eq!(status::reason_of(&refused), Some(Reason::Overloaded));
     }
 }

@@ -19,6 +19,8 @@ use std::path::{Path, PathBuf};
 const BLOCK: usize = 256 << 10;
 /// The largest block. It has one value of 16 MiB after other records.
 const BLOCK_MAX: usize = (17 << 20) + BLOCK;
+/// The bytes of a block before its records.
+const BLOCK_HEAD: usize = 13;
 const HEAD_MAX: usize = 1 << 20;
 const BLOCK_TAG: u8 = 1;
 const FOOT_TAG: u8 = 2;
@@ -80,6 +82,16 @@ impl BlockWriter {
         };
         writer.put(&front(magic, head))?;
         Ok(writer)
+    }
+
+    /// The size of the file so far, if it is not compressed.
+    pub(crate) fn position(&self) -> u64 {
+        self.bytes + (BLOCK_HEAD + self.block.len()) as u64
+    }
+
+    /// The position of the next record's value in a file that is not compressed, if it has this key.
+    pub(crate) fn place_of_next(&self, key: &[u8]) -> u64 {
+        self.position() + (2 + key.len() + 1 + 4) as u64
     }
 
     /// Appends a record. Without a value, it marks the key as removed.

@@ -2,6 +2,8 @@
 
 use crate::fault::Fault;
 use crate::platform::{self, Worker};
+use crate::state::keys::Runs;
+use crate::state::parts::Parts;
 use crate::state::poison::Poison;
 use crate::state::store::Store;
 use ledger::state::{PartName, Storage, StoredKey};
@@ -16,36 +18,81 @@ const FEW: usize = 4;
 /// Reads records that are not in memory, and keys.
 pub(crate) struct Disk {
     pub(crate) store: Arc<Store>,
-    pub(crate) poison: Arc<Poison>,
+    poison: Arc<Poison>,
+    /// The checkpoint that is read, unless it is always the last one.
+    fixed: Option<(Arc<Parts>, Runs)>,
 }
 
 impl Disk {
-    /// Ends the node if reading has failed. If something is damaged, the next start rebuilds it.
-    fn must<T>(&self, read: Result<T, Fault>, rebuild: impl Fn(&Store) -> Result<(), Fault>) -> T {
-        let read = read.inspect_err(|fault| {
-            if matches!(fault, Fault::Corrupt { .. })
-                && let Err(error) = rebuild(&self.store)
-            {
-                tracing::error!(%error, "the damage cannot be noted for the next start");
-            }
-        });
+    /// Reads the last checkpoint, whichever that is.
+    pub(crate) fn new(store: Arc<Store>, poison: Arc<Poison>) -> Disk {
+        Disk { store, poison, fixed: None }
+    }
+
+    /// Reads the checkpoint that is the last one now. None must be under way.
+    pub(crate) fn as_now(store: Arc<Store>, poison: Arc<Poison>) -> Disk {
+        Disk { fixed: Some((store.parts(), store.keys.runs())), store, poison }
+    }
+
+    pub(crate) fn parts(&self) -> Arc<Parts> {
+        self.fixed.as_ref().map_or_else(|| self.store.parts(), |(parts, _)| parts.clone())
+    }
+
+    fn runs(&self) -> Runs {
+        self.fixed.as_ref().map_or_else(|| self.store.keys.runs(), |(_, runs)| runs.clone())
+    }
+
+    /// Passes on a result of reading parts. If one is damaged, the next start rebuilds the state.
+    pub(crate) fn noting_damage<T>(&self, read: Result<T, Fault>) -> Result<T, Fault> {
+        noted(read, || self.store.condemn())
+    }
+
+    /// Ends the node if reading parts has failed.
+    fn must_parts<T>(&self, read: Result<T, Fault>) -> T {
+        self.must(self.noting_damage(read))
+    }
+
+    /// Ends the node if reading keys has failed. If they are damaged, the next start builds them again.
+    fn must_keys<T>(&self, read: Result<T, Fault>) -> T {
+        self.must(noted(read, || self.store.keys.discard()))
+    }
+
+    fn must<T>(&self, read: Result<T, Fault>) -> T {
         self.poison.guard(read).unwrap_or_else(|fault| panic!("records cannot be read: {fault}"))
     }
 }
 
+/// Passes on a result. If it is damage, `note` tells the next start.
+fn noted<T>(read: Result<T, Fault>, note: impl FnOnce() -> Result<(), Fault>) -> Result<T, Fault> {
+    if matches!(read, Err(Fault::Corrupt { .. }))
+        && let Err(error) = note()
+    {
+        tracing::error!(%error, "the damage cannot be noted for the next start");
+    }
+    read
+}
+
 impl Storage for Disk {
     fn read(&self, names: &[PartName]) -> Vec<Vec<u8>> {
-        let store = self.store.clone();
-        self.must(side_by_side(names, move |name| store.newest(name)), Store::condemn)
+        let parts = self.parts();
+        self.must_parts(side_by_side(names, move |name| parts.get(name)))
+    }
+
+    fn record(&self, name: &[u8]) -> Option<Vec<u8>> {
+        self.must_parts(self.parts().find(name))
+    }
+
+    fn names(&self, from: &[u8], until: &[u8], most: usize) -> Vec<Vec<u8>> {
+        self.must_parts(self.parts().names(from, until, most)).into_iter().map(|(name, _)| name).collect()
     }
 
     fn keys(&self, from: &StoredKey, until: &StoredKey, most: usize) -> Vec<StoredKey> {
-        self.must(self.store.keys.range(from, until, most), |store| store.keys.discard())
+        self.must_keys(self.runs().range(from, until, most))
     }
 
     fn alike(&self, keys: &[StoredKey]) -> Vec<Vec<StoredKey>> {
-        let store = self.store.clone();
-        self.must(side_by_side(keys, move |key| store.keys.alike(key)), |store| store.keys.discard())
+        let runs = self.runs();
+        self.must_keys(side_by_side(keys, move |key| runs.alike(key)))
     }
 }
 

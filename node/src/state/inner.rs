@@ -6,23 +6,23 @@ use crate::platform::{self, Worker};
 use crate::state::decisions::Decisions;
 use crate::state::files;
 use crate::state::journal::Journal;
+use crate::state::parts::EachPart;
 use crate::state::poison::{Poison, Progress, StallDetector};
 use crate::state::recover::{self, Stored};
-use crate::state::settings::StateSettings;
+use crate::state::settings::{Room, StateSettings};
 use crate::state::snapshot::{self, Snapshot};
-use crate::state::store::{EachPart, Manifest, Store};
-use crate::state::{Applied, Entry, JournalRecord, Reread, State};
-use ledger::digest::Digest;
+use crate::state::store::{Manifest, Store};
+use crate::state::{Applied, Entry, JournalRecord, State};
 use ledger::rules::ActivateRules;
 use ledger::state::EVICTIONS;
 use ledger::{At, Call, Stamp};
 use parking_lot::{Mutex, RwLock, RwLockWriteGuard};
 use prometheus_client::metrics::histogram::Histogram;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 /// The number of recent entries whose digests are kept.
 pub(crate) const DIGESTS_KEPT: usize = 4096;
@@ -32,6 +32,9 @@ const PARTS_TAKEN: usize = 1_000;
 
 /// Checkpoints in the time of one, while records fill the memory.
 const CHECKPOINTS_WHEN_FULL: u64 = 8;
+
+/// The pause for each transaction while records take too much memory, and only a checkpoint can free it.
+const OVERFULL_PAUSE: Duration = Duration::from_micros(200);
 
 /// Keys that a checkpoint takes at once.
 const KEYS_TAKEN: usize = 10_000;
@@ -44,6 +47,10 @@ pub(crate) struct Inner {
     pub(crate) cluster: OnceLock<[u8; 16]>,
     /// Locked while the store is written or must not change.
     pub(crate) writing: Mutex<Writing>,
+    /// The same store, for those who must not wait for a checkpoint.
+    pub(crate) store: RwLock<Arc<Store>>,
+    /// True while the parts of a snapshot are being collected.
+    pub(crate) is_receiving: AtomicBool,
     /// Locked while an entry is applied and handed to the journal.
     pub(crate) applying: Mutex<()>,
     pub(crate) memory: RwLock<Memory>,
@@ -59,8 +66,8 @@ pub(crate) struct Inner {
     pub(crate) snapshots: Mutex<Vec<Snapshot>>,
     /// Transactions that are not in a checkpoint yet.
     pub(crate) pending: AtomicU64,
-    /// True if the records need more memory than they may have.
-    pub(crate) is_full: AtomicBool,
+    /// The room that the records have left after the last entry.
+    pub(crate) room: Mutex<Room>,
     /// The index of the last checkpoint.
     pub(crate) checkpoint: AtomicU64,
     /// Writes checkpoints when they are due.
@@ -98,6 +105,9 @@ impl State {
         };
         inner.pending.fetch_add(answers.len() as u64, Ordering::Relaxed);
         inner.request_checkpoint()?;
+        if *inner.room.lock() == Room::Overfull && inner.writing.is_locked() && !platform::is_simulated() {
+            std::thread::sleep(OVERFULL_PAUSE * answers.len() as u32); // an entry has 65,536 at most
+        }
         Ok(answers)
     }
 
@@ -109,66 +119,24 @@ impl State {
         if let Some(newest) = inner.snapshots.lock().first().filter(|newest| newest.applied == applied) {
             return Ok(newest.clone());
         }
-        let (snap, cluster) = (inner.dir.join("snap"), inner.cluster.get().copied().unwrap_or_default());
-        let built = inner.poison.attempt("write snapshot", &inner.dir, || {
-            snapshot::take(&snap, cluster, &writing.manifest, &writing.store, &inner.settings.steps)
-        })?;
+        let built = inner
+            .poison
+            .attempt("write snapshot", &inner.dir, || inner.take_snapshot(&writing.store, &applied))?;
         inner.keep_snapshot(built.clone())?;
+        inner.poison.guard(self.drop_incoming(applied.index()))?;
         Ok(built)
     }
 
-    /// Replaces the state by a received snapshot, and takes over its file. The whole file is verified first.
-    /// Nothing changes if it is damaged, belongs to another cluster, or is older than the state.
+    /// Replaces the state by a received snapshot, and removes that. A file is verified first, and
+    /// collected parts were verified already. Nothing changes if it is damaged, belongs to another cluster, or is older than the state.
     pub fn install_snapshot(&self, path: &Path) -> Result<Snapshot, Fault> {
         let inner = &self.inner;
         let mut writing = inner.writing.lock();
         let _one = inner.applying.lock();
         inner.poison.check()?;
-        let verified = snapshot::verify(path, inner.cluster.get().copied())?;
-        inner.check_newer(&verified)?;
-        inner
-            .poison
-            .attempt("install snapshot", &inner.dir, || inner.install_verified(path, verified, &mut writing))
-    }
-
-    /// Reads the whole state from the disk, and compares it with the one in memory. Entries are applied
-    /// meanwhile, but checkpoints and snapshots wait. `goes_on` gets the number of records in each part. If
-    /// it returns false, the work ends without a result. Fails if the disk cannot be read or written, or its
-    /// content is damaged.
-    pub fn reread(&self, goes_on: &dyn Fn(usize) -> bool) -> Result<Option<Reread>, Fault> {
-        let inner = &self.inner;
-        let mut writing = inner.writing.lock();
-        let mut held = BTreeMap::new();
-        let applied = inner.checkpoint(
-            &mut writing,
-            Some(&mut |name, bytes| {
-                held.insert(name.to_vec(), Digest::of(name, bytes));
-                Ok(())
-            }),
-        )?;
-        let mut ledger = Box::new(ledger::State::new());
-        let (mut same, mut different, mut ended) = (0, 0, false);
-        inner.poison.attempt("read state", &inner.dir, || {
-            writing.store.each(&writing.manifest, &mut |name, stored| {
-                inner.progress.note("read state");
-                if ended {
-                    return Ok(());
-                }
-                match held.remove(name) == Some(Digest::of(name, stored)) {
-                    true => same += 1,
-                    false => different += 1,
-                }
-                let loaded = ledger.load(name, stored).map_err(|e| writing.store.corrupt(e.to_string()))?;
-                ended = !goes_on(loaded);
-                Ok(())
-            })
-        })?;
-        different += held.len() as u64;
-        drop(writing);
-        if !ended {
-            ledger.loaded();
-        }
-        Ok((!ended).then_some(Reread { applied, ledger, same, different }))
+        let look = if path.is_dir() { snapshot::describe } else { snapshot::verify };
+        inner.check_newer(&look(path, inner.cluster.get().copied())?)?;
+        inner.poison.attempt("install snapshot", &inner.dir, || inner.install_verified(path, &mut writing))
     }
 }
 
@@ -198,7 +166,7 @@ impl Inner {
                 |(stamp, transactions)| ledger::apply(&mut memory.ledger, At { index, stamp }, transactions);
             Ok(content.map(apply))
         })?;
-        self.is_full.store(self.settings.evict(&mut memory.ledger), Ordering::Relaxed);
+        *self.room.lock() = self.settings.evict(&mut memory.ledger);
         memory.applied.log = Some(entry.log);
         memory.applied.digest = memory.ledger.root;
         memory.applied.time = memory.ledger.time();
@@ -227,7 +195,7 @@ impl Inner {
     /// are enough.
     fn is_checkpoint_due(&self) -> bool {
         let most = self.settings.checkpoint_transactions;
-        let most = if self.is_full.load(Ordering::Relaxed) { most / CHECKPOINTS_WHEN_FULL } else { most };
+        let most = if *self.room.lock() >= Room::Full { most / CHECKPOINTS_WHEN_FULL } else { most };
         self.pending.load(Ordering::Relaxed) >= most.max(1)
     }
 
@@ -252,7 +220,7 @@ impl Inner {
         self.poison.guard(stall.check(&self.progress, &self.dir, now))
     }
 
-    /// Writes a checkpoint, and returns its position. Passes all parts of the state to `look`, if it is given.
+    /// Writes a checkpoint, and returns its position. Passes all parts with records in memory to `look`, if it is given.
     pub(crate) fn checkpoint(
         &self,
         writing: &mut Writing,
@@ -317,16 +285,22 @@ impl Inner {
         writing.manifest = checkpoint.end(steps)?;
         self.memory.write().ledger.image_stored();
         self.checkpoint.store(applied.index(), Ordering::Relaxed);
-        writing.manifest = writing.store.compact(writing.manifest.clone(), steps)?;
         // The first visit only notes that a record is unused. The second one removes it.
         for _ in 0..2 * EVICTIONS {
             let mut memory = self.memory.write();
-            if !self.settings.evict(&mut memory.ledger) {
+            if self.settings.evict(&mut memory.ledger) == Room::Enough {
                 break;
             }
             RwLockWriteGuard::unlock_fair(memory);
         }
+        writing.manifest = writing.store.compact(writing.manifest.clone(), steps)?;
         Ok(applied)
+    }
+
+    /// Takes a snapshot of the last checkpoint in a store.
+    fn take_snapshot(&self, store: &Store, applied: &Applied) -> Result<Snapshot, Fault> {
+        let cluster = self.cluster.get().copied().unwrap_or_default();
+        snapshot::take(&self.dir.join("snap"), cluster, applied, &store.parts(), &self.settings.steps)
     }
 
     /// Adds the newest snapshot, and removes old ones.
@@ -357,12 +331,7 @@ impl Inner {
         Ok(())
     }
 
-    fn install_verified(
-        &self,
-        path: &Path,
-        verified: Snapshot,
-        writing: &mut Writing,
-    ) -> Result<Snapshot, Fault> {
+    fn install_verified(&self, path: &Path, writing: &mut Writing) -> Result<Snapshot, Fault> {
         let steps = &self.settings.steps;
         let (head, source, _) = snapshot::open(path, self.cluster.get().copied())?;
         let Stored { store, manifest, ledger } =
@@ -370,18 +339,14 @@ impl Inner {
         let applied = manifest.applied.clone();
         steps.at("install loaded");
         let snap = self.dir.join("snap");
-        let kept = snapshot::path_of(&snap, &verified.id);
-        if path != kept {
-            // Other code has written the received bytes, so they are synced before they are used.
-            let synced = std::fs::File::open(path).and_then(|file| platform::sync_all(&file, path));
-            synced.map_err(|e| Fault::io("sync file", path, e))?;
-            files::rename(path, &kept)?;
-        }
+        let same = self.snapshots.lock().iter().find(|known| known.applied == applied).cloned();
+        let installed = same.map_or_else(|| self.take_snapshot(&store, &applied), Ok)?;
         steps.at("install snapshot kept");
         recover::make_current(&self.dir, store.number)?;
         steps.at("install current");
         self.journal.gap(applied.index())?;
         *self.memory.write() = Memory { ledger, applied: applied.clone() };
+        *self.store.write() = store.clone();
         let old = std::mem::replace(&mut writing.store, store);
         writing.manifest = manifest;
         let folder = old.dir.clone();
@@ -393,12 +358,14 @@ impl Inner {
         self.pending.store(0, Ordering::Relaxed);
         self.checkpoint.store(applied.index(), Ordering::Relaxed);
         self.remember(applied.index(), applied.digest);
-        let installed = Snapshot { path: kept, ..verified };
         self.keep_snapshot(installed.clone())?;
         for (name, part) in files::list(&snap)? {
             if name.ends_with(".part") {
                 files::remove(&part)?;
             }
+        }
+        if path.is_dir() && path != installed.path {
+            snapshot::remove_folder(path)?;
         }
         Ok(installed)
     }

@@ -14,11 +14,12 @@
 //! A data directory has these files:
 //!
 //! ```text
-//! sm/gen-N/           the parts of the ledger at the last checkpoint   store.rs
+//! sm/gen-N/           the parts of the ledger at the last checkpoint   store.rs, parts.rs
 //! sm/gen-N/keys/      the indexes of the ledger, built from the parts   keys.rs
 //! sm/CURRENT          the number of the valid generation               recover.rs
 //! journal/            entries with their answers, for watchers         journal.rs, segment.rs
-//! snap/<id>.snap      whole states in one file each, for other nodes   snapshot.rs, blocks.rs
+//! snap/<id>.pages/    links to the files of an earlier checkpoint      snapshot.rs
+//! snap/incoming/      the parts of a snapshot that is being received   incoming.rs
 //! quarantine/         generations that were found damaged
 //! ```
 //!
@@ -33,21 +34,30 @@ mod blocks;
 mod decisions;
 mod disk;
 pub(crate) mod files;
+mod incoming;
 mod inner;
 mod journal;
 mod keys;
+mod linked;
+mod parts;
 mod poison;
 mod recover;
+mod reread;
 mod segment;
 mod segment_writer;
 mod settings;
+mod sheet;
 mod snapshot;
+mod source;
 mod store;
 #[cfg(test)]
 mod tests;
 
 pub use decisions::Decisions;
+pub use incoming::{Incoming, Named};
 pub use journal::{JournalPage, JournalRecord};
+pub use parts::Parts;
+pub use reread::Reread;
 pub use settings::{StateSettings, Steps};
 pub use snapshot::Snapshot;
 
@@ -61,7 +71,7 @@ use crate::platform::Worker;
 use inner::{Inner, Memory, Writing, checkpoint_on_request};
 use journal::Journal;
 use ledger::{At, Outcome, Stamp, Transaction};
-use parking_lot::{Mutex, RwLock, RwLockReadGuard};
+use parking_lot::{Mutex, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use poison::{Poison, Progress};
 use prometheus_client::metrics::histogram::Histogram;
 use recover::Stored;
@@ -135,18 +145,6 @@ pub struct Sizes {
     pub snapshot_index: u64,
 }
 
-/// The state as it was read from the disk, and its comparison with the one in memory.
-pub struct Reread {
-    /// Its position.
-    pub applied: Applied,
-    /// Its ledger.
-    pub ledger: Box<ledger::State>,
-    /// The number of parts that are the same in memory.
-    pub same: u64,
-    /// The number of parts that differ or exist only once.
-    pub different: u64,
-}
-
 /// A view of the ledger at the applied index.
 ///
 /// No entry is applied while a view exists, so use one for a short query only. A thread must not
@@ -202,6 +200,8 @@ impl State {
             dir: dir.to_path_buf(),
             cluster: settings.cluster.map(OnceLock::from).unwrap_or_default(),
             settings,
+            store: RwLock::new(store.clone()),
+            is_receiving: AtomicBool::new(false),
             writing: Mutex::new(Writing { store, manifest, closed: false }),
             applying: Mutex::default(),
             checkpoint: AtomicU64::new(applied.index()),
@@ -215,7 +215,7 @@ impl State {
             apply_times: histogram(),
             snapshots: Mutex::new(snapshots),
             pending: AtomicU64::new(0),
-            is_full: AtomicBool::new(false),
+            room: Mutex::new(settings::Room::Enough),
             checkpoints,
             stall: Mutex::default(),
         });
@@ -240,7 +240,16 @@ impl State {
 
     /// A view of the ledger at the applied index. Fails with the fault that has ended the state.
     pub fn reader(&self) -> Result<Reader<'_>, Fault> {
-        let memory = self.inner.memory.read();
+        let mut memory = self.inner.memory.read();
+        // An entry drops the records that readers have fetched, but there may be none for long.
+        if memory.ledger.is_unsettled() {
+            drop(memory);
+            let mut alone = self.inner.memory.write();
+            self.inner.poison.check()?;
+            self.inner.settings.evict(&mut alone.ledger);
+            alone.ledger.settle();
+            memory = RwLockWriteGuard::downgrade(alone);
+        }
         // The check needs the lock, because a panic may have left half an entry.
         self.inner.poison.check().map(|()| Reader(memory))
     }
@@ -255,6 +264,12 @@ impl State {
         inner
             .poison
             .attempt("forecast", &inner.dir, || Ok(ledger::forecast(&mut memory.ledger, at, transaction)))
+    }
+
+    /// Changes the ledger without a transaction, to make a large one quickly for a measurement. The next entry must follow,
+    /// and its indexes must be built again.
+    pub fn invent<T>(&self, change: impl FnOnce(&mut ledger::State) -> T) -> T {
+        change(&mut self.inner.memory.write().ledger)
     }
 
     /// The digest at an index, if it is one of the last [`DIGESTS_KEPT`].

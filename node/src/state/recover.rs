@@ -10,13 +10,13 @@ use crate::platform;
 use crate::state::disk::Disk;
 use crate::state::files;
 use crate::state::poison::Poison;
-use crate::state::snapshot::{self, PartSource, Snapshot};
+use crate::state::snapshot::{self, Snapshot};
+use crate::state::source::PartSource;
 use crate::state::store::{Manifest, Store};
-use crate::state::{Applied, StateSettings};
+use crate::state::{Applied, StateSettings, Steps};
 use ledger::codec::DecodeError;
 use ledger::rules::ActivateRules;
-use ledger::state::{EVICTIONS, Storage};
-use std::cell::RefCell;
+use ledger::state::Storage;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -32,7 +32,7 @@ const BYTES_PER_STALL: u64 = 1 << 30;
 const REBUILT: &str = "rebuilt from the newest snapshot and the log";
 
 /// Parts that are loaded before their keys are written, and the size in memory is checked again.
-const PARTS_PER_LOOK: usize = 10_000;
+const PARTS_PER_LOOK: usize = 5_000;
 
 /// A state on disk, and the same state in memory.
 pub(crate) struct Stored {
@@ -51,13 +51,11 @@ impl Stored {
         step: &mut dyn FnMut(),
     ) -> Result<Stored, Fault> {
         let store = Arc::new(store);
-        let storage: Arc<dyn Storage> = Arc::new(Disk { store: store.clone(), poison: poison.clone() });
-        let loading = Loading { store: &store, settings, ledger: ledger::State::stored_in(&storage).into() };
-        let mut ledger = match store.keys.load(manifest.file)? {
-            true => loading.lazily(&manifest, step)?,
-            false => loading.with_keys(&manifest, step)?,
+        let disk = Arc::new(Disk::new(store.clone(), poison.clone()));
+        let ledger = match store.keys.load(manifest.file)? {
+            true => lazily(&disk, settings, step)?,
+            false => with_keys(&disk, &manifest, settings, step)?,
         };
-        ledger.loaded();
         if ledger.root != manifest.applied.digest {
             let index = manifest.applied.index();
             return Err(store.corrupt(format!("its ledger does not have the digest of index {index}")));
@@ -66,68 +64,71 @@ impl Stored {
     }
 }
 
-/// A state that is being loaded.
-struct Loading<'a> {
-    store: &'a Store,
-    settings: &'a StateSettings,
-    ledger: Box<ledger::State>,
+/// A ledger before genesis whose records are on this disk.
+fn ledger_on(disk: &Arc<Disk>) -> Box<ledger::State> {
+    ledger::State::stored_in(&(disk.clone() as Arc<dyn Storage>)).into()
 }
 
-impl Loading<'_> {
-    /// Loads only what rules may need at any time.
-    fn lazily(self, manifest: &Manifest, step: &mut dyn FnMut()) -> Result<Box<ledger::State>, Fault> {
-        let ledger = RefCell::new(self.ledger);
-        let checked = |name: &[u8], loaded: Result<(), DecodeError>| {
-            loaded.map_err(|e| self.store.corrupt(format!("part {}: {e}", hex(name))))?;
-            is_known(&ledger.borrow())
-        };
-        self.store.needed(
-            manifest,
-            &mut |name, bytes| {
-                step();
-                let loaded = ledger.borrow_mut().load(name, bytes).map(drop);
-                checked(name, loaded)
-            },
-            &mut |name, bytes| {
-                let opened = ledger.borrow_mut().take_over(name, bytes);
-                checked(name, opened)
-            },
-        )?;
-        Ok(ledger.into_inner())
-    }
-
-    /// Loads all parts, and builds the keys of the indexes from them.
-    fn with_keys(mut self, manifest: &Manifest, step: &mut dyn FnMut()) -> Result<Box<ledger::State>, Fault> {
-        let mut parts = 0;
-        self.store.each(manifest, &mut |name, bytes| {
+/// Loads only what rules may need at any time. Of most tables, this is the last part.
+pub(super) fn lazily(
+    disk: &Arc<Disk>,
+    settings: &StateSettings,
+    step: &mut dyn FnMut(),
+) -> Result<Box<ledger::State>, Fault> {
+    let (mut ledger, parts, mut loaded) = (ledger_on(disk), disk.parts(), 0usize);
+    for &table in ledger::State::TABLES {
+        if ledger::State::opens(table) {
+            let Some((name, place)) = parts.last_of(table)? else { continue };
+            ledger.take_over(&name, &parts.read(&name, place)?).map_err(|e| undecodable(disk, &name, &e))?;
+            continue;
+        }
+        parts.rows(&[table], &[table + 1], |name, row| {
             step();
-            parts += 1;
-            if parts % PARTS_PER_LOOK == 0 {
-                self.write_keys()?;
-                // This looks at a few times as many chunks as were loaded since the last time. The first visit only
-                // notes that a record is unused. The second one removes it.
-                for _ in 0..(8 * EVICTIONS * PARTS_PER_LOOK / parts).clamp(1, 2 * EVICTIONS) {
-                    if !self.settings.evict(&mut self.ledger) {
-                        break;
-                    }
-                }
+            loaded += 1;
+            if loaded.is_multiple_of(PARTS_PER_LOOK) {
+                settings.make_room(&mut ledger);
             }
-            let loaded = self.ledger.load(name, bytes);
-            loaded.map_err(|e| self.store.corrupt(format!("part {}: {e}", hex(name))))?;
-            is_known(&self.ledger)
+            ledger.load(name, &parts.read(name, row.place)?).map_err(|e| undecodable(disk, name, &e))?;
+            is_known(&ledger)
         })?;
-        self.write_keys()?;
-        self.store.keys.is_built();
-        self.store.keys.commit(manifest.file)?;
-        Ok(self.ledger)
     }
+    ledger.loaded();
+    Ok(ledger)
+}
 
-    fn write_keys(&mut self) -> Result<(), Fault> {
-        self.ledger.begin_keys();
-        self.store.keys.change(self.ledger.take_keys(usize::MAX), &self.settings.steps)?;
-        self.ledger.image_stored();
-        Ok(())
-    }
+/// Loads all parts, and builds the keys of the indexes from them.
+fn with_keys(
+    disk: &Arc<Disk>,
+    manifest: &Manifest,
+    settings: &StateSettings,
+    step: &mut dyn FnMut(),
+) -> Result<Box<ledger::State>, Fault> {
+    let (mut ledger, keys, mut loaded) = (ledger_on(disk), &disk.store.keys, 0usize);
+    let write_keys = |ledger: &mut ledger::State| {
+        ledger.begin_keys();
+        keys.change(ledger.take_keys(usize::MAX), &settings.steps)?;
+        ledger.image_stored();
+        Ok::<(), Fault>(())
+    };
+    disk.parts().each(&mut |name, bytes| {
+        step();
+        loaded += 1;
+        if loaded.is_multiple_of(PARTS_PER_LOOK) {
+            write_keys(&mut ledger)?;
+            settings.make_room(&mut ledger);
+        }
+        ledger.load(name, bytes).map_err(|e| undecodable(disk, name, &e))?;
+        is_known(&ledger)
+    })?;
+    write_keys(&mut ledger)?;
+    keys.is_built();
+    keys.commit(manifest.file)?;
+    ledger.loaded();
+    Ok(ledger)
+}
+
+fn undecodable(disk: &Disk, name: &[u8], error: &DecodeError) -> Fault {
+    disk.store.corrupt(format!("part {}: {error}", hex(name)))
 }
 
 /// Fails if the rules in force are unknown here. The first part has their level. Later ones may have a form that this
@@ -226,13 +227,18 @@ pub(crate) fn generation(
     let place = generation_dir(dir, number);
     files::make_dir(&place)?;
     let store = Store::open(&place, number, settings.store_cache_bytes)?;
-    let (applied, mut source) = from.unzip();
-    let mut checkpoint = store.begin(&Manifest::default(), &applied.unwrap_or_default())?;
-    match &mut source {
-        Some(source) => source.each(&mut |name, bytes| checkpoint.part(name, Some(bytes)))?,
-        None => checkpoint.parts(ledger::State::new().parts(), None, &settings.steps)?,
-    }
-    let manifest = checkpoint.end(&settings.steps)?;
+    let steps = &settings.steps;
+    let manifest = match from {
+        Some((applied, mut source)) => {
+            let adopted = source.parts().map(|parts| store.adopt(parts, &applied, steps)).transpose()?;
+            adopted.flatten().map_or_else(|| store.fill(&applied, |take| source.each(take), steps), Ok)?
+        }
+        None => {
+            let mut checkpoint = store.begin(&Manifest::default(), &Applied::default())?;
+            checkpoint.parts(ledger::State::new().parts(), None, steps)?;
+            checkpoint.end(steps)?
+        }
+    };
     Stored::load(store, manifest, settings, poison, &mut || {})
 }
 
@@ -311,7 +317,8 @@ fn verify(
         })
     };
     let opened = opened.map_err(|e| RecoveryError::Fault(Fault::io("start thread", &place, e)))?;
-    let limit = settings.open_stall * (1 + (files::tree_bytes(&place) / BYTES_PER_STALL) as u32);
+    let limit =
+        settings.open_stall * (1 + (files::tree_bytes(&place.join("index")) / BYTES_PER_STALL) as u32);
     let mut seen = 0;
     let mut moved = Instant::now();
     loop {
@@ -337,7 +344,7 @@ fn open_generation(
     number: u64,
     settings: &StateSettings,
     poison: &Arc<Poison>,
-    progress: &AtomicU64,
+    progress: &Arc<AtomicU64>,
 ) -> Result<Stored, RecoveryError> {
     let rebuild = |fault: Fault| match fault {
         Fault::Outdated { .. } => RecoveryError::Fault(fault),
@@ -361,9 +368,14 @@ fn open_generation(
     if store.is_condemned() {
         return Err(RecoveryError::Rebuild("a part could not be read".into()));
     }
-    store.recover(&settings.steps).map_err(rebuild)?;
-    let manifest = store.manifest().map_err(rebuild)?;
-    Stored::load(store, manifest, settings, poison, &mut step).map_err(rebuild)
+    let (progress, told) = (progress.clone(), settings.steps.clone());
+    let steps = Steps::new(move |step| {
+        progress.fetch_add(1, Ordering::Relaxed);
+        told.at(step);
+    });
+    let manifest = store.recover(&steps).map_err(rebuild)?;
+    Stored::load(store, manifest, &StateSettings { steps, ..settings.clone() }, poison, &mut step)
+        .map_err(rebuild)
 }
 
 /// Removes all generations but the current one, and old ones from the quarantine.

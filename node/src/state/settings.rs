@@ -1,6 +1,7 @@
 //! The settings of a state.
 
 use crate::state::poison::Progress;
+use ledger::state::EVICTIONS;
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,8 +17,8 @@ pub struct StateSettings {
     pub checkpoint_transactions: u64,
     /// The cache of sled, in bytes.
     pub store_cache_bytes: u64,
-    /// Memory for records, in bytes. After a checkpoint, unused records leave memory until the
-    /// rest fits. None keeps all.
+    /// The memory of the process, in bytes. Unused records leave memory until the rest takes half of it.
+    /// None keeps all.
     pub memory_bytes: Option<usize>,
     /// The size at which a journal segment is closed.
     pub journal_segment_bytes: u64,
@@ -54,15 +55,51 @@ impl Default for StateSettings {
     }
 }
 
+/// The memory of commands that work on a state without a node.
+const OFFLINE_BYTES: usize = 2 << 30;
+/// The memory for the records of an audit on a node without a limit.
+const AUDIT_BYTES: usize = 1 << 30;
+
+/// The room that the records leave in memory.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Room {
+    Enough,
+    /// They take more than their share.
+    Full,
+    /// They take what everything else needs.
+    Overfull,
+}
+
 impl StateSettings {
-    /// Removes some unused records from memory if there are too many. Returns false if they fit.
-    pub(crate) fn evict(&self, ledger: &mut ledger::State) -> bool {
-        let is_full = self.memory_bytes.is_some_and(|most| ledger.resident_bytes() > most);
-        match is_full {
-            true => ledger.evict(),
-            false => ledger.relax(),
+    /// The settings of a command that restores, verifies or audits a state.
+    pub fn offline() -> StateSettings {
+        StateSettings { memory_bytes: Some(OFFLINE_BYTES), ..StateSettings::default() }
+    }
+
+    /// The settings for the records that an audit reads.
+    pub(crate) fn for_audit(&self) -> StateSettings {
+        let memory_bytes = Some(self.memory_bytes.map_or(AUDIT_BYTES, |bytes| bytes / 8));
+        StateSettings { memory_bytes, ..self.clone() }
+    }
+
+    /// Removes some unused records from memory if there are too many.
+    pub(crate) fn evict(&self, ledger: &mut ledger::State) -> Room {
+        let Some(memory) = self.memory_bytes else { return Room::Enough };
+        let (bytes, share) = (ledger.resident_bytes(), memory / 2);
+        if bytes <= share {
+            // Whole chunks would soon push out the records that are used.
+            ledger.keep_whole_chunks(bytes <= share / 2);
+            return Room::Enough;
         }
-        is_full
+        ledger.keep_whole_chunks(false);
+        ledger.evict();
+        if bytes <= share + share / 8 { Room::Full } else { Room::Overfull }
+    }
+
+    /// Removes unused records from memory until the rest fits, or all were looked at.
+    pub(crate) fn make_room(&self, ledger: &mut ledger::State) {
+        // The first visit only notes that a record is unused. The second one removes it.
+        (0..2 * EVICTIONS).find(|_| self.evict(ledger) == Room::Enough);
     }
 }
 

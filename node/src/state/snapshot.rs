@@ -1,32 +1,40 @@
 //! Snapshots: whole states, for other nodes, for backups, and for a node whose checkpoint is damaged.
 //!
 //! A node takes a snapshot after so many log entries. It does not copy the state: the snapshot is a folder with links
-//! to the files of parts that the checkpoint has, and a list of the parts in them. Only when another node or a backup
-//! needs the snapshot, its parts are written into one file.
+//! to the files that the checkpoint has, and a list of its pages. Other nodes get that list, and ask for the parts that
+//! they lack (`incoming.rs`). Only for a backup or a node with an older program, the parts are written into one file.
 //!
 //! ```text
-//! snap/<id>.links/LIST     "GJLINK01" | head | the name of each part -> its place
-//! snap/<id>.links/<number> a file of parts (`store.rs`)
-//! snap/<id>.snap           "GJSNAP02" | head | the name of each part -> its bytes
+//! snap/<id>.pages/LIST            "GJLIST01" | head | the place of each page
+//! snap/<id>.pages/parts/, pages/  links to the files (`parts.rs`)
+//! snap/<id>.snap                  "GJSNAP02" | head | the name of each part -> its bytes
+//! snap/<id>.links/                a snapshot of an earlier program (`linked.rs`)
 //! ```
 //!
-//! Both heads have the cluster, the log position, the membership and the digest. A file gets its name only after it was
+//! All heads have the cluster, the log position, the membership and the digest. A file gets its name only after it was
 //! synced, and a folder gets its list last. A snapshot is verified whenever it is used. Damaged ones are reported, and
 //! never deleted silently.
 
 use crate::fault::{Fault, hex};
 use crate::state::blocks::{BlockReader, BlockWriter};
 use crate::state::files;
-use crate::state::store::{EachPart, Linked, Manifest, Store};
+use crate::state::linked::Linked;
+use crate::state::parts::{Page, Parts, Summary};
+use crate::state::source::PartSource;
 use crate::state::{Applied, Steps};
 use ledger::codec;
 use parking_lot::Mutex;
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 pub(crate) const MAGIC: &[u8; 8] = b"GJSNAP02";
-const LIST_MAGIC: &[u8; 8] = b"GJLINK01";
+const LIST_MAGIC: &[u8; 8] = b"GJLIST01";
+const LINKS_MAGIC: &[u8; 8] = b"GJLINK01";
 const LIST: &str = "LIST";
+/// The next step if a part is damaged. The state needs the same file.
+pub(crate) const REPLACE: &str = "replace this node by one with a new id (see node/README.md)";
 
 /// A snapshot on this node.
 #[derive(Clone, Debug)]
@@ -37,7 +45,7 @@ pub struct Snapshot {
     pub applied: Applied,
     /// Its file, or the folder with its links.
     pub path: PathBuf,
-    /// The size of that file, or of all parts before they are compressed.
+    /// The size of that file, or of all parts.
     pub bytes: u64,
 }
 
@@ -62,10 +70,26 @@ impl Snapshot {
         Ok(Snapshot { path, bytes, ..self.clone() })
     }
 
+    /// True if it has a list of pages.
+    pub fn has_pages(&self) -> bool {
+        self.path.extension().is_some_and(|end| end == "pages")
+    }
+
+    /// The file with its list of pages, and its parts. They can be read even after the snapshot was removed.
+    pub fn by_parts(&self) -> Result<(PathBuf, Arc<Parts>), Fault> {
+        Ok((self.path.join(LIST), Arc::new(parts(&self.path, REPLACE)?.1)))
+    }
+
+    /// True if a file begins like a list of pages.
+    pub fn is_list(path: &Path) -> bool {
+        BlockReader::open(path, LIST_MAGIC, true, String::new()).is_ok()
+    }
+
     /// Removes the snapshot in all its forms.
     pub(crate) fn remove(&self) -> Result<(), Fault> {
         files::remove(&self.path.with_extension("snap"))?;
-        remove_folder(&self.path.with_extension("links"))
+        remove_folder(&self.path.with_extension("links"))?;
+        remove_folder(&self.path.with_extension("pages"))
     }
 }
 
@@ -76,85 +100,64 @@ pub(crate) struct Head {
     pub(crate) applied: Applied,
 }
 
-/// The parts of a snapshot or backup.
-pub(crate) struct PartSource {
-    reader: BlockReader,
-    /// The files of the parts, unless the parts are in the file that is read.
-    linked: Option<Linked>,
-}
-
-impl From<BlockReader> for PartSource {
-    fn from(reader: BlockReader) -> PartSource {
-        PartSource { reader, linked: None }
-    }
-}
-
-impl PartSource {
-    /// Passes all parts to `take`, and verifies everything.
-    pub(crate) fn each(&mut self, take: EachPart<'_>) -> Result<(), Fault> {
-        let mut at = self.reader.at;
-        while let Some(block) = self.reader.block()? {
-            for (name, bytes) in block.changes() {
-                let bytes = bytes.ok_or_else(|| self.reader.damaged(at, "a removed part"))?;
-                match &self.linked {
-                    None => take(name, bytes)?,
-                    Some(linked) => {
-                        let part = linked.read(name, bytes)?.ok_or_else(|| {
-                            // The state needs the same file.
-                            let hint = "replace this node by one with a new id (see node/README.md)";
-                            Fault::corrupt(linked.place(bytes), "a part that is damaged", hint)
-                        })?;
-                        take(name, &part)?;
-                    }
-                }
-            }
-            at = self.reader.at;
-        }
-        Ok(())
-    }
-
-    /// The fault for damage at the present position.
-    pub(crate) fn damaged(&self, what: &str) -> Fault {
-        self.reader.damaged(self.reader.at, what)
-    }
-}
-
 /// The id for a snapshot of this state.
 pub(crate) fn id(applied: &Applied) -> String {
     let (index, term, node) = applied.log.map_or((0, 0, 0), |log| (log.index, log.term, log.node));
     format!("{index:020}-{term}-{node}-{}", hex(&applied.digest[..4]))
 }
 
-/// The file of the snapshot with this id.
-pub(crate) fn path_of(dir: &Path, id: &str) -> PathBuf {
-    dir.join(format!("{id}.snap"))
-}
-
-/// Takes a snapshot of a store.
+/// Takes a snapshot of these parts.
 pub(crate) fn take(
     dir: &Path,
     cluster: [u8; 16],
-    manifest: &Manifest,
-    store: &Store,
+    applied: &Applied,
+    parts: &Parts,
     steps: &Steps,
 ) -> Result<Snapshot, Fault> {
-    let id = id(&manifest.applied);
-    let path = dir.join(format!("{id}.links"));
+    let id = id(applied);
+    let path = dir.join(format!("{id}.pages"));
     remove_folder(&path)?;
     files::make_dir(&path)?;
-    let temporary = path.join("LIST.tmp");
-    let bytes = store.live_bytes();
-    let head = codec::encode(&(Head { cluster, applied: manifest.applied.clone() }, bytes));
-    let mut writer = BlockWriter::create(&temporary, LIST_MAGIC, &head, true)?;
-    store.link(manifest, &path, &mut |name, place| {
+    let linked = parts.link(&path, REPLACE)?;
+    write_list(&path, &Head { cluster, applied: applied.clone() }, &linked, steps)?;
+    Ok(Snapshot { id, applied: applied.clone(), path, bytes: parts.bytes() })
+}
+
+/// Writes the list of the pages in a folder, or replaces it.
+pub(crate) fn write_list(folder: &Path, head: &Head, parts: &Parts, steps: &Steps) -> Result<(), Fault> {
+    let temporary = folder.join("LIST.tmp");
+    let mut writer =
+        BlockWriter::create(&temporary, LIST_MAGIC, &codec::encode(&(head, parts.summary())), true)?;
+    for page in parts.pages() {
         steps.at("snapshot part");
-        writer.record(name, Some(place))
-    })?;
+        writer.record(&[], Some(&codec::encode(page)))?;
+    }
     writer.finish()?;
     steps.at("snapshot written");
-    files::rename(&temporary, &path.join(LIST))?;
+    files::rename(&temporary, &folder.join(LIST))?;
     steps.at("snapshot renamed");
-    Ok(Snapshot { id, applied: manifest.applied.clone(), path, bytes })
+    Ok(())
+}
+
+/// Reads a list of pages of this cluster.
+pub(crate) fn read_list(path: &Path, cluster: Option<[u8; 16]>) -> Result<(Head, Summary, Vec<Page>), Fault> {
+    let snapshot = path.parent().filter(|_| path.ends_with(LIST)).unwrap_or(path);
+    let mut reader = BlockReader::open(path, LIST_MAGIC, true, hint(snapshot))?;
+    let ((head, summary), mut pages): ((Head, Summary), _) = (head_of(&reader)?, Vec::new());
+    check_cluster(snapshot, &head, cluster)?;
+    while let Some(block) = reader.block()? {
+        for (_, page) in block.changes() {
+            let page = codec::decode(page.unwrap_or_default());
+            pages.push(page.map_err(|e| reader.damaged(reader.at, &format!("a page: {e}")))?);
+        }
+    }
+    Ok((head, summary, pages))
+}
+
+/// Opens the parts in a folder with a list of pages.
+pub(crate) fn parts(folder: &Path, hint: &'static str) -> Result<(Head, Parts), Fault> {
+    let (head, summary, pages) = read_list(&folder.join(LIST), None)?;
+    Ok((head, Parts::open(folder, pages, &summary, hint)?))
 }
 
 /// Reads a whole snapshot, and verifies its checksums and its cluster.
@@ -177,7 +180,7 @@ pub(crate) fn newest_whole(dir: &Path) -> Result<Option<Snapshot>, Fault> {
 }
 
 fn is_snapshot(name: &str) -> bool {
-    name.ends_with(".snap") || name.ends_with(".links")
+    [".snap", ".links", ".pages"].iter().any(|end| name.ends_with(end))
 }
 
 /// Returns all snapshots, the newest first. Reads only their heads. Removes unfinished ones, because after a power
@@ -188,12 +191,12 @@ pub(crate) fn list(dir: &Path, cluster: Option<[u8; 16]>) -> Result<Vec<Snapshot
         if path.is_dir() && !path.join(LIST).exists() {
             remove_folder(&path)?;
         } else if is_snapshot(&name) {
-            let (Head { applied, .. }, _, bytes) = open(&path, cluster)?;
-            let id = id(&applied);
-            match found.last().is_some_and(|linked| linked.id == id) {
+            let snapshot = describe(&path, cluster)?;
+            match found.last().is_some_and(|linked| linked.id == snapshot.id) {
+                true if path.is_dir() => *found.last_mut().expect("it was found") = snapshot,
                 // It was written for another node or a backup.
                 true => files::remove(&path)?,
-                false => found.push(Snapshot { id, applied, path, bytes }),
+                false => found.push(snapshot),
             }
         } else if name.ends_with(".tmp") || name.ends_with(".part") {
             tracing::debug!(path = %path.display(), "removing an unfinished snapshot");
@@ -204,19 +207,47 @@ pub(crate) fn list(dir: &Path, cluster: Option<[u8; 16]>) -> Result<Vec<Snapshot
     Ok(found)
 }
 
+/// Describes a snapshot of this cluster by its head.
+pub(crate) fn describe(path: &Path, cluster: Option<[u8; 16]>) -> Result<Snapshot, Fault> {
+    let (head, bytes) = match has_pages(path) {
+        true => {
+            let (head, summary): (Head, Summary) =
+                head_of(&BlockReader::open(&path.join(LIST), LIST_MAGIC, true, hint(path))?)?;
+            check_cluster(path, &head, cluster)?;
+            (head, summary.live.iter().map(|(_, live)| live).sum())
+        }
+        false => open(path, cluster).map(|(head, _, bytes)| (head, bytes))?,
+    };
+    Ok(Snapshot { id: id(&head.applied), applied: head.applied, path: path.to_path_buf(), bytes })
+}
+
+fn has_pages(path: &Path) -> bool {
+    path.is_dir() && path.extension().is_none_or(|end| end != "links")
+}
+
 /// Opens a snapshot of this cluster. Also returns [`Snapshot::bytes`].
 pub(crate) fn open(path: &Path, cluster: Option<[u8; 16]>) -> Result<(Head, PartSource, u64), Fault> {
-    let is_linked = path.is_dir();
-    let linked = if is_linked { Some(Linked::open(path)?) } else { None };
-    let reader = match is_linked {
-        true => BlockReader::open(&path.join(LIST), LIST_MAGIC, true, hint(path))?,
-        false => BlockReader::open(path, MAGIC, true, hint(path))?,
+    let (head, source, bytes) = if has_pages(path) {
+        let (head, parts) = parts(path, REPLACE)?;
+        let bytes = parts.bytes();
+        (head, PartSource::Pages(parts), bytes)
+    } else if path.is_dir() {
+        let reader = BlockReader::open(&path.join(LIST), LINKS_MAGIC, true, hint(path))?;
+        let (head, bytes) = head_of(&reader)?;
+        (head, PartSource::Links(reader, Linked::open(path)?), bytes)
+    } else {
+        let reader = BlockReader::open(path, MAGIC, true, hint(path))?;
+        (head_of(&reader)?, PartSource::File(reader), length_of(path)?)
     };
-    let (head, bytes): (Head, u64) = match is_linked {
-        true => codec::decode(&reader.head),
-        false => codec::decode(&reader.head).map(|head| (head, 0)),
-    }
-    .map_err(|e| reader.damaged(16, &format!("its head: {e}")))?;
+    check_cluster(path, &head, cluster)?;
+    Ok((head, source, bytes))
+}
+
+fn head_of<T: DeserializeOwned>(reader: &BlockReader) -> Result<T, Fault> {
+    codec::decode(&reader.head).map_err(|e| reader.damaged(16, &format!("its head: {e}")))
+}
+
+fn check_cluster(path: &Path, head: &Head, cluster: Option<[u8; 16]>) -> Result<(), Fault> {
     if let Some(ours) =
         cluster.filter(|ours| *ours != head.cluster && *ours != [0; 16] && head.cluster != [0; 16])
     {
@@ -225,15 +256,14 @@ pub(crate) fn open(path: &Path, cluster: Option<[u8; 16]>) -> Result<(Head, Part
         let hint = format!("move {} elsewhere; check which peers this node is given", path.display());
         return Err(Fault::wrong_directory(path, what, hint));
     }
-    let bytes = if is_linked { bytes } else { length_of(path)? };
-    Ok((head, PartSource { reader, linked }, bytes))
+    Ok(())
 }
 
 fn length_of(path: &Path) -> Result<u64, Fault> {
     Ok(std::fs::metadata(path).map_err(|e| Fault::io("look at file", path, e))?.len())
 }
 
-fn remove_folder(path: &Path) -> Result<(), Fault> {
+pub(crate) fn remove_folder(path: &Path) -> Result<(), Fault> {
     match std::fs::remove_dir_all(path) {
         Err(e) if e.kind() != std::io::ErrorKind::NotFound => Err(Fault::io("remove folder", path, e)),
         _ => Ok(()),

@@ -1,5 +1,6 @@
 //! Tests of the state as a whole: a random log, a plain ledger that decides the same, and ways to be hurt.
 
+mod copies;
 mod crash;
 mod damage;
 mod faults;
@@ -8,7 +9,6 @@ mod history;
 mod journal;
 mod log;
 mod model;
-mod speed;
 
 use super::*;
 use ledger::codec;

@@ -46,7 +46,7 @@ fn fuzz_between_nodes() {
         sealed(0, &pb::VoteRequest { header: header(), body: body.clone() }),
         sealed(1, &pb::AppendStreamRequest { header: header(), sequence: 300, body: body.clone() }),
         sealed(2, &pb::SnapshotOffsetRequest { header: header(), snapshot: "0000-0001".into() }),
-        sealed(3, &pb::SnapshotOffsetResponse { header: header(), offset: 1 << 40 }),
+        sealed(3, &pb::SnapshotOffsetResponse { header: header(), offset: 1 << 40, collects: true }),
         sealed(
             4,
             &pb::InstallSnapshotRequest {
@@ -58,6 +58,7 @@ fn fuzz_between_nodes() {
                 crc32: crc32fast::hash(&chunk),
                 chunk,
                 last: true,
+                members: body.clone(),
             },
         ),
         sealed(5, &pb::ProposeRequest { header: header(), hops: 1, transactions: body.clone() }),

@@ -53,10 +53,10 @@ impl Table for MemoryTable {
         Ok(())
     }
 
-    fn each(&self, until: &[u8], take: EachRow<'_>) -> Result<(), Fault> {
+    fn each(&self, from: &[u8], until: &[u8], take: EachRow<'_>) -> Result<(), Fault> {
         // `take` may read the table.
         let rows = self.rows.read().clone();
-        rows.range(..until.to_vec()).try_for_each(|(key, value)| take(key, value))
+        rows.range(from.to_vec()..until.to_vec()).try_for_each(|(key, value)| take(key, value))
     }
 
     fn sync(&self) -> Result<(), Fault> {

@@ -34,6 +34,7 @@ pub fn kind(relative: &Path) -> String {
         _ if name.contains("CURRENT") => "sm/CURRENT".into(),
         _ if name.contains("/parts") => "sm/parts".into(),
         _ if name.contains("/index") => "sm/index".into(),
+        _ if name.contains("/pages") => "sm/pages".into(),
         _ if name.contains("/keys") => "sm/keys".into(),
         _ => "sm".into(),
     }

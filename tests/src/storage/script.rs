@@ -2,7 +2,7 @@
 
 use crate::replay::content;
 use crate::sim::workload::{Workload, of_ledger};
-use client::v1;
+use client::{Caller, v1};
 use ledger::digest::Digest;
 use ledger::{Answer, At, Policy, Stamp, State, Transaction};
 use node::batch::Batch;
@@ -42,14 +42,23 @@ impl Script {
         let mut steps = vec![step(None, Vec::new(), &second)];
         for index in 1..=entries {
             let stamp = Stamp(BEGUN + index * 1_000);
-            let asked: Vec<v1::Transaction> = match index {
-                1 => {
-                    let begun = workload.begin(&Policy::PILOT_2024, CLUSTER, stamp, stamp);
-                    begun.into_iter().map(|ask| workload.transaction(stamp, ask)).collect()
-                }
-                _ => (0..rng.random_range(1..12)).map(|_| workload.next(stamp)).collect(),
-            };
-            if index > 1 && rng.random_range(0..8) == 0 {
+            let asked: Vec<v1::Transaction> =
+                match index {
+                    1 => {
+                        let begun = workload.begin(&Policy::PILOT_2024, CLUSTER, stamp, stamp);
+                        begun.into_iter().map(|ask| workload.transaction(stamp, ask)).collect()
+                    }
+                    // The store has another form from here on.
+                    _ if index == entries / 2 => {
+                        let level = v1::ActivateRules { level: ledger::rules::ActivateRules::KNOWN.into() };
+                        vec![workload.transaction(
+                            stamp,
+                            (Caller::National, v1::transaction::Call::ActivateRules(level)),
+                        )]
+                    }
+                    _ => (0..rng.random_range(1..12)).map(|_| workload.next(stamp)).collect(),
+                };
+            if index > 1 && index != entries / 2 && rng.random_range(0..8) == 0 {
                 steps.push(step(None, Vec::new(), &second));
                 continue;
             }

@@ -10,9 +10,11 @@ use crate::provinces;
 use crate::temp_dir::TempDir;
 use anyhow::Result;
 use client::trust::Purpose;
+use futures::stream::BoxStream;
+use futures::{Stream, StreamExt, TryStreamExt};
 use ledger::Stamp;
 use node::audit::Run;
-use node::backup::{BACKUP, Folder, Source, archive_name, rebuild};
+use node::backup::{BACKUP, CHANGES, Folder, Source, archive_name, rebuild};
 use node::clock;
 use node::fault::Fault;
 use node::state::backup::{self, ArchiveHead, ArchiveWriter, BackupHead};
@@ -22,7 +24,7 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 use tokio::time::timeout;
-use tonic::{Status, Streaming};
+use tonic::{Code, Status};
 
 /// The longest silence of a node that is asked for a backup. While it writes a snapshot, it sends a
 /// message every second.
@@ -40,6 +42,9 @@ pub enum BackupCommand {
         /// An existing folder, where the file is named by cluster and log index, or a new file: NAME.backup
         #[arg(long, value_name = "DIR|FILE")]
         out: PathBuf,
+        /// Saves only what has changed since the newest whole backup in the folder
+        #[arg(long)]
+        changes: bool,
     },
     /// Archives the log entries since the folder's oldest backup that are not archived yet
     Log {
@@ -85,7 +90,7 @@ pub struct Choice {
 
 pub fn run(command: BackupCommand) -> Result<Exit> {
     match command {
-        BackupCommand::Save { nodes, out } => block_on(save(&nodes, &out)),
+        BackupCommand::Save { nodes, out, changes } => block_on(save(&nodes, &out, changes)),
         BackupCommand::Log { nodes, out } => block_on(log(&nodes, &out)),
         BackupCommand::Inspect { from, output } => Ok(inspect(&from, output)?),
         BackupCommand::Verify { choice, scratch } => Ok(verify(&choice, scratch)?),
@@ -200,9 +205,17 @@ fn target(out: &Path) -> Result<Target, CliError> {
     Ok(target)
 }
 
-async fn save(nodes: &Nodes, out: &Path) -> Result<Exit, CliError> {
+async fn save(nodes: &Nodes, out: &Path, changes: bool) -> Result<Exit, CliError> {
     let target = target(out)?;
-    let (path, head, new) = from_any(nodes, async |node| save_from(node, &target).await).await?;
+    if changes && matches!(target, Target::File(_)) {
+        return Err(CliError::usage(tr!("--changes needs the folder of the backups"))
+            .next(format!("gongji backup save --changes --out {}", folder_of(out).display())));
+    }
+    let save = async |node: &Reached| {
+        let base = if changes { newest_whole(node, out).await? } else { None };
+        save_from(node, &target, base).await
+    };
+    let (path, head, new) = from_any(nodes, save).await?;
     let path = path.display();
     show::line(if new { tr!("saved {path}") } else { tr!("nothing new: there is already {path}") });
     show::line(about(&head));
@@ -210,10 +223,48 @@ async fn save(nodes: &Nodes, out: &Path) -> Result<Exit, CliError> {
     Ok(Exit::Done)
 }
 
-/// Takes a backup from one node. Returns its file and its head, and true if the file is new.
-async fn save_from(node: &Reached, target: &Target) -> Result<(PathBuf, BackupHead, bool), CliError> {
-    let asked = node.cluster().backup(v1::BackupRequest {}).await;
-    let mut pieces = asked.map_err(|status| turned_away(&status, node))?.into_inner();
+/// The file and the log index of the newest whole backup of a node's cluster in a folder.
+async fn newest_whole(node: &Reached, folder: &Path) -> Result<Option<(PathBuf, u64)>, CliError> {
+    let about = node.cluster().server_info(v1::ServerInfoRequest {}).await;
+    let cluster = about.map_err(node.refused("backup"))?.into_inner().cluster;
+    let mut backups = Folder::list(folder)?.backups.into_iter();
+    let newest = backups.rfind(|(_, head)| head.cluster == cluster && head.base.is_none());
+    Ok(newest.map(|(path, head)| (path, head.index)))
+}
+
+/// Makes a file as good as new. Old backups are deleted by the time of their files.
+fn renew(path: &Path) -> Result<(), Fault> {
+    let renewed = File::open(path).and_then(|file| file.set_modified(clock::time_of_day()));
+    renewed.map_err(|e| Fault::io("renew the time of file", path, e))
+}
+
+/// Asks for the changes since a log index, or for a whole backup.
+async fn pieces(
+    node: &Reached,
+    since: Option<u64>,
+) -> Result<BoxStream<'static, Result<v1::BackupResponse, Status>>, Status> {
+    if let Some(since) = since {
+        match node.cluster().backup_changes(v1::BackupChangesRequest { since }).await {
+            Ok(pieces) => {
+                return Ok(pieces.into_inner().map_ok(|piece| piece.backup.unwrap_or_default()).boxed());
+            }
+            // An older program does not know the method, and so gives nobody the right to call it.
+            Err(status) if matches!(status.code(), Code::Unimplemented | Code::PermissionDenied) => {}
+            Err(status) => return Err(status),
+        }
+    }
+    Ok(node.cluster().backup(v1::BackupRequest {}).await?.into_inner().boxed())
+}
+
+/// Takes a backup from one node, or the changes since one. Returns its file and its head, and true if the file is new.
+async fn save_from(
+    node: &Reached,
+    target: &Target,
+    base: Option<(PathBuf, u64)>,
+) -> Result<(PathBuf, BackupHead, bool), CliError> {
+    let mut pieces = pieces(node, base.as_ref().map(|(_, index)| *index))
+        .await
+        .map_err(|status| turned_away(&status, node))?;
     let bar = show::bar("{wide_bar} {bytes}/{total_bytes}  {eta}");
     let first = loop {
         match next(&mut pieces, node).await? {
@@ -227,13 +278,15 @@ async fn save_from(node: &Reached, target: &Target) -> Result<(PathBuf, BackupHe
     let (path, temporary) = match target {
         Target::File(path) => (path.clone(), with_ending(path, ".part")),
         Target::Folder(folder) => {
-            (folder.join(format!("{}-{:012}{BACKUP}", head.cluster, head.index)), folder.join("backup.part"))
+            let ending = if head.base.is_some() { CHANGES } else { BACKUP };
+            (folder.join(format!("{}-{:012}{ending}", head.cluster, head.index)), folder.join("backup.part"))
         }
     };
+    if let Some((base, _)) = base.filter(|_| head.base.is_some()) {
+        renew(&base)?;
+    }
     if matches!(target, Target::Folder(_)) && path.exists() {
-        // Old backups are deleted by the time of their files, and this one is as good as new.
-        let renewed = File::open(&path).and_then(|file| file.set_modified(clock::time_of_day()));
-        renewed.map_err(|e| Fault::io("renew the time of file", &path, e))?;
+        renew(&path)?;
         // The node counts a backup once it was received to its end.
         while next(&mut pieces, node).await?.is_some() {}
         return Ok((path, head, false));
@@ -349,18 +402,25 @@ fn verify(choice: &Choice, scratch: Option<PathBuf>) -> Result<Exit, CliError> {
 
 /// Describes a backup.
 fn about(head: &BackupHead) -> String {
-    let BackupHead { cluster, index, digest, ledger_time, node, written, .. } = head;
-    tr!(
+    let BackupHead { cluster, index, digest, ledger_time, node, written, base, .. } = head;
+    let about = tr!(
         "  cluster {cluster}, log index {index}, ledger time {}\n  digest {}…, written {} by {}",
         moment(Stamp(*ledger_time)),
         digest.get(..8).unwrap_or_default(),
         moment(Stamp(*written)),
         provinces::node_label(*node)
-    )
+    );
+    match base {
+        Some(base) => about + "\n" + &tr!("  only the changes since the backup of log index {}", base.index),
+        None => about,
+    }
 }
 
-async fn next<T>(stream: &mut Streaming<T>, node: &Reached) -> Result<Option<T>, CliError> {
-    let next = timeout(SILENCE, stream.message()).await.map_err(|_| broken(node))?;
+async fn next<T>(
+    stream: &mut (impl Stream<Item = Result<T, Status>> + Unpin),
+    node: &Reached,
+) -> Result<Option<T>, CliError> {
+    let next = timeout(SILENCE, stream.try_next()).await.map_err(|_| broken(node))?;
     next.map_err(|status| turned_away(&status, node))
 }
 

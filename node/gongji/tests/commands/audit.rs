@@ -5,60 +5,25 @@ use crate::one::{NODE, One, address, sent, settings};
 use crate::program::{HANG, gongji, one, text};
 use client::v1::{self, audit_response::Kind};
 use client::{Insurance, Reason};
-use ledger::digest::Digest;
-use ledger::{Audit, Fen, codec};
+use ledger::{Audit, Fen};
 use node::Node;
-use node::state::{Applied, State, StateSettings};
-use std::fs::File;
-use std::os::unix::fs::FileExt;
+use node::state::{State, StateSettings};
 use std::path::Path;
 use std::sync::mpsc::channel;
 use std::time::Duration;
 
 /// Makes money out of nothing in the files of a stopped node, and keeps every digest right: no hash finds it.
 fn forge(data: &Path) {
-    /// File, place in it, length and digest of a part.
-    type Place = (u64, u64, u32, Digest);
-    const MANIFEST: [u8; 1] = [0xff];
-    let generation = data.join("sm/gen-1");
-    let open = |file: u64| {
-        let path = generation.join(format!("parts/{file:010}"));
-        File::options().read(true).write(true).open(path).expect("a file of parts")
-    };
-    let index = sled::open(generation.join("index")).expect("an index");
-    let mut ledger = ledger::State::new();
-    for row in index.range(..MANIFEST) {
-        let (name, row) = row.expect("a row");
-        let (file, at, length, _): Place = codec::decode(&row).expect("a place");
-        let mut part = vec![0; length as usize];
-        open(file).read_exact_at(&mut part, at).expect("a part");
-        ledger.load(&name, &part).expect("it is whole");
-    }
-    ledger.loaded();
-    let person = ledger.persons.numbers().next().expect("a person");
-    let account = ledger.persons[person].account.as_mut().expect("an account");
-    account.available =
-        account.available.checked_add(Fen::new(1).expect("a fen")).expect("no more than money");
-
-    let manifest = index.get(MANIFEST).expect("read").expect("a manifest");
-    let manifest: (Applied, Digest, u64) =
-        codec::decode(&manifest[..manifest.len() - 4]).expect("a manifest");
-    let (applied, mut digest, newest) = manifest;
-    ledger.begin_image(false);
-    for part in ledger.take_image(usize::MAX) {
-        let row = index.get(part.name()).expect("read").expect("it is there");
-        let (file, at, length, old): Place = codec::decode(&row).expect("a place");
-        let mut bytes = Vec::new();
-        assert!(part.write(&mut bytes) && bytes.len() == length as usize, "amounts are of one length");
-        open(file).write_all_at(&bytes, at).expect("written");
-        let new = Digest::of(part.name(), &bytes);
-        digest = digest.less(old).plus(new);
-        index.insert(part.name(), codec::encode(&(file, at, length, new))).expect("written");
-    }
-    let mut manifest = codec::encode(&(applied, digest, newest));
-    manifest.extend_from_slice(&crc32fast::hash(&manifest).to_le_bytes());
-    index.insert(MANIFEST, manifest).expect("written");
-    index.flush().expect("written");
+    let state = State::open(data, StateSettings::default()).expect("opened");
+    state.invent(|ledger| {
+        let person = ledger.persons.numbers().next().expect("a person");
+        let account = ledger.persons[person].account.as_mut().expect("an account");
+        account.available =
+            account.available.checked_add(Fen::new(1).expect("a fen")).expect("no more than money");
+    });
+    // This writes a checkpoint, although no entry was applied.
+    state.reread(&|_| true).expect("written");
+    state.close();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

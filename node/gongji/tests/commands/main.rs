@@ -1,6 +1,7 @@
 //! Runs the program's commands against nodes in this process.
 
 mod audit;
+mod backup;
 mod bench;
 mod cert;
 mod chinese;

@@ -1,23 +1,21 @@
 //! Checks the debts between areas. It adds up all payments and refunds, and compares the sums with
 //! the obligations, clearing lines, funds and statistics.
 
+use super::sums::{Carried, Cell, Lines, Tallies};
 use super::{Auditor, Invariant, wide};
 use crate::digest::Digest;
 use crate::id::{Area, Province};
 use crate::money::Fen;
 use crate::stamp::{Month, Stamp};
 use crate::state::{
-    CaseNo, CaseRecord, CaseState, Destination, ObligationRecord, PaymentRecord, PeriodRecord, RefundPart,
-    RefundRecord, Scope, State, Use,
+    CaseRecord, CaseState, ClearingRecord, Destination, ObligationRecord, PaymentRecord, PeriodRecord,
+    RefundPart, RefundRecord, Scope, State, Use,
 };
 use alloc::collections::BTreeMap;
+use core::ops::Range;
 
-/// The charged and refunded sums of each obligation.
-type Lines = BTreeMap<(Month, Area, Area, Use), (u128, u128)>;
-/// The sums that were charged when a transfer ended, for refunds that had moved with its balance.
-type Carried = BTreeMap<(CaseNo, Area, Use), u128>;
-/// Net amounts and counts of the statistics, over all months.
-type Tallies = BTreeMap<(Province, Province, Scope, Use), (i128, i64)>;
+/// Sums of obligations that are gathered before they go to the sheet.
+const LINES_GATHERED: usize = 200_000;
 
 /// Adds an amount to an obligation.
 type Post = fn(&mut Lines, Month, Area, Area, Use, Fen);
@@ -96,30 +94,53 @@ fn tally(tallies: &mut Tallies, record: &PaymentRecord) {
     }
 }
 
-impl Auditor<'_> {
-    /// Checks invariants 13 and 16 over all payments and refunds.
-    pub(super) fn sums(&mut self) {
-        let state = self.state;
-        let (mut lines, mut carried, mut tallies) = (Lines::new(), Carried::new(), Tallies::new());
-        for (_, record) in state.payments.iter() {
-            let month = record.at.month();
-            for leg in &record.legs {
-                charge(&mut lines, month, leg.area, record.area, record.usage, leg.amount);
-            }
-            charge(&mut lines, month, record.own.area, record.area, record.usage, record.own.amount);
-            tally(&mut tallies, record);
+impl Auditor<'_, '_> {
+    /// Adds a payment to the sums of obligations and statistics.
+    pub(super) fn add_payment(&mut self, record: &PaymentRecord) {
+        let (lines, month) = (&mut self.totals.lines, record.at.month());
+        for leg in &record.legs {
+            charge(lines, month, leg.area, record.area, record.usage, leg.amount);
         }
-        for (_, record) in state.refunds.iter() {
-            let payment = &state.payments[record.payment];
-            for part in &record.legs {
-                if let Some(leg) = payment.legs.get(usize::from(part.place)) {
-                    refund(state, &mut lines, &mut carried, record, part, leg.area);
-                }
-            }
-            if let Some(part) = &record.own {
-                refund(state, &mut lines, &mut carried, record, part, payment.own.area);
+        charge(lines, month, record.own.area, record.area, record.usage, record.own.amount);
+        tally(&mut self.totals.tallies, record);
+        if self.totals.lines.len() >= LINES_GATHERED {
+            self.write_down();
+        }
+    }
+
+    /// Adds a refund to the sums of obligations.
+    pub(super) fn add_refund(&mut self, record: &RefundRecord) {
+        let (state, lines, carried) = (self.state, &mut self.totals.lines, &mut self.totals.carried);
+        let payment = &state.payments[record.payment];
+        for part in &record.legs {
+            if let Some(leg) = payment.legs.get(usize::from(part.place)) {
+                refund(state, lines, carried, record, part, leg.area);
             }
         }
+        if let Some(part) = &record.own {
+            refund(state, lines, carried, record, part, payment.own.area);
+        }
+        if self.totals.lines.len() >= LINES_GATHERED {
+            self.write_down();
+        }
+    }
+
+    /// Adds the gathered sums of obligations to those on the sheet.
+    pub(super) fn write_down(&mut self) {
+        for (place @ (month, payer, payee, usage), (paid, back)) in core::mem::take(&mut self.totals.lines) {
+            let found = self.state.obligations.find((month, payer, payee));
+            let what = "there are payments, but no obligation";
+            self.audit.expect(Invariant::Obligations, &place, found.is_some(), what);
+            if let Some(debts) = found {
+                self.sums.add(Cell::Charged(debts, usage), paid as i128); // far below 2^127
+                self.sums.add(Cell::TakenBack(debts, usage), back as i128);
+            }
+        }
+    }
+
+    /// Checks invariant 13 for the debts that moved with transfers.
+    pub(super) fn transferred(&mut self) {
+        let (state, mut carried) = (self.state, core::mem::take(&mut self.totals.carried));
         for (place, record) in state.portability.iter() {
             let end = ending(&state.cases[record.case]);
             let mut holds = end == Some((record.at, record.to)) && !record.lines.is_empty();
@@ -142,14 +163,21 @@ impl Auditor<'_> {
                 "the transferred obligations of the case are missing",
             );
         }
-        self.obligations(lines);
-        for ((_, giving, using, scope, usage), record) in state.tallies.iter() {
-            let sum = tallies.entry((*giving, *using, *scope, *usage)).or_default();
+    }
+
+    /// Takes some statistics off the sums of the payments.
+    pub(super) fn tallies(&mut self, places: Range<usize>) {
+        for (_, (_, giving, using, scope, usage), record) in self.state.tallies.within(places) {
+            let sum = self.totals.tallies.entry((*giving, *using, *scope, *usage)).or_default();
             sum.0 -= record.paid.get() as i128 - record.refunded.get() as i128;
             sum.1 -= record.count as i64 - record.count_back as i64;
             self.audit.count(Invariant::Statistics);
         }
-        for (place, left) in tallies {
+    }
+
+    /// Checks invariant 16: nothing is left of these sums.
+    pub(super) fn statistics(&mut self) {
+        for (place, left) in core::mem::take(&mut self.totals.tallies) {
             self.audit.expect(
                 Invariant::Statistics,
                 &place,
@@ -159,15 +187,14 @@ impl Auditor<'_> {
         }
     }
 
-    /// Checks invariant 13: obligations are the sums of their payments and refunds. Also checks
-    /// the usage of funds.
-    fn obligations(&mut self, mut lines: Lines) {
-        let mut usage: BTreeMap<(Month, Province), u128> = BTreeMap::new();
-        for (pair, debts) in self.state.obligations.iter() {
+    /// Checks invariant 13 for some obligations: they are the sums of their payments and refunds.
+    pub(super) fn obligations(&mut self, places: Range<usize>) {
+        for (number, pair, debts) in self.state.obligations.within(places) {
             let &(month, payer, payee) = pair;
             for (used, record) in Use::ALL.into_iter().zip(debts) {
-                let (paid, back) = lines.remove(&(month, payer, payee, used)).unwrap_or_default();
-                let holds = record.charged.get() == paid && record.refunded.get() == back;
+                let sums = [Cell::Charged(number, used), Cell::TakenBack(number, used)];
+                let holds = sums.map(|sum| self.sums.get(sum) as u128)
+                    == [record.charged.get(), record.refunded.get()];
                 let what = "the obligation is not the sum of its payments and refunds";
                 self.audit.check(Invariant::Obligations, pair, holds, what);
             }
@@ -175,12 +202,14 @@ impl Auditor<'_> {
             let net: i128 = debts.iter().map(ObligationRecord::net).sum();
             if payer.province() != payee.province() && net != 0 {
                 let owing = if net > 0 { payer } else { payee };
-                *usage.entry((month, owing.province())).or_default() += net.unsigned_abs();
+                *self.totals.usages.entry((month, owing.province())).or_default() += net.unsigned_abs();
             }
         }
-        for place in lines.into_keys() {
-            self.audit.expect(Invariant::Obligations, &place, false, "there are payments, but no obligation");
-        }
+    }
+
+    /// Checks invariant 15 for the usage of funds.
+    pub(super) fn usages(&mut self) {
+        let mut usage = core::mem::take(&mut self.totals.usages);
         for (place, owed) in self.state.usages.iter() {
             let holds = usage.remove(place) == Some(owed.get());
             self.audit.check(
@@ -200,26 +229,28 @@ impl Auditor<'_> {
         }
     }
 
-    /// Checks invariants 14 and 15 for all months and their lines.
-    pub(super) fn months(&mut self) {
-        let state = self.state;
-        let next = state.ledger.as_ref().map(|ledger| ledger.clearing);
-        for (month, period) in state.periods.iter() {
-            let closed = period.closed.is_some();
-            let in_turn = next.is_some_and(|next| if closed { *month < next } else { *month == next });
-            self.audit.check(Invariant::Closed, month, in_turn, "the month was closed in the wrong order");
-            if closed {
-                self.lines(*month, period);
-            }
+    /// Checks invariants 14 and 15 for a month and its lines.
+    pub(super) fn month(&mut self, month: Month) {
+        let Some(period) = self.state.periods.get(month) else { return };
+        let next = self.state.ledger.as_ref().map(|ledger| ledger.clearing);
+        let closed = period.closed.is_some();
+        let in_turn = next.is_some_and(|next| if closed { month < next } else { month == next });
+        self.audit.check(Invariant::Closed, &month, in_turn, "the month was closed in the wrong order");
+        if closed {
+            self.lines(month, period);
         }
-        for (place, _) in state.lines.iter() {
-            let known = state.periods.get(place.0).is_some();
-            self.audit.expect(
-                Invariant::Closed,
-                place,
-                known,
-                "there is a clearing line, but the month is not closed",
-            );
+    }
+
+    /// Checks that some lines have their month, and adds up their advances.
+    pub(super) fn advances(&mut self, lines: &[((Month, Area, Area), ClearingRecord)]) {
+        for (place @ (month, payer, payee), line) in lines {
+            let known = self.state.periods.get(*month).is_some();
+            let what = "there is a clearing line, but the month is not closed";
+            self.audit.expect(Invariant::Closed, place, known, what);
+            if payer.province() != payee.province() {
+                *self.totals.drawn.entry(payer.province()).or_default() +=
+                    line.advanced.get() as i128 - line.refilled.get() as i128;
+            }
         }
     }
 
@@ -230,7 +261,12 @@ impl Auditor<'_> {
         let (mut digest, mut obligations) = (Digest::default(), 0);
         // A negative net amount is a debt in the opposite direction.
         let mut owed: BTreeMap<(Area, Area), u128> = BTreeMap::new();
-        for (&(of, payer, payee), debts) in state.obligations.iter().filter(|((of, ..), _)| *of == month) {
+        let pairs = state
+            .obligations_by_pair
+            .range((month, Area::MIN, Area::MIN)..(month.next(), Area::MIN, Area::MIN));
+        // The index is compared with the obligations elsewhere.
+        for ((of, payer, payee), debts) in pairs.filter_map(|pair| Some((pair, state.obligations.get(pair)?)))
+        {
             for (usage, record) in Use::ALL.into_iter().zip(debts) {
                 if *record != ObligationRecord::default() {
                     digest = digest.plus(record.digest(of, payer, payee, usage));
@@ -250,8 +286,7 @@ impl Auditor<'_> {
         );
         let mut provinces: BTreeMap<Province, (u128, u128)> = BTreeMap::new();
         let (mut count, mut total) = (0, 0);
-        let of_month = (month, Area::MIN, Area::MIN)..(month.next(), Area::MIN, Area::MIN);
-        for (place, record) in state.lines.range(of_month) {
+        for (ref place, record) in state.lines.of_month(month, None) {
             let (_, payer, payee) = *place;
             let due = owed.remove(&(payer, payee)).unwrap_or(0);
             let audit = &mut self.audit;
@@ -322,13 +357,7 @@ impl Auditor<'_> {
     /// Checks that the funds have the money that was paid in, less advances and returns.
     pub(super) fn funds(&mut self) {
         let state = self.state;
-        let mut drawn: BTreeMap<Province, i128> = BTreeMap::new();
-        for ((_, payer, payee), line) in state.lines.iter() {
-            if payer.province() != payee.province() {
-                *drawn.entry(payer.province()).or_default() +=
-                    line.advanced.get() as i128 - line.refilled.get() as i128;
-            }
-        }
+        let mut drawn = core::mem::take(&mut self.totals.drawn);
         for (province, fund) in state.funds.iter() {
             let fits = fund.drawn.get() as i128 == drawn.remove(province).unwrap_or(0);
             self.audit.check(

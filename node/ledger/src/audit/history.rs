@@ -1,39 +1,62 @@
 //! Checks that every grant and payment is in the histories of its persons, and that grants explain the
 //! quotas.
 
+use super::sums::{Cell, OfPerson, OfRelation};
 use super::{Auditor, Invariant, wide};
-use crate::state::{Last, PersonNo};
-use alloc::vec;
+use crate::id::{PaymentId, Person, RelationId};
+use crate::state::{PaymentNo, PaymentRecord, PersonNo, PersonRecord, RecordNo, RelationNo, RelationRecord};
 use alloc::vec::Vec;
+use core::ops::Range;
 
-impl Auditor<'_> {
-    /// Checks invariants 4 and 8 for the histories of all persons.
-    pub(super) fn history(&mut self) {
-        let state = self.state;
-        let mut last: Vec<Last> = vec![Last::default(); state.persons.len()];
-        let mut granted: Vec<i128> = vec![0; state.relations.len()];
-        for (number, (id, record)) in state.payments.numbers().zip(state.payments.iter()) {
-            let mut follows = record.previous == last[record.beneficiary.place()].payment.replace(number);
-            for leg in &record.legs {
-                let donor: PersonNo = state.relations[leg.relation].donor;
-                follows &= leg.previous == last[donor.place()].aid.replace(number);
-            }
-            self.audit.check(Invariant::OneEffect, id, follows, "a payment is missing in a history");
+/// The end of a history as a number. It is zero if the history is empty.
+fn end<R>(last: Option<RecordNo<R>>) -> i128 {
+    last.map_or(0, |number| number.place() as i128 + 1)
+}
+
+impl Auditor<'_, '_> {
+    /// Adds a record to a history. Returns true if it names the one before it.
+    fn follows<R>(&mut self, history: Cell, previous: Option<RecordNo<R>>, number: RecordNo<R>) -> bool {
+        self.sums.replace(history, end(Some(number))) == end(previous)
+    }
+
+    /// Checks invariant 8 for the next payment.
+    pub(super) fn in_histories(&mut self, number: PaymentNo, id: &PaymentId, record: &PaymentRecord) {
+        let mut follows = self.follows(OfPerson::LastPayment.of(record.beneficiary), record.previous, number);
+        for leg in &record.legs {
+            let donor = self.state.relations[leg.relation].donor;
+            follows &= self.follows(OfPerson::LastAid.of(donor), leg.previous, number);
         }
-        for (number, (id, record)) in state.grants.numbers().zip(state.grants.iter()) {
-            let donor = state.relations[record.relation].donor;
-            let follows = record.previous == last[donor.place()].grant.replace(number);
+        self.audit.check(Invariant::OneEffect, id, follows, "a payment is missing in a history");
+    }
+
+    /// Checks invariant 8 for the next grants.
+    pub(super) fn grants(&mut self, places: Range<usize>) {
+        let (relations, grants) = (&self.state.relations, self.state.grants.within(places));
+        relations.read_numbers(&grants.clone().map(|(.., record)| record.relation).collect::<Vec<_>>());
+        for (number, id, record) in grants {
+            let follows = self.follows(
+                OfPerson::LastGrant.of(relations[record.relation].donor),
+                record.previous,
+                number,
+            );
             self.audit.check(Invariant::OneEffect, id, follows, "a grant is missing in its donor's history");
-            granted[record.relation.place()] += wide(record.amount);
+            self.sums.add(OfRelation::Granted.of(record.relation), wide(record.amount));
         }
-        for ((id, record), last) in state.persons.iter().zip(last) {
-            self.audit.check(Invariant::OneEffect, id, record.last == last, "the history has another end");
-        }
-        for ((id, record), granted) in state.relations.iter().zip(granted) {
-            let returned = record.returned.get() as i128; // far below 2^127
-            let limit = if record.direct.is_some() { 0 } else { wide(record.limit) };
-            let whole = granted == limit + returned;
-            self.audit.check(Invariant::Limit, id, whole, "the grants are not the limit and what returned");
-        }
+    }
+
+    /// Checks invariant 8: a person names the last record of each history.
+    pub(super) fn history_ends(&mut self, person: PersonNo, id: &Person, record: &PersonRecord) {
+        let histories = [OfPerson::LastPayment, OfPerson::LastAid, OfPerson::LastGrant];
+        let ends = [end(record.last.payment), end(record.last.aid), end(record.last.grant)];
+        let same = histories.map(|history| self.sums.get(history.of(person))) == ends;
+        self.audit.check(Invariant::OneEffect, id, same, "the history has another end");
+    }
+
+    /// Checks invariant 4: the grants of a relation explain its quota.
+    pub(super) fn granted(&mut self, relation: RelationNo, id: &RelationId, record: &RelationRecord) {
+        let returned = record.returned.get() as i128; // far below 2^127
+        let limit = if record.direct.is_some() { 0 } else { wide(record.limit) };
+        let whole = self.sums.get(OfRelation::Granted.of(relation)) == limit + returned;
+        self.audit.check(Invariant::Limit, id, whole, "the grants are not the limit and what returned");
     }
 }

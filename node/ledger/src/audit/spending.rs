@@ -1,20 +1,21 @@
 //! Checks payments, refunds, holds and remembered requests.
 
+use super::sums::{Cell, OfPerson, OfRelation};
 use super::{Auditor, Invariant, wide};
 use crate::command::Premium;
 use crate::decision::{Event, Outcome};
 use crate::id::Position;
 use crate::money::Fen;
 use crate::rules::{ANY_BODY, usage};
-use crate::state::{Destination, HoldState, Payee, PaymentRecord, PersonNo, Use};
-use alloc::collections::BTreeSet;
+use crate::state::{Destination, HoldState, Payee, PaymentNo, PaymentRecord, PersonNo, Use};
 use alloc::vec::Vec;
+use core::ops::Range;
 
-impl Auditor<'_> {
-    /// Checks invariants 6 and 8 for all holds.
-    pub(super) fn holds(&mut self) {
+impl Auditor<'_, '_> {
+    /// Checks invariants 6 and 8 for some holds.
+    pub(super) fn holds(&mut self, places: Range<usize>) {
         let state = self.state;
-        for (id, record) in state.holds.iter() {
+        for (_, id, record) in state.holds.within(places) {
             let parts = record.legs.iter().map(|leg| leg.amount).chain([record.own, record.cash]);
             let whole = parts.map(wide).sum::<i128>() == wide(record.amount) && !record.amount.is_zero();
             self.audit.check(
@@ -37,21 +38,35 @@ impl Auditor<'_> {
             };
             self.audit.check(Invariant::OneEffect, id, fits, "the hold does not match its payment");
             if record.state == HoldState::Held {
-                let beneficiary = &mut self.accounts[record.beneficiary.place()];
-                beneficiary.held += wide(record.own);
-                beneficiary.holds += 1;
+                self.sums.add(OfPerson::Held.of(record.beneficiary), wide(record.own));
+                self.sums.add(OfPerson::Holds.of(record.beneficiary), 1);
                 for leg in &record.legs {
-                    self.accounts[state.relations[leg.relation].donor.place()].holds += 1;
-                    self.quotas[leg.relation.place()].held -= wide(leg.amount);
+                    self.sums.add(OfPerson::Holds.of(state.relations[leg.relation].donor), 1);
+                    self.sums.add(OfRelation::Held.of(leg.relation), wide(leg.amount));
                 }
             }
         }
     }
 
-    /// Checks invariants 5, 6, 7, 11, 12 and 19 for all payments.
-    pub(super) fn payments(&mut self) {
+    /// Checks invariants 5, 6, 7, 11, 12 and 19 for the next payments. All refunds must be added up.
+    pub(super) fn payments(&mut self, places: Range<usize>) {
         let state = self.state;
-        for (id, record) in state.payments.iter() {
+        let payments = state.payments.within(places);
+        let records = payments.clone().map(|(.., record)| record);
+        let legs = records.clone().flat_map(|record| &record.legs);
+        state.relations.read_numbers(&legs.map(|leg| leg.relation).collect::<Vec<_>>());
+        let with_own = records.filter(|record| !record.own.amount.is_zero());
+        state.persons.read_numbers(&with_own.map(|record| record.beneficiary).collect::<Vec<_>>());
+        for (number, id, record) in payments {
+            self.in_histories(number, id, record);
+            self.add_payment(record);
+            let is_sum = self.sums.get(Cell::Refunded(number)) == back(record);
+            self.audit.check(
+                Invariant::Refunds,
+                id,
+                is_sum,
+                "the refunded money is not the sum of the refunds",
+            );
             let parts = record.legs.iter().map(|leg| leg.amount).chain([record.own.amount, record.cash]);
             let whole = parts.map(wide).sum::<i128>() == wide(record.amount) && !record.amount.is_zero();
             self.audit.check(
@@ -71,7 +86,7 @@ impl Auditor<'_> {
             let in_time = self.in_time(record.at) && self.in_time(record.authorised);
             let in_time = in_time && self.in_order(record.authorised, record.at);
             self.audit.check(Invariant::Attributable, id, in_time, "the time of the payment is impossible");
-            self.payee(id, record);
+            self.payee(number, id, record);
             let has_account =
                 record.own.amount.is_zero() || state.persons[record.beneficiary].account.is_some();
             self.audit.check(
@@ -80,8 +95,10 @@ impl Auditor<'_> {
                 has_account,
                 "the beneficiary paid a part, but has no account",
             );
-            self.accounts[record.beneficiary.place()].gone +=
-                wide(record.own.amount) - wide(record.own.refunded);
+            self.sums.add(
+                OfPerson::Gone.of(record.beneficiary),
+                wide(record.own.amount) - wide(record.own.refunded),
+            );
             for leg in &record.legs {
                 let quota = &state.relations[leg.relation];
                 let fits = quota.beneficiary == record.beneficiary;
@@ -98,20 +115,26 @@ impl Auditor<'_> {
                     open,
                     "money moved across provinces while an area was closed",
                 );
-                self.accounts[quota.donor.place()].gone += wide(leg.amount) - wide(leg.refunded);
-                self.quotas[leg.relation.place()].used -= wide(leg.amount);
+                self.sums.add(OfPerson::Gone.of(quota.donor), wide(leg.amount) - wide(leg.refunded));
+                self.sums.add(OfRelation::Used.of(leg.relation), wide(leg.amount));
             }
         }
-        for ((person, premium, year), payment) in state.premiums.iter() {
-            let paid = &state.payments[*payment];
-            let fits = paid.beneficiary == *person && paid.payee == Payee::Premium(*premium, *year);
-            let id = state.payments.key(*payment);
-            self.audit.check(Invariant::Uses, &id, fits, "the premium does not match its payment");
+    }
+
+    /// Checks invariant 12 for some premiums: each has its payment.
+    pub(super) fn premiums(&mut self, premiums: &[((PersonNo, Premium, u16), PaymentNo)]) {
+        let payments = &self.state.payments;
+        payments.read_numbers(&premiums.iter().map(|(_, payment)| *payment).collect::<Vec<_>>());
+        for &((person, premium, year), payment) in premiums {
+            let paid = &payments[payment];
+            let fits = paid.beneficiary == person && paid.payee == Payee::Premium(premium, year);
+            let what = "the premium does not match its payment";
+            self.audit.check(Invariant::Uses, &payments.key(payment), fits, what);
         }
     }
 
     /// Checks the payee and the purpose of a payment.
-    fn payee(&mut self, id: &crate::PaymentId, record: &PaymentRecord) {
+    fn payee(&mut self, number: PaymentNo, id: &crate::PaymentId, record: &PaymentRecord) {
         let state = self.state;
         let fits = match record.payee {
             Payee::Institution(institution, med_type) => {
@@ -125,7 +148,7 @@ impl Auditor<'_> {
                     Premium::Care => Use::CarePremium,
                 };
                 let slot: (PersonNo, Premium, u16) = (record.beneficiary, premium, year);
-                let taken = state.premiums.get(slot).is_some_and(|taken| state.payments.key(*taken) == *id);
+                let taken = state.premiums.get(slot) == Some(number);
                 usage == record.usage && record.home == record.area && taken != record.left().is_zero()
             }
         };
@@ -137,12 +160,13 @@ impl Auditor<'_> {
         );
     }
 
-    /// Checks invariants 7, 8 and 19 for all refunds. Also checks that payments were refunded
-    /// by the sums of their refunds.
-    pub(super) fn refunds(&mut self) {
+    /// Checks invariants 7, 8 and 19 for some refunds.
+    pub(super) fn refunds(&mut self, places: Range<usize>) {
         let state = self.state;
-        let mut backs: Vec<i128> = state.payments.iter().map(|(_, record)| back(record)).collect();
-        for (id, record) in state.refunds.iter() {
+        let refunds = state.refunds.within(places);
+        state.payments.read_numbers(&refunds.clone().map(|(.., record)| record.payment).collect::<Vec<_>>());
+        for (_, id, record) in refunds {
+            self.add_refund(record);
             let payment = &state.payments[record.payment];
             let parts = record.legs.iter().chain(&record.own).map(|part| part.amount);
             let whole = parts.chain([record.cash]).map(wide).sum::<i128>() == wide(record.amount);
@@ -170,30 +194,21 @@ impl Auditor<'_> {
                 );
             }
             let sign = if record.undoes.is_none() { 1 } else { -1 };
-            backs[record.payment.place()] -= sign * wide(record.amount);
+            self.sums.add(Cell::Refunded(record.payment), sign * wide(record.amount));
             for part in record.legs.iter().filter(|part| matches!(part.to, Destination::Quota(_))) {
                 if let Some(leg) = payment.legs.get(usize::from(part.place)) {
-                    self.quotas[leg.relation.place()].used += sign * wide(part.amount);
+                    self.sums.add(OfRelation::Used.of(leg.relation), -sign * wide(part.amount));
                 }
             }
-        }
-        for ((id, _), back) in state.payments.iter().zip(backs) {
-            self.audit.check(
-                Invariant::Refunds,
-                id,
-                back == 0,
-                "the refunded money is not the sum of the refunds",
-            );
         }
     }
 
     /// Checks invariant 8: every remembered request has its own position, and the record that
     /// it has created is there.
-    pub(super) fn requests(&mut self) {
-        let mut places = BTreeSet::new();
-        for ((request, _), record) in self.state.requests.iter() {
+    pub(super) fn requests(&mut self, places: Range<usize>) {
+        for ((request, _), record) in self.state.requests.within(places) {
             // A tombstone has the position of the reversal that created it.
-            let once = record.fingerprint == ANY_BODY || places.insert(record.position);
+            let once = record.fingerprint == ANY_BODY || self.totals.positions.insert(record.position);
             self.audit.expect(Invariant::OneEffect, request, once, "two requests have the same log position");
             let made = match record.outcome() {
                 Outcome::Done(events) => events.iter().all(|event| {

@@ -7,7 +7,6 @@ use crate::stamp::{Month, Stamp};
 use crate::state::{ClearingRecord, ObligationRecord, PeriodRecord, PrepaymentRecord, State, Use, policy_at};
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
-use core::ops::Bound;
 
 /// A debt of a payer's area to a payee's area for a month and a use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -131,15 +130,8 @@ pub fn lines(state: &State, month: Month, after: Option<(Area, Area)>, most: usi
     if closed(state, month).is_none() {
         return Vec::new();
     }
-    let from = after.map_or(Bound::Included((month, Area::MIN, Area::MIN)), |(payer, payee)| {
-        Bound::Excluded((month, payer, payee))
-    });
-    let lines = state.lines.range((from, Bound::Excluded((month.next(), Area::MIN, Area::MIN))));
-    let lines = lines.map(|((_, payer, payee), record)| ClearingLine {
-        payer: *payer,
-        payee: *payee,
-        record: record.clone(),
-    });
+    let lines = state.lines.of_month(month, after);
+    let lines = lines.map(|((_, payer, payee), record)| ClearingLine { payer, payee, record });
     lines.take(most).collect()
 }
 
@@ -176,8 +168,7 @@ pub fn province_lines(state: &State, month: Month) -> BTreeMap<(Province, Provin
         line.disputed += u32::from(!record.disputes.is_empty());
     };
     if closed(state, month).is_some() {
-        let lines = state.lines.range((month, Area::MIN, Area::MIN)..(month.next(), Area::MIN, Area::MIN));
-        lines.for_each(|((_, payer, payee), record)| add(*payer, *payee, record));
+        state.lines.of_month(month, None).for_each(|((_, payer, payee), record)| add(payer, payee, &record));
     } else {
         for ((payer, payee), amount) in preliminary(state, month) {
             add(payer, payee, &ClearingRecord { amount, ..ClearingRecord::default() });

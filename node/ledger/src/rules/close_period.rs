@@ -19,7 +19,6 @@ use crate::money::{Fen, Sum};
 use crate::stamp::Month;
 use crate::state::{ObligationRecord, PeriodRecord, State, Use};
 use alloc::vec::Vec;
-use core::ops::Bound;
 use serde::{Deserialize, Serialize};
 
 /// Closes the next month. Ticks continue with a large one.
@@ -130,13 +129,9 @@ fn post(state: &mut State, month: Month, period: &mut PeriodRecord) {
 /// Counts the next lines. Advances those between provinces from the fund of the payer's province,
 /// in the order of payer and payee. Returns true at the end.
 fn advance(state: &mut State, month: Month, period: &mut PeriodRecord, events: &mut Vec<Event>) -> bool {
-    let from = period.reached.map_or(Bound::Included((month, Area::MIN, Area::MIN)), |(payer, payee)| {
-        Bound::Excluded((month, payer, payee))
-    });
-    let until = Bound::Excluded((month.next(), Area::MIN, Area::MIN));
     let most = OBLIGATIONS_PER_STEP + usize::from(period.reached.is_none());
-    let lines = state.lines.range((from, until)).take(most);
-    let lines: Vec<_> = lines.map(|((_, payer, payee), line)| (*payer, *payee, line.amount)).collect();
+    let lines = state.lines.of_month(month, period.reached).take(most);
+    let lines: Vec<_> = lines.map(|((_, payer, payee), line)| (payer, payee, line.amount)).collect();
     let all = lines.len() < most;
     // Payers of one province come one after another.
     let mut given: Vec<(Province, Fen)> = Vec::new();

@@ -52,7 +52,7 @@ pub(super) fn is_side(caller: &Caller, payer: Area, payee: Area) -> Option<Provi
 }
 
 /// The line, if its month is closed.
-pub(super) fn line(state: &State, month: Month, payer: Area, payee: Area) -> RuleResult<&ClearingRecord> {
+pub(super) fn line(state: &State, month: Month, payer: Area, payee: Area) -> RuleResult<ClearingRecord> {
     let is_closed = state.periods.get(month).is_some_and(|period| period.closed.is_some());
     ensure(is_closed, Refusal::PeriodOpen)?;
     state.lines.get((month, payer, payee)).ok_or(Refusal::LineUnknown)

@@ -66,7 +66,7 @@ pub(crate) fn hint(state: &State, caller: &Caller, call: &Call, refusal: Refusal
         }
         (No::PremiumPaid, Call::PayPremium(PayPremium { beneficiary, premium, year, .. })) => {
             let slot = (state.persons.find(*beneficiary)?, *premium, *year);
-            Some(Hint::Earlier(vec![state.payments.key(*state.premiums.get(slot)?).0]))
+            Some(Hint::Earlier(vec![state.payments.key(state.premiums.get(slot)?).0]))
         }
         (No::PremiumNotOffered, Call::PayPremium(PayPremium { beneficiary, premium, year, .. })) => {
             let area = state.persons.get(*beneficiary)?.area;

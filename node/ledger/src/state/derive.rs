@@ -1,94 +1,74 @@
-//! Rebuilds the indexes of the state from its records. They are not stored.
+//! The indexes of the state follow from its records: they are built from them, and compared with them.
 
-use super::{
-    CaseNo, HoldNo, HoldState, ObligationNo, OfferNo, OfferState, PersonNo, RecordNo, RelationNo,
-    RelationState, State,
-};
+use super::{Derived, HoldState, OfferState, PersonNo, RecordNo, RelationState, State};
 use crate::codec::DecodeError;
+use core::ops::Range;
 
-/// The numbers from which on records are missing in the indexes.
-pub(super) struct Known {
-    obligations: ObligationNo,
-    persons: PersonNo,
-    relations: RelationNo,
-    offers: OfferNo,
-    holds: HoldNo,
-    cases: CaseNo,
-}
-
-impl Default for Known {
-    fn default() -> Known {
-        let (obligations, persons, relations) = (RecordNo::MIN, RecordNo::MIN, RecordNo::MIN);
-        Known {
-            obligations,
-            persons,
-            relations,
-            offers: RecordNo::MIN,
-            holds: RecordNo::MIN,
-            cases: RecordNo::MIN,
-        }
-    }
+/// Places in the tables whose records are in indexes.
+#[derive(Default)]
+pub(crate) struct Indexed {
+    pub(crate) obligations: Range<usize>,
+    pub(crate) persons: Range<usize>,
+    pub(crate) relations: Range<usize>,
+    pub(crate) offers: Range<usize>,
+    pub(crate) holds: Range<usize>,
+    pub(crate) cases: Range<usize>,
 }
 
 impl State {
-    /// Numbers that say that no record is missing.
-    pub(super) fn known(&self) -> Known {
-        Known {
-            obligations: self.obligations.next(),
-            persons: self.persons.next(),
-            relations: self.relations.next(),
-            offers: self.offers.next(),
-            holds: self.holds.next(),
-            cases: self.cases.next(),
+    /// The places of the records that were added behind these.
+    pub(super) fn added_behind(&self, known: &Indexed) -> Indexed {
+        Indexed {
+            obligations: known.obligations.end..self.obligations.len(),
+            persons: known.persons.end..self.persons.len(),
+            relations: known.relations.end..self.relations.len(),
+            offers: known.offers.end..self.offers.len(),
+            holds: known.holds.end..self.holds.len(),
+            cases: known.cases.end..self.cases.len(),
         }
     }
 
-    /// Adds the records from these numbers on to the indexes.
+    /// The keys that the indexes must have for these records.
     ///
     /// # Errors
     /// An offer refers to a relation that does not exist.
-    pub(super) fn derive(&mut self, known: Known) -> Result<(), DecodeError> {
-        for number in self.obligations.from(known.obligations) {
-            self.obligations_by_pair.add(self.obligations.key(number));
-        }
-        for person in
-            self.persons.from(known.persons).filter(|person| self.persons[*person].releasing.is_some())
-        {
-            self.persons_releasing.add(self.persons.key(person));
-        }
-        for relation in self.relations.from(known.relations) {
-            let record = &self.relations[relation];
+    pub(crate) fn derive(&self, places: Indexed) -> Result<Derived, DecodeError> {
+        let mut keys = Derived::default();
+        keys.obligations_by_pair
+            .extend(self.obligations.within(places.obligations).map(|(_, pair, _)| *pair));
+        let releasing = self.persons.within(places.persons).filter(|(.., record)| record.releasing.is_some());
+        keys.persons_releasing.extend(releasing.map(|(_, person, _)| *person));
+        for (relation, _, record) in self.relations.within(places.relations) {
             if matches!(record.state, RelationState::Proposed { .. } | RelationState::Active) {
-                self.relations_by_donor.add((record.donor, relation));
+                keys.relations_by_donor.push((record.donor, relation));
             }
             if let RelationState::Proposed { lapses, .. } = record.state {
-                self.proposals_by_beneficiary.add((record.beneficiary, relation));
-                self.proposals_by_deadline.add((lapses, relation));
+                keys.proposals_by_beneficiary.push((record.beneficiary, relation));
+                keys.proposals_by_deadline.push((lapses, relation));
             }
             if let Some(expires) = record.expires.filter(|_| record.is_active() && !record.swept) {
-                self.quotas_by_expiry.add((expires, relation));
+                keys.quotas_by_expiry.push((expires, relation));
             }
         }
-        for offer in self.offers.from(known.offers) {
-            let record = self.offers[offer];
+        for (offer, _, record) in self.offers.within(places.offers) {
             if record.state == OfferState::Open {
                 if record.relation >= self.relations.next() {
                     return Err(DecodeError::Layout);
                 }
                 let donor = self.relations[record.relation].donor;
-                self.offers_by_return.add((record.returns, offer));
-                self.offers_by_donor.add((donor, record.returns, offer));
+                keys.offers_by_return.push((record.returns, offer));
+                keys.offers_by_donor.push((donor, record.returns, offer));
             }
         }
-        for hold in self.holds.from(known.holds).filter(|hold| self.holds[*hold].state == HoldState::Held) {
-            self.holds_by_expiry.add((self.holds[hold].expires, hold));
+        let open = self.holds.within(places.holds).filter(|(.., record)| record.state == HoldState::Held);
+        keys.holds_by_expiry.extend(open.map(|(hold, _, record)| (record.expires, hold)));
+        for (case, _, record) in self.cases.within(places.cases) {
+            keys.transfers_by_deadline.extend(record.awaited().map(|(at, _)| (at, case)));
         }
-        for case in self.cases.from(known.cases) {
-            for (at, _) in self.cases[case].awaited() {
-                self.transfers_by_deadline.add((at, case));
-            }
-        }
-        Ok(())
+        // Two steps of a transfer may have the same deadline.
+        keys.transfers_by_deadline.sort_unstable();
+        keys.transfers_by_deadline.dedup();
+        Ok(keys)
     }
 
     /// True if the person has an active relation or a pending proposal.

@@ -1,5 +1,6 @@
 //! Finds records in memory by a hash of their keys.
 
+use super::EVICTIONS;
 use alloc::vec::Vec;
 use core::hash::{BuildHasher, Hash};
 use hashbrown::{DefaultHashBuilder, HashTable};
@@ -14,7 +15,7 @@ pub(super) struct Index {
     shards: Vec<HashTable<Entry>>,
     hasher: DefaultHashBuilder,
     len: usize,
-    /// The shard that [`Index::retain`] looks at next.
+    /// The number of calls of [`Index::retain`].
     hand: usize,
 }
 
@@ -94,10 +95,13 @@ impl Index {
         Index::shrink(&mut self.shards[shard]);
     }
 
-    /// Removes places that this function does not want to keep. Looks at one shard.
+    /// Removes places that this function does not want to keep. Looks at all in [`EVICTIONS`] calls.
     pub(super) fn retain(&mut self, is_kept: impl Fn(usize) -> bool) {
-        self.hand = (self.hand + 1) % SHARDS;
-        let shard = &mut self.shards[self.hand];
+        self.hand = (self.hand + 1) % EVICTIONS;
+        if !self.hand.is_multiple_of(EVICTIONS / SHARDS) {
+            return;
+        }
+        let shard = &mut self.shards[self.hand / (EVICTIONS / SHARDS)];
         let before = shard.len();
         shard.retain(|entry| is_kept(entry.place.get()));
         self.len -= before - shard.len();

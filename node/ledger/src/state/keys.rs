@@ -9,7 +9,7 @@ mod tests;
 
 use super::storage::{Evict, KeyChange, Storage, StoredKey};
 use super::undo::Undo;
-use crate::id::{Area, Person};
+use crate::id::{Area, Person, Position};
 use crate::stamp::{Month, Stamp};
 use alloc::collections::{BTreeMap, btree_map};
 use alloc::sync::Arc;
@@ -90,6 +90,16 @@ impl Sorted for Person {
     }
 }
 
+impl Sorted for Position {
+    fn write(self, to: KeyBytes) -> KeyBytes {
+        to.with(&self.index.to_be_bytes()).with(&self.offset.to_be_bytes())
+    }
+
+    fn read(from: &mut KeyBytes) -> Position {
+        Position { index: u64::from_be_bytes(from.take()), offset: u16::from_be_bytes(from.take()) }
+    }
+}
+
 impl Sorted for Month {
     fn write(self, to: KeyBytes) -> KeyBytes {
         to.with(&self.year.to_be_bytes()).with(&[self.month])
@@ -166,10 +176,10 @@ impl<K: fmt::Debug> fmt::Debug for Keys<K> {
     }
 }
 
-impl<K: Sorted> PartialEq for Keys<K> {
-    fn eq(&self, other: &Keys<K>) -> bool {
-        self.range(..).eq(other.range(..))
-    }
+/// A sum of hashes of keys. Two sets with the same one have the same keys.
+pub(super) fn checksum<K: Sorted>(keys: impl Iterator<Item = K>) -> u128 {
+    let hash = |key: K| xxhash_rust::xxh3::xxh3_128(&key.write(KeyBytes::new(0)).done());
+    keys.map(hash).fold(0, u128::wrapping_add)
 }
 
 impl<K: Sorted> Keys<K> {
@@ -333,7 +343,7 @@ impl<K: Sorted> Evict for Keys<K> {
     }
 
     fn resident_bytes(&self) -> usize {
-        // A key with its place in a tree.
-        (self.changed.len() + self.imaged.len()) * (size_of::<K>() + 8)
+        // Nodes of a tree are about half full.
+        (self.changed.len() + self.imaged.len()) * 2 * (size_of::<K>() + 1)
     }
 }

@@ -2,7 +2,7 @@
 
 use super::{Evict, Part, Undo};
 use crate::codec::{self, DecodeError};
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::ops::RangeBounds;
 use serde::Serialize;
@@ -89,6 +89,18 @@ impl<K: Copy + Ord, R: Clone> Map<K, R> {
     pub fn remove(&mut self, key: K) {
         self.touch(key);
         self.records.remove(&key);
+    }
+
+    /// Brings back a stored record. This is no change.
+    pub(super) fn hold(&mut self, key: K, record: R) {
+        self.records.insert(key, record);
+    }
+
+    /// Drops the records that are stored as they are. Returns the keys that have changed since.
+    pub(super) fn drop_stored(&mut self) -> BTreeSet<K> {
+        let unstored: BTreeSet<K> = self.unstored.keys().chain(&self.changed).copied().collect();
+        self.records.retain(|key, _| unstored.contains(key));
+        unstored
     }
 
     /// The records with keys in this range.
@@ -180,5 +192,10 @@ impl<K: Ord + DeserializeOwned, R: DeserializeOwned> Map<K, R> {
     pub(super) fn load(&mut self, name: &[u8], value: &[u8]) -> Result<usize, DecodeError> {
         self.records.insert(codec::from_bytes(name)?, codec::decode(value)?);
         Ok(1)
+    }
+
+    /// Checks that a stored record can be read.
+    pub(super) fn check(name: &[u8], value: &[u8]) -> Result<(), DecodeError> {
+        codec::from_bytes::<K>(name).and(codec::decode::<R>(value)).map(drop)
     }
 }

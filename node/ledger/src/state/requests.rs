@@ -1,6 +1,6 @@
 //! Remembered answers. Who repeats a request gets the same answer again.
 
-use super::chunks::Chunks;
+use super::chunks::{Chunks, FETCHED_MAX};
 use super::index::Index;
 use super::{Evict, Part, Storage, Undo};
 use crate::codec::{self, DecodeError};
@@ -13,7 +13,11 @@ use alloc::collections::{BTreeMap, BinaryHeap};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::cmp::Reverse;
+use core::ops::Range;
 use serde::{Deserialize, Serialize};
+
+/// The usual size of an encoded outcome, in bytes.
+const OUTCOME: usize = 112;
 
 /// The identity of a transaction.
 pub type Identity = (RequestId, Caller);
@@ -228,6 +232,17 @@ impl Requests {
         self.answers.iter().flatten().map(|(identity, record)| (identity, record))
     }
 
+    /// The number of places for answers. Some are empty.
+    pub(crate) fn places(&self) -> usize {
+        self.answers.len()
+    }
+
+    /// The answers in these places.
+    pub(crate) fn within(&self, places: Range<usize>) -> impl Iterator<Item = &Answered> {
+        self.answers.read_ahead(places.clone());
+        places.filter_map(|place| self.answers[place].as_ref())
+    }
+
     /// The number of remembered answers.
     pub fn len(&self) -> usize {
         self.index.len()
@@ -290,6 +305,11 @@ impl Requests {
         self.answers.release(known);
         Ok(loaded)
     }
+
+    /// Checks that a stored part can be read.
+    pub(super) fn check(_name: &[u8], value: &[u8]) -> Result<(), DecodeError> {
+        codec::decode_all::<Option<Answered>>(value).map(drop)
+    }
 }
 
 impl Evict for Requests {
@@ -301,12 +321,21 @@ impl Evict for Requests {
         self.answers.evict();
     }
 
-    fn relax(&mut self) {
-        self.answers.relax();
+    fn is_unsettled(&self) -> bool {
+        self.answers.unsettled() > FETCHED_MAX
+    }
+
+    fn settle(&mut self) {
+        self.answers.settle();
+    }
+
+    fn keep_whole_chunks(&mut self, is_roomy: bool) {
+        self.answers.keep_whole_chunks(is_roomy);
     }
 
     fn resident_bytes(&self) -> usize {
-        self.answers.resident_bytes()
+        // Each answer has a place in its second, and each empty place one among the free ones.
+        self.answers.resident_bytes(OUTCOME) + self.index.bytes() + self.answers.len() * 2 * size_of::<u32>()
     }
 }
 

@@ -16,6 +16,10 @@ pub type KeyChange = (StoredKey, bool);
 pub trait Storage: Send + Sync {
     /// The bytes of parts as they were last stored.
     fn read(&self, names: &[PartName]) -> Vec<Vec<u8>>;
+    /// The bytes of a part, if there is one with this name.
+    fn record(&self, name: &[u8]) -> Option<Vec<u8>>;
+    /// The first names of parts in a range, up to this number.
+    fn names(&self, from: &[u8], until: &[u8], most: usize) -> Vec<Vec<u8>>;
     /// The first stored keys of a range, up to this number.
     fn keys(&self, from: &StoredKey, until: &StoredKey, most: usize) -> Vec<StoredKey>;
     /// For each key, the stored ones that begin with the same [`ALIKE`] bytes.
@@ -27,9 +31,6 @@ pub const ALIKE: usize = 9;
 
 /// The bit that marks the sets in which [`Storage::alike`] searches.
 pub const HASHED: u8 = 0x80;
-
-/// Smaller stored keys are the first keys of the chunks of a table. They are read at a start.
-pub const FIRST_SET: StoredKey = [64, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0];
 
 /// Records that may leave memory once they are stored. By default, all stay.
 pub(super) trait Evict {
@@ -50,8 +51,14 @@ pub(super) trait Evict {
     /// Removes records from memory that were not used lately. Looks at one [`EVICTIONS`]th of
     /// the table.
     fn evict(&mut self) {}
-    /// Says that there is room for records that were not used.
-    fn relax(&mut self) {}
+    /// True if many chunks were read from storage and are in memory as a whole.
+    fn is_unsettled(&self) -> bool {
+        false
+    }
+    /// Keeps only the records of those chunks that were used, unless there is room for all.
+    fn settle(&mut self) {}
+    /// Says if there is room for records that were not used.
+    fn keep_whole_chunks(&mut self, _is_roomy: bool) {}
     /// The size of the records in memory, in bytes.
     fn resident_bytes(&self) -> usize {
         0

@@ -3,14 +3,16 @@
 #[cfg(test)]
 mod tests;
 
-use super::chunks::{CHUNK, Chunks};
+use super::chunks::{CHUNK, Chunks, FETCHED_MAX};
 use super::index::Index;
-use super::keys::KeyBytes;
+use super::keys::{KeyBytes, Sorted};
 use super::number::{ROOM, RecordNo, bytes_of, place_in};
 use super::part::Part;
 use super::storage::{Evict, HASHED, KeyChange, Storage, StoredKey};
 use super::undo::Undo;
 use crate::codec::{self, DecodeError};
+use crate::id::Position;
+use alloc::collections::VecDeque;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::hash::Hash;
@@ -20,10 +22,17 @@ use serde::{Deserialize, Serialize};
 
 /// The key of a record.
 pub trait Key: Copy + Ord + Hash + Serialize {
-    /// True if keys ascend in the order in which records are added, as positions in the log do.
-    /// Such a table needs no hash index.
-    const ASCENDS: bool = false;
+    /// The position of a key in the log, if keys are such positions. Then they ascend in the order in which records are
+    /// added, and the table needs no hash index.
+    const POSITION: Option<fn(Self) -> Position> = None;
+    /// True if keys ascend.
+    const ASCENDS: bool = Self::POSITION.is_some();
+    /// The usual size of the lists inside a record with such a key, in bytes.
+    const LISTS: usize = 0;
 }
+
+/// Last keys of chunks that stay in memory although they are stored.
+const LASTS_KEPT: usize = 1 << 16;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct Row<K, R> {
@@ -39,8 +48,10 @@ pub struct Table<K, R> {
     /// The places by key, of all records that are new, and of others that are in memory. Empty if the keys
     /// ascend.
     index: Index,
-    /// The first key of each chunk, if the keys ascend.
-    firsts: Vec<K>,
+    /// The last key of each full chunk, if the keys ascend.
+    lasts: VecDeque<K>,
+    /// The number of the first chunk among them. The keys of earlier ones are stored.
+    lasts_from: usize,
     rows: Chunks<Row<K, R>>,
     /// The number of records whose keys are stored.
     indexed: usize,
@@ -55,8 +66,8 @@ type Before<R> = (usize, Vec<(RecordNo<R>, R)>);
 
 impl<K, R> Default for Table<K, R> {
     fn default() -> Table<K, R> {
-        let (index, firsts, rows) = (Index::default(), Vec::new(), Chunks::default());
-        Table { index, firsts, rows, indexed: 0, imaged: (0, 0), before: None }
+        let (index, lasts, rows) = (Index::default(), VecDeque::new(), Chunks::default());
+        Table { index, lasts, lasts_from: 0, rows, indexed: 0, imaged: (0, 0), before: None }
     }
 }
 
@@ -82,11 +93,6 @@ impl<K, R> Table<K, R> {
         (0..self.len()).map(RecordNo::new)
     }
 
-    /// The numbers from this one on, in order.
-    pub(crate) fn from(&self, first: RecordNo<R>) -> impl Iterator<Item = RecordNo<R>> + use<K, R> {
-        (first.place()..self.len()).map(RecordNo::new)
-    }
-
     /// The number of records before the first one for which this is false. It must be false for all
     /// later ones, too.
     pub fn partition_point(&self, is_before: impl Fn(&R) -> bool) -> usize {
@@ -101,6 +107,18 @@ impl<K, R> Table<K, R> {
     /// Reads the records with these numbers side by side, if they are not in memory.
     pub(crate) fn read_numbers(&self, numbers: &[RecordNo<R>]) {
         self.rows.read_ahead(numbers.iter().map(|number| number.place()));
+    }
+
+    /// The records in these places, with their numbers and keys. They are read side by side.
+    pub(crate) fn within(
+        &self,
+        places: ops::Range<usize>,
+    ) -> impl Iterator<Item = (RecordNo<R>, &K, &R)> + Clone {
+        self.rows.read_ahead(places.clone());
+        places.map(|place| {
+            let row = &self.rows[place];
+            (RecordNo::new(place), &row.key, &row.record)
+        })
     }
 
     /// The records behind the first `known` ones, in order.
@@ -118,10 +136,19 @@ impl<K, R> Table<K, R> {
 }
 
 impl<K: Key, R> Table<K, R> {
+    /// The number of the first chunk that ends with this key or a later one. The keys must ascend.
+    fn chunk_of(&self, key: K) -> usize {
+        let before = self.lasts.partition_point(|last| *last < key);
+        let storage = self.rows.storage().filter(|_| before == 0 && self.lasts_from > 0);
+        let Some((storage, table)) = storage else { return self.lasts_from + before };
+        let found = storage.keys(&last_key(table, key, 0), &KeyBytes::new(table + 1).done(), 1);
+        found.first().map_or(self.lasts_from, chunk_in)
+    }
+
     /// The place of the first record whose key is not smaller than this one. The keys must ascend.
     fn first_from(&self, key: K) -> usize {
         // The search looks into one chunk only.
-        let chunk = self.firsts.partition_point(|first| *first <= key).saturating_sub(1);
+        let chunk = self.chunk_of(key);
         let (mut low, mut high) = (chunk * CHUNK, self.len().min((chunk + 1) * CHUNK));
         while low < high {
             let middle = low + (high - low) / 2;
@@ -167,6 +194,15 @@ impl<K: Key, R> Table<K, R> {
     /// Reads the records with these keys side by side, and the index knows them from then on. Their numbers are
     /// only for reading further ahead: rarely, one is that of another record with the same hash.
     pub(crate) fn read_ahead(&mut self, keys: impl Iterator<Item = K>) -> Vec<RecordNo<R>> {
+        if K::ASCENDS {
+            if self.rows.is_whole() {
+                return Vec::new();
+            }
+            let keys: Vec<K> = keys.collect();
+            // The search in a chunk begins in its middle.
+            self.rows.read_ahead(keys.iter().map(|key| self.chunk_of(*key) * CHUNK + CHUNK / 2));
+            return keys.into_iter().filter_map(|key| self.find(key)).collect();
+        }
         let (mut found, mut absent) = (Vec::new(), Vec::new());
         for key in keys {
             // A record leaves memory before it leaves the index.
@@ -193,6 +229,11 @@ impl<K: Key, R> Table<K, R> {
         found
     }
 
+    /// True if some records are not in memory.
+    pub(crate) fn is_partly_stored(&self) -> bool {
+        !self.rows.is_whole()
+    }
+
     /// The record with this key.
     pub fn get(&self, key: K) -> Option<&R> {
         self.find(key).map(|number| &self[number])
@@ -206,8 +247,8 @@ impl<K: Key, R> Table<K, R> {
     fn enter(&mut self, no: RecordNo<R>, key: K) {
         if !K::ASCENDS {
             self.index.insert(key, no.place());
-        } else if no.place().is_multiple_of(CHUNK) {
-            self.firsts.push(key);
+        } else if (no.place() + 1).is_multiple_of(CHUNK) {
+            self.lasts.push_back(key);
         }
     }
 
@@ -273,7 +314,7 @@ impl<K: Key, R: Clone> Undo for Table<K, R> {
         }
         if len < self.len() {
             self.rows.truncate(len);
-            self.firsts.truncate(len.div_ceil(CHUNK));
+            self.lasts.truncate(len / CHUNK - self.lasts_from);
         }
         for (no, record) in before {
             self.rows.change(no.place()).record = record;
@@ -293,19 +334,23 @@ fn place_of(hashed: &StoredKey) -> usize {
     place_in([hashed[9], hashed[10], hashed[11], hashed[12], hashed[13]])
 }
 
+/// The stored key of a full chunk that ends with this key.
+fn last_key<K: Key>(table: u8, key: K, chunk: usize) -> StoredKey {
+    let position = K::POSITION.expect("the keys ascend")(key);
+    position.write(KeyBytes::new(table)).with(&Part::chunk_name(table, chunk)[1..]).done()
+}
+
+fn chunk_in(last: &StoredKey) -> usize {
+    u32::from_be_bytes([last[11], last[12], last[13], last[14]]) as usize
+}
+
 impl<K: Key + DeserializeOwned, R: Clone + DeserializeOwned> Evict for Table<K, R> {
     const OPENS: bool = true;
 
     fn open(&mut self, last: &[u8], records: &[u8]) -> Result<(), DecodeError> {
         self.rows.open(last, records)?;
-        self.indexed = self.len();
-        let Some((storage, table)) = self.rows.storage().filter(|_| K::ASCENDS) else { return Ok(()) };
-        let (from, until) = (KeyBytes::new(table).done(), KeyBytes::new(table + 1).done());
-        for key in storage.keys(&from, &until, usize::MAX) {
-            self.firsts.push(codec::take(&mut &key[5..])?);
-        }
-        let is_whole = self.firsts.len() == self.len().div_ceil(CHUNK);
-        if is_whole { Ok(()) } else { Err(DecodeError::Layout) }
+        (self.indexed, self.lasts_from) = (self.len(), self.len() / CHUNK);
+        Ok(())
     }
 
     fn store_in(&mut self, storage: &Arc<dyn Storage>, table: u8) {
@@ -316,14 +361,25 @@ impl<K: Key + DeserializeOwned, R: Clone + DeserializeOwned> Evict for Table<K, 
         self.rows.evict();
         let (rows, indexed) = (&self.rows, self.indexed);
         self.index.retain(|place| place >= indexed || rows.is_resident(place));
+        let surplus = self.lasts.len().saturating_sub(LASTS_KEPT).min(indexed / CHUNK - self.lasts_from);
+        self.lasts.drain(..surplus);
+        self.lasts_from += surplus;
     }
 
-    fn relax(&mut self) {
-        self.rows.relax();
+    fn is_unsettled(&self) -> bool {
+        self.rows.unsettled() > FETCHED_MAX
+    }
+
+    fn settle(&mut self) {
+        self.rows.settle();
+    }
+
+    fn keep_whole_chunks(&mut self, is_roomy: bool) {
+        self.rows.keep_whole_chunks(is_roomy);
     }
 
     fn resident_bytes(&self) -> usize {
-        self.rows.resident_bytes() + self.index.bytes() + self.firsts.len() * size_of::<K>()
+        self.rows.resident_bytes(K::LISTS) + self.index.bytes() + self.lasts.capacity() * size_of::<K>()
     }
 
     fn begin_keys(&mut self) {
@@ -335,11 +391,9 @@ impl<K: Key + DeserializeOwned, R: Clone + DeserializeOwned> Evict for Table<K, 
         while place < end && out.len() < most {
             if !K::ASCENDS {
                 out.push((hashed(table, self.rows[place].key, place), true));
-            } else if place.is_multiple_of(CHUNK) {
-                let mut first = Vec::with_capacity(16);
-                codec::append(&self.firsts[place / CHUNK], &mut first);
-                let number = Part::chunk_name(table, place / CHUNK);
-                out.push((KeyBytes::new(number[0]).with(&number[1..]).with(&first).done(), true));
+            } else if (place + 1).is_multiple_of(CHUNK) {
+                let chunk = place / CHUNK;
+                out.push((last_key(table, self.lasts[chunk - self.lasts_from], chunk), true));
             }
             place += 1;
         }
@@ -387,5 +441,10 @@ impl<K: Key + DeserializeOwned, R: DeserializeOwned> Table<K, R> {
             self.enter(no, self.key(no));
         }
         Ok(loaded)
+    }
+
+    /// Checks that a stored part can be read.
+    pub(super) fn check(_name: &[u8], value: &[u8]) -> Result<(), DecodeError> {
+        codec::decode_all::<Row<K, R>>(value).map(drop)
     }
 }

@@ -11,8 +11,13 @@ impl Digest {
     pub fn of(key: &[u8], value: &[u8]) -> Digest {
         let mut hasher = blake3::Hasher::new();
         hasher.update(&(key.len() as u32).to_le_bytes()).update(key).update(value);
+        Digest::from_bytes(hasher.finalize().as_bytes())
+    }
+
+    /// The digest with these bytes.
+    pub fn from_bytes(bytes: &[u8; 32]) -> Digest {
         let mut lanes = [0; 4];
-        for (lane, bytes) in lanes.iter_mut().zip(hasher.finalize().as_bytes().chunks_exact(8)) {
+        for (lane, bytes) in lanes.iter_mut().zip(bytes.chunks_exact(8)) {
             *lane = u64::from_le_bytes(bytes.try_into().expect("chunks of eight"));
         }
         Digest(lanes)

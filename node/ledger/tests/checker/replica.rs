@@ -28,6 +28,15 @@ impl Storage for Disk {
         names.iter().map(|name| parts[&name[..]].clone()).collect()
     }
 
+    fn record(&self, name: &[u8]) -> Option<Vec<u8>> {
+        self.parts.lock().unwrap().get(name).cloned()
+    }
+
+    fn names(&self, from: &[u8], until: &[u8], most: usize) -> Vec<Vec<u8>> {
+        let parts = self.parts.lock().unwrap();
+        parts.range(from.to_vec()..until.to_vec()).take(most).map(|(name, _)| name.clone()).collect()
+    }
+
     fn keys(&self, from: &StoredKey, until: &StoredKey, most: usize) -> Vec<StoredKey> {
         self.keys.lock().unwrap().range(*from..*until).take(most).copied().collect()
     }

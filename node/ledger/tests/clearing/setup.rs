@@ -102,7 +102,7 @@ impl ClearingTest {
     }
 
     pub fn line(&self, month: Month, payer: Area, payee: Area) -> ClearingRecord {
-        self.state.lines.get((month, payer, payee)).expect("a line").clone()
+        self.state.lines.get((month, payer, payee)).expect("a line")
     }
 
     /// All lines, in pages of three.

@@ -49,6 +49,19 @@ impl Model {
                 }
             }};
         }
+        macro_rules! same_on_shelf {
+            ($table:ident, $number:expr, $should:expr) => {{
+                let (name, table) = (stringify!($table), &state.$table);
+                let keys: Vec<_> = match whole {
+                    true => table.iter().map(|(key, _)| key).collect(),
+                    false => table.changed().collect(),
+                };
+                if whole && keys.len() != $number {
+                    return Err(format!("{} {name}, and there should be {}", keys.len(), $number));
+                }
+                same(name, keys, |key| table.get(key), $should)?;
+            }};
+        }
         let ledger = |()| {
             let &Model {
                 cluster, now, clearing, day, accepted, edge: forgotten_before_ms, rule_level, ..
@@ -91,7 +104,7 @@ impl Model {
         });
         same!(invoices, self.invoiced().len(), |(shop, name)| self.invoice_in(state, shop, name));
         same!(portability, self.portability.len(), |at| self.posted_in(state, at));
-        same!(premiums, self.premiums.len(), |(person, premium, year)| {
+        same_on_shelf!(premiums, self.premiums.len(), |(person, premium, year)| {
             let payment = self.premiums.get(&(state.persons.key(person), premium, year))?;
             state.payments.find(*payment)
         });
@@ -124,7 +137,7 @@ impl Model {
             Some(TallyRecord { paid, refunded, count: count as u64, count_back: back as u64 })
         });
         same!(periods, self.periods.len(), |month| self.periods.get(&month).cloned());
-        same!(lines, self.lines.len(), |line| self.lines.get(&line).cloned());
+        same_on_shelf!(lines, self.lines.len(), |line| self.lines.get(&line).cloned());
         same!(funds, self.funds.len(), |province| self.funds.get(&province).copied());
         same!(grants, self.grants.len(), |at| self.grant_in(state, at));
         same!(days, self.days.len(), |day| self.days.get(&day).copied());

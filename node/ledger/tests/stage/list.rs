@@ -61,7 +61,7 @@ fn clearing(stage: &Stage) -> Vec<String> {
         }
         line
     };
-    stage.state.lines.iter().map(line).collect()
+    stage.state.lines.iter().map(|(key, record)| line((&key, &record))).collect()
 }
 
 fn funds(stage: &Stage) -> Vec<String> {
@@ -111,8 +111,8 @@ fn usages(stage: &Stage) -> Vec<String> {
 
 fn premiums(stage: &Stage) -> Vec<String> {
     let paid = stage.state.premiums.iter().map(|((person, premium, year), payment)| {
-        let payment = made(stage, stage.state.payments.key(*payment).0);
-        ((stage.state.persons.key(*person), *premium, *year), payment)
+        let payment = made(stage, stage.state.payments.key(payment).0);
+        ((stage.state.persons.key(person), premium, year), payment)
     });
     let paid: BTreeMap<_, _> = paid.collect();
     let line = |((person, premium, year), payment)| {

@@ -1,23 +1,36 @@
 //! A run: a file of sorted keys, each added or removed.
+//!
+//! ```text
+//! "GJKEYS02" | blocks of keys, and after each 128 their index | the top: the index of the indexes | filter | foot
+//! index      for each block: its first key, its position u64, its length u32; then a checksum
+//! ```
+//!
+//! Only the top and the filter are read at a start.
 
 use crate::fault::Fault;
 use crate::platform;
-use crate::state::files::crc_of;
+use crate::state::files::{crc_of, unsealed};
 use ledger::state::{ALIKE, HASHED, KeyChange, StoredKey};
 use std::fs::File;
 use std::io::{BufWriter, Write};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
-const MAGIC: &[u8; 8] = b"GJKEYS01";
+const MAGIC: &[u8; 8] = b"GJKEYS02";
 /// The size at which a block is closed.
 const BLOCK: usize = 4 << 10;
 /// Bits of the filter for each hash, of which some are set. One of a hundred wrong hashes passes.
 const FILTER_BITS: u64 = 10;
 const FILTER_SET: u64 = 7;
-/// The entry of a block in the index: its first key, and the position behind it.
-const ENTRY: usize = 28;
+/// A run with more hashes has no filter. It would take more memory than a read of one block is worth.
+const FILTERED_MAX: usize = 16 << 20;
+/// An entry of an index: a first key, a position and a length.
+const ENTRY: usize = 32;
+/// Entries in an index.
+const ENTRIES: usize = if cfg!(test) { 3 } else { 128 };
+/// The indexes of a run that has no more of them stay in memory once they were read.
+const INDEXES_KEPT: usize = 1_024;
 /// Four numbers and a checksum.
 const FOOT: usize = 36;
 /// A change that removes a key has this bit beside the length that it shares with the key before.
@@ -34,6 +47,7 @@ struct Filter(Vec<u64>);
 
 impl Filter {
     fn new(hashes: usize) -> Filter {
+        let hashes = if hashes <= FILTERED_MAX { hashes } else { 0 };
         Filter(vec![0; (hashes as u64 * FILTER_BITS).div_ceil(64) as usize])
     }
 
@@ -42,11 +56,21 @@ impl Filter {
         let hash = u64::from_le_bytes(key[1..ALIKE].try_into().expect("eight bytes"));
         let hash = hash.wrapping_add(u64::from(key[0]).wrapping_mul(0x9e37_79b9_7f4a_7c15));
         let (step, bits) = (hash.rotate_left(32) | 1, self.0.len() as u64 * 64);
-        (0..FILTER_SET).map(move |turn| {
+        (0..if bits > 0 { FILTER_SET } else { 0 }).map(move |turn| {
             let place = hash.wrapping_add(step.wrapping_mul(turn)) % bits;
             ((place / 64) as usize, 1 << (place % 64))
         })
     }
+}
+
+/// The entries of an index or of the top.
+fn entries(index: &[u8]) -> &[[u8; ENTRY]] {
+    index.as_chunks().0
+}
+
+/// The number of the last entry whose first key is not behind this one, or 0.
+fn entry_of(index: &[u8], key: &StoredKey) -> usize {
+    entries(index).partition_point(|entry| entry[..20] <= key[..]).saturating_sub(1)
 }
 
 /// A run that is open.
@@ -57,13 +81,14 @@ pub(super) struct Run {
     pub(super) bytes: u64,
     /// The number of hashes among the keys.
     pub(super) hashes: u64,
-    /// The first key of each block, and the position behind it.
-    blocks: Vec<(StoredKey, u64)>,
+    top: Vec<u8>,
+    /// The indexes that were read. Empty for a large run.
+    indexes: Vec<OnceLock<Arc<[u8]>>>,
     filter: Filter,
 }
 
 impl Run {
-    /// Opens a run, and verifies all but its blocks. They are verified when they are read.
+    /// Opens a run, and verifies its top. Indexes and blocks are verified when they are read.
     pub(super) fn open(path: &Path, number: u64) -> Result<Run, Fault> {
         let fail = |e| Fault::io("read file", path, e);
         let file = File::open(path).map_err(fail)?;
@@ -86,15 +111,11 @@ impl Run {
         if crc_of(&[MAGIC, &index, &foot[..FOOT - 4]]) != foot[FOOT - 4..] {
             return Err(corrupt(path, at, "the checksum of its index does not match"));
         }
-        let (entries, filter) = index.split_at(blocks as usize * ENTRY);
-        let blocks = entries.chunks_exact(ENTRY).map(|entry| {
-            let (key, behind) = entry.split_at(20);
-            (key.try_into().expect("a key"), u64::from_le_bytes(behind.try_into().expect("eight bytes")))
-        });
-        let filter =
-            filter.chunks_exact(8).map(|word| u64::from_le_bytes(word.try_into().expect("eight bytes")));
-        let (blocks, filter) = (blocks.collect(), Filter(filter.collect()));
-        Ok(Run { path: path.to_path_buf(), file, number, bytes, hashes, blocks, filter })
+        let (top, filter) = index.split_at(blocks as usize * ENTRY);
+        let filter = Filter(filter.as_chunks().0.iter().copied().map(u64::from_le_bytes).collect());
+        let kept = Some(blocks as usize).filter(|indexes| *indexes <= INDEXES_KEPT);
+        let indexes = vec![OnceLock::new(); kept.unwrap_or(0)];
+        Ok(Run { path: path.to_path_buf(), file, number, bytes, hashes, top: top.to_vec(), indexes, filter })
     }
 
     /// False if no key of the run has this hash.
@@ -102,36 +123,43 @@ impl Run {
         self.hashes > 0 && self.filter.places(hash).all(|(word, bit)| self.filter.0[word] & bit != 0)
     }
 
-    fn read(&self, block: usize) -> Result<Vec<KeyChange>, Fault> {
-        let at = block.checked_sub(1).map_or(MAGIC.len() as u64, |before| self.blocks[before].1);
+    /// Reads and verifies the block or the index that an entry names.
+    fn read(&self, entry: &[u8; ENTRY]) -> Result<Vec<u8>, Fault> {
+        let at = u64::from_le_bytes(entry[20..28].try_into().expect("eight bytes"));
+        let length = u32::from_le_bytes(entry[28..].try_into().expect("four bytes")) as usize;
         let damaged = || corrupt(&self.path, at, "a block is damaged");
-        let length =
-            self.blocks[block].1.checked_sub(at).filter(|length| (4..=2 * BLOCK as u64).contains(length));
-        let mut bytes = vec![0; length.ok_or_else(damaged)? as usize];
-        self.file.read_exact_at(&mut bytes, at).map_err(|e| Fault::io("read file", &self.path, e))?;
-        let (mut rest, crc) = bytes.split_at(bytes.len() - 4);
-        if crc_of(&[rest]) != crc {
+        if !(4..=2 * BLOCK).contains(&length) || at.saturating_add(length as u64) > self.bytes {
             return Err(damaged());
         }
-        let (mut keys, mut key) = (Vec::with_capacity(BLOCK / 12), [0; 20]);
-        while let [shared, own, after @ ..] = rest {
-            let (start, own) = (usize::from(shared & !REMOVED), usize::from(*own));
-            let (bytes, next) = after.split_at_checked(own).ok_or_else(damaged)?;
-            key.get_mut(start..start + own).ok_or_else(damaged)?.copy_from_slice(bytes);
-            key[start + own..].fill(0);
-            keys.push((key, shared & REMOVED == 0));
-            rest = next;
+        let mut bytes = vec![0; length];
+        self.file.read_exact_at(&mut bytes, at).map_err(|e| Fault::io("read file", &self.path, e))?;
+        let length = unsealed(&bytes).map_err(|_| damaged())?.len();
+        bytes.truncate(length);
+        Ok(bytes)
+    }
+
+    /// An index by its number, or none behind the last one.
+    fn index(&self, number: usize) -> Result<Option<Arc<[u8]>>, Fault> {
+        let (Some(entry), kept) = (entries(&self.top).get(number), self.indexes.get(number)) else {
+            return Ok(None);
+        };
+        if let Some(index) = kept.and_then(OnceLock::get) {
+            return Ok(Some(index.clone()));
         }
-        Ok(keys)
+        let index: Arc<[u8]> = self.read(entry)?.into();
+        Ok(Some(kept.map_or(&index, |kept| kept.get_or_init(|| index.clone())).clone()))
     }
 }
 
 /// Reads a run in order.
 pub(super) struct Cursor {
     run: Arc<Run>,
-    /// The block behind the one that is being read.
-    block: usize,
-    keys: std::vec::IntoIter<KeyChange>,
+    /// The index that is being read, and its number. None at the end.
+    index: (Option<Arc<[u8]>>, usize),
+    /// The entry of the next block in it.
+    entry: usize,
+    /// The block that is being read, and the position of its next key.
+    block: (Vec<u8>, usize),
     /// The change at the cursor, or none at the end.
     pub(super) next: Option<KeyChange>,
 }
@@ -139,22 +167,41 @@ pub(super) struct Cursor {
 impl Cursor {
     /// A cursor at the first key that is not smaller than this one.
     pub(super) fn new(run: &Arc<Run>, from: &StoredKey) -> Result<Cursor, Fault> {
-        let block = run.blocks.partition_point(|(first, _)| first <= from).saturating_sub(1);
-        let mut cursor = Cursor { run: run.clone(), block, keys: Vec::new().into_iter(), next: None };
+        let number = entry_of(&run.top, from);
+        let index = run.index(number)?;
+        let entry = index.as_ref().map_or(0, |index| entry_of(index, from));
+        let mut cursor =
+            Cursor { run: run.clone(), index: (index, number), entry, block: (Vec::new(), 0), next: None };
         cursor.advance()?;
-        while cursor.next.is_some_and(|(key, _)| key < *from) {
+        while cursor.next.as_ref().is_some_and(|(key, _)| key < from) {
             cursor.advance()?;
         }
         Ok(cursor)
     }
 
     pub(super) fn advance(&mut self) -> Result<(), Fault> {
-        if self.keys.len() == 0 && self.block < self.run.blocks.len() {
-            self.keys = self.run.read(self.block)?.into_iter();
-            self.block += 1;
+        while self.block.1 == self.block.0.len() {
+            self.next = None;
+            let Some(index) = &self.index.0 else { return Ok(()) };
+            match entries(index).get(self.entry) {
+                Some(entry) => (self.block, self.entry) = ((self.run.read(entry)?, 0), self.entry + 1),
+                None => (self.index, self.entry) = ((self.run.index(self.index.1 + 1)?, self.index.1 + 1), 0),
+            }
         }
-        self.next = self.keys.next();
-        Ok(())
+        self.decode().ok_or_else(|| corrupt(&self.run.path, 0, "a block is damaged"))
+    }
+
+    /// Moves to the next key of the block. It begins with bytes of the one before.
+    fn decode(&mut self) -> Option<()> {
+        let [shared, own, rest @ ..] = &self.block.0[self.block.1..] else { return None };
+        let (start, own) = (usize::from(shared & !REMOVED), usize::from(*own));
+        let (key, is_added) = self.next.get_or_insert(([0; 20], true));
+        let (new, zeros) = key.get_mut(start..)?.split_at_mut_checked(own)?;
+        new.copy_from_slice(rest.get(..own)?);
+        zeros.fill(0);
+        *is_added = shared & REMOVED == 0;
+        self.block.1 += 2 + own;
+        Some(())
     }
 }
 
@@ -164,8 +211,11 @@ pub(super) struct RunWriter {
     file: BufWriter<File>,
     at: u64,
     block: Vec<u8>,
+    /// The first and the last key of the block.
+    first: StoredKey,
     last: StoredKey,
-    blocks: Vec<(StoredKey, u64)>,
+    index: Vec<u8>,
+    top: Vec<u8>,
     hashes: u64,
     filter: Filter,
 }
@@ -179,8 +229,10 @@ impl RunWriter {
             file: BufWriter::with_capacity(256 << 10, file),
             at: 0,
             block: Vec::with_capacity(BLOCK + 32),
+            first: [0; 20],
             last: [0; 20],
-            blocks: Vec::new(),
+            index: Vec::new(),
+            top: Vec::new(),
             hashes: 0,
             filter: Filter::new(hashes),
         };
@@ -191,8 +243,7 @@ impl RunWriter {
     /// Appends a change. Keys must ascend.
     pub(super) fn add(&mut self, key: &StoredKey, is_added: bool) -> Result<(), Fault> {
         if self.block.is_empty() {
-            self.blocks.push((*key, 0));
-            self.last = [0; 20];
+            (self.first, self.last) = (*key, [0; 20]);
         }
         let shared = key.iter().zip(&self.last).take_while(|(one, other)| one == other).count();
         let end = key.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1).max(shared);
@@ -208,29 +259,43 @@ impl RunWriter {
         if self.block.len() >= BLOCK { self.close() } else { Ok(()) }
     }
 
+    /// Writes the block, and its index if that is full.
     fn close(&mut self) -> Result<(), Fault> {
-        if let Some(block) = self.blocks.last_mut().filter(|_| !self.block.is_empty()) {
-            let bytes = std::mem::take(&mut self.block);
-            block.1 = self.at + bytes.len() as u64 + 4;
-            self.put(&bytes)?;
-            self.put(&crc_of(&[&bytes]))?;
-            self.block = bytes;
-            self.block.clear();
+        if !self.block.is_empty() {
+            let block = std::mem::replace(&mut self.block, Vec::with_capacity(BLOCK + 32));
+            let entry = self.put_sealed(&self.first.clone(), &block)?;
+            self.index.extend(entry);
+        }
+        if self.index.len() >= ENTRIES * ENTRY { self.close_index() } else { Ok(()) }
+    }
+
+    fn close_index(&mut self) -> Result<(), Fault> {
+        let index = std::mem::take(&mut self.index);
+        if let Some(first) = index.first_chunk() {
+            let entry = self.put_sealed(first, &index)?;
+            self.top.extend(entry);
         }
         Ok(())
     }
 
-    /// Writes the index, and makes the file durable.
+    /// Writes bytes with their checksum. Returns their entry.
+    fn put_sealed(&mut self, first: &StoredKey, bytes: &[u8]) -> Result<Vec<u8>, Fault> {
+        let length = bytes.len() as u32 + 4; // about the size of a block
+        let entry = [&first[..], &self.at.to_le_bytes(), &length.to_le_bytes()].concat();
+        self.put(bytes)?;
+        self.put(&crc_of(&[bytes]))?;
+        Ok(entry)
+    }
+
+    /// Writes the top, and makes the file durable.
     pub(super) fn finish(mut self) -> Result<(), Fault> {
         self.close()?;
-        let mut index = Vec::with_capacity(self.blocks.len() * ENTRY + self.filter.0.len() * 8);
-        for (key, behind) in &self.blocks {
-            index.extend_from_slice(key);
-            index.extend_from_slice(&behind.to_le_bytes());
-        }
+        self.close_index()?;
+        let mut index = std::mem::take(&mut self.top);
+        let indexes = entries(&index).len() as u64;
         self.filter.0.iter().for_each(|word| index.extend_from_slice(&word.to_le_bytes()));
         let mut foot = Vec::with_capacity(FOOT);
-        for number in [self.at, self.blocks.len() as u64, self.filter.0.len() as u64, self.hashes] {
+        for number in [self.at, indexes, self.filter.0.len() as u64, self.hashes] {
             foot.extend_from_slice(&number.to_le_bytes());
         }
         foot.extend_from_slice(&crc_of(&[MAGIC, &index, &foot]));

@@ -15,14 +15,15 @@ fn key(set: u8, number: u64, place: u8) -> StoredKey {
 }
 
 fn open(dir: &Path, checkpoint: u64) -> (KeyFiles, bool) {
-    let keys = KeyFiles::open(dir).expect("a folder");
+    // Larger merges take several checkpoints.
+    let keys = KeyFiles { pace: (500, 3), ..KeyFiles::open(dir).expect("a folder") };
     let is_whole = keys.load(checkpoint).expect("readable");
     (keys, is_whole)
 }
 
 /// Everything in the files.
 fn all(keys: &KeyFiles) -> Result<BTreeSet<StoredKey>, Fault> {
-    Ok(keys.range(&[0; 20], &[u8::MAX; 20], usize::MAX)?.into_iter().collect())
+    Ok(keys.runs().range(&[0; 20], &[u8::MAX; 20], usize::MAX)?.into_iter().collect())
 }
 
 #[test]
@@ -31,7 +32,7 @@ fn keys_are_found_after_merges_and_restarts() {
     let (mut keys, is_whole) = open(dir.path(), 0);
     assert!(!is_whole, "there is nothing yet");
     keys.is_built();
-    let mut most = 0;
+    let (mut most, mut merging) = (0, 0);
     for checkpoint in 1..=120 {
         let mut changes = std::collections::BTreeMap::new();
         for _ in 0..rng.random_range(0..1_500) {
@@ -51,7 +52,8 @@ fn keys_are_found_after_merges_and_restarts() {
         }
         keys.change(changes.into_iter().collect(), &Steps::default()).expect("written");
         keys.commit(checkpoint).expect("listed");
-        most = most.max(keys.runs.read().len());
+        most = most.max(keys.runs().0.len());
+        merging += keys.merges.lock().len();
         if checkpoint % 9 == 0 {
             let (again, is_whole) = open(dir.path(), checkpoint);
             assert!(is_whole, "checkpoint {checkpoint}");
@@ -59,14 +61,14 @@ fn keys_are_found_after_merges_and_restarts() {
         }
         assert!(all(&keys).expect("whole") == model, "checkpoint {checkpoint}");
         let from = key(rng.random_range(60..70), rng.random_range(0..3_000), 0);
-        let found = keys.range(&from, &key(69, 0, 0), 7).expect("whole");
+        let found = keys.runs().range(&from, &key(69, 0, 0), 7).expect("whole");
         let until = key(69, 0, 0).max(from);
         assert!(found.iter().eq(model.range(from..until).take(7)), "checkpoint {checkpoint}");
         let hash = key(HASHED | 6, rng.random_range(0..3_000) << 40, 0);
         let alike = model.range(hash..).take_while(|other| other[..ALIKE] == hash[..ALIKE]);
-        assert!(keys.alike(&hash).expect("whole").iter().eq(alike), "checkpoint {checkpoint}");
+        assert!(keys.runs().alike(&hash).expect("whole").iter().eq(alike), "checkpoint {checkpoint}");
     }
-    assert!((2..=8).contains(&most), "{most} runs");
+    assert!((2..=12).contains(&most) && merging > 20, "{most} runs, {merging} merges went on");
     let files = files::list(dir.path()).expect("a folder");
     assert!(files.len() <= 2 + 2 * most, "{} files are left", files.len());
 }
@@ -97,7 +99,7 @@ fn any_damage_is_found_or_harmless() {
                 numbers.iter().map(open).collect::<Result<Vec<_>, Fault>>()
             });
             let read = runs.and_then(|runs| {
-                *hurt.runs.write() = Arc::new(runs);
+                *hurt.runs.write() = Runs(Arc::new(runs));
                 all(&hurt)
             });
             match read {

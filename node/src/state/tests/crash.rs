@@ -5,7 +5,7 @@ use super::*;
 use std::sync::atomic::AtomicBool;
 
 /// Copies the directory at the steps it is told of, at most so many times per name.
-struct Photographer {
+pub(super) struct Photographer {
     dir: PathBuf,
     album: tempfile::TempDir,
     taken: Mutex<BTreeMap<&'static str, usize>>,
@@ -16,13 +16,13 @@ struct Photographer {
 }
 
 impl Photographer {
-    fn new(dir: &Path, most: usize, from: &'static str) -> Arc<Photographer> {
+    pub(super) fn new(dir: &Path, most: usize, from: &'static str) -> Arc<Photographer> {
         let (dir, taken, begun) = (dir.to_path_buf(), Mutex::default(), AtomicBool::new(false));
         Arc::new(Photographer { dir, album: memory(), taken, most, from, begun })
     }
 
     /// Settings under which it is told.
-    fn settings(self: &Arc<Self>) -> StateSettings {
+    pub(super) fn settings(self: &Arc<Self>) -> StateSettings {
         let this = self.clone();
         StateSettings { steps: Steps::new(move |step| this.take(step)), ..small() }
     }
@@ -42,7 +42,7 @@ impl Photographer {
     }
 
     /// All copies, which must be of these steps at least.
-    fn album(&self, steps: &[&str]) -> Vec<(String, PathBuf)> {
+    pub(super) fn album(&self, steps: &[&str]) -> Vec<(String, PathBuf)> {
         let taken = self.taken.lock();
         let missing: Vec<&&str> = steps.iter().filter(|step| !taken.contains_key(**step)).collect();
         assert!(missing.is_empty(), "no crash at {missing:?}, but at {taken:?}");
@@ -84,7 +84,8 @@ fn a_crash_at_any_step_of_checkpoint_and_snapshot_loses_nothing() {
 
 #[test]
 fn a_crash_while_many_parts_are_entered_or_files_are_compacted_loses_nothing() {
-    let mut log = TestLog::random(26, Shape { entries: 20, ..SHAPE });
+    // Only older programs need a row for each part.
+    let mut log = TestLog::at_level(26, Shape { entries: 20, ..SHAPE }, 1);
     log.register_areas(321_000..325_200);
     (326_000..326_070).for_each(|code| log.register_areas(code..code + 1));
     let root = folder();
@@ -106,11 +107,17 @@ fn a_crash_while_many_parts_are_entered_or_files_are_compacted_loses_nothing() {
 
 #[test]
 fn a_crash_while_a_crash_is_repaired_loses_nothing() {
-    let log = TestLog::random(22, SHAPE);
+    // With rows for older programs, and without.
+    for first in [20, 70] {
+        crash_twice(&TestLog::random(22, SHAPE), first);
+    }
+}
+
+fn crash_twice(log: &TestLog, first: u64) {
     let root = folder();
     let photographer = Photographer::new(root.path(), 2, "image begun");
     let state = State::open(root.path(), photographer.settings()).expect("open");
-    for upto in [30, 60] {
+    for upto in [first, first + 30] {
         log.replay(&state, upto).expect("apply");
         state.checkpoint().expect("checkpoint");
     }
@@ -120,25 +127,28 @@ fn a_crash_while_a_crash_is_repaired_loses_nothing() {
     let album = again.album(&["index synced", "manifest synced"]);
     for (name, image) in &album {
         let state = State::open(image, small()).unwrap_or_else(|fault| panic!("{name}: {fault}"));
-        assert_eq!(state.applied().index(), 60, "{name}: the file of parts was complete");
+        assert_eq!(state.applied().index(), first + 30, "{name}: the file of parts was complete");
     }
-    must_go_on(&log, album);
+    must_go_on(log, album);
 }
 
 #[test]
 fn a_crash_while_a_state_is_rebuilt_loses_nothing() {
-    let log = TestLog::random(27, SHAPE);
-    let (root, state) = replayed(&log, 60);
+    // The parts are copied for older programs, and linked otherwise.
+    crash_while_rebuilt(&TestLog::at_level(27, SHAPE, 1), &ENTERED);
+    crash_while_rebuilt(&TestLog::random(27, SHAPE), &ENTERED[2..]);
+}
+
+fn crash_while_rebuilt(log: &TestLog, steps: &[&'static str]) {
+    let (root, state) = replayed(log, 60);
     state.build_snapshot().expect("snapshot");
     state.close();
     drop(state);
     std::fs::remove_dir_all(root.path().join("sm")).expect("removed");
-    let photographer = Photographer::new(root.path(), 1, "checkpoint written");
+    let photographer = Photographer::new(root.path(), 1, steps[0]);
     let state = State::open(root.path(), photographer.settings()).expect("open");
     assert!(state.recovery_notes().concat().contains("sm/ is gone"), "{:?}", state.recovery_notes());
-    for (name, image) in
-        photographer.album(&[&ENTERED[..], &["generation built", "generation current"]].concat())
-    {
+    for (name, image) in photographer.album(&[steps, &["generation built", "generation current"]].concat()) {
         let state = State::open(&image, small()).unwrap_or_else(|fault| panic!("{name}: {fault}"));
         assert_eq!(state.applied().index(), 60, "{name}");
         log.must_lead_to_the_end(&state, &name);

@@ -111,7 +111,7 @@ fn a_lost_folder_is_rebuilt() {
         remove(dir.join("snap"));
     });
     assert!(index == 0, "{index} {notes}");
-    for part in ["sm/gen-1", "sm/gen-1/index", "sm/gen-1/parts"] {
+    for part in ["sm/gen-1", "sm/gen-1/index", "sm/gen-1/parts", "sm/gen-1/pages"] {
         let (notes, index) = lose(&|dir| remove(dir.join(part)));
         assert!(notes.contains("rebuilt from the newest snapshot") && index == 60, "{part}: {index} {notes}");
     }
@@ -128,7 +128,7 @@ fn a_lost_folder_is_rebuilt() {
         remove(dir.join("sm"));
         copy_dir(&old.path().join("sm"), &dir.join("sm"));
     });
-    assert!(notes.contains("sm/gen-1 stands at 20") && notes.contains(".links at 60"), "{notes}");
+    assert!(notes.contains("sm/gen-1 stands at 20") && notes.contains(".pages at 60"), "{notes}");
     assert_eq!(index, 60, "{notes}");
 }
 

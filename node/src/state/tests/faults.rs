@@ -164,7 +164,7 @@ fn whoever_reads_damage_from_the_disk_ends_the_state() {
         }
         let watcher = state.fault();
         let unsent = snapshot.in_one_file().expect_err("a part is gone").to_string();
-        assert!(unsent.contains("a part that is damaged"), "{unsent}");
+        assert!(unsent.contains("not the part that was written"), "{unsent}");
         let fault = match is_read_by_rules {
             false => state.reread(&|_| true).map(drop),
             true => log.replay(&state, 60),
@@ -194,6 +194,23 @@ fn an_audit_finds_a_state_in_memory_that_is_not_the_one_on_disk() {
         report.findings.iter().map(|found| (found.invariant, &*found.what)).collect();
     assert_eq!(found, [(18, "it is not the one on disk")]);
     assert_eq!(report.invariants[17].findings, 1, "{report:?}");
+}
+
+#[test]
+fn an_audit_with_little_memory_counts_what_one_in_memory_does_while_the_node_goes_on() {
+    let log = TestLog::random(51, Shape { entries: 120, persons: 900, steps: 80 });
+    let (_root, state) = replayed(&log, 100);
+    let mut plain = ledger::State::new();
+    log.entries[..100].iter().for_each(|entry| entry.decide(&mut plain));
+    let mut ledger = state.reread(&|_| true).expect("read").expect("not ended").ledger;
+    let goes_on = |_| {
+        let next = (state.applied().index() + 2).min(120);
+        log.replay(&state, next).and_then(|()| state.checkpoint()).is_ok()
+    };
+    let audit = state.audit(&mut ledger, &goes_on).expect("read").expect("not ended");
+    assert!(audit.is_clean() && state.applied().index() == 120, "{audit}");
+    assert_eq!(audit.counted, ledger::audit(&plain).counted);
+    assert!(ledger.resident_bytes() < plain.resident_bytes() / 3, "{} bytes", ledger.resident_bytes());
 }
 
 #[test]

@@ -113,6 +113,18 @@ fn fuzz_snapshots_and_files_of_parts() {
     });
 }
 
+#[test]
+fn fuzz_lists_of_pages() {
+    let (root, dir) = (written(), memory());
+    let (_, snapshot) = files_named(&root.path().join("snap"), ".pages").pop().expect("a snapshot");
+    copy_dir(&snapshot, dir.path());
+    let lists = format("pages", "-p node --lib fuzz_lists_of_pages", all(&snapshot, "LIST"));
+    ::fuzz::run(&Format { seal: Some(&seal_container), ..lists }, |bytes| {
+        std::fs::write(dir.path().join("LIST"), bytes).expect("written");
+        read(snapshot::verify(dir.path(), None), |_| Read::Alike(bytes.to_vec()))
+    });
+}
+
 /// Reads a file of parts, and writes another one of them.
 fn written_again(place: &Path, copy: &Path) -> Result<Vec<u8>, Fault> {
     let mut reader = blocks::BlockReader::open(place, b"GJPART01", false, String::new())?;

@@ -2,7 +2,7 @@
 
 use super::*;
 use country::{Family, Habits, Kind, Mix, Plan, Traffic};
-use ledger::rules::{ClosePeriod, RegisterArea, Tick};
+use ledger::rules::{ActivateRules, ClosePeriod, RegisterArea, Tick};
 use ledger::stamp::{HOUR_MS, MINUTE_MS};
 use ledger::{Area, Call, Caller, Month, Policy, RequestId};
 use proto::v1;
@@ -10,9 +10,9 @@ use rand::seq::IndexedRandom;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 /// The areas of the test logs.
-pub(super) const AREAS: [&str; 2] = ["320500", "410100"];
+const AREAS: [&str; 2] = ["320500", "410100"];
 /// The money that comes into an account, and the largest amount, in fen.
-pub(super) const CREDIT: u64 = 100_000;
+const CREDIT: u64 = 100_000;
 const AMOUNT_MAX: u64 = 30_000;
 const MIX: [(Kind, u32); 8] = [
     (Kind::Settle, 4),
@@ -89,7 +89,13 @@ pub(super) struct TestLog {
 }
 
 impl TestLog {
+    /// A log whose second half has the newest rules.
     pub(super) fn random(seed: u64, shape: Shape) -> TestLog {
+        TestLog::at_level(seed, shape, ActivateRules::KNOWN)
+    }
+
+    /// A log whose second half has this level of the rules.
+    pub(super) fn at_level(seed: u64, shape: Shape, level: u16) -> TestLog {
         let (mut author, mut sent) = (Author::new(seed), Vec::new());
         let (areas, families) = (AREAS.to_vec(), shape.persons.div_ceil(2) as usize);
         let plan = Plan { areas, families, credit: CREDIT, quota: 0, with_account: 0.3, seed };
@@ -112,6 +118,10 @@ impl TestLog {
             }
             // Some entries are a new leader's, or change members.
             let is_blank = index > 1 && (index.is_multiple_of(40) || author.rng.random_range(0..8) == 0);
+            let is_blank = is_blank && index != shape.entries / 2;
+            if index == shape.entries / 2 {
+                author.ask(Caller::National, ActivateRules { level });
+            }
             let transactions = author.finish();
             sent.truncate(40);
             sent.splice(0..0, transactions.iter().take(10).cloned());
@@ -176,10 +186,10 @@ impl TestLog {
         let applied = state.applied();
         assert_eq!(applied, self.at(applied.index()), "{what}: a state that never was");
         let reread = state.reread(&|_| true).unwrap_or_else(|fault| panic!("{what}: {fault}"));
-        let Reread { applied: stored, ledger, same, different } = reread.expect("nobody ended it");
+        let Reread { applied: stored, mut ledger, same, different } = reread.expect("nobody ended it");
         assert!(same > 0 && different == 0, "{what}: {different} parts differ on disk, {same} do not");
         assert_eq!((&stored, ledger.root), (&applied, applied.digest), "{what}: another state on disk");
-        let audit = ledger::audit(&ledger);
+        let audit = state.audit(&mut ledger, &|_| true).expect("it can be read").expect("nobody ended it");
         assert!(audit.is_clean(), "{what}: {audit}");
     }
 

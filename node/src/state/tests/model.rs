@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::sync::atomic::AtomicBool;
 
 /// The parts of a ledger as they are stored.
-fn parts(ledger: &ledger::State) -> BTreeMap<Vec<u8>, Vec<u8>> {
+pub(super) fn parts(ledger: &ledger::State) -> BTreeMap<Vec<u8>, Vec<u8>> {
     let bytes = |part: &ledger::state::Part| {
         let mut bytes = Vec::new();
         assert!(part.write(&mut bytes), "a part that is there");

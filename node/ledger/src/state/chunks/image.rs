@@ -3,7 +3,7 @@
 //! [`Chunks::begin_image`] only notes the chunks to collect. [`Chunks::take_image`] then collects them, a
 //! few at a time. If a chunk is to change before that, [`Chunks::save`] collects it first.
 
-use super::{ALL, CHUNK, Chunks, Offsets, Stored};
+use super::{ALL, CHUNK, Chunks, GROUP, Offsets, Stored};
 use crate::codec;
 use crate::state::part::{Part, Shared};
 use alloc::sync::Arc;
@@ -13,12 +13,21 @@ use serde::Serialize;
 
 /// A full chunk as it was when the image began.
 pub(super) struct Image<T> {
-    pub(super) resident: Offsets,
-    pub(super) records: Arc<[T]>,
-    pub(super) number: usize,
-    pub(super) storage: Option<Stored<T>>,
+    resident: Offsets,
+    records: Option<Arc<[T]>>,
+    number: usize,
+    storage: Option<Stored<T>>,
     /// True if the chunk has changed since the image before.
-    pub(super) has_changed: bool,
+    has_changed: bool,
+}
+
+impl<T> Chunks<T> {
+    /// A full chunk as it is now.
+    pub(super) fn image(&self, number: usize, has_changed: bool) -> Image<T> {
+        let (resident, records) =
+            self.chunk(number).map_or((0, None), |chunk| (chunk.resident, chunk.records.clone()));
+        Image { resident, records, number, storage: self.storage.clone(), has_changed }
+    }
 }
 
 impl<T: Serialize + Send + Sync + 'static> Image<T> {
@@ -43,12 +52,12 @@ impl<T> fmt::Debug for Image<T> {
 
 impl<T: Serialize + Send + Sync> Shared for Image<T> {
     fn encode(&self, out: &mut Vec<u8>) {
+        let mut resident = self.records.as_deref().unwrap_or_default().iter();
         if self.resident == ALL {
-            return codec::append_all(self.records.iter(), out);
+            return codec::append_all(resident, out);
         }
         // The other records have not changed since they were stored, perhaps in a shorter chunk.
         let stored = self.storage.as_ref().expect("records leave memory for storage").read(self.number);
-        let mut resident = self.records.iter();
         let record = |offset: usize| {
             let is_stored = self.resident & 1 << offset == 0;
             let record = if is_stored { stored.get(offset) } else { resident.next() };
@@ -59,15 +68,20 @@ impl<T: Serialize + Send + Sync> Shared for Image<T> {
 }
 
 impl<T: Serialize + Send + Sync + 'static> Chunks<T> {
-    /// Begins an image of the chunks that have changed since the last one, or of all.
+    /// Begins an image of the chunks that have changed since the last one, or of all with records in memory.
     pub(in crate::state) fn begin_image(&mut self, table: u8, all: bool) {
         // A walk over all chunks would keep entries waiting.
         core::mem::swap(&mut self.unstored, &mut self.awaited);
         if all {
-            self.awaited.add_until(self.full.len());
+            for (first, group) in (0..).step_by(GROUP).zip(&self.groups) {
+                let chunks = (first..).zip(group.chunks.iter().flat_map(|chunks| chunks.iter()));
+                chunks
+                    .filter(|(_, chunk)| chunk.resident != 0)
+                    .for_each(|(number, _)| self.awaited.add(number));
+            }
         }
         self.taken = 0;
-        let (full, has_changed) = (self.full.len(), core::mem::take(&mut self.last_marks.unstored) != 0);
+        let (full, has_changed) = (self.full, core::mem::take(&mut self.last_marks.unstored) != 0);
         if !self.last.is_empty() && (all || has_changed) {
             self.begun.push(Part::begun(table, full, &self.last, has_changed));
         }
@@ -90,12 +104,9 @@ impl<T: Serialize + Send + Sync + 'static> Chunks<T> {
 
     /// Appends all chunks.
     pub(in crate::state) fn parts(&self, table: u8, parts: &mut Vec<Part>) {
-        for (number, chunk) in self.full.iter().enumerate() {
-            let (resident, records, storage) = (chunk.resident, chunk.records.clone(), self.storage.clone());
-            parts.push(Image { resident, records, number, storage, has_changed: true }.part(table));
-        }
+        parts.extend((0..self.full).map(|number| self.image(number, true).part(table)));
         if !self.last.is_empty() {
-            parts.push(Part::begun(table, self.full.len(), &self.last, true));
+            parts.push(Part::begun(table, self.full, &self.last, true));
         }
     }
 }

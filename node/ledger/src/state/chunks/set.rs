@@ -1,17 +1,19 @@
 //! Sets of chunks, with one bit for each chunk.
 
 use alloc::vec::Vec;
-use core::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use core::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
 
 /// The numbers of some chunks.
 #[derive(Debug, Default)]
 pub(super) struct ChunkSet {
     words: Vec<AtomicU64>,
+    len: AtomicUsize,
 }
 
 impl Clone for ChunkSet {
     fn clone(&self) -> ChunkSet {
-        ChunkSet { words: self.words.iter().map(|word| AtomicU64::new(word.load(Relaxed))).collect() }
+        let words = self.words.iter().map(|word| AtomicU64::new(word.load(Relaxed))).collect();
+        ChunkSet { words, len: AtomicUsize::new(self.len()) }
     }
 }
 
@@ -31,14 +33,14 @@ impl ChunkSet {
     /// Adds a chunk for which there is room. Several readers may do so at once.
     pub(super) fn add(&self, number: usize) {
         let (word, bit) = split(number);
-        self.words[word].fetch_or(bit, Relaxed);
+        let word = &self.words[word];
+        if word.load(Relaxed) & bit == 0 && word.fetch_or(bit, Relaxed) & bit == 0 {
+            self.len.fetch_add(1, Relaxed);
+        }
     }
 
-    /// Adds all chunks before this one.
-    pub(super) fn add_until(&mut self, end: usize) {
-        for (first, word) in (0..end).step_by(64).zip(&mut self.words) {
-            *word.get_mut() |= u64::MAX >> (64 - (end - first).min(64));
-        }
+    pub(super) fn len(&self) -> usize {
+        self.len.load(Relaxed)
     }
 
     /// Removes a chunk. Returns true if it was there.
@@ -47,6 +49,7 @@ impl ChunkSet {
         let Some(word) = self.words.get_mut(word).map(AtomicU64::get_mut) else { return false };
         let was_there = *word & bit != 0;
         *word &= !bit;
+        *self.len.get_mut() -= usize::from(was_there);
         was_there
     }
 

@@ -1,7 +1,8 @@
 //! Chunks against a plain list, with images, evictions and truncations in between.
 
 use super::*;
-use crate::state::StoredKey;
+use crate::codec;
+use crate::state::{EVICTIONS, PartName, Storage, StoredKey};
 use alloc::collections::BTreeMap;
 
 #[test]
@@ -22,6 +23,14 @@ fn records_that_a_forecast_has_taken_back_are_not_stored() {
 impl Storage for BTreeMap<Vec<u8>, Vec<u8>> {
     fn read(&self, names: &[PartName]) -> Vec<Vec<u8>> {
         names.iter().map(|name| self[&name[..]].clone()).collect()
+    }
+
+    fn record(&self, name: &[u8]) -> Option<Vec<u8>> {
+        self.get(name).cloned()
+    }
+
+    fn names(&self, from: &[u8], until: &[u8], most: usize) -> Vec<Vec<u8>> {
+        self.range(from.to_vec()..until.to_vec()).take(most).map(|(name, _)| name.clone()).collect()
     }
 
     fn keys(&self, _from: &StoredKey, _until: &StoredKey, _most: usize) -> Vec<StoredKey> {
@@ -94,4 +103,18 @@ fn records_that_leave_memory_come_back_as_they_were() {
     }
     assert!(chunks.resident < chunks.len() / 2, "{} of {} are in memory", chunks.resident, chunks.len());
     assert!(chunks.iter().eq(&model));
+}
+
+#[test]
+fn chunks_that_nobody_uses_take_a_byte_each() {
+    const FULL: usize = 100_000;
+    let mut records = Vec::new();
+    codec::append_all([7u64; CHUNK].iter(), &mut records);
+    let names = [5, FULL as u32 - 1].map(|number| [&[9][..], &number.to_be_bytes()].concat());
+    let mut chunks = Chunks::<u64>::default();
+    chunks.store_in(Arc::new(BTreeMap::from(names.clone().map(|name| (name, records.clone())))), 9);
+    chunks.open(&names[1][1..], &records).expect("it was stored like this");
+    assert_eq!((chunks.len(), chunks[5 * CHUNK]), (FULL * CHUNK, 7));
+    (0..2 * EVICTIONS).for_each(|_| chunks.evict());
+    assert_eq!(chunks.resident_bytes(0), FULL);
 }

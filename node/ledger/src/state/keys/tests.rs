@@ -10,6 +10,14 @@ impl Storage for BTreeSet<StoredKey> {
         Vec::new()
     }
 
+    fn record(&self, _name: &[u8]) -> Option<Vec<u8>> {
+        None
+    }
+
+    fn names(&self, _from: &[u8], _until: &[u8], _most: usize) -> Vec<Vec<u8>> {
+        Vec::new()
+    }
+
     fn keys(&self, from: &StoredKey, until: &StoredKey, most: usize) -> Vec<StoredKey> {
         self.range(*from..*until).take(most).copied().collect()
     }

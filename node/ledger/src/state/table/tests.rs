@@ -29,12 +29,11 @@ fn numbers_of_32_bits_keep_their_bytes() {
 }
 
 #[test]
-#[ignore = "takes 4 GB of memory"]
 fn a_table_holds_more_than_four_billion_records() {
     const CHUNKS: usize = (1 << 32) / CHUNK + 1;
     let mut table = Table::<u64, u64>::default();
     (0..CHUNK as u64).for_each(|key| _ = table.add(key, key));
-    table.rows.repeat(CHUNKS);
+    table.rows.pretend(CHUNKS);
     table.begin(false);
     let number = table.add(1_000, 7);
     assert_eq!(number.place(), CHUNKS * CHUNK);

@@ -1,37 +1,17 @@
-//! The places of parts in their files, also in those that a snapshot refers to.
+//! Reads the snapshots of earlier programs that are links to files of parts, with a list of the place of every part.
 
 use crate::fault::Fault;
 use crate::state::files;
+use crate::state::parts::{Place, file_name};
 use ledger::codec;
 use ledger::digest::Digest;
-use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::io;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
-/// The place of a part on disk.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Place {
-    pub(super) file: u64,
-    pub(super) at: u64,
-    pub(super) length: u32,
-    pub(super) digest: Digest,
-}
-
-impl Place {
-    pub(super) fn read(&self, file: &File) -> io::Result<Vec<u8>> {
-        let mut bytes = vec![0; self.length as usize];
-        file.read_exact_at(&mut bytes, self.at).map(|()| bytes)
-    }
-}
-
-pub(super) fn file_name(number: u64) -> String {
-    format!("{number:010}")
-}
-
-/// Files with parts that [`Store::link`](super::Store::link) has linked into a folder.
+/// The files of such a snapshot.
 pub(crate) struct Linked {
     folder: PathBuf,
     files: BTreeMap<String, File>,
@@ -62,8 +42,9 @@ impl Linked {
     pub(crate) fn read(&self, name: &[u8], recorded: &[u8]) -> Result<Option<Vec<u8>>, Fault> {
         let Ok(place) = codec::decode::<Place>(recorded) else { return Ok(None) };
         let Some(file) = self.files.get(&file_name(place.file)) else { return Ok(None) };
-        match place.read(file) {
-            Ok(bytes) => Ok(Some(bytes).filter(|bytes| Digest::of(name, bytes) == place.digest)),
+        let mut bytes = vec![0; place.length as usize];
+        match file.read_exact_at(&mut bytes, place.at) {
+            Ok(()) => Ok(Some(bytes).filter(|bytes| Digest::of(name, bytes) == place.digest)),
             Err(e) if e.kind() == io::ErrorKind::UnexpectedEof => Ok(None),
             Err(e) => Err(Fault::io("read file", &self.folder.join(file_name(place.file)), e)),
         }

@@ -1,0 +1,70 @@
+//! Reads most of the records that an entry needs, before its first decision. This decides nothing.
+//!
+//! The processor fetches these records from memory in parallel, and the storage reads the others side by side.
+//! Without this, each decision would wait for its own.
+
+use crate::command::{Caller, Spend};
+use crate::rules::{AuthoriseSpend, Call, Settle, Transaction};
+use crate::state::{PersonNo, RelationNo, State};
+use alloc::vec::Vec;
+
+pub(super) fn read(state: &mut State, transactions: &[Transaction]) {
+    let is_known = |asked: &&Transaction| state.requests.get((asked.request, asked.caller)).is_some();
+    let known = transactions.iter().filter(is_known).count();
+    let calls = transactions.iter().map(|transaction| &transaction.call);
+    let spends = calls.clone().filter_map(|call| match call {
+        Call::Settle(Settle(spend)) | Call::AuthoriseSpend(AuthoriseSpend(spend)) => Some(spend),
+        _ => None,
+    });
+    state.institutions.read_ahead(spends.clone().map(|spend| spend.institution));
+    let persons = state.persons.read_ahead(calls.filter_map(|call| match call {
+        Call::Settle(Settle(spend)) | Call::AuthoriseSpend(AuthoriseSpend(spend)) => Some(spend.beneficiary),
+        Call::PayPremium(premium) => Some(premium.beneficiary),
+        _ => None,
+    }));
+    let relations = persons.iter().flat_map(|person| &state.persons[*person].donors);
+    let mut relations: Vec<RelationNo> = relations.copied().take(2 * transactions.len()).collect();
+    if state.persons.is_partly_stored() || state.payments.is_partly_stored() {
+        relations.extend(stored(state, transactions, spends));
+    }
+    state.relations.read_numbers(&relations);
+    let donors: Vec<PersonNo> = relations.iter().map(|relation| state.relations[*relation].donor).collect();
+    state.persons.read_numbers(&donors);
+    let active = donors.iter().filter(|donor| state.persons[**donor].wallet_active).count();
+    core::hint::black_box(known + active);
+}
+
+/// Reads the records of other frequent verbs, which is worth it only if they may be on disk. Returns their relations.
+fn stored<'a>(
+    state: &mut State,
+    transactions: &[Transaction],
+    spends: impl Iterator<Item = &'a Spend>,
+) -> Vec<RelationNo> {
+    let invoices = spends.filter_map(|spend| Some((spend.institution, spend.invoice.as_deref()?)));
+    state.invoices.read_ahead(invoices.flat_map(|(institution, invoice)| {
+        [invoice.reference, invoice.bill].into_iter().flatten().map(move |name| (institution, name))
+    }));
+    state.persons.read_ahead(transactions.iter().filter_map(|asked| match (&asked.call, asked.caller) {
+        (Call::CreditAccount(credit), _) => Some(credit.person),
+        (Call::EnrolPerson(enrolment), _) => Some(enrolment.person),
+        (_, Caller::Person(person)) => Some(person),
+        _ => None,
+    }));
+    let calls = transactions.iter().map(|transaction| &transaction.call);
+    let payments = state.payments.read_ahead(calls.clone().filter_map(|call| match call {
+        Call::Refund(refund) => Some(refund.payment),
+        _ => None,
+    }));
+    let mut relations = state.relations.read_ahead(calls.filter_map(|call| match call {
+        Call::SetQuota(quota) => Some(quota.relation),
+        Call::AcceptRelation(accepted) => Some(accepted.relation),
+        _ => None,
+    }));
+    let payments = payments.iter().map(|payment| &state.payments[*payment]);
+    let of_relations = relations.iter().map(|relation| state.relations[*relation].beneficiary);
+    let beneficiaries: Vec<PersonNo> =
+        payments.clone().map(|paid| paid.beneficiary).chain(of_relations).collect();
+    state.persons.read_numbers(&beneficiaries);
+    relations.extend(payments.flat_map(|paid| &paid.legs).map(|leg| leg.relation));
+    relations
+}

@@ -1,0 +1,129 @@
+//! The full chunks of a table that have something in memory.
+//!
+//! Most chunks of a large table are history, and nobody reads them. So chunks come in groups, and a group without a
+//! record in memory takes sixteen bytes.
+
+use super::{ALL, Offsets};
+use alloc::boxed::Box;
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+use core::fmt;
+use core::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use once_cell::race::OnceBox;
+
+/// Chunks in a group.
+pub(super) const GROUP: usize = 16;
+
+/// Marks of a chunk's records that have changed.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) struct Marks {
+    /// Changed in this entry.
+    pub(super) changed: Offsets,
+    /// Changed since the last image, or since the one before while the current image has not
+    /// reached the chunk.
+    pub(super) unstored: Offsets,
+}
+
+impl Marks {
+    /// Marks a record as changed. Returns true for its first change in this entry.
+    pub(super) fn change(&mut self, offset: usize) -> bool {
+        let is_first = self.changed & 1 << offset == 0;
+        self.changed |= 1 << offset;
+        self.unstored |= 1 << offset;
+        is_first
+    }
+}
+
+/// The records that were used since the last eviction. Several readers may note them at once.
+#[derive(Default)]
+pub(super) struct Used(pub(super) AtomicU64);
+
+impl Used {
+    pub(super) fn note(&self, offset: usize) {
+        if self.0.load(Relaxed) & 1 << offset == 0 {
+            self.0.fetch_or(1 << offset, Relaxed);
+        }
+    }
+
+    pub(super) fn get(&self) -> Offsets {
+        self.0.load(Relaxed)
+    }
+}
+
+impl Clone for Used {
+    fn clone(&self) -> Used {
+        Used(AtomicU64::new(self.get()))
+    }
+}
+
+/// A full chunk.
+#[derive(Clone)]
+pub(super) struct Chunk<T> {
+    /// The records that are in memory.
+    pub(super) resident: Offsets,
+    /// Those records, in order. None if there are none.
+    pub(super) records: Option<Arc<[T]>>,
+    pub(super) marks: Marks,
+    pub(super) used: Used,
+}
+
+impl<T> Default for Chunk<T> {
+    fn default() -> Chunk<T> {
+        Chunk { resident: 0, records: None, marks: Marks::default(), used: Used::default() }
+    }
+}
+
+impl<T> Chunk<T> {
+    /// The position of a record among those in memory.
+    pub(super) fn find(&self, offset: usize) -> Option<usize> {
+        if self.resident == ALL {
+            return Some(offset);
+        }
+        let bit = 1 << offset;
+        (self.resident & bit != 0).then(|| (self.resident & (bit - 1)).count_ones() as usize)
+    }
+
+    /// A record, if it is in memory.
+    pub(super) fn get(&self, offset: usize) -> Option<&T> {
+        self.records.as_deref()?.get(self.find(offset)?)
+    }
+}
+
+/// A whole chunk that was read from storage. Its records count where the chunk has none in memory.
+pub(super) struct Fetched<T> {
+    pub(super) records: Vec<T>,
+    pub(super) used: Used,
+}
+
+/// Chunks that follow one another.
+pub(super) struct Group<T> {
+    pub(super) chunks: Option<Box<[Chunk<T>; GROUP]>>,
+    /// Readers share the state, so what they fetch has a place of its own.
+    pub(super) fetched: OnceBox<[OnceBox<Fetched<T>>; GROUP]>,
+}
+
+impl<T> Default for Group<T> {
+    fn default() -> Group<T> {
+        Group { chunks: None, fetched: OnceBox::new() }
+    }
+}
+
+impl<T: Clone> Clone for Group<T> {
+    fn clone(&self) -> Group<T> {
+        Group { chunks: self.chunks.clone(), fetched: OnceBox::new() }
+    }
+}
+
+impl<T> fmt::Debug for Group<T> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(if self.chunks.is_some() { "Group(in memory)" } else { "Group" })
+    }
+}
+
+impl<T> Group<T> {
+    /// True if no chunk has a record in memory, or a mark.
+    pub(super) fn is_blank(&self) -> bool {
+        let mut chunks = self.chunks.iter().flat_map(|chunks| chunks.iter());
+        chunks.all(|chunk| chunk.resident == 0 && chunk.marks == Marks::default())
+    }
+}
