@@ -2,7 +2,7 @@
 //!
 //! `releases/` has a stopped node of each release, with the digest of its state. Before a release,
 //! `UPDATE_GOLDENFILES=1 cargo test -p tests --test releases` writes the one of this version. After
-//! the release it never changes. Of the version with data format 2, there is an export of the journal.
+//! the release it never changes. A version between two releases has its commit in the name. Of the version with data format 2, there is an export of the journal.
 
 use client::Caller;
 use serde_json::Value;
@@ -182,11 +182,16 @@ fn the_data_of_every_release_can_be_opened() {
         assert!(own.exists(), "write it with UPDATE_GOLDENFILES=1");
         let archives = fs::read_dir(releases).expect("the folder").map(|entry| entry.expect("a file").path());
         let is_directory = |path: &PathBuf| path.to_string_lossy().ends_with(".tar.gz");
-        for archive in archives.filter(is_directory).collect::<Vec<PathBuf>>() {
+        let archives: Vec<PathBuf> = archives.filter(is_directory).collect();
+        for (archive, has_state) in archives.iter().flat_map(|archive| [(archive, true), (archive, false)]) {
             let mut cluster = Cluster::create(ALONE);
             let data = cluster.nodes[0].data.clone();
             fs::create_dir(&data).expect("a folder");
-            tar(&["--extract", "--file"], &archive, &data);
+            tar(&["--extract", "--file"], archive, &data);
+            if !has_state {
+                // Then the node needs the snapshot and the log.
+                fs::remove_dir_all(data.join("sm")).expect("removed");
+            }
             let expected = fs::read_to_string(data.join("expected")).expect("the digest");
             fs::remove_file(data.join("expected")).expect("removed");
             cluster.allow_copies(0);
