@@ -21,6 +21,8 @@ use tokio::time::{Instant, sleep, sleep_until};
 
 /// The time for which a caller waits for its answer.
 const PATIENCE: Duration = Duration::from_secs(30);
+/// Settings with which 32 nodes fit on one machine, and restart quickly.
+const FLAGS: &str = "--state-memory 256MiB --state-checkpoint-transactions 100000";
 /// The most time for a node to catch up after the load, and the pause between two looks at it.
 const CATCH_UP: (Duration, Duration) = (Duration::from_secs(3_600), Duration::from_secs(3));
 
@@ -48,7 +50,9 @@ async fn nothing_is_lost_on_hosts_with_delays() {
     let mix = Mix(vec![(Kind::Settle, 1)]);
     let traffic =
         Traffic::new(families, Habits { mix, amount_max: 30_000, all_or_nothing: 0.0, odd: 0.0 }, seed);
-    let callers = wide.iter().map(|place| Recorder::new(&cluster.client(*place).within(PATIENCE), &history));
+    // All nodes share one machine. If it falls seconds behind, callers who send again too soon keep it there.
+    let patient = |place: &usize| cluster.client(*place).within(PATIENCE).attempting(PATIENCE);
+    let callers = wide.iter().map(|place| Recorder::new(&patient(place), &history));
 
     let (began, payments) = (Instant::now(), (round * kills * rate).as_secs());
     let load = tokio::spawn(pay(callers.collect(), traffic, rate, payments));
@@ -114,13 +118,13 @@ async fn nothing_is_lost_on_hosts_with_delays() {
     std::fs::remove_dir_all(folder).expect("the nodes' data are removed");
 }
 
-/// Starts a node with certificates and the usual settings on each host, and forms a cluster. The first hosts vote.
+/// Starts a node with certificates on each host, and forms a cluster. The first hosts vote.
 async fn start(folder: &Path, hosts: usize, voters: usize) -> Cluster {
     let provinces = ledger::Province::ALL.get(..hosts).expect("a province for each host");
     let nodes: Vec<u64> = provinces.iter().map(|code| u64::from(*code) * 1_000_000 + 1).collect();
     let addresses: Vec<String> = (1..=hosts).map(|host| format!("10.0.0.{host}")).collect();
     node::issue::for_this_machine(&folder.join("certs"), &nodes, &addresses).expect("certificates");
-    let flags = std::env::var("GONGJI_TEST_FLAGS").unwrap_or_default();
+    let flags = std::env::var("GONGJI_TEST_FLAGS").unwrap_or(FLAGS.into());
     let settings = Settings {
         program: program::gongji().to_path_buf(),
         folder: folder.to_path_buf(),
