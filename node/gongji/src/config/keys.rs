@@ -100,7 +100,7 @@ pub const KEYS: &[Key] = keys! {
     "raft.log_chunk": ValueKind::Size, Some("64MiB");
     /// Memory for the index of the state on disk
     "state.store_cache": ValueKind::Size, Some("32MiB");
-    /// Memory for the records of the ledger; those that are used least are then read from disk. All stay in
+    /// Memory of the node, at least 2GiB; the records that are used least are then read from disk. All stay in
     /// memory when not set
     "state.memory": ValueKind::Size, None;
     /// Number of transactions after which the state is written to disk; a restart applies later ones again
