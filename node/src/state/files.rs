@@ -56,6 +56,13 @@ pub(crate) fn rename(from: &Path, to: &Path) -> Result<(), Fault> {
     }
 }
 
+/// Gives a file that never changes a second name.
+pub(crate) fn link(file: &Path, link: &Path) -> Result<(), Fault> {
+    // Some file systems have no links.
+    let made = fs::hard_link(file, link).or_else(|_| fs::copy(file, link).map(drop));
+    made.map_err(|e| Fault::io("link file", link, e))
+}
+
 /// The content of a file, or none if it does not exist.
 pub(crate) fn read(path: &Path) -> Result<Option<Vec<u8>>, Fault> {
     match fs::read(path) {

@@ -75,7 +75,7 @@ impl State {
         };
         has.sweep()?;
         let has = Arc::new(has.born_at(head.applied.index()));
-        let bytes = summary.live.iter().fold(0, |sum: u64, (_, live)| sum.saturating_add(*live));
+        let bytes = summary.bytes();
         Ok(Some(Incoming { turn, folder, head, bytes, pages: (pages, 0), has, writer: None, arrived: 0 }))
     }
 

@@ -26,7 +26,7 @@ use crate::state::files::sync_tree;
 use files::Files;
 use ledger::digest::Digest;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 
@@ -50,6 +50,13 @@ pub(crate) struct Summary {
     pub(crate) born: u64,
     /// The files with current parts, and the size of those.
     pub(crate) live: Vec<(u64, u64)>,
+}
+
+impl Summary {
+    /// The size of all parts, as the list says it.
+    pub(crate) fn bytes(&self) -> u64 {
+        self.live.iter().fold(0, |sum, (_, live)| sum.saturating_add(*live))
+    }
 }
 
 /// All parts of a state at one moment.
@@ -191,6 +198,23 @@ impl Parts {
             Ok(if names.len() < most { ControlFlow::Continue(()) } else { ControlFlow::Break(()) })
         })?;
         Ok(names)
+    }
+
+    /// Passes on the names of the parts that older ones lack, or have with other bytes.
+    pub(crate) fn each_newer(
+        &self,
+        older: &Parts,
+        mut take: impl FnMut(&[u8]) -> Result<(), Fault>,
+    ) -> Result<(), Fault> {
+        for (place, page) in self.pages.iter().enumerate() {
+            let until = self.pages.get(place + 1).map_or(END, |next| &next.first);
+            let old: BTreeMap<_, _> = older.names(&page.first, until, usize::MAX)?.into_iter().collect();
+            self.rows(&page.first, until, |name, row| match old.get(name) == Some(&row.place.digest) {
+                true => Ok(()),
+                false => take(name),
+            })?;
+        }
+        Ok(())
     }
 
     /// The place of a part.

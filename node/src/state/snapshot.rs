@@ -214,7 +214,7 @@ pub(crate) fn describe(path: &Path, cluster: Option<[u8; 16]>) -> Result<Snapsho
             let (head, summary): (Head, Summary) =
                 head_of(&BlockReader::open(&path.join(LIST), LIST_MAGIC, true, hint(path))?)?;
             check_cluster(path, &head, cluster)?;
-            (head, summary.live.iter().map(|(_, live)| live).sum())
+            (head, summary.bytes())
         }
         false => open(path, cluster).map(|(head, _, bytes)| (head, bytes))?,
     };

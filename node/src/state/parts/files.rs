@@ -77,6 +77,10 @@ impl Files {
             _ => Fault::io("open file", path, e),
         })?;
         held.bytes = file.metadata().map_err(|e| Fault::io("look at file", path, e))?.len();
+        // So the current bytes of all files can be added up.
+        if held.live > held.bytes {
+            return Err(Fault::corrupt(path.display(), "the file ends too early", hint));
+        }
         held.file = Some(Arc::new(file));
         Ok(())
     }
@@ -130,10 +134,7 @@ impl Files {
         files::make_dir(&dir)?;
         let linked = Files { dir, held: self.held.clone() };
         for number in self.held.keys() {
-            let (file, link) = (self.path(*number), linked.path(*number));
-            // Some file systems have no links.
-            let made = std::fs::hard_link(&file, &link).or_else(|_| std::fs::copy(&file, &link).map(drop));
-            made.map_err(|e| Fault::io("link file", &link, e))?;
+            files::link(&self.path(*number), &linked.path(*number))?;
         }
         Ok(linked)
     }
