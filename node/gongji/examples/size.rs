@@ -8,7 +8,8 @@
 //! size load ADDRESS PERSONS RATE SECONDS      sends payments to a running cluster
 //! ```
 //!
-//! 95 % of the payments are those of a tenth of the persons, who are scattered among the others.
+//! 95 % of the payments are those of a tenth of the persons, who are scattered among the others. Their own accounts pay, except
+//! in the payments "with aid".
 
 use anyhow::{Context, Result, bail, ensure};
 use client::{Client, Insurance, Outcome, Prepared, v1};
@@ -49,6 +50,14 @@ fn payment(rng: &mut SmallRng, persons: u64) -> Ask {
     let nth = if rng.random_ratio(1, 20) { someone } else { someone / 10 * 10 };
     let hospital = country::hospital(AREAS[rng.random_range(0..AREAS.len())]);
     country::settle(&person(nth).to_string(), &hospital, rng.random_range(1..200))
+}
+
+/// A payment that a donor's quota pays.
+fn with_aid(mut ask: Ask) -> Ask {
+    if let v1::transaction::Call::Settle(settle) = &mut ask.1 {
+        settle.quota_first = true;
+    }
+    ask
 }
 
 /// The most memory that this process has had.
@@ -198,6 +207,9 @@ fn pay(state: &State, persons: u64, entries: u64) -> Result<()> {
         tell(what, took.collect::<Result<_>>()?, Some(1_000.0));
     }
     timed("checkpoint", || state.checkpoint())?;
+    let took = (0..100).map(|_| apply(state, (0..1_000).map(|_| with_aid(payment(&mut rng, persons)))));
+    tell("payments with aid", took.collect::<Result<_>>()?, Some(1_000.0));
+    timed("their checkpoint", || state.checkpoint())?;
     timed("snapshot", || state.build_snapshot())?;
     Ok(())
 }

@@ -333,7 +333,7 @@ fn create_state(dir: &Path, applied: Applied, source: PartSource) -> Result<(), 
     for folder in ["snap", "sm", "quarantine"] {
         files::make_dir(&dir.join(folder))?;
     }
-    let stored = generation(dir, Some((applied, source)), &StateSettings::offline(), &Arc::default())?;
+    let stored = generation(dir, Some((applied, source)), None, &StateSettings::offline(), &Arc::default())?;
     make_current(dir, stored.store.number)
 }
 

@@ -334,8 +334,9 @@ impl Inner {
     fn install_verified(&self, path: &Path, writing: &mut Writing) -> Result<Snapshot, Fault> {
         let steps = &self.settings.steps;
         let (head, source, _) = snapshot::open(path, self.cluster.get().copied())?;
+        let (from, older) = (Some((head.applied, source)), Some(&writing.store));
         let Stored { store, manifest, ledger } =
-            recover::generation(&self.dir, Some((head.applied, source)), &self.settings, &self.poison)?;
+            recover::generation(&self.dir, from, older, &self.settings, &self.poison)?;
         let applied = manifest.applied.clone();
         steps.at("install loaded");
         let snap = self.dir.join("snap");

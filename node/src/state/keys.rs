@@ -25,7 +25,7 @@ use crate::state::files::{self, sealed, unsealed};
 use ledger::codec;
 use ledger::state::{ALIKE, HASHED, KeyChange, StoredKey};
 use parking_lot::{Mutex, RwLock};
-use run::{Cursor, Run, RunWriter};
+use run::{Cursor, Run, RunWriter, rank};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -104,6 +104,8 @@ impl KeyFiles {
                 Ok(true)
             }
             Err(why) => {
+                *self.runs.write() = Runs::default();
+                self.merges.lock().clear();
                 // A new node has no list yet, nor one that was upgraded.
                 let why = self.list_path(checkpoint).exists().then(|| why.to_string());
                 tracing::info!(checkpoint, why, "the indexes are built from the records");
@@ -111,6 +113,20 @@ impl KeyFiles {
                 Ok(false)
             }
         }
+    }
+
+    /// Begins with links to the runs of another generation. Returns false if that does not have all its keys.
+    pub(crate) fn link(&self, older: &KeyFiles) -> Result<bool, Fault> {
+        if !older.is_whole.load(Ordering::Acquire) {
+            return Ok(false);
+        }
+        let link = |run: &Arc<Run>| {
+            let number = self.next.fetch_add(1, Ordering::Relaxed);
+            files::link(&older.run_path(run.number), &self.run_path(number))?;
+            Run::open(&self.run_path(number), number).map(Arc::new)
+        };
+        *self.runs.write() = Runs(Arc::new(older.runs().0.iter().map(link).collect::<Result<_, _>>()?));
+        Ok(true)
     }
 
     /// Removes all lists, so that the next start builds the keys again.
@@ -129,7 +145,7 @@ impl KeyFiles {
         if changes.is_empty() {
             return Ok(());
         }
-        changes.sort_unstable_by_key(|(key, _)| *key);
+        changes.sort_unstable_by_key(|(key, _)| rank(key));
         let (number, mut writer) =
             self.begin(changes.iter().filter(|(key, _)| key[0] & HASHED != 0).count())?;
         changes.iter().try_for_each(|(key, is_added)| writer.add(key, *is_added))?;
@@ -277,11 +293,11 @@ impl Merged {
     }
 
     fn step(&mut self) -> Result<Option<KeyChange>, Fault> {
-        let first = self.cursors.iter().filter_map(|cursor| cursor.next.map(|(key, _)| key)).min();
-        let Some(key) = first.filter(|key| *key < self.until) else { return Ok(None) };
+        let first = self.cursors.iter().filter_map(|cursor| Some(rank(&cursor.next.as_ref()?.0))).min();
+        let Some(key) = first.filter(|key| *key < rank(&self.until)) else { return Ok(None) };
         let mut newest = None;
         for cursor in &mut self.cursors {
-            if let Some(change) = cursor.next.filter(|(found, _)| *found == key) {
+            if let Some(change) = cursor.next.filter(|(found, _)| rank(found) == key) {
                 newest = Some(change);
                 cursor.advance()?;
             }

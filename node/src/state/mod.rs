@@ -35,6 +35,7 @@ mod decisions;
 mod disk;
 pub(crate) mod files;
 mod incoming;
+mod indexes;
 mod inner;
 mod journal;
 mod keys;

@@ -8,12 +8,11 @@
 use crate::fault::{Fault, hex};
 use crate::platform;
 use crate::state::disk::Disk;
-use crate::state::files;
 use crate::state::poison::Poison;
 use crate::state::snapshot::{self, Snapshot};
 use crate::state::source::PartSource;
 use crate::state::store::{Manifest, Store};
-use crate::state::{Applied, StateSettings, Steps};
+use crate::state::{Applied, StateSettings, Steps, files, indexes};
 use ledger::codec::DecodeError;
 use ledger::rules::ActivateRules;
 use ledger::state::Storage;
@@ -44,13 +43,12 @@ pub(crate) struct Stored {
 impl Stored {
     /// Loads the state from a store, and verifies it.
     fn load(
-        store: Store,
+        store: Arc<Store>,
         manifest: Manifest,
         settings: &StateSettings,
         poison: &Arc<Poison>,
         step: &mut dyn FnMut(),
     ) -> Result<Stored, Fault> {
-        let store = Arc::new(store);
         let disk = Arc::new(Disk::new(store.clone(), poison.clone()));
         let ledger = match store.keys.load(manifest.file)? {
             true => lazily(&disk, settings, step)?,
@@ -69,6 +67,21 @@ fn ledger_on(disk: &Arc<Disk>) -> Box<ledger::State> {
     ledger::State::stored_in(&(disk.clone() as Arc<dyn Storage>)).into()
 }
 
+/// A ledger that has only the last part of each table whose other parts can be read when they are needed.
+pub(super) fn tables(disk: &Arc<Disk>) -> Result<Box<ledger::State>, Fault> {
+    let mut ledger = ledger_on(disk);
+    for &table in ledger::State::TABLES.iter().filter(|table| ledger::State::opens(**table)) {
+        take_over(&mut ledger, disk, table)?;
+    }
+    Ok(ledger)
+}
+
+fn take_over(ledger: &mut ledger::State, disk: &Disk, table: u8) -> Result<(), Fault> {
+    let parts = disk.parts();
+    let Some((name, place)) = parts.last_of(table)? else { return Ok(()) };
+    ledger.take_over(&name, &parts.read(&name, place)?).map_err(|e| undecodable(disk, &name, &e))
+}
+
 /// Loads only what rules may need at any time. Of most tables, this is the last part.
 pub(super) fn lazily(
     disk: &Arc<Disk>,
@@ -78,8 +91,7 @@ pub(super) fn lazily(
     let (mut ledger, parts, mut loaded) = (ledger_on(disk), disk.parts(), 0usize);
     for &table in ledger::State::TABLES {
         if ledger::State::opens(table) {
-            let Some((name, place)) = parts.last_of(table)? else { continue };
-            ledger.take_over(&name, &parts.read(&name, place)?).map_err(|e| undecodable(disk, &name, &e))?;
+            take_over(&mut ledger, disk, table)?;
             continue;
         }
         parts.rows(&[table], &[table + 1], |name, row| {
@@ -217,16 +229,18 @@ pub(crate) fn next_number(dir: &Path) -> Result<u64, Fault> {
 }
 
 /// Builds a new generation from the parts of a state, or an empty one. It is durable, but not current yet.
+/// `older` is the store that it replaces.
 pub(crate) fn generation(
     dir: &Path,
     from: Option<(Applied, PartSource)>,
+    older: Option<&Arc<Store>>,
     settings: &StateSettings,
     poison: &Arc<Poison>,
 ) -> Result<Stored, Fault> {
     let number = next_number(dir)?;
     let place = generation_dir(dir, number);
     files::make_dir(&place)?;
-    let store = Store::open(&place, number, settings.store_cache_bytes)?;
+    let store = Arc::new(Store::open(&place, number, settings.store_cache_bytes)?);
     let steps = &settings.steps;
     let manifest = match from {
         Some((applied, mut source)) => {
@@ -239,6 +253,9 @@ pub(crate) fn generation(
             checkpoint.end(steps)?
         }
     };
+    if let Some(older) = older {
+        indexes::take_over(older, &store, &manifest, steps);
+    }
     Stored::load(store, manifest, settings, poison, &mut || {})
 }
 
@@ -257,7 +274,7 @@ fn build(
 ) -> Result<Stored, Fault> {
     let from = from.map(|snapshot| snapshot::open(&snapshot.path, settings.cluster)).transpose()?;
     let from = from.map(|(head, source, _)| (head.applied, source));
-    let stored = generation(dir, from, settings, poison)?;
+    let stored = generation(dir, from, None, settings, poison)?;
     settings.steps.at("generation built");
     make_current(dir, stored.store.number)?;
     settings.steps.at("generation current");
@@ -374,7 +391,7 @@ fn open_generation(
         told.at(step);
     });
     let manifest = store.recover(&steps).map_err(rebuild)?;
-    Stored::load(store, manifest, &StateSettings { steps, ..settings.clone() }, poison, &mut step)
+    Stored::load(store.into(), manifest, &StateSettings { steps, ..settings.clone() }, poison, &mut step)
         .map_err(rebuild)
 }
 

@@ -5,7 +5,7 @@
 
 use crate::command::{Caller, Spend};
 use crate::rules::{AuthoriseSpend, Call, Settle, Transaction};
-use crate::state::{PersonNo, RelationNo, State};
+use crate::state::{PersonNo, PersonRecord, RelationNo, State};
 use alloc::vec::Vec;
 
 pub(super) fn read(state: &mut State, transactions: &[Transaction]) {
@@ -17,12 +17,19 @@ pub(super) fn read(state: &mut State, transactions: &[Transaction]) {
         _ => None,
     });
     state.institutions.read_ahead(spends.clone().map(|spend| spend.institution));
-    let persons = state.persons.read_ahead(calls.filter_map(|call| match call {
-        Call::Settle(Settle(spend)) | Call::AuthoriseSpend(AuthoriseSpend(spend)) => Some(spend.beneficiary),
-        Call::PayPremium(premium) => Some(premium.beneficiary),
+    let bills = calls.filter_map(|call| match call {
+        Call::Settle(Settle(spend)) | Call::AuthoriseSpend(AuthoriseSpend(spend)) => {
+            Some((spend.beneficiary, Some(spend)))
+        }
+        Call::PayPremium(premium) => Some((premium.beneficiary, None)),
         _ => None,
-    }));
-    let relations = persons.iter().flat_map(|person| &state.persons[*person].donors);
+    });
+    let persons = state.persons.read_ahead(bills.clone().map(|(beneficiary, _)| beneficiary));
+    let aided = persons.into_iter().zip(bills).filter_map(|(person, (_, spend))| {
+        let person = &state.persons[person?];
+        (!spend.is_some_and(|spend| pays_alone(state, person, spend))).then_some(person)
+    });
+    let relations = aided.flat_map(|person| &person.donors);
     let mut relations: Vec<RelationNo> = relations.copied().take(2 * transactions.len()).collect();
     if state.persons.is_partly_stored() || state.payments.is_partly_stored() {
         relations.extend(stored(state, transactions, spends));
@@ -32,6 +39,12 @@ pub(super) fn read(state: &mut State, transactions: &[Transaction]) {
     state.persons.read_numbers(&donors);
     let active = donors.iter().filter(|donor| state.persons[**donor].wallet_active).count();
     core::hint::black_box(known + active);
+}
+
+/// True if the own account will probably pay everything, so that no rule looks at the donors.
+fn pays_alone(state: &State, person: &PersonRecord, spend: &Spend) -> bool {
+    let is_first = spend.use_own_account && state.policy.own_account_first && !spend.quota_first;
+    is_first && person.account.is_some_and(|account| account.available >= spend.amount)
 }
 
 /// Reads the records of other frequent verbs, which is worth it only if they may be on disk. Returns their relations.
@@ -55,12 +68,13 @@ fn stored<'a>(
         Call::Refund(refund) => Some(refund.payment),
         _ => None,
     }));
-    let mut relations = state.relations.read_ahead(calls.filter_map(|call| match call {
+    let relations = state.relations.read_ahead(calls.filter_map(|call| match call {
         Call::SetQuota(quota) => Some(quota.relation),
         Call::AcceptRelation(accepted) => Some(accepted.relation),
         _ => None,
     }));
-    let payments = payments.iter().map(|payment| &state.payments[*payment]);
+    let mut relations: Vec<RelationNo> = relations.into_iter().flatten().collect();
+    let payments = payments.iter().flatten().map(|payment| &state.payments[*payment]);
     let of_relations = relations.iter().map(|relation| state.relations[*relation].beneficiary);
     let beneficiaries: Vec<PersonNo> =
         payments.clone().map(|paid| paid.beneficiary).chain(of_relations).collect();

@@ -1,6 +1,7 @@
 //! The indexes of the state follow from its records: they are built from them, and compared with them.
 
-use super::{Derived, HoldState, OfferState, PersonNo, RecordNo, RelationState, State};
+use super::chunks::CHUNK;
+use super::{Derived, HoldState, OfferState, PersonNo, RecordNo, RelationState, State, numbers};
 use crate::codec::DecodeError;
 use core::ops::Range;
 
@@ -25,6 +26,22 @@ impl State {
             offers: known.offers.end..self.offers.len(),
             holds: known.holds.end..self.holds.len(),
             cases: known.cases.end..self.cases.len(),
+        }
+    }
+
+    /// The places of the records in a chunk of one table.
+    pub(super) fn in_chunk(&self, table: u8, chunk: usize) -> Indexed {
+        let places = |number: u8, len: usize| match number == table {
+            true => len.min(chunk * CHUNK)..len.min((chunk + 1) * CHUNK),
+            false => 0..0,
+        };
+        Indexed {
+            obligations: places(numbers::obligations, self.obligations.len()),
+            persons: places(numbers::persons, self.persons.len()),
+            relations: places(numbers::relations, self.relations.len()),
+            offers: places(numbers::offers, self.offers.len()),
+            holds: places(numbers::holds, self.holds.len()),
+            cases: places(numbers::cases, self.cases.len()),
         }
     }
 

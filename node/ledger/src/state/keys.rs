@@ -176,9 +176,14 @@ impl<K: fmt::Debug> fmt::Debug for Keys<K> {
     }
 }
 
+/// A key of this set as it is stored.
+pub(super) fn stored(set: u8, key: impl Sorted) -> StoredKey {
+    key.write(KeyBytes::new(set)).done()
+}
+
 /// A sum of hashes of keys. Two sets with the same one have the same keys.
 pub(super) fn checksum<K: Sorted>(keys: impl Iterator<Item = K>) -> u128 {
-    let hash = |key: K| xxhash_rust::xxh3::xxh3_128(&key.write(KeyBytes::new(0)).done());
+    let hash = |key: K| xxhash_rust::xxh3::xxh3_128(&stored(0, key));
     keys.map(hash).fold(0, u128::wrapping_add)
 }
 
@@ -211,7 +216,7 @@ impl<K: Sorted> Keys<K> {
     /// The keys in this range.
     pub(crate) fn range(&self, keys: impl RangeBounds<K>) -> Range<'_, K> {
         let disk = self.storage.as_ref().map(|(storage, set)| {
-            let stored = |key: &K| key.write(KeyBytes::new(*set)).done();
+            let stored = |key: &K| stored(*set, *key);
             let from = match keys.start_bound() {
                 Bound::Included(key) => stored(key),
                 Bound::Excluded(key) => after(stored(key)),
@@ -333,7 +338,7 @@ impl<K: Sorted> Evict for Keys<K> {
         let from = self.taken.map_or(Bound::Unbounded, Bound::Excluded);
         let left = most.saturating_sub(out.len());
         for (key, is_added) in self.imaged.range((from, Bound::Unbounded)).take(left) {
-            out.push((key.write(KeyBytes::new(set)).done(), *is_added));
+            out.push((stored(set, *key), *is_added));
             self.taken = Some(*key);
         }
     }

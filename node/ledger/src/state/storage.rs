@@ -46,6 +46,10 @@ pub(super) trait Evict {
     fn begin_keys(&mut self) {}
     /// Appends keys of the image until there are so many.
     fn take_keys(&mut self, _set: u8, _most: usize, _out: &mut Vec<KeyChange>) {}
+    /// Appends the keys of the records in a chunk that an older table lacks. None if this one does not continue it.
+    fn keys_behind(&self, _older: &Self, _set: u8, _chunk: usize, _out: &mut Vec<KeyChange>) -> Option<()> {
+        Some(())
+    }
     /// Notes that the image is stored.
     fn keys_stored(&mut self) {}
     /// Removes records from memory that were not used lately. Looks at one [`EVICTIONS`]th of

@@ -193,38 +193,37 @@ impl<K: Key, R> Table<K, R> {
 
     /// Reads the records with these keys side by side, and the index knows them from then on. Their numbers are
     /// only for reading further ahead: rarely, one is that of another record with the same hash.
-    pub(crate) fn read_ahead(&mut self, keys: impl Iterator<Item = K>) -> Vec<RecordNo<R>> {
+    pub(crate) fn read_ahead(&mut self, keys: impl Iterator<Item = K>) -> Vec<Option<RecordNo<R>>> {
         if K::ASCENDS {
             if self.rows.is_whole() {
-                return Vec::new();
+                return keys.map(|_| None).collect();
             }
             let keys: Vec<K> = keys.collect();
             // The search in a chunk begins in its middle.
             self.rows.read_ahead(keys.iter().map(|key| self.chunk_of(*key) * CHUNK + CHUNK / 2));
-            return keys.into_iter().filter_map(|key| self.find(key)).collect();
+            return keys.into_iter().map(|key| self.find(key)).collect();
         }
         let (mut found, mut absent) = (Vec::new(), Vec::new());
         for key in keys {
             // A record leaves memory before it leaves the index.
             let may_be_it = |place: usize| !self.rows.is_resident(place) || self.rows[place].key == key;
-            match self.index.find(key, may_be_it) {
-                Some(place) => found.push(RecordNo::new(place)),
-                None => absent.push(key),
-            }
+            let place = self.index.find(key, may_be_it);
+            absent.extend(place.is_none().then_some((found.len(), key)));
+            found.push(place.map(RecordNo::new));
         }
-        self.read_numbers(&found);
+        self.rows.read_ahead(found.iter().flatten().map(|number| number.place()));
         let is_needed = !absent.is_empty() && self.index.len() < self.len();
         let Some((storage, table)) = self.rows.storage().filter(|_| is_needed) else { return found };
-        let hashes: Vec<StoredKey> = absent.iter().map(|key| hashed(table, *key, 0)).collect();
+        let hashes: Vec<StoredKey> = absent.iter().map(|(_, key)| hashed(table, *key, 0)).collect();
         let alike = storage.alike(&hashes);
         self.rows.read_ahead(alike.iter().flatten().map(place_of));
-        for (key, alike) in absent.into_iter().zip(alike) {
+        for ((nth, key), alike) in absent.into_iter().zip(alike) {
             let is_it = |place: usize| self.rows[place].key == key;
             let Some(place) = alike.iter().map(place_of).find(|place| is_it(*place)) else { continue };
             if self.index.find(key, is_it).is_none() {
                 self.index.insert(key, place);
             }
-            found.push(RecordNo::new(place));
+            found[nth] = Some(RecordNo::new(place));
         }
         found
     }
@@ -398,6 +397,20 @@ impl<K: Key + DeserializeOwned, R: Clone + DeserializeOwned> Evict for Table<K, 
             place += 1;
         }
         self.imaged.0 = place;
+    }
+
+    fn keys_behind(&self, older: &Self, table: u8, chunk: usize, out: &mut Vec<KeyChange>) -> Option<()> {
+        for place in chunk * CHUNK..self.len().max(older.len()).min((chunk + 1) * CHUNK) {
+            let key = (place < self.len()).then(|| self.rows[place].key)?;
+            if place < older.len() {
+                (older.rows[place].key == key).then_some(())?;
+            } else if !K::ASCENDS {
+                out.push((hashed(table, key, place), true));
+            } else if (place + 1).is_multiple_of(CHUNK) {
+                out.push((last_key(table, key, chunk), true));
+            }
+        }
+        (older.len() <= self.len()).then_some(())
     }
 
     fn keys_stored(&mut self) {

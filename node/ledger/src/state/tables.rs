@@ -40,6 +40,12 @@ macro_rules! state {
             $($(#[$derived_doc])* pub(crate) $derived: Keys<$key>,)*
         }
 
+        /// The numbers of the tables.
+        #[allow(non_upper_case_globals, dead_code)] // they have the names of the tables, and few are needed
+        mod numbers {
+            $(pub(super) const $kept: u8 = $number;)*
+        }
+
         /// Keys for each index.
         #[derive(Default)]
         pub(crate) struct Derived {
@@ -47,6 +53,13 @@ macro_rules! state {
         }
 
         impl Derived {
+            /// All keys as they are stored.
+            fn stored(self) -> alloc::collections::BTreeSet<StoredKey> {
+                let mut all = Vec::new();
+                $(all.extend(self.$derived.into_iter().map(|key| keys::stored($set, key)));)*
+                all.into_iter().collect()
+            }
+
             /// The checksum of the keys for each index.
             pub(crate) fn checksums(self) -> Vec<u128> {
                 alloc::vec![$(keys::checksum(self.$derived.into_iter()),)*]
@@ -141,6 +154,21 @@ macro_rules! state {
                 $(self.$kept.take_keys($number, most, &mut keys);)*
                 $(self.$derived.take_keys($set, most, &mut keys);)*
                 keys
+            }
+
+            /// The changes that turn the stored keys of an older state into those of this
+            /// one, for the records in one part. None if this state does not continue the older one.
+            pub fn key_changes(&self, older: &State, name: &[u8]) -> Option<Vec<KeyChange>> {
+                let [table, chunk @ ..] = PartName::try_from(name).ok()?;
+                let (chunk, mut changes) = (u32::from_be_bytes(chunk) as usize, Vec::new());
+                match table {
+                    $($number => self.$kept.keys_behind(&older.$kept, table, chunk, &mut changes),)*
+                    _ => None,
+                }?;
+                let [old, new] = [older, self].map(|state| state.derive(state.in_chunk(table, chunk)));
+                let (old, new) = (old.ok()?.stored(), new.ok()?.stored());
+                changes.extend(old.symmetric_difference(&new).map(|key| (*key, new.contains(key))));
+                Some(changes)
             }
 
             /// Notes that the parts and keys of the last image are stored.

@@ -9,9 +9,9 @@ pub struct Digest([u64; 4]);
 impl Digest {
     /// Hashes one record: the bytes of its key and of its value.
     pub fn of(key: &[u8], value: &[u8]) -> Digest {
-        let mut hasher = blake3::Hasher::new();
-        hasher.update(&(key.len() as u32).to_le_bytes()).update(key).update(value);
-        Digest::from_bytes(hasher.finalize().as_bytes())
+        // In one piece, blake3 hashes all KiB side by side. That saves more than the copy costs.
+        let all = [&(key.len() as u32).to_le_bytes(), key, value].concat();
+        Digest::from_bytes(blake3::hash(&all).as_bytes())
     }
 
     /// The digest with these bytes.

@@ -30,7 +30,7 @@ const ENTRY: usize = 32;
 /// Entries in an index.
 const ENTRIES: usize = if cfg!(test) { 3 } else { 128 };
 /// The indexes of a run that has no more of them stay in memory once they were read.
-const INDEXES_KEPT: usize = 1_024;
+const INDEXES_KEPT: usize = 4_096;
 /// Four numbers and a checksum.
 const FOOT: usize = 36;
 /// A change that removes a key has this bit beside the length that it shares with the key before.
@@ -61,6 +61,13 @@ impl Filter {
             ((place / 64) as usize, 1 << (place % 64))
         })
     }
+}
+
+/// A key as numbers in the same order. They compare several times faster than its bytes.
+#[inline]
+pub(super) fn rank(key: &StoredKey) -> (u128, u32) {
+    let [high @ .., a, b, c, d] = *key;
+    (u128::from_be_bytes(high), u32::from_be_bytes([a, b, c, d]))
 }
 
 /// The entries of an index or of the top.
@@ -173,7 +180,7 @@ impl Cursor {
         let mut cursor =
             Cursor { run: run.clone(), index: (index, number), entry, block: (Vec::new(), 0), next: None };
         cursor.advance()?;
-        while cursor.next.as_ref().is_some_and(|(key, _)| key < from) {
+        while cursor.next.as_ref().is_some_and(|(key, _)| rank(key) < rank(from)) {
             cursor.advance()?;
         }
         Ok(cursor)

@@ -4,6 +4,7 @@ use super::crash::Photographer;
 use super::*;
 use crate::state::backup::{self, Outgoing};
 use crate::state::parts::END;
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
 const SHAPE: Shape = Shape { entries: 120, persons: 100, steps: 6 };
 
@@ -81,6 +82,56 @@ fn a_node_gets_only_the_parts_that_it_lacks_and_others_spare_the_leader() {
     assert_eq!(install(&near, &sent, &[&leader]), [counts[1]]);
     for state in [new, near] {
         log.must_lead_to_the_end(&state, "with parts of two nodes");
+    }
+}
+
+/// A state at an index with a checkpoint, which counts how often it has taken over its indexes.
+fn counting(log: &TestLog, upto: u64) -> (tempfile::TempDir, State, Arc<AtomicUsize>) {
+    let (root, count) = (folder(), Arc::new(AtomicUsize::new(0)));
+    let counted = count.clone();
+    let steps = Steps::new(move |step| _ = counted.fetch_add((step == "keys taken over").into(), Relaxed));
+    let state = State::open(root.path(), StateSettings { steps, ..small() }).expect("open");
+    log.replay(&state, upto).and_then(|()| state.checkpoint()).expect("checkpoint");
+    (root, state, count)
+}
+
+fn keys_of(state: &State) -> Vec<ledger::state::StoredKey> {
+    state.inner.store.read().keys.runs().range(&[0; 20], &[u8::MAX; 20], usize::MAX).expect("keys")
+}
+
+#[test]
+fn a_node_that_was_away_keeps_its_indexes_and_a_new_one_builds_them() {
+    let log = TestLog::random(66, SHAPE);
+    let (_leader, leader) = replayed(&log, 118);
+    let sent = leader.build_snapshot().expect("snapshot");
+    for (has, taken_over) in [(0, 0), (80, 1), (100, 1), (117, 1)] {
+        let (root, state, count) = counting(&log, has);
+        install(&state, &sent, &[&leader]);
+        assert_eq!(count.load(Relaxed), taken_over, "from {has}");
+        assert!(keys_of(&state) == keys_of(&leader), "from {has}");
+        next_life_must_reach_the_end(&log, root.path(), &format!("from {has}"));
+    }
+}
+
+#[test]
+fn indexes_are_built_if_the_old_state_is_damaged_or_of_another_history() {
+    let (log, other) = (TestLog::random(67, SHAPE), TestLog::random(68, SHAPE));
+    let (_leader, leader) = replayed(&log, 118);
+    let sent = leader.build_snapshot().expect("snapshot");
+    for (own, hurt) in [(&log, Some("keys")), (&log, Some("parts")), (&other, None)] {
+        let (root, state, count) = counting(own, 100);
+        for (_, file) in
+            hurt.iter().flat_map(|hurt| files_named(&root.path().join("sm/gen-1").join(hurt), ""))
+        {
+            std::fs::write(&file, b"damaged").expect("hurt");
+        }
+        // Collected parts would share the damaged files.
+        let whole = root.path().join("whole");
+        copy_dir(&sent.path, &whole);
+        state.install_snapshot(&whole).expect("installed");
+        assert_eq!(count.load(Relaxed), 0, "{hurt:?}");
+        assert!(keys_of(&state) == keys_of(&leader), "{hurt:?}");
+        log.must_lead_to_the_end(&state, &format!("{hurt:?}"));
     }
 }
 

@@ -66,7 +66,7 @@ fn a_record_that_has_left_memory_but_not_the_index_is_not_added_again() {
     table.rows.evict();
     table.rows.evict();
     assert!(!table.rows.is_resident(7) && table.index.len() == CHUNK);
-    assert_eq!(table.read_ahead([7, 999].into_iter()), [RecordNo::new(7)]);
+    assert_eq!(table.read_ahead([999, 7].into_iter()), [None, Some(RecordNo::new(7))]);
     assert_eq!(*table.at(8), 108);
     assert_eq!(table.len(), CHUNK);
 }
