@@ -246,9 +246,12 @@ impl Batcher {
         }
     }
 
-    /// Takes the oldest submission, if one waits.
+    /// Takes the oldest submission whose caller still waits. The others ask again, and an overloaded cluster would never
+    /// catch up if it decided both.
     fn take_waiting(&mut self) -> Option<Submission> {
-        self.left_over.pop_front().or_else(|| self.submissions.try_recv().ok())
+        let mut all =
+            std::iter::from_fn(|| self.left_over.pop_front().or_else(|| self.submissions.try_recv().ok()));
+        all.find(|submission| !submission.waiter.reply.is_closed())
     }
 
     /// Waits for a submission, and adds what else is in the queue, up to the limits of a log entry.
@@ -429,14 +432,18 @@ mod tests {
     use super::*;
     use ledger::rules::Tick;
 
-    /// The groups that a queue gives. Submissions and groups are written as their kind and their transactions.
-    async fn groups(waiting: &[(bool, usize)]) -> Vec<(bool, Vec<usize>)> {
+    /// The groups that a queue gives. Submissions and groups are written as their kind and their transactions. The
+    /// callers with these numbers of transactions have given up.
+    async fn groups(waiting: &[(bool, usize)], gone: &[usize]) -> Vec<(bool, Vec<usize>)> {
+        let mut callers = Vec::new();
         let (queue, submissions) = mpsc::channel(QUEUE_MAX);
         let room = Arc::new(Semaphore::new(QUEUE_KIB_MAX));
         for (forwarded, count) in waiting.iter().copied() {
             let content = vec![unsigned(Stamp(1), Caller::Node, Call::Tick(Tick)); count].into();
             let _room = room.clone().try_acquire_owned().expect("room");
-            let waiter = Waiter { count, reply: oneshot::channel().0, _room };
+            let (reply, caller) = oneshot::channel();
+            callers.extend((!gone.contains(&count)).then_some(caller));
+            let waiter = Waiter { count, reply, _room };
             assert!(queue.try_send(Submission { content, bytes: 1, forwarded, waiter }).is_ok());
         }
         drop(queue);
@@ -450,10 +457,16 @@ mod tests {
     #[tokio::test]
     async fn mixed_submissions_make_one_group_of_each_kind() {
         let mixed = [(true, 1), (false, 2), (true, 3), (false, 4), (true, 5)];
-        assert_eq!(groups(&mixed).await, [(true, vec![1, 3, 5]), (false, vec![2, 4])]);
+        assert_eq!(groups(&mixed, &[]).await, [(true, vec![1, 3, 5]), (false, vec![2, 4])]);
         // Each kind keeps its order when a group is full.
         let full = [(true, 1), (false, 2), (true, BATCH_MAX), (true, 3), (false, 4)];
         let wanted = [(true, vec![1]), (false, vec![2, 4]), (true, vec![BATCH_MAX]), (true, vec![3])];
-        assert_eq!(groups(&full).await, wanted);
+        assert_eq!(groups(&full, &[]).await, wanted);
+    }
+
+    #[tokio::test]
+    async fn what_nobody_waits_for_stays_out_of_the_log() {
+        let waiting = [(false, 1), (false, 2), (true, 3), (false, 4), (true, 5)];
+        assert_eq!(groups(&waiting, &[2, 3]).await, [(false, vec![1, 4]), (true, vec![5])]);
     }
 }
