@@ -7,7 +7,7 @@ use bytes::Bytes;
 use ledger::{Answer, Stamp, Transaction, codec};
 use std::fmt;
 use std::ops::{Deref, Range};
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, OnceLock, Weak};
 
 /// The transactions of one log entry. They are encoded once, and decoded at most once per node.
 #[derive(Clone)]
@@ -16,6 +16,8 @@ pub struct Batch(Arc<BatchInner>);
 struct BatchInner {
     bytes: Bytes,
     decoded: OnceLock<(Stamp, SealedTransactions)>,
+    /// The batch of which this is a lean copy.
+    original: Weak<BatchInner>,
 }
 
 impl Batch {
@@ -23,12 +25,24 @@ impl Batch {
     pub fn new(stamp: Stamp, transactions: impl Into<SealedTransactions>) -> Batch {
         let content = (stamp, transactions.into());
         let bytes = Bytes::from(codec::encode(&content));
-        Batch(Arc::new(BatchInner { bytes, decoded: OnceLock::from(content) }))
+        Batch(Arc::new(BatchInner { bytes, decoded: OnceLock::from(content), original: Weak::new() }))
     }
 
     /// Creates a batch from bytes that were stored or sent.
     pub fn from_bytes(bytes: Bytes) -> Batch {
-        Batch(Arc::new(BatchInner { bytes, decoded: OnceLock::new() }))
+        Batch(Arc::new(BatchInner { bytes, decoded: OnceLock::new(), original: Weak::new() }))
+    }
+
+    /// A copy for the log's cache. It does not keep the decoded transactions, which are several times as large as the
+    /// bytes.
+    pub(crate) fn lean(&self) -> Batch {
+        let (bytes, original) = (self.0.bytes.clone(), Arc::downgrade(&self.0));
+        Batch(Arc::new(BatchInner { bytes, decoded: OnceLock::new(), original }))
+    }
+
+    /// The original of a lean copy if somebody still has it, or else a batch with the same bytes.
+    pub(crate) fn for_use(&self) -> Batch {
+        self.0.original.upgrade().map_or_else(|| Batch::from_bytes(self.0.bytes.clone()), Batch)
     }
 
     /// The bytes that are stored and sent.
@@ -141,6 +155,16 @@ mod tests {
         let batch = Batch::new(Stamp(1_796_090_400_000), Vec::new());
         assert_eq!(Batch::from_bytes(batch.bytes().clone()).stamp(), Some(Stamp(1_796_090_400_000)));
         assert_eq!(Batch::from_bytes(batch.bytes().slice(..8)).stamp(), None);
+    }
+
+    #[test]
+    fn a_lean_copy_shares_the_transactions_and_does_not_keep_them() {
+        let batch = Batch::new(Stamp(7), Vec::new());
+        let lean = batch.lean();
+        assert!(Arc::ptr_eq(&lean.for_use().0, &batch.0));
+        drop(batch);
+        assert_eq!(lean.for_use().content(), Ok((Stamp(7), &[][..])));
+        assert!(lean.0.decoded.get().is_none() && lean.0.original.upgrade().is_none());
     }
 
     #[test]

@@ -6,6 +6,7 @@
 use super::promises::Promise;
 use super::types::{self, Entry, NodeId, RaftLogId, TypeConfig, Vote, VoteBytes};
 use super::vote::VoteCopy;
+use crate::batch::Batch;
 use crate::durations::histogram;
 use crate::fault::Fault;
 use crate::platform::{self, Synced};
@@ -13,7 +14,7 @@ use crate::state::{LogId, files};
 use ledger::codec;
 use openraft::entry::RaftEntry;
 use openraft::storage::{IOFlushed, RaftLogStorage};
-use openraft::{LogIdOptionExt, LogState, OptionalSend, RaftLogReader};
+use openraft::{EntryPayload, LogIdOptionExt, LogState, OptionalSend, RaftLogReader};
 use parking_lot::{Mutex, RwLock};
 use prometheus_client::metrics::histogram::Histogram;
 use raft_log::api::raft_log_writer::RaftLogWriter;
@@ -310,6 +311,14 @@ impl Decode for StoredEntry {
     }
 }
 
+/// An entry with another form of its batch.
+fn with_batch(mut entry: Entry, form: fn(&Batch) -> Batch) -> Entry {
+    if let EntryPayload::Normal(batch) = &mut entry.payload {
+        *batch = form(batch);
+    }
+    entry
+}
+
 fn bounds(range: &impl RangeBounds<u64>) -> (u64, u64) {
     let from = match range.start_bound() {
         Bound::Included(&at) => at,
@@ -330,7 +339,8 @@ impl RaftLogReader<TypeConfig> for LogStore {
         range: RB,
     ) -> Result<Vec<Entry>, io::Error> {
         let (from, until) = bounds(&range);
-        self.log.read().read(from, until).map(|read| read.map(|(_, payload)| payload.0)).collect()
+        let log = self.log.read();
+        log.read(from, until).map(|read| Ok(with_batch(read?.1.0, Batch::for_use))).collect()
     }
 
     async fn read_vote(&mut self) -> Result<Option<Vote>, io::Error> {
@@ -348,7 +358,7 @@ impl RaftLogReader<TypeConfig> for LogStore {
                 break;
             }
             bytes += types::entry_size(&payload.0);
-            entries.push(payload.0);
+            entries.push(with_batch(payload.0, Batch::for_use));
             if bytes >= READ_BYTES_MAX {
                 break;
             }
@@ -403,9 +413,8 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         I::IntoIter: OptionalSend,
     {
         let mut log = self.log.write();
-        log.append(
-            entries.into_iter().map(|entry| (StoredLogId(types::mark(&entry.log_id())), StoredEntry(entry))),
-        )?;
+        let entries = entries.into_iter().map(|entry| with_batch(entry, Batch::lean));
+        log.append(entries.map(|entry| (StoredLogId(types::mark(&entry.log_id())), StoredEntry(entry))))?;
         let (sync_times, begun) = (self.sync_times.clone(), Instant::now());
         let on_flushed = move |result| {
             sync_times.observe(begun.elapsed().as_secs_f64());
