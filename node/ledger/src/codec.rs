@@ -75,6 +75,7 @@ fn append_plain<T: Serialize>(value: &T, out: &mut Vec<u8>) -> bool {
 struct Tail<'a>(&'a mut Vec<u8>);
 
 impl bincode::enc::write::Writer for Tail<'_> {
+    #[inline]
     fn write(&mut self, bytes: &[u8]) -> Result<(), bincode::error::EncodeError> {
         self.0.extend_from_slice(bytes);
         Ok(())
@@ -182,8 +183,13 @@ pub(crate) fn take<T: DeserializeOwned>(bytes: &mut &[u8]) -> Result<T, DecodeEr
 /// Encodes a value behind the version byte.
 pub fn encode<T: Serialize>(value: &T) -> Vec<u8> {
     let mut out = Vec::with_capacity(64);
-    append_all(core::iter::once(value), &mut out);
+    encode_into(value, &mut out);
     out
+}
+
+/// Appends a value behind the version byte. A large one is not copied if there is room for it.
+pub fn encode_into<T: Serialize>(value: &T, out: &mut Vec<u8>) {
+    append_all(core::iter::once(value), out);
 }
 
 /// Decodes a value from exactly these bytes, with the version byte first.

@@ -4,7 +4,7 @@
 use crate::id::{Area, Province};
 use crate::money::{Fen, Sum};
 use crate::stamp::Month;
-use crate::state::{State, Use};
+use crate::state::{ObligationRecord, State, Use};
 
 /// Posts a payment: the payer's area owes the payee's area in this month. Nothing is posted within
 /// one area.
@@ -33,9 +33,8 @@ fn post(state: &mut State, payer: Area, payee: Area, usage: Use, amount: Fen, is
     if payer.province() == payee.province() {
         return;
     }
-    state.obligations.seek((month, payee, payer)); // the net debt needs it, too
     let change = i128::from(amount.get());
-    let after = net(state, month, payer, payee);
+    let after = net_of(&state.obligations[debts]);
     let before = if is_refund { after + change } else { after - change };
     owe(state, payer.province(), before, after);
     owe(state, payee.province(), -before, -after);
@@ -44,8 +43,11 @@ fn post(state: &mut State, payer: Area, payee: Area, usage: Use, amount: Fen, is
 /// The net debt of the payer's area to the payee's area in the month, over all uses. If it is
 /// negative, the payee's area owes the payer's.
 pub(super) fn net(state: &State, month: Month, payer: Area, payee: Area) -> i128 {
-    let debts = state.obligations.get((month, payer, payee));
-    debts.map_or(0, |uses| uses.iter().map(|record| record.net()).sum())
+    state.obligations.get((month, payer, payee)).map_or(0, |uses| net_of(uses))
+}
+
+fn net_of(uses: &[ObligationRecord]) -> i128 {
+    uses.iter().map(ObligationRecord::net).sum()
 }
 
 /// Updates the sum that the province would owe others if the month closed now. `before` and `after`

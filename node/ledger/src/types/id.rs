@@ -122,15 +122,17 @@ impl TryFrom<(u64, u32)> for Institution {
         let mut code = [0; 12];
         code[..8].copy_from_slice(&head.to_le_bytes());
         code[8..].copy_from_slice(&tail.to_le_bytes());
-        let code = core::str::from_utf8(&code).map_err(|_| "an institution code that is not ASCII")?;
-        Institution::new(code).ok_or("not the form of an institution code")
+        Institution::of(code).ok_or("not the form of an institution code")
     }
 }
 
 impl Institution {
     /// The institution with this code, if the code is well-formed.
     pub fn new(code: &str) -> Option<Institution> {
-        let bytes: [u8; 12] = code.as_bytes().try_into().ok()?;
+        Institution::of(code.as_bytes().try_into().ok()?)
+    }
+
+    fn of(bytes: [u8; 12]) -> Option<Institution> {
         let letter = matches!(bytes[0], b'H' | b'P');
         let digits = bytes[1..].iter().all(u8::is_ascii_digit);
         (letter && digits).then_some(Institution(bytes))
@@ -143,7 +145,7 @@ impl Institution {
 
     /// The province in the code. Its digits begin with those of an area or a district.
     pub fn province(&self) -> Option<Province> {
-        self.as_str()[1..3].parse().ok().and_then(Province::new)
+        Province::new(10 * (self.0[1] - b'0') + (self.0[2] - b'0'))
     }
 
     /// The code as bytes, for keys.
