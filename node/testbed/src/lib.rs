@@ -2,7 +2,7 @@
 //!
 //! `gongji demo`, `gongji bench` and the tests of the whole system share this package:
 //! * [`cluster`]: nodes that are started, killed and started again, each a process of the program
-//!   `gongji`. [`server`] has a single process, and [`process`] what it costs.
+//!   `gongji`. [`server`] has a single process, and [`process`] what it costs. [`delay`] keeps nodes apart.
 //! * [`setup`]: creates areas, institutions and families in a cluster.
 //! * [`history`]: every call and reply, with times. [`entries`]: the ledger as a node streams it.
 //! * [`checker`]: compares the history with the ledger.
@@ -15,6 +15,7 @@
 
 pub mod checker;
 pub mod cluster;
+pub mod delay;
 pub mod entries;
 pub mod history;
 pub mod process;

@@ -21,6 +21,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use testbed::cluster::{Cluster, READY_MAX, Settings};
+use testbed::delay::Relays;
 use testbed::setup::{TRANSACTIONS_PER_FAMILY, register, settle_families};
 
 /// The balance of each donor's account and of each quota, in fen. It is enough for hours of
@@ -50,6 +51,9 @@ pub struct BenchArgs {
     /// Measure so many child processes on this machine, with real syncs in a temporary directory
     #[arg(long, value_name = "N", default_value_t = 3, value_parser = clap::value_parser!(u8).range(1..=9))]
     local: u8,
+    /// Hold back everything between two child processes for so many milliseconds, in each direction
+    #[arg(long, value_name = "MS", conflicts_with = "addresses", value_parser = clap::value_parser!(u16).range(1..=200))]
+    delay: Option<u16>,
     /// Share of each kind of transaction
     #[arg(long, default_value = "settle=70,refund=20,set_quota=10", value_parser = mix::read)]
     mix: Mix,
@@ -142,7 +146,7 @@ async fn measure(args: BenchArgs) -> Result<Exit> {
 
     // Declared in this order: the children are dropped before their directory is removed.
     let scratch;
-    let mut local = None;
+    let (mut relays, mut local) = (Relays::default(), None);
     let mut nodes = Nodes { addresses: args.addresses, certs: args.certs };
     if nodes.addresses.is_empty() {
         let place = match args.dir {
@@ -156,7 +160,8 @@ async fn measure(args: BenchArgs) -> Result<Exit> {
         let mut settings = settings(scratch.path(), &PROVINCES[..count], count)?;
         settings.flags.extend(args.node_flags);
         settings.insecure = args.insecure;
-        nodes = nodes_of(local.insert(Cluster::start(settings).await.map_err(CliError::from)?));
+        let delay = args.delay.map(|delay| Duration::from_millis(delay.into()));
+        nodes = nodes_of(local.insert(start(settings, delay, &mut relays).await?));
     }
     let nodes = leader_first(nodes).await?;
     // Lazily: it asks the first address, the leader's, as long as that answers.
@@ -201,6 +206,20 @@ async fn measure(args: BenchArgs) -> Result<Exit> {
         return Ok(exit);
     }
     Ok(measured.1)
+}
+
+/// Starts a cluster. With a delay, its nodes reach one another through relays.
+async fn start(settings: Settings, delay: Option<Duration>, relays: &mut Relays) -> Result<Cluster> {
+    let mut cluster = Cluster::create(settings).map_err(CliError::from)?;
+    cluster.start_all().await.map_err(CliError::from)?;
+    if let Some(delay) = delay {
+        for node in &mut cluster.nodes {
+            let relay = relays.before(node.peers.parse()?, delay).await?;
+            node.via = Some((relay.to_string(), node.clients.clone()));
+        }
+    }
+    cluster.form().await.map_err(CliError::from)?;
+    Ok(cluster)
 }
 
 async fn measure_once(

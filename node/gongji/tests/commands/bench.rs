@@ -1,4 +1,4 @@
-//! `gongji bench` on a schedule.
+//! `gongji bench` on a schedule, and with a delay.
 
 use crate::program::{gongji, one};
 use serde_json::Value;
@@ -21,4 +21,15 @@ async fn a_rate_is_kept_and_waiting_counts_as_latency() {
     assert!(number(&late["overdue"]) > 1e7 && number(&late["latency_ms"]["max"]) > 1_500.0, "{late}");
 
     gongji(["bench", "--rate", "0"]).await.failed(2, "--rate");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn with_a_delay_each_payment_waits_for_the_way_to_a_follower_and_back() {
+    let dir = tempfile::tempdir().expect("a folder");
+    let line = "bench --delay 60 --clients 1 --couples 5 --warm-up 0 --seconds 2 -o json --dir";
+    let found = gongji(line.split(' ').chain(dir.path().to_str())).await.json(0);
+    assert!(found["latency_ms"]["p50"].as_f64().is_some_and(|p50| p50 >= 120.0), "{found}");
+    assert_eq!(found["digests_equal"], true, "{found}");
+
+    gongji(["bench", "--delay", "5", "--addr", "127.0.0.1:1"]).await.failed(2, "--delay");
 }
