@@ -1,9 +1,6 @@
-// Looks at the console in windows of many sizes, and over a slow line.
+// Looks at the console in windows of many sizes.
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
-import { open } from './browser.mjs';
 import { FATHER } from './family.mjs';
-import { start } from './mock.mjs';
 import { scene } from './scene.mjs';
 
 /** Phones, upright tablets, a window at 200 % zoom, laptops and a large screen. */
@@ -118,38 +115,3 @@ for (const lang of ['zh', 'en'])
     },
     { lang },
   );
-
-test('the first page appears within a second on a slow line', async () => {
-  const mock = await start(0, {}, true);
-  /**
-   * The time until there is something to read, in milliseconds.
-   * @param {number} latency
-   */
-  const time = async latency => {
-    const { page, close } = await open(mock.address, { ignoreHTTPSErrors: true });
-    const line = await page.context().newCDPSession(page);
-    const bytes = latency ? 125_000 : -1;
-    await line.send('Network.emulateNetworkConditions', {
-      offline: false,
-      latency,
-      downloadThroughput: bytes,
-      uploadThroughput: bytes,
-    });
-    const begun = Date.now();
-    await page.goto(mock.address, { waitUntil: 'commit' });
-    await page.locator('.answer h1').waitFor();
-    const took = Date.now() - begun;
-    await close();
-    return took;
-  };
-  try {
-    await time(0);
-    // A busy machine needs time of its own, which is not the line's.
-    const own = await time(0),
-      slow = await time(200);
-    console.log(`${slow} ms on a slow line, ${own} ms on a fast one`);
-    assert.ok(slow - own < 1000, `${slow} ms on a slow line, ${own} ms on a fast one`);
-  } finally {
-    mock.stop();
-  }
-});

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Tests the console: first its files, then the page in a browser, with made-up answers (mock.mjs) and with those of
 # `gongji demo`. GONGJI_TEST_BIN names the program; without it, cargo builds it. Ends with 77 where there is no Node.js or
-# no Chromium.
+# no Chromium. With a file of this folder as its argument, it runs only that one in the browser.
 set -eu
 cd "$(dirname "$0")"
 command -v node npm >/dev/null || { echo "needs Node.js 20.19 or later, with npm"; exit 77; }
@@ -16,6 +16,7 @@ if ! cmp -s package-lock.json "$modules/installed.json"; then
   cp package-lock.json "$modules/installed.json"
 fi
 export CHROMIUM MODULES=$modules/
+[ $# -eq 0 ] || exec node "$@"
 node --test page.test.mjs layout.test.mjs
 node --test verify.test.mjs
 node --test demo.test.mjs

@@ -47,7 +47,7 @@ const WORDS = {
   },
 };
 
-for (const [lang, width] of /** @type {['zh' | 'en', number][]} */ ([['zh', 1280], ['en', 390]])) {
+for (const [lang, width] of /** @type {['zh' | 'en', number][]} */ ([['zh', 1280], ['en', 390], ['zh', 390], ['en', 1280]])) {
   test(`she gives, he pays, and the leader dies: ${lang}, ${width} pixels`, async () => {
     const locale = lang === 'zh' ? 'zh-CN' : 'en-GB';
     const { page, wrong, text, close } = await open(site, { lang, width, locale });
