@@ -6,6 +6,7 @@ use crate::fault::{Fault, hex};
 use crate::state::disk::Disk;
 use crate::state::store::{Manifest, Store};
 use crate::state::{Steps, poison, recover};
+use ledger::state::PartName;
 use std::sync::Arc;
 
 /// Parts that are compared before their keys are written, and their records leave memory.
@@ -39,7 +40,8 @@ fn follow(older: &Arc<Store>, store: &Arc<Store>, manifest: &Manifest, steps: &S
     };
     let mut names = Vec::new();
     store.parts().each_newer(&older.parts(), |name| {
-        if name.first().is_some_and(|table| ledger::State::opens(*table)) {
+        // Only the chunks of tables have keys.
+        if PartName::try_from(name).is_ok_and(|[table, ..]| ledger::State::opens(table)) {
             names.push(name.to_vec());
         }
         if names.len() < PARTS_AT_ONCE { Ok(()) } else { write(std::mem::take(&mut names)) }
