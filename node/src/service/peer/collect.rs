@@ -136,6 +136,7 @@ pub(super) async fn collect(
     let suppliers = collector.near.iter().chain([&collector.leader]).filter(|supplier| supplier.sent > 0);
     let bytes_from: Vec<(NodeId, u64)> = suppliers.map(|supplier| (supplier.node, supplier.sent)).collect();
     tracing::info!(bytes, ?bytes_from, "the parts of a snapshot have arrived");
+    let _reading = shared.arrival.reading();
     let snapshot = collector.on_disk(Incoming::finish).await?;
     Ok((collector.incoming.expect("it has just worked"), snapshot))
 }

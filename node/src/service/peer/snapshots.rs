@@ -69,7 +69,7 @@ impl PeerService {
         // files before they are installed.
         let installed = platform::spawn(async move {
             let (incoming, snapshot) = collected.unzip();
-            let _turns = (turn, incoming);
+            let _turns = (turn, incoming, shared.arrival.reading());
             let state = shared.state.clone();
             // A damaged file is deleted, so that the next transfer starts from the beginning.
             let verify = move || state.received(&path).inspect_err(|_| state.discard_received(&path));
