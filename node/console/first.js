@@ -2,6 +2,12 @@
 {
   let kept = null, lang = null;
   try {
+    // A link may choose the language: ?lang=en
+    const [, asked] = /^\?lang=(zh|en)$/.exec(location.search) || [];
+    if (asked) {
+      localStorage.setItem('lang', asked);
+      history.replaceState(null, '', location.pathname + location.hash);
+    }
     kept = localStorage.getItem('theme');
     lang = localStorage.getItem('lang');
   } catch {

@@ -5,7 +5,8 @@ import { latest, lookup, results } from './lookup.js';
 import { addr, another, answer, asOf, bar, command, facts, refunded } from './parts.js';
 import { seek } from './seek.js';
 import { find, get, getAll, ifAllowed } from './server.js';
-import { amountOf, isInstitution } from './target.js';
+import { isInstitution } from './target.js';
+import { amountOf } from './typed.js';
 import {
   donorOf, fen, minute, money, monthAt, monthName, second, short, sum, t, word, yuan,
 } from './words.js';

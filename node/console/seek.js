@@ -2,7 +2,8 @@
 // the latest payments are asked. The page says where it has looked.
 import { latest, lookup, results } from './lookup.js';
 import { find, ifAllowed } from './server.js';
-import { amountOf, isAmount, isReference } from './target.js';
+import { isAmount, isReference } from './target.js';
+import { amountOf } from './typed.js';
 import { brief, t } from './words.js';
 
 /** The latest payments that are compared, and the most institutions that are asked. */

@@ -2,11 +2,8 @@
 import { areas } from './areas.js';
 import { placeOf, places } from './provinces.js';
 import { now } from './server.js';
+import { amountOf, plain } from './typed.js';
 import { monthAt, monthsUntil, nameOf, t } from './words.js';
-
-/** Writes full-width forms, dashes, quotes and spaces in one way, and leaves out the end of a sentence. */
-const plain = text => text.normalize('NFKC').replace(/[\u200b\u2060\ufeff]/g, '').replace(/[\u2010-\u2015\u2212]/g, '-')
-  .replace(/[’`]/g, "'").replace(/\s+/g, ' ').replace(/[ 。、,;!?]+$/, '').trim();
 
 /** The codes of provinces and areas by their names in small letters. The first of several wins. */
 const codes = new Map();
@@ -63,13 +60,6 @@ export const isInstitution = text => /^[A-Z]\d{11}$/.test(text);
 export const isAmount = text => /^\d+\.\d\d$/.test(text);
 /** True for a text that can be a reference or the number of a bill. */
 export const isReference = text => /^[\w./:-]{1,64}$/.test(text) && /\d/.test(text);
-
-/** Reads an amount as the API writes it: `1029.53` for `¥1,029.53` or `1029.53元`. Empty if it is none. */
-export function amountOf(text) {
-  const form = /^(?:[¥$]|rmb|cny|人民币)? ?(\d+|\d{1,3}(?:[, ]\d{3})+)(?:\.(\d\d?))? ?(?:元|圆|块钱?|yuan|rmb|cny)?整?$/i;
-  const [, whole, part = ''] = form.exec(text) || [];
-  return whole ? `${whole.replace(/\D/g, '').replace(/^0+(?=\d)/, '')}.${part.padEnd(2, '0')}` : '';
-}
 
 /** The word before a value on a receipt. */
 const LABEL =

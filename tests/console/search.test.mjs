@@ -1,7 +1,8 @@
 // Checks where a text leads that somebody types or pastes into the console.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { amountOf, target } from '../../node/console/target.js';
+import { target } from '../../node/console/target.js';
+import { amountOf } from '../../node/console/typed.js';
 import { monthAt, speak } from '../../node/console/words.js';
 
 await speak('en');

@@ -183,8 +183,6 @@ async fn show(args: DemoArgs) -> Result<Exit> {
         let (wish, wishes) = mpsc::channel(1);
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
         let console = format!("http://{}/", cluster.nodes[0].console);
-        say.part(&tr!("Live the family's story yourself, with two phones and a hospital's counter:"));
-        say.line(format!("http://{}/", listener.local_addr()?));
         say.part(&tr!("What became of the two above, in the console:"));
         say.line(format!("{console}#/payment/{}", told.payment));
         say.line(format!("{console}#/person/{}", told.daughter));
@@ -193,6 +191,8 @@ async fn show(args: DemoArgs) -> Result<Exit> {
         ));
         say.line(format!("{console}#/months/{month}"));
         say.line(workbook.to_string_lossy());
+        say.part(&tr!("Live the family's story yourself, with two phones and a hospital's counter:"));
+        say.line(format!("http://{}/", listener.local_addr()?));
         let page = Page { client: cluster.client(0), console, stop: wish }.serve(listener);
         let hospitals = async {
             if let Some((gateway, listener)) = gateway {

@@ -32,6 +32,7 @@ const FILES: &[(&str, &str, &str)] = &[
     ("/words.js", "text/javascript; charset=utf-8", include_str!("page/words.js")),
     ("/story.css", "text/css; charset=utf-8", include_str!("page/story.css")),
     ("/console/dom.js", "text/javascript; charset=utf-8", include_str!("../../../console/dom.js")),
+    ("/console/typed.js", "text/javascript; charset=utf-8", include_str!("../../../console/typed.js")),
     ("/console.css", "text/css; charset=utf-8", include_str!("../../../console/console.css")),
     ("/icon.svg", "image/svg+xml", include_str!("../../../console/icon.svg")),
 ];
@@ -61,6 +62,7 @@ impl Page {
             .route("/send", post(send))
             .route("/stop", post(stop))
             .route("/people/{daughter}/{father}", get(people))
+            .route("/receipt/{index}/{place}", get(receipt))
             .with_state(page);
         axum::serve(listener, routes).await.ok();
     }
@@ -128,6 +130,7 @@ async fn send(State(page): State<Arc<Page>>, headers: HeaderMap, body: String) -
             let text = refused.text();
             let more = refused.hint.as_deref().map(ToString::to_string).unwrap_or_default();
             Ok(json!({"refused": {
+                "name": text.name,
                 "zh": text.zh, "en": text.en, "hint_zh": text.hint_zh, "hint_en": text.hint_en, "more": more,
             }}))
         }
@@ -151,6 +154,17 @@ async fn people(State(page): State<Arc<Page>>, Path((daughter, father)): Path<(S
         }))
     };
     reply(look.await)
+}
+
+/// The receipt of a decision, as a file to keep.
+async fn receipt(State(page): State<Arc<Page>>, Path((index, place)): Path<(u64, u32)>) -> Response {
+    match page.client.prove(index, place).await {
+        Ok(proof) => {
+            let name = format!("attachment; filename=\"{index}-{place}.tlog-proof\"");
+            ([("content-disposition", name)], proof.to_string()).into_response()
+        }
+        Err(error) => reply(Err(error)),
+    }
 }
 
 /// Kills the leader. There is no answer while an earlier one is still down.

@@ -1,7 +1,8 @@
 // Two phones and the counter of a hospital. Each button sends a transaction, also one that makes no sense: the ledger
 // says why it refuses. What is shown afterwards was read from the ledger.
-// In the browser, this path ends at the root, where the console's file is served too.
+// In the browser, these paths end at the root, where the console's files are served too.
 import { h } from '../../../../console/dom.js';
+import { amountOf, plain } from '../../../../console/typed.js';
 import { words } from './words.js';
 
 /** @typedef {'hers' | 'his' | 'till'} Place */
@@ -22,19 +23,22 @@ import { words } from './words.js';
  */
 /** @typedef {{ text: string, wrong: boolean }} Said */
 
-const FEE = '1300.00', FUND = '650.00', LATER = '50.00';
+const FUND = '650.00', LATER = '50.00';
 
-/** @type {{ lang: string, family: Family, seen: Seen, code: string, busy: boolean, bill: number, paid: any[] }} */
+/**
+ * `offered` is the amount of her last proposal.
+ * @type {{ lang: string, family: Family, seen: Seen, code: string, offered: string, busy: boolean, bill: number, paid: any[] }}
+ */
 const now = {
   lang: navigator.language.startsWith('zh') ? 'zh' : 'en',
   family: { daughter: '', father: '', hospital: '', month: '', console: '' },
   seen: { daughter: {}, father: {}, usable: '0.00', relation: null },
-  code: '', busy: false, bill: 1, paid: [],
+  code: '', offered: '', busy: false, bill: 1, paid: [],
 };
 /** The last words at each place. @type {Record<string, Said>} */
 const said = {};
 /** What the visitor has written into the fields. @type {Record<string, string>} */
-const form = { kinship: 'PARENT', amount: '2000.00', source: 'quota', share: '650.00', code: '' };
+const form = { kinship: 'PARENT', amount: '2000.00', more: '500.00', source: 'quota', share: '650.00', code: '' };
 
 /**
  * Returns a text in the chosen language.
@@ -51,6 +55,28 @@ const t = (key, values = {}) =>
  * @returns {string}
  */
 const money = amount => amount.replace(/\B(?=(\d{3})+\.)/g, ',');
+
+/** @param {string} amount */
+const fen = amount => BigInt(amount.replace('.', ''));
+
+/**
+ * Adds amounts.
+ * @param {string[]} amounts
+ * @returns {string}
+ */
+const added = amounts => String(amounts.reduce((all, one) => all + fen(one), 0n)).padStart(3, '0').replace(/..$/, '.$&');
+
+/**
+ * Reads the amount in a field. If there is none, says so at this place, and returns an empty text.
+ * @param {Place} place
+ * @param {string} key
+ * @returns {string}
+ */
+function typed(place, key) {
+  const amount = amountOf(plain(form[key]));
+  if (!amount) said[place] = { text: t('noAmount'), wrong: true };
+  return amount;
+}
 
 /**
  * Asks the demo.
@@ -74,7 +100,10 @@ async function ask(path, body) {
 async function send(place, caller, verb) {
   const answer = await ask('send', { caller, ...verb });
   const { refused, malformed, unknown } = answer, zh = now.lang === 'zh';
-  if (refused) {
+  if (refused && refused.name === 'REASON_WALLET_INACTIVE') {
+    // The ledger does not say whose.
+    said[place] = { text: t(place === 'hers' && !now.seen.daughter.wallet_active ? 'herWallet' : 'hisWallet'), wrong: true };
+  } else if (refused) {
     const [why, next] = zh ? [refused.zh, refused.hint_zh] : [refused.en, refused.hint_en];
     said[place] = { text: `${why}${zh ? '。' : '. '}${next}`, wrong: true };
   } else if (malformed) said[place] = { text: malformed, wrong: true };
@@ -89,7 +118,16 @@ const till = () => ({ institution: now.family.hospital });
 /** She asks her father. */
 async function give() {
   const direct = form.source === 'direct' ? { direct: {} } : {};
-  const { daughter: donor, father: beneficiary } = now.family;
+  const { daughter: donor, father: beneficiary } = now.family, { available } = now.seen.daughter.account;
+  if (form.source === 'quota') {
+    // The ledger hears of the amount only after he has accepted.
+    now.offered = typed('hers', 'amount');
+    if (!now.offered) return;
+    if (fen(now.offered) > fen(available)) {
+      said.hers = { text: t('tooMuch', { amount: money(available) }), wrong: true };
+      return;
+    }
+  }
   await send('hers', hers(), { propose_relation: { donor, beneficiary, kinship: `KINSHIP_${form.kinship}`, ...direct } });
 }
 
@@ -97,7 +135,13 @@ async function give() {
 async function accept() {
   const { relation, direct } = now.seen.relation;
   const accepted = await send('his', his(), { accept_relation: { relation } });
-  if (accepted && !direct) await send('hers', hers(), { set_quota: { relation, amount: form.amount } });
+  if (accepted && !direct) await send('hers', hers(), { set_quota: { relation, amount: now.offered } });
+}
+
+/** She adds to the quota. */
+async function raise() {
+  const amount = typed('hers', 'more');
+  if (amount) await send('hers', hers(), { set_quota: { relation: now.seen.relation.relation, amount } });
 }
 
 /**
@@ -107,6 +151,7 @@ async function accept() {
  */
 async function charge(amount, isSame) {
   const code = now.code || form.code;
+  if (!amount) return;
   if (!code) {
     said.till = { text: t('scan'), wrong: true };
     return;
@@ -116,12 +161,15 @@ async function charge(amount, isSame) {
   const credential = { kind: 'CREDENTIAL_KIND_ELECTRONIC_CODE', holder: code === 'father' ? beneficiary : now.family.daughter };
   // The beginning of an id is a time, which two families may share.
   const bill = `${beneficiary.slice(-12)}-${now.bill}`;
-  const facts = amount === form.share ? { total: FEE, fund: FUND } : {};
+  const facts = { total: added([amount, FUND]), fund: FUND };
   const answer = await send('till', till(), { settle: { beneficiary, institution, amount, credential, bill, ...facts } });
   const settled = answer && answer.events.map((/** @type {any} */ event) => event.settled).find(Boolean);
   if (settled) {
     now.paid.unshift({ ...settled, amount, waited: answer.waited_ms });
     said.till = { text: t('paid', { amount: money(amount) }), wrong: false };
+    said.his = { text: t('hisPaid', { amount: money(amount) }), wrong: false };
+    const aid = settled.legs.map((/** @type {any} */ leg) => leg.amount);
+    if (aid.length > 0) said.hers = { text: t('herPaid', { amount: money(added(aid)) }), wrong: false };
   }
 }
 
@@ -138,6 +186,7 @@ async function stop() {
   const before = now.paid.length;
   await charge(LATER, false);
   if (now.paid.length > before) {
+    now.paid[0].survived = true;
     const seconds = (now.paid[0].waited / 1000).toFixed(1);
     said.till = { text: t('survived', { leader: leader[now.lang], seconds }), wrong: false };
   }
@@ -150,6 +199,7 @@ async function stop() {
 async function act(what) {
   if (now.busy) return;
   now.busy = true;
+  for (const place of Object.keys(said)) delete said[place];
   draw();
   try {
     await what();
@@ -162,13 +212,34 @@ async function act(what) {
 }
 
 /**
- * A button.
+ * The button that the story needs next.
+ * @returns {[Place, string]} Its place and its name.
+ */
+function next() {
+  const { daughter: she, father: he, relation } = now.seen;
+  if (!she.wallet_active) return ['hers', 'open'];
+  if (!he.wallet_active) return ['his', 'open'];
+  if (relation?.state === 'RELATION_STATE_PROPOSED') return ['his', 'accept'];
+  if (relation?.state !== 'RELATION_STATE_ACTIVE') return ['hers', 'send'];
+  if (now.paid.length > 0) return ['till', 'stop'];
+  return now.code ? ['till', 'charge'] : ['his', 'show'];
+}
+
+/**
+ * A button. The one that the story needs next stands out.
+ * @param {Place} place
  * @param {string} name Its text.
  * @param {() => unknown} what
  * @param {string} [kind]
  */
-const button = (name, what, kind = '') =>
-  h(`button${kind}`, { 'data-key': name, 'aria-disabled': String(now.busy), onclick: () => act(what) }, t(name));
+function button(place, name, what, kind = '') {
+  const key = `${place}-${name}`, look = kind || (next().join('-') === key ? '.main' : '');
+  const type = kind ? 'button' : 'submit';
+  return h(`button${look}`, { type, 'data-key': key, 'aria-disabled': String(now.busy), onclick: () => act(what) }, t(name));
+}
+
+/** The whole fee: what the fund pays, and the personal share. */
+const fee = () => added([amountOf(plain(form.share)) || '0.00', FUND]);
 
 /**
  * A field with its name.
@@ -177,7 +248,10 @@ const button = (name, what, kind = '') =>
  * @param {string[]} [choices] Without them, a text is written.
  */
 function field(name, key, choices) {
-  const keep = (/** @type {any} */ event) => { form[key] = event.target.value.trim(); };
+  const keep = (/** @type {any} */ event) => {
+    form[key] = event.target.value.trim();
+    document.querySelector('.till .sum b')?.replaceChildren(money(fee()));
+  };
   const input = choices
     ? h('select', { 'data-key': key, onchange: keep }, choices.map(choice =>
       h('option', { value: choice === 'nobody' ? '' : choice, selected: form[key] === (choice === 'nobody' ? '' : choice) }, t(choice))))
@@ -199,27 +273,29 @@ const last = place => h('p.said', { role: 'status', 'data-wrong': String(!!said[
  */
 const device = (place, ...inside) => h(`section.device.${place}`, { 'aria-label': t(place) },
   h('header', h('h2', t(place)), h('span.muted', t({ hers: 'herPlace', his: 'hisPlace', till: 'tillPlace' }[place]))),
-  inside, last(place));
+  inside);
+
+/** Fields with their button. Enter presses it. @param {...*} inside */
+const fields = (...inside) => h('form', { onsubmit: (/** @type {Event} */ event) => event.preventDefault() }, inside);
 
 /** @param {any} person @param {Record<string, string>} caller @param {Place} place */
 const wallet = (person, caller, place) => person.wallet_active
   ? h('p.muted', t('opened'))
-  : h('div', h('p.muted', t('closed')),
-    button('open', () => send(place, caller, { activate_wallet: { person: caller.person } })));
+  : h('div.wallet', h('p.muted', t('closed')),
+    button(place, 'open', () => send(place, caller, { activate_wallet: { person: caller.person } })));
 
 /** The daughter's phone. */
 function daughter() {
   const { daughter: she, relation } = now.seen, account = she.account || {};
   const state = relation ? relation.state.replace('RELATION_STATE_', '') : '';
-  const id = relation && relation.relation;
+  const end = () => send('hers', hers(), { release_relation: { relation: relation.relation } });
   const bound = state === 'ACTIVE' && h('div.bound', sum('given', relation.limit), sum('unused', relation.unused),
-    h('p.row', button('more', () => send('hers', hers(), { set_quota: { relation: id, amount: '500.00' } })),
-      button('end', () => send('hers', hers(), { release_relation: { relation: id } }), '.quiet')));
+    fields(field('moreAmount', 'more'), h('p.row', button('hers', 'more', raise), button('hers', 'end', end, '.quiet'))));
   return device('hers', sum('balance', account.available), wallet(she, hers(), 'hers'),
     state === 'PROPOSED' && h('p.note', t('waiting')), state === 'RELEASED' && h('p.note', t('ended')), bound,
-    state !== 'ACTIVE' && h('form', { onsubmit: (/** @type {Event} */ event) => event.preventDefault() }, h('h3', t('give')),
+    state !== 'ACTIVE' && state !== 'PROPOSED' && fields(h('h3', t('give')),
       field('kinship', 'kinship', ['PARENT', 'SPOUSE', 'CHILD', 'SIBLING']), field('amount', 'amount'),
-      field('source', 'source', ['quota', 'direct']), button('send', give, '.main')));
+      field('source', 'source', ['quota', 'direct']), button('hers', 'send', give)), last('hers'));
 }
 
 /** Squares that look like a code, from the id of a person. @param {string} id */
@@ -233,59 +309,75 @@ function squares(id) {
 function father() {
   const { father: he, relation, usable } = now.seen;
   const asked = relation && relation.state === 'RELATION_STATE_PROPOSED';
-  const shows = now.code === 'father';
+  const shows = now.code === 'father', isUsedUp = relation?.state === 'RELATION_STATE_ACTIVE' && relation.limit !== '0.00';
+  const decline = () => send('his', his(), { decline_relation: { relation: relation.relation } });
   return device('his', wallet(he, his(), 'his'),
-    asked && h('div.card', h('h3', t('asks')), !relation.direct && h('p', t('sum', { amount: money(form.amount) })),
-      h('p.row', button('accept', accept, '.main'),
-        button('decline', () => send('his', his(), { decline_relation: { relation: relation.relation } }), '.quiet'))),
-    h('p.usable', usable === '0.00' && !asked ? t('nothing') : t('usable', { amount: money(usable) })),
-    button(shows ? 'hide' : 'show', () => { now.code = shows ? '' : 'father'; }),
-    shows && h('figure', squares(now.family.father), h('figcaption.muted', t('code'))));
+    asked && h('div.card', h('h3', t('asks')), !relation.direct && h('p', t('sum', { amount: money(now.offered) })),
+      h('p.row', button('his', 'accept', accept), button('his', 'decline', decline, '.quiet'))),
+    !asked && h('p.usable', usable === '0.00' ? t(isUsedUp ? 'usedUp' : 'nothing') : t('usable', { amount: money(usable) })),
+    button('his', shows ? 'hide' : 'show', () => { now.code = shows ? '' : 'father'; }),
+    shows && h('figure', squares(now.family.father), h('figcaption.muted', t('code'))), last('his'));
 }
+
+/**
+ * A link into the console, in the same language. The story stays open.
+ * @param {string} name
+ * @param {string} address
+ */
+const link = (name, address) => h('a', { href: `${now.family.console}?lang=${now.lang}#/${address}`, target: '_blank' }, t(name));
 
 /** @param {any} paid */
 function bill(paid) {
-  const { console: site, month } = now.family, aid = paid.legs.map((/** @type {any} */ leg) => leg.amount);
+  const aid = paid.legs.map((/** @type {any} */ leg) => leg.amount);
   const parts = [['own', paid.own], ...aid.map((/** @type {string} */ amount) => ['aid', amount]), ['cash', paid.cash]];
   return h('li', h('b', money(paid.amount)), h('span', parts.filter(([, amount]) => amount !== '0.00').map(([kind, amount]) =>
     h('i', h(`i.dot.${kind}`), `${t(kind)} ${money(amount)}`))),
-  h('span.links', h('a', { href: `${site}#/payment/${paid.payment}` }, t('payment')),
-    h('a', { href: `${site}#/proof/${paid.payment}` }, t('proof')),
-    h('a', { href: `${site}#/months/${month}/32/41` }, t('owes')),
-    paid.back ? t('refunded') : button('refund', async () => {
+  h('span.links', link('payment', `payment/${paid.payment}`),
+    h('a', { href: `receipt/${paid.payment.replace('-', '/')}`, download: true }, t('receipt')),
+    link('proof', `proof/${paid.payment}`), link('owes', `months/${now.family.month}/32/41`),
+    paid.back ? t('refunded') : button('till', 'refund', async () => {
       paid.back = !!await send('till', till(), { refund: { payment: paid.payment } });
     }, '.quiet')));
 }
 
 /** The counter of the hospital. */
-const counter = () => device('till', h('h3', t('visit')), sum('total', FEE), sum('fund', FUND),
-  h('form', { onsubmit: (/** @type {Event} */ event) => event.preventDefault() }, field('share', 'share'),
-    now.code ? h('p.note', t('scanned'), ' ', h('b', t(now.code))) : field('scanned', 'code', ['nobody', 'father', 'daughter']),
-    h('p.row', button('charge', () => charge(form.share, false), '.main'),
-      now.paid.length > 0 && button('same', () => charge(form.share, true), '.quiet'))),
-  h('ul.paid', now.paid.slice(0, 4).map(bill)), now.paid.length > 0 && button('stop', stop, '.stop'));
+const counter = () => device('till', h('h3', t('visit')), sum('total', fee()), sum('fund', FUND),
+  fields(field('share', 'share'),
+    now.code ? h('p.note', t('isScanned')) : field('scanned', 'code', ['nobody', 'father', 'daughter']),
+    h('p.row', button('till', 'charge', () => charge(typed('till', 'share'), false)),
+      now.paid.length > 0 && button('till', 'same', () => charge(now.paid[0].amount, true), '.quiet'))),
+  last('till'), now.paid.length > 0 && [button('till', 'stop', stop, '.stop'), h('p.muted', t('leader', { amount: LATER })),
+    h('ul.paid', now.paid.slice(0, 4).map(bill))]);
 
-/** Draws everything anew. The focus stays where it was. */
+/** Draws everything anew. The focus stays where it was, or goes on to the next button. */
 function draw() {
   document.documentElement.lang = now.lang === 'zh' ? 'zh-CN' : 'en';
   document.title = `${t('title')} – ${t('demo')}`;
   const active = /** @type {HTMLElement | null} */ (document.activeElement), key = active && active.dataset.key;
   const change = () => { now.lang = now.lang === 'zh' ? 'en' : 'zh'; draw(); };
+  const [place, name] = next(), isTold = name === 'stop' && now.paid.some(paid => paid.survived);
   document.body.replaceChildren(
     h('header.page', h('p.demo', t('demo')), h('h1', t('title')), h('p', t('about')),
-      h('p.links', h('a', { href: now.family.console }, t('console')),
+      h('p.links', link('console', 'nation'),
         h('button.quiet', { 'data-key': 'again', onclick: begin }, t('again')),
         h('button.quiet', { 'data-key': 'other', onclick: change }, t('other')))),
+    h('p.next', t(isTold ? 'told' : place === 'till' ? 'nextTill' : 'next',
+      { place: t(place).toLowerCase(), button: t(name) })),
     h('main', { 'data-busy': String(now.busy) }, daughter(), father(), counter()));
-  if (key) /** @type {HTMLElement | null} */ (document.querySelector(`[data-key="${key}"]`))?.focus();
+  /** @param {string} wanted @returns {HTMLElement | null} */
+  const find = wanted => document.querySelector(`[data-key="${wanted}"]`);
+  if (key) (find(key) || find(`${place}-${name}`))?.focus();
+  // The family outlasts a reload.
+  sessionStorage.setItem('story', JSON.stringify({ ...now, busy: false }));
 }
 
 /** Makes a new family. */
 async function begin() {
   now.family = await ask('family', {});
   Object.assign(now, { code: '', bill: 1, paid: [] });
-  for (const place of Object.keys(said)) delete said[place];
   await act(() => {});
 }
 
-begin();
+Object.assign(now, JSON.parse(sessionStorage.getItem('story') || '{}'));
+if (now.family.father) act(() => {});
+else begin();
