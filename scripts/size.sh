@@ -45,6 +45,7 @@ if [ "${2:-}" = --on-hosts ]; then
   join 4 &
   "$size" load "$GONGJI_ADDR" "$persons" 1500 "${DURATION:-600}"
   wait $!
+  while "$gongji" --lang en status | grep --quiet 'digest at'; do sleep 1; done
   for process in "${processes[@]}"; do grep VmHWM "/proc/$process/status"; done
   exec "$gongji" status
 fi
