@@ -5,7 +5,7 @@
 use crate::fault::{Fault, hex};
 use crate::state::disk::Disk;
 use crate::state::store::{Manifest, Store};
-use crate::state::{Steps, poison, recover};
+use crate::state::{Steps, load, poison};
 use ledger::state::PartName;
 use std::sync::Arc;
 
@@ -29,7 +29,7 @@ pub(super) fn take_over(older: &Arc<Store>, store: &Arc<Store>, manifest: &Manif
 
 fn follow(older: &Arc<Store>, store: &Arc<Store>, manifest: &Manifest, steps: &Steps) -> Result<(), Fault> {
     // Damage in the old state must not end the node that is about to replace it.
-    let tables = |store: &Arc<Store>| recover::tables(&Arc::new(Disk::new(store.clone(), Arc::default())));
+    let tables = |store: &Arc<Store>| load::tables(&Arc::new(Disk::new(store.clone(), Arc::default())));
     let write = |names: Vec<Vec<u8>>| {
         let (old, new, mut changes) = (tables(older)?, tables(store)?, Vec::new());
         for name in names {

@@ -40,6 +40,7 @@ mod inner;
 mod journal;
 mod keys;
 mod linked;
+mod load;
 mod parts;
 mod poison;
 mod recover;

@@ -3,7 +3,7 @@
 use crate::fault::Fault;
 use crate::state::disk::Disk;
 use crate::state::sheet::ScratchSheet;
-use crate::state::{Applied, State, StateSettings, recover};
+use crate::state::{Applied, State, StateSettings, load};
 use ledger::audit::{Audit, Desk};
 use ledger::digest::Digest;
 use std::collections::HashMap;
@@ -60,7 +60,7 @@ impl State {
             if ended {
                 return Ok(None);
             }
-            let ledger = recover::lazily(&disk, &inner.settings.for_audit(), &mut || {})?;
+            let ledger = load::lazily(&disk, &inner.settings.for_audit(), &mut || {})?;
             Ok(Some(Reread { applied, ledger, same, different: different + held.len() as u64 }))
         })
     }
