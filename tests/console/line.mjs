@@ -1,16 +1,17 @@
 // Measures when the first page appears on a line of 1 Mbit/s and 200 ms: tests/console/run.sh line.mjs
+import { test } from 'node:test';
 import { open } from './browser.mjs';
 import { start } from './mock.mjs';
 
 const ROUNDS = 7;
-const mock = await start(0, {}, true);
 
 /**
  * The time until there is something to read, in milliseconds.
+ * @param {string} site
  * @param {number} latency
  */
-async function time(latency) {
-  const { page, close } = await open(mock.address, { ignoreHTTPSErrors: true });
+async function time(site, latency) {
+  const { page, close } = await open(site, { ignoreHTTPSErrors: true });
   const line = await page.context().newCDPSession(page);
   const bytes = latency ? 125_000 : -1;
   await line.send('Network.emulateNetworkConditions', {
@@ -20,21 +21,25 @@ async function time(latency) {
     uploadThroughput: bytes,
   });
   const begun = Date.now();
-  await page.goto(mock.address, { waitUntil: 'commit' });
+  await page.goto(site, { waitUntil: 'commit' });
   await page.locator('.answer h1').waitFor();
   const took = Date.now() - begun;
   await close();
   return took;
 }
 
-/** @type {[number[], number[]]} */
-const [fast, slow] = [[], []];
-for (let round = 0; round < ROUNDS; round++) {
-  fast.push(await time(0));
-  slow.push(await time(200));
-}
 /** @param {number[]} times */
 const median = times => times.sort((one, other) => one - other)[(ROUNDS - 1) / 2];
-console.log(`${median(slow)} ms on the slow line, ${median(fast)} ms on a fast one; medians of ${ROUNDS}`);
-mock.stop();
-process.exit();
+
+// The runner of the tests starts and ends the browser.
+test('a measurement', async context => {
+  const mock = await start(0, {}, true);
+  context.after(() => mock.stop());
+  /** @type {[number[], number[]]} */
+  const [fast, slow] = [[], []];
+  for (let round = 0; round < ROUNDS; round++) {
+    fast.push(await time(mock.address, 0));
+    slow.push(await time(mock.address, 200));
+  }
+  console.log(`${median(slow)} ms on the slow line, ${median(fast)} ms on a fast one; medians of ${ROUNDS}`);
+});
