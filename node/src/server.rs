@@ -473,11 +473,10 @@ async fn watch_for_faults(shared: Arc<Shared>, promises_checked: watch::Sender<b
     let fault = tokio::select! {
         biased;
         () = until_stop(shared.stopping.clone()) => return,
-        // Consensus stops after the state, and only quotes its fault.
-        fault = damaged => fault,
         fault = shared.consensus.failed() => Some(fault),
         fault = promise_check::run(shared.clone(), promises_checked) => Some(fault),
         fault = divergence::run(shared.clone()) => Some(fault),
+        fault = damaged => fault,
         never = shared.consensus.keep_time() => match never {},
         never = shared.consensus.keep_log(keep_entries) => match never {},
         never = promise_check::note_removal(shared.clone()) => match never {},

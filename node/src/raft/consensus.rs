@@ -148,10 +148,10 @@ impl Consensus {
         let network = super::network::NetworkFactory::new(pool.clone(), log.clone());
         let raft = Raft::new(node, Arc::new(config), network, log.clone(), machine)
             .await
-            .map_err(|fatal| stopped(&fatal))?;
+            .map_err(|fatal| cause(&log, &state, &fatal))?;
         // openraft publishes no members before its core has run once.
         let running = raft.with_raft_state(|_| ()).await;
-        running.map_err(|fatal| log.fault().unwrap_or_else(|| stopped(&fatal)))?;
+        running.map_err(|fatal| cause(&log, &state, &fatal))?;
         pool.watch_membership(raft.server_metrics());
         let clocks = Arc::new(Clocks::new(clock));
         let (election, removed) = (settings.election, watch::Sender::new(false));
@@ -308,7 +308,7 @@ impl Consensus {
             {
                 let metrics = watched.borrow_watched();
                 if let Err(fatal) = &metrics.running_state {
-                    return self.log.fault().unwrap_or_else(|| stopped(fatal));
+                    return cause(&self.log, &self.state, fatal);
                 }
                 events.log_changes(&metrics);
             }
@@ -324,6 +324,11 @@ impl Consensus {
             tracing::warn!(%error, "the Raft task did not end well");
         }
     }
+}
+
+/// The fault of the log or the state that has stopped consensus. openraft only quotes it, without its exit code.
+fn cause(log: &LogStore, state: &State, fatal: &Fatal<TypeConfig>) -> Fault {
+    log.fault().or_else(|| state.fault().borrow().clone()).unwrap_or_else(|| stopped(fatal))
 }
 
 fn stopped(fatal: &Fatal<TypeConfig>) -> Fault {

@@ -52,10 +52,6 @@ fn is_explained(fault: &Fault, full: bool, flips: &[FlippedBit], lost_data: bool
     };
     match fault {
         Fault::Corrupt { place, .. } => damaged(place),
-        // A rule that meets damage stops consensus, which quotes the fault.
-        Fault::Stopped { reason } if reason.contains("damaged data in ") => {
-            reason.split("damaged data in ").skip(1).filter_map(|rest| rest.split(':').next()).any(damaged)
-        }
         // A flipped bit can cut off the end of the log.
         Fault::WrongDirectory { .. } => lost_data || damaged("log"),
         _ => full && no_room,
@@ -144,7 +140,6 @@ mod tests {
             (no_room.clone(), true, flip),
             (corrupt("/d/1-2/log"), false, flip),
             (corrupt("log entry 5"), false, flip),
-            (stopped(&format!("when Write Apply: {}", corrupt("/d/1-2/log"))), false, flip),
         ] {
             assert!(is_explained(&fault, full, flips, false), "{fault}");
         }
@@ -152,7 +147,6 @@ mod tests {
             (io(io::ErrorKind::StorageFull), false, flip),
             (no_room, false, none),
             (corrupt("/d/1-2/log"), true, none),
-            (stopped(&format!("when Write Apply: {}", corrupt("/d/1-2/sm"))), false, flip),
             (corrupt("/d/1-2/sm, page 07"), true, flip),
             (corrupt("/d/1-2/snap/5.snap at byte 7"), true, flip),
             (io(io::ErrorKind::NotFound), true, flip),
