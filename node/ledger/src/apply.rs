@@ -1,13 +1,14 @@
 //! Applies log entries to the state. Nothing else changes it.
 
 mod ahead;
+mod warm;
 
 use crate::codec;
 use crate::decision::{Answer, Outcome, Refusal};
 use crate::limits::ENTRY_TRANSACTIONS_MAX;
 use crate::rules::{ANY_BODY, Call, RuleResult, Transaction, ensure, hint};
 use crate::stamp::At;
-use crate::state::{RequestRecord, State};
+use crate::state::{FEW, RequestRecord, State};
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
@@ -21,9 +22,12 @@ pub fn apply(state: &mut State, at: At, transactions: &[Transaction]) -> Vec<Ans
     ahead::read(state, transactions);
     state.open(at);
     let mut answers = Vec::with_capacity(transactions.len());
-    for (offset, transaction) in transactions.iter().enumerate() {
-        state.position.offset = offset as u16; // within the bound above
-        answers.push(decide(state, transaction));
+    for few in transactions.chunks(FEW) {
+        warm::read(state, few);
+        for transaction in few {
+            state.position.offset = answers.len() as u16; // within the bound above
+            answers.push(decide(state, transaction));
+        }
     }
     state.close();
     answers

@@ -98,16 +98,18 @@ pub(crate) mod sixteen {
 
 /// Stores bytes in one piece, which is much faster than one by one.
 pub(crate) mod raw {
-    use alloc::boxed::Box;
     use alloc::vec::Vec;
     use serde::{Deserialize, Deserializer, Serializer};
+    use smallvec::SmallVec;
 
     pub(crate) fn serialize<S: Serializer>(bytes: &[u8], to: S) -> Result<S::Ok, S::Error> {
         to.serialize_bytes(bytes)
     }
 
-    pub(crate) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Box<[u8]>, D::Error> {
-        Vec::deserialize(from).map(Vec::into_boxed_slice)
+    pub(crate) fn deserialize<'de, D: Deserializer<'de>, const N: usize>(
+        from: D,
+    ) -> Result<SmallVec<[u8; N]>, D::Error> {
+        Vec::deserialize(from).map(|bytes| SmallVec::from_slice(&bytes))
     }
 }
 

@@ -26,6 +26,7 @@
 //! them, [`State::take_over`] needs few parts at a start, and rules read the others from [`Storage`] when they need them.
 
 mod case;
+mod changes;
 mod chunks;
 mod derive;
 mod entry;
@@ -46,10 +47,12 @@ mod table;
 mod tables;
 mod undo;
 
+use changes::Changes;
 use scheme::in_force;
 
 pub use case::{CaseRecord, CaseState, PortabilityRecord};
 pub(crate) use derive::Indexed;
+pub(crate) use index::{FEW, Few};
 pub(crate) use keys::Keys;
 pub use map::Map;
 pub(crate) use months::within;
@@ -216,7 +219,7 @@ positions! {
     OfferId: 0,
     HoldId: 160,
     CaseId: 0,
-    PaymentId: 160,
+    PaymentId: 144,
     RefundId: 64,
 }
 

@@ -1,7 +1,6 @@
-//! Reads most of the records that an entry needs, before its first decision. This decides nothing.
+//! Reads most of the stored records that an entry needs, before its first decision. This decides nothing.
 //!
-//! The processor fetches these records from memory in parallel, and the storage reads the others side by side.
-//! Without this, each decision would wait for its own.
+//! The storage reads them side by side. Without this, each decision would wait for its own.
 
 use crate::command::{Caller, Spend};
 use crate::rules::{AuthoriseSpend, Call, Settle, Transaction};
@@ -9,8 +8,10 @@ use crate::state::{PersonNo, PersonRecord, RelationNo, State};
 use alloc::vec::Vec;
 
 pub(super) fn read(state: &mut State, transactions: &[Transaction]) {
-    let is_known = |asked: &&Transaction| state.requests.get((asked.request, asked.caller)).is_some();
-    let known = transactions.iter().filter(is_known).count();
+    let State { institutions, persons, relations, payments, .. } = &*state;
+    if institutions.is_at_hand() && persons.is_at_hand() && relations.is_at_hand() && payments.is_at_hand() {
+        return;
+    }
     let calls = transactions.iter().map(|transaction| &transaction.call);
     let spends = calls.clone().filter_map(|call| match call {
         Call::Settle(Settle(spend)) | Call::AuthoriseSpend(AuthoriseSpend(spend)) => Some(spend),
@@ -37,12 +38,12 @@ pub(super) fn read(state: &mut State, transactions: &[Transaction]) {
     state.relations.read_numbers(&relations);
     let donors: Vec<PersonNo> = relations.iter().map(|relation| state.relations[*relation].donor).collect();
     state.persons.read_numbers(&donors);
-    let active = donors.iter().filter(|donor| state.persons[**donor].wallet_active).count();
-    core::hint::black_box(known + active);
+    // A record that nobody has looked at leaves memory first.
+    donors.iter().for_each(|donor| _ = &state.persons[*donor]);
 }
 
 /// True if the own account will probably pay everything, so that no rule looks at the donors.
-fn pays_alone(state: &State, person: &PersonRecord, spend: &Spend) -> bool {
+pub(super) fn pays_alone(state: &State, person: &PersonRecord, spend: &Spend) -> bool {
     let is_first = spend.use_own_account && state.policy.own_account_first && !spend.quota_first;
     is_first && person.account.is_some_and(|account| account.available >= spend.amount)
 }

@@ -7,7 +7,6 @@ use crate::decision::Refusal;
 use crate::id::HoldId;
 use crate::money::Fen;
 use crate::state::{HoldState, OwnPart, Payee, PaymentRecord, State};
-use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
 /// Pays money that was held. If the amount is smaller, the first parts in the order of deduction
@@ -52,7 +51,7 @@ impl Verb for ConfirmSpend {
             usage: record.usage,
             amount,
             own: OwnPart { area: beneficiary.paying_area(), amount: Fen::ZERO, refunded: Fen::ZERO },
-            legs: Vec::new(),
+            legs: Default::default(),
             cash: Fen::ZERO,
             cash_refunded: Fen::ZERO,
             own_first: record.own_first,
@@ -68,7 +67,7 @@ impl Verb for ConfirmSpend {
         let skipped = unpaid.skipped.clone().filter(|_| !cash.is_zero());
         let named = skipped.as_deref().unwrap_or_default().to_vec();
         let own = OwnPart { amount: own, ..unpaid.own };
-        let payment = PaymentRecord { own, legs, cash, skipped, ..unpaid };
+        let payment = PaymentRecord { own, legs: legs.into(), cash, skipped, ..unpaid };
         let settled = pay::book(state, payment, Some(self.hold), paid, named);
         Ok(released.into_iter().chain([settled]).collect())
     }

@@ -10,6 +10,7 @@ use crate::state::{
     Destination, Leg, Payee, PaymentNo, PaymentRecord, PersonNo, RefundPart, RefundRecord, State, Use,
 };
 use alloc::vec::Vec;
+use smallvec::SmallVec;
 
 /// The policy's time limit for refunds. It does not apply to reversals of requests (rule 5b.5).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -92,7 +93,7 @@ pub(super) fn named(state: &State, record: &PaymentRecord, part: &RefundPart) ->
 /// first.
 struct Split {
     cash: Fen,
-    legs: Vec<(usize, Fen)>,
+    legs: SmallVec<[(usize, Fen); 2]>,
     own: Fen,
 }
 
@@ -108,7 +109,7 @@ fn split(record: &PaymentRecord, amount: Fen) -> Split {
     if !record.own_first {
         own = bear(record.own.amount, record.own.refunded);
     }
-    let mut legs = Vec::new();
+    let mut legs = SmallVec::new();
     for (place, leg) in record.legs.iter().enumerate().rev() {
         let part = bear(leg.amount, leg.refunded);
         if !part.is_zero() {

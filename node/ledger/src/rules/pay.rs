@@ -13,6 +13,7 @@ use crate::state::{
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
+use smallvec::SmallVec;
 
 /// An amount to be paid.
 pub(super) struct Bill {
@@ -45,7 +46,7 @@ pub(super) struct Plan {
     /// True if the own account pays before the quotas.
     pub own_first: bool,
     /// The donors' parts, in the order of deduction.
-    pub parts: Vec<PlannedLeg>,
+    pub parts: SmallVec<[PlannedLeg; 2]>,
     /// The part that is left for cash.
     pub cash: Fen,
     /// Relations with money that were skipped while something was left to pay.
@@ -112,7 +113,7 @@ pub(super) fn plan(state: &State, bill: &Bill) -> RuleResult<Plan> {
         own: Fen::ZERO,
         own_area: beneficiary.paying_area(),
         own_first,
-        parts: Vec::new(),
+        parts: SmallVec::new(),
         cash: Fen::ZERO,
         skipped: Vec::new(),
     };
@@ -273,7 +274,7 @@ pub(super) fn pay(state: &mut State, bill: Bill, plan: Plan) -> Event {
     if !own.is_zero() {
         state.persons[bill.beneficiary].account().spend(own);
     }
-    let mut legs = Vec::with_capacity(parts.len());
+    let mut legs = SmallVec::with_capacity(parts.len());
     let mut paid = Vec::with_capacity(parts.len());
     for PlannedLeg { relation, donor, area, amount } in parts {
         draw(state, relation, donor, amount);

@@ -127,6 +127,14 @@ impl<T> Chunks<T> {
         (0..self.len()).map(|place| &self[place])
     }
 
+    /// A record, if there is one in memory. This does not count as a use of it.
+    pub(super) fn peek(&self, place: usize) -> Option<&T> {
+        match place.checked_sub(self.full * CHUNK) {
+            Some(offset) => self.last.get(offset),
+            None => self.chunk(place / CHUNK)?.get(place % CHUNK),
+        }
+    }
+
     /// A full chunk, unless nothing of its group is in memory.
     fn chunk(&self, number: usize) -> Option<&Chunk<T>> {
         self.groups[number / GROUP].chunks.as_ref().map(|chunks| &chunks[number % GROUP])

@@ -1,6 +1,6 @@
 //! The beginning and the end of an entry, and forecasts.
 
-use super::{State, policy_at};
+use super::{Changes, State, policy_at};
 use crate::id::Position;
 use crate::stamp::At;
 
@@ -45,12 +45,9 @@ impl State {
             ledger.day = today;
             self.days.set(today, index);
         }
-        let mut bytes = core::mem::take(&mut self.buffer);
-        bytes.clear();
-        bytes.extend_from_slice(&self.root);
-        self.write_changes(&mut bytes);
-        self.root = *blake3::hash(&bytes).as_bytes();
-        self.buffer = bytes;
+        let mut changes = Changes::behind(&self.root, core::mem::take(&mut self.buffer));
+        self.write_changes(&mut changes);
+        (self.root, self.buffer) = changes.finish();
     }
 
     /// Makes a decision as if in a new entry, and undoes its changes.

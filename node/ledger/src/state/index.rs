@@ -4,6 +4,13 @@ use super::EVICTIONS;
 use alloc::vec::Vec;
 use core::hash::{BuildHasher, Hash};
 use hashbrown::{DefaultHashBuilder, HashTable};
+use smallvec::SmallVec;
+
+/// Transactions whose records are fetched from memory side by side.
+pub(crate) const FEW: usize = 32;
+
+/// Something for each of [`FEW`] transactions.
+pub(crate) type Few<T> = SmallVec<[T; FEW]>;
 
 /// Shards of an index. Each grows alone, so no entry has to wait while millions of places are
 /// moved.
@@ -77,6 +84,16 @@ impl Index {
         let (shard, entry) = self.entry(key, 0);
         let is_it = |found: &Entry| found.hash == entry.hash && is_it(found.place.get());
         self.shards[shard].find(entry.spread(), is_it).map(|found| found.place.get())
+    }
+
+    /// The places that have the hashes of these keys. The hashes come first, so that nothing stands between the reads.
+    pub(super) fn guess(&self, keys: impl Iterator<Item = impl Hash>) -> Few<Option<usize>> {
+        let entries: Few<(usize, Entry)> = keys.map(|key| self.entry(key, 0)).collect();
+        let find = |(shard, entry): &(usize, Entry)| {
+            let found = self.shards[*shard].find(entry.spread(), |found| found.hash == entry.hash);
+            found.map(|found| found.place.get())
+        };
+        entries.iter().map(find).collect()
     }
 
     /// Adds a place. Its key must be new.

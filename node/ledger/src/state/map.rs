@@ -1,6 +1,6 @@
 //! Records in the order of their keys. They can be removed.
 
-use super::{Evict, Part, Undo};
+use super::{Changes, Evict, Part, Undo};
 use crate::codec::{self, DecodeError};
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
@@ -151,13 +151,13 @@ impl<K: Copy + Ord, R: Clone> Undo for Map<K, R> {
 impl<K, R> Evict for Map<K, R> {}
 
 impl<K: Copy + Ord + Serialize, R: Serialize> Map<K, R> {
-    /// Appends the bytes of the records that this entry has changed, in the order of their
+    /// Adds the records that this entry has changed, in the order of their
     /// keys. A removed record is encoded as none.
-    pub(super) fn write_changes(&mut self, out: &mut Vec<u8>) {
+    pub(super) fn write_changes(&mut self, out: &mut Changes) {
         self.changed.sort_unstable();
         self.changed.dedup();
         for key in &self.changed {
-            codec::append(&(key, self.records.get(key)), out);
+            out.add(&(key, self.records.get(key)));
         }
         self.unstored.extend(self.changed.iter().map(|key| (*key, true)));
     }

@@ -10,6 +10,7 @@ use crate::stamp::Stamp;
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
+use smallvec::SmallVec;
 use thin_vec::ThinVec;
 
 /// A payment of a personal share or a premium.
@@ -37,7 +38,8 @@ pub struct PaymentRecord {
     /// The part from the own account.
     pub own: OwnPart,
     /// The donors' parts, in the order of deduction.
-    pub legs: Vec<Leg>,
+    #[serde(deserialize_with = "codec::list")]
+    pub legs: SmallVec<[Leg; 1]>,
     /// The part that was paid in cash.
     pub cash: Fen,
     /// The cash that was refunded.

@@ -2,7 +2,7 @@
 
 use super::chunks::{Chunks, FETCHED_MAX};
 use super::index::Index;
-use super::{Evict, Part, Storage, Undo};
+use super::{Changes, Evict, Part, Storage, Undo};
 use crate::codec::{self, DecodeError};
 use crate::command::Caller;
 use crate::decision::{First, Outcome};
@@ -15,9 +15,12 @@ use alloc::vec::Vec;
 use core::cmp::Reverse;
 use core::ops::Range;
 use serde::{Deserialize, Serialize};
+use smallvec::SmallVec;
 
-/// The usual size of an encoded outcome, in bytes.
-const OUTCOME: usize = 112;
+/// Bytes of an outcome that a record has room for. A payment or a refund with one donor fits.
+const OUTCOME: usize = 88;
+/// The memory that longer outcomes take, in bytes for each answer, roughly.
+const LONGER: usize = 16;
 
 /// The identity of a transaction.
 pub type Identity = (RequestId, Caller);
@@ -36,7 +39,7 @@ pub struct RequestRecord {
     pub reversed_by: Option<Box<Position>>,
     /// The encoded outcome. Few outcomes are ever read again.
     #[serde(with = "codec::raw")]
-    outcome: Box<[u8]>,
+    outcome: SmallVec<[u8; OUTCOME]>,
 }
 
 impl RequestRecord {
@@ -50,7 +53,7 @@ impl RequestRecord {
     ) -> RequestRecord {
         buffer.clear();
         codec::append(outcome, buffer);
-        RequestRecord { fingerprint, position, at, reversed_by: None, outcome: buffer.as_slice().into() }
+        RequestRecord { fingerprint, position, at, reversed_by: None, outcome: SmallVec::from_slice(buffer) }
     }
 
     /// True while this answer counts. That ends one window after the decision and after the
@@ -176,6 +179,11 @@ impl Requests {
         self.find(identity).map(|place| &at(&self.answers, place).1)
     }
 
+    /// Reads the places of these ids in the index side by side, so that the processor has them at hand.
+    pub(crate) fn warm(&self, requests: impl Iterator<Item = RequestId>) {
+        core::hint::black_box(self.index.guess(requests));
+    }
+
     /// Remembers an answer.
     pub fn set(&mut self, identity: Identity, record: RequestRecord) {
         match self.find(identity) {
@@ -253,12 +261,12 @@ impl Requests {
         self.len() == 0
     }
 
-    /// Appends the bytes of the answers that this entry has changed, and frees the memory of
+    /// Adds the answers that this entry has changed, and frees the memory of
     /// forgotten ones.
-    pub(super) fn write_changes(&mut self, out: &mut Vec<u8>) {
+    pub(super) fn write_changes(&mut self, out: &mut Changes) {
         let changed = self.answers.changed().to_vec();
         for place in &changed {
-            codec::append(&(*place as u32, &self.answers[*place]), out);
+            out.add(&(*place as u32, &self.answers[*place]));
         }
         for place in changed {
             if self.answers[place].is_none() {
@@ -335,7 +343,7 @@ impl Evict for Requests {
 
     fn resident_bytes(&self) -> usize {
         // Each answer has a place in its second, and each empty place one among the free ones.
-        self.answers.resident_bytes(OUTCOME) + self.index.bytes() + self.answers.len() * 2 * size_of::<u32>()
+        self.answers.resident_bytes(LONGER) + self.index.bytes() + self.answers.len() * 2 * size_of::<u32>()
     }
 }
 

@@ -1,5 +1,6 @@
 //! Maps that grow with the years, such as the premiums that were paid. Only their newest records are in memory.
 
+use super::changes::Changes;
 use super::{Evict, Map, Part, Storage, Undo};
 use crate::codec::{self, DecodeError};
 use crate::id::Area;
@@ -196,8 +197,8 @@ impl<K: Copy + Ord, R: Clone> Evict for Shelf<K, R> {
 }
 
 impl<K: Copy + Ord + Serialize + DeserializeOwned, R: Clone + Serialize + DeserializeOwned> Shelf<K, R> {
-    /// Appends the bytes of the records that this entry has changed.
-    pub(super) fn write_changes(&mut self, out: &mut Vec<u8>) {
+    /// Adds the records that this entry has changed.
+    pub(super) fn write_changes(&mut self, out: &mut Changes) {
         self.held.write_changes(out);
     }
 

@@ -2,7 +2,9 @@
 
 #[cfg(test)]
 mod tests;
+mod warm;
 
+use super::changes::Changes;
 use super::chunks::{CHUNK, Chunks, FETCHED_MAX};
 use super::index::Index;
 use super::keys::{KeyBytes, Sorted};
@@ -419,11 +421,11 @@ impl<K: Key + DeserializeOwned, R: Clone + DeserializeOwned> Evict for Table<K, 
 }
 
 impl<K: Serialize, R: Serialize> Table<K, R> {
-    /// Appends the bytes of the records that this entry has changed, in the order of their
+    /// Adds the records that this entry has changed, in the order of their
     /// first changes.
-    pub(super) fn write_changes(&self, out: &mut Vec<u8>) {
+    pub(super) fn write_changes(&self, out: &mut Changes) {
         for place in self.rows.changed() {
-            codec::append(&(RecordNo::<R>::new(*place), &self.rows[*place]), out);
+            out.add(&(RecordNo::<R>::new(*place), &self.rows[*place]));
         }
     }
 }

@@ -274,11 +274,11 @@ macro_rules! state {
                 }
             }
 
-            /// Appends the bytes of all records that the last entry has changed, table by table.
-            pub(crate) fn write_changes(&mut self, out: &mut Vec<u8>) {
-                codec::append(&(&self.ledger, &self.past, &self.policies), out);
+            /// Adds all records that the last entry has changed, table by table.
+            fn write_changes(&mut self, out: &mut Changes) {
+                out.add(&(&self.ledger, &self.past, &self.policies));
                 $(
-                    out.push($number);
+                    out.add(&numbers::$kept);
                     self.$kept.write_changes(out);
                 )*
             }

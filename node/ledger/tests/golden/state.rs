@@ -162,7 +162,8 @@ fn spending(state: &mut State, beneficiary: PersonNo, relation: RelationNo, case
         usage: Use::Pharmacy,
         amount: fen(12_000),
         own: OwnPart { area: area(410_100), amount: fen(3), refunded: fen(1) },
-        legs: vec![Leg { relation, area: area(320_500), amount: fen(4), refunded: fen(2), previous: None }],
+        legs: vec![Leg { relation, area: area(320_500), amount: fen(4), refunded: fen(2), previous: None }]
+            .into(),
         cash: fen(5),
         cash_refunded: fen(5),
         own_first: true,

@@ -40,9 +40,10 @@ fn a_table_holds_more_than_four_billion_records() {
     assert_eq!(table.find(1_000), Some(number));
     table[number] += 1;
     assert_eq!(table.get(1_000), Some(&8));
-    let mut changes = Vec::new();
+    let [mut changes, mut wanted] = [(); 2].map(|()| Changes::behind(&[0; 32], Vec::new()));
     table.write_changes(&mut changes);
-    assert_eq!(changes, codec::encode(&(u32::MAX, number.place() as u64, 1_000_u64, 8_u64))[1..]);
+    wanted.add(&(u32::MAX, number.place() as u64, 1_000_u64, 8_u64));
+    assert_eq!(changes.finish(), wanted.finish());
 
     let mut parts = vec![];
     table.begin_image(9, false);
@@ -66,7 +67,24 @@ fn a_record_that_has_left_memory_but_not_the_index_is_not_added_again() {
     table.rows.evict();
     table.rows.evict();
     assert!(!table.rows.is_resident(7) && table.index.len() == CHUNK);
+    assert_eq!(table.peek(RecordNo::new(7)), None);
     assert_eq!(table.read_ahead([999, 7].into_iter()), [None, Some(RecordNo::new(7))]);
     assert_eq!(*table.at(8), 108);
     assert_eq!(table.len(), CHUNK);
+}
+
+/// A wrong guess costs only time, so no other test would notice it.
+#[test]
+fn guesses_are_the_numbers_of_the_records() {
+    let position = |number: u64| Position { index: 3 * number, offset: 1 };
+    let (mut hashed, mut ascending) = (Table::<u64, u64>::default(), Table::<Position, u64>::default());
+    for number in 0..3 * CHUNK as u64 + 5 {
+        hashed.add(7 * number, number);
+        ascending.add(position(number), number);
+    }
+    let numbers: Vec<_> = hashed.numbers().map(Some).collect();
+    let all = || 0..numbers.len() as u64;
+    assert_eq!(hashed.guess(all().map(|number| 7 * number))[..], numbers);
+    assert_eq!(ascending.guess(all().map(position))[..], numbers);
+    assert_eq!(ascending.guess([position(1_000)].into_iter())[..], [None]);
 }
