@@ -30,6 +30,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     fs::write(out.join("chinese.rs"), chinese(&pool)?)?;
 
     let services = Services {
+        encoded: (counted().build_client(false).service_generator(), out.join("encoded.rs")),
         counted: counted().service_generator(),
         query: counted().generate_default_stubs(true).service_generator(),
         checked: tonic_prost_build::configure().codec_path("crate::checked::Checked").service_generator(),
@@ -51,6 +52,8 @@ fn counted() -> tonic_prost_build::Builder {
 /// Selects the codecs: limited lists for the services for clients, and checksums for messages
 /// between nodes.
 struct Services {
+    /// The server of `Ledger` a second time, for the module `encoded`, and its file.
+    encoded: (Box<dyn ServiceGenerator>, PathBuf),
     counted: Box<dyn ServiceGenerator>,
     /// Servers of tests answer a few queries only. The node has an answer for each method in `queries`.
     query: Box<dyn ServiceGenerator>,
@@ -59,6 +62,12 @@ struct Services {
 
 impl ServiceGenerator for Services {
     fn generate(&mut self, service: Service, code: &mut String) {
+        if service.proto_name == "Ledger" {
+            let ((generator, path), mut server) = (&mut self.encoded, String::new());
+            generator.generate(service.clone(), &mut server);
+            generator.finalize(&mut server);
+            fs::write(path, server).expect("cargo has made the folder");
+        }
         match service.proto_name.as_str() {
             "Peer" => self.checked.generate(service, code),
             "Query" => self.query.generate(service, code),

@@ -45,7 +45,11 @@ impl Yuan {
 
 impl fmt::Display for Yuan {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.pad(&format!("{}.{:02}", self.0 / 100, self.0 % 100))
+        let (whole, decimals) = (self.0 / 100, self.0 % 100);
+        match (f.width(), f.precision()) {
+            (None, None) => write!(f, "{whole}.{decimals:02}"),
+            _ => f.pad(&format!("{whole}.{decimals:02}")),
+        }
     }
 }
 

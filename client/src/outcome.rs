@@ -222,6 +222,14 @@ pub(crate) enum ItemResult {
     Undecided(Reason),
 }
 
+/// Reads an encoded result, like [`read`].
+pub(crate) fn decode(request: RequestId, bytes: &[u8]) -> Option<ItemResult> {
+    // Most results have one event, and a list that grows by itself begins with room for four.
+    let mut result = pb::Result { events: Vec::with_capacity(1), ..pb::Result::default() };
+    prost::Message::merge(&mut result, bytes).ok()?;
+    read(request, result)
+}
+
 /// Reads a result. Returns none if it belongs to another request, or if this version does not
 /// understand it.
 pub(crate) fn read(request: RequestId, result: pb::Result) -> Option<ItemResult> {

@@ -8,6 +8,7 @@ use crate::query::reply_index;
 use crate::request::{Prepared, RequestId, TRANSACTION_BYTES_MAX};
 use crate::retry::{Backoff, RetryError, describe};
 use bytes::Bytes;
+use proto::encoded::{EncodedBatch, EncodedResults};
 use proto::v1::{self as pb, Reason};
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
@@ -27,15 +28,6 @@ const BATCH_BYTES_MAX: usize = 3 * TRANSACTION_BYTES_MAX;
 struct EncodedRequest {
     #[prost(bytes = "bytes", tag = "1")]
     transaction: Bytes,
-    #[prost(message, optional, tag = "2")]
-    seal: Option<pb::Seal>,
-}
-
-/// `SubmitBatchRequest` with transactions that are already encoded.
-#[derive(Clone, PartialEq, prost::Message)]
-struct EncodedBatchRequest {
-    #[prost(bytes = "bytes", repeated, tag = "1")]
-    transactions: Vec<Bytes>,
     #[prost(message, optional, tag = "2")]
     seal: Option<pb::Seal>,
 }
@@ -140,8 +132,8 @@ impl Client {
         let attempts = self.attempt(deadline, async |channel, limit| {
             let mut transactions: Vec<Bytes> = open.iter().map(|i| batch[*i].bytes.clone()).collect();
             let seal = self.endpoints.seal(&mut transactions);
-            let message = EncodedBatchRequest { transactions, seal };
-            let answer: pb::SubmitBatchResponse =
+            let message = EncodedBatch { transactions, seal };
+            let answer: EncodedResults =
                 unary(channel, "/gongji.v1.Ledger/SubmitBatch", message, limit).await?;
             let requests = open.iter().map(|i| batch[*i].request);
             match read_all(requests, answer.results) {
@@ -249,12 +241,16 @@ fn message_of(batch: &[Prepared], open: impl Iterator<Item = usize>) -> Vec<usiz
 /// Reads the results of a batch. Returns none if they do not belong to it.
 fn read_all(
     requests: impl ExactSizeIterator<Item = RequestId>,
-    results: Vec<pb::Result>,
+    results: Vec<Bytes>,
 ) -> Option<Vec<ItemResult>> {
     if requests.len() != results.len() {
         return None;
     }
-    requests.zip(results).map(|(request, result)| outcome::read(request, result)).collect()
+    let mut all = Vec::with_capacity(results.len());
+    for (request, result) in requests.zip(&results) {
+        all.push(outcome::decode(request, result)?);
+    }
+    Some(all)
 }
 
 /// Builds a request that tells the server its time limit.

@@ -10,8 +10,8 @@ use crate::error::{Error, may_be_decided};
 use crate::outcome::{self, ItemResult, Outcome};
 use crate::request::{Prepared, TRANSACTION_BYTES_MAX};
 use crate::retry::{Backoff, describe};
-use bytes::Bytes;
-use proto::v1::{Reason, Seal, SubmitStreamResponse};
+use proto::encoded::{EncodedStreamBatch, EncodedStreamResults};
+use proto::v1::Reason;
 use proto::{catalogue, status};
 use std::collections::VecDeque;
 use std::pin::pin;
@@ -63,18 +63,6 @@ struct InFlightBatch {
     sequence: u64,
     sent_at: Instant,
     jobs: Vec<Option<Job>>,
-}
-
-/// `SubmitStreamRequest` with transactions that are already encoded. It has the same bytes on the
-/// wire.
-#[derive(Clone, PartialEq, prost::Message)]
-struct EncodedStreamRequest {
-    #[prost(uint64, tag = "1")]
-    sequence: u64,
-    #[prost(bytes = "bytes", repeated, tag = "2")]
-    transactions: Vec<Bytes>,
-    #[prost(message, optional, tag = "3")]
-    seal: Option<Seal>,
 }
 
 impl Client {
@@ -207,7 +195,7 @@ impl Driver {
     async fn stream(&mut self, channel: Channel) -> End {
         let (sender, receiver) = mpsc::channel(IN_FLIGHT_MAX);
         let mut opening = pin!(open(channel, receiver));
-        let mut answers: Option<Streaming<SubmitStreamResponse>> = None;
+        let mut answers: Option<Streaming<EncodedStreamResults>> = None;
         let mut check = interval(CHECK_EVERY);
         check.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut closed = false;
@@ -255,7 +243,7 @@ impl Driver {
     }
 
     /// Sends the next batch of waiting transactions.
-    fn send(&mut self, sender: &mpsc::Sender<EncodedStreamRequest>) -> Result<(), Status> {
+    fn send(&mut self, sender: &mpsc::Sender<EncodedStreamBatch>) -> Result<(), Status> {
         let mut jobs = Vec::with_capacity(self.waiting.len().min(BATCH_MAX));
         let mut transactions = Vec::with_capacity(jobs.capacity());
         let mut bytes = 0;
@@ -279,12 +267,12 @@ impl Driver {
         let sequence = self.sequence;
         self.in_flight.push_back(InFlightBatch { sequence, sent_at: Instant::now(), jobs });
         let seal = self.client.endpoints.seal(&mut transactions);
-        let sent = sender.try_send(EncodedStreamRequest { sequence, transactions, seal });
+        let sent = sender.try_send(EncodedStreamBatch { sequence, transactions, seal });
         sent.map_err(|_| Status::unavailable("the stream accepts no more batches"))
     }
 
     /// Answers the callers of a batch. Undecided transactions go back into the queue.
-    fn handle_response(&mut self, answer: SubmitStreamResponse) -> Result<(), Status> {
+    fn handle_response(&mut self, answer: EncodedStreamResults) -> Result<(), Status> {
         let found = self.in_flight.iter().position(|batch| batch.sequence == answer.sequence);
         let Some(batch) = found.and_then(|at| self.in_flight.remove(at)) else {
             return Err(Status::unknown("an answer to a batch that was not sent"));
@@ -297,7 +285,7 @@ impl Driver {
         let mut misfit = false;
         for (job, result) in batch.jobs.into_iter().zip(answer.results) {
             let Some(mut job) = job else { continue };
-            match outcome::read(job.prepared.request, result) {
+            match outcome::decode(job.prepared.request, &result) {
                 Some(ItemResult::Final(outcome)) => job.answer(Ok(outcome)),
                 Some(ItemResult::Malformed(error)) => job.answer(Err(error)),
                 Some(ItemResult::Undecided(reason)) => {
@@ -393,17 +381,17 @@ impl Driver {
 /// Opens a stream. Batches may be sent before the server has answered.
 async fn open(
     channel: Channel,
-    batches: mpsc::Receiver<EncodedStreamRequest>,
-) -> Result<Streaming<SubmitStreamResponse>, Status> {
+    batches: mpsc::Receiver<EncodedStreamBatch>,
+) -> Result<Streaming<EncodedStreamResults>, Status> {
     let mut grpc = Grpc::new(channel).max_decoding_message_size(ANSWER_BYTES_MAX);
     grpc.ready().await.map_err(|error| Status::from_error(error.into()))?;
-    let codec = ProstCodec::<EncodedStreamRequest, SubmitStreamResponse>::default();
+    let codec = ProstCodec::<EncodedStreamBatch, EncodedStreamResults>::default();
     let path = PathAndQuery::from_static("/gongji.v1.Ledger/SubmitStream");
     Ok(grpc.streaming(Request::new(ReceiverStream::new(batches)), path, codec).await?.into_inner())
 }
 
 /// The next answer on an open stream.
-async fn next(answers: &mut Option<Streaming<SubmitStreamResponse>>) -> Result<SubmitStreamResponse, Status> {
+async fn next(answers: &mut Option<Streaming<EncodedStreamResults>>) -> Result<EncodedStreamResults, Status> {
     match answers {
         Some(stream) => {
             stream.message().await?.ok_or_else(|| Status::unavailable("the server ended the stream"))

@@ -164,18 +164,20 @@ impl Identity {
     /// True if this identity may send transactions for a caller. `area` returns an institution's
     /// area in the register.
     pub(crate) fn speaks_for(&self, caller: &Caller, area: impl Fn() -> Option<ledger::Area>) -> bool {
+        let province = match caller {
+            Caller::Province(province) => Some(*province),
+            Caller::Agency(area) => Some(area.province()),
+            Caller::Institution(code) => code.province(),
+            _ => None,
+        };
         self.has(|name| match (name, caller) {
             (Name::National, Caller::National) | (Name::Platform, Caller::Person(_)) => true,
             // The ledger itself refuses transactions of auditors.
             (Name::Auditor, Caller::Auditor) => true,
-            (Name::Province(own), Caller::Province(province)) => *own == province.code(),
-            (Name::Province(own), Caller::Agency(area)) => *own == area.province().code(),
-            (Name::Province(own), Caller::Institution(code)) => {
-                code.province().is_some_and(|province| *own == province.code())
-            }
+            (Name::Province(own), _) => province.is_some_and(|province| *own == province.code()),
             (Name::Agency(own), Caller::Agency(area)) => *own == area.code(),
             (Name::Agency(own), Caller::Institution(_)) => area().is_some_and(|area| *own == area.code()),
-            (Name::Institution(own), Caller::Institution(code)) => own == code.as_str(),
+            (Name::Institution(own), Caller::Institution(code)) => own.as_bytes() == code.bytes(),
             _ => false,
         })
     }

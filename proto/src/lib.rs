@@ -9,6 +9,7 @@ pub mod catalogue;
 pub mod checked;
 pub mod counted;
 pub mod defaults;
+pub mod encoded;
 pub mod status;
 
 use std::fmt;

@@ -6,7 +6,8 @@ use client::v1::peer_client::PeerClient;
 use client::v1::transaction::Call;
 use client::v1::{self, SubmitBatchRequest, SubmitRequest, Transaction};
 use client::{Caller, Reason};
-use proto::counted::BATCH_MAX;
+use proto::counted::{BATCH_MAX, Counted};
+use proto::encoded::{EncodedBatch, EncodedResults};
 use proto::status::{field_of, reason_of};
 use rand::{Rng, RngCore};
 use std::io::{Read, Write};
@@ -110,6 +111,7 @@ fn malformed_transactions_are_rejected_by_field() {
             }
             let [first, last] = good;
             let batch = vec![first, transaction, last];
+            let ids: Vec<String> = batch.iter().map(|sent| sent.request_id.clone()).collect();
             let asked = stub.submit_batch(SubmitBatchRequest { transactions: batch, seal: None }).await;
             let results = asked.expect("a batch has an answer").into_inner().results;
             let outcomes: Vec<v1::Outcome> = results.iter().map(v1::Result::outcome).collect();
@@ -118,6 +120,7 @@ fn malformed_transactions_are_rejected_by_field() {
                 [v1::Outcome::Refused, v1::Outcome::Malformed, v1::Outcome::Refused],
                 "{what}"
             );
+            assert!(results.iter().map(|result| &result.request_id).eq(&ids), "{what}: {results:?}");
             assert_eq!(results[0].reason(), Reason::PersonUnknown, "{what}");
             assert!(
                 results[1].field.ends_with(field) && !results[1].problem.is_empty(),
@@ -128,6 +131,15 @@ fn malformed_transactions_are_rejected_by_field() {
         let status =
             stub.submit(SubmitRequest { transaction: None, seal: None }).await.expect_err("nothing is asked");
         names_field(&status, "transaction", "an empty request");
+        // Bytes that are no transaction fail the whole message. The history would show a decision on the other one.
+        let good = prost::Message::encode_to_vec(&settle(SOMEBODY, HOSPITAL, "3.00"));
+        let batch = EncodedBatch { transactions: vec![good.into(), vec![0x0a, 1, 0xff].into()], seal: None };
+        let mut raw = tonic::client::Grpc::new(channel(&scenario.cluster.nodes[0].clients).await);
+        raw.ready().await.expect("a node");
+        let path = "/gongji.v1.Ledger/SubmitBatch".parse().expect("a path");
+        let codec = Counted::<EncodedBatch, EncodedResults>::default();
+        let status = raw.unary(tonic::Request::new(batch), path, codec).await.expect_err("not UTF-8");
+        assert!(status.message().contains("Transaction.request_id"), "{status:?}");
         undisturbed(scenario, load, "malformed transactions").await;
     });
 }

@@ -40,12 +40,12 @@ fn with_id((caller, call): Ask, request_id: String) -> v1::Transaction {
 
 /// The code of an area's hospital.
 pub fn hospital(area: &str) -> String {
-    format!("H{area}00001")
+    ["H", area, "00001"].concat()
 }
 
 /// The code of an area's pharmacy.
 pub fn pharmacy(area: &str) -> String {
-    format!("P{area}00001")
+    ["P", area, "00001"].concat()
 }
 
 /// The area of a hospital or pharmacy.

@@ -14,7 +14,8 @@
 //!
 //! 1. `listener` has accepted the connection, and has checked that the holder of its certificate may
 //!    call this method at all.
-//! 2. [`ledger`] converts the message with [`crate::wire`]. A malformed one is refused here.
+//! 2. [`ledger`] passes the message to `submit`, which converts it with [`crate::wire`]. A malformed one
+//!    is refused here.
 //! 3. `visibility` checks that the sender speaks for the caller in the transaction. A hospital cannot
 //!    send payments of another one.
 //! 4. [`crate::propose`] brings the transaction into the log, and returns the answer of the ledger.
@@ -52,6 +53,7 @@ pub mod query;
 pub(crate) mod rest;
 mod room;
 pub(crate) mod serve;
+mod submit;
 mod visibility;
 mod watch;
 

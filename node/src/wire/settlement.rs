@@ -1,99 +1,134 @@
-//! Writes the `Decision` of an ordinary payment at a counter, without a message in between.
+//! Writes ordinary payments at a counter and their results, without a message in between.
 //!
-//! Most decisions are such payments, and every node hashes all of them. prost would make fifteen texts for
-//! each, and measure every message several times. A test compares the bytes with those of prost.
+//! Most transactions are such payments or their refunds. Each is answered, and every node hashes all of them. prost would
+//! make fifteen texts for each, and measure every message several times. It writes everything else, and tests compare the
+//! bytes.
 
 use super::enums::of_credential_kind;
 use super::text::{short_position, short_uuid, short_yuan};
+use super::{answer_to_proto, caller_to_proto, event_to_proto, transaction_to_proto};
 use ledger::command::{Credential, Invoice, Spend};
+use ledger::decision::{LegPaid, LegRefunded};
 use ledger::rules::Settle;
-use ledger::{Answer, Call, Caller, Event, Outcome, Position, Transaction};
+use ledger::{Answer, Call, Caller, Event, Fen, Outcome, Position, RequestId, Transaction};
+use prost::Message;
 use proto::v1 as pb;
 
-/// Appends the encoded `Decision` with its transaction, and returns true. Returns false for everything
-/// that is not an ordinary payment.
-pub fn append_settlement(transaction: &Transaction, answer: &Answer, out: &mut Vec<u8>) -> bool {
-    let Transaction { request, caller: Caller::Institution(caller), not_after: None, signature, call } =
-        transaction
-    else {
-        return false;
-    };
-    let Call::Settle(Settle(spend)) = call else { return false };
+/// Appends the encoded `Decision` with its transaction.
+pub fn append_decision(transaction: &Transaction, answer: &Answer, out: &mut Vec<u8>) {
+    let mut to = Writer(out);
+    to.message(1, |to| caller(to, transaction.caller));
+    to.message(2, |to| append_result(transaction.request, answer, to.0));
+    to.message(3, |to| match payment(transaction) {
+        Some((spend, invoice)) => {
+            to.text(1, short_uuid(transaction.request.0).as_bytes());
+            to.message(2, |to| caller(to, transaction.caller));
+            to.message(25, |to| settle(to, spend, &invoice));
+        }
+        None => to.fields_of(&transaction_to_proto(transaction)),
+    });
+}
+
+/// Appends the encoded `Result` of a decided transaction.
+pub fn append_result(request: RequestId, answer: &Answer, out: &mut Vec<u8>) {
+    let mut to = Writer(out);
     let Answer { position, outcome: Outcome::Done(events), repeated: false, reversed_by: None, first: None } =
         answer
     else {
-        return false;
+        return to.fields_of(&answer_to_proto(request, answer));
     };
-    let [Event::Settled { payment, hold: None, premium: None, own, legs, cash, skipped }] = &events[..]
-    else {
-        return false;
-    };
-    if !signature.is_empty() || !skipped.is_empty() {
-        return false;
+    to.text(1, short_uuid(request.0).as_bytes());
+    to.number(2, pb::Outcome::Done as u64);
+    to.number(4, position.index);
+    to.number(5, position.offset.into());
+    for one in events {
+        to.message(7, |to| event(to, one));
     }
-    let Spend { beneficiary, credential, institution, med_type, amount, .. } = spend;
-    let Credential { kind, holder } = credential;
-    let invoice = spend.invoice.as_deref().copied().unwrap_or_default();
-    let Invoice { reference, bill, total, fund, .. } = invoice;
-    #[allow(clippy::needless_update, reason = "an invoice may get more facts")]
-    if invoice != (Invoice { reference, bill, total, fund, ..Invoice::default() }) {
-        return false;
-    }
-    let Position { index, offset } = *position;
-    let request = short_uuid(request.0);
-    let caller = |to: &mut Writer<'_>| to.text(4, caller.as_str().as_bytes());
-    let mut to = Writer(out);
-    to.message(1, caller);
-    to.message(2, |to| {
-        to.text(1, request.as_bytes());
-        to.number(2, pb::Outcome::Done as u64);
-        to.number(4, index);
-        to.number(5, offset.into());
-        to.message(7, |to| {
+}
+
+fn event(to: &mut Writer<'_>, event: &Event) {
+    match *event {
+        Event::Settled { payment, hold: None, premium: None, own, ref legs, cash, ref skipped }
+            if skipped.is_empty() =>
+        {
             to.message(17, |to| {
-                to.text(1, short_position(payment.0).as_bytes());
-                to.text(2, short_yuan(*own).as_bytes());
-                for leg in legs {
+                to.position(1, payment.0);
+                to.yuan(2, own);
+                for &LegPaid { relation, amount, unused } in legs {
                     to.message(3, |to| {
-                        to.text(1, short_position(leg.relation.0).as_bytes());
-                        to.text(2, short_yuan(leg.amount).as_bytes());
-                        to.text(3, short_yuan(leg.unused).as_bytes());
+                        to.position(1, relation.0);
+                        to.yuan(2, amount);
+                        to.yuan(3, unused);
                     });
                 }
-                to.text(4, short_yuan(*cash).as_bytes());
+                to.yuan(4, cash);
             });
-        });
+        }
+        Event::Refunded { refund, payment, amount, cash, ref legs, own, late } => to.message(18, |to| {
+            to.position(1, payment.0);
+            to.yuan(2, amount);
+            to.yuan(3, cash);
+            for &LegRefunded { relation, amount, to_quota } in legs {
+                to.message(4, |to| {
+                    to.position(1, relation.0);
+                    to.yuan(2, amount);
+                    to.number(3, to_quota.into());
+                });
+            }
+            to.yuan(5, own);
+            to.position(6, refund.0);
+            to.number(7, late.into());
+        }),
+        _ => to.fields_of(&event_to_proto(event)),
+    }
+}
+
+fn caller(to: &mut Writer<'_>, caller: Caller) {
+    match caller {
+        Caller::Institution(institution) => to.text(4, institution.bytes()),
+        _ => to.fields_of(&caller_to_proto(caller)),
+    }
+}
+
+/// The parts of a transaction, if it is an ordinary payment.
+#[allow(clippy::needless_update, reason = "an invoice may get more facts")]
+fn payment(transaction: &Transaction) -> Option<(&Spend, Invoice)> {
+    let Transaction { request: _, caller: _, not_after: None, signature, call: Call::Settle(Settle(spend)) } =
+        transaction
+    else {
+        return None;
+    };
+    let invoice = spend.invoice.as_deref().copied().unwrap_or_default();
+    let Invoice { reference, bill, total, fund, .. } = invoice;
+    let is_known = invoice == Invoice { reference, bill, total, fund, ..Invoice::default() };
+    (signature.is_empty() && is_known).then_some((spend, invoice))
+}
+
+fn settle(to: &mut Writer<'_>, spend: &Spend, invoice: &Invoice) {
+    let Credential { kind, holder } = spend.credential;
+    to.text(1, short_uuid(spend.beneficiary.0).as_bytes());
+    to.text(2, spend.institution.bytes());
+    to.yuan(3, spend.amount);
+    to.key(4, 0);
+    to.varint(spend.use_own_account.into());
+    to.number(5, spend.all_or_nothing.into());
+    to.message(6, |to| {
+        to.number(1, of_credential_kind(kind) as u64);
+        to.text(2, short_uuid(holder.0).as_bytes());
     });
-    to.message(3, |to| {
-        to.text(1, request.as_bytes());
-        to.message(2, caller);
-        to.message(25, |to| {
-            to.text(1, short_uuid(beneficiary.0).as_bytes());
-            to.text(2, institution.as_str().as_bytes());
-            to.text(3, short_yuan(*amount).as_bytes());
-            to.key(4, 0);
-            to.varint(spend.use_own_account.into());
-            to.number(5, spend.all_or_nothing.into());
-            to.message(6, |to| {
-                to.number(1, of_credential_kind(*kind) as u64);
-                to.text(2, short_uuid(holder.0).as_bytes());
-            });
-            to.text(7, med_type.as_str().as_bytes());
-            if let Some(reference) = &reference {
-                to.text(8, reference.as_str().as_bytes());
-            }
-            to.number(9, spend.quota_first.into());
-            if let Some(bill) = &bill {
-                to.text(10, bill.as_str().as_bytes());
-            }
-            for (field, amount) in [(11, total), (12, fund)] {
-                if let Some(amount) = amount {
-                    to.text(field, short_yuan(amount).as_bytes());
-                }
-            }
-        });
-    });
-    true
+    to.text(7, spend.med_type.as_str().as_bytes());
+    if let Some(reference) = &invoice.reference {
+        to.text(8, reference.as_str().as_bytes());
+    }
+    to.number(9, spend.quota_first.into());
+    if let Some(bill) = &invoice.bill {
+        to.text(10, bill.as_str().as_bytes());
+    }
+    for (field, amount) in [(11, invoice.total), (12, invoice.fund)] {
+        if let Some(amount) = amount {
+            to.yuan(field, amount);
+        }
+    }
 }
 
 /// Appends the fields of a message. Values that are the default are left out.
@@ -125,6 +160,18 @@ impl Writer<'_> {
             self.varint(text.len() as u64);
             self.0.extend_from_slice(text);
         }
+    }
+
+    fn yuan(&mut self, field: u64, amount: Fen) {
+        self.text(field, short_yuan(amount).as_bytes());
+    }
+
+    fn position(&mut self, field: u64, position: Position) {
+        self.text(field, short_position(position).as_bytes());
+    }
+
+    fn fields_of(&mut self, message: &impl Message) {
+        message.encode_raw(self.0);
     }
 
     /// Appends a message inside this one. Its length is known at its end, and mostly has one byte.

@@ -180,9 +180,9 @@ fn ordinary(Invoice { reference, bill, total, fund, .. }: Invoice) -> Invoice {
     Invoice { reference, bill, total, fund, ..Invoice::default() }
 }
 
-/// Payments have a writer of their own, whose bytes must be those of prost.
+/// Payments and refunds have a writer of their own, whose bytes must be those of prost.
 #[test]
-fn a_payment_has_the_same_bytes_by_both_ways() {
+fn a_decision_has_the_same_bytes_by_both_ways() {
     proptest!(|(seed in any::<u64>())| {
         let from = &mut Chance::wide(seed);
         let (mut spend, at): (Spend, Position) = Random::random(from);
@@ -190,20 +190,31 @@ fn a_payment_has_the_same_bytes_by_both_ways() {
         let (own, cash) = Random::random(from);
         let (payment, legs, skipped) = (PaymentId(at), Vec::random(from), Vec::new());
         let settled = Event::Settled { payment, hold: None, premium: None, own, legs, cash, skipped };
-        let answer = Answer::new(at, Outcome::Done(vec![settled]));
-        let transaction = Transaction {
+        let paid = Transaction {
             request: text::request_id(REQUEST).expect("well-formed"),
             caller: Caller::Institution(spend.institution),
             not_after: None,
             signature: Vec::new(),
             call: Call::Settle(ledger::rules::Settle(spend)),
         };
-        let mut written = Vec::new();
-        prop_assert!(settlement::append_settlement(&transaction, &answer, &mut written));
-        let message = pb::Decision {
-            transaction: Some(transaction_to_proto(&transaction)),
-            ..decision_to_proto(transaction.caller, transaction.request, &answer)
-        };
-        prop_assert_eq!(written, prost::Message::encode_to_vec(&message));
+        let (caller, (not_after, signature)) = (Random::random(from), Random::random(from));
+        let other = Transaction { caller, not_after, signature, ..paid.clone() };
+        let done = Answer::new(at, Outcome::Done(vec![settled]));
+        let answers = [
+            Answer::new(at, Outcome::Done(super::super::events::random_events(from))),
+            Answer::new(at, Outcome::Refused(Refusal::NotCovered, Some(Hint::AtMost(own)))),
+            Answer { repeated: true, ..done.clone() },
+            Answer { reversed_by: Some(at), ..done.clone() },
+            done,
+        ];
+        for (transaction, answer) in answers.iter().flat_map(|answer| [(&paid, answer), (&other, answer)]) {
+            let mut written = Vec::new();
+            append_decision(transaction, answer, &mut written);
+            let message = pb::Decision {
+                transaction: Some(transaction_to_proto(transaction)),
+                ..decision_to_proto(transaction.caller, transaction.request, answer)
+            };
+            prop_assert_eq!(written, prost::Message::encode_to_vec(&message));
+        }
     });
 }

@@ -9,7 +9,7 @@ use crate::sim::scheduler::rng;
 use futures::StreamExt;
 use node::raft::consensus::Role;
 use node::raft::{NodeId, clocks};
-use proto::v1::ledger_server::Ledger;
+use proto::encoded::ledger_server::Ledger;
 use proto::v1::watch_response::Kind;
 use rand::Rng;
 use rand::seq::IndexedRandom;
