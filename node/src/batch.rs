@@ -9,6 +9,9 @@ use std::fmt;
 use std::ops::{Deref, Range};
 use std::sync::{Arc, OnceLock, Weak};
 
+/// The size of an encoded payment without an invoice, roughly.
+const TRANSACTION_BYTES: usize = 120;
+
 /// The transactions of one log entry. They are encoded once, and decoded at most once per node.
 #[derive(Clone)]
 pub struct Batch(Arc<BatchInner>);
@@ -24,8 +27,13 @@ impl Batch {
     /// Creates a batch with the leader's timestamp.
     pub fn new(stamp: Stamp, transactions: impl Into<SealedTransactions>) -> Batch {
         let content = (stamp, transactions.into());
-        let bytes = Bytes::from(codec::encode(&content));
-        Batch(Arc::new(BatchInner { bytes, decoded: OnceLock::from(content), original: Weak::new() }))
+        let mut bytes = Vec::with_capacity((1 + content.1.transactions.len()) * TRANSACTION_BYTES);
+        codec::encode_into(&content, &mut bytes);
+        Batch(Arc::new(BatchInner {
+            bytes: bytes.into(),
+            decoded: OnceLock::from(content),
+            original: Weak::new(),
+        }))
     }
 
     /// Creates a batch from bytes that were stored or sent.

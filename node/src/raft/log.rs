@@ -298,10 +298,11 @@ pub struct StoredEntry(pub(super) Entry);
 
 impl Encode for StoredEntry {
     fn encode<W: io::Write>(&self, mut to: W) -> io::Result<usize> {
-        let mut bytes = Vec::with_capacity(types::entry_size(&self.0));
-        types::write_entry(&self.0, &mut bytes);
-        to.write_all(&bytes)?;
-        Ok(bytes.len())
+        let mut head = Vec::new();
+        let batch = types::write_head(&self.0, &mut head);
+        to.write_all(&head)?;
+        to.write_all(batch)?;
+        Ok(head.len() + batch.len())
     }
 }
 

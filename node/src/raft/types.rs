@@ -236,6 +236,12 @@ const BATCH_MAX: usize = 64 << 20;
 /// The length is protected, because recovery removes an entry that was cut off at the end. A
 /// flipped bit must not look like such an entry.
 pub(super) fn write_entry(entry: &Entry, out: &mut Vec<u8>) {
+    let batch = write_head(entry, out);
+    out.extend_from_slice(batch);
+}
+
+/// Appends the beginning of a log entry, and returns the rest.
+pub(super) fn write_head<'a>(entry: &'a Entry, out: &mut Vec<u8>) -> &'a [u8] {
     let (kind, batch) = match &entry.payload {
         EntryPayload::Blank => (EntryKind::Blank, None),
         EntryPayload::Normal(batch) => {
@@ -253,9 +259,7 @@ pub(super) fn write_entry(entry: &Entry, out: &mut Vec<u8>) {
     out.extend_from_slice(&(!length).to_le_bytes());
     out.extend_from_slice(&crc32fast::hash(&head).to_le_bytes());
     out.extend_from_slice(&head);
-    if let Some(batch) = batch {
-        out.extend_from_slice(batch);
-    }
+    batch.map_or(&[], |batch| batch)
 }
 
 /// Reads `length` bytes. Memory grows only with the bytes that really arrive, because the length
