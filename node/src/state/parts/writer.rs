@@ -17,6 +17,8 @@ use zstd::bulk::{Compressor, Decompressor};
 const ZSTD: [u8; 4] = [0x28, 0xb5, 0x2f, 0xfd];
 /// Shorter parts are not compressed.
 const PACKED_FROM: usize = 256;
+/// The level of zstd. Level 1 builds a Huffman table for each part: 40 % more time for 2 % fewer bytes.
+const LEVEL: i32 = -1;
 /// A file that has reached this size, or this number of parts, is full.
 const FULL: (u64, usize) = (1 << 30, 500_000);
 
@@ -69,7 +71,7 @@ impl PartWriter {
 
     /// Compresses the parts from here on.
     pub(crate) fn compress(&mut self) -> Result<(), Fault> {
-        self.packer = Some(Compressor::new(1).map_err(|e| Fault::io("start zstd", &self.old.dir, e))?);
+        self.packer = Some(Compressor::new(LEVEL).map_err(|e| Fault::io("start zstd", &self.old.dir, e))?);
         Ok(())
     }
 
