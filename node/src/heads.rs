@@ -21,7 +21,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{sleep, timeout};
 
-/// The pause after a page of the journal, so that many entries are hashed at once.
+/// The pause at the end of the journal, so that many entries are hashed at once.
 const GATHER: Duration = Duration::from_millis(100);
 /// The pause after an error, or if other nodes cannot help yet.
 const RETRY: Duration = Duration::from_secs(5);
@@ -55,6 +55,7 @@ async fn follow(shared: &Arc<Shared>) {
             }
             continue;
         };
+        let from = notary.next();
         let followed = match notary.follow(cluster).await {
             Ok(Some(missing)) => continue_behind(shared, missing).await,
             followed => followed.map(|_| true),
@@ -64,6 +65,8 @@ async fn follow(shared: &Arc<Shared>) {
             notary.close().await;
         }
         match followed {
+            // With a pause after each page, no machine would hash more than 45,000 transactions a second.
+            Ok(true) if (from + 1..=reached).contains(&notary.next()) => {}
             Ok(true) => sleep(GATHER).await,
             Ok(false) | Err(_) => sleep(RETRY).await,
         }
