@@ -65,7 +65,7 @@ async fn follow(shared: &Arc<Shared>) {
             notary.close().await;
         }
         match followed {
-            // With a pause after each page, no machine would hash more than 45,000 transactions a second.
+            // A pause after each page would limit the speed, however many cores are idle.
             Ok(true) if (from + 1..=reached).contains(&notary.next()) => {}
             Ok(true) => sleep(GATHER).await,
             Ok(false) | Err(_) => sleep(RETRY).await,
