@@ -6,6 +6,7 @@ use super::reply::{RpcError, read_reply, unreachable};
 use super::types::{self, Entry, TypeConfig};
 use super::window::Window;
 use bytes::Bytes;
+use futures::future::{BoxFuture, Fuse};
 use futures::stream::BoxStream;
 use futures::{FutureExt, Stream, StreamExt};
 use openraft::LogIdOptionExt;
@@ -14,6 +15,8 @@ use proto::v1::{AppendStreamRequest, AppendStreamResponse, PeerHeader};
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::sync::mpsc;
+use tokio_stream::wrappers::UnboundedReceiverStream;
 use tonic::Streaming;
 
 /// The longest time that a message with only a commit index waits for the next entry, which has the
@@ -123,16 +126,45 @@ fn fitting(entries: &[Entry], most: usize) -> usize {
     sizes.take_while(|bytes| *bytes <= most).count().max(1).min(entries.len())
 }
 
-/// Decodes the responses on an append stream of this term.
+/// Passes the messages of a stream to its connection.
+///
+/// The connection must not own them. If it is stuck, it takes none, and so none is ever late. It would also keep openraft's
+/// requests after the stream has ended, and they hold a lock without which openraft begins no other stream.
+pub(super) struct Sending(Fuse<BoxFuture<'static, ()>>);
+
+impl Sending {
+    /// Also returns the body for the connection. The window limits the messages that wait there.
+    pub(super) fn of(
+        messages: impl Stream<Item = AppendStreamRequest> + Send + 'static,
+    ) -> (Sending, UnboundedReceiverStream<AppendStreamRequest>) {
+        let (sender, body) = mpsc::unbounded_channel();
+        // If the connection has dropped the body, the answers say why, or are late.
+        let send = move |message| std::future::ready(_ = sender.send(message));
+        (Sending(messages.for_each(send).boxed().fuse()), body.into())
+    }
+
+    /// Sends until something else is done.
+    pub(super) async fn during<T>(&mut self, other: impl Future<Output = T>) -> T {
+        let mut other = std::pin::pin!(other);
+        tokio::select! {
+            biased;
+            () = &mut self.0 => other.await,
+            done = &mut other => done,
+        }
+    }
+}
+
+/// Decodes the responses on an append stream of this term. Messages are sent while somebody waits for a response.
 pub(super) fn replies(
+    sending: Sending,
     answers: Streaming<AppendStreamResponse>,
     window: Arc<Window>,
     term: u64,
 ) -> impl Stream<Item = Result<AppendResponseBody, RpcError>> + Send {
-    futures::stream::unfold(Some((answers, window)), move |open| next_reply(open, term))
+    futures::stream::unfold(Some((sending, answers, window)), move |open| next_reply(open, term))
 }
 
-type Replies = (Streaming<AppendStreamResponse>, Arc<Window>);
+type Replies = (Sending, Streaming<AppendStreamResponse>, Arc<Window>);
 
 /// Returns the next response on an append stream. If a message has none in time, the stream ends. Without an open
 /// request, silence is normal.
@@ -140,16 +172,18 @@ async fn next_reply(
     open: Option<Replies>,
     term: u64,
 ) -> Option<(Result<AppendResponseBody, RpcError>, Option<Replies>)> {
-    let (mut answers, window) = open?;
-    let answer = tokio::select! {
-        biased;
-        answer = answers.message() => answer.map_err(|status| unreachable(&status)),
-        elapsed = window.too_late() => Err(unreachable(&elapsed)),
-    };
-    let reply = answer.transpose()?.and_then(|answer| {
+    let (mut sending, mut answers, window) = open?;
+    let answer = sending.during(async {
+        tokio::select! {
+            biased;
+            answer = answers.message() => answer.map_err(|status| unreachable(&status)),
+            elapsed = window.too_late() => Err(unreachable(&elapsed)),
+        }
+    });
+    let reply = answer.await.transpose()?.and_then(|answer| {
         window.answered();
         read_reply(&answer.body, term)
     });
-    let open = reply.is_ok().then_some((answers, window));
+    let open = reply.is_ok().then_some((sending, answers, window));
     Some((reply, open))
 }

@@ -5,7 +5,7 @@
 //! behind entries. Of a snapshot, the list of its pages is sent in pieces, or all of it to a node with an older program. If a transfer breaks off, the next one continues it.
 
 use super::delivery::Parcel;
-use super::entry_stream::{replies, requests};
+use super::entry_stream::{Sending, replies, requests};
 use super::log::LogStore;
 use super::message::write_append;
 use super::message::{AppendResponseBody, TransferLeaderBody, VoteRequestBody, VoteResponseBody};
@@ -276,8 +276,9 @@ impl RaftNetworkV2<TypeConfig> for PeerNetwork {
             };
             let vote = first.vote;
             let requests = requests(first, input, self.header(), self.log.clone(), self.window.clone());
-            let answers = ask(OPEN_TIMEOUT, client.append_stream(requests)).await?;
-            let replies = replies(answers, self.window.clone(), vote.leader_id.term);
+            let (mut sending, body) = Sending::of(requests);
+            let answers = sending.during(ask(OPEN_TIMEOUT, client.append_stream(body))).await?;
+            let replies = replies(sending, answers, self.window.clone(), vote.leader_id.term);
             let replies: BoxStream<'_, _> = Box::pin(replies.map(move |reply| {
                 let reply = reply?;
                 self.acknowledged(&reply, &vote);
@@ -369,21 +370,63 @@ mod tests {
         }
     }
 
+    /// A connection that opens streams, and then neither reads nor drops them. It does so after its flow control was
+    /// damaged.
+    #[derive(Default)]
+    struct Stuck(Mutex<Vec<GrpcRequest>>);
+
+    impl Transport for Stuck {
+        fn send(
+            &self,
+            _: NodeId,
+            _: &str,
+            _: TrafficClass,
+            request: GrpcRequest,
+        ) -> BoxFuture<'static, GrpcResult> {
+            self.0.lock().push(request);
+            let nothing = futures::stream::pending::<Result<http_body::Frame<Bytes>, Status>>();
+            let body = tonic::body::Body::new(http_body_util::StreamBody::new(nothing));
+            Box::pin(std::future::ready(Ok(tonic::codegen::http::Response::new(body))))
+        }
+    }
+
+    async fn link(folder: &std::path::Path, transport: Arc<dyn Transport>) -> PeerNetwork {
+        let settings = LogSettings { cache_bytes: 1 << 20, chunk_bytes: 1 << 20 };
+        let log = LogStore::open(folder, 1, settings).expect("a log");
+        let pool = Arc::new(ConnectionPool::new(1, [0; 16], None).with_transport(transport));
+        let member = Member { peer: "2".into(), ..Member::default() };
+        NetworkFactory::new(pool, log).new_client(2, &member).await
+    }
+
+    fn request() -> AppendEntriesRequest<TypeConfig> {
+        let vote = VoteBytes { term: 1, node: 1, committed: true }.into();
+        AppendEntriesRequest { vote, prev_log_id: None, leader_commit: None, entries: Vec::new() }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_stream_that_nobody_reads_ends_and_leaves_openrafts_lock() {
+        let (folder, stuck) = (tempfile::tempdir().expect("a folder"), Arc::new(Stuck::default()));
+        let mut link = link(folder.path(), stuck.clone()).await;
+        // openraft holds a lock while it waits for the next entry, and needs it for the next stream.
+        let lock = Arc::new(tokio::sync::Mutex::new(()));
+        let held = lock.clone().lock_owned().await;
+        let waiting = futures::stream::pending().inspect(move |_| _ = &held);
+        let entries = futures::stream::iter([request()]).chain(waiting);
+        let entries =
+            futures::stream::unfold(entries, async |mut entries| Some((entries.next().await?, entries)));
+        let option = RPCOption::new(Duration::from_secs(1));
+        let mut replies = link.stream_append(entries.boxed(), option).await.expect("a stream");
+        let reply = tokio::time::timeout(Duration::from_secs(60), replies.next()).await;
+        assert!(matches!(reply, Ok(Some(Err(_)))), "the stream goes on without an answer");
+        drop(replies);
+        assert_eq!(stuck.0.lock().len(), 1);
+        assert!(lock.try_lock().is_ok(), "no other stream can begin");
+    }
+
     #[tokio::test]
     async fn heartbeats_do_not_wait_behind_entries() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let settings = LogSettings { cache_bytes: 1 << 20, chunk_bytes: 1 << 20 };
-        let log = LogStore::open(folder.path(), 1, settings).expect("a log");
-        let nowhere = Arc::new(Nowhere::default());
-        let pool = Arc::new(ConnectionPool::new(1, [0; 16], None).with_transport(nowhere.clone()));
-        let member = Member { peer: "2".into(), ..Member::default() };
-        let mut link = NetworkFactory::new(pool, log).new_client(2, &member).await;
-        let request = || AppendEntriesRequest {
-            vote: VoteBytes { term: 1, node: 1, committed: true }.into(),
-            prev_log_id: None,
-            leader_commit: None,
-            entries: Vec::new(),
-        };
+        let (folder, nowhere) = (tempfile::tempdir().expect("a folder"), Arc::new(Nowhere::default()));
+        let mut link = link(folder.path(), nowhere.clone()).await;
         // openraft's heartbeats and replication use these kinds of streams.
         let heartbeat = Box::pin(futures::stream::once(async move { request() }));
         let unfolded = futures::stream::unfold((), move |()| async move { Some((request(), ())) });
