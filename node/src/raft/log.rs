@@ -3,6 +3,7 @@
 //! An append is acknowledged only after fdatasync, and each one has its own. If a sync fails, the node stops. It must
 //! not try again, because nobody knows what the disk did with the unsynced pages.
 
+use super::log_pages::LogPages;
 use super::promises::Promise;
 use super::types::{self, Entry, NodeId, RaftLogId, TypeConfig, Vote, VoteBytes};
 use super::vote::VoteCopy;
@@ -56,6 +57,7 @@ pub struct LogStore {
     pub(super) vote: VoteCopy,
     /// The times until new entries were durable.
     pub(super) sync_times: Histogram,
+    pages: Arc<LogPages>,
     /// The fault with which this log has stopped the node.
     fault: Arc<Mutex<Option<Fault>>>,
 }
@@ -108,7 +110,7 @@ impl LogStore {
         let vote = VoteCopy::next_to(dir);
         vote.compare(dir, log.log_state().vote().map(|vote| vote.0))?;
         let (log, folder, sync_times) = (Arc::new(RwLock::new(log)), Arc::from(dir), histogram());
-        Ok(LogStore { log, folder, vote, sync_times, fault: Arc::default() })
+        Ok(LogStore { log, folder, vote, sync_times, pages: Arc::default(), fault: Arc::default() })
     }
 
     /// The fault with which this log has stopped the node, if any.
@@ -414,12 +416,16 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         I::IntoIter: OptionalSend,
     {
         let mut log = self.log.write();
-        let entries = entries.into_iter().map(|entry| with_batch(entry, Batch::lean));
+        let mut bytes = 0;
+        let entries = entries.into_iter().inspect(|entry| bytes += types::entry_size(entry));
+        let entries = entries.map(|entry| with_batch(entry, Batch::lean));
         log.append(entries.map(|entry| (StoredLogId(types::mark(&entry.log_id())), StoredEntry(entry))))?;
         let (sync_times, begun) = (self.sync_times.clone(), Instant::now());
+        let (pages, folder) = (self.pages.clone(), self.folder.clone());
         let on_flushed = move |result| {
             sync_times.observe(begun.elapsed().as_secs_f64());
             done.io_completed(result);
+            pages.synced(bytes, &folder);
         };
         self.flush(log, Box::new(on_flushed))
     }

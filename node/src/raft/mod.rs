@@ -48,6 +48,7 @@ mod entry_stream;
 mod fuzz;
 pub mod log;
 mod log_filter;
+mod log_pages;
 mod members;
 mod message;
 pub mod network;

@@ -1,0 +1,71 @@
+//! Tells the operating system that the log's files need not stay in memory.
+//!
+//! The log has its own cache for recent entries, and older ones are rarely read. Their pages would push out those of the
+//! records, and each write would need a page that was not used for long.
+
+use rustix::fs::{Advice, fadvise};
+use std::fs::File;
+use std::io;
+use std::num::NonZero;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+/// The bytes that are written between two such notices.
+const EVERY: usize = 4 << 20;
+/// The end of a file stays, because the next write would have to read its page again.
+const KEPT: u64 = 256 << 10;
+
+/// The bytes that were written since the last notice.
+#[derive(Debug, Default)]
+pub(super) struct LogPages(AtomicUsize);
+
+impl LogPages {
+    /// Counts bytes that have become durable in this folder.
+    pub(super) fn synced(&self, bytes: usize, folder: &Path) {
+        if self.0.fetch_add(bytes, Ordering::Relaxed) + bytes >= EVERY {
+            self.0.store(0, Ordering::Relaxed);
+            // It is only advice.
+            release(folder).ok();
+        }
+    }
+}
+
+fn release(folder: &Path) -> io::Result<()> {
+    for (path, length) in written(folder)? {
+        fadvise(File::open(path)?, 0, Some(length), Advice::DontNeed)?;
+    }
+    Ok(())
+}
+
+/// The last two files, each with the length that no write will touch.
+fn written(folder: &Path) -> io::Result<Vec<(PathBuf, NonZero<u64>)>> {
+    let paths = std::fs::read_dir(folder)?.filter_map(|file| Some(file.ok()?.path()));
+    let mut paths: Vec<PathBuf> =
+        paths.filter(|path| path.extension().is_some_and(|it| it == "wal")).collect();
+    paths.sort_unstable();
+    let files = paths.into_iter().rev().zip([KEPT, 0]).filter_map(|(path, kept)| {
+        let length = NonZero::new(path.metadata().ok()?.len().saturating_sub(kept))?;
+        Some((path, length))
+    });
+    Ok(files.collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::log::{LogSettings, LogStore};
+    use super::*;
+
+    #[test]
+    fn the_end_of_the_log_stays_in_memory() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let folder = folder.path().join("log");
+        drop(LogStore::open(&folder, 1, LogSettings::default()).expect("a log"));
+        let lengths = || written(&folder).expect("a list").into_iter().map(|(_, length)| length.get());
+        assert_eq!(lengths().count(), 0, "the only file is short");
+        let next = File::create(folder.join("r-00_000_000_000_000_001_000.wal")).expect("a file");
+        next.set_len(KEPT + 7).expect("a length");
+        let lengths: Vec<u64> = lengths().collect();
+        assert!(matches!(lengths[..], [7, 1..KEPT]), "{lengths:?}: the log's own file is whole");
+        release(&folder).expect("advice");
+    }
+}
