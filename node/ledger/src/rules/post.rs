@@ -58,10 +58,10 @@ fn owe(state: &mut State, province: Province, before: i128, after: i128) {
         return;
     }
     let key = (state.month, province);
-    let owed = state.usages.get(key).copied().unwrap_or(Sum::ZERO).and(after).less(before);
-    match owed == Sum::ZERO {
-        true => state.usages.remove(key),
-        false => state.usages.set(key, owed),
+    let owed = state.usages.at(key);
+    *owed = owed.and(after).less(before);
+    if *owed == Sum::ZERO {
+        state.usages.remove(key);
     }
 }
 

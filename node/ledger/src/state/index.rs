@@ -1,6 +1,7 @@
 //! Finds records in memory by a hash of their keys.
 
-use super::EVICTIONS;
+use super::{EVICTIONS, Key};
+use crate::id::RequestId;
 use alloc::vec::Vec;
 use core::hash::{BuildHasher, Hash};
 use hashbrown::{DefaultHashBuilder, HashTable};
@@ -15,10 +16,30 @@ pub(crate) type Few<T> = SmallVec<[T; FEW]>;
 /// Shards of an index. Each grows alone, so no entry has to wait while millions of places are
 /// moved.
 const SHARDS: usize = 64;
+/// Shards of the index of request ids, and the milliseconds whose ids share one.
+const SHARDS_BY_TIME: (usize, u64) = (256, 128);
+
+/// A key of an index.
+pub(super) trait Sharded: Hash {
+    /// The number that chooses its shard.
+    fn shard(&self, hash: u64) -> u64 {
+        hash
+    }
+}
+
+impl<K: Key> Sharded for K {}
+
+/// Nearly all ids that are looked up are new. By their time, they meet in one shard, which stays in the processor's cache.
+impl Sharded for RequestId {
+    fn shard(&self, _: u64) -> u64 {
+        self.time_ms() / SHARDS_BY_TIME.1
+    }
+}
 
 /// The places of records, by a hash of their keys.
 #[derive(Clone, Debug)]
 pub(super) struct Index {
+    /// Their number is a power of two.
     shards: Vec<HashTable<Entry>>,
     hasher: DefaultHashBuilder,
     len: usize,
@@ -62,32 +83,37 @@ impl Entry {
 
 impl Default for Index {
     fn default() -> Index {
-        Index {
-            shards: (0..SHARDS).map(|_| HashTable::new()).collect(),
-            hasher: DefaultHashBuilder::default(),
-            len: 0,
-            hand: 0,
-        }
+        Index::of(SHARDS)
     }
 }
 
 impl Index {
+    fn of(shards: usize) -> Index {
+        let shards = (0..shards).map(|_| HashTable::new()).collect();
+        Index { shards, hasher: DefaultHashBuilder::default(), len: 0, hand: 0 }
+    }
+
+    /// An index for request ids.
+    pub(super) fn by_time() -> Index {
+        Index::of(SHARDS_BY_TIME.0)
+    }
+
     /// The shard of a key, and an entry for this place.
-    fn entry(&self, key: impl Hash, place: usize) -> (usize, Entry) {
-        let hash = self.hasher.hash_one(key);
+    fn entry(&self, key: impl Sharded, place: usize) -> (usize, Entry) {
+        let hash = self.hasher.hash_one(&key);
         let half = ((hash >> 32) as u32).to_le_bytes();
-        (hash as usize % SHARDS, Entry { hash: half, place: Place::new(place) })
+        (key.shard(hash) as usize & (self.shards.len() - 1), Entry { hash: half, place: Place::new(place) })
     }
 
     /// The place of this key. `is_it` tells if the record at a place has the key.
-    pub(super) fn find(&self, key: impl Hash, is_it: impl Fn(usize) -> bool) -> Option<usize> {
+    pub(super) fn find(&self, key: impl Sharded, is_it: impl Fn(usize) -> bool) -> Option<usize> {
         let (shard, entry) = self.entry(key, 0);
         let is_it = |found: &Entry| found.hash == entry.hash && is_it(found.place.get());
         self.shards[shard].find(entry.spread(), is_it).map(|found| found.place.get())
     }
 
     /// The places that have the hashes of these keys. The hashes come first, so that nothing stands between the reads.
-    pub(super) fn guess(&self, keys: impl Iterator<Item = impl Hash>) -> Few<Option<usize>> {
+    pub(super) fn guess(&self, keys: impl Iterator<Item = impl Sharded>) -> Few<Option<usize>> {
         let entries: Few<(usize, Entry)> = keys.map(|key| self.entry(key, 0)).collect();
         let find = |(shard, entry): &(usize, Entry)| {
             let found = self.shards[*shard].find(entry.spread(), |found| found.hash == entry.hash);
@@ -97,14 +123,14 @@ impl Index {
     }
 
     /// Adds a place. Its key must be new.
-    pub(super) fn insert(&mut self, key: impl Hash, place: usize) {
+    pub(super) fn insert(&mut self, key: impl Sharded, place: usize) {
         let (shard, entry) = self.entry(key, place);
         self.shards[shard].insert_unique(entry.spread(), entry, Entry::spread);
         self.len += 1;
     }
 
     /// Removes the place of a key.
-    pub(super) fn remove(&mut self, key: impl Hash, place: usize) {
+    pub(super) fn remove(&mut self, key: impl Sharded, place: usize) {
         let (shard, entry) = self.entry(key, place);
         let found = self.shards[shard].find_entry(entry.spread(), |found| found.place.get() == place);
         found.expect("every new record is in the index").remove();
@@ -115,10 +141,11 @@ impl Index {
     /// Removes places that this function does not want to keep. Looks at all in [`EVICTIONS`] calls.
     pub(super) fn retain(&mut self, is_kept: impl Fn(usize) -> bool) {
         self.hand = (self.hand + 1) % EVICTIONS;
-        if !self.hand.is_multiple_of(EVICTIONS / SHARDS) {
+        let calls = EVICTIONS / self.shards.len();
+        if !self.hand.is_multiple_of(calls) {
             return;
         }
-        let shard = &mut self.shards[self.hand / (EVICTIONS / SHARDS)];
+        let shard = &mut self.shards[self.hand / calls];
         let before = shard.len();
         shard.retain(|entry| is_kept(entry.place.get()));
         self.len -= before - shard.len();
@@ -126,7 +153,7 @@ impl Index {
     }
 
     fn shrink(shard: &mut HashTable<Entry>) {
-        if shard.capacity() > 1_024 && shard.len() < shard.capacity() / 8 {
+        if shard.capacity() > 256 && shard.len() < shard.capacity() / 8 {
             shard.shrink_to(2 * shard.len(), Entry::spread);
         }
     }

@@ -86,7 +86,7 @@ type Answered = (Identity, RequestRecord);
 type Put = (u32, Option<Answered>);
 
 /// Answers by request id and caller.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 pub struct Requests {
     /// The places in `answers`.
     index: Index,
@@ -100,6 +100,13 @@ pub struct Requests {
     /// For a forecast: the number of places before it, and the old answers in the places that
     /// it has changed.
     before: Option<(usize, Vec<Put>)>,
+}
+
+impl Default for Requests {
+    fn default() -> Requests {
+        let (answers, free, by_second) = Default::default();
+        Requests { index: Index::by_time(), answers, free, by_second, before: None }
+    }
 }
 
 /// Places of the requests of one second.
@@ -117,7 +124,7 @@ fn at(answers: &Chunks<Option<Answered>>, place: u32) -> &Answered {
 impl Requests {
     fn find(&self, identity: Identity) -> Option<u32> {
         let is_it = |place: usize| at(&self.answers, place as u32).0 == identity;
-        self.index.find(identity.0, is_it).map(|place| place as u32) // `vacant` limits the number of places
+        self.index.find(identity.0, is_it).map(|place| place as u32) // `add` limits the number of places
     }
 
     /// Adds an answer to the index and to its second.
@@ -139,15 +146,10 @@ impl Requests {
         }
     }
 
-    /// The first empty place.
-    fn vacant(&mut self) -> u32 {
-        while let Some(Reverse(place)) = self.free.pop() {
-            if (place as usize) < self.answers.len() && self.answers[place as usize].is_none() {
-                return place;
-            }
-        }
-        self.answers.push(None);
-        u32::try_from(self.answers.len() - 1).expect("there is room for four billion answers")
+    /// The first empty place, if there is one.
+    fn vacant(&mut self) -> Option<u32> {
+        let mut free = core::iter::from_fn(|| self.free.pop()).map(|Reverse(place)| place);
+        free.find(|place| (*place as usize) < self.answers.len() && self.answers[*place as usize].is_none())
     }
 
     /// Puts an answer into a place, or empties it.
@@ -195,8 +197,15 @@ impl Requests {
     /// Remembers the answer to a new request.
     pub(crate) fn add(&mut self, identity: Identity, record: RequestRecord) {
         debug_assert!(self.find(identity).is_none());
-        let place = self.vacant();
-        self.put(place, Some((identity, record)));
+        if let Some(place) = self.vacant() {
+            return self.put(place, Some((identity, record)));
+        }
+        let place = u32::try_from(self.answers.len()).expect("there is room for four billion answers");
+        self.answers.push(Some((identity, record)));
+        self.enter(identity, place);
+        if let Some((_, before)) = &mut self.before {
+            before.push((place, None));
+        }
     }
 
     /// Forgets an answer.
@@ -304,7 +313,7 @@ impl Requests {
         let loaded = self.answers.load(name, value)?;
         for place in known..self.answers.len() {
             let identity = self.answers[place].as_ref().map(|(identity, _)| *identity);
-            let place = place as u32; // `vacant` limits the number of places
+            let place = place as u32; // `add` limits the number of places
             match identity {
                 Some(identity) => self.enter(identity, place),
                 None => self.free.push(Reverse(place)),
