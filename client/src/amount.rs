@@ -1,7 +1,7 @@
 //! Amounts of money.
 
 use rust_decimal::Decimal;
-use std::fmt;
+use std::fmt::{self, Write};
 use std::str::FromStr;
 
 /// An amount in yuan. It is stored in whole fen and written with two decimals ("98.60").
@@ -47,7 +47,12 @@ impl fmt::Display for Yuan {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (whole, decimals) = (self.0 / 100, self.0 % 100);
         match (f.width(), f.precision()) {
-            (None, None) => write!(f, "{whole}.{decimals:02}"),
+            // Every payment has an amount, and this is faster than `write!`.
+            (None, None) => {
+                f.write_str(itoa::Buffer::new().format(whole))?;
+                f.write_char('.')?;
+                f.write_str(&itoa::Buffer::new().format(100 + decimals)[1..])
+            }
             _ => f.pad(&format!("{whole}.{decimals:02}")),
         }
     }

@@ -6,7 +6,7 @@
 
 mod traffic;
 
-pub use traffic::{Habits, Kind, Mix, Paid, Traffic};
+pub use traffic::{Creation, Habits, Kind, Mix, Paid, Traffic};
 
 use client::v1::set_quota::Expiry;
 use client::v1::{self, transaction::Call};
@@ -20,7 +20,8 @@ pub type Ask = (Caller, Call);
 
 /// The transaction of a request, with an id of the SDK.
 pub fn transaction(ask: Ask) -> v1::Transaction {
-    with_id(ask, RequestId::fresh().to_string())
+    let mut text = uuid::Uuid::encode_buffer();
+    with_id(ask, RequestId::fresh().uuid().hyphenated().encode_lower(&mut text).to_owned())
 }
 
 /// The transaction of a request, with an id that follows from a time and a number.

@@ -70,6 +70,32 @@ pub struct Paid {
     left: u64,
 }
 
+/// The thing that a request creates if it is done, as far as later requests need it.
+#[derive(Clone, Debug)]
+pub enum Creation {
+    Payment { by: Caller, fen: u64 },
+    Hold { institution: String },
+    Offer { relation: String },
+    Relation { donor: String, beneficiary: String },
+    Nothing,
+}
+
+impl Creation {
+    pub fn of(call: Option<Call>) -> Creation {
+        let paid = |by, amount: &str| Creation::Payment { by, fen: amount.parse().map_or(0, Yuan::fen) };
+        match call {
+            Some(Call::Settle(it)) => paid(Caller::Institution(it.institution), &it.amount),
+            Some(Call::PayPremium(it)) => paid(Caller::Person(it.beneficiary), &it.amount),
+            Some(Call::AuthoriseSpend(it)) => Creation::Hold { institution: it.institution },
+            Some(Call::SetQuota(it)) => Creation::Offer { relation: it.relation },
+            Some(Call::ProposeRelation(it)) => {
+                Creation::Relation { donor: it.donor, beneficiary: it.beneficiary }
+            }
+            _ => Creation::Nothing,
+        }
+    }
+}
+
 /// Payments that are remembered for refunds.
 const PAID_MAX: usize = 1_000;
 /// New relations, holds and offers that are remembered.
@@ -208,31 +234,32 @@ impl Traffic {
 
     /// Remembers what a request has created. Its id is the place of the request in the log.
     pub fn done(&mut self, transaction: &v1::Transaction, index: u64, place: u32) {
-        let id = format!("{index}-{place}");
-        match &transaction.call {
-            Some(Call::Settle(paid)) => self.paid(id, Caller::institution(&paid.institution), &paid.amount),
-            Some(Call::PayPremium(paid)) => self.paid(id, Caller::person(&paid.beneficiary), &paid.amount),
-            Some(Call::AuthoriseSpend(spend)) => keep(&mut self.holds, (id, spend.institution.clone())),
-            Some(Call::SetQuota(set)) => keep(&mut self.offers, (id, set.relation.clone())),
-            Some(Call::ProposeRelation(v1::ProposeRelation { donor, beneficiary, .. })) => {
+        self.created(Creation::of(transaction.call.clone()), index, place);
+    }
+
+    /// The same for a caller that has not kept the transaction.
+    pub fn created(&mut self, creation: Creation, index: u64, place: u32) {
+        let id = [itoa::Buffer::new().format(index), "-", itoa::Buffer::new().format(place)].concat();
+        match creation {
+            Creation::Payment { by, fen } => self.paid(Paid { payment: id, by, fen, left: fen }),
+            Creation::Hold { institution } => keep(&mut self.holds, (id, institution)),
+            Creation::Offer { relation } => keep(&mut self.offers, (id, relation)),
+            Creation::Relation { donor, beneficiary } => {
                 let mut theirs =
-                    Arc::make_mut(&mut self.families).iter_mut().filter(|one| one.donor == *donor);
+                    Arc::make_mut(&mut self.families).iter_mut().filter(|one| one.donor == donor);
                 let Some(family) = theirs.next() else { return };
-                if family.beneficiary == *beneficiary {
+                if family.beneficiary == beneficiary {
                     family.relation = id;
                 } else {
-                    let stranger =
-                        Family { beneficiary: beneficiary.clone(), relation: id, ..family.clone() };
+                    let stranger = Family { beneficiary, relation: id, ..family.clone() };
                     keep(&mut self.new, stranger);
                 }
             }
-            _ => {}
+            Creation::Nothing => {}
         }
     }
 
-    fn paid(&mut self, payment: String, by: Caller, amount: &str) {
-        let fen = amount.parse().map_or(0, Yuan::fen);
-        let paid = Paid { payment, by, fen, left: fen };
+    fn paid(&mut self, paid: Paid) {
         match self.payments.len() < PAID_MAX {
             true => self.payments.push(paid),
             false => self.payments[self.rng.random_range(0..PAID_MAX)] = paid,

@@ -5,7 +5,7 @@ use super::schedule::Schedule;
 use crate::cli_error::CliError;
 use client::v1::Transaction;
 use client::{Client, Error, Outcome, Prepared, Submitter};
-use country::{Family, Habits, Traffic};
+use country::{Creation, Family, Habits, Traffic};
 use hdrhistogram::Histogram;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -208,19 +208,22 @@ impl Caller {
                 Mode::Unary | Mode::Batch => self.client.submit(&prepared).await,
             };
             self.answered(asked);
-            self.heard(&transaction, answer);
+            self.heard(Creation::of(transaction.call), answer);
         }
         (self.counts, self.latencies)
     }
 
     async fn batches(mut self, size: usize) -> (Counts, Vec<u32>) {
         while let Some(due) = self.turn().await {
-            let (transactions, batch): (Vec<_>, Vec<_>) = (0..size).map(|_| self.ask()).unzip();
+            // A thousand whole transactions would not fit into the processor's cache.
+            let asks = (0..size).map(|_| self.ask());
+            let (creations, batch): (Vec<_>, Vec<_>) =
+                asks.map(|(transaction, prepared)| (Creation::of(transaction.call), prepared)).unzip();
             let asked = due.unwrap_or_else(Instant::now);
             let answers = self.client.submit_batch(&batch).await;
             self.answered(asked);
-            for (transaction, answer) in transactions.iter().zip(answers) {
-                self.heard(transaction, answer);
+            for (creation, answer) in creations.into_iter().zip(answers) {
+                self.heard(creation, answer);
             }
         }
         (self.counts, self.latencies)
@@ -237,13 +240,13 @@ impl Caller {
         }
     }
 
-    fn heard(&mut self, transaction: &Transaction, answer: Result<Outcome, Error>) {
+    fn heard(&mut self, creation: Creation, answer: Result<Outcome, Error>) {
         let measuring = self.phase() == MEASURE;
         let counts = &mut self.counts;
         match answer {
             Ok(Outcome::Done(receipt)) => {
                 counts.done += u64::from(measuring);
-                self.traffic.done(transaction, receipt.index, receipt.place);
+                self.traffic.created(creation, receipt.index, receipt.place);
             }
             Ok(Outcome::Refused(refused)) if measuring => {
                 *counts.refused.entry(refused.reason.as_str_name()).or_default() += 1;
