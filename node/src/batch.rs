@@ -177,7 +177,7 @@ mod tests {
 
     #[test]
     fn callers_get_their_own_answers_without_a_copy() {
-        let answer = |offset| Answer::new(Position { index: 7, offset }, Outcome::Done(Vec::new()));
+        let answer = |offset| Answer::new(Position { index: 7, offset }, Outcome::Done(Default::default()));
         let all = Answers::from((0..5).map(answer).collect::<Vec<_>>());
         let mut rest = all.clone();
         let parts = [2, 0, 3, 1].map(|count| rest.split_to(count));

@@ -17,7 +17,9 @@ use client::trust::{Holder, Keyring, Purpose};
 use ledger::{Answer, Call, Caller, Outcome, Stamp, Transaction};
 use prost::Message;
 use proto::v1 as pb;
-use serde::{Deserialize, Serialize};
+use serde::de::{SeqAccess, Visitor};
+use serde::{Deserialize, Deserializer, Serialize};
+use std::fmt;
 use std::time::{Duration, SystemTime};
 
 /// The most bytes of a signature with its certificates.
@@ -40,9 +42,33 @@ pub struct Seal {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SealedTransactions {
     /// The transactions.
+    #[serde(deserialize_with = "transactions")]
     pub transactions: Vec<Transaction>,
     /// The seals. Messages without a seal have none.
     pub seals: Vec<Seal>,
+}
+
+/// Decodes the transactions of an entry. serde has room for a megabyte at first, so it would copy those of a full one.
+fn transactions<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<Transaction>, D::Error> {
+    struct All;
+
+    impl<'de> Visitor<'de> for All {
+        type Value = Vec<Transaction>;
+
+        fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+            f.write_str("transactions")
+        }
+
+        fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<Vec<Transaction>, A::Error> {
+            let mut all = Vec::with_capacity(items.size_hint().unwrap_or(0).min(proto::counted::BATCH_MAX));
+            while let Some(transaction) = items.next_element()? {
+                all.push(transaction);
+            }
+            Ok(all)
+        }
+    }
+
+    from.deserialize_seq(All)
 }
 
 impl From<Vec<Transaction>> for SealedTransactions {

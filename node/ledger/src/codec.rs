@@ -12,8 +12,10 @@ mod tests;
 use alloc::vec::Vec;
 use bincode::config::{Configuration, Fixint, Limit, LittleEndian};
 use core::fmt;
+use core::marker::PhantomData;
 use grown::Input;
-use serde::{Deserialize, Deserializer, Serialize, de::DeserializeOwned};
+use serde::de::{DeserializeOwned, SeqAccess, Visitor};
+use serde::{Deserialize, Deserializer, Serialize};
 
 /// The version byte of stored values. A number is never reused for another layout.
 pub const VERSION: u8 = 4;
@@ -115,10 +117,27 @@ pub(crate) mod raw {
 
 /// Decodes a list that is not a `Vec`. Its own decoder would allocate memory for as many items as
 /// the bytes claim.
-pub(crate) fn list<'de, L: FromIterator<T>, T: Deserialize<'de>, D: Deserializer<'de>>(
+pub(crate) fn list<'de, L: Default + Extend<T>, T: Deserialize<'de>, D: Deserializer<'de>>(
     from: D,
 ) -> Result<L, D::Error> {
-    Ok(Vec::deserialize(from)?.into_iter().collect())
+    struct Items<L, T>(L, PhantomData<T>);
+
+    impl<'de, L: Extend<T>, T: Deserialize<'de>> Visitor<'de> for Items<L, T> {
+        type Value = L;
+
+        fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+            f.write_str("a list")
+        }
+
+        fn visit_seq<A: SeqAccess<'de>>(mut self, mut items: A) -> Result<L, A::Error> {
+            while let Some(item) = items.next_element()? {
+                self.0.extend([item]);
+            }
+            Ok(self.0)
+        }
+    }
+
+    from.deserialize_seq(Items(L::default(), PhantomData))
 }
 
 /// Stores a field that a struct got after a release, at its end:
@@ -192,6 +211,12 @@ pub fn encode<T: Serialize>(value: &T) -> Vec<u8> {
 /// Appends a value behind the version byte. A large one is not copied if there is room for it.
 pub fn encode_into<T: Serialize>(value: &T, out: &mut Vec<u8>) {
     append_all(core::iter::once(value), out);
+}
+
+/// Appends many bytes behind a few. glibc copies more than 2 KiB with an instruction that is 25 times slower on AMD's
+/// processors if source and destination lie nearly alike in their pages.
+pub fn copy_into(bytes: &[u8], out: &mut Vec<u8>) {
+    bytes.chunks(2 << 10).for_each(|piece| out.extend_from_slice(piece));
 }
 
 /// Decodes a value from exactly these bytes, with the version byte first.

@@ -47,11 +47,10 @@ pub(crate) use reverse::ANY_BODY;
 pub use tick::tick_due;
 
 use crate::command::Caller;
-use crate::decision::{Event, Refusal};
+use crate::decision::{Event, Events, Refusal};
 use crate::id::{Area, Person, Position, RelationId, RequestId};
 use crate::stamp::Stamp;
 use crate::state::{PersonNo, RelationRecord, State};
-use alloc::vec;
 use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
@@ -71,7 +70,7 @@ pub struct Transaction {
 }
 
 /// The result of a rule: the events that happened, or the reason for a refusal.
-pub(crate) type RuleResult<T = Vec<Event>> = Result<T, Refusal>;
+pub(crate) type RuleResult<T = Events> = Result<T, Refusal>;
 
 /// A request with its parameters, its permissions and its rule (rule 5b.26).
 pub(crate) trait Verb {
@@ -206,7 +205,7 @@ pub(crate) fn ensure_none(reasons: &[Option<Refusal>]) -> RuleResult<()> {
 
 /// The result of a rule with one event.
 fn done(event: Event) -> RuleResult {
-    Ok(vec![event])
+    Ok(Events::from_buf([event]))
 }
 
 /// True for any agency or province. Later checks ask which one.

@@ -77,12 +77,12 @@ fn fuzz_passed_on() {
 fn fuzz_answers() {
     let answer = |(place, some): (usize, &[Event])| Answer {
         position: Position { index: 77, offset: place as u16 },
-        outcome: Outcome::Done(some.to_vec()),
+        outcome: Outcome::Done(some.into()),
         repeated: place % 2 == 1,
         reversed_by: (place % 3 == 1).then_some(Position { index: 78, offset: 1 }),
         first: (place % 3 == 2).then(|| {
             let position = Position { index: 76, offset: 0 };
-            Box::new(First { position, outcome: Outcome::Done(some.to_vec()), reversed_by: None })
+            Box::new(First { position, outcome: Outcome::Done(some.into()), reversed_by: None })
         }),
     };
     let answers: Vec<Answer> = events().chunks(3).enumerate().map(answer).collect();
@@ -92,7 +92,7 @@ fn fuzz_answers() {
 
 #[test]
 fn fuzz_outcomes() {
-    let done: Vec<Outcome> = events().chunks(3).map(|some| Outcome::Done(some.to_vec())).collect();
+    let done: Vec<Outcome> = events().chunks(3).map(|some| Outcome::Done(some.into())).collect();
     let samples = done.iter().map(encode).collect();
     fuzz::run(&format("outcome", "-p ledger --test fuzz fuzz_outcomes", samples), same::<Outcome>);
 }

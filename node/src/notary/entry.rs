@@ -2,7 +2,7 @@
 
 use crate::fault::Fault;
 use crate::seal::SealedTransactions;
-use crate::state::JournalRecord;
+use crate::state::{JournalPage, JournalRecord};
 use crate::wire;
 use client::proof::EntryLeaf;
 use client::proof::tree::{self, TreeHash, leaf_hash};
@@ -44,8 +44,27 @@ impl DecidedEntry {
     }
 }
 
+/// The hashes of the leaves for a page of the journal, which begins at the log index `next`. Each entry is checked first.
+pub(super) fn leaves(
+    mut next: u64,
+    page: &JournalPage,
+    check: impl Fn(&JournalRecord) -> Result<(), Fault>,
+) -> Result<Vec<TreeHash>, Fault> {
+    let mut leaves = Vec::with_capacity(page.entries.len());
+    // Entries without transactions are not in the journal.
+    let empty = |index| EntryLeaf::empty(index).hash();
+    for record in &page.entries {
+        check(record)?;
+        leaves.extend((next..record.index).map(empty));
+        leaves.push(leaf_of(record)?.hash());
+        next = record.index + 1;
+    }
+    leaves.extend((next..page.next).map(empty));
+    Ok(leaves)
+}
+
 /// The leaf of an entry of the journal. Fails if the entry cannot be decoded.
-pub(super) fn leaf_of(record: &JournalRecord) -> Result<EntryLeaf, Fault> {
+fn leaf_of(record: &JournalRecord) -> Result<EntryLeaf, Fault> {
     let mut hashes = Vec::with_capacity(record.answers.len());
     each_decision(record, &mut |_, _, message| hashes.push(leaf_hash(message)))?;
     Ok(leaf_of_hashes(record.index, record.stamp, &hashes))
@@ -122,10 +141,12 @@ mod tests {
             let (name, bytes) = rest.split_once(' ')?;
             let bytes = unhex(bytes);
             let leaf = match kind {
-                "call" => leaf(transaction(codec::decode(&bytes).ok()?), answer(Outcome::Done(Vec::new()))),
+                "call" => {
+                    leaf(transaction(codec::decode(&bytes).ok()?), answer(Outcome::Done(Default::default())))
+                }
                 "event" => {
                     let event: Event = codec::decode(&bytes).ok()?;
-                    leaf(transaction(activate.clone()), answer(Outcome::Done(vec![event])))
+                    leaf(transaction(activate.clone()), answer(Outcome::Done(vec![event].into())))
                 }
                 "refused" => leaf(transaction(activate.clone()), answer(codec::decode(&bytes).ok()?)),
                 _ => return None,
@@ -145,8 +166,8 @@ mod tests {
     fn a_repeated_request_is_no_decision_and_keeps_its_place() {
         let call = || Call::ActivateWallet(ledger::rules::ActivateWallet { person: ledger::Person([9; 16]) });
         let batch = Batch::new(Stamp(5), vec![transaction(call()), transaction(call())]);
-        let first = Answer { repeated: true, ..answer(Outcome::Done(Vec::new())) };
-        let answers = vec![first, answer(Outcome::Done(Vec::new()))].into();
+        let first = Answer { repeated: true, ..answer(Outcome::Done(Default::default())) };
+        let answers = vec![first, answer(Outcome::Done(Default::default()))].into();
         let entry =
             DecidedEntry::of(&JournalRecord { index: 9, stamp: 5, batch, answers }).expect("an entry");
         assert_eq!(entry.decisions.iter().map(|decision| decision.place).collect::<Vec<_>>(), [1]);

@@ -55,13 +55,23 @@ const SECRET: &str = "witness.key";
 /// The file with the last head that this node has signed.
 const SIGNED: &str = "signed";
 
-/// Journal entries to hash. The reply has their log indexes and leaf hashes.
+/// A page of the journal to read and hash.
 struct HashRequest {
-    records: Vec<JournalRecord>,
+    state: State,
+    /// The first log index.
+    next: u64,
     /// The log index from which on this node has signed nothing yet. Seals are checked from there on. Older ones
     /// were checked before, and their authorities may be gone when a damaged tree is built again.
     unsigned_from: u64,
-    reply: oneshot::Sender<Result<Vec<(u64, TreeHash)>, Fault>>,
+    reply: oneshot::Sender<Result<Hashed, Fault>>,
+}
+
+/// A page of the journal, after it was hashed.
+enum Hashed {
+    /// The leaves, from the first log index on.
+    Leaves(Vec<TreeHash>),
+    /// The entries up to this log index are not in the journal.
+    Missing(u64),
 }
 
 /// The tree of a node, and its key.
@@ -69,7 +79,7 @@ pub(crate) struct Notary {
     node: NodeId,
     state: State,
     dir: PathBuf,
-    /// Hashes the entries of a page. None of its work is urgent.
+    /// Reads and hashes the entries of a page. None of its work is urgent.
     hasher: Worker<HashRequest>,
     /// Locked for a few reads and writes of files, never in a task of the runtime.
     tree: Mutex<Option<Tree>>,
@@ -108,11 +118,14 @@ impl Notary {
         let unsealed = Arc::<OnceLock<(u64, String)>>::default();
         let found = unsealed.clone();
         let mut is_low = false;
-        let hasher = Worker::start("notary", 1, move |HashRequest { records, unsigned_from, reply }| {
+        let hasher = Worker::start("notary", 1, move |HashRequest { state, next, unsigned_from, reply }| {
             if !std::mem::replace(&mut is_low, true) {
                 platform::lower_priority();
             }
-            let leaves = records.iter().map(|record| {
+            let page = state.journal_read(next, PAGE_BYTES);
+            // A node that stops must not wait for the hashes.
+            drop(state);
+            let check = |record: &JournalRecord| {
                 let content = entry::content(record)?;
                 let seals = seals.as_ref().filter(|_| record.index >= unsigned_from);
                 let checked = seals.map(|seals| seals.check_decided(record.index, content, &record.answers));
@@ -120,10 +133,14 @@ impl Notary {
                     tracing::error!(index = record.index, problem, "an entry was not sent by its senders");
                     found.get_or_init(|| (record.index, problem));
                 }
-                Ok((record.index, entry::leaf_of(record)?.hash()))
+                Ok(())
+            };
+            let hashed = page.and_then(|page| match page.missing {
+                Some((_, last)) => Ok(Hashed::Missing(last)),
+                None => entry::leaves(next, &page, check).map(Hashed::Leaves),
             });
             // The node may have stopped.
-            reply.send(leaves.collect()).ok();
+            reply.send(hashed).ok();
             true
         });
         let hasher = hasher.map_err(|e| Fault::io("start thread", &dir, e))?;
@@ -248,7 +265,7 @@ impl Notary {
     /// for their hashes.
     pub(crate) async fn follow(self: &Arc<Self>, cluster: [u8; 16]) -> Result<Option<Missing>, Fault> {
         let notary = self.clone();
-        let read = platform::blocking(move || {
+        let opened = platform::blocking(move || {
             let mut tree = notary.tree.lock();
             if tree.is_none() {
                 let opened = notary.open(cluster, notary.state.applied().index())?;
@@ -257,28 +274,17 @@ impl Notary {
                 *tree = Some(opened);
             }
             let tree = tree.as_ref().expect("it was opened");
-            let next = tree.first + tree.files.size();
             let signed = tree.signed.as_ref().map_or(0, |signed| signed.head.size);
-            let page = notary.state.journal_read(next, PAGE_BYTES)?;
-            let missing = page.missing.map(|(_, last)| Missing { size: last + 1 - tree.first, signed });
-            Ok::<_, Fault>((next, tree.first + signed, page, missing))
+            Ok::<_, Fault>((tree.first, tree.files.size(), signed))
         });
-        let (mut next, unsigned_from, page, missing) = read.await??;
-        if missing.is_some() {
-            return Ok(missing);
-        }
-        let (reply, hashed) = oneshot::channel();
-        self.hasher.send(HashRequest { records: page.entries, unsigned_from, reply });
-        let hashed =
-            hashed.await.map_err(|_| Fault::Stopped { reason: "the notary's thread has ended".into() })??;
-        let mut leaves = Vec::with_capacity(hashed.len());
-        // Entries without transactions are not in the journal.
-        for (index, leaf) in hashed {
-            leaves.extend((next..index).map(|index| EntryLeaf::empty(index).hash()));
-            leaves.push(leaf);
-            next = index + 1;
-        }
-        leaves.extend((next..page.next).map(|index| EntryLeaf::empty(index).hash()));
+        let (first, size, signed) = opened.await??;
+        let (state, (reply, hashed)) = (self.state.clone(), oneshot::channel());
+        self.hasher.send(HashRequest { state, next: first + size, unsigned_from: first + signed, reply });
+        let ended = |_| Fault::Stopped { reason: "the notary's thread has ended".into() };
+        let leaves = match hashed.await.map_err(ended)?? {
+            Hashed::Leaves(leaves) => leaves,
+            Hashed::Missing(last) => return Ok(Some(Missing { size: last + 1 - first, signed })),
+        };
         self.with_tree(move |tree, notary| {
             tree.files.add(&leaves).map_err(|e| Fault::io("write tree", &notary.dir, e))?;
             notary.size.send_replace(tree.files.size());

@@ -302,7 +302,7 @@ impl JournalWriter {
 pub(crate) fn pack(batch: &[u8], answers: &[Answer]) -> Vec<u8> {
     let mut raw = Vec::with_capacity(4 + batch.len() + answers.len() * ANSWER_BYTES);
     raw.extend_from_slice(&u32::try_from(batch.len()).expect("a log entry is far below 4 GiB").to_le_bytes());
-    raw.extend_from_slice(batch);
+    codec::copy_into(batch, &mut raw);
     codec::encode_into(&answers, &mut raw);
     raw
 }

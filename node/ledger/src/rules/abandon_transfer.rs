@@ -2,9 +2,9 @@
 
 use super::{RuleResult, Verb, is_agency, transfer};
 use crate::command::Caller;
+use crate::decision::Events;
 use crate::id::CaseId;
 use crate::state::{CaseState, State};
-use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
 /// Abandons a transfer before the balance was sent. The insurance stays stopped in the old area.
@@ -28,7 +28,7 @@ impl Verb for AbandonTransfer {
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
         let case = transfer::standing(state, self.case, &[CaseState::Applied, CaseState::Accepted])?;
-        let mut events = Vec::new();
+        let mut events = Events::new();
         transfer::end(state, case, &mut events);
         Ok(events)
     }

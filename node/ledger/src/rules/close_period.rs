@@ -11,7 +11,7 @@
 
 use super::{RuleResult, Verb, ensure};
 use crate::command::{Caller, Level};
-use crate::decision::{Event, Refusal};
+use crate::decision::{Event, Events, Refusal};
 use crate::digest::Digest;
 use crate::id::{Area, Province};
 use crate::limits::OBLIGATIONS_PER_STEP;
@@ -54,7 +54,7 @@ impl Verb for ClosePeriod {
             provinces: Vec::new(),
         };
         state.periods.set(month, period);
-        let mut events = Vec::new();
+        let mut events = Events::new();
         step(state, &mut events);
         if state.ledger().clearing == month {
             events.insert(0, Event::PeriodClosing { month });
@@ -64,7 +64,7 @@ impl Verb for ClosePeriod {
 }
 
 /// Continues with the month that is being closed, if there is one. Ticks call this.
-pub(super) fn step(state: &mut State, events: &mut Vec<Event>) {
+pub(super) fn step(state: &mut State, events: &mut Events) {
     let month = state.ledger().clearing;
     let Some(mut period) = state.periods.get(month).cloned() else { return };
     if !period.posted {
@@ -128,7 +128,7 @@ fn post(state: &mut State, month: Month, period: &mut PeriodRecord) {
 
 /// Counts the next lines. Advances those between provinces from the fund of the payer's province,
 /// in the order of payer and payee. Returns true at the end.
-fn advance(state: &mut State, month: Month, period: &mut PeriodRecord, events: &mut Vec<Event>) -> bool {
+fn advance(state: &mut State, month: Month, period: &mut PeriodRecord, events: &mut Events) -> bool {
     let most = OBLIGATIONS_PER_STEP + usize::from(period.reached.is_none());
     let lines = state.lines.of_month(month, period.reached).take(most);
     let lines: Vec<_> = lines.map(|((_, payer, payee), line)| (payer, payee, line.amount)).collect();
@@ -180,7 +180,7 @@ fn position(period: &mut PeriodRecord, province: Province) -> (&mut Sum, &mut Su
 }
 
 /// Marks the month as closed, and reports funds that it uses heavily.
-fn finish(state: &mut State, month: Month, period: &mut PeriodRecord, events: &mut Vec<Event>) {
+fn finish(state: &mut State, month: Month, period: &mut PeriodRecord, events: &mut Events) {
     period.closed = Some(state.now);
     period.reached = None;
     state.ledger().clearing = month.next();

@@ -2,9 +2,9 @@
 
 use super::{RuleResult, Verb, insures, is_agency, transfer};
 use crate::command::Caller;
+use crate::decision::Events;
 use crate::id::CaseId;
 use crate::state::{CaseState, State};
-use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
 /// The new agency opens the account again.
@@ -25,7 +25,7 @@ impl Verb for CompleteTransfer {
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
         let case = transfer::standing(state, self.case, &[CaseState::Received])?;
-        let mut events = Vec::new();
+        let mut events = Events::new();
         transfer::end(state, case, &mut events);
         Ok(events)
     }

@@ -2,9 +2,9 @@
 
 use super::{RuleResult, Verb, is_agency, transfer};
 use crate::command::Caller;
+use crate::decision::Events;
 use crate::id::CaseId;
 use crate::state::{CaseState, State};
-use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
 /// Ends a transfer that failed after the balance was sent. The balance returns to the old area.
@@ -25,7 +25,7 @@ impl Verb for FailTransfer {
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
         let case = transfer::standing(state, self.case, &[CaseState::Sent])?;
-        let mut events = Vec::new();
+        let mut events = Events::new();
         transfer::end(state, case, &mut events);
         Ok(events)
     }

@@ -3,7 +3,7 @@
 
 use super::{RuleResult, ensure, invoice, post, tally};
 use crate::command::{InstitutionKind, Invoice, Spend};
-use crate::decision::{Event, LegPaid, Refusal, Skipped};
+use crate::decision::{Event, LegPaid, Legs, Refusal, Skipped};
 use crate::id::{Area, HoldId, MedType, PaymentId, Person};
 use crate::money::{Fen, Sum};
 use crate::state::{
@@ -251,9 +251,9 @@ fn draw(state: &mut State, relation: RelationNo, donor: PersonNo, amount: Fen) {
 }
 
 /// Holds the donors' parts. They stay frozen in the donors' accounts.
-pub(super) fn hold_parts(state: &mut State, parts: &[PlannedLeg]) -> (Vec<HeldLeg>, Vec<LegPaid>) {
+pub(super) fn hold_parts(state: &mut State, parts: &[PlannedLeg]) -> (Vec<HeldLeg>, Legs<LegPaid>) {
     let mut legs = Vec::with_capacity(parts.len());
-    let mut held = Vec::with_capacity(parts.len());
+    let mut held = Legs::with_capacity(parts.len());
     for &PlannedLeg { relation, donor, amount, .. } in parts {
         draw(state, relation, donor, amount);
         let record = &mut state.relations[relation];
@@ -275,7 +275,7 @@ pub(super) fn pay(state: &mut State, bill: Bill, plan: Plan) -> Event {
         state.persons[bill.beneficiary].account().spend(own);
     }
     let mut legs = SmallVec::with_capacity(parts.len());
-    let mut paid = Vec::with_capacity(parts.len());
+    let mut paid = Legs::with_capacity(parts.len());
     for PlannedLeg { relation, donor, area, amount } in parts {
         draw(state, relation, donor, amount);
         let record = &mut state.relations[relation];
@@ -319,7 +319,7 @@ pub(super) fn book(
     state: &mut State,
     mut record: PaymentRecord,
     hold: Option<HoldId>,
-    paid: Vec<LegPaid>,
+    paid: Legs<LegPaid>,
     skipped: Vec<Skipped>,
 ) -> Event {
     let payment = PaymentId(state.position);

@@ -2,7 +2,7 @@
 
 use super::{RuleResult, Verb, ensure, ensure_none, release};
 use crate::command::{Caller, DirectLimits, Insurance, Kinship, KinshipScope};
-use crate::decision::{Event, Refusal};
+use crate::decision::{Event, Events, Refusal};
 use crate::id::{Person, RelationId};
 use crate::limits::PROPOSALS_MAX;
 use crate::money::{Fen, Sum};
@@ -11,7 +11,6 @@ use crate::state::{
     Direct, PersonNo, PersonRecord, RecordNo, RelationNo, RelationRecord, RelationState, State,
 };
 use alloc::boxed::Box;
-use alloc::vec;
 use serde::{Deserialize, Serialize};
 use thin_vec::ThinVec;
 
@@ -52,7 +51,7 @@ impl Verb for ProposeRelation {
         }
 
         // From here on the proposal must succeed.
-        let mut events = vec![];
+        let mut events = Events::new();
         if let Some(lapsed) = standing {
             release::lapse(state, lapsed);
             events.push(Event::ProposalLapsed { relation: state.relations.key(lapsed) });

@@ -1,11 +1,10 @@
 //! The quota (共济额度): the part of a donor's account that is frozen for one relation.
 
 use crate::command::Expiry;
-use crate::decision::Event;
+use crate::decision::{Event, Events};
 use crate::money::Fen;
 use crate::stamp::Stamp;
 use crate::state::{GrantRecord, RelationNo, State};
-use alloc::vec::Vec;
 
 /// A quota after a raise.
 pub(super) struct Raised {
@@ -50,7 +49,7 @@ pub(super) fn raise(state: &mut State, relation: RelationNo, amount: Fen, expiry
 
 /// Ends an expired quota. The unused part returns to the donor, and the relation stays. Ticks call
 /// this.
-pub(super) fn expire(state: &mut State, relation: RelationNo, events: &mut Vec<Event>) {
+pub(super) fn expire(state: &mut State, relation: RelationNo, events: &mut Events) {
     let record = &mut state.relations[relation];
     record.swept = true;
     let (returned, donor, expires) = (record.free_unused(), record.donor, record.expires);

@@ -2,10 +2,9 @@
 
 use super::{RuleResult, Verb, ensure, insured_by, is_agency, release, transfer};
 use crate::command::{Caller, InsuranceStatus};
-use crate::decision::{Event, Refusal, ReleaseCause};
+use crate::decision::{Event, Events, Refusal, ReleaseCause};
 use crate::id::Person;
 use crate::state::State;
-use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
 /// Registers a death (rule 5b.14). An open transfer ends in its present state, all relations end,
@@ -30,7 +29,7 @@ impl Verb for RegisterDeath {
         ensure(state.persons[person].status != InsuranceStatus::Deceased, Refusal::PersonDeceased)?;
 
         // From here on the registration must succeed.
-        let mut events = Vec::new();
+        let mut events = Events::new();
         if let Some(case) = state.persons[person].transfer {
             transfer::end(state, case, &mut events);
         }

@@ -5,7 +5,7 @@
 //! stays frozen until then, and belongs to nobody's quota.
 
 use super::offer;
-use crate::decision::{Event, ReleaseCause};
+use crate::decision::{Event, Events, ReleaseCause};
 use crate::limits::RELEASES_PER_STEP;
 use crate::money::Fen;
 use crate::stamp::{Month, Stamp};
@@ -36,7 +36,7 @@ pub(super) fn one(
     relation: RelationNo,
     cause: ReleaseCause,
     leaver: Option<PersonNo>,
-    events: &mut Vec<Event>,
+    events: &mut Events,
 ) {
     let record = &state.relations[relation];
     let (donor, beneficiary, expires) = (record.donor, record.beneficiary, record.expires);
@@ -97,7 +97,7 @@ pub(super) fn bring_forward(state: &mut State, returns: Stamp, donor: PersonNo) 
 }
 
 /// Returns delayed money to its donor. Ticks call this when its time has come.
-pub(super) fn give_late(state: &mut State, returns: Stamp, donor: PersonNo, events: &mut Vec<Event>) {
+pub(super) fn give_late(state: &mut State, returns: Stamp, donor: PersonNo, events: &mut Events) {
     let Some(amount) = state.returns.get((returns, donor)).copied() else { return };
     state.returns.remove((returns, donor));
     state.persons[donor].account().free(amount);
@@ -105,7 +105,7 @@ pub(super) fn give_late(state: &mut State, returns: Stamp, donor: PersonNo, even
 }
 
 /// Returns all delayed money of a donor now, because the insurance ends, moves or changes.
-pub(super) fn give_all_late(state: &mut State, donor: PersonNo, events: &mut Vec<Event>) {
+pub(super) fn give_all_late(state: &mut State, donor: PersonNo, events: &mut Events) {
     // There are two times, or a few more after ledger time was set back.
     let mut from = Stamp(0);
     loop {
@@ -118,7 +118,7 @@ pub(super) fn give_all_late(state: &mut State, donor: PersonNo, events: &mut Vec
 
 /// Ends all relations and proposals of a person, both as donor and as beneficiary. If there are too
 /// many for one step, the person's record is marked as `releasing`, and ticks end the rest.
-pub(super) fn all(state: &mut State, person: PersonNo, cause: ReleaseCause, events: &mut Vec<Event>) {
+pub(super) fn all(state: &mut State, person: PersonNo, cause: ReleaseCause, events: &mut Events) {
     give_all_late(state, person, events);
     let Step { remain, .. } = some(state, person, cause, events);
     match (remain, state.persons[person].releasing) {
@@ -135,7 +135,7 @@ pub(super) fn all(state: &mut State, person: PersonNo, cause: ReleaseCause, even
 
 /// Continues with a person whose relations are being released, and returns the number of relations
 /// that ended. Ticks call this.
-pub(super) fn step(state: &mut State, person: PersonNo, events: &mut Vec<Event>) -> usize {
+pub(super) fn step(state: &mut State, person: PersonNo, events: &mut Events) -> usize {
     let Some(cause) = state.persons[person].releasing else { return 0 };
     let Step { done, remain } = some(state, person, cause, events);
     if !remain {
@@ -151,7 +151,7 @@ struct Step {
 }
 
 /// Ends the first relations and proposals. Those that the person receives money from come first.
-fn some(state: &mut State, person: PersonNo, cause: ReleaseCause, events: &mut Vec<Event>) -> Step {
+fn some(state: &mut State, person: PersonNo, cause: ReleaseCause, events: &mut Events) -> Step {
     let all = (person, RecordNo::MIN)..=(person, RecordNo::MAX);
     let proposed = state.proposals_by_beneficiary.range(all.clone()).map(|(_, relation)| relation);
     let mut relations: Vec<RelationNo> =

@@ -3,10 +3,9 @@
 use super::release::{self, is_party};
 use super::{RuleResult, Verb, concerns, ensure};
 use crate::command::Caller;
-use crate::decision::{Refusal, ReleaseCause};
+use crate::decision::{Events, Refusal, ReleaseCause};
 use crate::id::RelationId;
 use crate::state::State;
-use alloc::vec;
 use serde::{Deserialize, Serialize};
 
 /// Either party ends the relation at once. The other party need not agree. The unused quota returns
@@ -35,7 +34,7 @@ impl Verb for ReleaseRelation {
         let cause = if by_donor { ReleaseCause::Donor } else { ReleaseCause::Beneficiary };
 
         // From here on the release must succeed.
-        let mut events = vec![];
+        let mut events = Events::new();
         release::one(state, relation, cause, None, &mut events);
         Ok(events)
     }

@@ -1,7 +1,7 @@
 //! Ends a hold: the first parts are paid, and the rest is released.
 
 use super::{RuleResult, ensure, pay};
-use crate::decision::{Event, LegPaid, LegRefunded, Refusal};
+use crate::decision::{Event, Events, LegPaid, LegRefunded, Legs, Refusal};
 use crate::id::HoldId;
 use crate::limits::HOLDS_PER_TICK;
 use crate::money::Fen;
@@ -41,7 +41,7 @@ pub(super) fn none_open(state: &State, person: PersonNo) -> RuleResult<Vec<HoldN
 }
 
 /// Releases holds that are past their time.
-pub(super) fn sweep(state: &mut State, over: Vec<HoldNo>) -> Vec<Event> {
+pub(super) fn sweep(state: &mut State, over: Vec<HoldNo>) -> Events {
     over.into_iter()
         .filter_map(|hold| resolve(state, hold, Fen::ZERO, HoldState::TimedOut).released)
         .collect()
@@ -56,7 +56,7 @@ pub(super) struct Resolved {
     /// The part that is left for cash.
     pub cash: Fen,
     /// The donors' parts, for the event.
-    pub paid: Vec<LegPaid>,
+    pub paid: Legs<LegPaid>,
     /// The event for the parts that were released, if there are any.
     pub released: Option<Event>,
 }
@@ -70,7 +70,7 @@ pub(super) fn resolve(state: &mut State, hold: HoldNo, amount: Fen, ended: HoldS
     if record.own_first {
         own = pay::take(&mut rest, record.own);
     }
-    let (mut legs, mut paid, mut back) = (Vec::new(), Vec::new(), Vec::new());
+    let (mut legs, mut paid, mut back) = (Vec::new(), Legs::new(), Legs::new());
     for leg in &record.legs {
         let amount = pay::take(&mut rest, leg.amount);
         let freed = less(leg.amount, amount);

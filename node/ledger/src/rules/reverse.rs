@@ -3,7 +3,7 @@
 use super::give_back::{Window, give_back};
 use super::resolve::resolve;
 use super::undo::undo;
-use super::{RuleResult, Verb, ensure};
+use super::{RuleResult, Verb, done, ensure};
 use crate::command::Caller;
 use crate::decision::{Event, Original, Outcome, Refusal};
 use crate::id::{HoldId, PaymentId, RefundId, RequestId};
@@ -77,7 +77,7 @@ impl Reverse {
         let mut tombstone = RequestRecord::new(ANY_BODY, position, at, &outcome, &mut Vec::new());
         tombstone.reversed_by = Some(Box::new(position));
         state.requests.set((original, *caller), tombstone);
-        Ok(alloc::vec![Event::Reversed { original, found: Original::NotArrived }])
+        done(Event::Reversed { original, found: Original::NotArrived })
     }
 }
 

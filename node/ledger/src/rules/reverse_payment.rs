@@ -9,7 +9,6 @@ use crate::id::{Reference, RequestId};
 use crate::limits::REFERENCES_MAX;
 use crate::state::{PaymentNo, State};
 use alloc::boxed::Box;
-use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
 /// Refunds what is left of the institution's payment with this reference. If nothing is left, the answer
@@ -51,6 +50,6 @@ impl Verb for ReversePayment {
             state.requests.set((request, *caller), first);
         }
         let found = if undone.is_some() { Original::Undone } else { Original::NoEffect };
-        Ok(undone.into_iter().chain([Event::PaymentReversed { payment, found }]).collect::<Vec<_>>())
+        Ok(undone.into_iter().chain([Event::PaymentReversed { payment, found }]).collect())
     }
 }

@@ -3,10 +3,9 @@
 use super::set_insurance_status::settled;
 use super::{RuleResult, Verb, insured_by, is_agency, release};
 use crate::command::{Caller, InsuranceStatus, Termination};
-use crate::decision::{Event, ReleaseCause};
+use crate::decision::{Event, Events, ReleaseCause};
 use crate::id::Person;
 use crate::state::State;
-use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
 /// Terminates an insurance, and all relations with it. Held money does not prevent this, and
@@ -32,7 +31,7 @@ impl Verb for TerminateInsurance {
         let person = settled(state, self.person)?;
 
         // From here on the termination must succeed.
-        let mut events = Vec::new();
+        let mut events = Events::new();
         release::all(state, person, ReleaseCause::Termination, &mut events);
         state.persons[person].status = InsuranceStatus::Terminated;
         events.push(Event::InsuranceTerminated { person: self.person });

@@ -4,7 +4,7 @@
 use super::resolve::resolve;
 use super::{RuleResult, Verb, close_period, offer, quota, release, transfer};
 use crate::command::Caller;
-use crate::decision::Event;
+use crate::decision::{Event, Events};
 use crate::limits::{
     CASES_PER_TICK, HELD_LEGS_PER_TICK, HOLDS_PER_TICK, OFFERS_PER_TICK, PROPOSALS_PER_TICK, QUOTAS_PER_TICK,
     RELEASES_PER_STEP, REQUESTS_PER_TICK,
@@ -30,7 +30,7 @@ impl Verb for Tick {
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
-        let mut events = Vec::new();
+        let mut events = Events::new();
         let forgotten = requests(state);
         let soon = state.now.plus_ms(1);
         for (_, relation) in state.proposals_by_deadline.due((soon, RecordNo::MIN), PROPOSALS_PER_TICK) {
@@ -88,7 +88,7 @@ fn requests(state: &mut State) -> u32 {
 
 /// Releases a full step of one person, or smaller steps of several persons. The last one may exceed
 /// the limit.
-fn releases(state: &mut State, events: &mut Vec<Event>) {
+fn releases(state: &mut State, events: &mut Events) {
     let under_way: Vec<_> = state.persons_releasing.range(..).take(RELEASES_PER_STEP).collect();
     let mut released = 0;
     for person in under_way {

@@ -11,7 +11,7 @@
 
 use super::{RuleResult, ensure, insures, post};
 use crate::command::{Caller, InsuranceStatus};
-use crate::decision::{CaseStep, Event, Refusal};
+use crate::decision::{CaseStep, Event, Events, Refusal};
 use crate::id::{Area, CaseId};
 use crate::money::Fen;
 use crate::stamp::Stamp;
@@ -58,7 +58,7 @@ pub(super) fn add(state: &mut State, case: CaseNo, amount: Fen, line: Option<(Ar
 }
 
 /// Reports that a step has missed its deadline, once. Nothing ends. Ticks call this.
-pub(super) fn overdue(state: &mut State, at: Stamp, case: CaseNo, events: &mut Vec<Event>) {
+pub(super) fn overdue(state: &mut State, at: Stamp, case: CaseNo, events: &mut Events) {
     let awaited = state.cases[case].awaited();
     let late: Vec<CaseStep> = awaited.filter(|(due, _)| *due == at).map(|(_, step)| step).collect();
     change(state, case, |record| {
@@ -73,7 +73,7 @@ pub(super) fn overdue(state: &mut State, at: Stamp, case: CaseNo, events: &mut V
 /// Ends an open case. Before the balance was sent, nothing has moved. After that, it returns, and
 /// may be paid out. Once it has been received, the new insurance begins. Then the lines for refunds
 /// are posted, as debts to the area that has the balance now.
-pub(super) fn end(state: &mut State, case: CaseNo, events: &mut Vec<Event>) {
+pub(super) fn end(state: &mut State, case: CaseNo, events: &mut Events) {
     let (record, id) = (&state.cases[case], state.cases.key(case));
     let (person, returned) = (record.person, record.balance);
     let (ended, keeper, event) = match record.state {

@@ -1,14 +1,19 @@
 //! Answers: an [`Outcome`] is either the events that happened or a [`Refusal`].
 
-pub use super::event::{CaseStep, Event, LegPaid, LegRefunded, Original, ReleaseCause, Skipped};
+pub use super::event::{CaseStep, Event, LegPaid, LegRefunded, Legs, Original, ReleaseCause, Skipped};
 pub use super::refusal::Refusal;
 
+use crate::codec;
 use crate::id::Position;
 use crate::money::Fen;
 use crate::stamp::Stamp;
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
+use smallvec::SmallVec;
+
+/// The events of a transaction. Most have one, so the answers to an entry lie side by side in memory.
+pub type Events = SmallVec<[Event; 1]>;
 
 /// The answer to a transaction.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -56,7 +61,7 @@ impl Answer {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Outcome {
     /// It was done. These events happened, in this order.
-    Done(Vec<Event>),
+    Done(#[serde(deserialize_with = "codec::list")] Events),
     /// It was refused. Nothing changed, but the refusal is remembered.
     Refused(Refusal, Option<Hint>),
 }

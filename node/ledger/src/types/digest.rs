@@ -1,5 +1,7 @@
 //! Digests of sets of records, such as the obligations of a month or the parts of a state.
 
+use crate::codec;
+use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
 /// A sum of hashes in four lanes. The order of the records does not matter.
@@ -10,7 +12,10 @@ impl Digest {
     /// Hashes one record: the bytes of its key and of its value.
     pub fn of(key: &[u8], value: &[u8]) -> Digest {
         // In one piece, blake3 hashes all KiB side by side. That saves more than the copy costs.
-        let all = [&(key.len() as u32).to_le_bytes(), key, value].concat();
+        let mut all = Vec::with_capacity(4 + key.len() + value.len());
+        all.extend_from_slice(&(key.len() as u32).to_le_bytes());
+        all.extend_from_slice(key);
+        codec::copy_into(value, &mut all);
         Digest::from_bytes(blake3::hash(&all).as_bytes())
     }
 

@@ -1,6 +1,7 @@
 //! The events of a transaction that was done.
 
 use super::refusal::Refusal;
+use crate::codec;
 use crate::command::{InstitutionKind, Insurance, InsuranceStatus, Party, PayoutReason, Premium};
 use crate::digest::Digest;
 use crate::id::{
@@ -10,6 +11,10 @@ use crate::money::{Fen, Sum};
 use crate::stamp::{Day, Month, Stamp};
 use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
+use smallvec::SmallVec;
+
+/// The donors' parts of a payment or a refund. Most have one, which needs no memory of its own.
+pub type Legs<T> = SmallVec<[T; 1]>;
 
 /// One thing that happened. Fields have a comment only where their names do not say enough.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -115,7 +120,8 @@ pub enum Event {
         /// The part from the beneficiary's own account.
         own: Fen,
         /// The donors' parts, in the order of deduction.
-        legs: Vec<LegPaid>,
+        #[serde(deserialize_with = "codec::list")]
+        legs: Legs<LegPaid>,
         /// The part that is left for cash.
         cash: Fen,
         /// The relations that were skipped, as in [`Event::Settled`].
@@ -131,7 +137,8 @@ pub enum Event {
         /// The part that returned to the beneficiary's own account.
         own: Fen,
         /// The parts that returned to donors, in the order of deduction.
-        legs: Vec<LegRefunded>,
+        #[serde(deserialize_with = "codec::list")]
+        legs: Legs<LegRefunded>,
     },
     /// A personal share or a premium was paid.
     Settled {
@@ -143,7 +150,8 @@ pub enum Event {
         /// The part from the beneficiary's own account (`acct_pay`).
         own: Fen,
         /// The donors' parts, in the order of deduction. Their sum is `acct_mulaid_pay`.
-        legs: Vec<LegPaid>,
+        #[serde(deserialize_with = "codec::list")]
+        legs: Legs<LegPaid>,
         /// The part that is left for cash.
         cash: Fen,
         /// Relations with money that were skipped while something was left to pay. Either
@@ -158,7 +166,8 @@ pub enum Event {
         amount: Fen,
         cash: Fen,
         /// The donors' parts. The one that was deducted last comes first.
-        legs: Vec<LegRefunded>,
+        #[serde(deserialize_with = "codec::list")]
+        legs: Legs<LegRefunded>,
         /// The part that returned to the beneficiary's own account.
         own: Fen,
         /// True if the payment is more than a year old (rule 4.9).
@@ -174,7 +183,8 @@ pub enum Event {
         /// The part of the personal share that was taken again.
         amount: Fen,
         cash: Fen,
-        legs: Vec<LegRefunded>,
+        #[serde(deserialize_with = "codec::list")]
+        legs: Legs<LegRefunded>,
         /// The part from the beneficiary's own account.
         own: Fen,
     },

@@ -358,7 +358,9 @@ impl TryFrom<u64> for MedType {
 
     fn try_from(bytes: u64) -> Result<MedType, &'static str> {
         let bytes = bytes.to_le_bytes();
-        MedType::new(padded(&bytes)).filter(|kind| kind.0 == bytes).ok_or("not the form of a med_type")
+        let digits = bytes.iter().take_while(|byte| byte.is_ascii_digit()).count();
+        let fits = digits >= 2 && bytes[digits..].iter().all(|byte| *byte == 0);
+        fits.then_some(MedType(bytes)).ok_or("not the form of a med_type")
     }
 }
 

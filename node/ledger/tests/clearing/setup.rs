@@ -47,7 +47,7 @@ impl ClearingTest {
 
     pub fn done(&mut self, caller: Caller, call: Call) -> Vec<Event> {
         match self.ask(caller, call.clone()) {
-            Outcome::Done(events) => events,
+            Outcome::Done(events) => events.into_vec(),
             Outcome::Refused(refusal, _) => panic!("{call:?}: {refusal:?}"),
         }
     }

@@ -256,11 +256,11 @@ fn request() -> RequestRecord {
         hold: None,
         premium: None,
         own: fen(1),
-        legs: paid,
+        legs: paid.into(),
         cash: fen(2),
         skipped: vec![Skipped { relation: RELATION, reason: Refusal::AreaClosed }],
     };
-    let outcome = encode(&Outcome::Done(vec![settled]))[1..].to_vec();
+    let outcome = encode(&Outcome::Done(vec![settled].into()))[1..].to_vec();
     let record = ([0xf0_u8; 16], RELATION.0, AT, Some(REFUND.0), outcome);
     decode(&encode(&record)).expect("the fields of a record")
 }

@@ -285,7 +285,7 @@ impl Model {
             Ok(events) => {
                 events.iter().for_each(|event| self.note_grant(position, event));
                 self.requests.insert(position, asked.request);
-                Answer::new(position, Outcome::Done(events))
+                Answer::new(position, Outcome::Done(events.into()))
             }
             Err(reason) => {
                 let hint = self.hint(&asked.caller, &asked.call, reason);

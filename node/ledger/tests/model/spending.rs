@@ -318,7 +318,14 @@ impl Model {
         self.claim(spend.institution, spend.invoice.as_deref(), at);
         self.holds.insert(hold, record);
         let (own, cash) = (fen(split.own), fen(split.cash));
-        Ok(vec![Event::SpendAuthorised { hold, own, legs: held, cash, skipped: split.skipped, expires }])
+        Ok(vec![Event::SpendAuthorised {
+            hold,
+            own,
+            legs: held.into(),
+            cash,
+            skipped: split.skipped,
+            expires,
+        }])
     }
 
     fn open_hold(&self, reasons: &mut Reasons, hold: HoldId) -> Result<HoldRecord, Refusal> {
@@ -397,7 +404,7 @@ impl Model {
         if amount == 0 {
             return vec![];
         }
-        vec![Event::HoldReleased { hold, amount: fen(amount), own, legs }]
+        vec![Event::HoldReleased { hold, amount: fen(amount), own, legs: legs.into() }]
     }
 
     /// True if the person is party to a hold that stands in the way of a move. Before level 3, one past its time
@@ -443,5 +450,5 @@ fn settled(
     legs: Vec<LegPaid>,
 ) -> Event {
     let (own, cash, skipped) = (fen(split.own), fen(split.cash), split.skipped.clone());
-    Event::Settled { payment: PaymentId(at), hold, premium, own, legs, cash, skipped }
+    Event::Settled { payment: PaymentId(at), hold, premium, own, legs: legs.into(), cash, skipped }
 }

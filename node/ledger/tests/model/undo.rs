@@ -115,7 +115,15 @@ impl Model {
         }
         let late = self.now >= year_on(bill.at);
         let cash = fen(cash);
-        Event::Refunded { refund, payment: id, amount: fen(amount), cash, legs: said, own: own_sum, late }
+        Event::Refunded {
+            refund,
+            payment: id,
+            amount: fen(amount),
+            cash,
+            legs: said.into(),
+            own: own_sum,
+            late,
+        }
     }
 
     /// Changes the refunded amount of a part.
@@ -282,7 +290,7 @@ impl Model {
             payment: first.payment,
             amount: first.amount,
             cash: first.cash,
-            legs: said,
+            legs: said.into(),
             own: own.map_or(fen(0), |part| part.amount),
         }))
     }

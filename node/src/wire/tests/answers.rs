@@ -78,7 +78,8 @@ fn a_refusal_goes_out_with_its_hint() {
 fn what_was_reversed_goes_out_as_reversed() {
     let request = text::request_id(REQUEST).expect("well-formed");
     let at = |index| Position { index, offset: 1 };
-    let first = First { position: at(7), outcome: Outcome::Done(vec![]), reversed_by: Some(at(9)) };
+    let first =
+        First { position: at(7), outcome: Outcome::Done(Default::default()), reversed_by: Some(at(9)) };
     let result = answer_to_proto(request, &first.clone().into());
     assert_eq!((result.outcome(), result.index, result.repeated), (pb::Outcome::Reversed, 7, true));
     assert_eq!(result.reversed_by, "9-1");
@@ -99,7 +100,7 @@ fn a_settlement_goes_out_with_its_parts() {
         hold: None,
         premium: Some((Premium::Care, 2026)),
         own: fen(5),
-        legs: vec![LegPaid { relation, amount: fen(9860), unused: Fen::ZERO }],
+        legs: vec![LegPaid { relation, amount: fen(9860), unused: Fen::ZERO }].into(),
         cash: fen(100),
         skipped: vec![ledger::decision::Skipped { relation, reason: Refusal::AreaClosed }],
     };
@@ -189,7 +190,7 @@ fn a_decision_has_the_same_bytes_by_both_ways() {
         spend.invoice = spend.invoice.map(|invoice| Box::new(ordinary(*invoice)));
         let (own, cash) = Random::random(from);
         let (payment, legs, skipped) = (PaymentId(at), Vec::random(from), Vec::new());
-        let settled = Event::Settled { payment, hold: None, premium: None, own, legs, cash, skipped };
+        let settled = Event::Settled { payment, hold: None, premium: None, own, legs: legs.into(), cash, skipped };
         let paid = Transaction {
             request: text::request_id(REQUEST).expect("well-formed"),
             caller: Caller::Institution(spend.institution),
@@ -199,9 +200,9 @@ fn a_decision_has_the_same_bytes_by_both_ways() {
         };
         let (caller, (not_after, signature)) = (Random::random(from), Random::random(from));
         let other = Transaction { caller, not_after, signature, ..paid.clone() };
-        let done = Answer::new(at, Outcome::Done(vec![settled]));
+        let done = Answer::new(at, Outcome::Done(vec![settled].into()));
         let answers = [
-            Answer::new(at, Outcome::Done(super::super::events::random_events(from))),
+            Answer::new(at, Outcome::Done(super::super::events::random_events(from).into())),
             Answer::new(at, Outcome::Refused(Refusal::NotCovered, Some(Hint::AtMost(own)))),
             Answer { repeated: true, ..done.clone() },
             Answer { reversed_by: Some(at), ..done.clone() },

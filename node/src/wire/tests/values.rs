@@ -1,7 +1,7 @@
 //! Random values of all types.
 
 use super::*;
-use ledger::decision::Skipped;
+use ledger::decision::{Legs, Skipped};
 use ledger::digest::Digest;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
@@ -165,6 +165,12 @@ random_ids! { RelationId OfferId HoldId PaymentId RefundId CaseId Settle Authori
 impl<T: Random> Random for Option<T> {
     fn random(from: &mut Chance) -> Option<T> {
         bool::random(from).then(|| T::random(from))
+    }
+}
+
+impl<T: Random> Random for Legs<T> {
+    fn random(from: &mut Chance) -> Legs<T> {
+        Vec::random(from).into()
     }
 }
 
