@@ -429,7 +429,7 @@ mod tests {
         let mut link = link(folder.path(), nowhere.clone()).await;
         // openraft's heartbeats and replication use these kinds of streams.
         let heartbeat = Box::pin(futures::stream::once(async move { request() }));
-        let unfolded = futures::stream::unfold((), move |()| async move { Some((request(), ())) });
+        let unfolded = futures::stream::unfold(true, async |is_first| is_first.then(|| (request(), false)));
         let entries: BoxStream<'static, _> = Box::pin(unfolded);
         let option = RPCOption::new(Duration::from_secs(1));
         let beaten = link.stream_append(heartbeat, option.clone()).await.expect("a stream").next().await;
