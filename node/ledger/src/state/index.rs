@@ -1,6 +1,6 @@
 //! Finds records in memory by a hash of their keys.
 
-use super::{EVICTIONS, Key};
+use super::EVICTIONS;
 use crate::id::RequestId;
 use alloc::vec::Vec;
 use core::hash::{BuildHasher, Hash};
@@ -26,8 +26,6 @@ pub(super) trait Sharded: Hash {
         hash
     }
 }
-
-impl<K: Key> Sharded for K {}
 
 /// Nearly all ids that are looked up are new. By their time, they meet in one shard, which stays in the processor's cache.
 impl Sharded for RequestId {

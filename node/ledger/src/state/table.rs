@@ -6,7 +6,7 @@ mod warm;
 
 use super::changes::Changes;
 use super::chunks::{CHUNK, Chunks, FETCHED_MAX};
-use super::index::Index;
+use super::index::{Index, Sharded};
 use super::keys::{KeyBytes, Sorted};
 use super::number::{ROOM, RecordNo, bytes_of, place_in};
 use super::part::Part;
@@ -32,6 +32,8 @@ pub trait Key: Copy + Ord + Hash + Serialize {
     /// The usual size of the lists inside a record with such a key, in bytes.
     const LISTS: usize = 0;
 }
+
+impl<K: Key> Sharded for K {}
 
 /// Last keys of chunks that stay in memory although they are stored.
 const LASTS_KEPT: usize = 1 << 16;
