@@ -32,6 +32,8 @@ pub struct Disk {
     names: BTreeMap<PathBuf, BTreeMap<String, u64>>,
     /// Inodes of files and folders whose last sync failed.
     refused: BTreeSet<u64>,
+    /// The number of durable files after the last [`Disk::close_removed`].
+    needed: usize,
 }
 
 /// The part of the unsynced data that is left after a crash.
@@ -69,6 +71,7 @@ impl Disk {
             files: BTreeMap::new(),
             names: BTreeMap::new(),
             refused: BTreeSet::new(),
+            needed: 0,
         };
         disk.settle(root)?;
         Ok(disk)
@@ -96,10 +99,24 @@ impl Disk {
                 names.insert(name, fs::symlink_metadata(&path)?.ino());
             }
             self.names.insert(path.to_path_buf(), names);
+            if self.files.len() > self.needed + 32 {
+                self.close_removed();
+            }
         } else {
             self.files.insert(meta.ino(), Durable { file: File::open(path)?, length: meta.len() });
         }
         Ok(())
+    }
+
+    /// Closes the files that no crash can bring back. A long run would use up the handles of the process.
+    fn close_removed(&mut self) {
+        let named: BTreeSet<u64> = self.names.values().flat_map(BTreeMap::values).copied().collect();
+        self.files.retain(|inode, durable| {
+            let is_removed = durable.file.metadata().is_ok_and(|meta| meta.nlink() == 0);
+            // Another file may get the inode of a closed one.
+            !is_removed || named.contains(inode) || self.refused.contains(inode)
+        });
+        self.needed = self.files.len();
     }
 
     /// Records that a sync failed because the disk is full. The path of the log's folder stands for
@@ -275,6 +292,26 @@ pub fn list(folder: &Path) -> io::Result<Vec<(String, PathBuf)>> {
 mod tests {
     use super::*;
     use crate::sim::scheduler::rng;
+
+    #[test]
+    fn a_removed_file_stays_open_only_while_it_can_come_back() {
+        let root = tempfile::tempdir().expect("a folder");
+        let [from, to] = ["from", "to"].map(|name| root.path().join(name));
+        let busy = from.join("busy");
+        fs::create_dir_all(&busy).expect("made");
+        fs::write(from.join("old"), b"old").expect("written");
+        let mut disk = Disk::settled(&from).expect("settled");
+        fs::remove_file(from.join("old")).expect("removed");
+        for _ in 0..300 {
+            fs::write(busy.join("next"), b"new").expect("written");
+            disk.sync(&busy.join("next")).expect("synced");
+            fs::rename(busy.join("next"), busy.join("mark")).expect("renamed");
+            disk.sync(&busy).expect("synced");
+        }
+        assert!(disk.files.len() < 50, "{} files are open", disk.files.len());
+        disk.image_left(&to, Unsynced::Lost, &mut rng(0, 0)).expect("copied");
+        assert_eq!(fs::read(to.join("old")).expect("its removal was not synced"), b"old");
+    }
 
     #[test]
     fn synced_data_survives_and_the_rest_may_be_lost() {
