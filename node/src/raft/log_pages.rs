@@ -24,7 +24,7 @@ impl LogPages {
     pub(super) fn synced(&self, bytes: usize, folder: &Path) {
         if self.0.fetch_add(bytes, Ordering::Relaxed) + bytes >= EVERY {
             self.0.store(0, Ordering::Relaxed);
-            // It is only advice.
+            // If this fails, the pages only stay in memory. The entries are durable.
             release(folder).ok();
         }
     }
