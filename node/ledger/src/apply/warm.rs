@@ -18,7 +18,7 @@ struct Aid {
     usage: Use,
 }
 
-pub(super) fn read(state: &State, transactions: &[Transaction]) {
+pub(super) fn read(state: &mut State, transactions: &[Transaction]) {
     let (mut spends, mut refunds, mut quotas) = (Few::new(), Few::new(), Few::new());
     for transaction in transactions {
         match &transaction.call {
@@ -33,6 +33,9 @@ pub(super) fn read(state: &State, transactions: &[Transaction]) {
     let patients = state.persons.guess(spends.iter().map(|spend| spend.beneficiary));
     let payments = state.payments.guess(refunds.into_iter());
     let quotas = state.relations.guess(quotas.into_iter());
+    state.payments.expect(&payments);
+    state.relations.expect(&quotas);
+    let state = &*state;
     state.institutions.warm(places.iter().flatten().copied(), |place| place.area);
     persons(state, patients.iter().flatten().copied());
     state.payments.warm(payments.iter().flatten().copied(), |paid| (paid.legs.len(), paid.own, paid.cash));

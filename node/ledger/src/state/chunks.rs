@@ -10,6 +10,7 @@
 
 mod group;
 mod image;
+mod records;
 mod set;
 mod stored;
 #[cfg(test)]
@@ -17,6 +18,7 @@ mod tests;
 
 use group::{Chunk, GROUP, Group, Marks};
 use image::Image;
+use records::Records;
 use set::ChunkSet;
 use stored::Stored;
 
@@ -61,7 +63,7 @@ pub(super) struct Chunks<T> {
     /// Parts of the current image that were encoded when it began.
     begun: Vec<Part>,
     /// A chunk without content, which all empty chunks share.
-    empty: Option<Arc<[T]>>,
+    empty: Option<Arc<Box<[T]>>>,
     storage: Option<Stored<T>>,
     /// Full chunks that were read again.
     fetched: ChunkSet,
@@ -160,7 +162,8 @@ impl<T> Chunks<T> {
         let chunk = self.chunk_mut(number);
         let unstored = core::mem::take(&mut chunk.marks.unstored);
         *chunk.used.0.get_mut() |= unstored;
-        self.saved.push(self.image(number, unstored != 0));
+        let records = chunk.records.share();
+        self.saved.push(self.image(number, records, unstored != 0));
     }
 
     /// Marks a record as changed. Returns true for its first change in this entry.
@@ -201,7 +204,7 @@ impl<T> Chunks<T> {
     /// Closes the last chunk if it is full.
     fn fill(&mut self) {
         if self.last.len() == CHUNK {
-            let records = Some(self.last.drain(..).collect());
+            let records = Records::Own(core::mem::replace(&mut self.last, Vec::with_capacity(CHUNK)).into());
             let (number, marks) = (self.full, core::mem::take(&mut self.last_marks));
             self.grow(number + 1);
             if marks.unstored != 0 {
@@ -243,8 +246,8 @@ impl<T: Clone> Chunks<T> {
             self.keep_more(number, 1 << offset);
         }
         let chunk = self.chunk_mut(number);
-        let (found, records) = chunk.find(offset).zip(chunk.records.as_mut()).expect("it is kept now");
-        &mut Arc::make_mut(records)[found]
+        let found = chunk.find(offset).expect("it is kept now");
+        &mut chunk.records.own()[found]
     }
 
     /// Removes all records from this place on.
@@ -260,8 +263,8 @@ impl<T: Clone> Chunks<T> {
             for number in (full..self.full).rev() {
                 let chunk = core::mem::take(self.chunk_mut(number));
                 self.resident -= chunk.resident.count_ones() as usize;
-                if let Some(records) = chunk.records.filter(|_| number == full) {
-                    (self.last, self.last_marks) = (records.to_vec(), chunk.marks);
+                if number == full {
+                    (self.last, self.last_marks) = (chunk.records.to_vec(), chunk.marks);
                 }
             }
             self.heads -= self.groups.len() - full.div_ceil(GROUP);
@@ -288,11 +291,11 @@ impl<T: Clone> Chunks<Option<T>> {
     pub(super) fn release(&mut self, place: usize) {
         let number = place / CHUNK;
         let chunk = (number < self.full).then(|| self.chunk(number)).flatten();
-        let Some(records) = chunk.and_then(|chunk| chunk.records.as_ref()) else { return };
-        let is_shared = self.empty.as_ref().is_some_and(|empty| Arc::ptr_eq(records, empty));
+        let Some(records) = chunk.map(|chunk| &*chunk.records) else { return };
+        let is_shared = self.empty.as_ref().is_some_and(|empty| core::ptr::eq(records, &***empty));
         if !is_shared && records.len() == CHUNK && records.iter().all(Option::is_none) {
-            let empty = self.empty.get_or_insert_with(|| [const { None }; CHUNK].into()).clone();
-            self.chunk_mut(number).records = Some(empty);
+            let empty = self.empty.get_or_insert_with(|| Arc::new([const { None }; CHUNK].into())).clone();
+            self.chunk_mut(number).records = Records::Shared(empty);
         }
     }
 }

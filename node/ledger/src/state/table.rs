@@ -61,6 +61,8 @@ pub struct Table<K, R> {
     indexed: usize,
     /// The first record whose key the last image has not given yet, and the number of records in it.
     imaged: (usize, usize),
+    /// Some ascending keys that the next transactions need, with their places.
+    expected: Vec<(K, usize)>,
     /// For a forecast.
     before: Option<Before<R>>,
 }
@@ -71,7 +73,16 @@ type Before<R> = (usize, Vec<(RecordNo<R>, R)>);
 impl<K, R> Default for Table<K, R> {
     fn default() -> Table<K, R> {
         let (index, lasts, rows) = (Index::default(), VecDeque::new(), Chunks::default());
-        Table { index, lasts, lasts_from: 0, rows, indexed: 0, imaged: (0, 0), before: None }
+        Table {
+            index,
+            lasts,
+            lasts_from: 0,
+            rows,
+            indexed: 0,
+            imaged: (0, 0),
+            expected: Vec::new(),
+            before: None,
+        }
     }
 }
 
@@ -183,7 +194,8 @@ impl<K: Key, R> Table<K, R> {
     pub fn find(&self, key: K) -> Option<RecordNo<R>> {
         let is_it = |place: usize| self.rows[place].key == key;
         if K::ASCENDS {
-            let place = self.first_from(key);
+            let expected = self.expected.iter().find(|(known, _)| *known == key);
+            let place = expected.map_or_else(|| self.first_from(key), |(_, place)| *place);
             return (place < self.len() && is_it(place)).then(|| RecordNo::new(place));
         }
         self.index.find(key, is_it).or_else(|| self.find_stored(key, is_it)).map(RecordNo::new)
@@ -432,7 +444,7 @@ impl<K: Serialize, R: Serialize> Table<K, R> {
     }
 }
 
-impl<K: Serialize + Send + Sync + 'static, R: Serialize + Send + Sync + 'static> Table<K, R> {
+impl<K: Key + Send + Sync + 'static, R: Clone + Serialize + Send + Sync + 'static> Table<K, R> {
     /// Begins an image of the records that have changed since the last one, or of all.
     pub(super) fn begin_image(&mut self, table: u8, all: bool) {
         self.rows.begin_image(table, all);

@@ -3,9 +3,8 @@
 //! Most chunks of a large table are history, and nobody reads them. So chunks come in groups, and a group without a
 //! record in memory takes sixteen bytes.
 
-use super::{ALL, Offsets};
+use super::{ALL, Offsets, Records};
 use alloc::boxed::Box;
-use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::fmt;
 use core::sync::atomic::{AtomicU64, Ordering::Relaxed};
@@ -61,15 +60,15 @@ impl Clone for Used {
 pub(super) struct Chunk<T> {
     /// The records that are in memory.
     pub(super) resident: Offsets,
-    /// Those records, in order. None if there are none.
-    pub(super) records: Option<Arc<[T]>>,
+    /// Those records, in order.
+    pub(super) records: Records<T>,
     pub(super) marks: Marks,
     pub(super) used: Used,
 }
 
 impl<T> Default for Chunk<T> {
     fn default() -> Chunk<T> {
-        Chunk { resident: 0, records: None, marks: Marks::default(), used: Used::default() }
+        Chunk { resident: 0, records: Records::default(), marks: Marks::default(), used: Used::default() }
     }
 }
 
@@ -85,7 +84,7 @@ impl<T> Chunk<T> {
 
     /// A record, if it is in memory.
     pub(super) fn get(&self, offset: usize) -> Option<&T> {
-        self.records.as_deref()?.get(self.find(offset)?)
+        self.records.get(self.find(offset)?)
     }
 }
 

@@ -3,7 +3,7 @@
 //! [`Chunks::begin_image`] only notes the chunks to collect. [`Chunks::take_image`] then collects them, a
 //! few at a time. If a chunk is to change before that, [`Chunks::save`] collects it first.
 
-use super::{ALL, CHUNK, Chunks, GROUP, Offsets, Stored};
+use super::{ALL, CHUNK, Chunks, GROUP, Offsets, Records, Stored};
 use crate::codec;
 use crate::state::part::{Part, Shared};
 use alloc::sync::Arc;
@@ -12,9 +12,10 @@ use core::fmt;
 use serde::Serialize;
 
 /// A full chunk as it was when the image began.
+#[derive(Clone)]
 pub(super) struct Image<T> {
     resident: Offsets,
-    records: Option<Arc<[T]>>,
+    records: Records<T>,
     number: usize,
     storage: Option<Stored<T>>,
     /// True if the chunk has changed since the image before.
@@ -22,10 +23,9 @@ pub(super) struct Image<T> {
 }
 
 impl<T> Chunks<T> {
-    /// A full chunk as it is now.
-    pub(super) fn image(&self, number: usize, has_changed: bool) -> Image<T> {
-        let (resident, records) =
-            self.chunk(number).map_or((0, None), |chunk| (chunk.resident, chunk.records.clone()));
+    /// The image of a full chunk that has these records in memory.
+    pub(super) fn image(&self, number: usize, records: Records<T>, has_changed: bool) -> Image<T> {
+        let resident = self.chunk(number).map_or(0, |chunk| chunk.resident);
         Image { resident, records, number, storage: self.storage.clone(), has_changed }
     }
 }
@@ -33,14 +33,6 @@ impl<T> Chunks<T> {
 impl<T: Serialize + Send + Sync + 'static> Image<T> {
     fn part(self, table: u8) -> Part {
         Part::chunk(table, self.number, self.has_changed, Arc::new(self))
-    }
-}
-
-impl<T> Clone for Image<T> {
-    fn clone(&self) -> Image<T> {
-        let Image { resident, records, number, storage, has_changed } = self;
-        let (records, storage) = (records.clone(), storage.clone());
-        Image { resident: *resident, records, number: *number, storage, has_changed: *has_changed }
     }
 }
 
@@ -52,7 +44,7 @@ impl<T> fmt::Debug for Image<T> {
 
 impl<T: Serialize + Send + Sync> Shared for Image<T> {
     fn encode(&self, out: &mut Vec<u8>) {
-        let mut resident = self.records.as_deref().unwrap_or_default().iter();
+        let mut resident = self.records.iter();
         if self.resident == ALL {
             return codec::append_all(resident, out);
         }
@@ -67,7 +59,7 @@ impl<T: Serialize + Send + Sync> Shared for Image<T> {
     }
 }
 
-impl<T: Serialize + Send + Sync + 'static> Chunks<T> {
+impl<T: Clone + Serialize + Send + Sync + 'static> Chunks<T> {
     /// Begins an image of the chunks that have changed since the last one, or of all with records in memory.
     pub(in crate::state) fn begin_image(&mut self, table: u8, all: bool) {
         // A walk over all chunks would keep entries waiting.
@@ -102,9 +94,10 @@ impl<T: Serialize + Send + Sync + 'static> Chunks<T> {
         parts.append(&mut self.begun);
     }
 
-    /// Appends all chunks.
+    /// Appends copies of all chunks.
     pub(in crate::state) fn parts(&self, table: u8, parts: &mut Vec<Part>) {
-        parts.extend((0..self.full).map(|number| self.image(number, true).part(table)));
+        let copy = |number| self.chunk(number).map(|chunk| chunk.records.clone()).unwrap_or_default();
+        parts.extend((0..self.full).map(|number| self.image(number, copy(number), true).part(table)));
         if !self.last.is_empty() {
             parts.push(Part::begun(table, self.full, &self.last, true));
         }

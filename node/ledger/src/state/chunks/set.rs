@@ -45,6 +45,9 @@ impl ChunkSet {
 
     /// Removes a chunk. Returns true if it was there.
     pub(super) fn remove(&mut self, number: usize) -> bool {
+        if *self.len.get_mut() == 0 {
+            return false;
+        }
         let (word, bit) = split(number);
         let Some(word) = self.words.get_mut(word).map(AtomicU64::get_mut) else { return false };
         let was_there = *word & bit != 0;

@@ -4,7 +4,7 @@
 //! the others. An eviction goes round all chunks, and removes the records that were not used since its last visit.
 
 use super::group::{Fetched, GROUP, Used};
-use super::{ALL, CHUNK, Chunks, Offsets};
+use super::{ALL, CHUNK, Chunks, Offsets, Records};
 use crate::codec::{self, DecodeError};
 use crate::state::{EVICTIONS, Part, PartName, Storage};
 use alloc::boxed::Box;
@@ -123,7 +123,7 @@ impl<T: Clone> Chunks<T> {
             let held = self.chunk(number).and_then(|chunk| chunk.get(offset));
             held.unwrap_or_else(|| &self.fetch(number).records[offset]).clone()
         };
-        let records = (kept != 0).then(|| (0..kept.count_ones()).map(record).collect());
+        let records = Records::Own((0..kept.count_ones()).map(record).collect());
         self.resident = self.resident + kept.count_ones() as usize - resident.count_ones() as usize;
         let chunk = self.chunk_mut(number);
         (chunk.records, chunk.resident) = (records, kept);

@@ -23,6 +23,13 @@ impl<K: Key, R> Table<K, R> {
         searches.into_iter().map(|(_, place)| (place < self.len()).then(|| RecordNo::new(place))).collect()
     }
 
+    /// Notes the keys of these records, so that rules need not search for them again. The keys must ascend.
+    pub(crate) fn expect(&mut self, numbers: &[Option<RecordNo<R>>]) {
+        let places = numbers.iter().flatten().map(|no| no.place());
+        self.expected.clear();
+        self.expected.extend(places.filter_map(|place| Some((self.rows.peek(place)?.key, place))));
+    }
+
     /// A record, if it is in memory. This does not count as a use of it.
     pub(crate) fn peek(&self, no: RecordNo<R>) -> Option<&R> {
         self.rows.peek(no.place()).map(|row| &row.record)

@@ -1,0 +1,54 @@
+//! The records of a full chunk, which belong to their table until an image shares them.
+//!
+//! An `Arc` alone would do. But each change would ask it for its owners, with an instruction that waits for all earlier
+//! writes to memory.
+
+use alloc::boxed::Box;
+use alloc::sync::Arc;
+use core::ops::Deref;
+
+#[derive(Clone)]
+pub(super) enum Records<T> {
+    Own(Box<[T]>),
+    Shared(Arc<Box<[T]>>),
+}
+
+impl<T> Default for Records<T> {
+    fn default() -> Records<T> {
+        Records::Own(Box::default())
+    }
+}
+
+impl<T> Deref for Records<T> {
+    type Target = [T];
+
+    fn deref(&self) -> &[T] {
+        match self {
+            Records::Own(records) => records,
+            Records::Shared(records) => records,
+        }
+    }
+}
+
+impl<T> Records<T> {
+    /// The records as they are now. Later changes do not reach them.
+    pub(super) fn share(&mut self) -> Records<T> {
+        let shared = match core::mem::take(self) {
+            Records::Own(records) => Arc::new(records),
+            Records::Shared(records) => records,
+        };
+        *self = Records::Shared(shared.clone());
+        Records::Shared(shared)
+    }
+}
+
+impl<T: Clone> Records<T> {
+    /// The records, for a change. They are copied if somebody else still has them.
+    pub(super) fn own(&mut self) -> &mut [T] {
+        if let Records::Shared(shared) = self {
+            *self = Records::Own(core::mem::take(Arc::make_mut(shared)));
+        }
+        let Records::Own(records) = self else { unreachable!("they were just taken over") };
+        records
+    }
+}
