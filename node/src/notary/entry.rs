@@ -1,12 +1,13 @@
 //! A log entry as the tree has it: the messages that clients get, in the order of the log.
 
+use super::decision_tree::DecisionTree;
 use crate::fault::Fault;
 use crate::seal::SealedTransactions;
 use crate::state::{JournalPage, JournalRecord};
 use crate::wire;
 use client::proof::EntryLeaf;
 use client::proof::tree::{self, TreeHash, leaf_hash};
-use ledger::{Caller, Stamp};
+use ledger::{Answer, Caller, Stamp, Transaction};
 
 pub(crate) struct DecidedTransaction {
     pub(crate) caller: Caller,
@@ -27,10 +28,12 @@ impl DecidedEntry {
     /// Converts an entry of the journal. The bytes for an entry must stay the same for ever, because they
     /// were signed: `golden.txt` has some. Fails if the entry cannot be decoded.
     pub(crate) fn of(record: &JournalRecord) -> Result<DecidedEntry, Fault> {
-        let mut decisions = Vec::new();
-        each_decision(record, &mut |caller, place, message| {
-            decisions.push(DecidedTransaction { caller, place, message: message.to_vec() });
-        })?;
+        let decided = |(place, (transaction, answer)): (usize, (&Transaction, &Answer))| {
+            let mut message = Vec::new();
+            wire::append_decision(transaction, answer, &mut message);
+            DecidedTransaction { caller: transaction.caller, place: place as u32, message }
+        };
+        let decisions = decisions(record)?.map(decided).collect();
         Ok(DecidedEntry { index: record.index, time_ms: record.stamp, decisions })
     }
 
@@ -40,7 +43,9 @@ impl DecidedEntry {
     }
 
     pub(crate) fn leaf(&self) -> EntryLeaf {
-        leaf_of_hashes(self.index, self.time_ms, &self.hashes())
+        let decisions = self.decisions.len() as u64;
+        let Ok(root) = tree::root(&self.hashes()[..], decisions);
+        EntryLeaf { index: self.index, time_ms: self.time_ms, decisions, root }
     }
 }
 
@@ -65,15 +70,12 @@ pub(super) fn leaves(
 
 /// The leaf of an entry of the journal. Fails if the entry cannot be decoded.
 fn leaf_of(record: &JournalRecord) -> Result<EntryLeaf, Fault> {
-    let mut hashes = Vec::with_capacity(record.answers.len());
-    each_decision(record, &mut |_, _, message| hashes.push(leaf_hash(message)))?;
-    Ok(leaf_of_hashes(record.index, record.stamp, &hashes))
-}
-
-fn leaf_of_hashes(index: u64, time_ms: u64, hashes: &[TreeHash]) -> EntryLeaf {
-    let decisions = hashes.len() as u64;
-    let Ok(root) = tree::root(hashes, decisions);
-    EntryLeaf { index, time_ms, decisions, root }
+    let mut tree = DecisionTree::new();
+    for (_, (transaction, answer)) in decisions(record)? {
+        tree.add(|bytes| wire::append_decision(transaction, answer, bytes));
+    }
+    let (decisions, root) = tree.finish();
+    Ok(EntryLeaf { index: record.index, time_ms: record.stamp, decisions, root })
 }
 
 /// The time and the transactions of an entry. Fails if the entry cannot be decoded.
@@ -82,18 +84,12 @@ pub(super) fn content(record: &JournalRecord) -> Result<&(Stamp, SealedTransacti
     record.batch.sealed().map_err(|error| Fault::undecodable(place(), error))
 }
 
-/// Passes on the caller, the place and the encoded `Decision` of each transaction that was decided here.
-fn each_decision(record: &JournalRecord, tell: &mut dyn FnMut(Caller, u32, &[u8])) -> Result<(), Fault> {
+/// The place of each transaction that was decided here, with its answer.
+fn decisions(
+    record: &JournalRecord,
+) -> Result<impl Iterator<Item = (usize, (&Transaction, &Answer))>, Fault> {
     let (_, SealedTransactions { transactions, .. }) = content(record)?;
-    let mut message = Vec::new();
-    for ((transaction, answer), place) in transactions.iter().zip(&record.answers).zip(0..) {
-        if !answer.repeated {
-            message.clear();
-            wire::append_decision(transaction, answer, &mut message);
-            tell(transaction.caller, place, &message);
-        }
-    }
-    Ok(())
+    Ok(transactions.iter().zip(&record.answers).enumerate().filter(|(_, (_, answer))| !answer.repeated))
 }
 
 #[cfg(test)]

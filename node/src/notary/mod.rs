@@ -5,7 +5,7 @@
 //!
 //! ```text
 //! journal ──► leaf of each entry ──► files of the tree ──► head with this node's signature
-//!              (thread, nice 19)       tree_files.rs         │
+//!              background.rs           tree_files.rs         │
 //!                                                            ▼
 //!                                    crate::heads: the heads of all nodes in one text
 //! ```
@@ -19,8 +19,11 @@
 //! Leaf n is log entry n. Only the log of a restored cluster begins later: see
 //! [`crate::backup::first_index`].
 
+mod background;
+mod decision_tree;
 mod entry;
 mod evidence;
+mod lanes;
 mod tree_files;
 
 pub(crate) use entry::{DecidedEntry, DecidedTransaction};
@@ -29,11 +32,12 @@ pub(crate) use tree_files::root_of_ends;
 
 use crate::backup::first_index;
 use crate::fault::{Fault, hex};
-use crate::platform::{self, Worker};
+use crate::platform;
 use crate::raft::NodeId;
 use crate::seal::SealCheck;
 use crate::state::{JournalRecord, State, files};
 use crate::{clock, wire};
+use background::Background;
 use client::proof::tree::{self, TreeHash};
 use client::proof::{EntryLeaf, SignedHead, TreeHead, WitnessKey, WitnessSecret, origin};
 use evidence::Evidence;
@@ -43,7 +47,7 @@ use std::io::ErrorKind;
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, UNIX_EPOCH};
-use tokio::sync::{oneshot, watch};
+use tokio::sync::watch;
 use tree_files::TreeFiles;
 
 /// The number of journal bytes that are read at a time.
@@ -55,32 +59,16 @@ const SECRET: &str = "witness.key";
 /// The file with the last head that this node has signed.
 const SIGNED: &str = "signed";
 
-/// A page of the journal to read and hash.
-struct HashRequest {
-    state: State,
-    /// The first log index.
-    next: u64,
-    /// The log index from which on this node has signed nothing yet. Seals are checked from there on. Older ones
-    /// were checked before, and their authorities may be gone when a damaged tree is built again.
-    unsigned_from: u64,
-    reply: oneshot::Sender<Result<Hashed, Fault>>,
-}
-
-/// A page of the journal, after it was hashed.
-enum Hashed {
-    /// The leaves, from the first log index on.
-    Leaves(Vec<TreeHash>),
-    /// The entries up to this log index are not in the journal.
-    Missing(u64),
-}
-
 /// The tree of a node, and its key.
 pub(crate) struct Notary {
     node: NodeId,
     state: State,
     dir: PathBuf,
-    /// Reads and hashes the entries of a page. None of its work is urgent.
-    hasher: Worker<HashRequest>,
+    /// Reads and hashes the pages of the journal.
+    background: Background,
+    /// Somebody has waited for the log entries before this index. They are hashed at once.
+    wanted: watch::Sender<u64>,
+    seals: Option<Arc<SealCheck>>,
     /// Locked for a few reads and writes of files, never in a task of the runtime.
     tree: Mutex<Option<Tree>>,
     /// The number of leaves.
@@ -115,48 +103,22 @@ impl Notary {
     /// its thread cannot be started.
     pub(crate) fn start(node: NodeId, state: State, seals: Option<Arc<SealCheck>>) -> Result<Notary, Fault> {
         let dir = state.dir().join("tree");
-        let unsealed = Arc::<OnceLock<(u64, String)>>::default();
-        let found = unsealed.clone();
-        let mut is_low = false;
-        let hasher = Worker::start("notary", 1, move |HashRequest { state, next, unsigned_from, reply }| {
-            if !std::mem::replace(&mut is_low, true) {
-                platform::lower_priority();
-            }
-            let page = state.journal_read(next, PAGE_BYTES);
-            // A node that stops must not wait for the hashes.
-            drop(state);
-            let check = |record: &JournalRecord| {
-                let content = entry::content(record)?;
-                let seals = seals.as_ref().filter(|_| record.index >= unsigned_from);
-                let checked = seals.map(|seals| seals.check_decided(record.index, content, &record.answers));
-                if let Some(Err(problem)) = checked {
-                    tracing::error!(index = record.index, problem, "an entry was not sent by its senders");
-                    found.get_or_init(|| (record.index, problem));
-                }
-                Ok(())
-            };
-            let hashed = page.and_then(|page| match page.missing {
-                Some((_, last)) => Ok(Hashed::Missing(last)),
-                None => entry::leaves(next, &page, check).map(Hashed::Leaves),
-            });
-            // The node may have stopped.
-            reply.send(hashed).ok();
-            true
-        });
-        let hasher = hasher.map_err(|e| Fault::io("start thread", &dir, e))?;
+        let background = Background::start().map_err(|e| Fault::io("start thread", &dir, e))?;
         let evidence = Evidence::open(&dir);
         let (size, _) = watch::channel(0);
         Ok(Notary {
             node,
             state,
             dir,
-            hasher,
+            background,
+            wanted: watch::Sender::new(0),
+            seals,
             tree: Mutex::default(),
             size,
             collected: tokio::sync::Mutex::default(),
             evidence,
             trouble: Mutex::default(),
-            unsealed,
+            unsealed: Arc::default(),
             first: OnceLock::new(),
             keys: Mutex::default(),
         })
@@ -207,8 +169,12 @@ impl Notary {
         self.first.get().map_or(leaf, |first| first + leaf)
     }
 
-    /// Waits until the tree has this many leaves. None if that takes too long.
+    /// Waits until the tree has this many leaves. None if that takes too long. Then it still hurries to get there.
     pub(crate) async fn reach(&self, size: u64) -> Option<()> {
+        // Another node can ask for any size.
+        let end = self.state.applied().index() + 1;
+        let until = self.index(size.min(end)).min(end);
+        self.wanted.send_modify(|wanted| *wanted = until.max(*wanted));
         let mut sizes = self.size.subscribe();
         let reached = tokio::time::timeout(REACH_TIMEOUT, sizes.wait_for(|reached| *reached >= size));
         reached.await.is_ok_and(|reached| reached.is_ok()).then_some(())
@@ -278,19 +244,44 @@ impl Notary {
             Ok::<_, Fault>((tree.first, tree.files.size(), signed))
         });
         let (first, size, signed) = opened.await??;
-        let (state, (reply, hashed)) = (self.state.clone(), oneshot::channel());
-        self.hasher.send(HashRequest { state, next: first + size, unsigned_from: first + signed, reply });
-        let ended = |_| Fault::Stopped { reason: "the notary's thread has ended".into() };
-        let leaves = match hashed.await.map_err(ended)?? {
-            Hashed::Leaves(leaves) => leaves,
-            Hashed::Missing(last) => return Ok(Some(Missing { size: last + 1 - first, signed })),
-        };
+        let (state, next) = (self.state.clone(), first + size);
+        let page =
+            self.background.run(move || state.journal_read(next, PAGE_BYTES), self.wanted(next)).await??;
+        if let Some((_, last)) = page.missing {
+            return Ok(Some(Missing { size: last + 1 - first, signed }));
+        }
+        // A node that stops must not wait for the hashes, so they do not hold its state.
+        let check = self.seal_check(first + signed);
+        let leaves =
+            self.background.run(move || entry::leaves(next, &page, &check), self.wanted(next)).await??;
         self.with_tree(move |tree, notary| {
             tree.files.add(&leaves).map_err(|e| Fault::io("write tree", &notary.dir, e))?;
             notary.size.send_replace(tree.files.size());
             Ok(None)
         })
         .await
+    }
+
+    /// Returns when somebody waits for this log entry.
+    async fn wanted(&self, index: u64) {
+        // The sender is in `self`, so the channel stays open.
+        self.wanted.subscribe().wait_for(|wanted| *wanted > index).await.ok();
+    }
+
+    /// Checks the seals of entries from this log index on, from which this node has signed nothing yet. Older ones were
+    /// checked before, and their authorities may be gone when a damaged tree is built again.
+    fn seal_check(&self, unsigned_from: u64) -> impl Fn(&JournalRecord) -> Result<(), Fault> + use<> {
+        let (seals, found) = (self.seals.clone(), self.unsealed.clone());
+        move |record| {
+            let content = entry::content(record)?;
+            let seals = seals.as_ref().filter(|_| record.index >= unsigned_from);
+            let checked = seals.map(|seals| seals.check_decided(record.index, content, &record.answers));
+            if let Some(Err(problem)) = checked {
+                tracing::error!(index = record.index, problem, "an entry was not sent by its senders");
+                found.get_or_init(|| (record.index, problem));
+            }
+            Ok(())
+        }
     }
 
     /// Signs the root over this many leaves, or over more if this node has signed more before. None if

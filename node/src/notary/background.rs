@@ -1,0 +1,91 @@
+//! Work that has the lowest priority, until somebody waits for it.
+
+use crate::platform::{self, TaskError, Worker};
+use futures::FutureExt;
+use std::io;
+use std::sync::Arc;
+use tokio::sync::oneshot;
+
+type Job = Box<dyn FnOnce() + Send>;
+
+/// A thread that gives way to all others.
+pub(super) struct Background(Worker<Job>);
+
+impl Background {
+    pub(super) fn start() -> io::Result<Background> {
+        let mut is_low = false;
+        let work = move |job: Job| {
+            if !std::mem::replace(&mut is_low, true) {
+                platform::lower_priority();
+            }
+            job();
+            true
+        };
+        Worker::start("notary", 1, work).map(Background)
+    }
+
+    /// Does some work, which must change nothing. A busy machine may not get to it for long. So once it is `wanted`, an
+    /// ordinary thread does it again.
+    pub(super) async fn run<T: Send + 'static>(
+        &self,
+        work: impl Fn() -> T + Send + Sync + 'static,
+        wanted: impl Future<Output = ()>,
+    ) -> Result<T, TaskError> {
+        let (work, mut wanted) = (Arc::new(work), std::pin::pin!(wanted));
+        if wanted.as_mut().now_or_never().is_none() {
+            // A job that waits must not keep the state of a node that stops.
+            let (weak, (reply, done)) = (Arc::downgrade(&work), oneshot::channel());
+            // Nobody may need the result any more.
+            self.0
+                .offer(Box::new(move || _ = weak.upgrade().map(|work| work()).map(|done| reply.send(done))));
+            tokio::select! {
+                biased;
+                // There is no result if the thread is still busy with earlier work, or has ended.
+                done = done => if let Ok(done) = done { return Ok(done) },
+                () = wanted => {}
+            }
+        }
+        platform::blocking(move || work()).await
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::future::{pending, ready};
+    use std::sync::Barrier;
+
+    fn gives_way() -> bool {
+        std::thread::current().name() == Some("notary")
+    }
+
+    #[tokio::test]
+    async fn only_work_that_nobody_waits_for_gives_way() {
+        let background = Background::start().expect("a thread");
+        assert!(background.run(gives_way, pending()).await.expect("a result"));
+        assert!(!background.run(gives_way, ready(())).await.expect("a result"));
+    }
+
+    #[tokio::test]
+    async fn wanted_work_does_not_wait_for_a_thread_that_gets_no_time() {
+        let (background, end) = (Background::start().expect("a thread"), Arc::new(Barrier::new(2)));
+        let (begins, mut begun) = tokio::sync::mpsc::unbounded_channel();
+        let stuck = end.clone();
+        let work = move || {
+            if gives_way() {
+                begins.send(()).expect("the test waits");
+                stuck.wait();
+            }
+            gives_way()
+        };
+        assert!(!background.run(work, begun.recv().map(drop)).await.expect("a result"));
+
+        // The next job fills the thread's queue, and is given up. It holds nothing there.
+        let state = Arc::new(());
+        let held = state.clone();
+        assert!(background.run(move || Arc::strong_count(&held), pending()).now_or_never().is_none());
+        assert_eq!(Arc::strong_count(&state), 1);
+        assert!(!background.run(gives_way, pending()).await.expect("a result without room in the queue"));
+        end.wait();
+    }
+}
