@@ -96,6 +96,7 @@ impl<T: Clone + Serialize + Send + Sync + 'static> Chunks<T> {
 
     /// Appends copies of all chunks.
     pub(in crate::state) fn parts(&self, table: u8, parts: &mut Vec<Part>) {
+        // A chunk that is not in memory has no records here. Its image reads them from storage.
         let copy = |number| self.chunk(number).map(|chunk| chunk.records.clone()).unwrap_or_default();
         parts.extend((0..self.full).map(|number| self.image(number, copy(number), true).part(table)));
         if !self.last.is_empty() {
