@@ -27,6 +27,7 @@
 //! refunding (`give_back`) and ending relations (`release`). Read `activate_wallet` first, then
 //! `settle` and `pay`.
 
+// Steps that several rules share.
 mod calendar;
 mod give_back;
 mod hint;
@@ -40,6 +41,65 @@ mod resolve;
 mod tally;
 mod transfer;
 mod undo;
+
+// One file for each verb.
+mod abandon_transfer;
+mod accept_offer;
+mod accept_relation;
+mod accept_transfer;
+mod activate_rules;
+mod activate_wallet;
+mod adjust_prepayment;
+mod apply_transfer;
+mod authorise_spend;
+mod close_period;
+mod complete_transfer;
+mod confirm_clearing;
+mod confirm_spend;
+mod credit_account;
+mod deactivate_wallet;
+mod decline_offer;
+mod decline_relation;
+mod dispute_clearing;
+mod enrol_person;
+mod fail_transfer;
+mod fund_prepayment;
+mod genesis;
+mod import_quota;
+mod lift_suspension;
+mod move_within_province;
+mod pay_clearing;
+mod pay_premium;
+mod payout;
+mod propose_relation;
+mod receive_transfer;
+mod reduce_quota;
+mod refund;
+mod register_area;
+mod register_death;
+mod register_institution;
+mod register_province;
+mod release_relation;
+mod reverse;
+mod reverse_payment;
+mod send_transfer;
+mod set_area_open;
+mod set_area_terms;
+mod set_calendar;
+mod set_direct_limits;
+mod set_insurance_status;
+mod set_policy;
+mod set_priority;
+mod set_province_terms;
+mod set_quota;
+mod set_retired;
+mod set_tariff;
+mod set_time_back;
+mod settle;
+mod suspend;
+mod terminate_insurance;
+mod tick;
+mod void_spend;
 
 pub(crate) use hint::hint;
 pub(crate) use pay::usage;
@@ -97,7 +157,7 @@ pub(crate) trait Verb {
 
 macro_rules! verbs {
     ($($name:ident in $file:ident,)*) => {
-        $(mod $file; pub use $file::$name;)*
+        $(pub use $file::$name;)*
 
         /// A request with its parameters. The log stores the number of the variant, so new
         /// ones come last.
