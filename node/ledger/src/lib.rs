@@ -50,7 +50,6 @@ extern crate alloc;
 
 mod apply;
 pub mod audit;
-pub mod codec;
 pub mod query;
 pub mod rules;
 pub mod state;
@@ -68,4 +67,5 @@ pub use money::{Fen, Sum};
 pub use rules::{Call, Transaction, tick_due};
 pub use stamp::{At, Day, Month, Stamp};
 pub use state::State;
+pub use tables::codec;
 pub use types::{command, decision, digest, id, limits, money, stamp};

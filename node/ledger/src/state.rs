@@ -21,44 +21,29 @@
 //! * A checkpoint writes only the [`Part`]s that have changed. [`State::begin_image`] fixes the
 //!   moment, and entries can be applied while [`State::take_image`] returns the parts.
 //!
-//! The call of `state!` below lists all tables. Those under `derived` are indexes. They can be rebuilt from
-//! the records, so their keys are no parts. A node stores them beside the parts ([`State::take_keys`]). With
+//! The crate `tables` has these kinds of tables, and `list.rs` gives each table of the [`State`] its number. Indexes can
+//! be rebuilt from the records, so their keys are no parts. A node stores them beside the parts ([`State::take_keys`]). With
 //! them, [`State::take_over`] needs few parts at a start, and rules read the others from [`Storage`] when they need them.
 
 mod case;
-mod changes;
-mod chunks;
 mod derive;
 mod entry;
-mod index;
 mod keys;
-mod map;
+mod list;
 mod months;
-mod number;
-mod part;
 mod payment;
 mod person;
 mod relation;
 mod requests;
 mod scheme;
-mod shelf;
-mod storage;
-mod table;
-mod tables;
-mod undo;
+mod stored;
 
-use changes::Changes;
 use scheme::in_force;
 
 pub use case::{CaseRecord, CaseState, PortabilityRecord};
 pub(crate) use derive::Indexed;
-pub(crate) use index::{FEW, Few};
-pub(crate) use keys::Keys;
-pub use map::Map;
 pub(crate) use months::within;
 pub use months::{ClearingRecord, ObligationRecord, PeriodRecord, PrepaymentRecord, Scope, TallyRecord, Use};
-pub use number::RecordNo;
-pub use part::{Part, PartName};
 pub use payment::{
     Destination, HeldLeg, HoldRecord, HoldState, InvoiceRecord, Leg, OwnPart, Payee, PaymentRecord,
     RefundPart, RefundRecord, Spent,
@@ -71,13 +56,11 @@ pub use scheme::{
     AreaRecord, CalendarRecord, InstitutionRecord, LedgerRecord, PastRecord, ProvinceRecord, Suspension,
     TariffRecord,
 };
-pub use shelf::Shelf;
-use storage::Evict;
-pub use storage::{ALIKE, EVICTIONS, HASHED, KeyChange, Storage, StoredKey};
-pub use table::{Key, Table};
-use undo::Undo;
+pub use tables::{
+    ALIKE, EVICTIONS, HASHED, KeyChange, Map, Part, PartName, RecordNo, Shelf, Storage, StoredKey, Table,
+};
+pub(crate) use tables::{FEW, Few, Keys};
 
-use crate::codec::{self, DecodeError};
 use crate::command::{Policy, Premium};
 use crate::decision::Refusal;
 use crate::id::{
@@ -86,8 +69,8 @@ use crate::id::{
 };
 use crate::money::{Fen, Sum};
 use crate::stamp::{Day, Month, Stamp};
-use alloc::sync::Arc;
 use alloc::vec::Vec;
+use core::ops::Bound;
 
 /// The number of a person.
 pub type PersonNo = RecordNo<PersonRecord>;
@@ -111,119 +94,120 @@ pub type CaseNo = RecordNo<CaseRecord>;
 /// The number of the ledger's own record in the names of parts.
 pub const OWN: u8 = 1;
 
-tables::state! {
-    // A number is never reused.
-    kept {
-        /// Provinces of the scheme.
-        3 provinces: Map<Province, ProvinceRecord>,
-        /// Pooling areas and the times at which they are open.
-        4 areas: Map<Area, AreaRecord>,
-        /// Designated institutions.
-        5 institutions: Table<Institution, InstitutionRecord>,
-        /// Insured persons with their personal accounts.
-        6 persons: Table<Person, PersonRecord>,
-        /// Relations, from their proposal on.
-        7 relations: Table<RelationId, RelationRecord>,
-        /// Payments of personal shares and premiums, and what was refunded of them.
-        11 payments: Table<PaymentId, PaymentRecord>,
-        /// Debts of a payer's area to a payee's area in a month, by use.
-        12 obligations: Table<(Month, Area, Area), [ObligationRecord; Use::ALL.len()]>,
-        /// Remembered answers.
-        13 requests: Requests,
-        /// Offers of quotas.
-        16 offers: Table<OfferId, OfferRecord>,
-        /// Holds of authorised spending.
-        18 holds: Table<HoldId, HoldRecord>,
-        /// The payment for a person's premium of a year. There is none if it was refunded in full.
-        20 premiums: Shelf<(PersonNo, Premium, u16), PaymentNo>,
-        /// Refunds, and undone refunds.
-        21 refunds: Table<RefundId, RefundRecord>,
-        /// Transfers to another province.
-        23 cases: Table<CaseId, CaseRecord>,
-        /// Holidays and extra working days by year.
-        25 calendars: Map<u16, CalendarRecord>,
-        /// Prices of premiums by area and year.
-        26 tariffs: Map<(Area, Premium, u16), TariffRecord>,
-        /// Months that are closed or being closed.
-        27 periods: Map<Month, PeriodRecord>,
-        /// Clearing lines: the debt of a payer's area to a payee's area for a closed month.
-        28 lines: Shelf<(Month, Area, Area), ClearingRecord>,
-        /// Provinces' prepayment funds.
-        29 funds: Map<Province, PrepaymentRecord>,
-        /// Money that donors of one province paid for beneficiaries of another, for the statistics.
-        30 tallies: Table<(Month, Province, Province, Scope, Use), TallyRecord>,
-        /// The sum that a province would owe others if the month closed now. Zero is not stored.
-        31 usages: Map<(Month, Province), Sum>,
-        /// The first log index of each day that has any.
-        32 days: Map<Day, u64>,
-        /// Debts that were posted at the end of a transfer, by the position of that decision.
-        34 portability: Map<Position, PortabilityRecord>,
-        /// Unused quotas of ended relations that return to their donors later, by the time of
-        /// their return. The money is frozen until then. All times are beginnings of months.
-        35 returns: Map<(Stamp, PersonNo), Fen>,
-        /// Payments and holds by the references and bills of their institutions.
-        36 invoices: Table<(Institution, Reference), InvoiceRecord>,
-        /// Money that donors added to quotas.
-        37 grants: Table<Position, GrantRecord>,
-    }
-    // Indexes, which can be rebuilt from the records.
-    derived {
-        /// Pairs of payer and payee that owe each other something in a month.
-        64 obligations_by_pair: Keys<(Month, Area, Area)>,
-        /// Active relations and pending proposals by donor.
-        65 relations_by_donor: Keys<(PersonNo, RelationNo)>,
-        /// Pending proposals by beneficiary.
-        66 proposals_by_beneficiary: Keys<(PersonNo, RelationNo)>,
-        /// Pending proposals by the time at which they lapse.
-        67 proposals_by_deadline: Keys<(Stamp, RelationNo)>,
-        /// Quotas by the time at which they expire.
-        68 quotas_by_expiry: Keys<(Stamp, RelationNo)>,
-        /// Open offers by the time at which they return.
-        69 offers_by_return: Keys<(Stamp, OfferNo)>,
-        /// Open offers by donor and by the time at which they return.
-        70 offers_by_donor: Keys<(PersonNo, Stamp, OfferNo)>,
-        /// Open holds by the time at which they expire.
-        71 holds_by_expiry: Keys<(Stamp, HoldNo)>,
-        /// Open transfers by the deadlines of their steps.
-        72 transfers_by_deadline: Keys<(Stamp, CaseNo)>,
-        /// Persons whose relations are being released in steps.
-        73 persons_releasing: Keys<Person>,
-    }
-}
+/// The whole state.
+#[derive(Clone, Debug, Default)]
+pub struct State {
+    /// The ledger's own record, or none before genesis.
+    pub ledger: Option<LedgerRecord>,
+    /// Facts that are needed after ledger time was set back.
+    pub past: PastRecord,
+    /// The parameters by effective date. If two have the same date, the later
+    /// one in the list counts.
+    pub policies: Vec<(Stamp, Policy)>,
+    /// Ledger time of the current entry.
+    pub now: Stamp,
+    /// The leader's clock at the current entry.
+    pub stamp: Stamp,
+    /// The calendar month of `now`, to which payments and refunds are booked.
+    pub month: Month,
+    /// The position of the current transaction.
+    pub position: Position,
+    /// The request id of the current transaction.
+    pub request: RequestId,
+    /// The hash of all changes since genesis. It is the same on every node at
+    /// the same index.
+    pub root: [u8; 32],
+    /// The parameters in force.
+    pub policy: Policy,
+    /// Scratch space for encoding.
+    pub(crate) buffer: Vec<u8>,
+    /// The first part of an image that is being taken.
+    image: Option<Part>,
+    /// True until an image that has begun is stored.
+    is_imaged: bool,
 
-impl Key for Institution {}
-impl Key for Person {}
-impl Key for (Month, Area, Area) {}
-impl Key for (Month, Province, Province, Scope, Use) {}
+    // Tables. Each has a line in `list::KEPT`.
+    /// Provinces of the scheme.
+    pub provinces: Map<Province, ProvinceRecord>,
+    /// Pooling areas and the times at which they are open.
+    pub areas: Map<Area, AreaRecord>,
+    /// Designated institutions.
+    pub institutions: Table<Institution, InstitutionRecord>,
+    /// Insured persons with their personal accounts.
+    pub persons: Table<Person, PersonRecord>,
+    /// Relations, from their proposal on.
+    pub relations: Table<RelationId, RelationRecord>,
+    /// Payments of personal shares and premiums, and what was refunded of them.
+    pub payments: Table<PaymentId, PaymentRecord>,
+    /// Debts of a payer's area to a payee's area in a month, by use.
+    pub obligations: Table<(Month, Area, Area), [ObligationRecord; Use::ALL.len()]>,
+    /// Remembered answers.
+    pub requests: Requests,
+    /// Offers of quotas.
+    pub offers: Table<OfferId, OfferRecord>,
+    /// Holds of authorised spending.
+    pub holds: Table<HoldId, HoldRecord>,
+    /// The payment for a person's premium of a year. There is none if it was refunded in full.
+    pub premiums: Shelf<(PersonNo, Premium, u16), PaymentNo>,
+    /// Refunds, and undone refunds.
+    pub refunds: Table<RefundId, RefundRecord>,
+    /// Transfers to another province.
+    pub cases: Table<CaseId, CaseRecord>,
+    /// Holidays and extra working days by year.
+    pub calendars: Map<u16, CalendarRecord>,
+    /// Prices of premiums by area and year.
+    pub tariffs: Map<(Area, Premium, u16), TariffRecord>,
+    /// Months that are closed or being closed.
+    pub periods: Map<Month, PeriodRecord>,
+    /// Clearing lines: the debt of a payer's area to a payee's area for a closed month.
+    pub lines: Shelf<(Month, Area, Area), ClearingRecord>,
+    /// Provinces' prepayment funds.
+    pub funds: Map<Province, PrepaymentRecord>,
+    /// Money that donors of one province paid for beneficiaries of another, for the statistics.
+    pub tallies: Table<(Month, Province, Province, Scope, Use), TallyRecord>,
+    /// The sum that a province would owe others if the month closed now. Zero is not stored.
+    pub usages: Map<(Month, Province), Sum>,
+    /// The first log index of each day that has any.
+    pub days: Map<Day, u64>,
+    /// Debts that were posted at the end of a transfer, by the position of that decision.
+    pub portability: Map<Position, PortabilityRecord>,
+    /// Unused quotas of ended relations that return to their donors later, by the time of
+    /// their return. The money is frozen until then. All times are beginnings of months.
+    pub returns: Map<(Stamp, PersonNo), Fen>,
+    /// Payments and holds by the references and bills of their institutions.
+    pub invoices: Table<(Institution, Reference), InvoiceRecord>,
+    /// Money that donors added to quotas.
+    pub grants: Table<Position, GrantRecord>,
 
-impl Key for (Institution, Reference) {
-    const LISTS: usize = 64;
-}
-
-impl Key for Position {
-    const POSITION: Option<fn(Position) -> Position> = Some(|position| position);
-}
-
-/// Ids that are positions in the log, with the usual size of the lists in their records.
-macro_rules! positions {
-    ($($id:ty: $lists:literal,)*) => {$(
-        impl Key for $id {
-            const POSITION: Option<fn($id) -> Position> = Some(|id| id.0);
-            const LISTS: usize = $lists;
-        }
-    )*};
-}
-
-positions! {
-    RelationId: 0,
-    OfferId: 0,
-    HoldId: 160,
-    CaseId: 0,
-    PaymentId: 144,
-    RefundId: 64,
+    // Indexes, which can be rebuilt from the records. Each has a line in `list::DERIVED`.
+    /// Pairs of payer and payee that owe each other something in a month.
+    pub(crate) obligations_by_pair: Keys<(Month, Area, Area)>,
+    /// Active relations and pending proposals by donor.
+    pub(crate) relations_by_donor: Keys<(PersonNo, RelationNo)>,
+    /// Pending proposals by beneficiary.
+    pub(crate) proposals_by_beneficiary: Keys<(PersonNo, RelationNo)>,
+    /// Pending proposals by the time at which they lapse.
+    pub(crate) proposals_by_deadline: Keys<(Stamp, RelationNo)>,
+    /// Quotas by the time at which they expire.
+    pub(crate) quotas_by_expiry: Keys<(Stamp, RelationNo)>,
+    /// Open offers by the time at which they return.
+    pub(crate) offers_by_return: Keys<(Stamp, OfferNo)>,
+    /// Open offers by donor and by the time at which they return.
+    pub(crate) offers_by_donor: Keys<(PersonNo, Stamp, OfferNo)>,
+    /// Open holds by the time at which they expire.
+    pub(crate) holds_by_expiry: Keys<(Stamp, HoldNo)>,
+    /// Open transfers by the deadlines of their steps.
+    pub(crate) transfers_by_deadline: Keys<(Stamp, CaseNo)>,
+    /// Persons whose relations are being released in steps.
+    pub(crate) persons_releasing: Keys<Person>,
 }
 
 impl State {
+    /// A state before genesis.
+    pub fn new() -> State {
+        State::default()
+    }
+
     /// Ledger time, or 0 before genesis.
     pub fn time(&self) -> Stamp {
         self.ledger.as_ref().map_or(Stamp(0), |ledger| ledger.now)
@@ -247,6 +231,17 @@ impl State {
     /// The number of a relation in any state.
     pub(crate) fn relation(&self, relation: RelationId) -> Result<RelationNo, Refusal> {
         self.relations.find(relation).ok_or(Refusal::RelationUnknown)
+    }
+
+    /// The clearing lines of a month behind a pair of areas, in the order of the pairs.
+    pub(crate) fn lines_of(
+        &self,
+        month: Month,
+        after: Option<(Area, Area)>,
+    ) -> impl Iterator<Item = ((Month, Area, Area), ClearingRecord)> {
+        let first = Bound::Included((month, Area::MIN, Area::MIN));
+        let from = after.map_or(first, |(one, other)| Bound::Excluded((month, one, other)));
+        self.lines.range(month, (from, Bound::Excluded((month.next(), Area::MIN, Area::MIN))))
     }
 
     /// True if the log has not reached this position, so that no record can have it as its id.

@@ -286,7 +286,7 @@ impl Auditor<'_, '_> {
         );
         let mut provinces: BTreeMap<Province, (u128, u128)> = BTreeMap::new();
         let (mut count, mut total) = (0, 0);
-        for (ref place, record) in state.lines.of_month(month, None) {
+        for (ref place, record) in state.lines_of(month, None) {
             let (_, payer, payee) = *place;
             let due = owed.remove(&(payer, payee)).unwrap_or(0);
             let audit = &mut self.audit;

@@ -144,7 +144,7 @@ impl Steps<'_> {
 impl Auditor<'_, '_> {
     /// Adds up the keys that the indexes must have for some records.
     fn indexed(&mut self, places: Indexed) {
-        let checksums = self.state.derive(places).expect("offers name their relations").checksums();
+        let checksums = self.state.derived_checksums(places);
         self.totals.indexes.resize(checksums.len(), 0);
         for (sum, more) in self.totals.indexes.iter_mut().zip(checksums) {
             *sum = sum.wrapping_add(more);

@@ -130,7 +130,7 @@ pub fn lines(state: &State, month: Month, after: Option<(Area, Area)>, most: usi
     if closed(state, month).is_none() {
         return Vec::new();
     }
-    let lines = state.lines.of_month(month, after);
+    let lines = state.lines_of(month, after);
     let lines = lines.map(|((_, payer, payee), record)| ClearingLine { payer, payee, record });
     lines.take(most).collect()
 }
@@ -168,7 +168,7 @@ pub fn province_lines(state: &State, month: Month) -> BTreeMap<(Province, Provin
         line.disputed += u32::from(!record.disputes.is_empty());
     };
     if closed(state, month).is_some() {
-        state.lines.of_month(month, None).for_each(|((_, payer, payee), record)| add(payer, payee, &record));
+        state.lines_of(month, None).for_each(|((_, payer, payee), record)| add(payer, payee, &record));
     } else {
         for ((payer, payee), amount) in preliminary(state, month) {
             add(payer, payee, &ClearingRecord { amount, ..ClearingRecord::default() });

@@ -130,7 +130,7 @@ fn post(state: &mut State, month: Month, period: &mut PeriodRecord) {
 /// in the order of payer and payee. Returns true at the end.
 fn advance(state: &mut State, month: Month, period: &mut PeriodRecord, events: &mut Events) -> bool {
     let most = OBLIGATIONS_PER_STEP + usize::from(period.reached.is_none());
-    let lines = state.lines.of_month(month, period.reached).take(most);
+    let lines = state.lines_of(month, period.reached).take(most);
     let lines: Vec<_> = lines.map(|((_, payer, payee), line)| (payer, payee, line.amount)).collect();
     let all = lines.len() < most;
     // Payers of one province come one after another.

@@ -1,9 +1,11 @@
 //! The indexes of the state follow from its records: they are built from them, and compared with them.
 
-use super::chunks::CHUNK;
-use super::{Derived, HoldState, OfferState, PersonNo, RecordNo, RelationState, State, numbers};
+use super::list::{self, DERIVED};
+use super::{HoldState, OfferState, PersonNo, RecordNo, RelationState, State};
 use crate::codec::DecodeError;
+use alloc::vec::Vec;
 use core::ops::Range;
+use tables::{CHUNK, StoredKey, checksum, stored_key};
 
 /// Places in the tables whose records are in indexes.
 #[derive(Default)]
@@ -36,12 +38,12 @@ impl State {
             false => 0..0,
         };
         Indexed {
-            obligations: places(numbers::obligations, self.obligations.len()),
-            persons: places(numbers::persons, self.persons.len()),
-            relations: places(numbers::relations, self.relations.len()),
-            offers: places(numbers::offers, self.offers.len()),
-            holds: places(numbers::holds, self.holds.len()),
-            cases: places(numbers::cases, self.cases.len()),
+            obligations: places(list::OBLIGATIONS, self.obligations.len()),
+            persons: places(list::PERSONS, self.persons.len()),
+            relations: places(list::RELATIONS, self.relations.len()),
+            offers: places(list::OFFERS, self.offers.len()),
+            holds: places(list::HOLDS, self.holds.len()),
+            cases: places(list::CASES, self.cases.len()),
         }
     }
 
@@ -49,22 +51,22 @@ impl State {
     ///
     /// # Errors
     /// An offer refers to a relation that does not exist.
-    pub(crate) fn derive(&self, places: Indexed) -> Result<Derived, DecodeError> {
-        let mut keys = Derived::default();
-        keys.obligations_by_pair
-            .extend(self.obligations.within(places.obligations).map(|(_, pair, _)| *pair));
+    pub(super) fn derive(&self, places: Indexed) -> Result<Vec<StoredKey>, DecodeError> {
+        let mut keys = Vec::new();
+        let pairs = self.obligations.within(places.obligations);
+        keys.extend(pairs.map(|(_, pair, _)| stored_key(list::OBLIGATIONS_BY_PAIR, *pair)));
         let releasing = self.persons.within(places.persons).filter(|(.., record)| record.releasing.is_some());
-        keys.persons_releasing.extend(releasing.map(|(_, person, _)| *person));
+        keys.extend(releasing.map(|(_, person, _)| stored_key(list::PERSONS_RELEASING, *person)));
         for (relation, _, record) in self.relations.within(places.relations) {
             if matches!(record.state, RelationState::Proposed { .. } | RelationState::Active) {
-                keys.relations_by_donor.push((record.donor, relation));
+                keys.push(stored_key(list::RELATIONS_BY_DONOR, (record.donor, relation)));
             }
             if let RelationState::Proposed { lapses, .. } = record.state {
-                keys.proposals_by_beneficiary.push((record.beneficiary, relation));
-                keys.proposals_by_deadline.push((lapses, relation));
+                keys.push(stored_key(list::PROPOSALS_BY_BENEFICIARY, (record.beneficiary, relation)));
+                keys.push(stored_key(list::PROPOSALS_BY_DEADLINE, (lapses, relation)));
             }
             if let Some(expires) = record.expires.filter(|_| record.is_active() && !record.swept) {
-                keys.quotas_by_expiry.push((expires, relation));
+                keys.push(stored_key(list::QUOTAS_BY_EXPIRY, (expires, relation)));
             }
         }
         for (offer, _, record) in self.offers.within(places.offers) {
@@ -73,19 +75,33 @@ impl State {
                     return Err(DecodeError::Layout);
                 }
                 let donor = self.relations[record.relation].donor;
-                keys.offers_by_return.push((record.returns, offer));
-                keys.offers_by_donor.push((donor, record.returns, offer));
+                keys.push(stored_key(list::OFFERS_BY_RETURN, (record.returns, offer)));
+                keys.push(stored_key(list::OFFERS_BY_DONOR, (donor, record.returns, offer)));
             }
         }
         let open = self.holds.within(places.holds).filter(|(.., record)| record.state == HoldState::Held);
-        keys.holds_by_expiry.extend(open.map(|(hold, _, record)| (record.expires, hold)));
+        keys.extend(open.map(|(hold, _, record)| stored_key(list::HOLDS_BY_EXPIRY, (record.expires, hold))));
+        let mut deadlines = Vec::new();
         for (case, _, record) in self.cases.within(places.cases) {
-            keys.transfers_by_deadline.extend(record.awaited().map(|(at, _)| (at, case)));
+            deadlines.extend(record.awaited().map(|(at, _)| (at, case)));
         }
         // Two steps of a transfer may have the same deadline.
-        keys.transfers_by_deadline.sort_unstable();
-        keys.transfers_by_deadline.dedup();
+        deadlines.sort_unstable();
+        deadlines.dedup();
+        keys.extend(deadlines.into_iter().map(|key| stored_key(list::TRANSFERS_BY_DEADLINE, key)));
         Ok(keys)
+    }
+
+    /// For each index, the checksum of the keys that it must have for these records.
+    pub(crate) fn derived_checksums(&self, places: Indexed) -> Vec<u128> {
+        let keys = self.derive(places).expect("offers name their relations");
+        let of_set = |set: u8| keys.iter().copied().filter(move |key| key[0] == set);
+        DERIVED.iter().map(|index| checksum(of_set(index.number))).collect()
+    }
+
+    /// The name of each index, and the checksum of its keys.
+    pub(crate) fn index_checksums(&self) -> Vec<(&'static str, u128)> {
+        DERIVED.iter().map(|index| (index.name, (index.of)(self).checksum(index.number))).collect()
     }
 
     /// True if the person has an active relation or a pending proposal.

@@ -1,8 +1,11 @@
 //! The beginning and the end of an entry, and forecasts.
 
-use super::{Changes, State, policy_at};
+use super::list::{KEPT, Listed};
+use super::{State, policy_at};
 use crate::id::Position;
 use crate::stamp::At;
+use alloc::vec::Vec;
+use tables::Changes;
 
 impl State {
     /// Finishes the loading of parts. Sets the time and the policy to those of the last entry.
@@ -17,6 +20,10 @@ impl State {
     pub(crate) fn open(&mut self, at: At) {
         self.begin(false);
         self.enter(at);
+    }
+
+    fn begin(&mut self, keeps_old: bool) {
+        self.each(|_, table| table.begin(keeps_old));
     }
 
     fn enter(&mut self, at: At) {
@@ -50,13 +57,32 @@ impl State {
         (self.root, self.buffer) = changes.finish();
     }
 
+    /// Adds all records that the last entry has changed.
+    fn write_changes(&mut self, out: &mut Changes) {
+        out.add(&(&self.ledger, &self.past, &self.policies));
+        KEPT.iter().for_each(|table| self.write_table(table, out));
+    }
+
+    /// Adds the number of a table and its changes, from its level on. Below that level, the digest is that of an older
+    /// program without the table.
+    pub(super) fn write_table(&mut self, table: &Listed, out: &mut Changes) {
+        if self.rule_level() >= table.since {
+            out.add(&table.number);
+            return table.field.of_mut(self).write_changes(out);
+        }
+        // Every table must hear of the end of an entry.
+        let mut left_out = Changes::behind(&self.root, Vec::new());
+        table.field.of_mut(self).write_changes(&mut left_out);
+        debug_assert!(left_out.is_empty(), "a rule has changed table {} below its level", table.number);
+    }
+
     /// Makes a decision as if in a new entry, and undoes its changes.
     pub(crate) fn forecast<T>(&mut self, at: At, decide: impl FnOnce(&mut State) -> T) -> T {
         let before = (self.ledger.clone(), self.past.clone(), self.policies.clone(), self.position);
         self.begin(true);
         self.enter(at);
         let decided = decide(self);
-        self.undo();
+        self.each(|_, table| table.undo());
         (self.ledger, self.past, self.policies, self.position) = before;
         decided
     }

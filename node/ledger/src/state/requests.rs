@@ -1,8 +1,5 @@
 //! Remembered answers. Who repeats a request gets the same answer again.
 
-use super::chunks::{Chunks, FETCHED_MAX};
-use super::index::Index;
-use super::{Changes, Evict, Part, Storage, Undo};
 use crate::codec::{self, DecodeError};
 use crate::command::Caller;
 use crate::decision::{First, Outcome};
@@ -16,11 +13,21 @@ use core::cmp::Reverse;
 use core::ops::Range;
 use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
+use tables::{Changes, Chunks, Collection, FETCHED_MAX, Index, Kept, Part, Sharded, Storage};
 
 /// Bytes of an outcome that a record has room for. A payment or a refund with one donor fits.
 const OUTCOME: usize = 88;
 /// The memory that longer outcomes take, in bytes for each answer, roughly.
 const LONGER: usize = 16;
+/// Shards of the index of request ids, and the milliseconds whose ids share one.
+const SHARDS_BY_TIME: (usize, u64) = (256, 128);
+
+/// Nearly all ids that are looked up are new. By their time, they meet in one shard, which stays in the processor's cache.
+impl Sharded for RequestId {
+    fn shard(&self, _: u64) -> u64 {
+        self.time_ms() / SHARDS_BY_TIME.1
+    }
+}
 
 /// The identity of a transaction.
 pub type Identity = (RequestId, Caller);
@@ -105,7 +112,7 @@ pub struct Requests {
 impl Default for Requests {
     fn default() -> Requests {
         let (answers, free, by_second) = Default::default();
-        Requests { index: Index::by_time(), answers, free, by_second, before: None }
+        Requests { index: Index::of(SHARDS_BY_TIME.0), answers, free, by_second, before: None }
     }
 }
 
@@ -269,10 +276,11 @@ impl Requests {
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
+}
 
-    /// Adds the answers that this entry has changed, and frees the memory of
-    /// forgotten ones.
-    pub(super) fn write_changes(&mut self, out: &mut Changes) {
+impl Kept for Requests {
+    /// Adds the changed answers, and frees the memory of forgotten ones.
+    fn write_changes(&mut self, out: &mut Changes) {
         let changed = self.answers.changed().to_vec();
         for place in &changed {
             out.add(&(*place as u32, &self.answers[*place]));
@@ -292,23 +300,19 @@ impl Requests {
         }
     }
 
-    /// Begins an image of the answers that have changed since the last one, or of all.
-    pub(super) fn begin_image(&mut self, table: u8, all: bool) {
+    fn begin_image(&mut self, table: u8, all: bool) {
         self.answers.begin_image(table, all);
     }
 
-    /// Appends parts of the image until there are so many.
-    pub(super) fn take_image(&mut self, table: u8, most: usize, parts: &mut Vec<Part>) {
+    fn take_image(&mut self, table: u8, most: usize, parts: &mut Vec<Part>) {
         self.answers.take_image(table, most, parts);
     }
 
-    /// Appends all answers.
-    pub(super) fn parts(&self, table: u8, parts: &mut Vec<Part>) {
+    fn parts(&self, table: u8, parts: &mut Vec<Part>) {
         self.answers.parts(table, parts);
     }
 
-    /// Loads the next stored part.
-    pub(super) fn load(&mut self, name: &[u8], value: &[u8]) -> Result<usize, DecodeError> {
+    fn load(&mut self, name: &[u8], value: &[u8]) -> Result<usize, DecodeError> {
         let known = self.answers.len();
         let loaded = self.answers.load(name, value)?;
         for place in known..self.answers.len() {
@@ -323,13 +327,25 @@ impl Requests {
         Ok(loaded)
     }
 
-    /// Checks that a stored part can be read.
-    pub(super) fn check(_name: &[u8], value: &[u8]) -> Result<(), DecodeError> {
+    fn check(_name: &[u8], value: &[u8]) -> Result<(), DecodeError> {
         codec::decode_all::<Option<Answered>>(value).map(drop)
     }
 }
 
-impl Evict for Requests {
+impl Collection for Requests {
+    fn begin(&mut self, keeps_old: bool) {
+        self.answers.begin();
+        self.before = keeps_old.then(|| (self.answers.len(), Vec::new()));
+    }
+
+    fn undo(&mut self) {
+        let (len, before) = self.before.take().expect("a forecast keeps what was before");
+        before.into_iter().rev().for_each(|(place, answer)| self.put(place, answer));
+        if len < self.answers.len() {
+            self.answers.truncate(len);
+        }
+    }
+
     fn store_in(&mut self, storage: &Arc<dyn Storage>, table: u8) {
         self.answers.store_in(storage.clone(), table);
     }
@@ -353,20 +369,5 @@ impl Evict for Requests {
     fn resident_bytes(&self) -> usize {
         // Each answer has a place in its second, and each empty place one among the free ones.
         self.answers.resident_bytes(LONGER) + self.index.bytes() + self.answers.len() * 2 * size_of::<u32>()
-    }
-}
-
-impl Undo for Requests {
-    fn begin(&mut self, keeps_old: bool) {
-        self.answers.begin();
-        self.before = keeps_old.then(|| (self.answers.len(), Vec::new()));
-    }
-
-    fn undo(&mut self) {
-        let (len, before) = self.before.take().expect("a forecast keeps what was before");
-        before.into_iter().rev().for_each(|(place, answer)| self.put(place, answer));
-        if len < self.answers.len() {
-            self.answers.truncate(len);
-        }
     }
 }

@@ -156,7 +156,7 @@ impl Institution {
 
 /// A transaction's position in the log. It is also the id of the record that the transaction
 /// creates.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Position {
     /// The log index of the entry.
     pub index: u64,
@@ -402,7 +402,7 @@ fn padded(bytes: &[u8]) -> &str {
 
 /// A request id: a UUIDv7 that the caller chooses before it sends the request. Its first 48 bits
 /// are the time.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct RequestId(#[serde(with = "crate::codec::sixteen")] pub [u8; 16]);
 
 impl Hash for RequestId {

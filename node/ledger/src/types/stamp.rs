@@ -134,6 +134,13 @@ pub struct Month {
     pub month: u8,
 }
 
+/// The month of the default [`Stamp`].
+impl Default for Month {
+    fn default() -> Month {
+        Stamp::default().month()
+    }
+}
+
 impl Month {
     /// The month, if its number is from 1 to 12.
     pub const fn new(year: u16, month: u8) -> Option<Month> {

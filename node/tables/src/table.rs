@@ -6,14 +6,13 @@ mod warm;
 
 use super::changes::Changes;
 use super::chunks::{CHUNK, Chunks, FETCHED_MAX};
+use super::collection::{Collection, Kept};
 use super::index::{Index, Sharded};
-use super::keys::{KeyBytes, Sorted};
+use super::keys::KeyBytes;
 use super::number::{ROOM, RecordNo, bytes_of, place_in};
 use super::part::Part;
-use super::storage::{Evict, HASHED, KeyChange, Storage, StoredKey};
-use super::undo::Undo;
+use super::storage::{HASHED, KeyChange, Storage, StoredKey};
 use crate::codec::{self, DecodeError};
-use crate::id::Position;
 use alloc::collections::VecDeque;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -24,13 +23,25 @@ use serde::{Deserialize, Serialize};
 
 /// The key of a record.
 pub trait Key: Copy + Ord + Hash + Serialize {
-    /// The position of a key in the log, if keys are such positions. Then they ascend in the order in which records are
-    /// added, and the table needs no hash index.
-    const POSITION: Option<fn(Self) -> Position> = None;
+    /// The position of a key in the log, in bytes that sort like the key, if keys are such positions. Then they ascend in
+    /// the order in which records are added, and the table needs no hash index.
+    const POSITION: Option<fn(Self) -> [u8; 10]> = None;
     /// True if keys ascend.
     const ASCENDS: bool = Self::POSITION.is_some();
     /// The usual size of the lists inside a record with such a key, in bytes.
     const LISTS: usize = 0;
+}
+
+impl<A: Key, B: Key> Key for (A, B) {
+    const LISTS: usize = A::LISTS + B::LISTS;
+}
+
+impl<A: Key, B: Key, C: Key> Key for (A, B, C) {
+    const LISTS: usize = A::LISTS + B::LISTS + C::LISTS;
+}
+
+impl<A: Key, B: Key, C: Key, D: Key, E: Key> Key for (A, B, C, D, E) {
+    const LISTS: usize = A::LISTS + B::LISTS + C::LISTS + D::LISTS + E::LISTS;
 }
 
 impl<K: Key> Sharded for K {}
@@ -93,7 +104,7 @@ impl<K, R> Table<K, R> {
     }
 
     /// The number of the next new record.
-    pub(crate) fn next(&self) -> RecordNo<R> {
+    pub fn next(&self) -> RecordNo<R> {
         assert!(self.len() < ROOM, "a table has room for 274 billion records");
         RecordNo::new(self.len())
     }
@@ -120,15 +131,12 @@ impl<K, R> Table<K, R> {
     }
 
     /// Reads the records with these numbers side by side, if they are not in memory.
-    pub(crate) fn read_numbers(&self, numbers: &[RecordNo<R>]) {
+    pub fn read_numbers(&self, numbers: &[RecordNo<R>]) {
         self.rows.read_ahead(numbers.iter().map(|number| number.place()));
     }
 
     /// The records in these places, with their numbers and keys. They are read side by side.
-    pub(crate) fn within(
-        &self,
-        places: ops::Range<usize>,
-    ) -> impl Iterator<Item = (RecordNo<R>, &K, &R)> + Clone {
+    pub fn within(&self, places: ops::Range<usize>) -> impl Iterator<Item = (RecordNo<R>, &K, &R)> + Clone {
         self.rows.read_ahead(places.clone());
         places.map(|place| {
             let row = &self.rows[place];
@@ -209,7 +217,7 @@ impl<K: Key, R> Table<K, R> {
 
     /// Reads the records with these keys side by side, and the index knows them from then on. Their numbers are
     /// only for reading further ahead: rarely, one is that of another record with the same hash.
-    pub(crate) fn read_ahead(&mut self, keys: impl Iterator<Item = K>) -> Vec<Option<RecordNo<R>>> {
+    pub fn read_ahead(&mut self, keys: impl Iterator<Item = K>) -> Vec<Option<RecordNo<R>>> {
         if K::ASCENDS {
             if self.rows.is_whole() {
                 return keys.map(|_| None).collect();
@@ -245,7 +253,7 @@ impl<K: Key, R> Table<K, R> {
     }
 
     /// True if some records are not in memory.
-    pub(crate) fn is_partly_stored(&self) -> bool {
+    pub fn is_partly_stored(&self) -> bool {
         !self.rows.is_whole()
     }
 
@@ -278,7 +286,7 @@ impl<K: Key, R> Table<K, R> {
 
 impl<K: Key, R> Table<K, R> {
     /// The number of the record with this key. The index knows it from then on.
-    pub(crate) fn seek(&mut self, key: K) -> Option<RecordNo<R>> {
+    pub fn seek(&mut self, key: K) -> Option<RecordNo<R>> {
         let is_it = |place: usize| self.rows[place].key == key;
         if let Some(place) = self.index.find(key, is_it) {
             return Some(RecordNo::new(place));
@@ -316,7 +324,29 @@ impl<K: Clone, R: Clone> ops::IndexMut<RecordNo<R>> for Table<K, R> {
     }
 }
 
-impl<K: Key, R: Clone> Undo for Table<K, R> {
+/// The stored key of a record that is found by a hash.
+fn hashed(table: u8, key: impl Serialize, place: usize) -> StoredKey {
+    let mut bytes = Vec::with_capacity(64);
+    codec::append(&key, &mut bytes);
+    let hash = blake3::hash(&bytes);
+    KeyBytes::new(HASHED | table).with(&hash.as_bytes()[..8]).with(&bytes_of(place)).done()
+}
+
+fn place_of(hashed: &StoredKey) -> usize {
+    place_in([hashed[9], hashed[10], hashed[11], hashed[12], hashed[13]])
+}
+
+/// The stored key of a full chunk that ends with this key.
+fn last_key<K: Key>(table: u8, key: K, chunk: usize) -> StoredKey {
+    let position = K::POSITION.expect("the keys ascend")(key);
+    KeyBytes::new(table).with(&position).with(&Part::chunk_name(table, chunk)[1..]).done()
+}
+
+fn chunk_in(last: &StoredKey) -> usize {
+    u32::from_be_bytes([last[11], last[12], last[13], last[14]]) as usize
+}
+
+impl<K: Key + DeserializeOwned, R: Clone + DeserializeOwned> Collection for Table<K, R> {
     fn begin(&mut self, keeps_old: bool) {
         self.rows.begin();
         self.before = keeps_old.then(|| (self.len(), Vec::new()));
@@ -335,32 +365,10 @@ impl<K: Key, R: Clone> Undo for Table<K, R> {
             self.rows.change(no.place()).record = record;
         }
     }
-}
 
-/// The stored key of a record that is found by a hash.
-fn hashed(table: u8, key: impl Serialize, place: usize) -> StoredKey {
-    let mut bytes = Vec::with_capacity(64);
-    codec::append(&key, &mut bytes);
-    let hash = blake3::hash(&bytes);
-    KeyBytes::new(HASHED | table).with(&hash.as_bytes()[..8]).with(&bytes_of(place)).done()
-}
-
-fn place_of(hashed: &StoredKey) -> usize {
-    place_in([hashed[9], hashed[10], hashed[11], hashed[12], hashed[13]])
-}
-
-/// The stored key of a full chunk that ends with this key.
-fn last_key<K: Key>(table: u8, key: K, chunk: usize) -> StoredKey {
-    let position = K::POSITION.expect("the keys ascend")(key);
-    position.write(KeyBytes::new(table)).with(&Part::chunk_name(table, chunk)[1..]).done()
-}
-
-fn chunk_in(last: &StoredKey) -> usize {
-    u32::from_be_bytes([last[11], last[12], last[13], last[14]]) as usize
-}
-
-impl<K: Key + DeserializeOwned, R: Clone + DeserializeOwned> Evict for Table<K, R> {
-    const OPENS: bool = true;
+    fn opens() -> bool {
+        true
+    }
 
     fn open(&mut self, last: &[u8], records: &[u8]) -> Result<(), DecodeError> {
         self.rows.open(last, records)?;
@@ -434,36 +442,31 @@ impl<K: Key + DeserializeOwned, R: Clone + DeserializeOwned> Evict for Table<K, 
     }
 }
 
-impl<K: Serialize, R: Serialize> Table<K, R> {
-    /// Adds the records that this entry has changed, in the order of their
-    /// first changes.
-    pub(super) fn write_changes(&self, out: &mut Changes) {
+impl<K, R> Kept for Table<K, R>
+where
+    K: Key + DeserializeOwned + Send + Sync + 'static,
+    R: Clone + Serialize + DeserializeOwned + Send + Sync + 'static,
+{
+    /// Adds the changed records in the order of their first changes.
+    fn write_changes(&mut self, out: &mut Changes) {
         for place in self.rows.changed() {
             out.add(&(RecordNo::<R>::new(*place), &self.rows[*place]));
         }
     }
-}
 
-impl<K: Key + Send + Sync + 'static, R: Clone + Serialize + Send + Sync + 'static> Table<K, R> {
-    /// Begins an image of the records that have changed since the last one, or of all.
-    pub(super) fn begin_image(&mut self, table: u8, all: bool) {
+    fn begin_image(&mut self, table: u8, all: bool) {
         self.rows.begin_image(table, all);
     }
 
-    /// Appends parts of the image until there are so many.
-    pub(super) fn take_image(&mut self, table: u8, most: usize, parts: &mut Vec<Part>) {
+    fn take_image(&mut self, table: u8, most: usize, parts: &mut Vec<Part>) {
         self.rows.take_image(table, most, parts);
     }
 
-    /// Appends all records.
-    pub(super) fn parts(&self, table: u8, parts: &mut Vec<Part>) {
+    fn parts(&self, table: u8, parts: &mut Vec<Part>) {
         self.rows.parts(table, parts);
     }
-}
 
-impl<K: Key + DeserializeOwned, R: DeserializeOwned> Table<K, R> {
-    /// Loads the next stored part.
-    pub(super) fn load(&mut self, name: &[u8], value: &[u8]) -> Result<usize, DecodeError> {
+    fn load(&mut self, name: &[u8], value: &[u8]) -> Result<usize, DecodeError> {
         let known = self.len();
         let loaded = self.rows.load(name, value)?;
         for no in self.numbers().skip(known) {
@@ -472,8 +475,7 @@ impl<K: Key + DeserializeOwned, R: DeserializeOwned> Table<K, R> {
         Ok(loaded)
     }
 
-    /// Checks that a stored part can be read.
-    pub(super) fn check(_name: &[u8], value: &[u8]) -> Result<(), DecodeError> {
+    fn check(_name: &[u8], value: &[u8]) -> Result<(), DecodeError> {
         codec::decode_all::<Row<K, R>>(value).map(drop)
     }
 }

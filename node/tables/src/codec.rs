@@ -56,7 +56,7 @@ impl fmt::Display for DecodeError {
 impl core::error::Error for DecodeError {}
 
 /// Appends a value's bytes. Only those of values with later fields begin with their version.
-pub(crate) fn append<T: Serialize>(value: &T, out: &mut Vec<u8>) {
+pub fn append<T: Serialize>(value: &T, out: &mut Vec<u8>) {
     if !append_plain(value, out) {
         out.push(GROWN);
         grown::append(value, out);
@@ -86,29 +86,33 @@ impl bincode::enc::write::Writer for Tail<'_> {
 
 /// Stores sixteen bytes as one number. The stored bytes are the same as one by one, but this is
 /// much faster.
-pub(crate) mod sixteen {
+pub mod sixteen {
     use serde::{Deserialize, Deserializer, Serializer};
 
-    pub(crate) fn serialize<S: Serializer>(bytes: &[u8; 16], to: S) -> Result<S::Ok, S::Error> {
+    /// Writes the bytes.
+    pub fn serialize<S: Serializer>(bytes: &[u8; 16], to: S) -> Result<S::Ok, S::Error> {
         to.serialize_u128(u128::from_le_bytes(*bytes))
     }
 
-    pub(crate) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<[u8; 16], D::Error> {
+    /// Reads the bytes.
+    pub fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<[u8; 16], D::Error> {
         u128::deserialize(from).map(u128::to_le_bytes)
     }
 }
 
 /// Stores bytes in one piece, which is much faster than one by one.
-pub(crate) mod raw {
+pub mod raw {
     use alloc::vec::Vec;
     use serde::{Deserialize, Deserializer, Serializer};
     use smallvec::SmallVec;
 
-    pub(crate) fn serialize<S: Serializer>(bytes: &[u8], to: S) -> Result<S::Ok, S::Error> {
+    /// Writes the bytes.
+    pub fn serialize<S: Serializer>(bytes: &[u8], to: S) -> Result<S::Ok, S::Error> {
         to.serialize_bytes(bytes)
     }
 
-    pub(crate) fn deserialize<'de, D: Deserializer<'de>, const N: usize>(
+    /// Reads the bytes.
+    pub fn deserialize<'de, D: Deserializer<'de>, const N: usize>(
         from: D,
     ) -> Result<SmallVec<[u8; N]>, D::Error> {
         Vec::deserialize(from).map(|bytes| SmallVec::from_slice(&bytes))
@@ -117,7 +121,7 @@ pub(crate) mod raw {
 
 /// Decodes a list that is not a `Vec`. Its own decoder would allocate memory for as many items as
 /// the bytes claim.
-pub(crate) fn list<'de, L: Default + Extend<T>, T: Deserialize<'de>, D: Deserializer<'de>>(
+pub fn list<'de, L: Default + Extend<T>, T: Deserialize<'de>, D: Deserializer<'de>>(
     from: D,
 ) -> Result<L, D::Error> {
     struct Items<L, T>(L, PhantomData<T>);
@@ -186,7 +190,7 @@ pub mod later {
 }
 
 /// Decodes a value from exactly these bytes, without a version.
-pub(crate) fn from_bytes<T: DeserializeOwned>(mut bytes: &[u8]) -> Result<T, DecodeError> {
+pub fn from_bytes<T: DeserializeOwned>(mut bytes: &[u8]) -> Result<T, DecodeError> {
     let value = take(&mut bytes)?;
     match bytes.len() {
         0 => Ok(value),
@@ -260,7 +264,7 @@ pub(crate) fn append_all<'a, T: Serialize + 'a>(
 }
 
 /// Decodes all records behind a version byte.
-pub(crate) fn decode_all<T: DeserializeOwned>(bytes: &[u8]) -> Result<Vec<T>, DecodeError> {
+pub fn decode_all<T: DeserializeOwned>(bytes: &[u8]) -> Result<Vec<T>, DecodeError> {
     let mut records = Vec::with_capacity(64);
     if let Some((&VERSION, mut rest)) = bytes.split_first() {
         while !rest.is_empty() {

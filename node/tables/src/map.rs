@@ -1,6 +1,6 @@
 //! Records in the order of their keys. They can be removed.
 
-use super::{Changes, Evict, Part, Undo};
+use super::{Changes, Collection, Kept, Part};
 use crate::codec::{self, DecodeError};
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
@@ -130,7 +130,7 @@ impl<K: PartialEq, R: PartialEq> PartialEq for Map<K, R> {
     }
 }
 
-impl<K: Copy + Ord, R: Clone> Undo for Map<K, R> {
+impl<K: Copy + Ord, R: Clone> Collection for Map<K, R> {
     fn begin(&mut self, keeps_old: bool) {
         self.changed.clear();
         self.changed.shrink_to(CHANGED_KEPT);
@@ -148,12 +148,11 @@ impl<K: Copy + Ord, R: Clone> Undo for Map<K, R> {
     }
 }
 
-impl<K, R> Evict for Map<K, R> {}
-
-impl<K: Copy + Ord + Serialize, R: Serialize> Map<K, R> {
-    /// Adds the records that this entry has changed, in the order of their
-    /// keys. A removed record is encoded as none.
-    pub(super) fn write_changes(&mut self, out: &mut Changes) {
+impl<K: Copy + Ord + Serialize + DeserializeOwned, R: Clone + Serialize + DeserializeOwned> Kept
+    for Map<K, R>
+{
+    /// Adds the changed records in the order of their keys. A removed record is encoded as none.
+    fn write_changes(&mut self, out: &mut Changes) {
         self.changed.sort_unstable();
         self.changed.dedup();
         for key in &self.changed {
@@ -162,16 +161,14 @@ impl<K: Copy + Ord + Serialize, R: Serialize> Map<K, R> {
         self.unstored.extend(self.changed.iter().map(|key| (*key, true)));
     }
 
-    /// Begins an image of the records that have changed since the last one, or of all.
-    pub(super) fn begin_image(&mut self, _table: u8, all: bool) {
+    fn begin_image(&mut self, _table: u8, all: bool) {
         self.awaited = core::mem::take(&mut self.unstored);
         if all {
             self.records.keys().for_each(|key| _ = self.awaited.entry(*key).or_insert(false));
         }
     }
 
-    /// Appends parts of the image until there are so many.
-    pub(super) fn take_image(&mut self, table: u8, most: usize, parts: &mut Vec<Part>) {
+    fn take_image(&mut self, table: u8, most: usize, parts: &mut Vec<Part>) {
         let saved = self.saved.drain(..);
         parts.extend(saved.map(|(key, record, changed)| Part::record(table, key, record, changed)));
         while parts.len() < most
@@ -181,21 +178,16 @@ impl<K: Copy + Ord + Serialize, R: Serialize> Map<K, R> {
         }
     }
 
-    /// Appends all records.
-    pub(super) fn parts(&self, table: u8, parts: &mut Vec<Part>) {
+    fn parts(&self, table: u8, parts: &mut Vec<Part>) {
         parts.extend(self.records.iter().map(|(key, record)| Part::record(table, key, Some(record), true)));
     }
-}
 
-impl<K: Ord + DeserializeOwned, R: DeserializeOwned> Map<K, R> {
-    /// Loads a stored record.
-    pub(super) fn load(&mut self, name: &[u8], value: &[u8]) -> Result<usize, DecodeError> {
+    fn load(&mut self, name: &[u8], value: &[u8]) -> Result<usize, DecodeError> {
         self.records.insert(codec::from_bytes(name)?, codec::decode(value)?);
         Ok(1)
     }
 
-    /// Checks that a stored record can be read.
-    pub(super) fn check(name: &[u8], value: &[u8]) -> Result<(), DecodeError> {
+    fn check(name: &[u8], value: &[u8]) -> Result<(), DecodeError> {
         codec::from_bytes::<K>(name).and(codec::decode::<R>(value)).map(drop)
     }
 }

@@ -1,10 +1,8 @@
-//! Maps that grow with the years, such as the premiums that were paid. Only their newest records are in memory.
+//! Maps that grow with the years. Only their newest records are in memory.
 
 use super::changes::Changes;
-use super::{Evict, Map, Part, Storage, Undo};
+use super::{Collection, Kept, Map, Part, Storage};
 use crate::codec::{self, DecodeError};
-use crate::id::Area;
-use crate::stamp::Month;
 use alloc::boxed::Box;
 use alloc::collections::BTreeSet;
 use alloc::sync::Arc;
@@ -130,23 +128,15 @@ impl<K: Copy + Ord + Serialize + DeserializeOwned, R: Clone + DeserializeOwned> 
         });
         held.into_iter().chain(stored.into_iter().flatten())
     }
-}
 
-impl<R: Clone + DeserializeOwned> Shelf<(Month, Area, Area), R> {
-    /// The records of a month behind a pair of areas, in the order of the pairs.
-    pub fn of_month(
-        &self,
-        month: Month,
-        after: Option<(Area, Area)>,
-    ) -> impl Iterator<Item = ((Month, Area, Area), R)> {
-        let first = Bound::Included((month, Area::MIN, Area::MIN));
-        let from = after.map_or(first, |(one, other)| Bound::Excluded((month, one, other)));
-        let range = (from, Bound::Excluded((month.next(), Area::MIN, Area::MIN)));
+    /// The records with keys in this range, in order. All those keys must begin with `first`, as a tuple begins with its
+    /// first field.
+    pub fn range(&self, first: impl Serialize, range: (Bound<K>, Bound<K>)) -> impl Iterator<Item = (K, R)> {
         let held = self.held.range(range).map(|(key, _)| *key);
-        let keys: Box<dyn Iterator<Item = (Month, Area, Area)>> = match self.rest() {
+        let keys: Box<dyn Iterator<Item = K>> = match self.rest() {
             None => Box::new(held),
             Some((storage, table)) => {
-                let stored = stored_keys(storage.clone(), name_of(*table, month));
+                let stored = stored_keys(storage.clone(), name_of(*table, first));
                 let all: BTreeSet<_> = stored.filter(|key| range.contains(key)).chain(held).collect();
                 Box::new(all.into_iter())
             }
@@ -155,7 +145,7 @@ impl<R: Clone + DeserializeOwned> Shelf<(Month, Area, Area), R> {
     }
 }
 
-impl<K: Copy + Ord, R: Clone> Undo for Shelf<K, R> {
+impl<K: Copy + Ord, R: Clone> Collection for Shelf<K, R> {
     fn begin(&mut self, keeps_old: bool) {
         self.held.begin(keeps_old);
     }
@@ -164,10 +154,10 @@ impl<K: Copy + Ord, R: Clone> Undo for Shelf<K, R> {
         // A removed record is in memory again, and stays there for as long as its key is among the removed ones.
         self.held.undo();
     }
-}
 
-impl<K: Copy + Ord, R: Clone> Evict for Shelf<K, R> {
-    const OPENS: bool = true;
+    fn opens() -> bool {
+        true
+    }
 
     fn store_in(&mut self, storage: &Arc<dyn Storage>, table: u8) {
         self.storage = Some((storage.clone(), table));
@@ -196,36 +186,32 @@ impl<K: Copy + Ord, R: Clone> Evict for Shelf<K, R> {
     }
 }
 
-impl<K: Copy + Ord + Serialize + DeserializeOwned, R: Clone + Serialize + DeserializeOwned> Shelf<K, R> {
-    /// Adds the records that this entry has changed.
-    pub(super) fn write_changes(&mut self, out: &mut Changes) {
+impl<K: Copy + Ord + Serialize + DeserializeOwned, R: Clone + Serialize + DeserializeOwned> Kept
+    for Shelf<K, R>
+{
+    fn write_changes(&mut self, out: &mut Changes) {
         self.held.write_changes(out);
     }
 
-    /// Begins an image of the records that have changed since the last one, or of all that are in memory.
-    pub(super) fn begin_image(&mut self, table: u8, all: bool) {
+    fn begin_image(&mut self, table: u8, all: bool) {
         self.held.begin_image(table, all);
     }
 
-    /// Appends parts of the image until there are so many.
-    pub(super) fn take_image(&mut self, table: u8, most: usize, parts: &mut Vec<Part>) {
+    fn take_image(&mut self, table: u8, most: usize, parts: &mut Vec<Part>) {
         self.held.take_image(table, most, parts);
     }
 
-    /// Appends all records.
-    pub(super) fn parts(&self, table: u8, parts: &mut Vec<Part>) {
+    fn parts(&self, table: u8, parts: &mut Vec<Part>) {
         let mut records: Vec<(K, R)> = self.iter().collect();
         records.sort_unstable_by_key(|(key, _)| *key);
         parts.extend(records.into_iter().map(|(key, record)| Part::record(table, key, Some(record), true)));
     }
 
-    /// Loads a stored record.
-    pub(super) fn load(&mut self, name: &[u8], value: &[u8]) -> Result<usize, DecodeError> {
+    fn load(&mut self, name: &[u8], value: &[u8]) -> Result<usize, DecodeError> {
         self.held.load(name, value)
     }
 
-    /// Checks that a stored record can be read.
-    pub(super) fn check(name: &[u8], value: &[u8]) -> Result<(), DecodeError> {
+    fn check(name: &[u8], value: &[u8]) -> Result<(), DecodeError> {
         Map::<K, R>::check(name, value)
     }
 }

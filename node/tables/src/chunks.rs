@@ -28,18 +28,36 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::ops::Index;
 
-/// Records in a chunk. [`Offsets`] has one bit for each.
-pub(super) const CHUNK: usize = 64;
+/// Records in a chunk. `Offsets` has one bit for each.
+pub const CHUNK: usize = 64;
 /// Chunks that may be fetched before their unused records leave memory.
-pub(super) const FETCHED_MAX: usize = 1_024;
+pub const FETCHED_MAX: usize = 1_024;
 
 /// A set of records in a chunk, with one bit for each.
 type Offsets = u64;
 const ALL: Offsets = Offsets::MAX;
 
-/// A list of records without gaps.
+/// A list of records without gaps: `full` chunks of [`CHUNK`] records, and a shorter one behind them.
+///
+/// These invariants hold between calls:
+///
+/// 1. **Shape.** `groups` has room for exactly the full chunks. `last` has fewer than [`CHUNK`] records, and is always
+///    in memory. `heads` counts the groups that have their chunks, and `resident` the records in those chunks.
+/// 2. **Memory comes first.** A record in memory is the current one. Any other record has not changed since it was
+///    stored, so storage has it as it is. A fetched chunk may be older than memory, and counts only for the records that
+///    memory lacks.
+/// 3. **Changes are marked.** A record is marked before it changes. Then it is in `changed` once, until the next entry
+///    begins. It has an `unstored` mark until an image has collected its chunk, and a full chunk with such a mark is in
+///    `unstored` or in `awaited`.
+/// 4. **An image shows one moment.** A chunk in `awaited` has not changed since the image began, because its first change
+///    moves it to `saved`. The records of a collected chunk are shared, and are copied before they change (copy-on-write).
+/// 5. **Only stored records leave memory.** An eviction keeps the records with an `unstored` mark. It first
+///    settles the fetched chunks, which may be older than the records that leave.
+///
+/// The caller has three duties. It calls [`Chunks::mark`] before [`Chunks::change`]. It takes an image to its end before
+/// it begins the next one. And it does not evict from the beginning of an image until storage has that image.
 #[derive(Clone, Debug)]
-pub(super) struct Chunks<T> {
+pub struct Chunks<T> {
     groups: Vec<Group<T>>,
     /// The number of full chunks.
     full: usize,
@@ -121,11 +139,18 @@ impl<T> Index<usize> for Chunks<T> {
 }
 
 impl<T> Chunks<T> {
-    pub(super) fn len(&self) -> usize {
+    /// The number of records.
+    pub fn len(&self) -> usize {
         self.full * CHUNK + self.last.len()
     }
 
-    pub(super) fn iter(&self) -> impl Iterator<Item = &T> {
+    /// True if there are no records.
+    pub fn is_empty(&self) -> bool {
+        self.len() == 0
+    }
+
+    /// All records, in order.
+    pub fn iter(&self) -> impl Iterator<Item = &T> {
         (0..self.len()).map(|place| &self[place])
     }
 
@@ -167,7 +192,7 @@ impl<T> Chunks<T> {
     }
 
     /// Marks a record as changed. Returns true for its first change in this entry.
-    pub(super) fn mark(&mut self, place: usize) -> bool {
+    pub fn mark(&mut self, place: usize) -> bool {
         let number = place / CHUNK;
         self.save(number);
         if number < self.full {
@@ -181,12 +206,12 @@ impl<T> Chunks<T> {
     }
 
     /// The places that the last entry has changed, in the order of their first changes.
-    pub(super) fn changed(&self) -> &[usize] {
+    pub fn changed(&self) -> &[usize] {
         &self.changed
     }
 
     /// Adds a record at the end.
-    pub(super) fn push(&mut self, record: T) {
+    pub fn push(&mut self, record: T) {
         self.mark(self.len());
         self.last.push(record);
         self.fill();
@@ -216,7 +241,7 @@ impl<T> Chunks<T> {
     }
 
     /// The size in memory, in bytes, if the lists inside a record have this size.
-    pub(super) fn resident_bytes(&self, lists: usize) -> usize {
+    pub fn resident_bytes(&self, lists: usize) -> usize {
         let records = self.resident + self.last.len() + self.unsettled() * CHUNK;
         let heads = self.groups.len() * size_of::<Group<T>>() + self.heads * GROUP * size_of::<Chunk<T>>();
         records * (size_of::<T>() + lists) + heads
@@ -225,7 +250,7 @@ impl<T> Chunks<T> {
 
 impl<T: Clone> Chunks<T> {
     /// Begins an entry.
-    pub(super) fn begin(&mut self) {
+    pub fn begin(&mut self) {
         let mut changed = core::mem::take(&mut self.changed);
         for place in changed.drain(..) {
             self.marks(place / CHUNK).changed = 0;
@@ -237,7 +262,7 @@ impl<T: Clone> Chunks<T> {
     }
 
     /// The record at this place, for a change. The caller must mark it first.
-    pub(super) fn change(&mut self, place: usize) -> &mut T {
+    pub fn change(&mut self, place: usize) -> &mut T {
         let (number, offset) = (place / CHUNK, place % CHUNK);
         if number >= self.full {
             return &mut self.last[offset];
@@ -251,7 +276,7 @@ impl<T: Clone> Chunks<T> {
     }
 
     /// Removes all records from this place on.
-    pub(super) fn truncate(&mut self, len: usize) {
+    pub fn truncate(&mut self, len: usize) {
         let full = len / CHUNK;
         if full < self.full {
             for number in full..self.full {
@@ -288,7 +313,7 @@ impl<T> Chunks<T> {
 
 impl<T: Clone> Chunks<Option<T>> {
     /// Frees the memory of a chunk if it is empty. All empty chunks share one.
-    pub(super) fn release(&mut self, place: usize) {
+    pub fn release(&mut self, place: usize) {
         let number = place / CHUNK;
         let chunk = (number < self.full).then(|| self.chunk(number)).flatten();
         let Some(records) = chunk.map(|chunk| &*chunk.records) else { return };

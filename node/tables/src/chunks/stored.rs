@@ -6,7 +6,7 @@
 use super::group::{Fetched, GROUP, Used};
 use super::{ALL, CHUNK, Chunks, Offsets, Records};
 use crate::codec::{self, DecodeError};
-use crate::state::{EVICTIONS, Part, PartName, Storage};
+use crate::{EVICTIONS, Part, PartName, Storage};
 use alloc::boxed::Box;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -50,18 +50,18 @@ impl<T> Stored<T> {
 
 impl<T> Chunks<T> {
     /// The storage, if records may leave memory, and the number of the table there.
-    pub(in crate::state) fn storage(&self) -> Option<(&dyn Storage, u8)> {
+    pub(crate) fn storage(&self) -> Option<(&dyn Storage, u8)> {
         self.storage.as_ref().map(|stored| (&*stored.storage, stored.table))
     }
 
     /// True if a record is in memory.
-    pub(in crate::state) fn is_resident(&self, place: usize) -> bool {
+    pub(crate) fn is_resident(&self, place: usize) -> bool {
         let number = place / CHUNK;
         number >= self.full || self.chunk(number).is_some_and(|chunk| chunk.find(place % CHUNK).is_some())
     }
 
     /// True if all records are in memory.
-    pub(in crate::state) fn is_whole(&self) -> bool {
+    pub(crate) fn is_whole(&self) -> bool {
         self.resident == self.full * CHUNK
     }
 
@@ -86,7 +86,7 @@ impl<T> Chunks<T> {
     }
 
     /// Reads the chunks of these records that are not in memory, side by side.
-    pub(in crate::state) fn read_ahead(&self, places: impl Iterator<Item = usize>) {
+    pub fn read_ahead(&self, places: impl Iterator<Item = usize>) {
         let Some(stored) = self.storage.as_ref().filter(|_| !self.is_whole()) else { return };
         let is_absent = |place: &usize| !self.is_resident(*place) && self.fetched(place / CHUNK).is_none();
         let mut absent: Vec<usize> = places.filter(is_absent).map(|place| place / CHUNK).collect();
@@ -99,12 +99,12 @@ impl<T> Chunks<T> {
     }
 
     /// The number of chunks that were fetched since the last [`Chunks::settle`].
-    pub(in crate::state) fn unsettled(&self) -> usize {
+    pub fn unsettled(&self) -> usize {
         self.fetched.len()
     }
 
     /// Says if there is room for whole chunks.
-    pub(in crate::state) fn keep_whole_chunks(&mut self, is_roomy: bool) {
+    pub fn keep_whole_chunks(&mut self, is_roomy: bool) {
         self.is_roomy = is_roomy;
     }
 }
@@ -139,7 +139,7 @@ impl<T: Clone> Chunks<T> {
     }
 
     /// Keeps the records that were used of the chunks that were fetched, and drops the others.
-    pub(in crate::state) fn settle(&mut self) {
+    pub fn settle(&mut self) {
         let mut numbers = Vec::new();
         while self.fetched.len() > 0
             && let Some(number) = self.fetched.next(numbers.last().map_or(0, |last| last + 1))
@@ -159,7 +159,7 @@ impl<T: Clone> Chunks<T> {
     /// Removes records from memory that were not used since the last visit. Looks at the next
     /// [`EVICTIONS`]th of all chunks. The last image must be stored, and records that have
     /// changed since then stay.
-    pub(in crate::state) fn evict(&mut self) {
+    pub fn evict(&mut self) {
         self.is_roomy = false;
         // A fetched chunk may be older than the records that are about to leave.
         self.settle();
@@ -185,12 +185,12 @@ impl<T: Clone> Chunks<T> {
 
 impl<T: DeserializeOwned> Chunks<T> {
     /// Allows records to leave memory. The storage must have the last image.
-    pub(in crate::state) fn store_in(&mut self, storage: Arc<dyn Storage>, table: u8) {
+    pub fn store_in(&mut self, storage: Arc<dyn Storage>, table: u8) {
         self.storage = Some(Stored { storage, table, decode: codec::decode_all });
     }
 
     /// Takes over stored chunks without reading them. The last one is given.
-    pub(in crate::state) fn open(&mut self, last: &[u8], records: &[u8]) -> Result<(), DecodeError> {
+    pub(crate) fn open(&mut self, last: &[u8], records: &[u8]) -> Result<(), DecodeError> {
         let number = u32::from_be_bytes(last.try_into().map_err(|_| DecodeError::Layout)?) as usize;
         self.grow(number);
         self.stored = number;
@@ -198,7 +198,7 @@ impl<T: DeserializeOwned> Chunks<T> {
     }
 
     /// Loads the next stored chunk.
-    pub(in crate::state) fn load(&mut self, number: &[u8], records: &[u8]) -> Result<usize, DecodeError> {
+    pub fn load(&mut self, number: &[u8], records: &[u8]) -> Result<usize, DecodeError> {
         let next = self.full as u32; // a table has room for as many chunks
         let records: Vec<T> = codec::decode_all(records)?;
         let loaded = records.len();

@@ -8,7 +8,7 @@ use serde::Serialize;
 const PIECE: usize = 32 << 10;
 
 /// The hash of encoded values, one behind the other.
-pub(super) struct Changes {
+pub struct Changes {
     hasher: blake3::Hasher,
     /// Bytes that are not hashed yet.
     bytes: Vec<u8>,
@@ -16,13 +16,14 @@ pub(super) struct Changes {
 
 impl Changes {
     /// Begins with the last digest. `bytes` is scratch space.
-    pub(super) fn behind(digest: &[u8; 32], mut bytes: Vec<u8>) -> Changes {
+    pub fn behind(digest: &[u8; 32], mut bytes: Vec<u8>) -> Changes {
         bytes.clear();
         bytes.extend_from_slice(digest);
         Changes { hasher: blake3::Hasher::new(), bytes }
     }
 
-    pub(super) fn add(&mut self, value: &impl Serialize) {
+    /// Adds the bytes of a value.
+    pub fn add(&mut self, value: &impl Serialize) {
         codec::append(value, &mut self.bytes);
         if self.bytes.len() >= PIECE {
             let whole = self.bytes.len() / PIECE * PIECE;
@@ -31,8 +32,13 @@ impl Changes {
         }
     }
 
+    /// True if no bytes were added.
+    pub fn is_empty(&self) -> bool {
+        self.hasher.count() == 0 && self.bytes.len() == blake3::OUT_LEN
+    }
+
     /// Returns the next digest, and the scratch space.
-    pub(super) fn finish(mut self) -> ([u8; 32], Vec<u8>) {
+    pub fn finish(mut self) -> ([u8; 32], Vec<u8>) {
         (*self.hasher.update(&self.bytes).finalize().as_bytes(), self.bytes)
     }
 }

@@ -21,14 +21,14 @@ impl<R> RecordNo<R> {
     }
 
     /// The record's place in the table.
-    pub(crate) fn place(self) -> usize {
+    pub fn place(self) -> usize {
         self.0.get()
     }
 
     /// The smallest number, for ranges.
-    pub(crate) const MIN: RecordNo<R> = RecordNo::new(0);
+    pub const MIN: RecordNo<R> = RecordNo::new(0);
     /// The largest number, for ranges.
-    pub(crate) const MAX: RecordNo<R> = RecordNo::new(ROOM);
+    pub const MAX: RecordNo<R> = RecordNo::new(ROOM);
 }
 
 /// A number has 32 bits. A larger one follows as 64 bits behind the largest of 32.

@@ -5,7 +5,7 @@
 
 use super::{ALL, CHUNK, Chunks, GROUP, Offsets, Records, Stored};
 use crate::codec;
-use crate::state::part::{Part, Shared};
+use crate::part::{Part, Shared};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::fmt;
@@ -61,7 +61,7 @@ impl<T: Serialize + Send + Sync> Shared for Image<T> {
 
 impl<T: Clone + Serialize + Send + Sync + 'static> Chunks<T> {
     /// Begins an image of the chunks that have changed since the last one, or of all with records in memory.
-    pub(in crate::state) fn begin_image(&mut self, table: u8, all: bool) {
+    pub fn begin_image(&mut self, table: u8, all: bool) {
         // A walk over all chunks would keep entries waiting.
         core::mem::swap(&mut self.unstored, &mut self.awaited);
         if all {
@@ -83,7 +83,7 @@ impl<T: Clone + Serialize + Send + Sync + 'static> Chunks<T> {
     }
 
     /// Appends parts of the image until there are so many.
-    pub(in crate::state) fn take_image(&mut self, table: u8, most: usize, parts: &mut Vec<Part>) {
+    pub fn take_image(&mut self, table: u8, most: usize, parts: &mut Vec<Part>) {
         while parts.len() + self.saved.len() < most
             && let Some(number) = self.awaited.next(self.taken)
         {
@@ -95,7 +95,7 @@ impl<T: Clone + Serialize + Send + Sync + 'static> Chunks<T> {
     }
 
     /// Appends copies of all chunks.
-    pub(in crate::state) fn parts(&self, table: u8, parts: &mut Vec<Part>) {
+    pub fn parts(&self, table: u8, parts: &mut Vec<Part>) {
         // A chunk that is not in memory has no records here. Its image reads them from storage.
         let copy = |number| self.chunk(number).map(|chunk| chunk.records.clone()).unwrap_or_default();
         parts.extend((0..self.full).map(|number| self.image(number, copy(number), true).part(table)));

@@ -7,7 +7,7 @@ use core::hint::black_box;
 
 impl<K: Key, R> Table<K, R> {
     /// The numbers that the records with these keys probably have. No decision may depend on them.
-    pub(crate) fn guess(&self, keys: impl Iterator<Item = K>) -> Few<Option<RecordNo<R>>> {
+    pub fn guess(&self, keys: impl Iterator<Item = K>) -> Few<Option<RecordNo<R>>> {
         if !K::ASCENDS {
             return self.index.guess(keys).into_iter().map(|place| place.map(RecordNo::new)).collect();
         }
@@ -24,26 +24,26 @@ impl<K: Key, R> Table<K, R> {
     }
 
     /// Notes the keys of these records, so that rules need not search for them again. The keys must ascend.
-    pub(crate) fn expect(&mut self, numbers: &[Option<RecordNo<R>>]) {
+    pub fn expect(&mut self, numbers: &[Option<RecordNo<R>>]) {
         let places = numbers.iter().flatten().map(|no| no.place());
         self.expected.clear();
         self.expected.extend(places.filter_map(|place| Some((self.rows.peek(place)?.key, place))));
     }
 
     /// A record, if it is in memory. This does not count as a use of it.
-    pub(crate) fn peek(&self, no: RecordNo<R>) -> Option<&R> {
+    pub fn peek(&self, no: RecordNo<R>) -> Option<&R> {
         self.rows.peek(no.place()).map(|row| &row.record)
     }
 
     /// Reads the key and some fields of these records, if they are in memory.
-    pub(crate) fn warm<T>(&self, numbers: impl Iterator<Item = RecordNo<R>>, fields: impl Fn(&R) -> T) {
+    pub fn warm<T>(&self, numbers: impl Iterator<Item = RecordNo<R>>, fields: impl Fn(&R) -> T) {
         for row in numbers.filter_map(|no| self.rows.peek(no.place())) {
             black_box((row.key, fields(&row.record)));
         }
     }
 
     /// True if all records are in memory, and are found without storage.
-    pub(crate) fn is_at_hand(&self) -> bool {
+    pub fn is_at_hand(&self) -> bool {
         self.rows.is_whole() && (K::ASCENDS || self.index.len() == self.len())
     }
 }

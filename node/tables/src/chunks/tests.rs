@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::codec;
-use crate::state::{EVICTIONS, PartName, Storage, StoredKey};
+use crate::{EVICTIONS, PartName, Storage, StoredKey};
 use alloc::collections::BTreeMap;
 
 #[test]

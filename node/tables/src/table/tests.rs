@@ -6,6 +6,13 @@ use alloc::vec;
 
 impl Key for u64 {}
 
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
+struct Position([u8; 10]);
+
+impl Key for Position {
+    const POSITION: Option<fn(Position) -> [u8; 10]> = Some(|position| position.0);
+}
+
 fn bytes(place: usize) -> Vec<u8> {
     codec::encode(&RecordNo::<u64>::new(place))
 }
@@ -76,7 +83,7 @@ fn a_record_that_has_left_memory_but_not_the_index_is_not_added_again() {
 /// A wrong guess costs only time, so no other test would notice it.
 #[test]
 fn guesses_are_the_numbers_of_the_records() {
-    let position = |number: u64| Position { index: 3 * number, offset: 1 };
+    let position = |number: u64| Position(u128::from(3 * number).to_be_bytes()[6..].try_into().unwrap());
     let (mut hashed, mut ascending) = (Table::<u64, u64>::default(), Table::<Position, u64>::default());
     for number in 0..3 * CHUNK as u64 + 5 {
         hashed.add(7 * number, number);

@@ -1,42 +1,32 @@
 //! Finds records in memory by a hash of their keys.
 
 use super::EVICTIONS;
-use crate::id::RequestId;
 use alloc::vec::Vec;
 use core::hash::{BuildHasher, Hash};
 use hashbrown::{DefaultHashBuilder, HashTable};
 use smallvec::SmallVec;
 
 /// Transactions whose records are fetched from memory side by side.
-pub(crate) const FEW: usize = 32;
+pub const FEW: usize = 32;
 
 /// Something for each of [`FEW`] transactions.
-pub(crate) type Few<T> = SmallVec<[T; FEW]>;
+pub type Few<T> = SmallVec<[T; FEW]>;
 
 /// Shards of an index. Each grows alone, so no entry has to wait while millions of places are
 /// moved.
 const SHARDS: usize = 64;
-/// Shards of the index of request ids, and the milliseconds whose ids share one.
-const SHARDS_BY_TIME: (usize, u64) = (256, 128);
 
 /// A key of an index.
-pub(super) trait Sharded: Hash {
+pub trait Sharded: Hash {
     /// The number that chooses its shard.
     fn shard(&self, hash: u64) -> u64 {
         hash
     }
 }
 
-/// Nearly all ids that are looked up are new. By their time, they meet in one shard, which stays in the processor's cache.
-impl Sharded for RequestId {
-    fn shard(&self, _: u64) -> u64 {
-        self.time_ms() / SHARDS_BY_TIME.1
-    }
-}
-
 /// The places of records, by a hash of their keys.
 #[derive(Clone, Debug)]
-pub(super) struct Index {
+pub struct Index {
     /// Their number is a power of two.
     shards: Vec<HashTable<Entry>>,
     hasher: DefaultHashBuilder,
@@ -86,14 +76,10 @@ impl Default for Index {
 }
 
 impl Index {
-    fn of(shards: usize) -> Index {
+    /// An index with so many shards: a power of two, up to [`EVICTIONS`].
+    pub fn of(shards: usize) -> Index {
         let shards = (0..shards).map(|_| HashTable::new()).collect();
         Index { shards, hasher: DefaultHashBuilder::default(), len: 0, hand: 0 }
-    }
-
-    /// An index for request ids.
-    pub(super) fn by_time() -> Index {
-        Index::of(SHARDS_BY_TIME.0)
     }
 
     /// The shard of a key, and an entry for this place.
@@ -104,14 +90,14 @@ impl Index {
     }
 
     /// The place of this key. `is_it` tells if the record at a place has the key.
-    pub(super) fn find(&self, key: impl Sharded, is_it: impl Fn(usize) -> bool) -> Option<usize> {
+    pub fn find(&self, key: impl Sharded, is_it: impl Fn(usize) -> bool) -> Option<usize> {
         let (shard, entry) = self.entry(key, 0);
         let is_it = |found: &Entry| found.hash == entry.hash && is_it(found.place.get());
         self.shards[shard].find(entry.spread(), is_it).map(|found| found.place.get())
     }
 
     /// The places that have the hashes of these keys. The hashes come first, so that nothing stands between the reads.
-    pub(super) fn guess(&self, keys: impl Iterator<Item = impl Sharded>) -> Few<Option<usize>> {
+    pub fn guess(&self, keys: impl Iterator<Item = impl Sharded>) -> Few<Option<usize>> {
         let entries: Few<(usize, Entry)> = keys.map(|key| self.entry(key, 0)).collect();
         let find = |(shard, entry): &(usize, Entry)| {
             let found = self.shards[*shard].find(entry.spread(), |found| found.hash == entry.hash);
@@ -121,14 +107,14 @@ impl Index {
     }
 
     /// Adds a place. Its key must be new.
-    pub(super) fn insert(&mut self, key: impl Sharded, place: usize) {
+    pub fn insert(&mut self, key: impl Sharded, place: usize) {
         let (shard, entry) = self.entry(key, place);
         self.shards[shard].insert_unique(entry.spread(), entry, Entry::spread);
         self.len += 1;
     }
 
     /// Removes the place of a key.
-    pub(super) fn remove(&mut self, key: impl Sharded, place: usize) {
+    pub fn remove(&mut self, key: impl Sharded, place: usize) {
         let (shard, entry) = self.entry(key, place);
         let found = self.shards[shard].find_entry(entry.spread(), |found| found.place.get() == place);
         found.expect("every new record is in the index").remove();
@@ -156,12 +142,18 @@ impl Index {
         }
     }
 
-    pub(super) fn len(&self) -> usize {
+    /// The number of places.
+    pub fn len(&self) -> usize {
         self.len
     }
 
+    /// True if there are no places.
+    pub fn is_empty(&self) -> bool {
+        self.len == 0
+    }
+
     /// The size in memory, with what the shards have room for.
-    pub(super) fn bytes(&self) -> usize {
+    pub fn bytes(&self) -> usize {
         self.shards.iter().map(HashTable::allocation_size).sum()
     }
 }

@@ -76,7 +76,7 @@ impl Part {
     }
 
     /// A record of a map, or its removal.
-    pub(super) fn record<K: Serialize, R: Serialize>(
+    pub fn record<K: Serialize, R: Serialize>(
         table: u8,
         key: K,
         record: Option<R>,

@@ -1,8 +1,21 @@
 //! A set of keys against a plain one, with images and forecasts in between.
 
 use super::*;
-use crate::state::PartName;
+use crate::PartName;
 use alloc::collections::BTreeSet;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Stamp(u64);
+
+impl Sorted for Stamp {
+    fn write(self, to: KeyBytes) -> KeyBytes {
+        to.with(&self.0.to_be_bytes())
+    }
+
+    fn read(from: &mut KeyBytes) -> Stamp {
+        Stamp(u64::from_be_bytes(from.take()))
+    }
+}
 
 /// Stored keys.
 impl Storage for BTreeSet<StoredKey> {
@@ -73,7 +86,7 @@ fn a_set_on_disk_is_the_same_as_one_in_memory() {
                 keys.keys_stored();
             }
             2 => {
-                Undo::begin(&mut keys, true);
+                keys.begin(true);
                 for key in keys.due((Stamp(beginning + 30), Stamp(0)), 5) {
                     keys.remove(key);
                 }

@@ -1,0 +1,31 @@
+//! The disk of a node, as the state sees it.
+
+use super::part::PartName;
+use alloc::vec::Vec;
+
+/// The bytes of a stored key: the number of its set, the key itself, and zeros.
+pub type StoredKey = [u8; 20];
+
+/// A stored key, and true if it was added or false if it was removed.
+pub type KeyChange = (StoredKey, bool);
+
+/// The storage of a node. Several readers may use it at once, and it reads what one call asks for side by
+/// side. After a disk error, it must end the node instead of returning.
+pub trait Storage: Send + Sync {
+    /// The bytes of parts as they were last stored.
+    fn read(&self, names: &[PartName]) -> Vec<Vec<u8>>;
+    /// The bytes of a part, if there is one with this name.
+    fn record(&self, name: &[u8]) -> Option<Vec<u8>>;
+    /// The first names of parts in a range, up to this number.
+    fn names(&self, from: &[u8], until: &[u8], most: usize) -> Vec<Vec<u8>>;
+    /// The first stored keys of a range, up to this number.
+    fn keys(&self, from: &StoredKey, until: &StoredKey, most: usize) -> Vec<StoredKey>;
+    /// For each key, the stored ones that begin with the same [`ALIKE`] bytes.
+    fn alike(&self, keys: &[StoredKey]) -> Vec<Vec<StoredKey>>;
+}
+
+/// The number of a set with [`HASHED`], and a hash.
+pub const ALIKE: usize = 9;
+
+/// The bit that marks the sets in which [`Storage::alike`] searches.
+pub const HASHED: u8 = 0x80;
