@@ -1,8 +1,7 @@
 //! Tests of the audit. Each damages a correct state in one place, and the audit must name the
 //! broken invariant.
 
-mod stage;
-
+use crate::stage::{Stage, names::person};
 use ledger::audit::Invariant::{self, *};
 use ledger::command::{Insurance, InsuranceStatus, Premium};
 use ledger::decision::ReleaseCause;
@@ -14,7 +13,6 @@ use ledger::{
     Area, Audit, CaseId, Fen, HoldId, Month, OfferId, PaymentId, Province, RefundId, RelationId, Stamp,
     State, Sum, audit,
 };
-use stage::{Stage, names::person};
 use std::sync::LazyLock;
 
 /// A ledger with a bit of everything: payments of all kinds, refunds, holds, offers, premiums, a

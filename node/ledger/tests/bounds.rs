@@ -1,13 +1,11 @@
 //! Limits that no random history reaches in the time of a test. These states are made by hand, so
 //! they are not audited.
 
-mod stage;
-
+use crate::stage::Stage;
+use crate::stage::names::person;
 use ledger::command::Expiry;
 use ledger::rules::SetQuota;
 use ledger::{At, Call, Caller, Fen, Outcome, Refusal, RelationId, Transaction, apply};
-use stage::Stage;
-use stage::names::person;
 
 #[test]
 fn a_donor_has_no_more_offers_than_the_account_counts() {

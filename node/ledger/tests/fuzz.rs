@@ -1,26 +1,16 @@
 //! Mutated bytes for everything that the codec reads. It must refuse them, or encode the value to
 //! the same bytes again.
 
-mod fields;
-#[path = "golden/names.rs"]
-mod names;
-#[path = "golden/samples.rs"]
-mod samples;
-#[path = "golden/state.rs"]
-mod state;
-#[path = "fields/variants.rs"]
-mod variants;
-
+use crate::golden::names::{AT, REQUEST, shop};
+use crate::golden::samples::{calls, events};
+use crate::golden::state::state;
 use fuzz::{Format, INPUTS, Read};
 use ledger::codec::{decode, encode};
 use ledger::decision::First;
 use ledger::state::Part;
 use ledger::{Answer, Caller, Event, Outcome, Position, Stamp, State, Transaction};
-use names::{AT, REQUEST, shop};
-use samples::{calls, events};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use state::state;
 
 fn same<T: Serialize + DeserializeOwned>(bytes: &[u8]) -> Read {
     match decode::<T>(bytes) {
@@ -50,7 +40,7 @@ fn format(name: &'static str, test: &'static str, samples: Vec<Vec<u8>>) -> Form
 fn fuzz_transactions() {
     let samples = transactions().iter().map(encode).collect();
     fuzz::run(
-        &format("transaction", "-p ledger --test fuzz fuzz_transactions", samples),
+        &format("transaction", "--workspace --test ledger fuzz::fuzz_transactions", samples),
         same::<Transaction>,
     );
 }
@@ -59,7 +49,7 @@ fn fuzz_transactions() {
 fn fuzz_batches() {
     let all = transactions();
     let samples = all.chunks(5).map(|some| encode(&(AT, some.to_vec()))).collect();
-    let format = format("batch", "-p ledger --test fuzz fuzz_batches", samples);
+    let format = format("batch", "--workspace --test ledger fuzz::fuzz_batches", samples);
     fuzz::run(&format, same::<(Stamp, Vec<Transaction>)>);
 }
 
@@ -68,7 +58,7 @@ fn fuzz_batches() {
 fn fuzz_passed_on() {
     let all = transactions();
     let samples = all.chunks(5).map(|some| encode(&some.to_vec())).collect();
-    let format = format("passed-on", "-p ledger --test fuzz fuzz_passed_on", samples);
+    let format = format("passed-on", "--workspace --test ledger fuzz::fuzz_passed_on", samples);
     fuzz::run(&format, same::<Vec<Transaction>>);
 }
 
@@ -87,20 +77,23 @@ fn fuzz_answers() {
     };
     let answers: Vec<Answer> = events().chunks(3).enumerate().map(answer).collect();
     let samples = answers.chunks(4).map(|some| encode(&some.to_vec())).collect();
-    fuzz::run(&format("answers", "-p ledger --test fuzz fuzz_answers", samples), same::<Vec<Answer>>);
+    fuzz::run(
+        &format("answers", "--workspace --test ledger fuzz::fuzz_answers", samples),
+        same::<Vec<Answer>>,
+    );
 }
 
 #[test]
 fn fuzz_outcomes() {
     let done: Vec<Outcome> = events().chunks(3).map(|some| Outcome::Done(some.into())).collect();
     let samples = done.iter().map(encode).collect();
-    fuzz::run(&format("outcome", "-p ledger --test fuzz fuzz_outcomes", samples), same::<Outcome>);
+    fuzz::run(&format("outcome", "--workspace --test ledger fuzz::fuzz_outcomes", samples), same::<Outcome>);
 }
 
 #[test]
 fn fuzz_events() {
     let samples = events().iter().map(encode).collect();
-    fuzz::run(&format("event", "-p ledger --test fuzz fuzz_events", samples), same::<Event>);
+    fuzz::run(&format("event", "--workspace --test ledger fuzz::fuzz_events", samples), same::<Event>);
 }
 
 /// Parts of the state: the length of the name, the name, and the stored bytes.
@@ -113,7 +106,7 @@ fn fuzz_parts() {
         bytes
     };
     let samples = state().parts().iter().map(joined).collect();
-    fuzz::run(&format("part", "-p ledger --test fuzz fuzz_parts", samples), |bytes| {
+    fuzz::run(&format("part", "--workspace --test ledger fuzz::fuzz_parts", samples), |bytes| {
         let split = bytes.split_first().and_then(|(length, rest)| rest.split_at_checked((*length).into()));
         let Some((name, value)) = split else { return Read::Refused("no name".into()) };
         let mut state = State::new();

@@ -3,16 +3,11 @@
 //! If they change, nodes cannot read old files or talk to older nodes, so a new format version is
 //! needed. `UPDATE_GOLDENFILES=1` rewrites the file after something was added.
 
-mod fields;
-#[path = "golden/names.rs"]
-mod names;
-#[path = "golden/samples.rs"]
-mod samples;
-#[path = "golden/state.rs"]
-mod state;
-#[path = "fields/variants.rs"]
-mod variants;
+pub mod names;
+pub mod samples;
+pub mod state;
 
+use crate::variants::{name_of, variants};
 use ledger::codec::{DecodeError, GROWN, VERSION, decode, encode};
 use ledger::command::{Credential, CredentialKind, InstitutionKind, Insurance, KinshipScope, Spend};
 use ledger::decision::Skipped;
@@ -29,7 +24,6 @@ use serde::Serialize;
 use state::state;
 use std::fmt::Write;
 use std::path::Path;
-use variants::{name_of, variants};
 
 const OFFICIAL: &str = "豫医保异〔2026〕3号";
 

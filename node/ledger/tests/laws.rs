@@ -2,21 +2,14 @@
 //!
 //! All answers and records must be the same, and the state must pass the audit. A history with a
 //! difference is shortened, and the failure prints the line that replays it. `LAWS_SEED` chooses
-//! the histories, and `LAWS_CASES` their number.
+//! the histories, or else `GONGJI_TEST_SEED`. `LAWS_CASES` sets their number.
 //!
-//! `long` uses a simple random generator, which is many times faster: `LAWS_TRANSACTIONS=10000000
-//! cargo test --profile nightly -p ledger --test laws -- --ignored --nocapture long`. Without a
+//! `long` uses a simple random generator, which is many times faster. `LAWS_TRANSACTIONS` sets its size:
+//! `LAWS_TRANSACTIONS=300000 cargo test --workspace --test ledger laws::long -- --nocapture`. Without a
 //! seed, it chooses a new one. World n of seed s is the first world of seed s + n.
 
-mod chance;
-mod checker;
-mod fields;
-mod model;
-#[path = "fields/variants.rs"]
-mod variants;
-
-use chance::{Start, Step, history};
-use checker::{Care, Pair, Replica, Report, play, play_flood, play_world};
+use crate::chance::{Start, Step, history};
+use crate::checker::{Care, Pair, Replica, Report, play, play_flood, play_world};
 use ledger::codec::{decode, encode};
 use ledger::rules::*;
 use ledger::state::{PersonRecord, RelationRecord};
@@ -42,14 +35,20 @@ fn number(name: &str, usual: u64) -> u64 {
     std::env::var(name).map_or(usual, |text| text.parse().expect("a number"))
 }
 
+/// The seed that the environment names, or else the usual one.
+fn seed(usual: u64) -> u64 {
+    number("LAWS_SEED", number("GONGJI_TEST_SEED", usual))
+}
+
 const SEED: u64 = 20_260_109;
-const LONG: &str = "cargo test --profile nightly -p ledger --test laws -- --ignored --nocapture long";
+const LONG: &str = "cargo test --workspace --test ledger laws::long -- --nocapture";
 
 /// Runs a test over so many histories. A failure says how to replay it.
 fn over_histories(test: &str, cases: u32, law: impl Fn(Start, Vec<Step>) -> Law) {
-    let seed = number("LAWS_SEED", SEED);
+    let seed = seed(SEED);
     let cases = number("LAWS_CASES", u64::from(cases)) as u32;
-    let replay = format!("LAWS_SEED={seed} LAWS_CASES={cases} cargo test -p ledger --test laws {test}");
+    let replay =
+        format!("LAWS_SEED={seed} LAWS_CASES={cases} cargo test --workspace --test ledger laws::{test}");
     println!("replay: {replay}");
     let config = Config {
         cases,
@@ -107,6 +106,8 @@ impl Drop for Replay {
     }
 }
 
+/// Checks that the generator reaches everything. The seed is fixed, because others may miss a rare refusal in so few
+/// transactions.
 #[test]
 fn every_verb_and_every_refusal_happens() {
     let mut report = worlds(SEED, 60_000);
@@ -118,9 +119,8 @@ fn every_verb_and_every_refusal_happens() {
 }
 
 #[test]
-#[ignore = "as long as LAWS_TRANSACTIONS says, in release mode"]
 fn long() {
-    let (seed, transactions) = (number("LAWS_SEED", fuzz::fresh()), number("LAWS_TRANSACTIONS", 1_000_000));
+    let (seed, transactions) = (seed(fuzz::fresh()), number("LAWS_TRANSACTIONS", 10_000));
     println!("seed {seed}; replay: LAWS_SEED={seed} LAWS_TRANSACTIONS={transactions} {LONG}");
     let report = worlds(seed, transactions);
     println!("pairs that never met: {:?}", report.pairs_never());

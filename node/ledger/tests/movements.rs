@@ -1,11 +1,9 @@
 //! The movements of a month must add up to its obligations, whatever the size of the pages.
 
-mod stage;
-
+use crate::stage::Stage;
 use ledger::query::movements::{Kind, Movement, PageLimits, page};
 use ledger::state::{ObligationRecord, Use};
 use ledger::{Area, Month, Position, Province, State};
-use stage::Stage;
 use std::collections::{BTreeMap, BTreeSet};
 
 const MANY: PageLimits = PageLimits { transactions: 1_000_000, rows: 1_000_000 };

@@ -1,14 +1,12 @@
 //! Reconciliation of a day: totals by insurance and clearing type, negative refunds, and every row
 //! once in order.
 
-mod stage;
-
+use crate::stage::Stage;
 use ledger::command::Insurance;
 use ledger::query::reconcile::{
     ClearingType, DayPage, Group, Parts, Reconciler, Total, Totals, page, reconcile,
 };
 use ledger::{Area, Day, Institution, PaymentId, Position, RefundId};
-use stage::Stage;
 
 /// Two days with payments at a hospital and a pharmacy of Zhengzhou, and one at a hospital
 /// elsewhere.

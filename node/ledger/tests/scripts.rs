@@ -7,11 +7,9 @@
 //! The state is audited after every transaction. `UPDATE_GOLDENFILES=1` writes the present output
 //! into the scripts. `SCRIPT=part-of-a-name` runs only scripts with that name.
 
-mod rules;
-mod stage;
-
+use crate::rules;
+use crate::stage::Stage;
 use ledger::Refusal;
-use stage::Stage;
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};

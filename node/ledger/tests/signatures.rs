@@ -1,11 +1,9 @@
 //! Requests with a signature. Before level 2 it is a part of the request, and from then on it means nothing.
 
-mod stage;
-
+use crate::stage::Stage;
+use crate::stage::names::area;
 use ledger::rules::{ActivateRules, RegisterArea};
 use ledger::{Answer, At, Call, Caller, Outcome, Refusal, Transaction, apply, needs_signature};
-use stage::Stage;
-use stage::names::area;
 
 /// Sends a request with this signature in an entry of its own.
 fn send(stage: &mut Stage, request: &str, signature: &[u8]) -> (Answer, Transaction) {

@@ -1,12 +1,10 @@
 //! Payments, refunds and undone refunds change the tallies, and the report adds them up and rounds
 //! them.
 
-mod stage;
-
+use crate::stage::Stage;
 use ledger::query::statistics::{Figure, Hundredths, ReportLine, report};
 use ledger::state::{Scope, TallyRecord, Use};
 use ledger::{Fen, Month, Province, State, Sum};
-use stage::Stage;
 
 /// A beneficiary B with donors from three areas: in another province, in the same province, and in
 /// B's own area. Then plays a story.

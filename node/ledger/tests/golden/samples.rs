@@ -1,9 +1,9 @@
 //! One value of every verb and event. Those that the golden bytes have are read from there, so their bytes can never
 //! change. New ones are made from the names of their fields.
 
-use super::fields::{self, Result, Source};
 use super::names::{AT, REQUEST, USER};
-use super::variants::{name_of, variants};
+use crate::fields::{self, Result, Source};
+use crate::variants::{name_of, variants};
 use ledger::codec::decode;
 use ledger::{Call, Event, MedType};
 use serde::de::DeserializeOwned;

@@ -1,0 +1,29 @@
+//! The integration tests of the ledger, in one program. A filter chooses a module:
+//! `cargo test --workspace --test ledger scripts::`.
+
+// Tests.
+mod audit;
+mod bounds;
+mod clearing;
+mod digest;
+mod fuzz;
+mod golden;
+mod laws;
+mod movements;
+mod reconcile;
+mod report;
+mod scripts;
+mod signatures;
+mod stamp;
+mod statistics;
+
+// Their tools. Tests of other crates include `chance`, `fields`, `model` and `stage` by their paths.
+mod chance;
+mod checker;
+mod model;
+mod rules;
+mod stage;
+#[path = "fields/variants.rs"]
+mod variants;
+
+use stage::fields;
