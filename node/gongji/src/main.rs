@@ -24,9 +24,11 @@ mod log;
 #[cfg(test)]
 mod names;
 mod provinces;
+mod remote;
 #[cfg(test)]
 mod saved;
 mod scheme;
+mod show;
 mod statement;
 mod temp_dir;
 mod text;

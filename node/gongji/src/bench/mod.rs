@@ -6,10 +6,10 @@ mod report;
 mod run;
 mod schedule;
 
-use crate::cli::connect::{plain, reach, refused};
-use crate::cli::{Nodes, Output};
 use crate::cli_error::{CliError, Exit};
 use crate::provinces::{PROVINCES, Province};
+use crate::remote::connect::{Nodes, plain, reach, refused};
+use crate::show::Output;
 use crate::temp_dir::TempDir;
 use anyhow::Result;
 use client::Client;

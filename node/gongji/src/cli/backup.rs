@@ -1,12 +1,14 @@
 //! `gongji backup`: takes backups of the ledger, and checks them.
 
-use super::connect::{Reached, plain, reach, reach_one, refused};
+use super::block_on;
 use super::export::file::Target;
 use super::export::line::moment;
-use super::{Nodes, Output, audit, block_on, show};
 use crate::cli_error::{CliError, Exit};
 use crate::files::{Part, folder_of, with_ending};
 use crate::provinces;
+use crate::remote::audit;
+use crate::remote::connect::{Nodes, Reached, plain, reach, reach_one, refused};
+use crate::show::{self, Output};
 use crate::temp_dir::TempDir;
 use anyhow::Result;
 use client::trust::Purpose;

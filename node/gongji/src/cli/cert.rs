@@ -1,10 +1,10 @@
 //! `gongji cert`: issues, revokes and shows certificates.
 
-use super::connect::unusable;
-use super::show;
 use crate::cli_error::{CliError, Exit};
 use crate::files;
 use crate::language::heard;
+use crate::remote::connect::unusable;
+use crate::show;
 use client::Keyring;
 use client::trust::Name;
 use node::issue::{self, Authority, DAY, from_now};

@@ -1,9 +1,10 @@
 //! `gongji cluster`: forms a cluster and changes its members.
 
-use super::connect::{ANSWER, Reached, reach};
-use super::{Nodes, Output, show, status};
 use crate::cli_error::{CliError, Exit};
 use crate::provinces::{node_label, province};
+use crate::remote::connect::{ANSWER, Nodes, Reached, reach};
+use crate::remote::status;
+use crate::show::{self, Output};
 use client::Client;
 use client::trust::Purpose;
 use proto::v1::cluster_client::ClusterClient;

@@ -1,8 +1,7 @@
 //! `gongji console`: prints a link to a node's console.
 
-use super::Nodes;
-use super::connect::{plain, reach};
 use crate::cli_error::{CliError, Exit};
+use crate::remote::connect::{Nodes, plain, reach};
 use client::trust::Purpose;
 use proto::v1::OpenConsoleRequest;
 use std::net::{IpAddr, SocketAddr};

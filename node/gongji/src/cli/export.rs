@@ -6,10 +6,11 @@ pub mod import;
 pub mod line;
 pub mod verify;
 
-use super::connect::{Reached, plain, reach};
 use super::restore::First;
-use super::{Nodes, block_on, interrupted, show};
+use super::{block_on, interrupted};
 use crate::cli_error::{CliError, Exit};
+use crate::remote::connect::{Nodes, Reached, plain, reach};
+use crate::show;
 use anyhow::Result;
 use client::trust::Purpose;
 use client::{Error, Keyring, Watch};

@@ -1,12 +1,11 @@
 //! `gongji gateway`: speaks the national platform's interface with hospitals.
 
-use super::Nodes;
-use super::connect::reach;
 use crate::bench::unless_interrupted;
 use crate::cli_error::{CliError, Exit};
 use crate::config::file::read_text;
 use crate::config::syntax;
 use crate::log;
+use crate::remote::connect::{Nodes, reach};
 use anyhow::Result;
 use client::trust::Purpose;
 use gateway::{Gateway, Settings};

@@ -1,8 +1,8 @@
 //! The command line: one file for each command.
 //!
 //! [`run`] parses the arguments with clap and calls the function `run` of a command. The help texts are the
-//! doc comments of the arguments. [`connect`] finds a node that answers, [`show`] prints tables, and
-//! [`crate::json`] prints and reads JSON. Every error is a [`crate::cli_error::CliError`] with an exit code.
+//! doc comments of the arguments. [`crate::remote`] finds a node that answers, [`crate::show`] prints tables,
+//! and [`crate::json`] prints and reads JSON. Every error is a [`crate::cli_error::CliError`] with an exit code.
 
 pub mod audit;
 pub mod backup;
@@ -10,7 +10,6 @@ pub mod cert;
 pub mod cluster;
 pub mod completion;
 pub mod config;
-pub mod connect;
 pub mod console;
 pub mod export;
 pub mod gateway;
@@ -20,7 +19,6 @@ pub mod query;
 pub mod reconcile;
 pub mod restore;
 mod runtime;
-pub mod show;
 pub mod start;
 pub mod statement;
 pub mod statistics;
@@ -29,12 +27,11 @@ pub mod submit;
 pub mod trail;
 pub mod upgrade;
 
-pub use connect::Nodes;
 pub(crate) use runtime::{block_on, interrupted};
-pub use show::Output;
 
 use crate::cli_error::Exit;
 use crate::language::{self, Language};
+use crate::remote::connect::Nodes;
 use crate::{bench, demo, scheme};
 use clap::{CommandFactory, Parser, Subcommand};
 use clap_complete::Shell;

@@ -1,18 +1,16 @@
 //! `gongji receipt`, `head`, `verify` and `witnesses`: proofs that need no trust in a node.
 
-use super::connect::{ANSWER, plain, reach, reach_one, refused};
 use super::export::line::moment;
-use super::{Nodes, show};
 use crate::cli_error::{CliError, Exit};
 use crate::files::{read, write};
 use crate::json;
 use crate::provinces::province;
-use client::proof::{Continuation, Proof, ProofRefused, Proved, Quorum, TreeHead, WitnessKey, WitnessPolicy};
-use client::trust::{NodeConnector, Purpose};
+use crate::remote::connect::Nodes;
+use crate::remote::witnesses::policy;
+use crate::show;
+use client::proof::{Continuation, Proof, ProofRefused, Proved, Quorum, TreeHead, WitnessPolicy};
 use ledger::Stamp;
-use proto::v1::{self, cluster_client::ClusterClient};
 use std::path::{Path, PathBuf};
-use tonic::transport::Endpoint;
 
 /// The commands whose results prove something.
 #[derive(Debug, clap::Subcommand)]
@@ -167,37 +165,4 @@ pub fn page(proved: &Proved) -> String {
     let decision = show::record(&json::short(&proved.decision));
     let place = tr!("proved: decided at {}, log index {}", moment(Stamp(proved.time_ms)), proved.index);
     format!("{decision}\n{place}\n{}", signers(&proved.quorum))
-}
-
-/// Asks every node for its public key. A node cannot answer for another one, because its certificate is
-/// checked.
-///
-/// # Errors
-/// A node does not answer. Without it, too few provinces could be enough to prove something.
-pub async fn policy(nodes: &Nodes) -> Result<String, CliError> {
-    let any = reach(nodes, Purpose::Read).await?;
-    let mut keys: Vec<WitnessKey> = Vec::new();
-    for member in any.status().await?.nodes.into_iter().filter_map(|node| node.member) {
-        let address = any.other(&member.api_address);
-        // This names the step that fails.
-        let reached = reach_one(&address, any.keyring.as_ref(), &Purpose::Read).await?;
-        let channel = match &any.keyring {
-            None => reached.channel,
-            Some(keyring) => {
-                let address = plain(&address);
-                let endpoint = Endpoint::from_shared(format!("http://{address}"));
-                let endpoint = endpoint.map_err(|why| CliError::usage(why.to_string()))?.timeout(ANSWER);
-                let connector = NodeConnector::new(keyring, &Purpose::Read, address, Some(member.node));
-                endpoint.connect_with_connector_lazy(connector)
-            }
-        };
-        let asked = ClusterClient::new(channel).server_info(v1::ServerInfoRequest {}).await;
-        let key = asked.map_err(|status| refused(&status, &address, "server-info"))?.into_inner().witness_key;
-        let key = key.parse().ok().filter(|key: &WitnessKey| key.node() == Some(member.node));
-        keys.push(key.ok_or_else(|| {
-            CliError::new(Exit::Unreachable, tr!("node {} has no key yet", member.node))
-                .next(tr!("try again in a minute"))
-        })?);
-    }
-    Ok(WitnessPolicy::of_nodes(&keys))
 }

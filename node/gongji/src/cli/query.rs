@@ -1,8 +1,8 @@
 //! `gongji query`: reads the ledger.
 
-use super::connect::{Reached, reach, refused};
-use super::{Nodes, Output, show};
 use crate::cli_error::{CliError, Exit};
+use crate::remote::connect::{Nodes, Reached, reach, refused};
+use crate::show::{self, Output};
 use crate::statement::yuan;
 use anyhow::Result;
 use client::trust::Purpose;

@@ -5,11 +5,11 @@
 
 mod theirs;
 
-use super::connect::{Reached, reach};
-use super::{Nodes, Output, show};
 use crate::cli_error::{CliError, Exit};
 use crate::json;
 use crate::language::half;
+use crate::remote::connect::{Nodes, Reached, reach};
+use crate::show::{self, Output};
 use crate::statement::read::read_file;
 use crate::statement::yuan;
 use crate::text;

@@ -4,9 +4,9 @@
 use super::backup::Choice;
 use super::cluster::member;
 use super::export::line::moment;
-use super::show;
 use crate::cli_error::{CliError, Exit};
 use crate::files::other_owner;
+use crate::show;
 use node::backup::{Founded, Founder, Remains, restore};
 use node::raft::Member;
 use proto::v1;

@@ -1,13 +1,14 @@
 //! `gongji start`: runs a node.
 
-use super::connect::unusable;
-use super::{block_on, cluster, show};
+use super::{block_on, cluster};
 use crate::cli_error::{CliError, Exit};
 use crate::config::keys::{KEYS, Key};
 use crate::config::{Config, misspelt_variables};
 use crate::language::chinese;
 use crate::log;
 use crate::provinces;
+use crate::remote::connect::unusable;
+use crate::show;
 use anyhow::Result;
 use clap::{Arg, ArgMatches, Command};
 use client::Keyring;

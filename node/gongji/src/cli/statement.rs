@@ -1,19 +1,17 @@
 //! `gongji statement`: writes a province's monthly statement, compares two statements, and submits
 //! what was marked in one.
 
-mod fetch;
 mod submit;
 
-use super::connect::reach;
-use super::{Nodes, Output, show};
 use crate::cli_error::{CliError, Exit};
 use crate::language::half;
 use crate::provinces;
+use crate::remote::connect::Nodes;
+use crate::remote::statement::build;
+use crate::show::{self, Output};
 use crate::statement::diff::{self, Diff, DiffLine, PageKind};
 use crate::statement::{Report, facts, words, yuan};
-use client::trust::Purpose;
 use comfy_table::Cell;
-use fetch::Fetch;
 use ledger::{Month, Province};
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
@@ -88,18 +86,6 @@ pub async fn run(command: StatementCommand) -> Result<Exit, CliError> {
         }
         StatementCommand::Submit(args) => submit::run(args).await,
     }
-}
-
-/// Writes a province's statement of a month to a folder. `open` allows a month that is not closed.
-pub async fn build(
-    nodes: &Nodes,
-    month: Month,
-    province: Province,
-    open: bool,
-    out: &Path,
-) -> Result<(facts::Facts, Report), CliError> {
-    let node = reach(nodes, Purpose::Read).await?;
-    Fetch::new(node, month, province).build(open, out).await
 }
 
 /// Refuses a statement whose sums do not agree.

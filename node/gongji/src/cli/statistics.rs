@@ -1,11 +1,11 @@
 //! `gongji statistics`: prints the official statistical report, in its published layout.
 
-use super::connect::reach;
 use super::statement::month;
-use super::{Nodes, Output, show};
 use crate::cli_error::{CliError, Exit};
 use crate::json;
 use crate::language::is_chinese;
+use crate::remote::connect::{Nodes, reach};
+use crate::show::{self, Output};
 use crate::statement::{words, yuan};
 use client::trust::Purpose;
 use comfy_table::Cell;

@@ -9,9 +9,10 @@ mod results;
 
 pub use results::refusal;
 
-use super::connect::{Reached, reach};
-use super::{Nodes, interrupted, show};
+use super::interrupted;
 use crate::cli_error::{CliError, Exit, nearest};
+use crate::remote::connect::{Nodes, Reached, reach};
+use crate::show;
 use client::trust::Purpose;
 use client::{BATCH_MAX, Client, Error, Outcome, RequestId, v1};
 use ids::{Ids, Known};

@@ -1,7 +1,7 @@
 //! `gongji trail`: prints and checks the administration log of a node.
 
-use super::show;
 use crate::cli_error::{CliError, Exit};
+use crate::show;
 use std::path::Path;
 
 pub fn run(data_dir: &Path) -> Result<Exit, CliError> {

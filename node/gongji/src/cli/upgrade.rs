@@ -1,10 +1,10 @@
 //! `gongji upgrade`: puts the rules of a new version into force once all nodes have it.
 
-use super::connect::reach;
-use super::{Nodes, show};
 use crate::cli_error::{CliError, Exit};
 use crate::language;
 use crate::provinces::node_label;
+use crate::remote::connect::{Nodes, reach};
+use crate::show;
 use client::trust::Purpose;
 use client::{Caller, Outcome};
 use proto::v1::{self, Role};

@@ -8,9 +8,10 @@ mod story;
 mod sums;
 
 use crate::bench::{self, mix};
-use crate::cli::{Nodes, audit, proof, statement, status};
 use crate::cli_error::{CliError, Exit};
 use crate::provinces::{self, PROVINCES, Province, node_label};
+use crate::remote::connect::Nodes;
+use crate::remote::{audit, statement, status, witnesses};
 use crate::temp_dir::TempDir;
 use anyhow::Result;
 use client::Outcome;
@@ -212,7 +213,7 @@ async fn show(args: DemoArgs) -> Result<Exit> {
 
 /// Writes the statement of Jiangsu for a month, and returns its workbook. Fails unless the month is closed.
 async fn statement_of_jiangsu(cluster: &Cluster, month: &str, folder: &Path) -> Result<PathBuf, CliError> {
-    let month = statement::month(month).map_err(CliError::usage)?;
+    let month = node::wire::month_from_proto("month", month).expect("a month");
     let province = ledger::Province::new(JIANGSU).expect("a province");
     let (_, report) = statement::build(&bench::nodes_of(cluster), month, province, false, folder).await?;
     let workbook = report.files.iter().find(|file| file.name.ends_with(".xlsx"));
@@ -274,7 +275,7 @@ async fn verify(cluster: &Cluster, killed: usize, history: &History, say: &mut S
 
 /// Checks the receipt of a payment with nothing but the public keys of the provinces.
 async fn prove(cluster: &Cluster, payment: &str, count: usize, say: &mut Say) -> Result<(), CliError> {
-    let witnesses = proof::policy(&bench::nodes_of(cluster)).await?;
+    let witnesses = witnesses::policy(&bench::nodes_of(cluster)).await?;
     let place =
         payment.split_once('-').and_then(|(index, place)| Some((index.parse().ok()?, place.parse().ok()?)));
     let (index, place) = place.unwrap_or_default();

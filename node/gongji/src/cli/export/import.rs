@@ -5,9 +5,9 @@
 
 use super::line::{CheckLine, Line, LineError, malformed, read};
 use crate::cli::restore::{First, check_owner};
-use crate::cli::show;
 use crate::cli_error::{CliError, Exit};
 use crate::json;
+use crate::show;
 use ledger::{Answer, Outcome, RequestId, Stamp, Transaction};
 use node::backup::create;
 use node::batch::Batch;

@@ -1,9 +1,11 @@
 //! `gongji statement submit`: confirms, disputes and pays the lines that somebody has marked in a
 //! statement.
 
-use super::super::{Nodes, Output, show, submit};
+use super::super::submit;
 use crate::cli_error::{CliError, Exit, exit_of};
 use crate::language;
+use crate::remote::connect::Nodes;
+use crate::show::{self, Output};
 use crate::statement::marks::{self, Mark, MarkedLine, MarkedLines};
 use crate::statement::{words, yuan};
 use client::v1::cluster_client::ClusterClient;

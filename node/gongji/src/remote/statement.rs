@@ -1,9 +1,10 @@
 //! Reads the data of a statement from a node.
 
-use super::super::connect::Reached;
+use super::connect::{Nodes, Reached, reach};
 use crate::cli_error::{CliError, Exit};
 use crate::statement::facts::{ClearingLine, Closed, Facts};
 use crate::statement::{Report, Statement, yuan};
+use client::trust::Purpose;
 use ledger::digest::Digest;
 use ledger::query::clearing::Obligation;
 use ledger::{Month, Province, Stamp};
@@ -35,8 +36,20 @@ macro_rules! pages {
     }};
 }
 
+/// Writes a province's statement of a month to a folder. `open` allows a month that is not closed.
+pub async fn build(
+    nodes: &Nodes,
+    month: Month,
+    province: Province,
+    open: bool,
+    out: &Path,
+) -> Result<(Facts, Report), CliError> {
+    let node = reach(nodes, Purpose::Read).await?;
+    Fetch::new(node, month, province).build(open, out).await
+}
+
 /// Reads one month of a province.
-pub struct Fetch {
+struct Fetch {
     node: Reached,
     query: QueryClient<Channel>,
     month: Month,
@@ -63,7 +76,7 @@ fn closed(month: &str, period: Option<v1::Period>, open: bool) -> Result<Option<
 }
 
 impl Fetch {
-    pub fn new(node: Reached, month: Month, province: Province) -> Fetch {
+    fn new(node: Reached, month: Month, province: Province) -> Fetch {
         let query = QueryClient::new(node.channel.clone()).max_decoding_message_size(64 << 20);
         Fetch { node, query, month, province, read: None }
     }
@@ -72,7 +85,7 @@ impl Fetch {
     ///
     /// # Errors
     /// The month is not closed, the node does not answer, or a file cannot be written.
-    pub async fn build(mut self, open: bool, dir: &Path) -> Result<(Facts, Report), CliError> {
+    async fn build(mut self, open: bool, dir: &Path) -> Result<(Facts, Report), CliError> {
         let facts = self.facts(open).await?;
         let mut statement = Statement::begin(facts.clone(), dir)?;
         let request = v1::ListMovementsRequest {

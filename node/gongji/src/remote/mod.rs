@@ -1,0 +1,9 @@
+//! Requests to running nodes, and the pages of their answers, for the commands, the demo and the benchmark.
+//!
+//! [`connect`] finds a node that answers. Each of the other files has one kind of answer.
+
+pub mod audit;
+pub mod connect;
+pub mod statement;
+pub mod status;
+pub mod witnesses;

@@ -1,0 +1,221 @@
+//! The status of a cluster: its page and its exit code.
+
+use crate::cli_error::Exit;
+use crate::language::heard;
+use crate::provinces::{node_label, province};
+use crate::show;
+use comfy_table::Cell;
+use node::raft::clocks;
+use proto::v1;
+use textwrap::core::display_width;
+
+/// The longest note in the table. Longer ones are printed below it.
+const NOTE_MAX: usize = 40;
+
+/// The exit code, which tells scripts of a lost quorum or of different digests.
+pub fn exit(status: &v1::StatusResponse) -> Exit {
+    match status {
+        _ if status.compared_index > 0 && !status.digests_equal => Exit::Differs,
+        v1::StatusResponse { margin: Some(margin), .. } if margin.spare < 0 => Exit::Unreachable,
+        _ => Exit::Done,
+    }
+}
+
+/// Formats the status.
+pub fn page(status: &v1::StatusResponse) -> String {
+    if status.nodes.is_empty() {
+        return headline(status);
+    }
+    let mut lines = vec![headline(status), nodes(status)];
+    lines.extend(quorum(status));
+    if status.compared_index > 0 {
+        let verdict = match status.digests_equal {
+            true => tr!("all reachable nodes hold the same state"),
+            false => tr!(
+                "THE STATES DIFFER: keep the files of all nodes; the node that differs may be the only one with some acknowledged payments"
+            ),
+        };
+        lines.push(tr!("at index {}: {verdict}", status.compared_index));
+    }
+    if !status.provinces_without_fund.is_empty() {
+        let provinces = status.provinces_without_fund.join(", ");
+        lines.push(tr!("no prepayment fund, so the hard stop does not count for provinces {provinces}"));
+    }
+    if let Some(ahead_ms) = ledger_ahead_ms(status).filter(|ahead_ms| clocks::is_off(*ahead_ms)) {
+        let ahead = heard(&clocks::describe(ahead_ms));
+        lines.push(tr!("ledger time is {ahead} of the time of day; next: read \"Clocks\" in node/README.md"));
+    }
+    lines.join("\n")
+}
+
+/// Says what to do if no further voter may fail. None if one may, or if not all voters were asked.
+fn quorum(status: &v1::StatusResponse) -> Option<String> {
+    let voters: Vec<&v1::NodeStatus> = status.nodes.iter().filter(|node| node.voter).collect();
+    let margin = status.margin.as_ref().filter(|margin| margin.voters as usize == voters.len())?;
+    let silent = voters.iter().filter(|node| !role(node.role()).1).map(|node| node_label(node.node));
+    let silent = silent.collect::<Vec<_>>().join(", ");
+    let what = match margin.spare {
+        1.. => return None,
+        0 => tr!("payments stop if another voter fails"),
+        _ => tr!("payments have stopped"),
+    };
+    let expired = voters.iter().any(|node| !role(node.role()).1 && node.trouble.contains("certificate"));
+    Some(match silent.is_empty() {
+        _ if expired => tr!("{what}; next: gongji cert show /etc/gongji/certs, on the machine of {silent}"),
+        true => tr!("{what}; next: gongji cluster promote NODE, so that more nodes vote"),
+        false => tr!("{what}; next: systemctl start gongji, on the machine of {silent}"),
+    })
+}
+
+/// The lead of ledger time over the time of day in milliseconds: the smallest one that any node
+/// reports. None if ledger time is behind.
+fn ledger_ahead_ms(status: &v1::StatusResponse) -> Option<i64> {
+    let up = status.nodes.iter().filter(|node| role(node.role()).1);
+    up.map(|node| node.ledger_ahead_ms).min().filter(|ahead_ms| *ahead_ms > 0)
+}
+
+fn headline(status: &v1::StatusResponse) -> String {
+    if status.cluster.is_empty() {
+        return tr!("no cluster is formed yet; next: gongji cluster init --voter NODE=PEER_ADDR,API_ADDR …");
+    }
+    let short = status.cluster.split('-').next().unwrap_or_default();
+    let leader = match status.leader {
+        0 => tr!("no leader"),
+        leader => {
+            let silent = |node: &v1::NodeStatus| node.node == leader && !role(node.role()).1;
+            let leader = node_label(leader);
+            match status.nodes.iter().any(silent) {
+                true => tr!("leader {leader} (does not answer)"),
+                false => tr!("leader {leader}"),
+            }
+        }
+    };
+    let margin = status.margin.as_ref().map(margin).unwrap_or_default();
+    format!("{}  {margin}", tr!("cluster {short}…  {leader}  term {}", status.term))
+}
+
+/// Formats the margin for failures: `need 2 of 3, 1 may fail`.
+pub fn margin(margin: &v1::Margin) -> String {
+    let v1::Margin { voters, needed, reachable, spare } = margin;
+    match spare {
+        _ if *spare < 0 => tr!("QUORUM LOST: need {needed} of {voters}, {reachable} up"),
+        0 => tr!("need {needed} of {voters}, {reachable} up, none may fail"),
+        _ if reachable == voters => tr!("need {needed} of {voters}, {spare} may fail"),
+        _ => tr!("need {needed} of {voters}, {reachable} up, {spare} more may fail"),
+    }
+}
+
+/// Formats the table of nodes.
+pub fn nodes(status: &v1::StatusResponse) -> String {
+    let mut table = show::table(&[
+        "node", "province", "role", "term", "index", "applied", "lag", "digest", "version", "note",
+    ]);
+    let mut below = String::new();
+    for node in &status.nodes {
+        let (label, up) = role(node.role());
+        let number = |value: u64| if up { show::number(value) } else { show::number("–") };
+        let area = province(node.node / 1_000_000).map_or("", |province| province.zh);
+        let note = node.trouble.split_whitespace().collect::<Vec<_>>().join(" ");
+        let mut note = note.split("; ").map(heard).collect::<Vec<_>>().join(&tr!("; "));
+        if note.is_empty() && up && node.digest_index != 0 && node.digest_index != node.applied_index {
+            note = tr!("digest at {}", node.digest_index);
+        }
+        table.add_row(vec![
+            Cell::new(node.node),
+            Cell::new(area),
+            Cell::new(label),
+            number(node.term),
+            number(node.last_log_index),
+            number(node.applied_index),
+            number(node.lag),
+            Cell::new(if up { node.digest.get(..8).unwrap_or("–") } else { "–" }),
+            Cell::new(if node.version.is_empty() { "–" } else { &node.version }),
+            Cell::new(if display_width(&note) > NOTE_MAX { tr!("see below") } else { note.clone() }),
+        ]);
+        if display_width(&note) > NOTE_MAX {
+            below += &format!("\n {}: {note}", node_label(node.node));
+        }
+    }
+    show::text(&table) + &below
+}
+
+/// The name of a role, and true if the node answers.
+fn role(role: v1::Role) -> (String, bool) {
+    let label = match role {
+        v1::Role::Unspecified => "?".to_owned(),
+        v1::Role::Leader => tr!("leader"),
+        v1::Role::Follower => tr!("follower"),
+        v1::Role::Candidate => tr!("candidate"),
+        v1::Role::Learner => tr!("learner"),
+        v1::Role::Down => tr!("down"),
+        v1::Role::Unreachable => tr!("unreachable"),
+    };
+    (label, role != v1::Role::Unreachable)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn status() -> v1::StatusResponse {
+        let node = |node: u64, role: v1::Role| v1::NodeStatus {
+            node,
+            role: role.into(),
+            voter: true,
+            term: 3,
+            applied_index: 1204,
+            digest: "9af3c01e77".into(),
+            digest_index: 1204,
+            version: "0.1.0".into(),
+            ..Default::default()
+        };
+        v1::StatusResponse {
+            cluster: "7c1e0000-0000".into(),
+            leader: 32_000_001,
+            term: 3,
+            margin: Some(v1::Margin { voters: 3, needed: 2, reachable: 2, spare: 0 }),
+            nodes: vec![
+                node(32_000_001, v1::Role::Leader),
+                node(11_000_001, v1::Role::Follower),
+                v1::NodeStatus {
+                    trouble: "connection refused".into(),
+                    ..node(41_000_001, v1::Role::Unreachable)
+                },
+            ],
+            compared_index: 1204,
+            digests_equal: true,
+            ..Default::default()
+        }
+    }
+
+    #[test]
+    fn the_page_shows_margin_digests_and_unreachable_nodes() {
+        let shown = page(&status());
+        let head = "cluster 7c1e0000…  leader 32000001 江苏  term 3  need 2 of 3, 2 up, none may fail";
+        assert!(shown.starts_with(head), "{shown}");
+        let rows: Vec<&str> = shown.lines().collect();
+        assert!(rows[2].contains("江苏") && rows[2].contains("9af3c01e"), "{shown}");
+        assert!(rows[4].contains("unreachable") && rows[4].contains("connection refused"), "{shown}");
+        assert!(!rows[4].contains("9af3c01e"), "{shown}");
+        let next = "if another voter fails; next: systemctl start gongji, on the machine of 41000001 河南";
+        assert!(shown.contains(next), "{shown}");
+        assert_eq!(exit(&status()), Exit::Done);
+    }
+
+    #[test]
+    fn ledger_time_that_is_ahead_is_shown() {
+        let mut ahead = status();
+        assert!(!page(&ahead).contains("ledger time"), "{}", page(&ahead));
+        ahead.nodes.iter_mut().for_each(|node| node.ledger_ahead_ms = 3 * 86_400_000);
+        assert!(page(&ahead).contains("ledger time is 3 days ahead of the time of day"), "{}", page(&ahead));
+    }
+
+    #[test]
+    fn differing_digests_and_a_lost_quorum_end_with_their_codes() {
+        assert_eq!(exit(&v1::StatusResponse { digests_equal: false, ..status() }), Exit::Differs);
+        let margin = Some(v1::Margin { voters: 3, needed: 2, reachable: 1, spare: -1 });
+        let lost = v1::StatusResponse { margin, ..status() };
+        assert_eq!(exit(&lost), Exit::Unreachable);
+        assert!(page(&lost).contains("QUORUM LOST: need 2 of 3, 1 up"));
+    }
+}
