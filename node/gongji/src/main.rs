@@ -30,10 +30,12 @@ mod saved;
 mod scheme;
 mod show;
 mod statement;
+mod table;
 mod temp_dir;
 mod text;
 #[cfg(test)]
 mod texts;
+mod yuan;
 
 use cli_error::{CliError, Exit};
 use std::io;

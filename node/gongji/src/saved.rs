@@ -251,5 +251,5 @@ fn is_amount(cell: &str) -> bool {
 
 /// An amount with commas, as spreadsheets show it.
 fn grouped(cell: &str) -> String {
-    crate::statement::yuan::parse(cell).map_or_else(String::new, crate::statement::yuan::grouped)
+    crate::yuan::parse(cell).map_or_else(String::new, crate::yuan::grouped)
 }

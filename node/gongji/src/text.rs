@@ -110,6 +110,17 @@ pub fn narrow(text: &str) -> Cow<'_, str> {
     Cow::Owned(text.chars().map(letter).collect())
 }
 
+/// The English part of a text in lower case. It follows the Chinese part and a space, so it is
+/// found in any encoding. In GBK, the last byte of a character may look like a letter.
+pub fn english(text: &[u8]) -> String {
+    let chinese = text.iter().rposition(|byte| !byte.is_ascii());
+    let rest = chinese.map_or(text, |last| {
+        let space = text[last..].iter().position(|byte| *byte == b' ');
+        space.map_or(&[][..], |space| &text[last + space..])
+    });
+    String::from_utf8_lossy(rest).trim().to_ascii_lowercase()
+}
+
 /// A day as `2026-12-01`, from the ways in which people write it with the year first. A day that begins
 /// with another number may be meant in two ways, so it is not read.
 pub fn day(text: &str) -> Option<String> {

@@ -3,7 +3,7 @@
 use crate::cli_error::{CliError, Exit};
 use crate::remote::connect::{Nodes, Reached, reach, refused};
 use crate::show::{self, Output};
-use crate::statement::yuan;
+use crate::yuan;
 use anyhow::Result;
 use client::trust::Purpose;
 use node::json::Shape;

@@ -2,7 +2,7 @@
 
 use super::say::Say;
 use crate::cli_error::CliError;
-use crate::statement::yuan;
+use crate::yuan;
 use client::v1::event::Kind;
 use client::v1::{self, Event};
 use client::{Caller, Client, Consistency, Entry, Outcome};

@@ -3,7 +3,8 @@
 use super::connect::{Nodes, Reached, reach};
 use crate::cli_error::{CliError, Exit};
 use crate::statement::facts::{ClearingLine, Closed, Facts};
-use crate::statement::{Report, Statement, yuan};
+use crate::statement::{Report, Statement};
+use crate::yuan;
 use client::trust::Purpose;
 use ledger::digest::Digest;
 use ledger::query::clearing::Obligation;

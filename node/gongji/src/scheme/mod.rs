@@ -9,7 +9,7 @@ mod terms;
 use crate::cli_error::{CliError, Exit};
 use crate::json;
 use crate::provinces::{PROVINCES, areas};
-use crate::statement::read::read_file;
+use crate::table::read_file;
 use crate::text::day;
 use anyhow::Result;
 use clap::ValueEnum;

@@ -1,9 +1,10 @@
 //! Reads the terms of areas from a csv file.
 
 use super::{national, start_of};
-use crate::statement::read::Records;
-use crate::statement::{words, yuan};
+use crate::table::Records;
 use crate::text::day;
+use crate::text::english;
+use crate::yuan;
 use serde_json::{Value, json};
 use std::io::Read;
 
@@ -25,13 +26,11 @@ pub fn transactions(file: impl Read) -> Result<Vec<Value>, String> {
             return Err(tr!("line {line}, column \"floor\": the amount is negative"));
         }
         let yes = |column: &str, usual: bool| {
-            records.read(column, &tr!("yes or no"), |text| {
-                match (text, words::english(text.as_bytes()).as_str()) {
-                    ("", _) => Some(usual),
-                    ("是" | "√", _) | (_, "yes" | "y" | "true" | "1") => Some(true),
-                    ("否" | "×", _) | (_, "no" | "n" | "false" | "0") => Some(false),
-                    _ => None,
-                }
+            records.read(column, &tr!("yes or no"), |text| match (text, english(text.as_bytes()).as_str()) {
+                ("", _) => Some(usual),
+                ("是" | "√", _) | (_, "yes" | "y" | "true" | "1") => Some(true),
+                ("否" | "×", _) | (_, "no" | "n" | "false" | "0") => Some(false),
+                _ => None,
             })
         };
         let terms = json!({

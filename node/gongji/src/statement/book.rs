@@ -7,9 +7,10 @@ use super::details::printed_first;
 use super::facts::{Facts, clock};
 use super::forms::{Form, PRINTED};
 use super::marks::Mark;
-use super::read::Records;
-use super::sheet::{Cell, Column, ColumnType};
-use super::{words, yuan};
+use super::words;
+use crate::table::Records;
+use crate::table::sheet::{Cell, Column, ColumnType};
+use crate::yuan;
 use anyhow::{Error, Result};
 use rust_xlsxwriter::{
     Color, DataValidation, DocProperties, ExcelDateTime, Format, FormatAlign, FormatBorder, IgnoreError,

@@ -3,10 +3,11 @@
 
 use super::details::MovementTotals;
 use super::facts::{Closed, Facts, clock, fen};
-use super::sheet::{Cell, Column, ColumnType, Sheet, column, text};
 use super::summary::Pair;
-use super::{words, yuan};
+use super::words;
 use crate::files::Written;
+use crate::table::sheet::{Cell, Column, ColumnType, Sheet, column, text};
+use crate::yuan;
 use ledger::query::clearing::Obligation;
 use std::collections::BTreeMap;
 

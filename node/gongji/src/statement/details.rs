@@ -2,41 +2,15 @@
 //! all in memory.
 
 use super::facts::{Facts, clock};
-use super::sheet::{Cell, Column, ColumnType, column, text};
 use super::words;
+use crate::table::columns::DETAILS;
+use crate::table::sheet::{Cell, Column, text};
 use client::{Reason, explain};
 use ledger::decision::Skipped;
 use ledger::query::movements::Movement;
 use ledger::state::Use;
 use ledger::{Area, Fen, Position, Reference};
 use std::collections::BTreeMap;
-
-/// The headings of the page.
-pub const DETAILS: &[Column] = &[
-    column("月份", "month", ColumnType::Id, 9),
-    column("省份", "province", ColumnType::Id, 6),
-    column("行号", "row", ColumnType::Id, 13),
-    column("业务号", "transaction", ColumnType::Id, 12),
-    column("日期", "day", ColumnType::Day, 11),
-    column("时间", "time", ColumnType::Words, 9),
-    column("类型", "kind", ColumnType::Words, 9),
-    column("方向", "direction", ColumnType::Words, 6),
-    column("付方统筹区", "payer", ColumnType::Id, 9),
-    column("付方名称", "payer name", ColumnType::Words, 13),
-    column("收方统筹区", "payee", ColumnType::Id, 9),
-    column("收方名称", "payee name", ColumnType::Words, 13),
-    column("用途", "use", ColumnType::Words, 12),
-    column("金额", "amount", ColumnType::Money, 16),
-    column("结算号", "payment", ColumnType::Id, 12),
-    column("共济关系", "relation", ColumnType::Id, 12),
-    column("转移接续案号", "case", ColumnType::Id, 12),
-    column("机构编码", "institution", ColumnType::Id, 14),
-    column("机构流水号", "reference", ColumnType::Id, 22),
-    column("单据号", "bill", ColumnType::Id, 20),
-    column("医疗费总额", "total fee", ColumnType::Money, 15),
-    column("基金支付", "paid by the fund", ColumnType::Money, 15),
-    column("未代付的亲属", "relatives who did not pay", ColumnType::Words, 30),
-];
 
 /// The columns of the page in the workbook. The printed ones come first.
 pub fn printed_first() -> Vec<Column> {

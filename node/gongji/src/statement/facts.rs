@@ -1,6 +1,6 @@
 //! The data of a statement, before it is laid out.
 
-use super::yuan;
+use crate::yuan;
 use ledger::query::clearing::Obligation;
 use ledger::{Area, Month, Province, Stamp, Sum};
 use node::wire::{area_from_proto, of_day, of_month};

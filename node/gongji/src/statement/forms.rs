@@ -3,9 +3,11 @@
 //! The first ten columns of a sheet are printed. The others are for programs.
 
 use super::facts::{ClearingLine, Facts};
-use super::sheet::{Cell, Column, ColumnType, Sheet, column, text};
 use super::summary::{Pair, amounts};
-use super::{words, yuan};
+use super::words;
+use crate::table::columns::LINES;
+use crate::table::sheet::{Cell, Column, ColumnType, Sheet, column, text};
+use crate::yuan;
 use ledger::Province;
 use ledger::state::Use;
 use std::collections::BTreeSet;
@@ -139,24 +141,6 @@ pub fn pairs(facts: &Facts, pairs: &[Pair]) -> Form {
     let sheet = Sheet { name: "汇总", columns: PAIRS, rows: pairs.iter().map(row).collect() };
     Form { title: "跨省共济清算分地区汇总表", groups: &[], sheet, totals, notes: Vec::new() }
 }
-
-/// The columns of the sheet of clearing lines.
-pub const LINES: &[Column] = &[
-    column("方向", "direction", ColumnType::Words, 13),
-    column("付方地区", "payer place", ColumnType::Words, 20),
-    column("收方地区", "payee place", ColumnType::Words, 20),
-    column("清算金额", "line", ColumnType::Money, 16),
-    column("已付金额", "paid", ColumnType::Money, 16),
-    column("未付金额", "outstanding", ColumnType::Money, 16),
-    column("确认情况", "confirmed", ColumnType::Words, 15),
-    column("异议", "disputes", ColumnType::Count, 6),
-    column("处理", "mark", ColumnType::Entry, 20),
-    column("异议案号或银行流水号", "number", ColumnType::Entry, 24),
-    column("月份", "month", ColumnType::Id, 9),
-    column("省份", "province", ColumnType::Id, 6),
-    column("付方统筹区", "payer", ColumnType::Id, 9),
-    column("收方统筹区", "payee", ColumnType::Id, 9),
-];
 
 /// Builds the sheet of clearing lines, where people mark what they have done with each.
 pub fn lines(facts: &Facts, pairs: &[Pair]) -> Form {

@@ -1,11 +1,11 @@
 //! Reads the marks that somebody has made in the sheet 清算 of a statement.
 
 use super::diff::{StatementId, area, expected_area};
-use super::read::Records;
 use super::words;
-use super::workbook::{is_workbook, pages};
 use crate::cli_error::CliError;
 use crate::files::failed;
+use crate::table::Records;
+use crate::table::workbook::{is_workbook, pages};
 use ledger::{Area, FileNumber, Province};
 use proto::v1::DisputeReason;
 use sha2::{Digest, Sha256};

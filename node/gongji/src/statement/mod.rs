@@ -2,7 +2,7 @@
 //!
 //! [`Statement`] writes it. The data comes from two sources: [`facts`] has everything of limited
 //! size, and the movements are written one by one as they are read. [`summary`] and [`check`] build
-//! the small pages ([`sheet`]), and [`details`] builds the page of movements. [`forms`] builds the
+//! the small pages, and [`details`] builds the page of movements. [`forms`] builds the
 //! sheets of the workbook that people print. [`crate::files`] makes sure that no incomplete file appears.
 //! [`diff`] compares two statements, and [`marks`] reads what people have marked in a workbook.
 
@@ -11,28 +11,24 @@ pub mod details;
 pub mod diff;
 pub mod facts;
 pub mod marks;
-pub mod read;
-pub mod sheet;
 pub mod summary;
-pub mod yuan;
 
 mod book;
 mod forms;
-mod headings;
 pub mod words;
-mod workbook;
 
 #[cfg(test)]
 mod tests;
 
 use crate::cli_error::CliError;
 use crate::files::{self, Draft, Written, failed};
+use crate::table::Records;
+use crate::table::columns::DETAILS;
+use crate::table::sheet::{Csv, Sheet};
 use check::Item;
-use details::{DETAILS, MovementTotals};
+use details::MovementTotals;
 use facts::Facts;
 use ledger::query::movements::Movement;
-use read::Records;
-use sheet::{Csv, Sheet};
 use std::collections::BTreeSet;
 use std::fs::File;
 use std::io;

@@ -1,8 +1,9 @@
 //! The summary of a statement: payables and receivables by pairs of areas, and by province.
 
 use super::facts::{ClearingLine, Facts, fen};
-use super::sheet::{Cell, Column, ColumnType, Sheet, column, text};
 use super::words;
+use crate::table::columns::SUMMARY;
+use crate::table::sheet::{Cell, Column, ColumnType, Sheet, column, text};
 use ledger::state::Use;
 use ledger::{Area, Province};
 use std::collections::{BTreeMap, BTreeSet};
@@ -99,37 +100,6 @@ pub fn pairs(facts: &Facts) -> Vec<Pair> {
 fn place(usage: Use) -> usize {
     Use::ALL.iter().position(|known| *known == usage).expect("all uses are named")
 }
-
-/// The headings of the page of pairs.
-pub const SUMMARY: &[Column] = &[
-    column("月份", "month", ColumnType::Id, 10),
-    column("省份", "province", ColumnType::Id, 6),
-    column("范围", "scope", ColumnType::Words, 12),
-    column("本方统筹区", "our area", ColumnType::Id, 10),
-    column("本方名称", "our name", ColumnType::Words, 12),
-    column("对方统筹区", "their area", ColumnType::Id, 10),
-    column("对方名称", "their name", ColumnType::Words, 12),
-    column("对方省份", "their province", ColumnType::Words, 10),
-    column("应付", "payable", ColumnType::Money, 16),
-    column("应收", "receivable", ColumnType::Money, 16),
-    column("净额", "net", ColumnType::Money, 16),
-    column("其中：医疗机构", "net institutions", ColumnType::Money, 16),
-    column("其中：零售药店", "net pharmacies", ColumnType::Money, 16),
-    column("其中：居民医保费", "net resident premiums", ColumnType::Money, 16),
-    column("其中：长护险费", "net care premiums", ColumnType::Money, 16),
-    column("其中：其他", "net other", ColumnType::Money, 16),
-    column("应付：付方已确认", "payable confirmed by us", ColumnType::Words, 10),
-    column("应付：收方已确认", "payable confirmed by them", ColumnType::Words, 10),
-    column("应付：预付金垫付", "payable advanced", ColumnType::Money, 16),
-    column("应付：已付", "payable paid", ColumnType::Money, 16),
-    column("应付：未付", "payable outstanding", ColumnType::Money, 16),
-    column("应收：付方已确认", "receivable confirmed by them", ColumnType::Words, 10),
-    column("应收：收方已确认", "receivable confirmed by us", ColumnType::Words, 10),
-    column("应收：预付金垫付", "receivable advanced", ColumnType::Money, 16),
-    column("应收：已收", "receivable paid", ColumnType::Money, 16),
-    column("应收：未收", "receivable outstanding", ColumnType::Money, 16),
-    column("异议", "disputes", ColumnType::Count, 8),
-];
 
 /// Builds the page of pairs.
 pub fn summary(facts: &Facts, pairs: &[Pair]) -> Sheet {

@@ -7,8 +7,9 @@ mod stage;
 
 use super::diff::diff;
 use super::facts::{ClearingLine, Closed, Facts, fen};
-use super::{Report, Statement, book, yuan};
+use super::{Report, Statement, book};
 use crate::golden::{fuzz_reader, golden};
+use crate::yuan;
 use calamine::{Data, Range, Reader, Xlsx, open_workbook};
 use ledger::digest::Digest;
 use ledger::query::clearing;

@@ -2,29 +2,10 @@
 //! only the Chinese part. Both are read back.
 
 use crate::provinces;
+use crate::text::english;
 use ledger::query::movements::Kind;
 use ledger::state::Use;
 use ledger::{Area, Province};
-
-/// Chinese headings in files of others, without spaces and units, by the name of their column.
-pub const HEADINGS: &[(&str, &[&str])] = &[
-    ("setl_id", &["结算id", "结算编号", "结算号", "结算流水号"]),
-    ("medins_setl_id", &["医药机构结算id", "机构结算id"]),
-    ("msgid", &["发送方报文id", "报文id", "交易流水号"]),
-    ("reference", &["机构流水号", "流水号"]),
-    ("bill", &["单据号", "账单号"]),
-    ("psn_part_amt", &["个人负担总金额", "个人负担金额", "个人负担"]),
-    ("acct_pay", &["个人账户支出", "个人账户支付", "个人账户支付金额"]),
-    ("acct_mulaid_pay", &["个人账户共济支付金额", "账户共济支付金额", "共济支付", "共济支付金额"]),
-    ("psn_cash_pay", &["个人现金支出", "个人现金支付", "现金支付", "现金支付金额"]),
-    ("area", &["统筹区", "统筹区代码"]),
-    ("from", &["生效日期"]),
-    ("floor", &["保留金额", "安全保障基线"]),
-    ("here", &["本地使用"]),
-    ("elsewhere", &["异地使用"]),
-    ("premiums", &["缴纳保费"]),
-    ("late", &["次月退回"]),
-];
 
 /// The name of a use.
 pub fn usage(usage: Use) -> &'static str {
@@ -59,17 +40,6 @@ pub fn direction(payer: Area, payee: Area, province: Province) -> &'static str {
 /// Yes or no.
 pub fn yes(yes: bool) -> &'static str {
     if yes { "是 yes" } else { "否 no" }
-}
-
-/// The English part of a text in lower case. It follows the Chinese part and a space, so it is
-/// found in any encoding. In GBK, the last byte of a character may look like a letter.
-pub fn english(text: &[u8]) -> String {
-    let chinese = text.iter().rposition(|byte| !byte.is_ascii());
-    let rest = chinese.map_or(text, |last| {
-        let space = text[last..].iter().position(|byte| *byte == b' ');
-        space.map_or(&[][..], |space| &text[last + space..])
-    });
-    String::from_utf8_lossy(rest).trim().to_ascii_lowercase()
 }
 
 /// The Chinese part of a text: everything up to its last Chinese character. A text without any is

@@ -1,6 +1,6 @@
 //! Reads the other side's records, and compares them with the ledger's.
 
-use crate::statement::read::Records;
+use crate::table::Records;
 use crate::text::day;
 use std::collections::HashMap;
 use std::io::Read;

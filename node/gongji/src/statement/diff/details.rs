@@ -2,8 +2,8 @@
 
 use super::{Copy, Diff, DiffLine, PageKind, area, begin, concerns, expected_area, open};
 use crate::cli_error::CliError;
-use crate::statement::read::{Records, unread};
 use crate::statement::words;
+use crate::table::{Records, unread};
 use ledger::state::Use;
 use ledger::{Area, Province};
 use std::cmp::Ordering;

@@ -8,10 +8,10 @@
 mod details;
 mod pairs;
 
-use super::read::Records;
-use super::yuan;
 use crate::cli_error::{CliError, Exit};
 use crate::files::failed;
+use crate::table::Records;
+use crate::yuan;
 use ledger::state::Use;
 use ledger::{Area, Province};
 use std::fs::{self, DirEntry, File};

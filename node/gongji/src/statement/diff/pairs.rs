@@ -2,7 +2,7 @@
 
 use super::{Copy, Diff, DiffLine, PageKind, area, begin, concerns, expected_area, open};
 use crate::cli_error::CliError;
-use crate::statement::read::unread;
+use crate::table::unread;
 use ledger::Area;
 use ledger::state::Use;
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,7 +1,7 @@
 //! A page of a statement as columns and cells, and its csv form. The workbook has sheets of its own
 //! with the same kinds of cells.
 
-use super::yuan;
+use crate::yuan;
 use std::borrow::Cow;
 use std::io::{self, Write};
 

@@ -1,11 +1,8 @@
 //! Finds the headings of a table by their names, in English or Chinese, in any order.
 
-use super::details::DETAILS;
-use super::forms::LINES;
-use super::summary::SUMMARY;
-use super::words;
+use super::columns::{DETAILS, HEADINGS, LINES, SUMMARY};
 use crate::language::is_chinese;
-use crate::text::{decoded, is_blank, narrow};
+use crate::text::{decoded, english, is_blank, narrow};
 use std::collections::HashMap;
 use std::io::Read;
 use std::sync::LazyLock;
@@ -51,7 +48,7 @@ impl HeadingsPlace {
         let mut nearest = Missing { found: 0, why: tr!("no line has the columns {columns}") };
         // Workbooks of earlier versions have an English line of headings below the Chinese one, so the
         // English ones are looked for first.
-        let names: [Naming; 2] = [|heading, _| words::english(heading), named];
+        let names: [Naming; 2] = [|heading, _| english(heading), named];
         for (name, delimiter) in
             names.into_iter().flat_map(|name| DELIMITERS.map(|delimiter| (name, delimiter)))
         {
@@ -70,7 +67,7 @@ impl HeadingsPlace {
 /// Names columns for people. Those who read Chinese may have seen only the Chinese headings.
 fn listed(names: &[&str]) -> String {
     let named = |name: &&str| {
-        let usual = words::HEADINGS.iter().find(|(known, _)| known == name).map(|(_, headings)| headings[0]);
+        let usual = HEADINGS.iter().find(|(known, _)| known == name).map(|(_, headings)| headings[0]);
         let ours = || [DETAILS, SUMMARY, LINES].into_iter().flatten().find(|column| column.en == *name);
         match usual.or_else(|| ours().map(|column| column.zh)).filter(|_| is_chinese()) {
             Some(heading) => format!("{}（{name}）", heading.to_uppercase()),
@@ -115,7 +112,7 @@ fn named(heading: &[u8], tables: &[&[&str]]) -> String {
     let heading = narrow(plain(&heading)).replace(is_blank, "").to_lowercase();
     let heading = ["(元)", "(yuan)"].iter().find_map(|unit| heading.strip_suffix(unit)).unwrap_or(&heading);
     let is_wanted = |name: &str| tables.iter().any(|table| table.contains(&name));
-    let mut others = words::HEADINGS.iter().filter(|(name, _)| is_wanted(name));
+    let mut others = HEADINGS.iter().filter(|(name, _)| is_wanted(name));
     if let Some((name, _)) = others.find(|(_, headings)| headings.contains(&heading)) {
         return (*name).to_owned();
     }

@@ -4,17 +4,22 @@
 //! may lie between commas, semicolons or tabs. Characters that a spreadsheet puts around ids and amounts are
 //! removed. Other changes are refused, with the line and the column. [`crate::text`] reads the letters.
 
-use super::headings::{HEAD_BYTES, Headings, HeadingsPlace, plain, reader, sheet};
-use super::sheet::{Cell, Column, ColumnType, text};
-use super::workbook::{self, is_workbook};
-use super::{words, yuan};
+pub mod columns;
+mod headings;
+pub mod sheet;
+pub mod workbook;
+
 use crate::cli_error::CliError;
-use crate::text::{SavedText, decoded, is_blank, narrow};
+use crate::text::{SavedText, decoded, english, is_blank, narrow};
+use crate::yuan;
 use csv::ByteRecord;
+use headings::{HEAD_BYTES, Headings, HeadingsPlace, plain, reader, sheet};
+use sheet::{Cell, Column, ColumnType, text};
 use std::borrow::Cow;
 use std::fs::File;
 use std::io::{Chain, Cursor, Read};
 use std::path::Path;
+use workbook::is_workbook;
 
 /// The most digits that a spreadsheet keeps of a number.
 const DIGITS_MAX: usize = 15;
@@ -207,7 +212,7 @@ impl<R: Read> Records<R> {
     fn heading(&self, name: &str) -> String {
         let place = self.columns.get(name).copied().flatten();
         let heading = place.and_then(|place| self.headings.get(place)).unwrap_or_default();
-        match words::english(heading).is_empty() && !heading.is_empty() {
+        match english(heading).is_empty() && !heading.is_empty() {
             true => plain(&decoded(heading)).to_owned(),
             false => name.to_owned(),
         }
@@ -271,7 +276,7 @@ fn is_total(cell: &str) -> bool {
 mod tests {
     use super::*;
     use crate::golden::fuzz_reader;
-    use crate::statement::sheet::column;
+    use crate::table::sheet::column;
 
     use encoding_rs::GBK;
 
