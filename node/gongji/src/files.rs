@@ -3,9 +3,9 @@
 
 use crate::cli_error::{CliError, Exit};
 use crate::text;
+use ring::digest::{Context, SHA256};
 use rustix::fs::{CWD, RenameFlags, renameat_with};
 use rustix::io::Errno;
-use sha2::{Digest, Sha256};
 use std::fs::{self, File, TryLockError};
 use std::io::{self, BufWriter, Write};
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
@@ -97,7 +97,7 @@ pub struct Draft {
     /// The final name.
     pub name: String,
     pub part: Part,
-    hash: Sha256,
+    hash: Context,
     bytes: u64,
 }
 
@@ -113,7 +113,7 @@ pub struct Written {
 impl Draft {
     pub fn begin(dir: &Path, name: String) -> Result<Draft, CliError> {
         let part = Part::create(dir.join(format!(".{name}.{}.part", std::process::id())), 0o666)?;
-        Ok(Draft { name, part, hash: Sha256::new(), bytes: 0 })
+        Ok(Draft { name, part, hash: Context::new(&SHA256), bytes: 0 })
     }
 
     /// The error of a failed write.
@@ -124,7 +124,7 @@ impl Draft {
     /// Syncs the file.
     pub fn finish(&mut self) -> Result<Written, CliError> {
         self.part.sync()?;
-        let sha256 = format!("{:x}", self.hash.clone().finalize());
+        let sha256 = text::hex(self.hash.clone().finish().as_ref());
         Ok(Written { name: self.name.clone(), bytes: self.bytes, sha256 })
     }
 }

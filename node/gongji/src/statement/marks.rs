@@ -6,9 +6,10 @@ use crate::cli_error::CliError;
 use crate::files::failed;
 use crate::table::Records;
 use crate::table::workbook::{is_workbook, pages};
+use crate::text::hex;
 use ledger::{Area, FileNumber, Province};
 use proto::v1::DisputeReason;
-use sha2::{Digest, Sha256};
+use ring::digest::{SHA256, digest};
 use std::path::Path;
 
 /// The name of the sheet.
@@ -83,8 +84,7 @@ impl MarkedLines {
         let mut lines: Vec<String> = self.lines.iter().map(MarkedLine::content).collect();
         lines.sort_unstable();
         let text = format!("{} {}\n{}", self.month, self.province, lines.join("\n"));
-        let hash = Sha256::digest(text.as_bytes());
-        let digits = format!("{hash:x}");
+        let digits = hex(digest(&SHA256, text.as_bytes()).as_ref());
         [&digits[..4], &digits[4..8], &digits[8..12], &digits[12..16]].join("-")
     }
 }

@@ -3,7 +3,8 @@
 use super::line::CheckLine;
 use crate::cli_error::CliError;
 use crate::files::{Part, exists, folder_of, unwritten, with_ending};
-use sha2::{Digest, Sha256};
+use crate::text::hex;
+use ring::digest::{Context, SHA256};
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -56,7 +57,7 @@ pub struct Export<'a> {
     from: u64,
     path: PathBuf,
     part: Part,
-    hash: Sha256,
+    hash: Context,
     /// The number of lines.
     pub lines: u64,
     /// The index of the last written entry.
@@ -74,12 +75,12 @@ impl<'a> Export<'a> {
             return Err(exists(&path));
         }
         let part = Part::begin(with_ending(&path, ".part"))?;
-        Ok(Export { target, from, path, part, hash: Sha256::new(), lines: 0, reached: from - 1 })
+        Ok(Export { target, from, path, part, hash: Context::new(&SHA256), lines: 0, reached: from - 1 })
     }
 
     /// Writes the lines of an entry.
     pub fn write(&mut self, index: u64, lines: &str) -> Result<(), CliError> {
-        self.hash.update(lines);
+        self.hash.update(lines.as_bytes());
         self.lines += lines.lines().count() as u64;
         self.reached = index;
         self.part.write(lines.as_bytes())
@@ -90,7 +91,7 @@ impl<'a> Export<'a> {
     /// `only_until` means that the export ended early. In a folder, the file name shows this. A
     /// file with a given name keeps its temporary name.
     pub fn finish(mut self, check: CheckLine, only_until: Option<u64>) -> Result<PathBuf, CliError> {
-        let sha256 = format!("{:x}", self.hash.finalize());
+        let sha256 = hex(self.hash.finish().as_ref());
         let check = CheckLine { lines: self.lines.to_string(), sha256, ..check };
         self.part.write(check.to_string().as_bytes())?;
         self.part.sync()?;

@@ -3,12 +3,13 @@
 use crate::cli_error::{CliError, Exit};
 use crate::json;
 use crate::statement::facts::clock;
+use crate::text::hex;
 use client::{Caller, Decision, Entry, Outcome, Refused};
 use ledger::Stamp;
 use node::json::Malformed;
+use ring::digest::{Context, SHA256};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use sha2::{Digest, Sha256};
 use std::fmt;
 use std::fs::File;
 use std::io::{BufRead, BufReader};
@@ -163,7 +164,7 @@ pub fn read<E: Into<LineError>>(
         CliError::new(Exit::InputOutput, tr!("cannot read {path}")).because(why)
     };
     let mut file = BufReader::new(file.map_err(|why| unreadable(&why))?);
-    let (mut text, mut number, mut hash) = (String::new(), 0_u64, Sha256::new());
+    let (mut text, mut number, mut hash) = (String::new(), 0_u64, Context::new(&SHA256));
     let check = loop {
         text.clear();
         if file.read_line(&mut text).map_err(|why| unreadable(&why))? == 0 {
@@ -181,9 +182,9 @@ pub fn read<E: Into<LineError>>(
             LineError::Malformed(why) => not_an_export(format!("{} {}", why.field, why.problem)),
             LineError::Other(error) => error,
         })?;
-        hash.update(&text);
+        hash.update(text.as_bytes());
     };
-    let hash = format!("{:x}", hash.finalize());
+    let hash = hex(hash.finish().as_ref());
     check.filter(|check| check.sha256 == hash && check.lines == (number - 1).to_string()).ok_or_else(|| {
         let what = tr!("{path} was changed or cut off: its last line does not fit");
         CliError::new(Exit::Differs, what).next("gongji ledger export")
