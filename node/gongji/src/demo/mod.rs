@@ -26,7 +26,6 @@ use say::Say;
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
-use sums::Sums;
 use testbed::checker;
 use testbed::cluster::Cluster;
 use testbed::entries::EntryStream;
@@ -259,11 +258,10 @@ async fn verify(cluster: &Cluster, killed: usize, history: &History, say: &mut S
         ops.iter().filter(is_repeated).count()
     ));
 
-    let sums = Sums::of(&entries);
-    sums.check_accounts(&back, last, say).await?;
-    sums.check_obligations(&back, say).await?;
     let nodes = Nodes { addresses: vec![cluster.address(killed)], ..bench::nodes_of(cluster) };
     let report = audit::running(&nodes, &ProgressBar::hidden()).await?;
+    sums::check_accounts(&back, &entries, last, say).await?;
+    sums::check_obligations(&back, &entries, &report, say).await?;
     let checked: u64 = report.invariants.iter().map(|invariant| invariant.checked).sum();
     let what = tr!(
         "the ledger's own audit finds nothing wrong ({} invariants, {checked} things checked)",
