@@ -62,7 +62,7 @@ impl Gateway {
     pub fn new(client: Client, settings: &Settings) -> Result<Gateway, BadSettings> {
         let platform = match &settings.upstream {
             Some(address) if !address.starts_with("http://") => {
-                return Err(BadSettings("upstream must begin with http://".into()));
+                return Err(BadSettings::new("upstream must begin with http://", ""));
             }
             Some(address) => {
                 let persons = Persons::new(settings.person_key()?);

@@ -60,8 +60,21 @@ pub struct InstitutionSettings {
 
 /// The error of settings that cannot be used.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{0}")]
-pub struct BadSettings(pub(crate) String);
+#[error("{}{}", text.replace("{}", place), cause.as_ref().map(|cause| format!(": {cause}")).unwrap_or_default())]
+pub struct BadSettings {
+    /// The problem, as a template that can be translated. `{}` stands for the place.
+    pub text: &'static str,
+    /// The section or the file. May be empty.
+    pub place: String,
+    /// The error of the operating system.
+    pub cause: Option<String>,
+}
+
+impl BadSettings {
+    pub(crate) fn new(text: &'static str, place: impl ToString) -> BadSettings {
+        BadSettings { text, place: place.to_string(), cause: None }
+    }
+}
 
 /// An institution that may send requests.
 #[derive(Clone)]
@@ -77,13 +90,13 @@ impl Settings {
     /// # Errors
     /// It is not TOML, or has a wrong setting. The error names the line.
     pub fn parse(text: &str) -> Result<Settings, BadSettings> {
-        toml::from_str(text).map_err(|problem| BadSettings(problem.to_string().trim_end().to_owned()))
+        toml::from_str(text).map_err(|problem| BadSettings::new("{}", problem.to_string().trim_end()))
     }
 
     /// Reads the key of persons. A sandbox needs none.
     pub(crate) fn person_key(&self) -> Result<PersonKey, BadSettings> {
         let Some(path) = &self.person_key_file else {
-            return Err(BadSettings("upstream needs person_key_file".into()));
+            return Err(BadSettings::new("upstream needs person_key_file", ""));
         };
         secret(path).map(PersonKey::new)
     }
@@ -96,7 +109,7 @@ impl Settings {
         };
         if self.institution.is_empty() && !is_local {
             let text = "a gateway without [institution.CODE] sections accepts everybody, so it listens on 127.0.0.1 only";
-            return Err(BadSettings(text.into()));
+            return Err(BadSettings::new(text, ""));
         }
         let member = |(code, settings): (&String, &InstitutionSettings)| {
             let place = format!("institution.{code}");
@@ -106,14 +119,13 @@ impl Settings {
                     let id = settings.key.clone().unwrap_or_else(|| code.clone());
                     Some((family, Key { id, secret: secret(path)? }))
                 }
-                (Some(_), None) => return Err(BadSettings(format!("{place} needs secret_file"))),
+                (Some(_), None) => return Err(BadSettings::new("{} needs secret_file", place)),
                 (None, _) if settings.signature != "none" => {
-                    return Err(BadSettings(format!("{place}.signature is not tif, csb, x-ca or none")));
+                    return Err(BadSettings::new("{}.signature is not tif, csb, x-ca or none", place));
                 }
                 (None, _) if !is_local => {
-                    let text =
-                        format!("{place}.signature can only be none if the gateway listens on 127.0.0.1");
-                    return Err(BadSettings(text));
+                    let text = "{}.signature can only be none if the gateway listens on 127.0.0.1";
+                    return Err(BadSettings::new(text, place));
                 }
                 (None, _) => None,
             };
@@ -131,10 +143,13 @@ impl Settings {
 
 fn secret(path: &PathBuf) -> Result<String, BadSettings> {
     let read = fs::read_to_string(path);
-    let text = read.map_err(|problem| BadSettings(format!("cannot read {}: {problem}", path.display())))?;
+    let text = read.map_err(|problem| BadSettings {
+        cause: Some(problem.to_string()),
+        ..BadSettings::new("cannot read {}", path.display())
+    })?;
     // Windows saves texts with a byte order mark, which is no part of the secret.
     match text.trim_start_matches('\u{feff}').trim() {
-        "" => Err(BadSettings(format!("{} is empty", path.display()))),
+        "" => Err(BadSettings::new("{} is empty", path.display())),
         text => Ok(text.to_owned()),
     }
 }

@@ -4,10 +4,14 @@
 
 pub use node::json::nearest;
 
-use crate::language::{heard, hint};
+use crate::language::relayed::{CONNECTION, FAULT, FIELD, ISSUE, STATUS, fixed};
+use crate::language::{chinese, hint, is_chinese};
+use crate::text::hex;
+use node::cause::Cause;
 use node::fault::Fault;
 use proto::v1::Reason;
 use std::fmt;
+use std::path::Path;
 use tonic::Code;
 
 /// The exit code of the process. Scripts rely on these numbers.
@@ -47,8 +51,7 @@ impl Exit {
     }
 }
 
-/// An error for the user of the program, in the user's language. Errors of libraries are translated
-/// when they become a part of it.
+/// An error for the user of the program, in the user's language.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CliError {
     /// The exit code of the process.
@@ -64,7 +67,7 @@ pub struct CliError {
 impl CliError {
     /// Creates an error with an exit code.
     pub fn new(exit: Exit, what: impl Into<String>) -> CliError {
-        CliError { exit: exit.code(), what: heard(&what.into()), why: Vec::new(), next: String::new() }
+        CliError { exit: exit.code(), what: what.into(), why: Vec::new(), next: String::new() }
     }
 
     /// Creates the error for a wrong command, file or setting.
@@ -72,20 +75,17 @@ impl CliError {
         CliError::new(Exit::Usage, what)
     }
 
-    /// Adds a reason.
+    /// Adds a reason. A fixed text of a library, such as an error of the operating system, is translated.
     #[must_use]
     pub fn because(mut self, why: impl fmt::Display) -> CliError {
-        let why = why.to_string();
-        if !why.is_empty() {
-            self.why.extend(why.lines().map(heard));
-        }
+        self.why.extend(why.to_string().lines().map(|line| fixed(line).to_owned()));
         self
     }
 
     /// Adds the next thing to try.
     #[must_use]
     pub fn next(mut self, next: impl Into<String>) -> CliError {
-        self.next = heard(&next.into());
+        self.next = next.into();
         self
     }
 }
@@ -144,25 +144,107 @@ impl From<client::Error> for CliError {
             client::Error::Rejected { reason: Some(reason), .. } => hint(*reason),
             _ => "gongji status",
         };
-        let what = match error {
-            client::Error::Malformed { field, problem } => format!("{field} {}", heard(&problem)),
-            error => error.to_string(),
-        };
-        CliError::new(exit, what).next(next)
+        CliError::new(exit, told(&error)).next(next)
     }
+}
+
+/// An error of the SDK in the language of the user.
+pub fn told(error: &client::Error) -> String {
+    let translated = || {
+        Some(match error {
+            client::Error::Malformed { field, problem } => format!("{field} {}", FIELD.within(problem)?),
+            client::Error::Absent { message } | client::Error::Rejected { message, .. } => {
+                STATUS.within(message)?
+            }
+            client::Error::NotSent { cause } => tr!("not sent: {cause}", STATUS.within(cause)?),
+            client::Error::NoAnswer { cause } => tr!("no answer in time: {cause}", STATUS.within(cause)?),
+            client::Error::Compacted { wanted, oldest } if is_chinese() => tr!(
+                "the node no longer has index {wanted}; the oldest index that can be watched is {oldest}",
+                wanted,
+                oldest
+            ),
+            client::Error::Certificates { folder, problem } => {
+                tr!(
+                    "the certificates in {} cannot be used: {problem}",
+                    folder.display(),
+                    CONNECTION.within(problem)?
+                )
+            }
+            client::Error::Address { address, cause } => {
+                tr!("the address {address:?} cannot be used: {cause}", address, STATUS.within(cause)?)
+            }
+            _ => return None,
+        })
+    };
+    translated().unwrap_or_else(|| error.to_string())
+}
+
+/// The next step for a cause, in the language of the user.
+pub fn next_step(cause: Cause, place: &Path) -> String {
+    Cause { next: chinese(cause.next).unwrap_or(cause.next), ..cause }.next_for(place)
+}
+
+/// A fault in Chinese, without its next step. None if a part of it would stay English.
+fn translated(fault: &Fault) -> Option<String> {
+    Some(match fault {
+        _ if !is_chinese() => return None,
+        Fault::Io { step, path, source } => {
+            tr!(
+                "{step} failed at {}: {source}",
+                FAULT.within(step)?,
+                path.display(),
+                FAULT.within(&source.to_string())?
+            )
+        }
+        Fault::Corrupt { place, what, .. } => {
+            tr!("damaged data in {place}: {what}", place, FAULT.within(what)?)
+        }
+        Fault::WrongDirectory { path, what, .. } => {
+            tr!("{} is not this node's data directory: {what}", path.display(), FAULT.within(what)?)
+        }
+        Fault::InUse { path } => tr!("{} is in use by another process", path.display()),
+        Fault::Diverged { index, ours, theirs } => {
+            tr!(
+                "state differs at index {index}: ours {}, theirs {}",
+                index,
+                hex(&ours[..8]),
+                hex(&theirs[..8])
+            )
+        }
+        Fault::Overruled { index } => tr!(
+            "log entry {index} was committed and applied here, and the cluster now has another one in its place: \
+             acknowledged payments may be missing from the other nodes",
+            index
+        ),
+        Fault::Listen { whom, address, source } => {
+            tr!(
+                "listen for {whom} at {address} failed: {source}",
+                whom,
+                address,
+                FAULT.within(&source.to_string())?
+            )
+        }
+        // The reason may be another fault.
+        Fault::Stopped { reason } => {
+            tr!("the node stopped: {reason}", FAULT.within(reason.split("; next: ").next()?)?)
+        }
+        Fault::Config { what, .. } => FAULT.within(what)?,
+        Fault::Outdated { .. } => return None,
+    })
 }
 
 impl From<Fault> for CliError {
     fn from(fault: Fault) -> CliError {
         let text = fault.to_string();
         let (what, next) = text.split_once("; next: ").unwrap_or((&text, ""));
-        CliError { exit: fault.exit_code(), what: heard(what), why: Vec::new(), next: heard(next) }
+        let what = translated(&fault).unwrap_or_else(|| what.to_owned());
+        CliError { exit: fault.exit_code(), what, why: Vec::new(), next: FAULT.translate(next) }
     }
 }
 
 impl From<node::issue::Failed> for CliError {
     fn from(failed: node::issue::Failed) -> CliError {
-        CliError::new(Exit::InputOutput, failed.to_string())
+        CliError::new(Exit::InputOutput, ISSUE.translate(&failed.to_string()))
     }
 }
 
@@ -208,5 +290,20 @@ mod tests {
         let problem = CliError::from(Fault::InUse { path: "/d".into() });
         assert_eq!(problem.what, "/d is in use by another process");
         assert!(problem.next.starts_with("fuser") && problem.exit == 9, "{problem:?}");
+    }
+
+    #[test]
+    fn errors_of_libraries_are_told_in_chinese_with_their_values_as_they_are() {
+        let folder = || std::path::PathBuf::from("it is empty: no leader");
+        let certificates =
+            |problem: &str| client::Error::Certificates { folder: folder(), problem: problem.into() };
+        let full = Fault::io("write file", &folder(), std::io::Error::from_raw_os_error(28));
+        let said = crate::language::in_chinese(|| {
+            [told(&certificates("a.crt: it holds no certificate")), CliError::from(full).what]
+        });
+        assert_eq!(said[0], "it is empty: no leader 中的证书无法使用：a.crt：其中没有证书");
+        assert_eq!(said[1], "写入文件 失败（it is empty: no leader）：设备上没有空间");
+        let unknown = certificates("something new went wrong");
+        assert_eq!(crate::language::in_chinese(|| told(&unknown)), unknown.to_string());
     }
 }

@@ -49,7 +49,7 @@ impl fmt::Display for ValueOrigin {
         match self {
             ValueOrigin::Flag(flag) => write!(f, "--{flag}"),
             ValueOrigin::Variable(name) => write!(f, "{name}"),
-            ValueOrigin::File(path, line) => f.write_str(&tr!("{} line {line}", path.display())),
+            ValueOrigin::File(path, line) => f.write_str(&tr!("{} line {line}", path.display(), line)),
             ValueOrigin::Default => f.write_str(&tr!("default")),
         }
     }
@@ -125,7 +125,7 @@ impl Config {
             }
         }
         let (heartbeat, election) = (self.duration("raft.heartbeat"), self.duration("raft.election"));
-        let least = |name, least| (name, self.count(name) >= least, tr!("must be at least {least}"));
+        let least = |name, least| (name, self.count(name) >= least, tr!("must be at least {least}", least));
         let checks = [
             ("raft.heartbeat", !heartbeat.is_zero(), tr!("must be longer than 0")),
             ("raft.election", election >= heartbeat * 2, tr!("must be at least twice raft.heartbeat")),
@@ -188,8 +188,8 @@ impl Config {
         self.given(name).map(|given| given.text.as_str()).ok_or_else(|| {
             let key = keys::find(name).expect("only keys of the table are asked for");
             let flag = format!("--{} {}", key.flag(), key.kind.placeholder());
-            let next = tr!("{flag}, or {}, or {name} in the settings file", key.variable());
-            CliError::usage(tr!("{name} is not set"))
+            let next = tr!("{flag}, or {}, or {name} in the settings file", flag, key.variable(), name);
+            CliError::usage(tr!("{name} is not set", name))
                 .because(chinese(key.help).unwrap_or(key.help))
                 .next(next)
         })
@@ -217,9 +217,9 @@ impl Config {
 
     fn wrong(&self, name: &str, what: &str) -> CliError {
         match self.given(name) {
-            Some(given) => CliError::usage(tr!("{name} = {}: {what}", given.text))
+            Some(given) => CliError::usage(tr!("{name} = {}: {what}", name, given.text, what))
                 .because(tr!("given by {}", given.origin)),
-            None => CliError::usage(tr!("{name}: {what}")),
+            None => CliError::usage(tr!("{name}: {what}", name, what)),
         }
         .next("gongji config show --origin")
     }
@@ -254,7 +254,7 @@ fn fits(key: &Key, text: &str) -> Result<(), String> {
         ValueKind::Size => value::size(text).map(drop),
         ValueKind::Choice(words) if words.contains(&text) => Ok(()),
         ValueKind::Choice(words) => Err(match nearest(text, words.iter().copied()) {
-            Some(word) => tr!("did you mean {word}?"),
+            Some(word) => tr!("did you mean {word}?", word),
             None => tr!("must be one of {}", words.join(", ")),
         }),
     }

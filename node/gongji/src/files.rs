@@ -198,7 +198,8 @@ pub fn write(path: &Path, text: &str) -> Result<(), CliError> {
 /// The error for a file that must not be there yet.
 pub fn exists(path: &Path) -> CliError {
     let place = path.display();
-    CliError::usage(tr!("{place} already exists")).next(tr!("ls -l {place}; give another --out"))
+    CliError::usage(tr!("{place} already exists", place))
+        .next(tr!("ls -l {place}; give another --out", place))
 }
 
 /// The error for a file that was named by `--out` and cannot be written.
@@ -207,12 +208,12 @@ pub fn unwritten(path: &Path, why: &io::Error) -> CliError {
     let folder = folder_of(path).display();
     let next = match why.kind() {
         io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => {
-            tr!("df -h {folder}; make room, or give an --out elsewhere")
+            tr!("df -h {folder}; make room, or give an --out elsewhere", folder)
         }
         io::ErrorKind::PermissionDenied | io::ErrorKind::ReadOnlyFilesystem => format!("ls -ld {folder}"),
-        _ => tr!("df -h {folder}; dmesg | tail"),
+        _ => tr!("df -h {folder}; dmesg | tail", folder),
     };
-    CliError::new(Exit::InputOutput, tr!("cannot write {place}")).because(why).next(next)
+    CliError::new(Exit::InputOutput, tr!("cannot write {place}", place)).because(why).next(next)
 }
 
 /// The error for a failed step on any other file.
@@ -223,5 +224,10 @@ pub fn failed(step: &str, path: &Path, why: &io::Error) -> CliError {
         io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => format!("df -h {folder}; make room"),
         _ => format!("ls -ld {folder} {place}"),
     };
-    CliError::new(exit, format!("cannot {step} {place}")).because(why).next(next)
+    let what = match step {
+        "read" => tr!("cannot read {place}", place),
+        "write" => tr!("cannot write {place}", place),
+        _ => format!("cannot {step} {place}"),
+    };
+    CliError::new(exit, what).because(why).next(next)
 }

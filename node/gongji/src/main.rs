@@ -93,7 +93,7 @@ fn report(error: &anyhow::Error) -> u8 {
         return output_failed(why.kind() == io::ErrorKind::BrokenPipe, why);
     }
     // An unexpected error is a bug, so the whole chain is shown.
-    eprintln!("{}", tr!("error: {error:#}"));
+    eprintln!("{}", tr!("error: {}", format!("{error:#}")));
     Exit::Bug.code()
 }
 

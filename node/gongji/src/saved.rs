@@ -1,6 +1,6 @@
 //! Saves a sample of an input in the ways in which people, Windows and spreadsheets save it. For tests.
 //!
-//! Each way gives the same result, or an error that names the cause. `cargo test -p gongji --bin gongji however
+//! Each way gives the same result, or an error that names the cause. `cargo test --workspace --bin gongji however
 //! -- --nocapture` prints the counts of each input.
 
 use crate::text::day;

@@ -2,7 +2,7 @@
 //! each field.
 
 use crate::json;
-use crate::language::{chinese, chinese_value, heard};
+use crate::language::{chinese, chinese_value};
 use crate::provinces::node_label;
 use crate::statement::facts::clock;
 use clap::ValueEnum;
@@ -39,17 +39,17 @@ pub fn line(text: impl fmt::Display) {
 
 /// Prints the next step: a command, or what to do.
 pub fn next(step: impl fmt::Display) {
-    line(tr!("next: {step}"));
+    line(tr!("next: {step}", step));
 }
 
 /// The origin of an answer: `as of index 1311, from 32000001 江苏`.
 pub fn origin(index: u64, node: u64) -> String {
-    tr!("as of index {index}, from {}", node_label(node))
+    tr!("as of index {index}, from {}", index, node_label(node))
 }
 
 /// Prints a warning.
 pub fn warning(text: impl fmt::Display) {
-    eprintln!("{}", tr!("warning: {}", heard(&text.to_string())));
+    eprintln!("{}", tr!("warning: {}", text));
 }
 
 /// A progress bar on stderr. It is hidden if nobody looks.

@@ -56,13 +56,13 @@ impl TempDir {
     pub fn kept(path: &Path) -> Result<TempDir, CliError> {
         let place = path.display();
         let failed = |problem: std::io::Error| {
-            CliError::usage(tr!("cannot use the directory {place}"))
+            CliError::usage(tr!("cannot use the directory {place}", place))
                 .because(problem)
                 .next(format!("ls -ld {place}"))
         };
         fs::create_dir_all(path).map_err(failed)?;
         if fs::read_dir(path).map_err(failed)?.next().is_some() {
-            return Err(CliError::usage(tr!("the directory {place} is not empty"))
+            return Err(CliError::usage(tr!("the directory {place} is not empty", place))
                 .next(tr!("--dir with a new or empty directory")));
         }
         Ok(TempDir { path: path.to_path_buf(), kept: true, cleaner: None, _lock: None })

@@ -2,18 +2,23 @@
 
 use crate::cli;
 use crate::config::keys::KEYS;
-use crate::language::{self, Template, console_word};
+use crate::language::relayed::{self, CONNECTION, FAULT, FIELD, NOTE, STATUS};
+use crate::language::{self, PARTS, holes, texts};
 use clap::Command;
 use node::json::POOL;
 use prost_reflect::{Kind, MessageDescriptor};
 use proto::v1::Reason;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
 /// The messages that `query`, `verify` and `reconcile` print field by field.
 const RECORDS: &str = "Person Balances Relation Payment Grant Institution Policy PolicyVersion Province Area TariffVersion Calendar \
     Offer Hold RefundRecord Case Period Fund Obligation ClearingLine ProvincePosition Result Decision ReconcileRow";
+/// The parts of the catalogue whose texts stand in no source of the workspace, or not in one piece.
+const FOREIGN: [&str; 6] = ["clap", "system", "time", "voters", "issue", "values"];
+/// Programs whose names begin a command. A command stays as it is.
+const PROGRAMS: &str = "gongji systemctl sudo openssl chronyc getent mkdir fuser chmod ping dmesg iostat df ls ss cp cat head ulimit";
 
 /// All Rust files of a folder of the workspace, without their tests.
 fn sources(folder: &str) -> Vec<String> {
@@ -54,12 +59,43 @@ fn string(text: &str) -> Option<String> {
     }
 }
 
-/// The texts in `tr!` of the whole program.
+/// The values of a call, from the text that begins with its first argument.
+fn values(call: &str) -> Vec<&str> {
+    let (mut found, mut start, mut depth, mut quoted) = (Vec::new(), 0, 0, false);
+    for (at, letter) in call.char_indices() {
+        match letter {
+            '"' if !call[..at].ends_with('\\') => quoted = !quoted,
+            _ if quoted => {}
+            '(' | '[' | '{' => depth += 1,
+            ')' | ']' | '}' if depth > 0 => depth -= 1,
+            ',' | ')' if depth == 0 => {
+                found.push(call[start..at].trim());
+                start = at + 1;
+                if letter == ')' {
+                    break;
+                }
+            }
+            _ => {}
+        }
+    }
+    found.into_iter().skip(1).filter(|value| !value.is_empty()).collect()
+}
+
+/// The templates in `tr!` of the whole program. Each must have its values, in its order.
 fn marked() -> BTreeSet<String> {
     let mut found = BTreeSet::new();
     for text in sources("node/gongji/src") {
         let marks = text.match_indices("tr!(").filter(|(at, _)| !text[..*at].ends_with(char::is_alphabetic));
-        found.extend(marks.filter_map(|(at, mark)| string(&text[at + mark.len()..])));
+        for call in marks.map(|(at, mark)| &text[at + mark.len()..]) {
+            let Some(template) = string(call) else { continue };
+            let (names, forms): (Vec<&str>, Vec<&str>) = holes(&template).unzip();
+            let values = values(call);
+            let is_in_place = |(name, value): (&&str, &&str)| name == value || !names.contains(value);
+            let fit = names.len() == values.len() && names.iter().zip(&values).all(is_in_place);
+            assert!(fit, "{template:?} needs one value for each pair of braces, in their order: {values:?}");
+            assert!(forms.iter().all(|form| ["", "?", ".1"].contains(form)), "{template:?}: no such form");
+            found.insert(template);
+        }
     }
     found
 }
@@ -119,7 +155,7 @@ fn fields() -> (BTreeSet<String>, BTreeSet<String>) {
 
 /// A template with unnamed values, to compare texts of libraries.
 fn bare(text: &str) -> String {
-    Template::new(text).texts.join("{}")
+    texts(text).collect::<Vec<_>>().join("{}")
 }
 
 #[test]
@@ -130,15 +166,10 @@ fn every_text_has_its_chinese_and_the_catalogue_has_no_other() {
     wanted.extend(headings());
     let (names, values) = fields();
     wanted.extend(names);
-    wanted.extend(
-        values
-            .into_iter()
-            .filter(|value| console_word(value).is_none() && Reason::from_str_name(value).is_none()),
-    );
-    let texts: BTreeMap<String, String> = language::parts().into_values().flatten().collect();
+    wanted.extend(values.into_iter().filter(|value| Reason::from_str_name(value).is_none()));
     let missing: Vec<String> = wanted
         .iter()
-        .filter(|text| !texts.contains_key(*text))
+        .filter(|text| !PARTS.values().any(|texts| texts.contains_key(*text)))
         .map(|text| format!("{text:?} = \"\""))
         .collect();
     assert!(
@@ -147,7 +178,7 @@ fn every_text_has_its_chinese_and_the_catalogue_has_no_other() {
         missing.join("\n")
     );
 
-    // Texts of libraries are found in the source, too. Those of clap and of the system are not here.
+    // Texts of libraries are found in the source, too.
     let libraries =
         ["client/src", "gateway/src", "node/src", "node/ledger/src", "node/testbed/src", "node/gongji/src"];
     let libraries: BTreeSet<String> = libraries
@@ -158,21 +189,15 @@ fn every_text_has_its_chinese_and_the_catalogue_has_no_other() {
             strings.flat_map(|text| text.split("; next: ").map(bare).collect::<Vec<_>>()).collect::<Vec<_>>()
         })
         .collect();
-    let ours = language::parts().into_iter().filter(|(part, _)| !["clap", "system"].contains(&part.as_str()));
-    let mut unused: Vec<String> = ours.flat_map(|(_, texts)| texts.into_keys()).collect();
+    let ours = PARTS.iter().filter(|(part, _)| !FOREIGN.contains(&part.as_str()));
+    let mut unused: Vec<String> = ours.flat_map(|(_, texts)| texts.keys().cloned()).collect();
     unused.retain(|english| !wanted.contains(english) && !libraries.contains(&bare(english)));
     assert!(unused.is_empty(), "language/zh.toml has texts that nobody says:\n{}", unused.join("\n"));
 }
 
 /// Fills the values of a template in, as the program might.
 fn filled(text: &str) -> String {
-    let Template { texts, names, .. } = Template::new(text);
-    let value = |place: usize| match names.get(place).map(String::as_str) {
-        None => "",
-        Some("line" | "row" | "number" | "index" | "count") => "7",
-        Some(_) => "X7",
-    };
-    texts.iter().enumerate().map(|(place, text)| format!("{text}{}", value(place))).collect()
+    bare(text).replace("{}", "X7")
 }
 
 /// True for a letter of a Chinese text.
@@ -180,28 +205,33 @@ fn is_chinese(letter: char) -> bool {
     letter >= '\u{3000}'
 }
 
+/// True for English words that are no command.
+fn is_english(text: &str) -> bool {
+    relayed::is_english(text)
+        && !PROGRAMS.split(' ').any(|program| text.trim().split(' ').next() == Some(program))
+}
+
 /// True if a Chinese text has English words that are no command, no name and no value.
 fn is_mixed(text: &str) -> bool {
     let is_end = |letter: char| is_chinese(letter) || ";“”|".contains(letter);
-    text.contains(is_chinese) && text.split(is_end).any(language::is_english)
+    text.contains(is_chinese) && text.split(is_end).any(is_english)
 }
 
 #[test]
 fn no_english_stands_inside_a_chinese_sentence() {
     assert!(is_mixed("第 2 行 of the file") && !is_mixed("运行 gongji cert show"));
-    let catalogue =
-        language::parts().into_iter().filter(|(part, _)| part != "api").flat_map(|(_, texts)| texts);
+    let catalogue = PARTS.iter().filter(|(part, _)| *part != "api").flat_map(|(_, texts)| texts.values());
     let mut mixed: Vec<String> =
-        catalogue.map(|(_, chinese)| chinese).filter(|text| is_mixed(text)).collect();
+        catalogue.map(|chinese| bare(chinese)).filter(|text| is_mixed(text)).collect();
     // A text of a library may fit a template that was written for another one.
     let is_text = |text: &String| !text.contains(['\n', ';']) && !text.contains(is_chinese);
-    for text in ["client/src", "node/src", "gateway/src", "node/testbed/src", "node/gongji/src"]
-        .into_iter()
-        .flat_map(sources)
-    {
+    for text in ["client/src", "node/src"].into_iter().flat_map(sources) {
         let strings = text.match_indices('"').filter_map(|(at, _)| string(&text[at..])).filter(is_text);
-        let heard = strings.map(|text| language::in_chinese(|| language::heard(&filled(&text))));
-        mixed.extend(heard.filter(|text| is_mixed(text)));
+        for text in strings.map(|text| filled(&text)) {
+            let sources = [CONNECTION, FAULT, FIELD, NOTE, STATUS];
+            let said = sources.map(|source| language::in_chinese(|| source.translate(&text)));
+            mixed.extend(said.into_iter().filter(|text| is_mixed(text)));
+        }
     }
     assert!(mixed.is_empty(), "{}", mixed.join("\n"));
 }
@@ -260,12 +290,7 @@ fn every_error_can_be_said_in_chinese() {
     for text in sources("node/gongji/src") {
         let behind = marks.iter().flat_map(|mark| text.split(mark).skip(1));
         let behind = behind.map(|rest| rest.trim_start().strip_prefix("format!(").unwrap_or(rest));
-        for text in behind.filter_map(string).map(|text| filled(&text)) {
-            let said = language::in_chinese(|| language::heard(&text));
-            if language::is_english(&text) && !said.contains(is_chinese) {
-                english.insert(text);
-            }
-        }
+        english.extend(behind.filter_map(string).map(|text| filled(&text)).filter(|text| is_english(text)));
     }
     assert!(english.is_empty(), "use tr! for these:\n{}", english.into_iter().collect::<Vec<_>>().join("\n"));
 }
@@ -280,29 +305,41 @@ fn every_problem_of_a_field_or_a_setting_can_be_said_in_chinese() {
         problems.extend(strings.filter(|text| verbs.iter().any(|verb| text.starts_with(verb))));
     }
     for text in sources("gateway/src") {
-        let behind = text.split("BadSettings(").skip(1);
-        problems.extend(behind.filter_map(|rest| string(rest.strip_prefix("format!(").unwrap_or(rest))));
+        let behind = text.split("BadSettings::new(").skip(1);
+        problems.extend(behind.filter_map(string).filter(|text| text != "{}"));
     }
     assert!(problems.len() > 30, "{problems:?}");
-    problems.retain(|text| !language::in_chinese(|| language::heard(&filled(text))).contains(is_chinese));
+    problems.retain(|text| {
+        language::in_chinese(|| {
+            language::chinese(text).is_none() && !FIELD.translate(&filled(text)).contains(is_chinese)
+        })
+    });
     assert!(problems.is_empty(), "language/zh.toml lacks these: {problems:#?}");
 }
 
 #[test]
 fn chinese_has_the_values_of_its_english() {
-    let (mut seen, marked) = (BTreeSet::new(), marked());
-    for (english, chinese) in language::parts().into_values().flatten() {
-        assert!(seen.insert(english.clone()), "{english:?} stands twice");
-        let names = |text: &str| {
-            let mut names = Template::new(text).names;
-            names.sort();
+    let mut seen = BTreeSet::new();
+    for (english, chinese) in PARTS.values().flatten() {
+        assert!(seen.insert(english), "{english:?} stands twice");
+        let names = |text| {
+            let mut names: Vec<&str> = holes(text).map(|(name, _)| name).collect();
+            names.sort_unstable();
             names
         };
-        assert_eq!(names(&english), names(&chinese), "{english:?}: {chinese:?}");
+        // A single brace is a letter of a fixed text.
+        assert!(!english.contains('{') || names(english) == names(chinese), "{english:?}: {chinese:?}");
         assert!(!chinese.is_empty(), "{english:?}");
-        // Otherwise, nobody can tell where a value ends.
-        let texts = Template::new(&english).texts;
-        let are_apart = texts.iter().skip(1).rev().skip(1).all(|text| !text.trim().is_empty());
-        assert!(are_apart || !marked.contains(&english), "{english:?}: put a word between the values");
+        let mut parts = holes(chinese).flat_map(|(_, source)| source.split_whitespace());
+        assert!(parts.all(|part| PARTS.contains_key(part)), "{chinese:?}: no such part of the catalogue");
+    }
+}
+
+#[test]
+fn the_console_has_the_same_words_for_values() {
+    let console = include_str!("../../console/zh.js");
+    for (value, word) in &PARTS["values"] {
+        let (_, name) = value.rsplit_once('_').expect("a prefix");
+        assert!(console.contains(&format!("{name}: '{word}'")), "{value}");
     }
 }

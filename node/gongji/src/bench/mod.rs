@@ -7,6 +7,7 @@ mod run;
 mod schedule;
 
 use crate::cli_error::{CliError, Exit};
+use crate::language::is_chinese;
 use crate::provinces::{PROVINCES, Province};
 use crate::remote::connect::{Nodes, plain, reach, refused};
 use crate::show::Output;
@@ -118,7 +119,10 @@ pub fn settings(folder: &Path, provinces: &[Province], voters: usize) -> Result<
         folder: folder.to_path_buf(),
         nodes: provinces.iter().map(|province| province.code * 1_000_000 + 1).collect(),
         voters,
-        flags: ["--log-level", "warn"].map(str::to_owned).to_vec(),
+        // Their errors become a part of ours.
+        flags: ["--log-level", "warn", "--lang", if is_chinese() { "zh" } else { "en" }]
+            .map(str::to_owned)
+            .to_vec(),
         insecure: false,
         ready_max: READY_MAX,
     })
@@ -155,7 +159,7 @@ async fn measure(args: BenchArgs) -> Result<Exit> {
         };
         scratch = TempDir::new("gongji-bench", &[place])?;
         let place = scratch.path().display();
-        eprintln!("{}", tr!("starting {} nodes in {place}", args.local));
+        eprintln!("{}", tr!("starting {} nodes in {place}", args.local, place));
         let count = usize::from(args.local);
         let mut settings = settings(scratch.path(), &PROVINCES[..count], count)?;
         settings.flags.extend(args.node_flags);
@@ -185,7 +189,15 @@ async fn measure(args: BenchArgs) -> Result<Exit> {
     );
     eprintln!("{text}");
     let (seconds, warm_up) = (args.seconds, args.warm_up);
-    eprintln!("{}", tr!("measuring {seconds} s after {warm_up} s of warm-up, {clients} callers"));
+    eprintln!(
+        "{}",
+        tr!(
+            "measuring {seconds} s after {warm_up} s of warm-up, {clients} callers",
+            seconds,
+            warm_up,
+            clients
+        )
+    );
 
     let mut work = Work {
         mode: if mode == Mode::Http { Mode::Unary } else { mode },
@@ -265,8 +277,10 @@ async fn leader_first(mut nodes: Nodes) -> Result<Nodes, CliError> {
             Some(place) => nodes.addresses.swap(0, place),
             None => {
                 let address = &leader.api_address;
-                let text =
-                    tr!("the leader, {address}, is not among the addresses: everything is passed on to it");
+                let text = tr!(
+                    "the leader, {address}, is not among the addresses: everything is passed on to it",
+                    address
+                );
                 eprintln!("{text}");
             }
         }

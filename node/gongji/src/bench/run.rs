@@ -151,7 +151,7 @@ pub async fn run(client: &Client, families: &Arc<[Family]>, work: &Work) -> Resu
     };
     while let Some(ended) = callers.join_next().await {
         let (counts, latencies) =
-            ended.map_err(|problem| CliError::usage(format!("a caller ended early: {problem}")))?;
+            ended.map_err(|problem| CliError::usage(tr!("a caller ended early: {error}", problem)))?;
         let all = &mut measured.counts;
         all.done += counts.done;
         all.unknown += counts.unknown;

@@ -67,7 +67,7 @@ fn stopped(dir: &Path, bar: &ProgressBar) -> Result<v1::AuditReport, CliError> {
 fn check_owner(dir: &Path) -> Result<(), CliError> {
     let Some(owner) = other_owner(&dir.join("VERSION")) else { return Ok(()) };
     let place = dir.display();
-    Err(CliError::new(Exit::NotAllowed, tr!("{place} belongs to another user, with number {}", owner))
+    Err(CliError::new(Exit::NotAllowed, tr!("{place} belongs to another user, with number {}", place, owner))
         .because(tr!("the node could not open the files that this user creates while reading the state"))
         .next(format!("sudo -u '#{owner}' gongji audit --data-dir {place}")))
 }

@@ -114,7 +114,7 @@ impl Choice {
         let place = self.from.display();
         let source = if in_folder {
             if folder.backups.is_empty() {
-                return Err(CliError::new(Exit::NotFound, tr!("there is no backup in {place}"))
+                return Err(CliError::new(Exit::NotFound, tr!("there is no backup in {place}", place))
                     .next(tr!("--from with the folder or the file of a backup")));
             }
             folder.source(self.until)
@@ -128,17 +128,24 @@ impl Choice {
             let next = match other.filter(|_| in_folder) {
                 Some((path, _)) => tr!(
                     "for the ledger of an earlier cluster: --from {} --log {place} --until {until}",
-                    path.display()
+                    path.display(),
+                    place,
+                    until
                 ),
                 None => format!("gongji backup inspect {place}"),
             };
-            let what = tr!("no backup in {place} can be restored to log index {until}");
+            let what = tr!("no backup in {place} can be restored to log index {until}", place, until);
             return Err(CliError::new(Exit::NotFound, what).next(next));
         };
         let Some((from, until)) = folder.hole(&source).filter(|_| self.until.is_none()) else {
             return Ok(source);
         };
-        let what = tr!("log entries {from} to {until} are missing in {place}, and later ones are there");
+        let what = tr!(
+            "log entries {from} to {until} are missing in {place}, and later ones are there",
+            from,
+            until,
+            place
+        );
         Err(CliError::new(Exit::Differs, what).next(tr!(
             "copy their archive from another copy of the folder; or give up everything after them: --until {}",
             from - 1
@@ -201,8 +208,12 @@ fn target(out: &Path) -> Result<Target, CliError> {
     let target = Target::new(out)?;
     let place = out.display().to_string();
     if matches!(target, Target::File(_)) && !place.ends_with(BACKUP) {
-        return Err(CliError::usage(tr!("there is no folder {place}, and a backup's name ends in {BACKUP}"))
-            .next(format!("mkdir -p {place}")));
+        return Err(CliError::usage(tr!(
+            "there is no folder {place}, and a backup's name ends in {BACKUP}",
+            place,
+            BACKUP
+        ))
+        .next(format!("mkdir -p {place}")));
     }
     Ok(target)
 }
@@ -219,7 +230,11 @@ async fn save(nodes: &Nodes, out: &Path, changes: bool) -> Result<Exit, CliError
     };
     let (path, head, new) = from_any(nodes, save).await?;
     let path = path.display();
-    show::line(if new { tr!("saved {path}") } else { tr!("nothing new: there is already {path}") });
+    show::line(if new {
+        tr!("saved {path}", path)
+    } else {
+        tr!("nothing new: there is already {path}", path)
+    });
     show::line(about(&head));
     show::next(format!("gongji backup verify --from {path}"));
     Ok(Exit::Done)
@@ -310,8 +325,11 @@ async fn save_from(
 async fn log(nodes: &Nodes, out: &Path) -> Result<Exit, CliError> {
     if !out.is_dir() {
         let place = out.display();
-        return Err(CliError::usage(tr!("there is no folder {place}"))
-            .next(tr!("mkdir -p {place}; gongji backup save --out {place}")));
+        return Err(CliError::usage(tr!("there is no folder {place}", place)).next(tr!(
+            "mkdir -p {place}; gongji backup save --out {place}",
+            place,
+            place
+        )));
     }
     show::line(match from_any(nodes, async |node| log_from(node, out).await).await? {
         Some((path, head)) => tr!("log entries {} to {}: {}", head.from, head.until, path.display()),
@@ -327,7 +345,8 @@ async fn log_from(node: &Reached, out: &Path) -> Result<Option<(PathBuf, Archive
     let archived = Folder::list(out)?.archived(&about.cluster).ok_or_else(|| {
         let place = out.display();
         CliError::usage(tr!(
-            "there is no backup of this cluster in {place}: the archived log begins after a backup"
+            "there is no backup of this cluster in {place}: the archived log begins after a backup",
+            place
         ))
         .next(format!("gongji backup save --out {place}"))
     })?;
@@ -378,7 +397,7 @@ fn inspect(from: &Path, output: Output) -> Result<Exit, CliError> {
             }
             Output::Table => {
                 show::line(format!("{}\n{}", path.display(), about(head)));
-                show::line(tr!("  can be restored to any log index from {} to {reach}", head.index));
+                show::line(tr!("  can be restored to any log index from {} to {reach}", head.index, reach));
             }
         }
     }
@@ -407,6 +426,8 @@ fn about(head: &BackupHead) -> String {
     let BackupHead { cluster, index, digest, ledger_time, node, written, base, .. } = head;
     let about = tr!(
         "  cluster {cluster}, log index {index}, ledger time {}\n  digest {}…, written {} by {}",
+        cluster,
+        index,
         moment(Stamp(*ledger_time)),
         digest.get(..8).unwrap_or_default(),
         moment(Stamp(*written)),
@@ -438,7 +459,7 @@ fn turned_away(status: &Status, node: &Reached) -> CliError {
 
 fn broken(node: &Reached) -> CliError {
     let address = &node.address;
-    CliError::new(Exit::Unreachable, tr!("backup at {address}: the node no longer answers"))
+    CliError::new(Exit::Unreachable, tr!("backup at {address}: the node no longer answers", address))
         .next(format!("gongji status --addr {address}"))
 }
 

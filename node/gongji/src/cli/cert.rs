@@ -2,7 +2,7 @@
 
 use crate::cli_error::{CliError, Exit};
 use crate::files;
-use crate::language::heard;
+use crate::language::relayed::CONNECTION;
 use crate::remote::connect::unusable;
 use crate::show;
 use client::Keyring;
@@ -106,9 +106,10 @@ fn ca(out: &Path, ledger: &str) -> Result<(), CliError> {
     let folder = out.display();
     show::line(tr!(
         "{folder}/ca.crt is the authority of the ledger {:?}: copy it to every node and client",
+        folder,
         authority.ledger()
     ));
-    show::line(tr!("{folder}/ca.key signs everything: keep it offline"));
+    show::line(tr!("{folder}/ca.key signs everything: keep it offline", folder));
     Ok(())
 }
 
@@ -124,13 +125,14 @@ fn request(name: &Name, folder: &Path) -> Result<(), CliError> {
     let file = file_of(name);
     let fingerprint = issue::request(folder, &file, name).map_err(|why| {
         let (key, problem) = (folder.join(format!("{file}.key")), CliError::from(why));
-        let next = tr!("to renew, sign {file}.csr again; for a new key, move {} away first", key.display());
+        let next =
+            tr!("to renew, sign {file}.csr again; for a new key, move {} away first", file, key.display());
         if key.exists() { problem.next(next) } else { problem }
     })?;
     show::line(folder.join(format!("{file}.csr")).display());
-    show::line(tr!("fingerprint: {fingerprint}"));
+    show::line(tr!("fingerprint: {fingerprint}", fingerprint));
     show::next(tr!("send the .csr file to the authority, and tell it the fingerprint by telephone"));
-    show::next(tr!("put the {file}.crt that comes back, and ca.crt, into {}", folder.display()));
+    show::next(tr!("put the {file}.crt that comes back, and ca.crt, into {}", file, folder.display()));
     Ok(())
 }
 
@@ -141,7 +143,7 @@ fn revoke(name: &Name, serial: Option<&str>, ca: &Path) -> Result<(), CliError> 
         let what = tr!("{} has issued no certificate for {} that is still valid", folder, name);
         return Err(CliError::new(Exit::NotFound, what).next(format!("cat {folder}/issued")));
     }
-    show::line(tr!("{count} of {} revoked", name));
+    show::line(tr!("{count} of {} revoked", count, name));
     show::next(tr!(
         "copy {}/ca.crl into the certificate folder of any node; the others get it from there",
         folder
@@ -163,7 +165,7 @@ fn show_folder(folder: &Path) -> Result<Exit, CliError> {
             }
             Err(refused) => {
                 exit = Exit::NotAllowed;
-                tr!("NOT VALID: {}", heard(&refused.to_string()))
+                tr!("NOT VALID: {}", CONNECTION.translate(&refused.to_string()))
             }
         };
         let ledger = tr!("ledger {}", pair.ledger);

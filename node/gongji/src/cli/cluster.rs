@@ -112,19 +112,21 @@ pub fn member(text: &str) -> Result<Member, String> {
     let shape = tr!("write it like 32000001=10.0.0.1:7700,10.0.0.1:7701");
     let (node, addresses) = text.split_once('=').ok_or(&shape)?;
     let (peer, api) = addresses.split_once(',').ok_or(&shape)?;
-    let node: u64 = node.trim().parse().map_err(|_| tr!("{node:?} is not a node id; {shape}"))?;
+    let node: u64 =
+        node.trim().parse().map_err(|_| tr!("{node:?} is not a node id; {shape}", node, shape))?;
     if province(node / 1_000_000).is_none() || node.is_multiple_of(1_000_000) {
-        return Err(tr!("{node} is not a node id: province code x 1000000 + incarnation"));
+        return Err(tr!("{node} is not a node id: province code x 1000000 + incarnation", node));
     }
     for address in [peer, api] {
         let is_address =
             |(host, port): &(&str, &str)| !host.is_empty() && port.parse::<u16>().is_ok_and(|port| port > 0);
         let Some((host, _)) = address.rsplit_once(':').filter(is_address) else {
-            return Err(tr!("{address:?} is not an address; {shape}"));
+            return Err(tr!("{address:?} is not an address; {shape}", address, shape));
         };
         if host == "0.0.0.0" || host == "[::]" {
             return Err(tr!(
-                "nobody can connect to {address}; give the address at which others reach the node"
+                "nobody can connect to {address}; give the address at which others reach the node",
+                address
             ));
         }
     }
@@ -141,6 +143,8 @@ pub async fn run(command: ClusterCommand) -> Result<Exit, CliError> {
                 show::line(tr!(
                     "cluster {} is formed: {voters} voters, {learners} learners; the ledger begins at index {}",
                     reply.cluster,
+                    voters,
+                    learners,
                     reply.genesis_index
                 ));
                 show::next(format!("gongji status --addr {}", operator.node.address));
@@ -156,7 +160,8 @@ pub async fn run(command: ClusterCommand) -> Result<Exit, CliError> {
                 show::line(tr!("{} has been a learner since index {}", node_label(added), reply.index));
                 show::next(tr!(
                     "gongji status --addr {}, and when its lag is small: gongji cluster promote {added}",
-                    operator.node.address
+                    operator.node.address,
+                    added
                 ));
             });
         }
@@ -182,7 +187,8 @@ pub async fn run(command: ClusterCommand) -> Result<Exit, CliError> {
                 show::line(tr!(
                     "{} has been a voter since index {}: {margin}",
                     node_label(node),
-                    reply.index
+                    reply.index,
+                    margin
                 ));
             });
         }
@@ -192,7 +198,12 @@ pub async fn run(command: ClusterCommand) -> Result<Exit, CliError> {
             let margin = reply.margin.as_ref().map(status::margin).unwrap_or_default();
             output.print(&reply, || {
                 let voter = node_label(node);
-                show::line(tr!("{} has not been a voter since index {}: {margin}", voter, reply.index));
+                show::line(tr!(
+                    "{} has not been a voter since index {}: {margin}",
+                    voter,
+                    reply.index,
+                    margin
+                ));
                 let address = &operator.node.address;
                 show::next(tr!("if it is to leave: gongji cluster remove {} --addr {}", node, address));
             });
@@ -235,13 +246,13 @@ async fn replace(nodes: &Nodes, lost: u64, member: &Member) -> Result<(), CliErr
     let new = member.node;
     if lost == new {
         let next = tr!("start it with an empty data directory as node {}", lost + 1);
-        return Err(CliError::usage(tr!("node {lost} cannot take its own place")).next(next));
+        return Err(CliError::usage(tr!("node {lost} cannot take its own place", lost)).next(next));
     }
     let operator = Operator::reach(nodes).await?;
     let known = operator.node.status().await?.nodes;
     let voted = known.iter().find(|status| status.node == lost).map(|status| status.voter);
     if voted.is_none() && known.iter().all(|status| status.node != new) {
-        let text = tr!("node {lost} is not a member");
+        let text = tr!("node {lost} is not a member", lost);
         return Err(operator.node.refused("replace")(proto::status::status(Reason::MemberUnknown, &text)));
     }
     let added = operator.add_learner(member).await?;
@@ -322,7 +333,7 @@ impl Operator {
                     }
                     // The node that is asked may learn of the new member a little later than the leader.
                     if was_member && known.is_none() {
-                        let text = tr!("node {node} was removed meanwhile");
+                        let text = tr!("node {node} was removed meanwhile", node);
                         return Err(refused(proto::status::status(Reason::MemberUnknown, &text)));
                     }
                     was_member |= known.is_some();

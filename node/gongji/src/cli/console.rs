@@ -26,7 +26,10 @@ pub async fn run(nodes: &Nodes) -> Result<Exit, CliError> {
         address.rsplit_once(':').filter(|(console, _)| is_local(console) && !is_local(host))
     {
         let command = format!("ssh -L {port}:{console}:{port} {host}");
-        eprintln!("{}", tr!("The console listens on the node's machine only. To reach it: {command}"));
+        eprintln!(
+            "{}",
+            tr!("The console listens on the node's machine only. To reach it: {command}", command)
+        );
     }
     Ok(Exit::Done)
 }

@@ -8,7 +8,7 @@ pub mod verify;
 
 use super::restore::First;
 use super::{block_on, interrupted};
-use crate::cli_error::{CliError, Exit};
+use crate::cli_error::{CliError, Exit, told};
 use crate::remote::connect::{Nodes, Reached, plain, reach};
 use crate::show;
 use anyhow::Result;
@@ -87,7 +87,7 @@ pub fn run(command: LedgerCommand) -> Result<Exit> {
 
 async fn export(args: ExportArgs) -> Result<Exit, CliError> {
     if let Some(until) = args.until.filter(|until| args.from > *until) {
-        let what = tr!("--from {} is after --until {until}", args.from);
+        let what = tr!("--from {} is after --until {until}", args.from, until);
         return Err(CliError::usage(what).next(format!("--from 1 --until {until}")));
     }
     let target = Target::new(&args.out)?;
@@ -123,11 +123,12 @@ async fn export(args: ExportArgs) -> Result<Exit, CliError> {
             let (next, again) = (plan.until + 1, target.next_out());
             show::line(tr!(
                 "{lines} transactions, indexes {} to {}: {}",
+                lines,
                 plan.from,
                 plan.until,
                 path.display()
             ));
-            show::line(tr!("next time: gongji ledger export --from {next} --out {again}"));
+            show::line(tr!("next time: gongji ledger export --from {next} --out {again}", next, again));
             Ok(Exit::Done)
         }
         // The unfinished file is deleted. There may be no space even for the check line.
@@ -139,7 +140,7 @@ async fn export(args: ExportArgs) -> Result<Exit, CliError> {
                 return Err(problem);
             }
             let path = export.finish(check(reached, ""), Some(reached))?;
-            let so_far = tr!("indexes {} to {reached} are in {}", plan.from, path.display());
+            let so_far = tr!("indexes {} to {reached} are in {}", plan.from, reached, path.display());
             let (from, until, again) = (reached + 1, plan.until, target.next_out());
             let next = format!("gongji ledger export --from {from} --until {until} --out {again}");
             Err(problem.because(so_far).next(next))
@@ -159,7 +160,12 @@ async fn plan(args: &ExportArgs, node: &Reached) -> Result<ExportRange, CliError
     let until = args.until.unwrap_or(reached);
     if until > reached || args.from > reached + 1 {
         let beyond = until.max(args.from);
-        let what = tr!("index {beyond} is not decided yet: the node at {} has up to {reached}", node.address);
+        let what = tr!(
+            "index {beyond} is not decided yet: the node at {} has up to {reached}",
+            beyond,
+            node.address,
+            reached
+        );
         return Err(CliError::usage(what).next(format!("gongji status --addr {}", node.address)));
     }
     if status.version != env!("CARGO_PKG_VERSION") {
@@ -203,7 +209,7 @@ async fn copy(
 }
 
 fn silent(next: u64) -> CliError {
-    let what = tr!("no node sends the transactions from index {next} on");
+    let what = tr!("no node sends the transactions from index {next} on", next);
     CliError::new(Exit::Unreachable, what)
         .because(tr!("nothing came for {} s", SILENCE.as_secs()))
         .next("gongji status")
@@ -212,13 +218,13 @@ fn silent(next: u64) -> CliError {
 fn unreadable(error: &Error) -> CliError {
     match error {
         Error::Compacted { wanted, oldest } => {
-            let what = tr!("none of these nodes still has the transactions from index {wanted} on");
+            let what = tr!("none of these nodes still has the transactions from index {wanted} on", wanted);
             CliError::new(Exit::NotFound, what)
-                .because(tr!("the oldest index that they have is {oldest}"))
-                .next(tr!("use a node that has been there from the beginning, or --from {oldest}"))
+                .because(tr!("the oldest index that they have is {oldest}", oldest))
+                .next(tr!("use a node that has been there from the beginning, or --from {oldest}", oldest))
         }
         error => CliError::new(Exit::Unreachable, tr!("the journal cannot be read any further"))
-            .because(error)
+            .because(told(error))
             .next("gongji status"),
     }
 }

@@ -4,6 +4,8 @@ use crate::bench::unless_interrupted;
 use crate::cli_error::{CliError, Exit};
 use crate::config::file::read_text;
 use crate::config::syntax;
+use crate::language::relayed::fixed;
+use crate::language::say;
 use crate::log;
 use crate::remote::connect::{Nodes, reach};
 use anyhow::Result;
@@ -35,10 +37,14 @@ pub async fn run(args: GatewayArgs) -> Result<Exit> {
         None => Settings::default(),
     };
     settings.listen = args.listen.unwrap_or(settings.listen);
-    let gateway = Gateway::new(args.nodes.client()?, &settings).map_err(|problem| wrong(&problem))?;
+    let gateway = Gateway::new(args.nodes.client()?, &settings).map_err(|bad| {
+        let text = say(bad.text, &[&bad.place]);
+        wrong(&bad.cause.map_or(text.clone(), |cause| tr!("{}: {}", text, fixed(&cause))))
+    })?;
     let address = settings.listen;
     let listener = TcpListener::bind(address).await.map_err(|problem| {
-        let problem = CliError::new(Exit::InputOutput, tr!("cannot listen at {address}")).because(problem);
+        let problem =
+            CliError::new(Exit::InputOutput, tr!("cannot listen at {address}", address)).because(problem);
         problem.next("--listen 127.0.0.1:0")
     })?;
     // Hospitals are served in any case.
@@ -48,7 +54,7 @@ pub async fn run(args: GatewayArgs) -> Result<Exit> {
     log::start();
     log::to_stderr("warn", false).map_err(CliError::usage)?;
     if let Some(key) = gateway.person_key() {
-        let text = tr!("the key for persons has the fingerprint {key}, as it must have at the agencies");
+        let text = tr!("the key for persons has the fingerprint {key}, as it must have at the agencies", key);
         eprintln!("{text}");
     }
     let mut terminate = signal(SignalKind::terminate())?;
@@ -68,7 +74,7 @@ fn read(path: &Path) -> Result<Settings, CliError> {
     let text = read_text(path)?;
     toml::from_str(&text).map_err(|problem| {
         let (line, why) = syntax::explain(&text, &problem);
-        wrong(&tr!("{} line {line}", path.display())).because(why)
+        wrong(&tr!("{} line {line}", path.display(), line)).because(why)
     })
 }
 

@@ -1,7 +1,8 @@
 //! Examples in the help of each command, and help and usage errors in Chinese, which clap writes in
 //! English only.
 
-use crate::language::{chinese, heard_from_clap, is_chinese};
+use crate::language::relayed::CLAP;
+use crate::language::{chinese, is_chinese};
 use clap::builder::{StyledStr, Styles};
 use clap::{Arg, Command, Parser};
 use std::borrow::Cow;
@@ -92,7 +93,7 @@ fn argument(argument: Arg) -> Arg {
     let notes = [
         (!possible.is_empty()).then(|| tr!("possible values: {}", list(possible))),
         (!usual.is_empty()).then(|| tr!("default: {}", list(usual))),
-        variable.map(|name| tr!("env: {name}")),
+        variable.map(|name| tr!("env: {name}", name)),
     ];
     let notes: Vec<String> = notes.into_iter().flatten().collect();
     if !notes.is_empty() {
@@ -105,7 +106,7 @@ fn argument(argument: Arg) -> Arg {
 fn page(text: &str, width: usize) -> String {
     let line = |line: &str| {
         let words = line.trim_start();
-        let line = format!("{}{}", &line[..line.len() - words.len()], heard_from_clap(words));
+        let line = format!("{}{}", &line[..line.len() - words.len()], CLAP.translate(words));
         let indent = " ".repeat(column(&line));
         let options =
             Options::new(width).subsequent_indent(&indent).word_separator(WordSeparator::Custom(split_words));

@@ -133,6 +133,15 @@ fn verify(path: &Path, since: Option<&Path>, witnesses: &Path) -> Result<Exit, C
     };
     let said: Result<String, ProofRefused> = said;
     show::line(said.map_err(|why| {
+        let why = match why {
+            ProofRefused::TooFewWitnesses(Quorum { signed, members, needed, .. }) => {
+                tr!("{} of {} witnesses have signed, and {} must", signed.len(), members, needed)
+            }
+            ProofRefused::AnotherHead { since } => {
+                tr!("it continues another head, with {since} log entries", since)
+            }
+            fixed => fixed.to_string(),
+        };
         CliError::new(Exit::Differs, tr!("{} proves nothing", path.display())).because(cause(&text, why))
     })?);
     Ok(Exit::Done)
@@ -145,7 +154,7 @@ fn head_page(head: &Continuation, since: Option<&TreeHead>, quorum: &Quorum) -> 
         Some(since) => tr!("it continues the earlier one, which has {}", since.size),
         None => tr!("to compare it with an earlier head: --since FILE"),
     };
-    format!("{}\n{}", tr!("the ledger has {size} log entries; {history}"), signers(quorum))
+    format!("{}\n{}", tr!("the ledger has {size} log entries; {history}", size, history), signers(quorum))
 }
 
 /// Names the provinces that have signed.
@@ -157,7 +166,7 @@ fn signers(quorum: &Quorum) -> String {
     let signed: Vec<String> = quorum.signed.iter().map(name).collect();
     let Quorum { members, needed, .. } = quorum;
     let names = signed.join(&tr!(", "));
-    tr!("signed by {} of {members} provinces ({needed} must): {names}", signed.len())
+    tr!("signed by {} of {members} provinces ({needed} must): {names}", signed.len(), members, needed, names)
 }
 
 /// Describes a proved decision.

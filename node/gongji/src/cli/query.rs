@@ -56,7 +56,7 @@ impl FromStr for ConsistencyArg {
             None if text == "linearizable" => Ok(ConsistencyArg(Level::Linearizable(v1::Linearizable {}))),
             None if text == "local" => Ok(ConsistencyArg(Level::Local(v1::Local {}))),
             Some(("at-least", index)) => {
-                let index = index.parse().map_err(|_| tr!("{index:?} is not a log index"))?;
+                let index = index.parse().map_err(|_| tr!("{index:?} is not a log index", index))?;
                 Ok(ConsistencyArg(Level::AtLeast(index)))
             }
             _ => Err(tr!("write linearizable, local, or at-least=1311")),
@@ -336,7 +336,7 @@ impl QueryRunner {
                 let whole = self.read(answer)?;
                 if whole["result"].is_null() {
                     let index = number(&whole["header"], "index");
-                    return Err(CliError::new(Exit::NotFound, tr!("nothing is remembered under this request id at index {index}"))
+                    return Err(CliError::new(Exit::NotFound, tr!("nothing is remembered under this request id at index {index}", index))
                         .because(tr!("it was not decided by then, it has expired, or it was from another caller"))
                         .next(tr!("check --caller; to be certain, send the same transaction again with the same request id")));
                 }
@@ -444,7 +444,7 @@ fn list(name: &str, (header, found): (Value, Vec<Value>), fields: &[&str]) -> (V
 fn source(header: &Value) -> String {
     let age = match number(header, "age_ms") {
         0 => String::new(),
-        age => tr!(", {age} ms since it heard from the leader"),
+        age => tr!(", {age} ms since it heard from the leader", age),
     };
     show::origin(number(header, "index"), number(header, "node")) + &age
 }

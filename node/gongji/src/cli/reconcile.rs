@@ -159,7 +159,7 @@ impl Day {
         let running = if self.over { String::new() } else { tr!(", the day is not over: more may follow") };
         let mut lines = vec![format!("{} {} (+08:00){running}", self.name, self.day)];
         if let Some(reference) = &self.reference {
-            lines.push(tr!("payments with the reference or bill number {reference}"));
+            lines.push(tr!("payments with the reference or bill number {reference}", reference));
         }
         if let Some(rows) = &self.rows {
             lines.push(if rows.is_empty() { tr!("none") } else { rows_table(rows) });
@@ -246,11 +246,21 @@ fn compared_page(compared: &Compared) -> String {
     }
     let unlisted = compared.differing() - compared.differences.len() as u64;
     if unlisted > 0 {
-        lines.push(tr!("and {unlisted} more: --most {} lists all", compared.differing()));
+        lines.push(tr!("and {unlisted} more: --most {} lists all", unlisted, compared.differing()));
     }
     let side = |name: String, rows: u64, parts: Parts| {
         let [amount, own, aid, cash] = parts.0.map(yuan::grouped);
-        format!("{name}: {}", tr!("{rows} rows: {amount} yuan = own {own} + aid {aid} + cash {cash}"))
+        format!(
+            "{name}: {}",
+            tr!(
+                "{rows} rows: {amount} yuan = own {own} + aid {aid} + cash {cash}",
+                rows,
+                amount,
+                own,
+                aid,
+                cash
+            )
+        )
     };
     lines.push(side(tr!("centre"), compared.centre.0, compared.centre.1));
     lines.push(side(tr!("theirs"), compared.theirs.0, compared.theirs.1));

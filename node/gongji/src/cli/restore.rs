@@ -87,12 +87,18 @@ fn left(remains: &Remains) -> String {
     let time = time.map(|time| tr!(", of {}", moment(time))).unwrap_or_default();
     let (index, term) = (last.index, last.term);
     let mut lines = vec![
-        tr!("node {node} of cluster {cluster}: its log ends at index {index}, term {term}") + &time,
-        tr!("entries up to {committed} are known to be decided"),
+        tr!(
+            "node {node} of cluster {cluster}: its log ends at index {index}, term {term}",
+            node,
+            cluster,
+            index,
+            term
+        ) + &time,
+        tr!("entries up to {committed} are known to be decided", committed),
     ];
     if *committed < index {
         let first = committed + 1;
-        lines.push(tr!("entries {first} to {index} are not known to be decided. They count as decided: payments in them may have been acknowledged"));
+        lines.push(tr!("entries {first} to {index} are not known to be decided. They count as decided: payments in them may have been acknowledged", first, index));
         lines.push(tr!("callers without an answer get it when they send the same request id again"));
     }
     lines.push(tr!("MAY BE MISSING: everything that the other nodes decided and this one never received"));
@@ -110,8 +116,12 @@ impl First {
     pub fn print(&self, founded: &Founded) {
         let Founded { cluster, ledger_time, digest, begins, .. } = founded;
         show::line(tr!("  MISSING: everything that was decided after {}", moment(*ledger_time)));
-        show::line(tr!("  digest {}…; new ids begin at {begins}", digest.get(..8).unwrap_or_default()));
-        show::line(tr!("new cluster {cluster} with one voter, {}", self.node.node));
+        show::line(tr!(
+            "  digest {}…; new ids begin at {begins}",
+            digest.get(..8).unwrap_or_default(),
+            begins
+        ));
+        show::line(tr!("new cluster {cluster} with one voter, {}", cluster, self.node.node));
         show::next(tr!(
             "gongji start --node {} --data-dir {}, then gongji cluster add-learner and promote for the others",
             self.node.node,
@@ -125,7 +135,7 @@ pub fn check_owner(dir: &Path) -> Result<(), CliError> {
     // A missing directory will be created by this user.
     let Some(owner) = other_owner(dir) else { return Ok(()) };
     let place = dir.display();
-    Err(CliError::new(Exit::NotAllowed, tr!("{place} belongs to another user, with number {}", owner))
+    Err(CliError::new(Exit::NotAllowed, tr!("{place} belongs to another user, with number {}", place, owner))
         .because(tr!("the node could not open the files that this user creates there"))
         .next(tr!("the same command behind: sudo -u '#{}'", owner)))
 }

@@ -75,8 +75,8 @@ static FLAGS: LazyLock<Vec<String>> = LazyLock::new(|| KEYS.iter().map(Key::flag
 fn help(key: &Key) -> String {
     let help = chinese(key.help).unwrap_or(key.help);
     match key.default {
-        Some(default) => tr!("{help} [default: {default}] [env: {}]", key.variable()),
-        None => tr!("{help} [env: {}]", key.variable()),
+        Some(default) => tr!("{help} [default: {default}] [env: {}]", help, default, key.variable()),
+        None => tr!("{help} [env: {}]", help, key.variable()),
     }
 }
 
@@ -115,7 +115,7 @@ impl StartArgs {
         for (name, right) in
             misspelt_variables(std::env::vars_os().filter_map(|(name, _)| name.into_string().ok()))
         {
-            show::warning(tr!("{name} is not a setting and is ignored; did you mean {right}?"));
+            show::warning(tr!("{name} is not a setting and is ignored; did you mean {right}?", name, right));
         }
         Config::gather(&self.flags.0, |name| std::env::var(name).ok(), self.config.as_deref())
     }
@@ -141,7 +141,8 @@ pub fn run(args: StartArgs) -> Result<Exit> {
     let console = ConsoleSettings { files: args.console_files, drill: args.drill, ..settings.console };
     let settings = Settings { expected, moved: moved.collect(), keyring, console, ..settings };
     log::to_stderr(config.text("log.level"), config.text("log.format") == "json").map_err(|problem| {
-        CliError::usage(tr!("log.level = {}: {problem}", config.text("log.level"))).next("--log-level info")
+        CliError::usage(tr!("log.level = {}: {problem}", config.text("log.level"), problem))
+            .next("--log-level info")
     })?;
     block_on(serve(settings, args.stop_with_stdin, args.clock_ahead))
 }
@@ -194,9 +195,8 @@ fn keyring(config: &Config) -> Result<Keyring, CliError> {
         let node = config.node().unwrap_or_default();
         match has_certificate {
             true => problem,
-            false => {
-                problem.next(tr!("gongji cert request node/{node}; or --insecure, for tests on this machine"))
-            }
+            false => problem
+                .next(tr!("gongji cert request node/{node}; or --insecure, for tests on this machine", node)),
         }
     })
 }

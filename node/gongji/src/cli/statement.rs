@@ -98,7 +98,7 @@ fn check(report: &Report) -> Result<Exit, CliError> {
         .next("gongji audit, and the check page of the statement");
     for item in report.items.iter().filter(|item| item.agrees() == Some(false)) {
         let should = item.should.as_deref().unwrap_or_default();
-        problem.why.push(tr!("{}: {}, should be {should}", item.name, item.found));
+        problem.why.push(tr!("{}: {}, should be {should}", item.name, item.found, should));
     }
     Err(problem)
 }
@@ -110,17 +110,18 @@ fn built(facts: &facts::Facts, report: &Report, dir: &Path) -> String {
         Some(closed) => {
             let (day, time) = facts::clock(closed.at);
             let at = format!("{day} {time}");
-            tr!("closed {at} +08:00")
+            tr!("closed {at} +08:00", at)
         }
         None => tr!("PRELIMINARY: the month is open"),
     };
     let (payable, receivable) = report.across;
-    let reach = report.tally.reach.map_or_else(String::new, |(first, last)| tr!(", {first} to {last}"));
+    let reach =
+        report.tally.reach.map_or_else(String::new, |(first, last)| tr!(", {first} to {last}", first, last));
     let compared = report.items.iter().filter(|item| item.agrees().is_some()).count();
     let agree = report.items.iter().filter(|item| item.agrees() == Some(true)).count();
     let whose = format!("{} {province} ({code})", facts.month());
     let mut lines = vec![
-        tr!("{whose}: {status}, read at index {}", facts.read.0),
+        tr!("{whose}: {status}, read at index {}", whose, status, facts.read.0),
         tr!(
             " payable {} 元   receivable {} 元   net {} 元   {} areas of other provinces",
             yuan::grouped(payable),
@@ -129,8 +130,8 @@ fn built(facts: &facts::Facts, report: &Report, dir: &Path) -> String {
             report.counterparties
         ),
         tr!(" between areas of the province {} 元", yuan::grouped(report.inside)),
-        tr!(" {} movements{reach}", report.tally.rows),
-        tr!(" {agree} of {compared} checks agree"),
+        tr!(" {} movements{reach}", report.tally.rows, reach),
+        tr!(" {agree} of {compared} checks agree", agree, compared),
     ];
     for file in &report.files {
         lines.push(tr!(
@@ -188,11 +189,13 @@ fn differences(diff: &Diff) -> String {
         let open = if *preliminary { tr!(", PRELIMINARY") } else { String::new() };
         format!("{month}{}{open} ({})", province.unwrap_or_default(), copy.path.display())
     };
-    let mut lines = vec![tr!("{page}: ours {}, theirs {}", whose(&diff.ours), whose(&diff.theirs))];
+    let mut lines = vec![tr!("{page}: ours {}, theirs {}", page, whose(&diff.ours), whose(&diff.theirs))];
     if diff.between.is_some() {
         let (ours, theirs) = (diff.ours.passed_over, diff.theirs.passed_over);
         lines.push(tr!(
-            "rows between the two provinces only; {ours} of ours and {theirs} of theirs are with others"
+            "rows between the two provinces only; {ours} of ours and {theirs} of theirs are with others",
+            ours,
+            theirs
         ));
     }
     if !diff.lines.is_empty() {
@@ -220,7 +223,7 @@ fn differences(diff: &Diff) -> String {
     let all = diff.only_ours.rows + diff.only_theirs.rows + diff.different.rows;
     let unlisted = all - diff.lines.len() as u64;
     if unlisted > 0 {
-        lines.push(tr!("and {unlisted} more: --most {all} lists all"));
+        lines.push(tr!("and {unlisted} more: --most {all} lists all", unlisted, all));
     }
     let sum = |copy: &diff::Copy| tr!("{} rows, {} 元", copy.rows, yuan::grouped(copy.fen));
     let count = |count: &diff::Count| format!("{} ({} 元)", count.rows, yuan::grouped(count.fen));
@@ -252,7 +255,9 @@ fn what(line: &DiffLine) -> String {
             if ours != theirs {
                 differences.push(tr!("amount"));
             }
-            differences.extend(line.also.iter().map(|(column, _, theirs)| tr!("{column} (theirs {theirs})")));
+            differences.extend(
+                line.also.iter().map(|(column, _, theirs)| tr!("{column} (theirs {theirs})", column, theirs)),
+            );
             differences.join(&tr!(", "))
         }
     }

@@ -96,11 +96,11 @@ fn read(until: Month, statistics: &v1::Statistics) -> Option<Report> {
 fn page(report: &Report, scale: u32) -> String {
     let Month { year, month } = report.until;
     let mut lines = vec![match month {
-        1 => tr!("Mutual aid of personal accounts in {year}, January"),
-        _ => tr!("Mutual aid of personal accounts in {year}, January to {}", month_name(month)),
+        1 => tr!("Mutual aid of personal accounts in {year}, January", year),
+        _ => tr!("Mutual aid of personal accounts in {year}, January to {}", year, month_name(month)),
     }];
     if scale > 1 {
-        lines.push(tr!("a sample ledger, shown {scale} times as large"));
+        lines.push(tr!("a sample ledger, shown {scale} times as large", scale));
     }
     let ReportLine { sum, growth } = report.total;
     // The published report has the total and its growth in 亿.

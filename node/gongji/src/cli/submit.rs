@@ -73,7 +73,7 @@ pub async fn run(args: SubmitArgs) -> Result<Exit, CliError> {
         let opened = File::open(&args.file).and_then(|file| Ok((file.metadata()?.is_file(), file)));
         let (is_file, file) = opened.map_err(|problem| {
             let place = args.file.display();
-            CliError::usage(tr!("cannot read {place}")).because(problem).next(format!("ls -l {place}"))
+            CliError::usage(tr!("cannot read {place}", place)).because(problem).next(format!("ls -l {place}"))
         })?;
         (is_file, Box::new(file))
     };
@@ -121,11 +121,14 @@ pub async fn run(args: SubmitArgs) -> Result<Exit, CliError> {
             .because(problem)
             .next(tr!("send the same file again: what was done is not done twice")));
     }
-    eprintln!("{}", tr!("{} lines: {tally}", tally.total()));
+    eprintln!("{}", tr!("{} lines: {tally}", tally.total(), tally));
     if tally.repeated > 0 && sending.ids.is_some_and(|ids| ids.is_known()) {
         let (repeated, file) = (tally.repeated, args.file.display());
-        let text =
-            tr!("{repeated} of them had been done when {file} was sent before, and were not done again");
+        let text = tr!(
+            "{repeated} of them had been done when {file} was sent before, and were not done again",
+            repeated,
+            file
+        );
         eprintln!("{text}");
     }
     Ok(tally.exit())
@@ -143,9 +146,10 @@ fn example(wanted: &str) -> Result<Cow<'static, str>, CliError> {
     }
     let known = EXAMPLES.lines().find(|line| verb(line) == wanted).map(Cow::Borrowed);
     known.or_else(|| made(wanted).map(Cow::Owned)).ok_or_else(|| {
-        let problem = CliError::usage(tr!("there is no verb {wanted:?}")).next("gongji submit --example all");
+        let problem =
+            CliError::usage(tr!("there is no verb {wanted:?}", wanted)).next("gongji submit --example all");
         match nearest(wanted, EXAMPLES.lines().map(verb)) {
-            Some(right) => problem.because(tr!("did you mean {right}?")),
+            Some(right) => problem.because(tr!("did you mean {right}?", right)),
             None => problem,
         }
     })
@@ -322,7 +326,7 @@ fn print(out: &mut impl Write, number: usize, shown: Map<String, Value>) -> Resu
 }
 
 fn unprinted(number: usize, problem: &io::Error) -> CliError {
-    CliError::new(Exit::Unknown, tr!("cannot print the results of line {number} and those below it"))
+    CliError::new(Exit::Unknown, tr!("cannot print the results of line {number} and those below it", number))
         .because(problem)
         .because(tr!("some of these lines may have been done"))
         .next(tr!("send the same file again, with results to a place that takes them: nothing is done twice"))

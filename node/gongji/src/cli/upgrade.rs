@@ -50,7 +50,7 @@ pub async fn run(command: UpgradeCommand) -> Result<Exit, CliError> {
             let nation = nodes.client()?.acting_as(Caller::National);
             let level = u16::try_from(level).map_err(|why| CliError::new(Exit::Bug, why.to_string()))?;
             match nation.activate_rules(level).send().await? {
-                Outcome::Done(_) => show::line(tr!("rules of level {level} are in force")),
+                Outcome::Done(_) => show::line(tr!("rules of level {level} are in force", level)),
                 Outcome::Refused(no) => {
                     let reason = language::reason(no.reason);
                     return Err(CliError::new(Exit::Refused, reason).next(language::hint(no.reason)));

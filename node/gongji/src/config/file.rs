@@ -31,7 +31,7 @@ pub fn read(path: &Path) -> Result<Vec<FileSetting>, CliError> {
 pub fn read_text(path: &Path) -> Result<String, CliError> {
     File::open(path).and_then(read_to_string).map_err(|problem| {
         let place = path.display();
-        CliError::new(Exit::Usage, tr!("cannot read the settings file {place}"))
+        CliError::new(Exit::Usage, tr!("cannot read the settings file {place}", place))
             .because(problem)
             .next(format!("ls -l {place}"))
     })
@@ -41,9 +41,11 @@ pub fn read_text(path: &Path) -> Result<String, CliError> {
 pub fn parse(text: &str, place: &str) -> Result<Vec<FileSetting>, CliError> {
     let document = DeTable::parse(text).map_err(|problem| {
         let (line, why) = syntax::explain(text, &problem);
-        CliError::usage(tr!("{place} line {line}: not TOML"))
-            .because(why)
-            .next(tr!("correct line {line}, then gongji config check {place}"))
+        CliError::usage(tr!("{place} line {line}: not TOML", place, line)).because(why).next(tr!(
+            "correct line {line}, then gongji config check {place}",
+            line,
+            place
+        ))
     })?;
     let mut lines = Vec::new();
     let reader = Reader { place, text };
@@ -74,7 +76,9 @@ impl Reader<'_> {
                 _ => {
                     return Err(CliError::usage(tr!(
                         "{} line {line}: {name} must be a text or a whole number",
-                        self.place
+                        self.place,
+                        line,
+                        name
                     ))
                     .next(format!("{name} = \"{}\"", known.default.unwrap_or("…"))));
                 }
@@ -85,15 +89,15 @@ impl Reader<'_> {
     }
 
     fn unknown(&self, name: &str, line: usize) -> CliError {
-        let problem = CliError::usage(tr!("{} line {line}: {name}: no such key", self.place));
+        let problem = CliError::usage(tr!("{} line {line}: {name}: no such key", self.place, line, name));
         match nearest(name, KEYS.iter().map(|key| key.name)) {
-            Some(right) => problem.because(tr!("did you mean {right}?")),
+            Some(right) => problem.because(tr!("did you mean {right}?", right)),
             None => problem.because(tr!(
                 "the keys are {}",
                 KEYS.iter().map(|key| key.name).collect::<Vec<_>>().join(", ")
             )),
         }
-        .next(tr!("correct line {line}, then gongji config check {}", self.place))
+        .next(tr!("correct line {line}, then gongji config check {}", line, self.place))
     }
 }
 
@@ -109,7 +113,7 @@ mod tests {
         let folder = tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir()).expect("a folder");
         let path = folder.path().join("node.toml");
         let words: &[&[u8]] = &[b"[", b"]]", b"=", b"\"\"\"", b"{", b"a.b.c.d", b"1979-05-27", b"nan"];
-        fuzz_reader("config", "-p gongji --bin gongji fuzz_config", &[text], words, 10_000, |bytes| {
+        fuzz_reader("config", "--workspace --bin gongji fuzz_config", &[text], words, 10_000, |bytes| {
             parse(std::str::from_utf8(bytes).map_err(|_| "not UTF-8")?, "x")
                 .map_err(|why| why.to_string())?;
             // The values must not cause a panic, either.

@@ -25,7 +25,7 @@ fn setting(message: &str) -> Option<String> {
     Some(match message.split([':', '`']).next()?.trim() {
         "unknown field" => {
             let (name, known) = (names.next()?, names.collect::<Vec<_>>().join(", "));
-            tr!("there is no key {name}; the keys are {known}")
+            tr!("there is no key {name}; the keys are {known}", name, known)
         }
         "missing field" => tr!("this section needs the key {}", names.next()?),
         "invalid socket address syntax" => tr!("write the address like \"127.0.0.1:7704\""),
@@ -46,7 +46,7 @@ fn letter(line: &str) -> Option<String> {
             let right = match wrong {
                 _ if is_blank(wrong) => {
                     let code = format!("U+{:04X}", u32::from(wrong));
-                    return Some(tr!("the line has the invisible character {code}: type it again"));
+                    return Some(tr!("the line has the invisible character {code}: type it again", code));
                 }
                 '“' | '”' | '‘' | '’' => '"',
                 '【' => '[',
@@ -54,7 +54,7 @@ fn letter(line: &str) -> Option<String> {
                 '。' => '.',
                 _ => narrow(&wrong.to_string()).chars().next().filter(char::is_ascii)?,
             };
-            Some(tr!("type {right} in place of {wrong}, with an English keyboard"))
+            Some(tr!("type {right} in place of {wrong}, with an English keyboard", right, wrong))
         },
     )
 }
@@ -89,7 +89,8 @@ fn quotes() -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::language::{in_chinese, is_english};
+    use crate::language::in_chinese;
+    use crate::language::relayed::is_english;
 
     #[test]
     fn mistakes_are_explained_in_both_languages() {
@@ -119,7 +120,10 @@ mod tests {
             let (number, english) = explain(&text, &problem);
             assert!(number == 3 && english.contains(cause), "{line}: {number} {english}; {problem}");
             let (_, chinese) = in_chinese(|| explain(&text, &problem));
-            assert!(!chinese.is_ascii() && !is_english(&chinese), "{line}: {chinese}");
+            assert!(
+                !chinese.is_ascii() && !chinese.split(|letter: char| !letter.is_ascii()).any(is_english),
+                "{line}: {chinese}"
+            );
         }
     }
 }

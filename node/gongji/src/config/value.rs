@@ -20,18 +20,18 @@ const SIZES: &[(&str, u64)] = &[
 pub fn duration(text: &str) -> Result<Duration, String> {
     scaled(text, TIMES)
         .map(Duration::from_millis)
-        .ok_or_else(|| tr!("{text:?} is not a duration; write it like 250ms, 2s, 10m, 1h"))
+        .ok_or_else(|| tr!("{text:?} is not a duration; write it like 250ms, 2s, 10m, 1h", text))
 }
 
 /// Reads a size in bytes: digits and a unit.
 pub fn size(text: &str) -> Result<u64, String> {
-    scaled(text, SIZES).ok_or_else(|| tr!("{text:?} is not a size; write it like 512KiB, 64MiB, 1GiB"))
+    scaled(text, SIZES).ok_or_else(|| tr!("{text:?} is not a size; write it like 512KiB, 64MiB, 1GiB", text))
 }
 
 /// Reads a whole number. `_` may separate its digits.
 pub fn count(text: &str) -> Result<u64, String> {
     let digits = text.replace('_', "");
-    digits.parse().map_err(|_| tr!("{text:?} is not a whole number; write it like 100000"))
+    digits.parse().map_err(|_| tr!("{text:?} is not a whole number; write it like 100000", text))
 }
 
 fn scaled(text: &str, units: &[(&str, u64)]) -> Option<u64> {

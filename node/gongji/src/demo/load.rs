@@ -75,7 +75,7 @@ pub async fn run(
     watch(&mut progress, began, AFTER, history).await;
     stop.store(true, Ordering::Relaxed);
     while let Some(ended) = callers.join_next().await {
-        ended.map_err(|error| CliError::new(Exit::Bug, tr!("a caller ended early: {error}")))?;
+        ended.map_err(|error| CliError::new(Exit::Bug, tr!("a caller ended early: {error}", error)))?;
     }
     progress.end();
     let unknown = history.unknown();

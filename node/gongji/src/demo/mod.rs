@@ -109,7 +109,7 @@ async fn show(args: DemoArgs) -> Result<Exit> {
     let count = usize::from(args.provinces);
     let voters = args.voters.map_or(if count <= 5 { count } else { VOTERS.min(count) }, usize::from);
     if voters > count {
-        return Err(CliError::usage(tr!("{voters} of {count} provinces cannot vote"))
+        return Err(CliError::usage(tr!("{voters} of {count} provinces cannot vote", voters, count))
             .next("gongji demo --provinces 7 --voters 5")
             .into());
     }
@@ -139,8 +139,8 @@ async fn show(args: DemoArgs) -> Result<Exit> {
     let formed = began.elapsed();
     let names: Vec<String> =
         provinces.iter().map(|province| format!("{} {}", province.code, province.zh)).collect();
-    say.part(&tr!("The cluster: {count} provinces, each with a process of its own"));
-    say.line(tr!("{} (the first {voters} vote)", names.join("  ")));
+    say.part(&tr!("The cluster: {count} provinces, each with a process of its own", count));
+    say.line(tr!("{} (the first {voters} vote)", names.join("  "), voters));
     say.line(tr!(
         "formed in {:.1} s, {} MiB resident, data in {}",
         formed.as_secs_f64(),
@@ -148,7 +148,7 @@ async fn show(args: DemoArgs) -> Result<Exit> {
         scratch.path().display()
     ));
 
-    say.part(&tr!("Last month: the clocks of the nodes are set back to {month}"));
+    say.part(&tr!("Last month: the clocks of the nodes are set back to {month}", month));
     let (client, then) = (cluster.client(0), Some(&last.history));
     let areas: Vec<&str> = provinces.iter().map(|province| province.area).collect();
     register(&client, then, &areas).await.map_err(CliError::from)?;
@@ -157,14 +157,17 @@ async fn show(args: DemoArgs) -> Result<Exit> {
     let mix = mix::read("settle=70,refund=20,set_quota=10").map_err(CliError::usage)?;
     let habits = Habits { mix, amount_max: AMOUNT_MAX, all_or_nothing: 0.2, odd: 0.0 };
     last.pay(&cluster, &families, &habits, seed).await?;
-    say.line(tr!("{COUPLES} families join and pay"));
+    say.line(tr!("{COUPLES} families join and pay", COUPLES));
     last.close(&mut cluster, &history, &say).await?;
 
     say.part(&tr!("A family's story (amounts in yuan)"));
     let told = story::tell(&cluster.client(0), seed, &mut say).await?;
 
     say.part(&tr!("A load, and the leader killed in the middle"));
-    say.line(tr!("{COUPLES} donors and as many relatives, over all provinces, pay, refund and raise quotas"));
+    say.line(tr!(
+        "{COUPLES} donors and as many relatives, over all provinces, pay, refund and raise quotas",
+        COUPLES
+    ));
     let killed = load::run(&mut cluster, &families, &habits, seed, &history, &say).await?;
 
     say.part(&tr!("What is true now"));
@@ -172,7 +175,13 @@ async fn show(args: DemoArgs) -> Result<Exit> {
     prove(&cluster, &told.payment, count, &mut say).await?;
     let workbook = statement_of_jiangsu(&cluster, month, &scratch.path().join("statement")).await?;
     say.line(tr!("{} MiB resident; {:.1} s in all", memory(&cluster) >> 20, began.elapsed().as_secs_f64()));
-    say.line(tr!("replay: {} demo --provinces {count} --voters {voters} --seed {seed} --exit", program()));
+    say.line(tr!(
+        "replay: {} demo --provinces {count} --voters {voters} --seed {seed} --exit",
+        program(),
+        count,
+        voters,
+        seed
+    ));
 
     let exit = verdict(&say);
     if !args.exit && exit == Exit::Done {
@@ -187,7 +196,8 @@ async fn show(args: DemoArgs) -> Result<Exit> {
         say.line(format!("{console}#/payment/{}", told.payment));
         say.line(format!("{console}#/person/{}", told.daughter));
         say.part(&tr!(
-            "The closed month {month} in the console, and the statement of Jiangsu for a spreadsheet:"
+            "The closed month {month} in the console, and the statement of Jiangsu for a spreadsheet:",
+            month
         ));
         say.line(format!("{console}#/months/{month}"));
         say.line(workbook.to_string_lossy());
@@ -241,7 +251,9 @@ async fn verify(cluster: &Cluster, killed: usize, history: &History, say: &mut S
     let acknowledged = ops.iter().filter(|op| op.answers().next().is_some()).count();
     let what = tr!(
         "each of the {acknowledged} acknowledged requests ({} done, {refused} refused) stands in the ledger exactly once, where its answer said",
-        acknowledged - refused
+        acknowledged,
+        acknowledged - refused,
+        refused
     );
     let mut violations = checker::stream_in_order("the killed node", &entries);
     violations.extend(checker::acknowledged_once(&ops, &entries));
@@ -265,7 +277,8 @@ async fn verify(cluster: &Cluster, killed: usize, history: &History, say: &mut S
     let checked: u64 = report.invariants.iter().map(|invariant| invariant.checked).sum();
     let what = tr!(
         "the ledger's own audit finds nothing wrong ({} invariants, {checked} things checked)",
-        report.invariants.len()
+        report.invariants.len(),
+        checked
     );
     say.check(&what, report.findings.is_empty(), audit::page(&report));
     Ok(())
@@ -283,7 +296,10 @@ async fn prove(cluster: &Cluster, payment: &str, count: usize, say: &mut Say) ->
     let proved = offline();
     let signed = proved.as_ref().map_or(0, |proved| proved.quorum.signed.len());
     let what = tr!(
-        "the receipt of his payment {payment} is proved offline: signed by {signed} of {count} provinces"
+        "the receipt of his payment {payment} is proved offline: signed by {signed} of {count} provinces",
+        payment,
+        signed,
+        count
     );
     let why = proved.err().map_or_else(String::new, |refused| refused.to_string());
     say.check(&what, signed > count / 2, why);
@@ -371,10 +387,10 @@ async fn drills(cluster: &mut Cluster, file: &Path, mut wishes: mpsc::Receiver<S
             // The visitor may have closed the page.
             wish.send(cluster.nodes[leader].id).ok();
         }
-        say.line(tr!("drill: {label} leads and is killed; it comes back in {} s", DRILL.as_secs()));
+        say.line(tr!("drill: {label} leads and is killed; it comes back in {} s", label, DRILL.as_secs()));
         tokio::time::sleep(DRILL).await;
         if let Err(exit) = cluster.restart(leader).await {
-            say.line(tr!("{label} does not start again: {exit}"));
+            say.line(tr!("{label} does not start again: {exit}", label, exit));
         }
         // Wishes that came meanwhile get no answer.
         while wishes.try_recv().is_ok() {}

@@ -61,7 +61,10 @@ impl LastMonth {
         let month = &self.name;
         let close = (Caller::National, Call::ClosePeriod(ClosePeriod { month: month.clone() }));
         submit(&cluster.client(0), Some(history), vec![close], &[]).await?;
-        say.line(tr!("all nodes start again with today's date, and the national agency closes {month}"));
+        say.line(tr!(
+            "all nodes start again with today's date, and the national agency closes {month}",
+            month
+        ));
         Ok(())
     }
 }

@@ -54,10 +54,10 @@ pub async fn done<V: Verb>(call: Call<V>) -> Result<Receipt, CliError> {
             CliError::new(Exit::Refused, tr!("a step of the story was refused")).because(refused)
         }
         NotDone::Reversed { by, .. } => {
-            CliError::new(Exit::Refused, tr!("a step of the story was reversed at {by}"))
+            CliError::new(Exit::Refused, tr!("a step of the story was reversed at {by}", by))
         }
         NotDone::Unknown(request) => {
-            CliError::new(Exit::Unknown, tr!("how request {request} ended is unknown"))
+            CliError::new(Exit::Unknown, tr!("how request {request} ended is unknown", request))
         }
     })
 }
@@ -99,7 +99,10 @@ impl Family {
         done(self.his().accept_relation(&relation)).await?;
         self.step(
             say,
-            tr!("She proposes a mutual-aid relation with her parent, he accepts: relation {relation}."),
+            tr!(
+                "She proposes a mutual-aid relation with her parent, he accepts: relation {relation}.",
+                relation
+            ),
         );
         done(self.hers().set_quota(&relation, yuan(QUOTA))).await?;
         self.step(say, tr!("She sets a quota of {}: frozen in her account, for him alone.", yuan(QUOTA)));
@@ -113,7 +116,10 @@ impl Family {
         let paid = done(self.at(&place).settle(&self.father, &place, yuan(HOSPITAL))).await?;
         let settled = paid.settled().cloned().unwrap_or_default();
         let stay = settled.payment.clone();
-        self.step(say, tr!("He pays {} at the hospital {place}: {}.", yuan(HOSPITAL), parts(&settled)));
+        self.step(
+            say,
+            tr!("He pays {} at the hospital {place}: {}.", yuan(HOSPITAL), place, parts(&settled)),
+        );
         let mut left = QUOTA - HOSPITAL;
         self.balances(say, CREDIT - QUOTA, left, Some((relation, left, HOSPITAL))).await?;
 
@@ -123,7 +129,10 @@ impl Family {
         let again = done(call).await?;
         let settled = paid.settled().cloned().unwrap_or_default();
         let medicine = settled.payment.clone();
-        self.step(say, tr!("He pays {} at the pharmacy {place}: {}.", yuan(PHARMACY), parts(&settled)));
+        self.step(
+            say,
+            tr!("He pays {} at the pharmacy {place}: {}.", yuan(PHARMACY), place, parts(&settled)),
+        );
         self.step(
             say,
             tr!("The pharmacy's line drops, so it sends the same request again (same request id)."),
@@ -207,7 +216,12 @@ impl Family {
         ];
         self.step(
             say,
-            tr!("For {month} Suzhou owes Zhengzhou: hospital {}; pharmacy {}.", expected[0], expected[1]),
+            tr!(
+                "For {month} Suzhou owes Zhengzhou: hospital {}; pharmacy {}.",
+                month,
+                expected[0],
+                expected[1]
+            ),
         );
         say.check(&tr!("the obligations say the same"), owed == expected, format!("{owed:?}"));
         Ok(())

@@ -100,6 +100,7 @@ pub async fn check_obligations(
         };
         say.line(tr!(
             "for {month} Suzhou (320500) owes Henan (410100) {}, Henan owes Suzhou {}",
+            month,
             owed("320500", "410100"),
             owed("410100", "320500")
         ));

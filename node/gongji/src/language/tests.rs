@@ -1,5 +1,6 @@
 //! Tests of the language, and how other tests speak Chinese.
 
+use super::relayed::{CLAP, CONNECTION, FAULT, FIELD, NOTE, STATUS};
 use super::*;
 use std::cell::Cell;
 
@@ -17,18 +18,12 @@ pub fn in_chinese<T>(run: impl FnOnce() -> T) -> T {
 }
 
 #[test]
-fn a_text_is_found_by_its_template_and_filled_in() {
-    let say = |template: &str, chinese: &str, said: &str| {
-        Template::new(template).translate(said, chinese, &|value| Some(value.to_owned()))
-    };
-    assert_eq!(
-        say("{count} of {} revoked", "{}：已吊销 {count} 张", "2 of province/32 revoked").as_deref(),
-        Some("province/32：已吊销 2 张")
-    );
-    assert_eq!(say("{{{name:?}}}", "{name}", "{\"a\"}").as_deref(), Some("\"a\""));
-    assert_eq!(say("{a} is {b}", "{a}{b}", "a was b"), None);
-    assert_eq!(say("ok", "好", "okay"), None);
-    assert_eq!(say("{} line {line}", "{} 第 {line} 行", "x line 2, column 3"), None, "a line is a number");
+fn a_template_is_filled_with_its_values_as_they_are() {
+    let said = || tr!("{count} of {} revoked", 2, "{count} of no leader");
+    assert_eq!(said(), "2 of {count} of no leader revoked");
+    assert_eq!(in_chinese(said), "已吊销 {count} of no leader 的 2 张证书");
+    assert_eq!(tr!("{name:?} in {:.1} s", "a\"b", 1.26), format!("{:?} in 1.3 s", "a\"b"));
+    assert_eq!(in_chinese(|| ["refund", "USE_PHARMACY"].map(chinese_value)), [None, Some("药店")]);
 }
 
 #[test]
@@ -54,19 +49,28 @@ fn the_first_place_that_names_a_language_counts() {
 }
 
 #[test]
-fn damaged_files_are_told_in_chinese() {
-    for (english, chinese) in [
-        ("the certificates in c cannot be used: a.crt: it holds no certificate", "a.crt：其中没有证书"),
+fn a_finished_text_is_matched_with_the_templates_of_its_source() {
+    for (source, english, chinese) in [
+        (CONNECTION, "a.crt: it holds no certificate", "a.crt：其中没有证书"),
+        (CONNECTION, "a.key: it holds no private key, or one with a password", "a.key：其中没有"),
+        (CONNECTION, "a line is not one of a witness policy", "公钥文件"),
+        (FIELD, "not a JSON object: key must be a string (column 2)", "半角双引号中（第 2 列）"),
         (
-            "the certificates in c cannot be used: a.key: it holds no private key, or one with a password",
-            "a.key：其中没有",
+            FIELD,
+            "not a JSON object: invalid type: string \"caller\", expected a map (column 8)",
+            "写在一行内",
         ),
-        ("not a JSON object: key must be a string (column 2)", "半角双引号中（第 2 列）"),
-        ("not a JSON object: invalid type: string \"caller\", expected a map (column 8)", "写在一行内"),
-        ("not a JSON object: expected `,` or `}` (column 8)", "半角逗号"),
-        ("a line is not one of a witness policy", "公钥文件"),
+        (FIELD, "not a JSON object: expected `,` or `}` (column 8)", "半角逗号"),
+        (STATUS, "node 3 at a:1, its address for other nodes: node 5 answers there", "a:1：应答的是节点 5"),
+        (NOTE, "clock is 3 days ahead: set it (chronyc makestep)", "时钟快 3 天"),
+        (FAULT, "ls -la no leader; give an empty directory", "ls -la no leader；请"),
+        (CLAP, "error: unexpected argument 'it is empty' found", "没有 it is empty 这个参数"),
     ] {
-        let said = in_chinese(|| heard(english));
+        let said = in_chinese(|| source.translate(english));
         assert!(said.contains(chinese), "{said}");
+        assert_eq!(source.translate(english), english);
+    }
+    for other in ["node 5 answers there", "a.crt: something new went wrong"] {
+        assert_eq!(in_chinese(|| FAULT.translate(other)), other);
     }
 }

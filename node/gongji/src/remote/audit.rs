@@ -2,7 +2,7 @@
 
 use super::connect::{Nodes, reach};
 use crate::cli_error::{CliError, Exit};
-use crate::language::heard;
+use crate::language::relayed::fixed;
 use crate::{provinces, show};
 use client::trust::Purpose;
 use comfy_table::Cell;
@@ -43,12 +43,13 @@ pub fn page(report: &v1::AuditReport) -> String {
         "state of {} at index {}, digest {digest}…, audited in {} ms",
         provinces::node_label(report.node),
         report.index,
+        digest,
         report.took_ms
     );
     let mut table = show::table(&["#", "checked", "findings", "what"]);
     for v1::AuditedInvariant { number, what, checked, findings } in &report.invariants {
         let [number, checked, findings] = [u64::from(*number), *checked, *findings].map(show::number);
-        table.add_row([number, checked, findings, Cell::new(heard(what))]);
+        table.add_row([number, checked, findings, Cell::new(fixed(what))]);
     }
     page += &format!("\n{}\n{}", show::text(&table), verdict(report));
     page
@@ -60,10 +61,10 @@ fn verdict(report: &v1::AuditReport) -> String {
         return tr!("all {} invariants hold", report.invariants.len());
     }
     let mut text =
-        tr!("{count} FINDINGS: compare the state with that of other nodes, and keep this one's files");
+        tr!("{count} FINDINGS: compare the state with that of other nodes, and keep this one's files", count);
     for finding in &report.findings {
         let v1::AuditFinding { invariant, place, what } = finding;
-        text += &format!("\n{invariant:>2}  {}", tr!("{}, at {place}", heard(what)));
+        text += &format!("\n{invariant:>2}  {}", tr!("{}, at {place}", fixed(what), place));
     }
     if report.more_findings > 0 {
         text += &format!("\n{}", tr!("and {} more", report.more_findings));

@@ -1,7 +1,8 @@
 //! Connects to a node. If that fails, the error names the step that failed.
 
-use crate::cli_error::{CliError, Exit, exit_of};
-use crate::language::{self, heard};
+use crate::cli_error::{CliError, Exit, exit_of, next_step, told};
+use crate::language;
+use crate::language::relayed::{CONNECTION, FIELD, STATUS};
 use client::trust::{NodeConnector, Purpose};
 use client::{Client, Keyring};
 use node::cause;
@@ -56,31 +57,32 @@ impl Nodes {
             Some(keyring) => Client::connect_lazy_with(&keyring, &self.addresses),
             None => Client::connect_lazy(&self.addresses),
         };
-        client.map_err(|error| CliError::usage(error.to_string()).next("--addr 127.0.0.1:7701"))
+        client.map_err(|error| CliError::usage(told(&error)).next("--addr 127.0.0.1:7701"))
     }
 }
 
 /// The error for a folder of certificates that cannot be used. The next step fits its problem: a new key is the last one.
 pub fn unusable(error: &client::Error) -> CliError {
-    let problem = CliError::new(Exit::NotAllowed, error.to_string());
+    let problem = CliError::new(Exit::NotAllowed, told(error));
     let client::Error::Certificates { folder, problem: why } = error else { return problem };
     let place = folder.display();
     problem.next(match why.as_str() {
         _ if !folder.exists() => tr!("--certs DIR; `gongji cert --help` explains how to get certificates"),
         why if why.contains("chmod 600") => why.split(": ").last().unwrap_or_default().into(),
-        why if why.starts_with("ca.crt") => tr!("copy ca.crt, the certificate of the authority, into {place}"),
-        why if why.contains("os error 13") => tr!("ls -l {place}; run the command as the user who may read the files"),
+        why if why.starts_with("ca.crt") => tr!("copy ca.crt, the certificate of the authority, into {place}", place),
+        why if why.contains("os error 13") => tr!("ls -l {place}; run the command as the user who may read the files", place),
         why if why.starts_with("there is no certificate") => {
             tr!("put the certificate that the authority sent back beside its key; for a first one: gongji cert request NAME")
         }
         why if why.contains(".key: ") => tr!(
             "put a good copy of this key into {place}. Without one, move the key and its certificate away, then: \
-             gongji cert request NAME"
+             gongji cert request NAME",
+            place
         ),
         why if why.contains(".key does not fit") => {
-            tr!("put the certificate that was issued for this key into {place}, or the key for which it was requested")
+            tr!("put the certificate that was issued for this key into {place}, or the key for which it was requested", place)
         }
-        _ => tr!("copy this file into {place} again; the key can stay as it is"),
+        _ => tr!("copy this file into {place} again; the key can stay as it is", place),
     })
 }
 
@@ -96,7 +98,8 @@ fn check_own(keyring: &Keyring, purpose: &Purpose) -> Result<(), CliError> {
     };
     let file = keyring.folder().join(&pair.file);
     let what = tr!("nodes refuse the certificate {}.crt", file.display());
-    let problem = CliError::new(Exit::NotAllowed, what).because(refused).next(cause.next_for(&file));
+    let why = CONNECTION.translate(&refused.to_string());
+    let problem = CliError::new(Exit::NotAllowed, what).because(why).next(next_step(cause, &file));
     Err(CliError { exit: cause.exit, ..problem })
 }
 
@@ -160,7 +163,7 @@ pub async fn reach(nodes: &Nodes, purpose: Purpose) -> Result<Reached, CliError>
         0 => Err(CliError::usage(tr!("no address is given")).next("--addr 127.0.0.1:7701")),
         1 => Err(failures.remove(0)),
         count => {
-            let mut all = CliError::new(Exit::Unreachable, tr!("cannot reach any of {count} nodes"))
+            let mut all = CliError::new(Exit::Unreachable, tr!("cannot reach any of {count} nodes", count))
                 .next(tr!("gongji start … on one of them, or --addr with the address of a running node"));
             for failure in failures {
                 all.why.push(tr!("{}: {}", failure.what, failure.why.join(&tr!("; "))));
@@ -178,15 +181,20 @@ pub async fn reach_one(
 ) -> Result<Reached, CliError> {
     let address = plain(given);
     let failed = |step: String, why: &dyn std::fmt::Display, next: String| {
-        CliError::new(Exit::Unreachable, tr!("cannot reach {address} ({step})")).because(why).next(next)
+        let why = CONNECTION.translate(&why.to_string());
+        CliError::new(Exit::Unreachable, tr!("cannot reach {address} ({step})", address, step))
+            .because(why)
+            .next(next)
     };
     if let Some((scheme, rest)) = address.split_once("://") {
-        let why = tr!("{address:?} cannot be used: nodes do not support {scheme}");
+        let why = tr!("{address:?} cannot be used: nodes do not support {scheme}", address, scheme);
         return Err(CliError::usage(why).next(format!("--addr {rest}")));
     }
     let is_address = |(host, port): &(&str, &str)| !host.is_empty() && port.parse::<u16>().is_ok();
     let Some((host, port)) = address.rsplit_once(':').filter(is_address) else {
-        return Err(CliError::usage(tr!("{address:?} is not an address")).next("--addr 127.0.0.1:7701"));
+        return Err(
+            CliError::usage(tr!("{address:?} is not an address", address)).next("--addr 127.0.0.1:7701")
+        );
     };
     let lookup = in_time(tokio::net::lookup_host(address)).await;
     let places: Vec<_> =
@@ -194,9 +202,9 @@ pub async fn reach_one(
     let stream = in_time(TcpStream::connect(&places[..])).await.map_err(|why| {
         let next = match why.kind() {
             io::ErrorKind::ConnectionRefused => {
-                tr!("ss -ltn | grep {port} on that machine; when nothing listens there, gongji start …")
+                tr!("ss -ltn | grep {port} on that machine; when nothing listens there, gongji start …", port)
             }
-            _ => tr!("ping {host}; look at the firewalls in between"),
+            _ => tr!("ping {host}; look at the firewalls in between", host),
         };
         failed(tr!("TCP connection"), &why, next)
     })?;
@@ -207,11 +215,12 @@ pub async fn reach_one(
             let next = match why.kind() {
                 // A node without certificates answers in clear text, or not at all.
                 _ if why.to_string().contains("corrupt message") => {
-                    tr!("if the node was started with --insecure: --addr http://{address}")
+                    tr!("if the node was started with --insecure: --addr http://{address}", address)
                 }
                 io::ErrorKind::TimedOut | io::ErrorKind::UnexpectedEof | io::ErrorKind::ConnectionReset => {
                     tr!(
-                        "give a node's address for clients (port 7701 by default); if the node was started with --insecure: --addr http://{address}"
+                        "give a node's address for clients (port 7701 by default); if the node was started with --insecure: --addr http://{address}",
+                        address
                     )
                 }
                 _ => "gongji cert show".into(),
@@ -220,7 +229,7 @@ pub async fn reach_one(
         })?;
     }
     let endpoint = Endpoint::from_shared(format!("http://{address}"))
-        .map_err(|why| CliError::usage(tr!("{address:?} is not an address")).because(why))?;
+        .map_err(|why| CliError::usage(tr!("{address:?} is not an address", address)).because(why))?;
     let endpoint = endpoint.connect_timeout(STEP).timeout(ANSWER).tcp_nodelay(true);
     let connected = match connector {
         Some(connector) => endpoint.connect_with_connector(connector).await,
@@ -249,7 +258,8 @@ pub async fn reach_one(
         }
     };
     let next = tr!(
-        "try another node; check if the one at {address} hangs or has too many connections; a node with certificates needs https://"
+        "try another node; check if the one at {address} hangs or has too many connections; a node with certificates needs https://",
+        address
     );
     Err(failed(tr!("first answer"), silent, next))
 }
@@ -271,7 +281,7 @@ fn timed_out() -> io::Error {
 /// The error for a status that a node returned. `step` is the request: "status", "init".
 pub fn refused(status: &Status, address: &str, step: &str) -> CliError {
     let reason = proto::status::reason_of(status);
-    let what = tr!("{step} at {address}: {}", words(status));
+    let what = tr!("{step} at {address}: {}", step, address, words(status));
     let (next, exit) = match reason {
         Some(reason) => (language::hint(reason).to_owned(), exit_of(reason, status.code())),
         None if status.code() == Code::Unimplemented => (
@@ -284,7 +294,7 @@ pub fn refused(status: &Status, address: &str, step: &str) -> CliError {
     if let Some((field, wrong)) = proto::status::field_of(status)
         && !status.message().contains(&wrong)
     {
-        problem = problem.because(tr!("{field}: {}", heard(&wrong)));
+        problem = problem.because(tr!("{field}: {}", field, FIELD.translate(&wrong)));
     }
     problem
 }
@@ -295,10 +305,10 @@ fn words(status: &Status) -> String {
     match proto::status::reason_of(status) {
         _ if said.is_empty() => format!("{:?}", status.code()),
         Some(reason) if said == proto::catalogue::text(reason).en => language::reason(reason).to_owned(),
-        Some(reason) if language::is_chinese() && heard(said) == said => {
-            tr!("{}: {said}", language::reason(reason))
+        Some(reason) if language::is_chinese() && STATUS.translate(said) == said => {
+            tr!("{}: {said}", language::reason(reason), said)
         }
-        _ => heard(said),
+        _ => STATUS.translate(said),
     }
 }
 

@@ -64,10 +64,10 @@ fn closed(month: &str, period: Option<v1::Period>, open: bool) -> Result<Option<
     match period {
         Some(period) if period.closed_at.is_some() => Ok(Some(period)),
         _ if open => Ok(None),
-        Some(_) => Err(CliError::new(Exit::Refused, tr!("{month} is being closed"))
+        Some(_) => Err(CliError::new(Exit::Refused, tr!("{month} is being closed", month))
             .because(tr!("a large month takes some seconds"))
             .next(tr!("repeat the command in a moment"))),
-        None => Err(CliError::new(Exit::Refused, tr!("{month} is not closed"))
+        None => Err(CliError::new(Exit::Refused, tr!("{month} is not closed", month))
             .because(tr!("a statement of an open month changes with every payment"))
             .next(format!(
                 "gongji submit with {{\"caller\":{{\"national\":{{}}}},\"close_period\":{{\"month\":\"{month}\"}}}} \

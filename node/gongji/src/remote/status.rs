@@ -1,7 +1,7 @@
 //! The status of a cluster: its page and its exit code.
 
 use crate::cli_error::Exit;
-use crate::language::heard;
+use crate::language::relayed::{NOTE, TIME};
 use crate::provinces::{node_label, province};
 use crate::show;
 use comfy_table::Cell;
@@ -35,15 +35,21 @@ pub fn page(status: &v1::StatusResponse) -> String {
                 "THE STATES DIFFER: keep the files of all nodes; the node that differs may be the only one with some acknowledged payments"
             ),
         };
-        lines.push(tr!("at index {}: {verdict}", status.compared_index));
+        lines.push(tr!("at index {}: {verdict}", status.compared_index, verdict));
     }
     if !status.provinces_without_fund.is_empty() {
         let provinces = status.provinces_without_fund.join(", ");
-        lines.push(tr!("no prepayment fund, so the hard stop does not count for provinces {provinces}"));
+        lines.push(tr!(
+            "no prepayment fund, so the hard stop does not count for provinces {provinces}",
+            provinces
+        ));
     }
     if let Some(ahead_ms) = ledger_ahead_ms(status).filter(|ahead_ms| clocks::is_off(*ahead_ms)) {
-        let ahead = heard(&clocks::describe(ahead_ms));
-        lines.push(tr!("ledger time is {ahead} of the time of day; next: read \"Clocks\" in node/README.md"));
+        let ahead = TIME.translate(&clocks::describe(ahead_ms));
+        lines.push(tr!(
+            "ledger time is {ahead} of the time of day; next: read \"Clocks\" in node/README.md",
+            ahead
+        ));
     }
     lines.join("\n")
 }
@@ -61,9 +67,11 @@ fn quorum(status: &v1::StatusResponse) -> Option<String> {
     };
     let expired = voters.iter().any(|node| !role(node.role()).1 && node.trouble.contains("certificate"));
     Some(match silent.is_empty() {
-        _ if expired => tr!("{what}; next: gongji cert show /etc/gongji/certs, on the machine of {silent}"),
-        true => tr!("{what}; next: gongji cluster promote NODE, so that more nodes vote"),
-        false => tr!("{what}; next: systemctl start gongji, on the machine of {silent}"),
+        _ if expired => {
+            tr!("{what}; next: gongji cert show /etc/gongji/certs, on the machine of {silent}", what, silent)
+        }
+        true => tr!("{what}; next: gongji cluster promote NODE, so that more nodes vote", what),
+        false => tr!("{what}; next: systemctl start gongji, on the machine of {silent}", what, silent),
     })
 }
 
@@ -85,23 +93,31 @@ fn headline(status: &v1::StatusResponse) -> String {
             let silent = |node: &v1::NodeStatus| node.node == leader && !role(node.role()).1;
             let leader = node_label(leader);
             match status.nodes.iter().any(silent) {
-                true => tr!("leader {leader} (does not answer)"),
-                false => tr!("leader {leader}"),
+                true => tr!("leader {leader} (does not answer)", leader),
+                false => tr!("leader {leader}", leader),
             }
         }
     };
     let margin = status.margin.as_ref().map(margin).unwrap_or_default();
-    format!("{}  {margin}", tr!("cluster {short}…  {leader}  term {}", status.term))
+    format!("{}  {margin}", tr!("cluster {short}…  {leader}  term {}", short, leader, status.term))
 }
 
 /// Formats the margin for failures: `need 2 of 3, 1 may fail`.
 pub fn margin(margin: &v1::Margin) -> String {
     let v1::Margin { voters, needed, reachable, spare } = margin;
     match spare {
-        _ if *spare < 0 => tr!("QUORUM LOST: need {needed} of {voters}, {reachable} up"),
-        0 => tr!("need {needed} of {voters}, {reachable} up, none may fail"),
-        _ if reachable == voters => tr!("need {needed} of {voters}, {spare} may fail"),
-        _ => tr!("need {needed} of {voters}, {reachable} up, {spare} more may fail"),
+        _ if *spare < 0 => {
+            tr!("QUORUM LOST: need {needed} of {voters}, {reachable} up", needed, voters, reachable)
+        }
+        0 => tr!("need {needed} of {voters}, {reachable} up, none may fail", needed, voters, reachable),
+        _ if reachable == voters => tr!("need {needed} of {voters}, {spare} may fail", needed, voters, spare),
+        _ => tr!(
+            "need {needed} of {voters}, {reachable} up, {spare} more may fail",
+            needed,
+            voters,
+            reachable,
+            spare
+        ),
     }
 }
 
@@ -116,7 +132,7 @@ pub fn nodes(status: &v1::StatusResponse) -> String {
         let number = |value: u64| if up { show::number(value) } else { show::number("–") };
         let area = province(node.node / 1_000_000).map_or("", |province| province.zh);
         let note = node.trouble.split_whitespace().collect::<Vec<_>>().join(" ");
-        let mut note = note.split("; ").map(heard).collect::<Vec<_>>().join(&tr!("; "));
+        let mut note = note.split("; ").map(|note| NOTE.translate(note)).collect::<Vec<_>>().join(&tr!("; "));
         if note.is_empty() && up && node.digest_index != 0 && node.digest_index != node.applied_index {
             note = tr!("digest at {}", node.digest_index);
         }

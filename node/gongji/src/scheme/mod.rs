@@ -90,7 +90,7 @@ impl Provinces {
     fn areas(&self) -> Result<impl Iterator<Item = &'static str>, CliError> {
         let is_known = |code: &u64| PROVINCES.iter().any(|province| province.code == *code);
         if let Some(unknown) = self.provinces.iter().find(|code| !is_known(code)) {
-            let problem = CliError::usage(tr!("no province has the code {unknown}"));
+            let problem = CliError::usage(tr!("no province has the code {unknown}", unknown));
             return Err(problem.next("gongji scheme areas"));
         }
         let wanted = |area: &&str| self.provinces.is_empty() || self.provinces.contains(&province_of(area));

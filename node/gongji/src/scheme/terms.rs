@@ -23,7 +23,7 @@ pub fn transactions(file: impl Read) -> Result<Vec<Value>, String> {
         let floor = records.fen("floor")?;
         if floor < 0 {
             let line = records.line();
-            return Err(tr!("line {line}, column \"floor\": the amount is negative"));
+            return Err(tr!("line {line}, column \"floor\": the amount is negative", line));
         }
         let yes = |column: &str, usual: bool| {
             records.read(column, &tr!("yes or no"), |text| match (text, english(text.as_bytes()).as_str()) {

@@ -116,9 +116,14 @@ fn lines(file: &[u8]) -> Result<MarkedLines, String> {
         let (row, number) = (records.line(), records.written("number")?);
         match (records.cell("mark")?.is_empty(), number.is_empty()) {
             (true, true) => continue,
-            (true, false) => return Err(tr!("row {row} has the number {number:?}, but no mark")),
+            (true, false) => {
+                return Err(tr!("row {row} has the number {number:?}, but no mark", row, number));
+            }
             (false, _) if records.cell("payer")?.is_empty() => {
-                return Err(tr!("row {row} has a mark, but is no clearing line: mark each line by itself"));
+                return Err(tr!(
+                    "row {row} has a mark, but is no clearing line: mark each line by itself",
+                    row
+                ));
             }
             (false, _) => {}
         }
@@ -134,35 +139,33 @@ fn lines(file: &[u8]) -> Result<MarkedLines, String> {
         };
         match line.mark {
             Mark::Dispute(_) if line.number.is_empty() => {
-                return Err(tr!("row {row} needs the case number of the dispute"));
+                return Err(tr!("row {row} needs the case number of the dispute", row));
             }
             Mark::Dispute(_) => {
                 let number = &line.number;
                 line.number = case_number(number).ok_or_else(|| {
-                    tr!(
-                        "row {row}: {number:?} is not a case number. Write it like 豫医保异〔2026〕3号, or with 1 to 24 \
-                         letters, digits and hyphens"
-                    )
+                    tr!("row {row}: {number:?} is not a case number. Write it like 豫医保异〔2026〕3号, or with 1 to 24 \
+                         letters, digits and hyphens", row, number)
                 })?;
             }
             Mark::Pay if line.number.is_empty() => {
-                return Err(tr!("row {row} needs the bank's reference of the payment"));
+                return Err(tr!("row {row} needs the bank's reference of the payment", row));
             }
             _ => {}
         }
         let mut identity = StatementId::default();
         identity.of_row(&records)?;
         if *of.get_or_insert_with(|| identity.clone()) != identity {
-            return Err(tr!("row {row} belongs to another statement than the rows above it"));
+            return Err(tr!("row {row} belongs to another statement than the rows above it", row));
         }
         if let Some(same) = lines.iter().find(|other| (other.payer, other.payee) == (line.payer, line.payee))
         {
-            return Err(tr!("rows {} and {row} mark the same line", same.row));
+            return Err(tr!("rows {} and {row} mark the same line", same.row, row));
         }
         lines.push(line);
     }
     let StatementId { month: Some(month), province: Some(province), .. } =
-        of.ok_or_else(|| tr!("no row of the sheet {SHEET} has a mark"))?
+        of.ok_or_else(|| tr!("no row of the sheet {SHEET} has a mark", SHEET))?
     else {
         return Err(tr!("the columns 月份 and 省份 are missing"));
     };
@@ -185,9 +188,9 @@ fn unmarkable(file: &[u8], why: &str) -> String {
     match pages {
         Some(Err(why)) => why,
         Some(Ok(pages)) if pages.iter().all(|(name, _)| name != SHEET) => {
-            tr!("it has no sheet {SHEET}: a preliminary statement has no lines to mark")
+            tr!("it has no sheet {SHEET}: a preliminary statement has no lines to mark", SHEET)
         }
-        _ => tr!("it is not the sheet {SHEET} with all its columns: {why}"),
+        _ => tr!("it is not the sheet {SHEET} with all its columns: {why}", SHEET, why),
     }
 }
 

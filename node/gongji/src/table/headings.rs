@@ -45,7 +45,7 @@ impl HeadingsPlace {
     pub fn find(head: &[u8], tables: &[&[&str]]) -> Result<HeadingsPlace, Missing> {
         let head = &head[..head.len().min(HEAD_BYTES as usize)];
         let columns = listed(tables[0]);
-        let mut nearest = Missing { found: 0, why: tr!("no line has the columns {columns}") };
+        let mut nearest = Missing { found: 0, why: tr!("no line has the columns {columns}", columns) };
         // Workbooks of earlier versions have an English line of headings below the Chinese one, so the
         // English ones are looked for first.
         let names: [Naming; 2] = [|heading, _| english(heading), named];
@@ -85,7 +85,9 @@ pub fn sheet(pages: Vec<(String, Vec<u8>)>, tables: &[&[&str]]) -> Result<(Vec<u
         match (HeadingsPlace::find(&page, tables), &found) {
             (Ok(_), Some((other, ..))) => {
                 return Err(tr!(
-                    "the sheets {other:?} and {name:?} have the same columns: delete one of them"
+                    "the sheets {other:?} and {name:?} have the same columns: delete one of them",
+                    other,
+                    name
                 ));
             }
             (Ok(place), None) => found = Some((name, page, place)),
@@ -145,7 +147,7 @@ fn headings(
             }
             if found > nearest.found {
                 let (line, missing) = (record.position().map_or(0, csv::Position::line), listed(&missing));
-                nearest = Missing { found, why: tr!("line {line} has no column {missing}") };
+                nearest = Missing { found, why: tr!("line {line} has no column {missing}", line, missing) };
             }
         }
     }

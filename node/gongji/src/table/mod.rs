@@ -93,7 +93,10 @@ impl<R: Read> Records<R> {
             match filled {
                 Some(place) if place >= self.headings.len() => {
                     let line = self.line();
-                    return Err(tr!("line {line} has more cells than headings: is a comma in an amount?"));
+                    return Err(tr!(
+                        "line {line} has more cells than headings: is a comma in an amount?",
+                        line
+                    ));
                 }
                 // Some programs repeat the headings on every page.
                 Some(_) if self.record == self.headings => {}
@@ -113,7 +116,8 @@ impl<R: Read> Records<R> {
         if self.record.as_slice().contains(&b'\n') && self.record.iter().any(holds_rows) {
             let line = self.line();
             return Err(tr!(
-                "line {line} has a quotation mark without its end: the lines below it would be lost"
+                "line {line} has a quotation mark without its end: the lines below it would be lost",
+                line
             ));
         }
         Ok(())
@@ -145,13 +149,13 @@ impl<R: Read> Records<R> {
 
     /// A cell of the current row, as it was read.
     fn raw(&self, name: &str) -> Result<Cow<'_, str>, String> {
-        let place = self.columns.get(name).ok_or_else(|| tr!("there is no column {name:?}"))?;
+        let place = self.columns.get(name).ok_or_else(|| tr!("there is no column {name:?}", name))?;
         let heading = self.heading(name);
-        let place = place.ok_or_else(|| tr!("there are two columns {heading:?}"))?;
+        let place = place.ok_or_else(|| tr!("there are two columns {heading:?}", heading))?;
         let cell = self.record.get(place);
         cell.map(decoded).ok_or_else(|| {
             let line = self.line();
-            tr!("line {line} ends before column {heading:?}")
+            tr!("line {line} ends before column {heading:?}", line, heading)
         })
     }
 
@@ -195,7 +199,10 @@ impl<R: Read> Records<R> {
         let (line, column) = (self.line(), self.heading(name));
         tr!(
             "line {line}, column {column:?}: the spreadsheet has made {cell:?} of what was written there. Format the \
-             cell as text, and write it again"
+             cell as text, and write it again",
+            line,
+            column,
+            cell
         )
     }
 
@@ -204,7 +211,7 @@ impl<R: Read> Records<R> {
         let cell = self.cell(name)?;
         read(narrow(&cell).trim()).ok_or_else(|| {
             let (line, column) = (self.line(), self.heading(name));
-            tr!("line {line}, column {column:?}: {cell:?} is not a valid {what}")
+            tr!("line {line}, column {column:?}: {cell:?} is not a valid {what}", line, column, cell, what)
         })
     }
 
@@ -292,7 +299,7 @@ mod tests {
             column("", "row", ColumnType::Count, 8),
             column("", "words", ColumnType::Words, 8),
         ];
-        fuzz_reader("csv", "-p gongji --bin gongji fuzz_csv", &samples, words, 10_000, |bytes| {
+        fuzz_reader("csv", "--workspace --bin gongji fuzz_csv", &samples, words, 10_000, |bytes| {
             let mut records = Records::begin(bytes, &[&["amount", "row"]])?;
             while records.cells(&columns)?.is_some() {}
             Ok(())

@@ -51,7 +51,7 @@ fn sheets<'a, B: Reader<Cursor<&'a [u8]>>>(mut book: B) -> Result<Vec<(String, V
         let cells = book.worksheet_range(&name).map_err(|why| format!("{name}: {why:?}"))?;
         let formulas = book.worksheet_formula(&name).unwrap_or_default();
         let page = page(&cells, &formulas).map_err(|cell| {
-            tr!("{name}: the cell {cell} has a formula without a result. Open the file in a spreadsheet, and save it")
+            tr!("{name}: the cell {cell} has a formula without a result. Open the file in a spreadsheet, and save it", name, cell)
         })?;
         Ok((name, page))
     };

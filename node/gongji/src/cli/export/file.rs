@@ -28,7 +28,7 @@ impl Target {
         let folder = folder_of(out);
         if !folder.is_dir() {
             let folder = folder.display();
-            return Err(CliError::usage(tr!("there is no folder {folder} for {place}"))
+            return Err(CliError::usage(tr!("there is no folder {folder} for {place}", folder, place))
                 .next(format!("mkdir -p {folder}")));
         }
         Ok(Target::File(out.to_path_buf()))

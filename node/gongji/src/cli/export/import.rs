@@ -46,7 +46,7 @@ fn check(files: &[PathBuf]) -> Result<CheckLine, CliError> {
         let next = read(file, |_| Ok::<_, Malformed>(()))?;
         let begins = last.as_ref().map_or(Ok(0), |last| last.until.parse::<u64>()).unwrap_or(0) + 1;
         if next.from != begins.to_string() || last.is_some_and(|last| last.cluster != next.cluster) {
-            let what = tr!("{} begins at log index {}, not at {begins}", file.display(), next.from);
+            let what = tr!("{} begins at log index {}, not at {begins}", file.display(), next.from, begins);
             return Err(CliError::usage(what).next(tr!("give all exports of the ledger, in order")));
         }
         last = Some(next);
@@ -116,8 +116,8 @@ impl Import<'_> {
             if !has_all(&now, &then) {
                 let what = tr!("this version decides {}-{} in another way", self.index, line.place);
                 return Err(CliError::new(Exit::Differs, what)
-                    .because(tr!("in the export: {then}"))
-                    .because(tr!("now: {now}"))
+                    .because(tr!("in the export: {then}", then))
+                    .because(tr!("now: {now}", now))
                     .next(tr!("use the version that wrote the export")));
             }
         }

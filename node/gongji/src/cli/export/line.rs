@@ -2,6 +2,7 @@
 
 use crate::cli_error::{CliError, Exit};
 use crate::json;
+use crate::language::relayed::FIELD;
 use crate::statement::facts::clock;
 use crate::text::hex;
 use client::{Caller, Decision, Entry, Outcome, Refused};
@@ -98,9 +99,12 @@ fn line(decision: &Decision) -> Option<Line> {
 }
 
 fn incomplete(index: u64, place: usize) -> CliError {
-    CliError::new(Exit::WrongCluster, tr!("the node does not send the request of {index}-{place}"))
-        .because(tr!("it is of an older version"))
-        .next(tr!("gongji status, and --addr with a node of this version"))
+    CliError::new(
+        Exit::WrongCluster,
+        tr!("the node does not send the request of {index}-{place}", index, place),
+    )
+    .because(tr!("it is of an older version"))
+    .next(tr!("gongji status, and --addr with a node of this version"))
 }
 
 fn reason(refused: &Refused) -> Value {
@@ -161,7 +165,7 @@ pub fn read<E: Into<LineError>>(
     let file = File::open(path);
     let path = path.display();
     let unreadable = |why: &dyn std::fmt::Display| {
-        CliError::new(Exit::InputOutput, tr!("cannot read {path}")).because(why)
+        CliError::new(Exit::InputOutput, tr!("cannot read {path}", path)).because(why)
     };
     let mut file = BufReader::new(file.map_err(|why| unreadable(&why))?);
     let (mut text, mut number, mut hash) = (String::new(), 0_u64, Context::new(&SHA256));
@@ -172,21 +176,24 @@ pub fn read<E: Into<LineError>>(
         }
         number += 1;
         let not_an_export = |why: String| {
-            CliError::new(Exit::Differs, tr!("{path}, line {number} is not from an export")).because(why)
+            CliError::new(Exit::Differs, tr!("{path}, line {number} is not from an export", path, number))
+                .because(why)
         };
         let line: Line = serde_json::from_str(&text).map_err(|why| not_an_export(why.to_string()))?;
         if line.check.is_some() {
             break line.check;
         }
         take(line).map_err(|problem| match problem.into() {
-            LineError::Malformed(why) => not_an_export(format!("{} {}", why.field, why.problem)),
+            LineError::Malformed(why) => {
+                not_an_export(format!("{} {}", why.field, FIELD.translate(&why.problem)))
+            }
             LineError::Other(error) => error,
         })?;
         hash.update(text.as_bytes());
     };
     let hash = hex(hash.finish().as_ref());
     check.filter(|check| check.sha256 == hash && check.lines == (number - 1).to_string()).ok_or_else(|| {
-        let what = tr!("{path} was changed or cut off: its last line does not fit");
+        let what = tr!("{path} was changed or cut off: its last line does not fit", path);
         CliError::new(Exit::Differs, what).next("gongji ledger export")
     })
 }

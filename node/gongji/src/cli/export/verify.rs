@@ -3,6 +3,7 @@
 use super::line::{Line, malformed, read};
 use crate::cli_error::{CliError, Exit};
 use crate::json;
+use crate::language::relayed::CONNECTION;
 use client::Caller;
 use client::proof::tree::TreeHash;
 use client::proof::{check_seal, may_sign, transaction_hash};
@@ -52,9 +53,9 @@ impl Verifier {
         let authorities = Authorities::open(folder)?;
         let path = folder.join("ca.crt");
         let ledger = std::fs::read_to_string(&path).map_err(|error| error.to_string());
-        let ledger = ledger
-            .and_then(|pem| ledger_of(&pem))
-            .map_err(|error| CliError::usage(tr!("{} names no ledger", path.display())).because(error))?;
+        let ledger = ledger.and_then(|pem| ledger_of(&pem)).map_err(|error| {
+            CliError::usage(tr!("{} names no ledger", path.display())).because(CONNECTION.translate(&error))
+        })?;
         let (index, messages, report) = (String::new(), Vec::new(), Report::default());
         Ok(Verifier { authorities, ledger, index, messages, is_genesis: false, report })
     }
@@ -75,7 +76,11 @@ impl Verifier {
                 Ok(signer) => {
                     self.messages.push(SealedMessage { signer, hashes: hashes.iter().copied().collect() });
                 }
-                Err(refused) => self.report.problems.push(tr!("{place}: a signature is refused: {refused}")),
+                Err(refused) => self.report.problems.push(tr!(
+                    "{place}: a signature is refused: {refused}",
+                    place,
+                    refused
+                )),
             }
         }
         let transaction: v1::Transaction = json::read(&line.transaction.to_string())?;
@@ -94,8 +99,8 @@ impl Verifier {
             unsigned => {
                 self.report.unsigned += 1;
                 self.report.problems.push(match unsigned.map(|message| &message.signer.names[0]) {
-                    Some(name) => tr!("{place}: signed by {name}, who may not send it"),
-                    None => tr!("{place}: not signed by its sender"),
+                    Some(name) => tr!("{place}: signed by {name}, who may not send it", place, name),
+                    None => tr!("{place}: not signed by its sender", place),
                 });
             }
         }
@@ -109,12 +114,16 @@ pub fn run(file: &Path, certs: &Path) -> Result<Exit, CliError> {
     read(file, |line| verifier.check(line))?;
     let Report { transactions, by_signer, problems, unsigned } = verifier.report;
     for (signer, count) in &by_signer {
-        println!("{count:>12}  {}", tr!("signed by {signer}"));
+        println!("{count:>12}  {}", tr!("signed by {signer}", signer));
     }
     if problems.is_empty() {
         println!("{transactions:>12}  {}", tr!("transactions, all signed by their senders"));
         return Ok(Exit::Done);
     }
-    let what = tr!("{unsigned} of {transactions} transactions have no valid signature of their sender");
+    let what = tr!(
+        "{unsigned} of {transactions} transactions have no valid signature of their sender",
+        unsigned,
+        transactions
+    );
     Err(CliError::new(Exit::Differs, what).because(problems.join("\n")))
 }

@@ -138,7 +138,7 @@ impl Theirs {
             let same = rows.entry((id.clone(), parts[0] < 0)).or_insert_with(|| Vec::with_capacity(1));
             same.push(Parts::of_hospital(parts));
             if same.len() > 1 && parts[0] >= 0 && named == NAMES[0] && place(&id).is_some() {
-                return Err(tr!("line {}: {id} appears twice", records.line()));
+                return Err(tr!("line {}: {id} appears twice", records.line(), id));
             }
         }
         if rows.is_empty() {
@@ -262,7 +262,7 @@ mod tests {
                     24-0,1000.00,0.00,1000.00,0.00\n27-0,\"1,045.10\",45.10,0.00,0.00\n";
         let words: &[&[u8]] =
             &[b"\"", b",", b"\n", b"-", b"24-0", b"9999999999999999999999999999999999999.99"];
-        fuzz_reader("theirs", "-p gongji --bin gongji fuzz_theirs", &[list], words, 10_000, |bytes| {
+        fuzz_reader("theirs", "--workspace --bin gongji fuzz_theirs", &[list], words, 10_000, |bytes| {
             Theirs::from_reader(bytes).map(|theirs| drop(theirs.compare(5)))
         });
     }

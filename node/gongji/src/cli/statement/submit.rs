@@ -2,8 +2,9 @@
 //! statement.
 
 use super::super::submit;
-use crate::cli_error::{CliError, Exit, exit_of};
+use crate::cli_error::{CliError, Exit, exit_of, told};
 use crate::language;
+use crate::language::relayed::FIELD;
 use crate::remote::connect::Nodes;
 use crate::show::{self, Output};
 use crate::statement::marks::{self, Mark, MarkedLine, MarkedLines};
@@ -66,9 +67,9 @@ pub async fn run(args: SubmitMarks) -> Result<Exit, CliError> {
     let code = marked.code();
     let place = args.file.display();
     if let Some(approved) = args.approve.as_deref().filter(|approved| *approved != code) {
-        let what = tr!("the marks in {place} are not those with the code {approved}");
+        let what = tr!("the marks in {place} are not those with the code {approved}", place, approved);
         let problem = CliError::new(Exit::Differs, what).because(tr!("nothing was sent"));
-        return Err(problem.next(tr!("gongji statement submit {place}, and compare the list again")));
+        return Err(problem.next(tr!("gongji statement submit {place}, and compare the list again", place)));
     }
     let caller = Caller::province(marked.province.to_string());
     let client = args.nodes.client()?.acting_as(caller.clone());
@@ -91,13 +92,13 @@ pub async fn run(args: SubmitMarks) -> Result<Exit, CliError> {
     }
     let unknown = states.iter().filter(|state| **state == MarkState::Unknown).count();
     if unknown > 0 {
-        let what = tr!("the outcome of {unknown} lines is unknown");
+        let what = tr!("the outcome of {unknown} lines is unknown", unknown);
         let next = tr!("the same command again: nothing is done twice");
         return Err(CliError::new(Exit::Unknown, what).next(next));
     }
     let refused = refused(&states);
     if refused > 0 {
-        let what = tr!("{refused} of {} marked lines are refused", states.len());
+        let what = tr!("{refused} of {} marked lines are refused", refused, states.len());
         let problem = CliError::new(Exit::Refused, what);
         let problem = if sends { problem } else { problem.because(tr!("nothing was sent")) };
         let next = tr!("correct the marks, or build the statement again if the ledger has changed");
@@ -153,7 +154,12 @@ fn compare(line: &MarkedLine, found: Option<&v1::ClearingLine>, province: &str) 
     let (amount, outstanding) = (fen(&found.amount), fen(&found.outstanding));
     let differs = |what: &str, ours, theirs| {
         let (ours, theirs) = (yuan::grouped(ours), yuan::grouped(theirs));
-        MarkState::Refused(tr!("{what} is {ours} in the workbook and {theirs} in the ledger"))
+        MarkState::Refused(tr!(
+            "{what} is {ours} in the workbook and {theirs} in the ledger",
+            what,
+            ours,
+            theirs
+        ))
     };
     match line.mark {
         _ if line.amount != amount => differs("the amount", line.amount, amount),
@@ -199,12 +205,12 @@ fn state(answer: Result<Outcome, Error>, done: MarkState) -> Result<MarkState, C
         Ok(Outcome::Refused(refused)) if refused.reason == Reason::LineConfirmed => MarkState::Before,
         Ok(Outcome::Refused(refused)) => {
             let (reason, hint) = (language::reason(refused.reason), language::hint(refused.reason));
-            MarkState::Refused(tr!("{reason}. {hint}"))
+            MarkState::Refused(tr!("{reason}. {hint}", reason, hint))
         }
-        Ok(Outcome::Reversed { by, .. }) => MarkState::Refused(tr!("it was reversed at {by}")),
+        Ok(Outcome::Reversed { by, .. }) => MarkState::Refused(tr!("it was reversed at {by}", by)),
         Ok(Outcome::Unknown(_)) => MarkState::Unknown,
         Err(Error::Malformed { field, problem }) => {
-            MarkState::Refused(format!("{field} {}", language::heard(&problem)))
+            MarkState::Refused(format!("{field} {}", FIELD.translate(&problem)))
         }
         Err(error) => return Err(unanswered(error)),
     })
@@ -212,8 +218,8 @@ fn state(answer: Result<Outcome, Error>, done: MarkState) -> Result<MarkState, C
 
 fn unanswered(error: Error) -> CliError {
     match error {
-        Error::Rejected { code, reason, message } => {
-            CliError::new(exit_of(reason.unwrap_or_default(), code), message).next("gongji cert show")
+        Error::Rejected { code, reason, .. } => {
+            CliError::new(exit_of(reason.unwrap_or_default(), code), told(&error)).next("gongji cert show")
         }
         error => error.into(),
     }
@@ -252,12 +258,12 @@ fn marks_table(marked: &MarkedLines, states: &[MarkState]) -> String {
     }
     let province = words::province(marked.province);
     let whose = format!("{} {province} ({})", marked.month, marked.province);
-    let mut text = format!("{}\n{}", tr!("{whose}, code {}", marked.code()), show::text(&table));
+    let mut text = format!("{}\n{}", tr!("{whose}, code {}", whose, marked.code()), show::text(&table));
     for mark in Mark::ALL {
         let lines: Vec<&MarkedLine> = marked.lines.iter().filter(|line| line.mark == mark).collect();
         if !lines.is_empty() {
             let sum = yuan::grouped(lines.iter().map(|line| amount(line)).sum());
-            text += &tr!("\n{}: {} lines, {sum} 元", mark.word(), lines.len());
+            text += &tr!("\n{}: {} lines, {sum} 元", mark.word(), lines.len(), sum);
         }
     }
     text

@@ -96,9 +96,9 @@ impl Ids {
             problem.exit = Exit::InputOutput.code();
             let file = file.display();
             problem.next(if is_there {
-                tr!("make {place} writable for this user; without it, all lines would be booked again")
+                tr!("make {place} writable for this user; without it, all lines would be booked again", place)
             } else {
-                tr!("copy {file} to a folder that can be written, and from now on send only the copy")
+                tr!("copy {file} to a folder that can be written, and from now on send only the copy", file)
             })
         };
         let opened = File::options().create(true).read(true).append(true).open(&path);
@@ -107,7 +107,7 @@ impl Ids {
             Ok(()) => {}
             Err(TryLockError::WouldBlock) => {
                 let what = tr!("{} is being sent by another gongji submit", file.display());
-                return Err(CliError::usage(what).next(tr!("wait for it: fuser -v {place}")));
+                return Err(CliError::usage(what).next(tr!("wait for it: fuser -v {place}", place)));
             }
             Err(TryLockError::Error(why)) => return Err(cannot("lock", &why)),
         }
@@ -127,10 +127,10 @@ impl Ids {
                     }
                 }
                 _ => {
-                    let why = tr!("line {number} is not understood; nothing was sent");
-                    return Err(CliError::usage(tr!("cannot read {place}"))
+                    let why = tr!("line {number} is not understood; nothing was sent", number);
+                    return Err(CliError::usage(tr!("cannot read {place}", place))
                         .because(why)
-                        .next(tr!("head {place}; a newer gongji may have written it")));
+                        .next(tr!("head {place}; a newer gongji may have written it", place)));
                 }
             }
         }
@@ -166,7 +166,11 @@ impl Ids {
         }
         let what = tr!("{} was sent before, with other lines", file.display());
         Err(CliError::usage(what)
-            .because(tr!("{here} lines that were done then are in it, and {gone} are not; nothing was sent"))
+            .because(tr!(
+                "{here} lines that were done then are in it, and {gone} are not; nothing was sent",
+                here,
+                gone
+            ))
             .next(tr!(
                 "if it is a new file, give it a new name; if not, put back the lines that are missing"
             )))

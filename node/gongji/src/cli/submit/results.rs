@@ -2,7 +2,8 @@
 
 use crate::cli_error::Exit;
 use crate::json;
-use crate::language::{heard, hint, reason};
+use crate::language::relayed::FIELD;
+use crate::language::{hint, reason};
 use client::v1::Reason;
 use client::{Error, Outcome, Refused, RequestId};
 use serde_json::{Map, Value, json};
@@ -73,7 +74,7 @@ impl OutcomeCounts {
                 self.refused += 1;
                 if self.refused <= EXPLAINED_MAX {
                     let (reason, hint) = (reason(refused.reason), hint(refused.reason));
-                    eprintln!("{}", tr!("line {number}: refused: {reason}. {hint}"));
+                    eprintln!("{}", tr!("line {number}: refused: {reason}. {hint}", number, reason, hint));
                 }
                 let text = refused.text();
                 let mut fields = json!({
@@ -124,8 +125,9 @@ impl OutcomeCounts {
             "outcome": "OUTCOME_MALFORMED", "reason": Reason::InvalidArgument.as_str_name(), "field": field,
             "problem": problem,
         });
-        let problem = if field.is_empty() { heard(problem) } else { tr!("{field}: {}", heard(problem)) };
-        eprintln!("{}", tr!("line {number}: {problem}"));
+        let problem = FIELD.translate(problem);
+        let problem = if field.is_empty() { problem } else { tr!("{field}: {}", field, problem) };
+        eprintln!("{}", tr!("line {number}: {problem}", number, problem));
         shown(number, request, fields)
     }
 
@@ -145,12 +147,18 @@ impl OutcomeCounts {
 impl std::fmt::Display for OutcomeCounts {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let OutcomeCounts { done, reversed, refused, malformed, unknown, not_sent, .. } = self;
-        f.write_str(&tr!("{done} done, {refused} refused, {malformed} malformed, {unknown} unknown"))?;
+        f.write_str(&tr!(
+            "{done} done, {refused} refused, {malformed} malformed, {unknown} unknown",
+            done,
+            refused,
+            malformed,
+            unknown
+        ))?;
         if *reversed > 0 {
-            f.write_str(&tr!(", {reversed} done earlier and reversed since"))?;
+            f.write_str(&tr!(", {reversed} done earlier and reversed since", reversed))?;
         }
         if *not_sent > 0 {
-            f.write_str(&tr!(", {not_sent} not sent"))?;
+            f.write_str(&tr!(", {not_sent} not sent", not_sent))?;
         }
         Ok(())
     }

@@ -186,7 +186,7 @@ fn only(folder: &Path, ending: &str) -> Result<PathBuf, CliError> {
         (Some(_), false) => Err(CliError::usage(tr!("{} holds several statements", folder.display()))
             .next(tr!("name the two files"))),
         (None, _) => {
-            Err(CliError::new(Exit::NotFound, tr!("{} holds no gongji-*{ending}", folder.display()))
+            Err(CliError::new(Exit::NotFound, tr!("{} holds no gongji-*{ending}", folder.display(), ending))
                 .next("gongji statement build MONTH --province NN --out DIR"))
         }
     }
@@ -198,7 +198,8 @@ fn common(ours: &Path, theirs: &Path) -> Result<Vec<PageKind>, CliError> {
     let both: Vec<PageKind> = first.into_iter().filter(|page| second.contains(page)).collect();
     if both.is_empty() {
         let (ours, theirs) = (ours.display(), theirs.display());
-        let problem = CliError::usage(tr!("{ours} and {theirs} are different pages of a statement"));
+        let problem =
+            CliError::usage(tr!("{ours} and {theirs} are different pages of a statement", ours, theirs));
         return Err(problem.next(tr!("compare details with details, or a summary with a summary")));
     }
     Ok(both)
@@ -221,7 +222,9 @@ fn open(path: &Path, page: PageKind) -> Result<Records<File>, CliError> {
         let (details, summary) =
             (PageKind::Details.columns().join(", "), PageKind::Summary.columns().join(", "));
         let next = tr!(
-            "give a csv with the columns of details ({details}) or of a summary ({summary}), or a workbook"
+            "give a csv with the columns of details ({details}) or of a summary ({summary}), or a workbook",
+            details,
+            summary
         );
         CliError::usage(tr!("{} is not a page of a statement", path.display())).because(why).next(next)
     })
@@ -287,7 +290,7 @@ fn begin(page: PageKind, ours: Copy, theirs: Copy) -> Result<Diff, CliError> {
     if let (Some(one), Some(other)) = (&ours.identity.month, &theirs.identity.month)
         && one != other
     {
-        return Err(CliError::usage(tr!("one statement is of {one}, the other of {other}")));
+        return Err(CliError::usage(tr!("one statement is of {one}, the other of {other}", one, other)));
     }
     let between = ours.identity.province.zip(theirs.identity.province).filter(|(one, other)| one != other);
     let (only_ours, only_theirs, different) = Default::default();

@@ -79,7 +79,7 @@ fn read(path: &Path) -> Result<(Copy, Pairs), CliError> {
             };
             if pairs.insert(name, pair).is_some() {
                 let line = records.line();
-                return Err(tr!("line {line}: {ours} and {theirs} appear twice"));
+                return Err(tr!("line {line}: {ours} and {theirs} appear twice", line, ours, theirs));
             }
         }
         Ok(())

@@ -23,7 +23,7 @@ impl Ids {
                 Exit::Unknown,
                 tr!("cannot tell what was booked when {} was sent before", file.display()),
             )
-            .because(tr!("the journal cannot be read from index {from} on: {why}"))
+            .because(tr!("the journal cannot be read from index {from} on: {why}", from, why))
             .because(tr!("lines that may have been done were not sent again"))
             .next(tr!("the same with --addr of a node that keeps the journal from there"))
         };
