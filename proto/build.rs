@@ -1,11 +1,11 @@
 //! Compiles the protos with protox, so that no protoc is needed.
 //!
 //! The results are the Rust types and services, the encoded descriptors, the error catalogue, a table of the
-//! lists in requests, and lists of names. The descriptors keep comments and custom options, which prost's
+//! lists in requests, and the Chinese names. The descriptors keep comments and custom options, which prost's
 //! own types would drop.
 
 use prost_build::{Service, ServiceGenerator};
-use prost_reflect::{DescriptorPool, DynamicMessage, Kind, MessageDescriptor, MethodDescriptor, Value};
+use prost_reflect::{DescriptorPool, DynamicMessage, Kind, MessageDescriptor, Value};
 use std::error::Error;
 use std::fmt::Write as _;
 use std::path::PathBuf;
@@ -26,7 +26,6 @@ fn main() -> Result<(), Box<dyn Error>> {
     let pool = DescriptorPool::decode(bytes.as_slice())?;
     fs::write(out.join("catalogue.rs"), catalogue(&pool)?)?;
     fs::write(out.join("lists.rs"), lists(&pool)?)?;
-    fs::write(out.join("names.rs"), lists_of_names(&pool)?)?;
     fs::write(out.join("chinese.rs"), chinese(&pool)?)?;
 
     let services = Services {
@@ -159,133 +158,6 @@ fn lists(pool: &DescriptorPool) -> Result<String, Box<dyn Error>> {
     Ok(code)
 }
 
-/// Writes macros that give the verbs, the events, the facts for the books and the queries to another one, so that
-/// code for all of them need not list them again.
-fn lists_of_names(pool: &DescriptorPool) -> Result<String, Box<dyn Error>> {
-    let variants = |message: &str, oneof: &str| -> Result<Vec<MessageDescriptor>, String> {
-        let message = pool.get_message_by_name(&format!("gongji.v1.{message}")).ok_or("no such message")?;
-        let oneof = message.oneofs().find(|found| found.name() == oneof).ok_or("no such oneof")?;
-        Ok(oneof.fields().filter_map(|field| field.kind().as_message().cloned()).collect())
-    };
-    // The ledger has the shorter names for moments: `expires` for `expires_at`.
-    let own = |field: &str| format!("{field}: {}", field.strip_suffix("_at").unwrap_or(field));
-    let verbs = variants("Transaction", "call")?;
-    let names: Vec<&str> = verbs.iter().map(MessageDescriptor::name).collect();
-    let fields: Vec<String> = verbs.iter().map(|verb| with_fields(verb, str::to_owned)).collect();
-    let events: Vec<String> =
-        variants("Event", "kind")?.iter().map(|event| with_fields(event, own)).collect();
-    let option = pool.get_extension_by_name("gongji.v1.books").ok_or("no option books")?;
-    let settle = verbs.iter().find(|verb| verb.name() == "Settle").ok_or("no message Settle")?;
-    let facts = settle.fields().filter(|field| field.options().has_extension(&option));
-    let facts: Vec<String> = facts.map(|field| field.name().to_owned()).collect();
-    let books: Vec<String> = pool
-        .all_messages()
-        .filter(|message| ["reference", "bill"].iter().all(|name| message.get_field_by_name(name).is_some()))
-        .map(|message| {
-            let has = |name: &&String| message.get_field_by_name(name).is_some();
-            format!(
-                "{} {{ {} }}",
-                message.name(),
-                facts.iter().filter(has).cloned().collect::<Vec<_>>().join(" ")
-            )
-        })
-        .collect();
-    let [queries, records, lists] = queries(pool)?;
-    let macros = [
-        ("each_verb", "the names of all verbs: `Genesis RegisterProvince …`", names.join(" ")),
-        ("verb_fields", "all verbs with their fields: `SetRetired { person retired } …`", fields.join(" ")),
-        (
-            "event_fields",
-            "all events with their fields, and the names of these in the ledger: `OfferMade { returns_at: returns … } …`",
-            events.join(" "),
-        ),
-        ("books", "all messages with facts for the books of an institution", books.join(" ")),
-        (
-            "queries",
-            "all queries, and then those that return streams: `{ get_offer(GetOfferRequest) -> … } { … }`",
-            queries,
-        ),
-        (
-            "records",
-            "the queries that find a record by its id, with their names in `gongji query` and in the SDK, and their texts: \
-             `Refund refund_record … get_refund(GetRefundRequest { refund … }) -> …`",
-            records,
-        ),
-        (
-            "lists",
-            "the queries for lists that come in pages: \
-             `relations … list_relations(ListRelationsRequest { person } { side: Side }) -> …`",
-            lists,
-        ),
-    ];
-    let macros = macros.map(|(name, what, list)| {
-        format!(
-            "/// Gives another macro {what}.\n#[macro_export]\nmacro_rules! {name} {{ ($to:ident) => {{ $to! {{ {list} }} }}; }}\n"
-        )
-    });
-    Ok(macros.concat())
-}
-
-/// The lists of queries for the macros `queries`, `records` and `lists`.
-fn queries(pool: &DescriptorPool) -> Result<[String; 3], Box<dyn Error>> {
-    let option = |name: &str| pool.get_extension_by_name(name).ok_or(format!("no option {name}"));
-    let (argument, help) = (option("gongji.v1.argument")?, option("gongji.v1.help")?);
-    let service = pool.get_service_by_name("gongji.v1.Query").ok_or("no service Query")?;
-    let [mut queries, mut streams, mut records, mut lists] = [const { String::new() }; 4];
-    for method in service.methods() {
-        let (input, output, options) = (method.input(), method.output(), method.options());
-        let (call, question, answer) = (snake_case(method.name()), input.name(), output.name());
-        let same_kind = if method.is_server_streaming() { &mut streams } else { &mut queries };
-        write!(same_kind, "{call}({question}) -> {answer} ")?;
-        // The id that is asked for comes first in a request, and the header first in an answer.
-        let id = input.fields().find(|field| field.kind() == Kind::String);
-        let part = output.fields().find(|field| field.name() != "header");
-        let (id, part, record) = match (id, part.map(|part| (part.kind(), part))) {
-            (Some(id), Some((Kind::Message(record), part))) => (id, part, record),
-            _ if options.has_extension(&argument) => {
-                return Err(format!("{call} finds no record by a text").into());
-            }
-            _ => continue,
-        };
-        let (id, part, record, text) = (id.name(), part.name(), record.name(), comment(&method));
-        if options.has_extension(&argument) {
-            let (argument, help) = (options.get_extension(&argument), options.get_extension(&help));
-            let help = help.as_str().filter(|help| !help.is_empty()).unwrap_or(text.trim_end_matches('.'));
-            let (command, name) = (method.name().trim_start_matches("Get"), snake_case(record));
-            let argument = argument.as_str().ok_or("not a text")?;
-            write!(records, "{command} {name} {help:?} {call}({question} {{ {id} {argument:?} }}) ")?;
-            write!(records, "-> {answer} {{ {part}: {record} }} ")?;
-        }
-        if input.get_field_by_name("page_token").is_some() {
-            let words = input
-                .fields()
-                .filter_map(|field| Some(format!("{}: {}", field.name(), field.kind().as_enum()?.name())));
-            let (name, words) = (call.trim_start_matches("list_"), words.collect::<String>());
-            write!(
-                lists,
-                "{name} {text:?} {call}({question} {{ {id} }} {{ {words} }}) -> {part}: {record} "
-            )?;
-        }
-    }
-    Ok([format!("{{ {queries} }} {{ {streams} }}"), records, lists])
-}
-
-/// The comment of a method, on one line.
-fn comment(method: &MethodDescriptor) -> String {
-    let file = method.parent_service().parent_file();
-    let info = file.file_descriptor_proto().source_code_info.as_ref();
-    let place = info.and_then(|info| info.location.iter().find(|location| location.path == method.path()));
-    let text = place.and_then(|place| place.leading_comments.as_deref()).unwrap_or_default();
-    text.split_whitespace().collect::<Vec<_>>().join(" ")
-}
-
-/// `GetOffer` becomes `get_offer`.
-fn snake_case(name: &str) -> String {
-    let before = |letter: char| letter.is_uppercase().then_some('_');
-    let letters = name.chars().flat_map(|letter| before(letter).into_iter().chain(letter.to_lowercase()));
-    letters.skip(1).collect()
-}
-
 /// Writes the Chinese names of fields and values as the elements of a Rust array. Each name has one.
 fn chinese(pool: &DescriptorPool) -> Result<String, Box<dyn Error>> {
     let extension = |name: &str| pool.get_extension_by_name(name).ok_or(format!("no option {name}"));
@@ -309,19 +181,6 @@ fn chinese(pool: &DescriptorPool) -> Result<String, Box<dyn Error>> {
     }
     code.push(']');
     Ok(code)
-}
-
-/// A message with its fields, as Rust has them: a oneof is one field.
-fn with_fields(message: &MessageDescriptor, write: impl Fn(&str) -> String) -> String {
-    let mut names: Vec<String> = Vec::new();
-    for field in message.fields() {
-        let oneof = field.containing_oneof().filter(|oneof| !oneof.is_synthetic());
-        let name = write(oneof.as_ref().map_or(field.name(), |oneof| oneof.name()));
-        if !names.contains(&name) {
-            names.push(name);
-        }
-    }
-    format!("{} {{ {} }}", message.name(), names.join(" "))
 }
 
 /// Returns a field of an option by its name.

@@ -1,5 +1,5 @@
-//! Prints the decisions of the ledger from an index on, even if nodes fail: `cargo run -p client
-//! --example watch -- 127.0.0.1:7711,127.0.0.1:7721 1`
+//! Prints the decisions of the ledger from an index on, even if nodes fail: `target/debug/examples/watch
+//! 127.0.0.1:7711,127.0.0.1:7721 1`
 //!
 //! The certificates are read from `~/.config/gongji`, or from the folder in `GONGJI_CERTS`.
 

@@ -1,5 +1,7 @@
 //! A transaction that is being built: its verb, its request id and its deadline.
 
+mod verbs;
+
 use crate::connect::Client;
 use crate::error::Error;
 use crate::outcome::Outcome;
@@ -114,15 +116,3 @@ impl<V: Verb> From<&Call<V>> for Prepared {
         call.prepare()
     }
 }
-
-macro_rules! verbs {
-    ($($name:ident)*) => {$(
-        impl Verb for pb::$name {
-            fn into_call(self) -> PbCall {
-                PbCall::$name(self)
-            }
-        }
-    )*};
-}
-
-proto::each_verb!(verbs);

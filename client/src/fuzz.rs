@@ -33,7 +33,7 @@ fn fuzz_results() {
         pb::Result { first: Some(Box::new(result(outcome))), ..result(outcome) }.encode_to_vec()
     });
     let request: RequestId = REQUEST.parse().expect("an id");
-    let format = format("result", "-p client --lib fuzz_results", samples.to_vec());
+    let format = format("result", "--lib fuzz_results", samples.to_vec());
     fuzz::run(&format, |bytes| match pb::Result::decode(bytes) {
         Ok(result) => match outcome::read(request, result.clone()) {
             Some(ItemResult::Final(ended)) => {
@@ -60,7 +60,7 @@ fn fuzz_watched() {
         more: false,
     };
     let samples = vec![entry.encode_to_vec(), pb::Entry::default().encode_to_vec()];
-    let format = format("watched", "-p client --lib fuzz_watched", samples);
+    let format = format("watched", "--lib fuzz_watched", samples);
     fuzz::run(&format, |bytes| match pb::Entry::decode(bytes) {
         Ok(entry) => match Entry::from_proto(entry.clone()) {
             Some(_) => Read::Alike(entry.encode_to_vec()),
@@ -74,7 +74,7 @@ fn fuzz_watched() {
 #[test]
 fn fuzz_words() {
     let samples = vec![format!("r{REQUEST}").into_bytes(), b"y98.60".to_vec(), b"y0.00".to_vec()];
-    let format = format("client-words", "-p client --lib fuzz_words", samples);
+    let format = format("client-words", "--lib fuzz_words", samples);
     fuzz::run(&format, |bytes| {
         let written = match std::str::from_utf8(bytes).ok().and_then(|text| text.split_at_checked(1)) {
             Some(("r", id)) => {

@@ -100,37 +100,73 @@ pub struct Receipt {
     pub events: Vec<pb::Event>,
 }
 
-/// Writes methods that return a part of the first event of a kind.
-macro_rules! parts {
-    ($($(#[$doc:meta])* $name:ident() -> $part:ty: $kind:ident($event:ident) => $found:expr;)*) => {
-        $($(#[$doc])*
-        pub fn $name(&self) -> Option<&$part> {
-            self.events.iter().find_map(|event| match &event.kind {
-                Some(Kind::$kind($event)) => Some($found),
-                _ => None,
-            })
-        })*
-    };
-}
-
 impl Receipt {
-    parts! {
-        /// The id of the proposed relation.
-        relation() -> str: RelationProposed(event) => event.relation.as_str();
-        /// The id of the offer.
-        offer() -> str: OfferMade(event) => event.offer.as_str();
-        /// The id of the transfer case.
-        case() -> str: TransferApplied(event) => event.case.as_str();
-        /// The spending hold: its id and the shares of all payers.
-        authorised() -> pb::SpendAuthorised: SpendAuthorised(event) => event;
-        /// The reversal: the part of the original that it undid.
-        reversed() -> pb::Reversed: Reversed(event) => event;
-        /// The reversal of a payment by its reference.
-        payment_reversed() -> pb::PaymentReversed: PaymentReversed(event) => event;
-        /// The settlement: its id and the shares of all payers.
-        settled() -> pb::Settled: Settled(event) => event;
-        /// The refund: the amounts that went back to each payer.
-        refunded() -> pb::Refunded: Refunded(event) => event;
+    /// The id of the proposed relation.
+    pub fn relation(&self) -> Option<&str> {
+        self.kinds().find_map(|kind| match kind {
+            Kind::RelationProposed(event) => Some(event.relation.as_str()),
+            _ => None,
+        })
+    }
+
+    /// The id of the offer.
+    pub fn offer(&self) -> Option<&str> {
+        self.kinds().find_map(|kind| match kind {
+            Kind::OfferMade(event) => Some(event.offer.as_str()),
+            _ => None,
+        })
+    }
+
+    /// The id of the transfer case.
+    pub fn case(&self) -> Option<&str> {
+        self.kinds().find_map(|kind| match kind {
+            Kind::TransferApplied(event) => Some(event.case.as_str()),
+            _ => None,
+        })
+    }
+
+    /// The spending hold: its id and the shares of all payers.
+    pub fn authorised(&self) -> Option<&pb::SpendAuthorised> {
+        self.kinds().find_map(|kind| match kind {
+            Kind::SpendAuthorised(event) => Some(event),
+            _ => None,
+        })
+    }
+
+    /// The reversal: the part of the original that it undid.
+    pub fn reversed(&self) -> Option<&pb::Reversed> {
+        self.kinds().find_map(|kind| match kind {
+            Kind::Reversed(event) => Some(event),
+            _ => None,
+        })
+    }
+
+    /// The reversal of a payment by its reference.
+    pub fn payment_reversed(&self) -> Option<&pb::PaymentReversed> {
+        self.kinds().find_map(|kind| match kind {
+            Kind::PaymentReversed(event) => Some(event),
+            _ => None,
+        })
+    }
+
+    /// The settlement: its id and the shares of all payers.
+    pub fn settled(&self) -> Option<&pb::Settled> {
+        self.kinds().find_map(|kind| match kind {
+            Kind::Settled(event) => Some(event),
+            _ => None,
+        })
+    }
+
+    /// The refund: the amounts that went back to each payer.
+    pub fn refunded(&self) -> Option<&pb::Refunded> {
+        self.kinds().find_map(|kind| match kind {
+            Kind::Refunded(event) => Some(event),
+            _ => None,
+        })
+    }
+
+    fn kinds(&self) -> impl Iterator<Item = &Kind> {
+        self.events.iter().filter_map(|event| event.kind.as_ref())
     }
 }
 

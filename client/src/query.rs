@@ -1,10 +1,11 @@
 //! Queries with three levels of consistency.
 //!
-//! The API describes the queries for one record, and for lists that come in pages. Their methods follow from it.
-//! The others are written here.
+//! The API describes the queries for one record, and for lists that come in pages. Their methods are generated
+//! from it: see `records` and `pages/lists`. The others are written here.
 
 mod pages;
 mod reconcile;
+mod records;
 
 pub use pages::{PagedQuestion, Pages};
 pub use reconcile::{Payee, Reconciliation};
@@ -73,30 +74,12 @@ macro_rules! ask {
         Read::of(answer.header, answer.$part)
     }};
 }
+use ask;
 
 /// Creates the generated client for queries to one node.
 fn querying(channel: Channel) -> QueryClient<Channel> {
     QueryClient::new(channel).max_decoding_message_size(ANSWER_BYTES_MAX)
 }
-
-/// Writes the method for each record that is found by its id.
-macro_rules! records {
-    ($(
-        $command:ident $name:ident $text:literal
-        $method:ident($question:ident { $id:ident $argument:literal })
-            -> $answer:ident { $part:ident: $record:ident }
-    )*) => {
-        impl Client {$(
-            #[doc = concat!($text, ".\n\n* `", stringify!($id), "`: ", $argument)]
-            pub async fn $name(&self, $id: impl Into<String>) -> Result<Read<pb::$record>, Error> {
-                let question = pb::$question { $id: $id.into(), consistency: self.consistency.into() };
-                ask!(self.$method(question) -> $part).found(stringify!($part))
-            }
-        )*}
-    };
-}
-
-proto::records!(records);
 
 impl Client {
     /// An institution's payments with a reference, the newest first. At most 16 are found.

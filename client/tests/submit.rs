@@ -1,14 +1,12 @@
 //! Tests for single transactions, which are sent with the same id and the same bytes until their
 //! outcome is known.
 
-mod support;
-
+use crate::support::{Act, Book, FATHER, Fake, nobody, payment, quick, sized, still, until};
 use client::{Caller, Client, Error, Outcome, Prepared, Reason, RequestId, TRANSACTION_BYTES_MAX};
 use proto::status;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
-use support::{Act, Book, FATHER, Fake, nobody, payment, quick, sized, still, until};
 use tokio::io::AsyncWriteExt;
 use tokio::net::TcpListener;
 use tokio::time::Instant;

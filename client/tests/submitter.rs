@@ -1,7 +1,6 @@
 //! Tests for many callers on one stream.
 
-mod support;
-
+use crate::support::{Act, Book, FATHER, Fake, HOSPITAL, nobody, payment, quick, sized, still, until};
 use client::{Client, Error, Outcome, Prepared, Reason, Submitter, TRANSACTION_BYTES_MAX};
 use futures::future::join_all;
 use proto::status;
@@ -9,7 +8,6 @@ use std::collections::HashSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
-use support::{Act, Book, FATHER, Fake, HOSPITAL, nobody, payment, quick, sized, still, until};
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};

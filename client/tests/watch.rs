@@ -1,7 +1,6 @@
 //! Tests for watches and queries.
 
-mod support;
-
+use crate::support::{Act, Book, Fake, WatchScript, entry};
 use client::{Caller, Client, Consistency, Error, Outcome, Payee, Reason, Side};
 use futures::StreamExt;
 use proto::status;
@@ -9,7 +8,6 @@ use proto::v1::consistency::Level;
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
-use support::{Act, Book, Fake, WatchScript, entry};
 use tokio::time::timeout;
 use tonic::Status;
 

@@ -23,7 +23,7 @@ fn fuzz_hospital_messages() {
     let mut files: Vec<_> = files.filter(|path| path.extension().is_some_and(|end| end == "json")).collect();
     files.sort();
     let samples = files.iter().map(|path| fs::read(path).expect("a message")).collect();
-    let test = "-p gateway --lib fuzz_hospital_messages";
+    let test = "--lib fuzz_hospital_messages";
     let format = Format { name: "gateway-message", test, samples, words: WORDS, seal: None, inputs: INPUTS };
     fuzz::run(&format, |bytes| {
         let Some(text) = Charset::read(bytes) else { return Read::Refused("no text".into()) };

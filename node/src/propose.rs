@@ -13,19 +13,17 @@
 //! So a lone caller is served at once, and many callers share an entry, its sync and its messages. One
 //! refused transaction never affects the others.
 
-use crate::batch::{Answers, Batch};
-use crate::clock;
-use crate::durations::CommitTimes;
-use crate::fatal::FatalSignal;
-use crate::platform;
+use crate::health::durations::CommitTimes;
 use crate::raft::transport::{ConnectionPool, TrafficClass};
 use crate::raft::{Consensus, Member, NodeId};
-use crate::seal::SealedTransactions;
 use bytes::Bytes;
 use ledger::rules::SetPriority;
-use ledger::{Answer, Call, Caller, Stamp, Transaction, codec};
+use ledger::{Answer, Call, Transaction, codec};
+use platform::fatal::FatalSignal;
 use proto::status;
 use proto::v1::Reason;
+use state::batch::SealedTransactions;
+use state::batch::{Answers, Batch};
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
@@ -163,11 +161,6 @@ impl Proposer {
         })?;
         decision.await.unwrap_or(Err(ProposeError::Unknown))
     }
-}
-
-/// A transaction of the cluster itself, which nobody signs.
-pub(crate) fn unsigned(at: Stamp, caller: Caller, call: Call) -> Transaction {
-    Transaction { request: clock::request_id(at), caller, not_after: None, signature: Vec::new(), call }
 }
 
 /// The size of a transaction in a log entry. It is a rough lower bound.
@@ -431,6 +424,8 @@ impl Forwarder {
 mod tests {
     use super::*;
     use ledger::rules::Tick;
+    use ledger::{Caller, Stamp};
+    use platform::clock;
 
     /// The groups that a queue gives. Submissions and groups are written as their kind and their transactions. The
     /// callers with these numbers of transactions have given up.
@@ -439,7 +434,7 @@ mod tests {
         let (queue, submissions) = mpsc::channel(QUEUE_MAX);
         let room = Arc::new(Semaphore::new(QUEUE_KIB_MAX));
         for (forwarded, count) in waiting.iter().copied() {
-            let content = vec![unsigned(Stamp(1), Caller::Node, Call::Tick(Tick)); count].into();
+            let content = vec![clock::unsigned(Stamp(1), Caller::Node, Call::Tick(Tick)); count].into();
             let _room = room.clone().try_acquire_owned().expect("room");
             let (reply, caller) = oneshot::channel();
             callers.extend((!gone.contains(&count)).then_some(caller));

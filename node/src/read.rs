@@ -3,9 +3,9 @@
 //! A node may be behind the leader. So before a linearizable read, it asks the leader for the
 //! newest committed index, and waits until it has applied that entry.
 
-use crate::fatal::FatalSignal;
 use crate::raft::Consensus;
 use crate::raft::transport::{ConnectionPool, TrafficClass};
+use platform::fatal::FatalSignal;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{mpsc, oneshot, watch};

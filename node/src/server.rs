@@ -3,37 +3,37 @@
 //! A node starts in this order: it reads its data directory, starts consensus, and listens for
 //! other nodes, for clients and for browsers. It stops in the opposite order.
 
-use crate::activity::Activity;
-use crate::admin_log::AdminLog;
-use crate::certificate::Certificate;
-use crate::clock::Clock;
-use crate::console::{self, ConsoleSettings, Sessions};
-use crate::data_dir::{DataDir, Expected};
-use crate::divergence;
-use crate::durations::CallTimes;
-use crate::fatal::FatalSignal;
-use crate::fault::Fault;
-use crate::heads;
-use crate::last_backup::LastBackup;
-use crate::listener::{self, Budget, ConnectionLimits, Rate, TlsIdentity};
+use crate::console::{self, ConsoleSettings};
+use crate::health::activity::Activity;
+use crate::health::admin_log::AdminLog;
+use crate::health::durations::CallTimes;
+use crate::health::last_backup::LastBackup;
+use crate::listener::{self, Budget, ConnectionLimits, Rate, Sessions, TlsIdentity};
 use crate::notary::Notary;
-use crate::platform::{self, Task};
-use crate::promise_check;
+use crate::offline::data_dir::{DataDir, Expected};
 use crate::propose::Proposer;
 use crate::raft::consensus::RaftSettings;
 use crate::raft::log::{LogSettings, LogStore};
 use crate::raft::transport::{ConnectionPool, Transport};
-use crate::raft::{Consensus, Member, NodeId};
+use crate::raft::{Arrival, Consensus, Member, NodeId};
 use crate::read::Reads;
-use crate::seal::SealCheck;
-use crate::service::{Arrival, cluster::ClusterService, ledger::LedgerService, peer::PeerService, serve};
+use crate::service::{cluster::ClusterService, ledger::LedgerService, peer::PeerService, serve};
 use crate::shared::{Addresses, Shared, until_stop};
-use crate::state::{State, StateSettings};
-use crate::tick;
+use crate::tasks::divergence;
+use crate::tasks::heads;
+use crate::tasks::promise_check;
+use crate::tasks::tick;
+use crate::trust::certificate::Certificate;
+use crate::trust::seal::SealCheck;
 use client::trust::{Audience, Keyring};
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
+use platform::Task;
+use platform::clock::Clock;
+use platform::fatal::FatalSignal;
+use platform::fault::Fault;
 use proto::v1::peer_server::PeerServer;
+use state::{State, StateSettings};
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::atomic::AtomicU64;
@@ -91,6 +91,8 @@ pub struct Settings {
     pub clock: Clock,
     /// The interval at which a leader checks if something has expired.
     pub tick_interval: Duration,
+    /// The commit from which the program was built, for the node's status.
+    pub commit: &'static str,
 }
 
 /// The usual interval at which a leader checks if something has expired.
@@ -221,7 +223,7 @@ impl Node {
             applied,
             clock: settings.clock,
             tick_interval: settings.tick_interval,
-            started: crate::clock::now(),
+            started: platform::clock::now(),
             leader_heard_at: AtomicU64::new(0),
             undecided: Budget::new(UNDECIDED_MAX),
             institution_rate: Rate::new(INSTITUTION_RATE),
@@ -231,6 +233,7 @@ impl Node {
             replayed: OnceLock::new(),
             last_backup: LastBackup::open(&settings.data_dir),
             arrival: Arrival::default(),
+            commit: settings.commit,
             notary,
             seals,
             audit_findings: AtomicU64::new(0),

@@ -1,23 +1,23 @@
 //! The parts of a running node that its services and background tasks share.
 
-use crate::activity::Activity;
-use crate::admin_log::AdminLog;
-use crate::clock::Clock;
-use crate::console::Sessions;
-use crate::data_dir::DataDir;
-use crate::durations::CallTimes;
-use crate::fatal::FatalSignal;
-use crate::last_backup::LastBackup;
+use crate::health::activity::Activity;
+use crate::health::admin_log::AdminLog;
+use crate::health::durations::CallTimes;
+use crate::health::last_backup::LastBackup;
+use crate::listener::Sessions;
 use crate::listener::{Budget, Rate};
 use crate::notary::Notary;
+use crate::offline::data_dir::DataDir;
 use crate::propose::Proposer;
+use crate::raft::Arrival;
 use crate::raft::transport::ConnectionPool;
 use crate::raft::{Consensus, NodeId};
 use crate::read::Reads;
-use crate::seal::SealCheck;
-use crate::service::Arrival;
-use crate::state::{Decisions, State};
+use crate::trust::seal::SealCheck;
 use parking_lot::Mutex;
+use platform::clock::Clock;
+use platform::fatal::FatalSignal;
+use state::{Decisions, State};
 use std::net::SocketAddr;
 use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, OnceLock};
@@ -38,6 +38,8 @@ pub(crate) struct Shared {
     pub applied: watch::Receiver<u64>,
     pub clock: Clock,
     pub tick_interval: Duration,
+    /// The commit from which the program was built.
+    pub commit: &'static str,
     pub started: ledger::Stamp,
     /// The time of the last message from a leader, by this node's clock, in milliseconds.
     pub leader_heard_at: AtomicU64,

@@ -24,8 +24,6 @@ pub mod v1 {
     tonic::include_proto!("gongji.v1");
 }
 
-include!(concat!(env!("OUT_DIR"), "/names.rs"));
-
 /// The Chinese names of fields and of values of enumerations. Reasons have theirs in the [`catalogue`].
 pub const CHINESE: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/chinese.rs"));
 

@@ -15,7 +15,7 @@ fn fuzz_statuses() {
     let samples = sent.iter().map(|status| status.details().to_vec()).collect();
     let words: &[&[u8]] =
         &[b"type.googleapis.com/google.rpc.ErrorInfo", b"gongji.v1", b"NO_LEADER", &[0xff; 10]];
-    let test = "-p proto --test fuzz fuzz_statuses";
+    let test = "--test proto fuzz_statuses";
     let format = Format { name: "status", test, samples, words, seal: None, inputs: INPUTS };
     fuzz::run(&format, |bytes| {
         let told = Status::with_details(Code::Unavailable, "", bytes.to_vec().into());

@@ -1,44 +1,76 @@
-//! The frame of every test: a printed seed, a machine-wide lock, a time limit, and waiting for
-//! conditions.
+//! The frame of every test: a printed seed, a turn on the machine, a time limit, and waiting for conditions.
 
 use crate::sim::command::AS_BUILT;
 use futures::FutureExt;
+use futures::future::LocalBoxFuture;
 use rand::SeedableRng;
 use rand::rngs::StdRng;
 use std::fmt::Display;
 use std::fs::File;
 use std::future::Future;
+use std::io::Write;
 use std::panic::{AssertUnwindSafe, resume_unwind};
-use std::path::PathBuf;
 use std::pin::pin;
+use std::process::Command;
 use std::time::{Duration, Instant, SystemTime};
 use testbed::checker::Violations;
 
 /// The time limit of a test. A test that takes longer hangs.
 const TEST_MAX: Duration = Duration::from_secs(1_200);
 
-/// Runs a test while no other test runs on this machine. Prints its seed and the command that
-/// replays it.
-pub fn run<F, Fut>(file: &str, name: &str, test: F)
-where
-    F: FnOnce(u64) -> Fut,
-    Fut: Future<Output = ()>,
-{
-    let _turn = machine_lock();
-    let seed = seed();
-    let set = other_settings();
-    eprintln!(
-        "seed {seed}; replay: GONGJI_TEST_SEED={seed} {set}cargo test{AS_BUILT} -p tests --test {file} {name} -- --nocapture"
-    );
+/// Runs a test beside others. Prints its seed and the command that replays it.
+pub fn run<Fut: Future<Output = ()>>(test: impl FnOnce(u64) -> Fut) {
+    let _turn = turn();
+    run_now(Box::new(|seed| Box::pin(test(seed))));
+}
+
+/// Runs a test that judges timing, while no other test runs on this machine.
+pub fn run_alone<Fut: Future<Output = ()>>(test: impl FnOnce(u64) -> Fut) {
+    let _turn = turn_alone();
+    run_now(Box::new(|seed| Box::pin(test(seed))));
+}
+
+fn run_now<'a>(test: Box<dyn FnOnce(u64) -> LocalBoxFuture<'a, ()> + 'a>) {
+    let (seed, name) = (seed(), test_name());
+    eprintln!("seed {seed}; {}", replay(seed));
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build();
     let runtime = runtime.expect("a runtime needs two threads");
     let started = Instant::now();
-    let test = within(TEST_MAX, format!("{file} {name} (seed {seed})"), test(seed));
+    let test = within(TEST_MAX, format!("{name} (seed {seed})"), test(seed));
     let ended = runtime.block_on(AssertUnwindSafe(test).catch_unwind());
     // A task that hangs is not waited for.
     runtime.shutdown_timeout(Duration::from_secs(1));
     ended.unwrap_or_else(|panic| resume_unwind(panic));
     eprintln!("{name} took {:.1} s", started.elapsed().as_secs_f64());
+}
+
+/// The name of the running test, which its thread has.
+fn test_name() -> String {
+    std::thread::current().name().unwrap_or_default().to_owned()
+}
+
+/// The command that runs this test again with a seed, and with the same settings.
+pub fn replay(seed: u64) -> String {
+    let (settings, name) = (other_settings(), test_name());
+    format!(
+        "replay: GONGJI_TEST_SEED={seed} {settings}cargo test{AS_BUILT} --workspace --test system {name} -- --nocapture"
+    )
+}
+
+/// True if a program is installed. Otherwise, the test is reported as [`skipped`].
+pub fn has(program: &str) -> bool {
+    let is_there = Command::new(program).arg("--version").output().is_ok();
+    if !is_there {
+        skipped(&format!("it needs {program}"));
+    }
+    is_there
+}
+
+/// Says that this test cannot run here. That is a failure if `GONGJI_TEST_SKIP_NONE` is set, as in CI.
+pub fn skipped(why: &str) {
+    assert!(std::env::var_os("GONGJI_TEST_SKIP_NONE").is_none(), "this test may not be skipped, but {why}");
+    // The test runner would hide what `eprintln!` writes.
+    writeln!(std::io::stderr(), "SKIPPED {}: {why}", test_name()).expect("stderr takes a line");
 }
 
 /// Runs `work` with a time limit. On a timeout it panics before `work` is dropped, so that
@@ -61,7 +93,8 @@ pub fn number_from_env(name: &str, usual: u64) -> u64 {
 fn other_settings() -> String {
     let set = std::env::vars_os().filter_map(|(name, value)| {
         let (name, value) = (name.into_string().ok()?, value.into_string().ok()?);
-        let ours = name.starts_with("GONGJI_TEST_") && name != "GONGJI_TEST_SEED";
+        let ours = name.starts_with("GONGJI_TEST_")
+            && !["GONGJI_TEST_SEED", "GONGJI_TEST_SKIP_NONE"].contains(&&*name);
         ours.then(|| format!("{name}={value} "))
     });
     set.collect()
@@ -78,13 +111,26 @@ pub fn rng(seed: u64, part: u64) -> StdRng {
     StdRng::seed_from_u64(seed.wrapping_mul(0x9E37_79B9_7F4A_7C15).wrapping_add(part))
 }
 
-/// Waits until no other test on this machine runs processes, and keeps them waiting in turn.
-pub fn machine_lock() -> File {
-    let path: PathBuf = std::env::temp_dir().join("gongji-tests.lock");
-    let file = File::options().create(true).append(true).open(&path);
-    let file = file.unwrap_or_else(|problem| panic!("open {}: {problem}", path.display()));
-    file.lock().unwrap_or_else(|problem| panic!("lock {}: {problem}", path.display()));
-    file
+/// Waits until no test on this machine runs alone. The turn ends when the file is dropped.
+pub fn turn() -> File {
+    take_turn(File::lock_shared)
+}
+
+/// Waits until no other test on this machine runs, and keeps them waiting in turn.
+pub fn turn_alone() -> File {
+    take_turn(File::lock)
+}
+
+fn take_turn(lock: fn(&File) -> std::io::Result<()>) -> File {
+    let locked = |name: &str, lock: fn(&File) -> std::io::Result<()>| {
+        let path = std::env::temp_dir().join(name);
+        let file = File::options().create(true).append(true).open(&path);
+        let file = file.and_then(|file| lock(&file).map(|()| file));
+        file.unwrap_or_else(|problem| panic!("lock {}: {problem}", path.display()))
+    };
+    // Whoever waits holds the queue. So later tests cannot keep out one that wants to be alone.
+    let _queue = locked("gongji-tests.queue", File::lock);
+    locked("gongji-tests.lock", lock)
 }
 
 /// Calls `look` until it returns something. Panics with `what` when the limit has passed.

@@ -26,8 +26,7 @@ fn build() -> PathBuf {
     let folder = here.parent().and_then(Path::parent).expect("a test lies in TARGET/PROFILE/deps");
     let target = folder.parent().expect("a profile lies in a target folder");
     let workspace = Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the tests lie in the workspace");
-    let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
-    let mut build = Command::new(cargo);
+    let mut build = published::cargo();
     if !folder.ends_with("debug") {
         let profile = folder.file_name().expect("it is named after the profile");
         build.args(["build", "--package", "gongji", "--profile"]).arg(profile);

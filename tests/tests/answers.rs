@@ -61,7 +61,7 @@ async fn unknown(address: &str, deadlines: &[&str]) -> usize {
 
 #[test]
 fn an_expired_deadline_is_never_reported_as_cancelled() {
-    run("answers", "an_expired_deadline_is_never_reported_as_cancelled", async |_| {
+    run(async |_| {
         let mut cluster = Cluster::start(Options::default()).await;
         let leader = cluster.leader().await;
         let address = cluster.nodes[leader].clients.clone();
@@ -85,7 +85,7 @@ fn an_expired_deadline_is_never_reported_as_cancelled() {
 
 #[test]
 fn a_watch_from_a_future_index_is_refused() {
-    run("answers", "a_watch_from_a_future_index_is_refused", async |_| {
+    run(async |_| {
         let cluster = Cluster::start(Options::default()).await;
         let leader = cluster.leader().await;
         let newest = cluster.converged().await.iter().map(|node| node.applied_index).max().expect("nodes");

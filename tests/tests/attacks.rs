@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 use tests::attack::{ConnectionFlood, HostileCalls, MESSAGE, endless_snapshot, unread};
 use tests::cluster::{Cluster, Options};
 use tests::corruption;
-use tests::harness::run;
+use tests::harness::run_alone;
 use tests::program;
 use tests::scenario::Scenario;
 use tonic::Code;
@@ -133,7 +133,7 @@ async fn target(seed: u64) -> Target {
 
 #[test]
 fn one_hostile_client_slows_down_nobody_else() {
-    run("attacks", "one_hostile_client_slows_down_nobody_else", async |seed| {
+    run_alone(async |seed| {
         let target = target(seed).await;
         let node = &target.scenario.cluster.nodes[target.place];
         let (clients, peers) = (node.clients.clone(), node.peers.clone());

@@ -37,7 +37,7 @@ impl Machines {
         let ids = [11, 32, 41, 44]
             .into_iter()
             .flat_map(|province| (1..=9).map(move |next| province * 1_000_000 + next));
-        node::issue::for_this_machine(&folder.path().join("certs"), &ids.collect::<Vec<u64>>(), &[])
+        node::trust::issue::for_this_machine(&folder.path().join("certs"), &ids.collect::<Vec<u64>>(), &[])
             .expect("certificates");
         // Outgoing connections use 127.0.0.1, so these ports stay free.
         let network = format!("127.{}.", 16 + std::process::id() % 200);
@@ -201,7 +201,7 @@ fn line(text: &str) -> Value {
 
 #[test]
 fn the_backup_page_restores_every_acknowledged_payment() {
-    run("backup", "the_backup_page_restores_every_acknowledged_payment", async |_| {
+    run(async |_| {
         let mut machines = Machines::new();
         let voters = ["10.0.11.1", "10.0.32.1", "10.0.41.1"];
         let mut init = format!("cluster init --addr {}:7701", voters[0]);

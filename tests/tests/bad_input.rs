@@ -61,7 +61,7 @@ fn settle(beneficiary: &str, institution: &str, amount: &str) -> Transaction {
 }
 
 /// Malformed transactions, each with the field that the error must name. The tests of
-/// `node/src/wire/` have many more.
+/// `node/wire/src/` have many more.
 fn malformed() -> Vec<(Transaction, &'static str)> {
     let good = || settle(SOMEBODY, HOSPITAL, "1.00");
     // Only nodes may advance the ledger's clock.
@@ -94,7 +94,7 @@ fn names_field(status: &Status, field: &str, what: &str) {
 
 #[test]
 fn malformed_transactions_are_rejected_by_field() {
-    run("bad_input", "malformed_transactions_are_rejected_by_field", async |seed| {
+    run(async |seed| {
         let (scenario, load) = served(seed).await;
         let mut stub = LedgerClient::new(channel(&scenario.cluster.nodes[0].clients).await);
         for (transaction, field) in malformed() {
@@ -146,7 +146,7 @@ fn malformed_transactions_are_rejected_by_field() {
 
 #[test]
 fn large_messages_are_rejected() {
-    run("bad_input", "large_messages_are_rejected", async |seed| {
+    run(async |seed| {
         let (scenario, load) = served(seed).await;
         let mut stub = LedgerClient::new(channel(&scenario.cluster.nodes[1].clients).await);
         let huge = Transaction { signature: vec![7; 5 << 20].into(), ..settle(SOMEBODY, HOSPITAL, "1.00") };
@@ -194,7 +194,7 @@ fn garbage(seed: u64) -> Vec<Vec<u8>> {
 
 #[test]
 fn garbage_on_both_ports_disturbs_nobody() {
-    run("bad_input", "garbage_on_both_ports_disturbs_nobody", async |seed| {
+    run(async |seed| {
         let (scenario, load) = served(seed).await;
         let mut half_open = Vec::new();
         for node in &scenario.cluster.nodes {

@@ -43,7 +43,7 @@ fn start(data: &Path, more: &[&str]) -> CommandOutput {
 
 #[test]
 fn wrong_settings_are_named_with_the_right_ones() {
-    run("bad_start", "wrong_settings_are_named_with_the_right_ones", async |_| {
+    run(async |_| {
         let folder = tempfile::tempdir().expect("a folder");
         let data = folder.path().join("data");
         let file = folder.path().join("node.toml");
@@ -82,7 +82,7 @@ fn wrong_settings_are_named_with_the_right_ones() {
 
 #[test]
 fn a_directory_that_cannot_be_used_is_named() {
-    run("bad_start", "a_directory_that_cannot_be_used_is_named", async |_| {
+    run(async |_| {
         let folder = tempfile::tempdir().expect("a folder");
         // Root may write to read-only files, but not to these.
         let file = folder.path().join("file");
@@ -104,7 +104,7 @@ fn a_directory_that_cannot_be_used_is_named() {
 
 #[test]
 fn a_port_in_use_is_named() {
-    run("bad_start", "a_port_in_use_is_named", async |_| {
+    run(async |_| {
         let folder = tempfile::tempdir().expect("a folder");
         let data = folder.path().join("data").display().to_string();
         let taken = TcpListener::bind("127.0.0.1:0").expect("a port");
@@ -119,7 +119,7 @@ fn a_port_in_use_is_named() {
 
 #[test]
 fn a_node_does_not_open_foreign_data() {
-    run("bad_start", "a_node_does_not_open_foreign_data", async |seed| {
+    run(async |seed| {
         let mut scenario = Scenario::start(seed, Options::default()).await;
         let load =
             scenario.load(0, &LoadConfig { timeout: Duration::from_secs(15), ..LoadConfig::default() });
@@ -181,7 +181,7 @@ fn a_node_does_not_open_foreign_data() {
 
 #[test]
 fn commands_name_the_step_that_failed() {
-    run("bad_start", "commands_name_the_step_that_failed", async |seed| {
+    run(async |seed| {
         let scenario = Scenario::start(seed, Options::default()).await;
         let (node, address) = (&scenario.cluster.nodes[0], scenario.cluster.address(0));
         let nowhere = TcpListener::bind("127.0.0.1:0").expect("a port").local_addr().expect("its address");
@@ -209,7 +209,7 @@ fn commands_name_the_step_that_failed() {
 
 #[test]
 fn malformed_lines_are_reported_and_skipped() {
-    run("bad_start", "malformed_lines_are_reported_and_skipped", async |seed| {
+    run(async |seed| {
         let scenario = Scenario::start(seed, Options::default()).await;
         let family = &scenario.world.families[0];
         let (institution, beneficiary) = (hospital(family.area), &family.beneficiary);

@@ -149,7 +149,7 @@ async fn forgets(voters: usize, loss: DiskLoss, leader_hangs: bool) {
 
 #[test]
 fn a_voter_without_its_disk_loses_nothing() {
-    run("forgetful", "a_voter_without_its_disk_loses_nothing", async |_seed| {
+    run(async |_seed| {
         forgets(3, DiskLoss::Wiped, false).await;
         forgets(3, DiskLoss::WipedAndNew, true).await;
         forgets(5, DiskLoss::WipedAndNew, false).await;
@@ -158,7 +158,7 @@ fn a_voter_without_its_disk_loses_nothing() {
 
 #[test]
 fn a_voter_with_an_old_disk_loses_nothing() {
-    run("forgetful", "a_voter_with_an_old_disk_loses_nothing", async |_seed| {
+    run(async |_seed| {
         forgets(3, DiskLoss::Copied, true).await;
         forgets(5, DiskLoss::Copied, false).await;
         forgets(3, DiskLoss::Overwritten, false).await;
@@ -185,7 +185,7 @@ async fn known_promise(cluster: &Cluster, of: usize, to: usize) -> Option<Promis
 
 #[test]
 fn a_leader_with_an_old_disk_loses_nothing() {
-    run("forgetful", "a_leader_with_an_old_disk_loses_nothing", async |_seed| {
+    run(async |_seed| {
         let mut cluster = Cluster::start(Options::default()).await;
         let recorder = enrolled(&cluster).await;
         let forgetful = cluster.leader().await;
@@ -227,7 +227,7 @@ fn a_leader_with_an_old_disk_loses_nothing() {
 
 #[test]
 fn a_copied_disk_votes_only_after_it_has_caught_up() {
-    run("forgetful", "a_copied_disk_votes_only_after_it_has_caught_up", async |_seed| {
+    run(async |_seed| {
         let mut cluster = Cluster::start(Options::default()).await;
         let recorder = enrolled(&cluster).await;
         let leader = cluster.leader().await;

@@ -1,26 +1,15 @@
 //! Hospitals use the ledger through the national platform's interface.
 
-#[path = "gateway/again.rs"]
 mod again;
-#[path = "gateway/cancelled.rs"]
 mod cancelled;
-#[path = "gateway/day.rs"]
 mod day;
-#[path = "gateway/hospital.rs"]
 mod hospital;
-#[path = "gateway/killed.rs"]
 mod killed;
-#[path = "gateway/messages.rs"]
 mod messages;
-#[path = "gateway/national.rs"]
 mod national;
-#[path = "gateway/outage.rs"]
 mod outage;
-#[path = "gateway/platform.rs"]
 mod platform;
-#[path = "gateway/random.rs"]
 mod random;
-#[path = "gateway/vendor.rs"]
 mod vendor;
 
 use axum::http::{Request, request::Parts};
@@ -120,7 +109,7 @@ async fn metrics(address: &str) -> Vec<u8> {
 /// Messages as programs of five provinces write them get the documented answers, whoever signs them.
 #[test]
 fn messages_of_five_provinces_are_answered() {
-    run("gateway", "messages_of_five_provinces_are_answered", async |_| {
+    run(async |_| {
         let (cluster, client) = country().await;
         let gateway = sandbox(&client);
         for ((family, secret), hospital) in
@@ -142,7 +131,10 @@ fn messages_of_five_provinces_are_answered() {
 /// The commands of `docs/gateway.md` do what the page says. The Chinese page has the same ones.
 #[test]
 fn the_page_can_be_followed() {
-    run("gateway", "the_page_can_be_followed", async |_| {
+    if !tests::harness::has("curl") {
+        return;
+    }
+    run(async |_| {
         let (_cluster, client) = country().await;
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
         let address = listener.local_addr().expect("an address");
@@ -166,7 +158,7 @@ fn the_page_can_be_followed() {
 /// A hospital reverses a payment whose request id has expired long ago. Before, it sends the payment again.
 #[test]
 fn a_late_reversal_finds_its_payment() {
-    run("gateway", "a_late_reversal_finds_its_payment", async |_| {
+    run(async |_| {
         let (_cluster, client) = country().await;
         let gateway = sandbox(&client);
         let late = "H41010000001202001011015300001";
@@ -207,7 +199,7 @@ const BILLS: usize = 150;
 /// answer, the platform and the ledger agree on every bill.
 #[test]
 fn a_killed_gateway_leaves_no_bill_half_paid() {
-    run("gateway", "a_killed_gateway_leaves_no_bill_half_paid", async |seed| {
+    run(async |seed| {
         let (_cluster, client) = country().await;
         let platform = Platform::default();
         let settings = settings(&platform.serve().await, "");

@@ -22,7 +22,10 @@ fn port(seed: u64) -> u16 {
 
 #[test]
 fn the_ledger_can_be_used_with_curl_alone() {
-    run("handbook", "the_ledger_can_be_used_with_curl_alone", async |_| {
+    if !tests::harness::has("curl") {
+        return;
+    }
+    run(async |_| {
         let folder = tempfile::tempdir().expect("a folder");
         // As in `gongji demo`.
         let nodes = [11, 32, 41].map(|province| province * 1_000_000 + 1).to_vec();
@@ -52,7 +55,10 @@ fn the_ledger_can_be_used_with_curl_alone() {
 
 #[test]
 fn the_handbook_can_be_followed() {
-    run("handbook", "the_handbook_can_be_followed", async |seed| {
+    if !tests::harness::has("curl") {
+        return;
+    }
+    run(async |seed| {
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the workspace");
         let mut script = BEFORE.to_owned();
         PAGES.iter().for_each(|page| script += &commands(&format!("zh/{page}")));

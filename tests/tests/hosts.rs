@@ -13,7 +13,7 @@ use testbed::entries::EntryStream;
 use testbed::history::{Expect, History, OpId};
 use testbed::setup::{register, settle_families};
 use testbed::{checker, process};
-use tests::harness::{assert_clean, machine_lock, number_from_env, seed, wait_for};
+use tests::harness::{assert_clean, number_from_env, seed, turn_alone, wait_for};
 use tests::program;
 use tests::recorder::{AREAS, Recorder};
 use tokio::task::JoinSet;
@@ -35,7 +35,7 @@ async fn nothing_is_lost_on_hosts_with_delays() {
     let number = |name, usual| u32::try_from(number_from_env(name, usual)).expect("a smaller number");
     let (rate, kills) = (number("GONGJI_TEST_RATE", 1_500), number("GONGJI_TEST_KILLS", 10));
     let round = Duration::from_secs(number_from_env("GONGJI_TEST_SECONDS", 60));
-    let (_turn, seed) = (machine_lock(), seed());
+    let (_turn, seed) = (turn_alone(), seed());
     let folder = tempfile::Builder::new().prefix("gongji-hosts-").tempdir().expect("a folder").keep();
     eprintln!("seed {seed}, hosts {hosts}; after a failure, the nodes' data stay in {}", folder.display());
 
@@ -123,7 +123,7 @@ async fn start(folder: &Path, hosts: usize, voters: usize) -> Cluster {
     let provinces = ledger::Province::ALL.get(..hosts).expect("a province for each host");
     let nodes: Vec<u64> = provinces.iter().map(|code| u64::from(*code) * 1_000_000 + 1).collect();
     let addresses: Vec<String> = (1..=hosts).map(|host| format!("10.0.0.{host}")).collect();
-    node::issue::for_this_machine(&folder.join("certs"), &nodes, &addresses).expect("certificates");
+    node::trust::issue::for_this_machine(&folder.join("certs"), &nodes, &addresses).expect("certificates");
     let flags = std::env::var("GONGJI_TEST_FLAGS").unwrap_or(FLAGS.into());
     let settings = Settings {
         program: program::gongji().to_path_buf(),

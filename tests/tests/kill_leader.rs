@@ -13,7 +13,7 @@ const BETWEEN: usize = 300;
 
 #[test]
 fn nothing_is_lost_when_leaders_are_killed() {
-    run("kill_leader", "nothing_is_lost_when_leaders_are_killed", async |seed| {
+    run(async |seed| {
         let kills = number_from_env("GONGJI_TEST_KILLS", 4);
         let mut scenario = Scenario::start(seed, Options::default()).await;
         let load = scenario.load(0, &LoadConfig::default());

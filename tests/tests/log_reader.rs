@@ -5,7 +5,7 @@ use std::time::Duration;
 use testbed::cluster::CONVERGE_MAX;
 use tests::chaos::disk::Strace;
 use tests::cluster::{Cluster, Options};
-use tests::harness::{run, wait_for};
+use tests::harness::{run, skipped, wait_for};
 use tests::program::{self, CommandOutput};
 use tests::scenario::Scenario;
 use tests::traffic::LoadConfig;
@@ -28,7 +28,7 @@ async fn talkative(seed: u64) -> (Scenario, Vec<PipeReader>) {
 
 #[test]
 fn a_cluster_serves_and_stops_without_a_log_reader() {
-    run("log_reader", "a_cluster_serves_and_stops_without_a_log_reader", async |seed| {
+    run(async |seed| {
         for stuck in [true, false] {
             let (mut scenario, mut unread) = talkative(seed).await;
             let load = scenario.load(0, &LoadConfig::default());
@@ -54,7 +54,10 @@ fn a_cluster_serves_and_stops_without_a_log_reader() {
 
 #[test]
 fn a_failed_sync_ends_a_node_without_a_log_reader() {
-    run("log_reader", "a_failed_sync_ends_a_node_without_a_log_reader", async |seed| {
+    run(async |seed| {
+        if let Err(why) = Strace::possible().await {
+            return skipped(&format!("it needs strace: {why}"));
+        }
         for stuck in [true, false] {
             let (mut scenario, mut unread) = talkative(seed).await;
             if !stuck {
@@ -66,6 +69,7 @@ fn a_failed_sync_ends_a_node_without_a_log_reader() {
             let lines = scenario.cluster.path().join("strace.txt");
             let failing = "inject=fsync,fdatasync:error=EIO";
             let strace = Strace::attach(scenario.cluster.process(leader), failing, lines).await;
+            let strace = strace.expect("strace attaches");
             let ended = scenario.cluster.server(leader).wait(END_MAX).await;
             assert_eq!(ended.code, Some(10), "{stuck}");
             drop(strace);
@@ -85,7 +89,7 @@ fn shell(line: &str) -> CommandOutput {
 
 #[test]
 fn a_command_without_an_output_reader_ends_silently() {
-    run("log_reader", "a_command_without_an_output_reader_ends_silently", async |_| {
+    run(async |_| {
         for verb in [
             &["scheme", "openings", "--from", "2026-12-18", "2026"][..],
             &["scheme", "areas"],

@@ -42,7 +42,7 @@ async fn credited(scenario: &Scenario, client: &Client) -> Result<(u64, u64, u64
 
 #[test]
 fn every_read_level_holds_on_every_node() {
-    run("reads", "every_read_level_holds_on_every_node", async |seed| {
+    run(async |seed| {
         let mut scenario = Scenario::start(seed, with_learner()).await;
         let clients: Vec<Client> = NODES.map(|place| scenario.cluster.client_of(place)).to_vec();
         let (start, _, _) = credited(&scenario, &clients[0]).await.expect("an answer");
@@ -89,7 +89,7 @@ fn every_read_level_holds_on_every_node() {
 
 #[test]
 fn a_future_index_is_an_error_and_receipts_are_found() {
-    run("reads", "a_future_index_is_an_error_and_receipts_are_found", async |seed| {
+    run(async |seed| {
         let scenario = Scenario::start(seed, with_learner()).await;
         let asked = NODES.map(|place| {
             let address = scenario.cluster.address(place);
@@ -148,7 +148,7 @@ fn unread(address: &str) -> usize {
 
 #[test]
 fn a_paused_leader_serves_no_stale_reads() {
-    run("reads", "a_paused_leader_serves_no_stale_reads", async |seed| {
+    run(async |seed| {
         let mut scenario = Scenario::start(seed, with_learner()).await;
         for round in 0..3 {
             let sleeper = scenario.cluster.leader().await;
@@ -194,7 +194,7 @@ fn a_paused_leader_serves_no_stale_reads() {
 
 #[test]
 fn one_request_through_all_nodes_at_once_is_done_once() {
-    run("reads", "one_request_through_all_nodes_at_once_is_done_once", async |seed| {
+    run(async |seed| {
         let mut scenario = Scenario::start(seed, with_learner()).await;
         let load = scenario.load(0, &LoadConfig { callers: 8, ..LoadConfig::default() });
         let clients: Vec<Client> = NODES.map(|place| scenario.cluster.client_of(place)).to_vec();

@@ -1,8 +1,8 @@
 //! Every program opens the data directories of all releases before it.
 //!
-//! `releases/` has a stopped node of each release, with the digest of its state. Before a release,
-//! `UPDATE_GOLDENFILES=1 cargo test -p tests --test releases` writes the one of this version. After
-//! the release it never changes. A version between two releases has its commit in the name. Of the version with data format 2, there is an export of the journal.
+//! `releases/` has a stopped node of each release, with the digest of its state. A version between two releases has its
+//! commit in the name. Of the version with data format 2, there is an export of the journal. The ignored test at the end
+//! adds the data of a new release.
 
 use client::Caller;
 use serde_json::Value;
@@ -21,21 +21,14 @@ use tests::traffic::LoadConfig;
 const ALONE: Options =
     Options { voters: 1, learners: 0, snapshot_entries: 100, keep_entries: 100, flags: Vec::new() };
 
+/// The data directory of a release.
+fn archive_of(version: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("releases/{version}.tar.gz"))
+}
+
 fn tar(arguments: &[&str], archive: &Path, folder: &Path) {
     let ran = Command::new("tar").args(arguments).arg(archive).arg("-C").arg(folder).arg(".").status();
     assert!(ran.expect("tar").success(), "{}", archive.display());
-}
-
-/// Writes the data directory of a node with all kinds of records.
-async fn write(seed: u64, archive: &Path) {
-    let mut scenario = Scenario::start(seed, ALONE).await;
-    let load = scenario.load(0, &LoadConfig::default());
-    scenario.stop(load, 300).await;
-    let status = scenario.cluster.converged().await.remove(0);
-    scenario.cluster.terminate(0).await;
-    let data = &scenario.cluster.nodes[0].data;
-    fs::write(data.join("expected"), &status.digest).expect("written");
-    tar(&["--create", "--gzip", "--sparse", "--file"], archive, data);
 }
 
 /// Exports the journal of a cluster with one node. Returns the lines before the check line.
@@ -68,7 +61,7 @@ async fn import(file: &Path) -> (Cluster, String) {
 
 #[test]
 fn an_export_gives_the_same_ledger() {
-    run("releases", "an_export_gives_the_same_ledger", async |seed| {
+    run(async |seed| {
         let scenario = Scenario::start(seed, ALONE).await;
         let folder = scenario.cluster.path().to_path_buf();
         export(&scenario.cluster, &folder.join("begun.jsonl"));
@@ -121,7 +114,7 @@ fn an_export_gives_the_same_ledger() {
 
 #[test]
 fn the_export_of_an_old_format_gives_a_ledger() {
-    run("releases", "the_export_of_an_old_format_gives_a_ledger", async |_| {
+    run(async |_| {
         let folder = tempfile::tempdir().expect("a folder");
         let archive = Path::new(env!("CARGO_MANIFEST_DIR")).join("releases/format-2.jsonl.gz");
         let file = folder.path().join("format-2.jsonl");
@@ -135,11 +128,11 @@ fn the_export_of_an_old_format_gives_a_ledger() {
 
 #[test]
 fn an_official_case_number_waits_for_the_end_of_the_upgrade() {
-    run("releases", "an_official_case_number_waits_for_the_end_of_the_upgrade", async |_| {
+    run(async |_| {
         let mut cluster = Cluster::create(ALONE);
         let data = cluster.nodes[0].data.clone();
         fs::create_dir(&data).expect("a folder");
-        let archive = Path::new(env!("CARGO_MANIFEST_DIR")).join("releases/0.1.0.tar.gz");
+        let archive = archive_of("0.1.0");
         tar(&["--extract", "--exclude=expected", "--file"], &archive, &data);
         cluster.allow_copies(0);
         cluster.start_node(0).await;
@@ -173,16 +166,16 @@ fn an_official_case_number_waits_for_the_end_of_the_upgrade() {
 
 #[test]
 fn the_data_of_every_release_can_be_opened() {
-    run("releases", "the_data_of_every_release_can_be_opened", async |seed| {
+    run(async |_| {
         let releases = Path::new(env!("CARGO_MANIFEST_DIR")).join("releases");
-        let own = releases.join(concat!(env!("CARGO_PKG_VERSION"), ".tar.gz"));
-        if std::env::var_os("UPDATE_GOLDENFILES").is_some() {
-            write(seed, &own).await;
-        }
-        assert!(own.exists(), "write it with UPDATE_GOLDENFILES=1");
         let archives = fs::read_dir(releases).expect("the folder").map(|entry| entry.expect("a file").path());
         let is_directory = |path: &PathBuf| path.to_string_lossy().ends_with(".tar.gz");
         let archives: Vec<PathBuf> = archives.filter(is_directory).collect();
+        for version in include_str!("../../CHANGELOG.md").lines().filter_map(|line| line.strip_prefix("## "))
+        {
+            let is_kept = archives.contains(&archive_of(version));
+            assert!(is_kept || version.contains("unreleased"), "the data of {version} are missing");
+        }
         for (archive, has_state) in archives.iter().flat_map(|archive| [(archive, true), (archive, false)]) {
             let mut cluster = Cluster::create(ALONE);
             let data = cluster.nodes[0].data.clone();
@@ -204,5 +197,30 @@ fn the_data_of_every_release_can_be_opened() {
             let recorder = Recorder::new(&cluster.client(0), &History::new());
             recorder.expect_done(&Caller::National, |client| client.register_area("320900")).await;
         }
+    });
+}
+
+/// Keeps the data directory of a node with all kinds of records, under the version of the program.
+#[test]
+#[ignore = "writes the data of a new release"]
+fn keep_the_data_of_this_release() {
+    run(async |seed| {
+        let said = program::run(["--version"], b"").stdout;
+        let archive = archive_of(said.split_whitespace().nth(1).expect("a version"));
+        assert!(!archive.exists(), "{} is the data of a release, and never changes", archive.display());
+        let mut scenario = Scenario::start(seed, ALONE).await;
+        let load = scenario.load(0, &LoadConfig::default());
+        // The directory gets a snapshot, and a log behind it.
+        scenario.progress(300).await;
+        let backup = scenario.cluster.path().join("all.backup").display().to_string();
+        let saved =
+            program::run(["backup", "save", "--out", &backup, "--addr", &scenario.cluster.address(0)], b"");
+        assert_eq!(saved.code, Some(0), "{}", saved.stderr);
+        scenario.stop(load, 300).await;
+        let status = scenario.cluster.converged().await.remove(0);
+        scenario.cluster.terminate(0).await;
+        let data = &scenario.cluster.nodes[0].data;
+        fs::write(data.join("expected"), &status.digest).expect("written");
+        tar(&["--create", "--gzip", "--sparse", "--file"], &archive, data);
     });
 }

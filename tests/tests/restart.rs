@@ -9,7 +9,7 @@ use testbed::checker;
 use testbed::cluster::CONVERGE_MAX;
 use testbed::history::History;
 use tests::cluster::{Cluster, Options};
-use tests::harness::{assert_clean, run, wait_for};
+use tests::harness::{assert_clean, run, run_alone, wait_for};
 use tests::recorder::Recorder;
 use tests::scenario::Scenario;
 use tests::traffic::LoadConfig;
@@ -26,7 +26,7 @@ const STOPS: usize = 3;
 
 #[test]
 fn a_node_drains_on_sigterm_while_others_serve() {
-    run("restart", "a_node_drains_on_sigterm_while_others_serve", async |seed| {
+    run_alone(async |seed| {
         let mut scenario = Scenario::start(seed, Options::default()).await;
         let load = scenario.load(0, &LoadConfig::default());
         // A follower, then the leader.
@@ -59,7 +59,7 @@ fn a_node_drains_on_sigterm_while_others_serve() {
 
 #[test]
 fn a_state_survives_the_restart_of_all_nodes() {
-    run("restart", "a_state_survives_the_restart_of_all_nodes", async |seed| {
+    run(async |seed| {
         // Under nohup this process ignores SIGHUP, and so would the nodes. A handler here prevents
         // that.
         let _handled = signal(SignalKind::hangup()).expect("a handler");
@@ -91,7 +91,7 @@ fn a_state_survives_the_restart_of_all_nodes() {
 
 #[test]
 fn a_node_without_its_state_rebuilds_it() {
-    run("restart", "a_node_without_its_state_rebuilds_it", async |seed| {
+    run(async |seed| {
         let options = Options { snapshot_entries: 60, keep_entries: 20, ..Options::default() };
         let mut scenario = Scenario::start(seed, options).await;
         let load = scenario.load(0, &LoadConfig::default());
@@ -134,7 +134,7 @@ fn elsewhere(address: &str) -> String {
 
 #[test]
 fn a_cluster_survives_new_addresses_of_all_nodes() {
-    run("restart", "a_cluster_survives_new_addresses_of_all_nodes", async |_seed| {
+    run(async |_seed| {
         let mut cluster = Cluster::start(Options::default()).await;
         let history = History::new();
         let recorder = Recorder::new(&cluster.client(0), &history);

@@ -1,8 +1,8 @@
 //! Checks that the simulation is deterministic, and runs some seeds.
 
 use std::process::Command;
-use tests::harness::number_from_env;
-use tests::sim::command::AS_BUILT;
+use tests::harness::{seed, turn};
+use tests::sim::command::replay_command;
 use tests::sim::history::TraceMode;
 use tests::sim::run::run_seed;
 
@@ -11,6 +11,7 @@ const SEEDS: [u64; 3] = [1, 2, 3];
 
 #[test]
 fn a_seed_gives_the_same_trace_twice() {
+    let _turn = turn();
     for seed in SEEDS {
         let (first, second) = (run_seed(seed, TraceMode::All), run_seed(seed, TraceMode::All));
         let lines = |report: &tests::sim::run::SimReport| report.all.clone().expect("all lines are kept");
@@ -28,6 +29,7 @@ fn a_seed_gives_the_same_trace_twice() {
 
 #[test]
 fn a_seed_gives_the_same_trace_in_another_process() {
+    let _turn = turn();
     for seed in SEEDS {
         let here = run_seed(seed, TraceMode::Last);
         let there = Command::new(env!("CARGO_BIN_EXE_tests"))
@@ -42,14 +44,14 @@ fn a_seed_gives_the_same_trace_in_another_process() {
 
 #[test]
 fn seeds_have_no_violations() {
-    let (first, count) = (number_from_env("GONGJI_SIM_SEED", 1), number_from_env("GONGJI_SIM_SEEDS", 8));
-    for seed in first..first + count {
+    let (_turn, first) = (turn(), seed());
+    for seed in (0..8).map(|next| first.wrapping_add(next)) {
         let report = run_seed(seed, TraceMode::Last);
         assert!(
             report.violations.is_empty(),
-            "seed {seed}: {:#?}\nreplay: GONGJI_SIM_SEED={seed} GONGJI_SIM_SEEDS=1 cargo test{AS_BUILT} -p tests --test simulation \
-             seeds_have_no_violations -- --nocapture",
-            report.violations
+            "seed {seed}: {:#?}\n{}",
+            report.violations,
+            replay_command(seed)
         );
     }
 }

@@ -11,25 +11,13 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tests::corruption::{copy_folder, files, memory_folder as memory};
-use tests::harness::{number_from_env, seed};
-use tests::sim::command::AS_BUILT;
+use tests::harness::{number_from_env, replay, seed, turn};
 use tests::sim::scheduler::rng;
 use tests::storage::check::{CheckError, CheckedStorage, check};
 use tests::storage::crash_host::{CrashHost, CrashImage, Promised};
 use tests::storage::driver::{NODE, StorageDriver, entry, log_id};
 use tests::storage::flips::{FlipCounts, flip_bits, kind};
 use tests::storage::script::Script;
-
-/// The command that repeats a test.
-fn replay(seed: u64, test: &str, number: (&str, u64)) -> String {
-    let (name, number) = number;
-    format!(
-        "replay: GONGJI_TEST_SEED={seed} {name}={number} cargo test{AS_BUILT} -p tests --test storage {test} -- --nocapture"
-    )
-}
-
-const CRASHES: &str = "a_crash_at_any_moment_leaves_what_was_promised";
-const FLIPS: &str = "a_flipped_bit_of_any_file_is_reported_repaired_or_harmless";
 
 /// With more images than this, every place and every kind of operation must occur. Such a run has
 /// at least three scripts, and one of three installs a snapshot.
@@ -115,13 +103,12 @@ fn watched(
     root: &Path,
     image_folder: &Path,
     seed: u64,
-    test: &str,
 ) -> (Arc<CrashHost>, Arc<parking_lot::Mutex<ImageCounts>>) {
     let counted = Arc::new(parking_lot::Mutex::new(ImageCounts::default()));
     let (count, script, spare) = (counted.clone(), script.clone(), image_folder.join("damaged"));
     let mut random = rng(seed, 3);
-    // Repeats this script only.
-    let again = replay(seed, test, ("GONGJI_TEST_IMAGES", 1));
+    // The replay begins with this script.
+    let again = replay(seed);
     let look = move |image: &CrashImage<'_>| {
         let mut count = count.lock();
         match image.operation {
@@ -162,7 +149,7 @@ fn run_script(seed: u64, entries: u64) -> (ImageCounts, u64) {
     let mut random = rng(seed, 1);
     let script = Arc::new(Script::random(entries, &mut random));
     let (root, image_folder) = (memory(), memory());
-    let (crash_host, counted) = watched(&script, root.path(), image_folder.path(), seed, CRASHES);
+    let (crash_host, counted) = watched(&script, root.path(), image_folder.path(), seed);
     StorageDriver::begin(&script, crash_host.clone(), root.path()).run(&mut random);
     let count = counted.lock().clone();
     (count, crash_host.points())
@@ -182,7 +169,7 @@ fn run_installation(seed: u64) -> (ImageCounts, u64) {
     source.snapshot(0);
     let sent = source.state().current_snapshot().expect("read").expect("a snapshot");
     let sent = sent.in_one_file().expect("written");
-    let (crash_host, counted) = watched(&script, root.path(), image_folder.path(), seed, CRASHES);
+    let (crash_host, counted) = watched(&script, root.path(), image_folder.path(), seed);
     let mut driver = StorageDriver::begin(&script, crash_host.clone(), root.path());
     driver.vote((1, 1, true));
     for _ in 0..random.random_range(0..4) {
@@ -207,8 +194,8 @@ fn run_installation(seed: u64) -> (ImageCounts, u64) {
 
 #[test]
 fn a_crash_at_any_moment_leaves_what_was_promised() {
-    let (seed, wanted) = (seed(), number_from_env("GONGJI_TEST_IMAGES", 400));
-    eprintln!("seed {seed}; {}", replay(seed, CRASHES, ("GONGJI_TEST_IMAGES", wanted)));
+    let (_turn, seed, wanted) = (turn(), seed(), number_from_env("GONGJI_TEST_IMAGES", 400));
+    eprintln!("seed {seed}; {}", replay(seed));
     let started = Instant::now();
     let (mut all, mut points, mut runs) = (ImageCounts::default(), 0, 0);
     while all.images < wanted || (wanted > MANY && runs < 3) {
@@ -244,8 +231,7 @@ fn a_crash_at_any_moment_leaves_what_was_promised() {
 fn overruled_entries_do_not_come_back() {
     let script = Arc::new(Script::random(10, &mut rng(1, 1)));
     let (root, image_folder) = (memory(), memory());
-    let name = "overruled_entries_do_not_come_back";
-    let (crash_host, counted) = watched(&script, root.path(), image_folder.path(), 1, name);
+    let (crash_host, counted) = watched(&script, root.path(), image_folder.path(), 1);
     let mut driver = StorageDriver::begin(&script, crash_host.clone(), root.path());
     driver.vote((1, 1, true));
     driver.append(3);
@@ -332,8 +318,8 @@ fn at_rest(script: &Arc<Script>, root: &Path, seed: u64) -> Promised {
 
 #[test]
 fn a_flipped_bit_of_any_file_is_reported_repaired_or_harmless() {
-    let (seed, wanted) = (seed(), number_from_env("GONGJI_TEST_FLIPS", 600));
-    let replay = replay(seed, FLIPS, ("GONGJI_TEST_FLIPS", wanted));
+    let (_turn, seed, wanted) = (turn(), seed(), number_from_env("GONGJI_TEST_FLIPS", 600));
+    let replay = replay(seed);
     eprintln!("seed {seed}; {replay}");
     let started = Instant::now();
     let mut all: BTreeMap<String, FlipCounts> = BTreeMap::new();

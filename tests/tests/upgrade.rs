@@ -11,7 +11,7 @@ use testbed::checker;
 use testbed::cluster::CONVERGE_MAX;
 use testbed::server;
 use tests::cluster::Options;
-use tests::harness::{assert_clean, number_from_env, run};
+use tests::harness::{assert_clean, number_from_env, run_alone};
 use tests::program::{self, CommandOutput};
 use tests::scenario::Scenario;
 use tests::traffic::{Load, LoadConfig};
@@ -66,7 +66,7 @@ async fn finalize(scenario: &Scenario) {
 #[ignore = "needs a newer program: run scripts/upgrade.sh"]
 fn a_cluster_is_upgraded_under_load_forth_and_back() {
     let next = next();
-    run("upgrade", "a_cluster_is_upgraded_under_load_forth_and_back", async |seed| {
+    run_alone(async |seed| {
         let nodes = number_from_env("GONGJI_TEST_NODES", 32) as usize;
         let voters = nodes.min(7);
         let options = Options { voters, learners: nodes - voters, ..Options::default() };
@@ -129,7 +129,7 @@ fn assert_shown(scenario: &Scenario, what: &str, facts: &[(Vec<&str>, &str)]) {
 #[test]
 #[ignore = "needs a newer program: run scripts/upgrade.sh"]
 fn new_fields_are_kept_from_the_upgrade_on() {
-    run("upgrade", "new_fields_are_kept_from_the_upgrade_on", async |seed| {
+    run_alone(async |seed| {
         let mut scenario = Scenario::start(seed, Options::default()).await;
         install_under_load(&mut scenario, 0, 0..3, &next()).await;
         let family = scenario.world.families[0].clone();
@@ -205,7 +205,7 @@ fn long(program: &Path, arguments: &[&str]) -> String {
 #[ignore = "needs a newer program: run scripts/upgrade.sh"]
 fn a_backup_from_before_the_upgrade_is_restored_with_the_log_behind_it() {
     let next = next();
-    run("upgrade", "a_backup_from_before_the_upgrade_is_restored_with_the_log_behind_it", async |seed| {
+    run_alone(async |seed| {
         let mut scenario = Scenario::start(seed, Options::default()).await;
         let (old, address) = (scenario.cluster.settings.program.clone(), scenario.cluster.address(0));
         let couples = number_from_env("GONGJI_TEST_COUPLES", 500);

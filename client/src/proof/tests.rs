@@ -1,6 +1,6 @@
 //! The tree and its proofs, with the vectors that other languages share.
 //!
-//! `UPDATE_GOLDENFILES=1 cargo test -p client proof` writes the vectors. They are a stored format: no line
+//! `UPDATE_GOLDENFILES=1 cargo test --workspace --lib proof` writes the vectors. They are a stored format: no line
 //! that was released may change.
 
 use super::tree::{TreeHash, consistency_path, continues, inclusion_path, leaf_hash, root, root_of_path};

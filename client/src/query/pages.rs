@@ -1,5 +1,7 @@
 //! Lists that are read page by page.
 
+mod lists;
+
 use super::{Read, querying};
 use crate::connect::Client;
 use crate::error::Error;
@@ -40,52 +42,6 @@ pub trait PagedQuestion: Clone + Send + Sync {
 #[doc(hidden)]
 pub type Page<R> = (Option<pb::ReplyHeader>, Vec<R>, String);
 
-/// Writes the method for each list that comes in pages, and reads its pages.
-macro_rules! lists {
-    ($(
-        $name:ident $text:literal
-        $method:ident($question:ident { $id:ident } { $($word:ident: $kind:ident)* })
-            -> $rows:ident: $row:ident
-    )*) => {
-        impl Client {$(
-            #[doc = $text]
-            pub fn $name(&self, $id: impl Into<String> $(, $word: pb::$kind)*) -> Pages<pb::$question> {
-                let question = pb::$question {
-                    $id: $id.into(),
-                    $($word: $word.into(),)*
-                    consistency: self.consistency.into(),
-                    ..Default::default()
-                };
-                Pages { client: self.clone(), question, ended: false }
-            }
-        )*}
-
-        $(impl PagedQuestion for pb::$question {
-            type Row = pb::$row;
-
-            fn size(&mut self, rows: u32) {
-                self.page_size = rows;
-            }
-
-            fn turn(&mut self, token: String) {
-                self.page_token = token;
-            }
-
-            async fn ask(
-                self,
-                client: &Client,
-                channel: Channel,
-                limit: Duration,
-            ) -> Result<Page<pb::$row>, tonic::Status> {
-                let answer = querying(channel).$method(client.request(self, limit)).await?.into_inner();
-                Ok((answer.header, answer.$rows, answer.next_page_token))
-            }
-        })*
-    };
-}
-
-proto::lists!(lists);
-
 impl<Q: PagedQuestion> Pages<Q> {
     /// Sets the number of rows of a page. The default is 100.
     pub fn page_size(mut self, rows: u32) -> Pages<Q> {
@@ -120,7 +76,7 @@ impl<Q: PagedQuestion> Pages<Q> {
 
 /// Filters for lists that have a payer and a payee.
 macro_rules! owed {
-    ($($question:ident)*) => {$(
+    ($question:ident) => {
         impl Pages<pb::$question> {
             /// Keeps only payers in this province.
             pub fn payer(mut self, province: impl Into<String>) -> Self {
@@ -134,10 +90,11 @@ macro_rules! owed {
                 self
             }
         }
-    )*};
+    };
 }
 
-owed! { ListObligationsRequest ListClearingRequest }
+owed!(ListObligationsRequest);
+owed!(ListClearingRequest);
 
 impl Pages<pb::ListClearingRequest> {
     /// Keeps only lines with a payer or a payee in this province.

@@ -81,7 +81,7 @@ impl Client {
 
 /// Options of a settlement and of a spending hold. `payment` has more.
 macro_rules! spends {
-    ($($verb:ident)*) => {$(
+    ($verb:ident) => {
         impl Call<pb::$verb> {
             /// The credential that was presented at the counter, and its holder. The default is the
             /// beneficiary's own electronic code.
@@ -97,10 +97,11 @@ macro_rules! spends {
                 self
             }
         }
-    )*};
+    };
 }
 
-spends! { Settle AuthoriseSpend }
+spends!(Settle);
+spends!(AuthoriseSpend);
 
 impl Call<pb::ConfirmSpend> {
     /// Pays only this amount of the personal share. The rest of the hold is released.

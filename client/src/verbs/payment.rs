@@ -5,7 +5,7 @@ use crate::call::Call;
 use proto::v1 as pb;
 
 macro_rules! payments {
-    ($($verb:ident)*) => {$(
+    ($verb:ident) => {
         impl Call<pb::$verb> {
             /// Has the payment refused if it leaves a rest to pay in cash.
             pub fn all_or_nothing(mut self) -> Call<pb::$verb> {
@@ -52,7 +52,9 @@ macro_rules! payments {
                 self
             }
         }
-    )*};
+    };
 }
 
-payments! { Settle AuthoriseSpend PayPremium }
+payments!(Settle);
+payments!(AuthoriseSpend);
+payments!(PayPremium);

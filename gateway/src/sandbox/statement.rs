@@ -284,7 +284,7 @@ mod tests {
         let line = "410100G00000000013110000\tM1\tP1\t-100.5\t50\t0\t1\tnull\n";
         let format = Format {
             name: "gateway-rows",
-            test: "-p gateway --lib fuzz_rows",
+            test: "--lib fuzz_rows",
             samples: vec![ArchivedText::new("a.txt", line.into()).pack().expect("an archive"), line.into()],
             words: &[b"PK", b"\t", b"null", b"-0.01"],
             seal: None,

@@ -17,10 +17,10 @@ use country::Ask;
 use ledger::rules::ActivateRules;
 use ledger::state::{GrantRecord, PersonNo, PersonRecord, RelationRecord};
 use ledger::{Area, Fen, Person, Position, RelationId};
-use node::backup::Founder;
-use node::batch::Batch;
-use node::clock;
+use node::offline::backup::Founder;
+use node::platform::clock;
 use node::raft::Member;
+use node::state::batch::Batch;
 use node::state::{Entry, LogId, State, StateSettings};
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
@@ -154,7 +154,7 @@ impl Inventor {
 
 fn make(dir: &Path, persons: u64) -> Result<()> {
     let member = Member { peer: "10.0.0.1:7700".into(), api: "10.0.0.1:7701".into(), ..Member::default() };
-    node::backup::create(&Founder { data_dir: dir.into(), node: NODE, member }, |state| {
+    node::offline::backup::create(&Founder { data_dir: dir.into(), node: NODE, member }, |state| {
         begin(state)?;
         let mut inventor = state.invent(|ledger| {
             let relation = ledger.relations.iter().next().expect("a relation").1.clone();
@@ -251,7 +251,9 @@ fn main() -> Result<()> {
         ("pay", &[mib, persons, entries]) => pay(&open(dir, mib)?, persons, entries),
         ("audit", &[mib]) => {
             let state = open(dir, mib)?;
-            let report = timed("audit", || node::audit::audit(&state, NODE, &node::audit::Run::default()))?;
+            let report = timed("audit", || {
+                node::offline::audit::audit(&state, NODE, &node::offline::audit::Run::default())
+            })?;
             ensure!(report.findings.is_empty(), "{:?}", report.findings[0]);
             Ok(())
         }

@@ -2,13 +2,13 @@
 //!
 //! An error tells the user which step failed, the reason, and one command to try next.
 
-pub use node::json::nearest;
+pub use node::wire::json::nearest;
 
 use crate::language::relayed::{CONNECTION, FAULT, FIELD, ISSUE, STATUS, fixed};
 use crate::language::{chinese, hint, is_chinese};
-use crate::text::hex;
-use node::cause::Cause;
-use node::fault::Fault;
+use node::platform::cause::Cause;
+use node::platform::fault::Fault;
+use node::platform::fault::hex;
 use proto::v1::Reason;
 use std::fmt;
 use std::path::Path;
@@ -242,8 +242,8 @@ impl From<Fault> for CliError {
     }
 }
 
-impl From<node::issue::Failed> for CliError {
-    fn from(failed: node::issue::Failed) -> CliError {
+impl From<node::trust::issue::Failed> for CliError {
+    fn from(failed: node::trust::issue::Failed) -> CliError {
         CliError::new(Exit::InputOutput, ISSUE.translate(&failed.to_string()))
     }
 }

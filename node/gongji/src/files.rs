@@ -124,7 +124,7 @@ impl Draft {
     /// Syncs the file.
     pub fn finish(&mut self) -> Result<Written, CliError> {
         self.part.sync()?;
-        let sha256 = text::hex(self.hash.clone().finish().as_ref());
+        let sha256 = node::platform::fault::hex(self.hash.clone().finish().as_ref());
         Ok(Written { name: self.name.clone(), bytes: self.bytes, sha256 })
     }
 }

@@ -1,6 +1,6 @@
 //! Messages of the API as JSON. The type of a message names its shape.
 
-use node::json::{Malformed, Shape};
+use node::wire::json::{Malformed, Shape};
 use prost::Name;
 use serde_json::Value;
 

@@ -2,6 +2,7 @@
 //!
 //! Logging never waits or fails, even if the reader of stderr hangs or has exited. Lines may be lost instead.
 
+mod modules;
 mod repeats;
 
 use parking_lot::{Condvar, Mutex};
@@ -31,7 +32,7 @@ pub fn to_stderr(filter: &str, json: bool) -> Result<(), String> {
     if let Some(wrong) = filter.split(',').find(|part| !is_level(part)) {
         return Err(format!("{} is not a level", wrong.trim()));
     }
-    let filter: Targets = node::raft::with_quiet_libraries(filter)
+    let filter: Targets = node::raft::with_quiet_libraries(&modules::with_moved(filter))
         .parse()
         .map_err(|problem: ParseError| problem.to_string())?;
     let log = start();

@@ -35,6 +35,7 @@ mod temp_dir;
 mod text;
 #[cfg(test)]
 mod texts;
+mod version;
 mod yuan;
 
 use cli_error::{CliError, Exit};

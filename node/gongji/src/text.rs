@@ -121,12 +121,6 @@ pub fn english(text: &[u8]) -> String {
     String::from_utf8_lossy(rest).trim().to_ascii_lowercase()
 }
 
-/// Bytes as hexadecimal digits.
-pub fn hex(bytes: &[u8]) -> String {
-    let digits = bytes.iter().flat_map(|byte| [byte >> 4, byte & 15]);
-    digits.map(|digit| char::from(b"0123456789abcdef"[usize::from(digit)])).collect()
-}
-
 /// A day as `2026-12-01`, from the ways in which people write it with the year first. A day that begins
 /// with another number may be meant in two ways, so it is not read.
 pub fn day(text: &str) -> Option<String> {

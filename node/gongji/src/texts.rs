@@ -5,7 +5,7 @@ use crate::config::keys::KEYS;
 use crate::language::relayed::{self, CONNECTION, FAULT, FIELD, NOTE, STATUS};
 use crate::language::{self, PARTS, holes, texts};
 use clap::Command;
-use node::json::POOL;
+use node::wire::json::POOL;
 use prost_reflect::{Kind, MessageDescriptor};
 use proto::v1::Reason;
 use std::collections::BTreeSet;
@@ -179,8 +179,18 @@ fn every_text_has_its_chinese_and_the_catalogue_has_no_other() {
     );
 
     // Texts of libraries are found in the source, too.
-    let libraries =
-        ["client/src", "gateway/src", "node/src", "node/ledger/src", "node/testbed/src", "node/gongji/src"];
+    let libraries = [
+        "client/src",
+        "gateway/src",
+        "node/src",
+        "node/platform/src",
+        "node/state/src",
+        "node/wire/src",
+        "node/ledger/src",
+        "node/tables/src",
+        "node/testbed/src",
+        "node/gongji/src",
+    ];
     let libraries: BTreeSet<String> = libraries
         .into_iter()
         .flat_map(sources)
@@ -225,7 +235,10 @@ fn no_english_stands_inside_a_chinese_sentence() {
         catalogue.map(|chinese| bare(chinese)).filter(|text| is_mixed(text)).collect();
     // A text of a library may fit a template that was written for another one.
     let is_text = |text: &String| !text.contains(['\n', ';']) && !text.contains(is_chinese);
-    for text in ["client/src", "node/src"].into_iter().flat_map(sources) {
+    for text in ["client/src", "node/src", "node/platform/src", "node/state/src", "node/wire/src"]
+        .into_iter()
+        .flat_map(sources)
+    {
         let strings = text.match_indices('"').filter_map(|(at, _)| string(&text[at..])).filter(is_text);
         for text in strings.map(|text| filled(&text)) {
             let sources = [CONNECTION, FAULT, FIELD, NOTE, STATUS];
@@ -300,7 +313,7 @@ fn every_problem_of_a_field_or_a_setting_can_be_said_in_chinese() {
     // The problem of a field goes on where its name ends.
     let verbs = ["is ", "has ", "does ", "looks ", "must ", "names ", "needs "];
     let mut problems = BTreeSet::new();
-    for text in sources("node/src/wire") {
+    for text in sources("node/wire/src") {
         let strings = text.match_indices('"').filter_map(|(at, _)| string(&text[at..]));
         problems.extend(strings.filter(|text| verbs.iter().any(|verb| text.starts_with(verb))));
     }

@@ -38,7 +38,7 @@
 //! * `people` checks persons, relations, offers and transfers.
 //! * `spending` checks payments, refunds, holds and requests.
 //! * `areas` checks obligations, clearing, funds and statistics.
-//! * `node/src/audit.rs` reads the state from the disk, and compares it with the one in memory.
+//! * `node/src/offline/audit.rs` reads the state from the disk, and compares it with the one in memory.
 
 mod areas;
 mod history;

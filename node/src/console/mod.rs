@@ -9,22 +9,20 @@
 //! ```
 //!
 //! Everybody who can reach the port may open the page, which shows nothing by itself, and the addresses
-//! for monitoring. Data needs a certificate: the browser's own, or the one behind a link (`sessions`).
+//! for monitoring. Data needs a certificate: the browser's own, or the one behind a link (`listener::Sessions`).
 //! From there on, all checks are those of gRPC.
 
 mod files;
 mod gzip;
 mod metrics;
-mod sessions;
 mod verify;
 
-pub(crate) use sessions::Sessions;
 pub use verify::page as verify_page;
 
-use crate::identity::Identity;
-use crate::listener::{self, Connection, ConnectionInfo, LimitedRoutes};
+use crate::listener::{self, Connection, ConnectionInfo, LimitedRoutes, Sessions};
 use crate::service::rest;
 use crate::shared::{Shared, until_stop};
+use crate::trust::identity::Identity;
 use axum::extract::Request;
 use axum::middleware;
 use axum::response::{IntoResponse, Response};
@@ -137,7 +135,7 @@ fn sign_in(shared: &Shared, request: &Request) -> Response {
         let text = "This link was used before, or is too old. Get a new one: gongji console\n";
         return (StatusCode::FORBIDDEN, text).into_response();
     };
-    let (name, seconds) = (cookie(shared), sessions::SESSION_TIME.as_secs());
+    let (name, seconds) = (cookie(shared), listener::SESSION_TIME.as_secs());
     let cookie = format!("{name}={secret}; Path=/; Max-Age={seconds}; Secure; HttpOnly; SameSite=Strict");
     (StatusCode::SEE_OTHER, [("location", "/"), ("set-cookie", &cookie)]).into_response()
 }

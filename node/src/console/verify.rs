@@ -3,11 +3,11 @@
 //! It is one file with the keys of the witnesses and the names of all fields. Its content security policy
 //! forbids every connection, so a receipt never leaves the computer.
 
-use crate::json::POOL;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use client::proof::tree::sha256;
 use prost_reflect::Kind;
 use serde_json::{Map, Value, json};
+use wire::json::POOL;
 
 const PAGE: &str = include_str!("verify.html");
 /// The console's table of provinces.

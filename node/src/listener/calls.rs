@@ -1,10 +1,10 @@
 //! Limits the number of open calls and the size of unfinished messages, and records administrative calls.
 
 use super::{Budget, ConnectionInfo, LogThrottle, Origin, Share};
-use crate::admin_log::AdminLog;
-use crate::durations::CallTimes;
-use crate::identity::is_administration;
+use crate::health::admin_log::AdminLog;
+use crate::health::durations::CallTimes;
 use crate::raft::NodeId;
+use crate::trust::identity::is_administration;
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use http_body::{Body as _, Frame};

@@ -13,12 +13,12 @@
 //!    and then sends nothing is cut off after five seconds.
 //! 2. `TlsIdentity` does the TLS handshake, in which both ends check each other's certificate. At the
 //!    port for nodes, only certificates of nodes are accepted. The result is an
-//!    [`Identity`](crate::identity::Identity), which every request carries from now on. Browsers may come
+//!    [`Identity`](crate::trust::identity::Identity), which every request carries from now on. Browsers may come
 //!    without a certificate, and sign in later. The certificate is checked again while the connection is
 //!    open, because it may expire or be revoked.
 //! 3. `LimitedRoutes` checks for each call if the client may make it. It also limits the open calls, and
 //!    the bytes of messages that have arrived only in part. Administrative calls are recorded in the
-//!    [`admin_log`](crate::admin_log).
+//!    [`admin_log`](crate::health::admin_log).
 //!
 //! # Fair shares
 //!
@@ -39,21 +39,23 @@
 //! * `calls` has `LimitedRoutes`.
 //! * `throttle` keeps the log short, and hides nobody who was refused.
 //! * `http` serves the connections, which speak HTTP/1.1 or HTTP/2.
-//! * [`crate::identity`] has the table of the methods that each kind of holder may call.
+//! * [`crate::trust::identity`] has the table of the methods that each kind of holder may call.
 
 mod budget;
 mod calls;
 mod http;
+mod sessions;
 mod throttle;
 
 pub(crate) use budget::{Budget, Origin, Rate, Share};
 pub(crate) use calls::LimitedRoutes;
 pub(crate) use http::serve;
+pub(crate) use sessions::{SESSION_TIME, Sessions};
 pub(crate) use throttle::LogThrottle;
 
-use crate::admin_log::AdminLog;
-use crate::identity::Identity;
+use crate::health::admin_log::AdminLog;
 use crate::raft::NodeId;
+use crate::trust::identity::Identity;
 use client::trust::{Audience, Checked, Holder, KeyUsage, Keyring, Keys, Name, Purpose, server_config};
 use futures::Stream;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};

@@ -1,7 +1,7 @@
 //! Work that has the lowest priority, until somebody waits for it.
 
-use crate::platform::{self, TaskError, Worker};
 use futures::FutureExt;
+use platform::{TaskError, Worker};
 use std::io;
 use std::sync::Arc;
 use tokio::sync::oneshot;

@@ -1,13 +1,13 @@
 //! A log entry as the tree has it: the messages that clients get, in the order of the log.
 
-use super::decision_tree::DecisionTree;
-use crate::fault::Fault;
-use crate::seal::SealedTransactions;
-use crate::state::{JournalPage, JournalRecord};
-use crate::wire;
 use client::proof::EntryLeaf;
 use client::proof::tree::{self, TreeHash, leaf_hash};
 use ledger::{Answer, Caller, Stamp, Transaction};
+use platform::fault::Fault;
+use prost::Message;
+use proto::v1 as pb;
+use state::batch::SealedTransactions;
+use state::{JournalPage, JournalRecord};
 
 pub(crate) struct DecidedTransaction {
     pub(crate) caller: Caller,
@@ -29,8 +29,11 @@ impl DecidedEntry {
     /// were signed: `golden.txt` has some. Fails if the entry cannot be decoded.
     pub(crate) fn of(record: &JournalRecord) -> Result<DecidedEntry, Fault> {
         let decided = |(place, (transaction, answer)): (usize, (&Transaction, &Answer))| {
-            let mut message = Vec::new();
-            wire::append_decision(transaction, answer, &mut message);
+            let message = pb::Decision {
+                transaction: Some(wire::transaction_to_proto(transaction)),
+                ..wire::decision_to_proto(transaction.caller, transaction.request, answer)
+            };
+            let message = message.encode_to_vec();
             DecidedTransaction { caller: transaction.caller, place: place as u32, message }
         };
         let decisions = decisions(record)?.map(decided).collect();
@@ -61,21 +64,11 @@ pub(super) fn leaves(
     for record in &page.entries {
         check(record)?;
         leaves.extend((next..record.index).map(empty));
-        leaves.push(leaf_of(record)?.hash());
+        leaves.push(DecidedEntry::of(record)?.leaf().hash());
         next = record.index + 1;
     }
     leaves.extend((next..page.next).map(empty));
     Ok(leaves)
-}
-
-/// The leaf of an entry of the journal. Fails if the entry cannot be decoded.
-fn leaf_of(record: &JournalRecord) -> Result<EntryLeaf, Fault> {
-    let mut tree = DecisionTree::new();
-    for (_, (transaction, answer)) in decisions(record)? {
-        tree.add(|bytes| wire::append_decision(transaction, answer, bytes));
-    }
-    let (decisions, root) = tree.finish();
-    Ok(EntryLeaf { index: record.index, time_ms: record.stamp, decisions, root })
 }
 
 /// The time and the transactions of an entry. Fails if the entry cannot be decoded.
@@ -95,8 +88,8 @@ fn decisions(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::batch::Batch;
     use ledger::{Answer, Call, Event, Institution, Outcome, Position, RequestId, Stamp, Transaction, codec};
+    use state::batch::Batch;
     use std::path::Path;
 
     fn unhex(text: &str) -> Vec<u8> {
@@ -118,9 +111,8 @@ mod tests {
         let stamp = Stamp(1_790_994_120_000);
         let batch = Batch::new(stamp, vec![transaction]);
         let record = JournalRecord { index: 1311, stamp: stamp.0, batch, answers: vec![answer].into() };
-        let leaf = leaf_of(&record).expect("an entry");
-        assert_eq!(leaf, DecidedEntry::of(&record).expect("an entry").leaf());
-        crate::fault::hex(&leaf.hash())
+        let leaf = DecidedEntry::of(&record).expect("an entry").leaf();
+        platform::fault::hex(&leaf.hash())
     }
 
     /// Every call, event and refusal in the golden bytes of the ledger has a leaf here. A line that changes

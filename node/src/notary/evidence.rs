@@ -2,9 +2,9 @@
 
 use super::OwnHead;
 use crate::raft::NodeId;
-use crate::state::files;
 use client::proof::WitnessKey;
 use parking_lot::Mutex;
+use state::files;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 

@@ -7,7 +7,7 @@
 //! journal ──► leaf of each entry ──► files of the tree ──► head with this node's signature
 //!              background.rs           tree_files.rs         │
 //!                                                            ▼
-//!                                    crate::heads: the heads of all nodes in one text
+//!                                    crate::tasks::heads: the heads of all nodes in one text
 //! ```
 //!
 //! The notary reads the journal as a watcher does, so no payment waits for it. Everything in its folder
@@ -17,31 +17,28 @@
 //! one that it has signed, and it stores the new one durably before anybody sees it.
 //!
 //! Leaf n is log entry n. Only the log of a restored cluster begins later: see
-//! [`crate::backup::first_index`].
+//! [`crate::offline::backup::first_index`].
 
 mod background;
-mod decision_tree;
 mod entry;
 mod evidence;
-mod lanes;
 mod tree_files;
 
 pub(crate) use entry::{DecidedEntry, DecidedTransaction};
 pub(crate) use evidence::{Comparison, compare};
 pub(crate) use tree_files::root_of_ends;
 
-use crate::backup::first_index;
-use crate::fault::{Fault, hex};
-use crate::platform;
+use crate::offline::backup::first_index;
 use crate::raft::NodeId;
-use crate::seal::SealCheck;
-use crate::state::{JournalRecord, State, files};
-use crate::{clock, wire};
+use crate::trust::seal::SealCheck;
 use background::Background;
 use client::proof::tree::{self, TreeHash};
 use client::proof::{EntryLeaf, SignedHead, TreeHead, WitnessKey, WitnessSecret, origin};
 use evidence::Evidence;
 use parking_lot::Mutex;
+use platform::clock;
+use platform::fault::{Fault, hex};
+use state::{JournalRecord, State, files};
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::path::PathBuf;

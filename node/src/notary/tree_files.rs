@@ -9,7 +9,6 @@
 //! Files only grow. A node that got its state as a snapshot lacks old leaves. Its files begin with a hole,
 //! which takes no space, and reads as zeros.
 
-use crate::platform;
 use client::proof::tree::{self, Subtrees, TreeHash};
 use std::fs::File;
 use std::io;

@@ -4,9 +4,9 @@
 //! arrived, and so do the log entries that the node needs next. Nothing waits for a node that takes nothing.
 
 use super::types::NodeId;
-use crate::fault::Fault;
-use crate::state::{Parts, Snapshot};
 use parking_lot::Mutex;
+use platform::fault::Fault;
+use state::{Parts, Snapshot};
 use std::collections::HashMap;
 use std::fs::File;
 use std::sync::{Arc, Weak};
@@ -133,7 +133,7 @@ impl Deliveries {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::state::{Applied, LogId};
+    use state::{Applied, LogId};
 
     #[tokio::test(start_paused = true)]
     async fn a_snapshot_stays_until_it_has_arrived_or_nobody_takes_it() {

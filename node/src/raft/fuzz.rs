@@ -5,8 +5,6 @@ use super::message::{AppendResponseBody, TransferLeaderBody, VoteRequestBody, Vo
 use super::message::{read_append, write_append};
 use super::types::{self, Entry, Member, MembershipBytes, Register, VoteBytes};
 use super::vote;
-use crate::batch::Batch;
-use crate::state::LogId;
 use bytes::Bytes;
 use fuzz::{Format, INPUTS, Read};
 use ledger::{Stamp, codec};
@@ -16,6 +14,8 @@ use openraft::raft::VoteResponse;
 use raft_log::codeq::{Decode, Encode};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use state::LogId;
+use state::batch::Batch;
 use std::collections::BTreeMap;
 
 const AT: LogId = LogId { term: 3, node: 11_000_001, index: 77 };
@@ -71,7 +71,7 @@ fn fuzz_entries() {
         seal(&mut sealed);
         assert_eq!(sealed, *sample, "the seal is the format's");
     }
-    let format = Format { seal: Some(&seal), ..format("log-entry", "-p node --lib fuzz_entries", samples) };
+    let format = Format { seal: Some(&seal), ..format("log-entry", "--lib fuzz_entries", samples) };
     fuzz::run(&format, |bytes| {
         let mut rest = bytes;
         match types::read_entry(&mut rest) {
@@ -98,7 +98,7 @@ fn stored<T: Encode + Decode>(mut bytes: &[u8]) -> Read {
 fn fuzz_votes_and_marks() {
     let stored_vote = [&3u64.to_le_bytes()[..], &11_000_001u64.to_le_bytes(), &[1]].concat();
     let mark = [stored_vote[..16].to_vec(), 77u64.to_le_bytes().to_vec()].concat();
-    let test = "-p node --lib fuzz_votes_and_marks";
+    let test = "--lib fuzz_votes_and_marks";
     fuzz::run(&format("vote", test, vec![stored_vote.clone()]), stored::<StoredVote>);
     let known = vote::encode(VoteBytes { term: 3, node: 11_000_001, committed: true });
     let seal = |bytes: &mut [u8]| {
@@ -124,7 +124,7 @@ fn fuzz_memberships() {
     let left = formed.clone().next(MembershipBytes::default());
     assert_eq!(left.removed().len(), 4);
     let samples = [Register::default(), formed, left].iter().map(codec::encode).collect();
-    let format = format("membership", "-p node --lib fuzz_memberships", samples);
+    let format = format("membership", "--lib fuzz_memberships", samples);
     fuzz::run(&format, |bytes| match types::membership_from(bytes).and_then(|_| Register::decode(bytes)) {
         Ok(register) => Read::Alike(codec::encode(&register)),
         Err(why) => Read::Refused(why.to_string()),
@@ -140,7 +140,7 @@ fn fuzz_appends() {
         entries,
     };
     let samples = [entries(), Vec::new()].map(|entries| write_append(&request(entries)).to_vec());
-    let format = format("append", "-p node --lib fuzz_appends", samples.to_vec());
+    let format = format("append", "--lib fuzz_appends", samples.to_vec());
     fuzz::run(&format, |bytes| match read_append(bytes) {
         Ok(request) => Read::Same(write_append(&request).to_vec()),
         Err(why) => Read::Refused(why.to_string()),
@@ -171,7 +171,7 @@ fn fuzz_peer_bodies() {
         (b'd', codec::encode(&true)),
     ];
     let samples = samples.into_iter().map(|(kind, body)| [vec![kind], body].concat()).collect();
-    let format = format("peer-body", "-p node --lib fuzz_peer_bodies", samples);
+    let format = format("peer-body", "--lib fuzz_peer_bodies", samples);
     fuzz::run(&format, |bytes| match bytes.split_first() {
         // The response to an append request.
         Some((b'a', rest)) => body::<AppendResponseBody>(b'a', rest),

@@ -2,7 +2,6 @@
 
 use super::consensus::{Consensus, RaftStatus, Role};
 use super::types::{BadBytes, Member, NodeId, Register, TypeConfig};
-use crate::platform;
 use openraft::ChangeMembers;
 use openraft::async_runtime::WatchReceiver;
 use openraft::errors::{InitializeError, RaftError};

@@ -4,11 +4,11 @@
 //! which `ledger::codec` encodes. These bytes are the `body` of the gRPC messages in `peer.proto`.
 
 use super::types::{self, BadBytes, Entry, NodeId, TypeConfig, VoteBytes};
-use crate::state::LogId;
 use bytes::{Buf, Bytes};
 use ledger::codec;
 use openraft::raft::{AppendEntriesRequest, StreamAppendError, StreamAppendResult, VoteResponse};
 use serde::{Deserialize, Serialize};
+use state::LogId;
 
 /// The head of an append request. Its entries follow as they are stored in the log.
 #[derive(Serialize, Deserialize)]

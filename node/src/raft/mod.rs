@@ -39,6 +39,7 @@
 //! * [`types`]: the types that openraft works with, and their encoding. `runtime`: the tasks and
 //!   timers of openraft.
 
+mod arrival;
 mod cluster_events;
 mod connection_health;
 pub mod consensus;
@@ -64,6 +65,7 @@ pub mod types;
 mod vote;
 mod window;
 
+pub(crate) use arrival::Arrival;
 pub use consensus::{Consensus, NotLeader, RaftStatus, clocks};
 pub use log_filter::with_quiet_libraries;
 pub use members::removed;

@@ -14,8 +14,6 @@ use super::reply::{RpcError, check_term, failed, read_reply, unreachable};
 use super::transport::{ConnectionPool, PeerChannel, TrafficClass};
 use super::types::{self, Member, NodeId, TypeConfig, Vote, VoteBytes};
 use super::window::Window;
-use crate::platform;
-use crate::state::Snapshot;
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use futures::stream::BoxStream;
@@ -29,6 +27,7 @@ use openraft::raft::{
 };
 use openraft::{OptionalSend, RaftNetworkFactory};
 use proto::v1::peer_client::PeerClient;
+use state::Snapshot;
 use std::os::unix::fs::FileExt;
 use std::sync::Arc;
 use std::time::Duration;

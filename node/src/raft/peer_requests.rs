@@ -7,12 +7,12 @@ use super::message::{
 };
 use super::state_machine::described;
 use super::types::{self, BadBytes, TypeConfig, VoteBytes};
-use crate::state::Snapshot;
 use futures::{Stream, StreamExt};
 use ledger::codec;
 use openraft::raft::{AppendEntriesRequest, TransferLeaderRequest, VoteRequest};
 use proto::status;
 use proto::v1::Reason;
+use state::Snapshot;
 use std::sync::Arc;
 use tonic::Status;
 

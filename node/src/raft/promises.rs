@@ -15,9 +15,9 @@
 //! consequences for operators.
 
 use super::types::{NodeId, VoteBytes};
-use crate::state::LogId;
 use parking_lot::Mutex;
 use proto::v1 as pb;
+use state::LogId;
 use std::collections::HashMap;
 
 /// A vote, and the last log entry under it.

@@ -2,11 +2,11 @@
 
 use super::log::{LogSettings, LogStore, StoredEntry, StoredLogId, StoredVote};
 use super::types::{NodeId, VoteBytes};
-use crate::batch::Batch;
-use crate::fault::Fault;
-use crate::state::LogId;
 use openraft::EntryPayload;
+use platform::fault::Fault;
 use raft_log::api::raft_log_writer::RaftLogWriter;
+use state::LogId;
+use state::batch::Batch;
 use std::io;
 use std::path::Path;
 

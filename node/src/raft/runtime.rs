@@ -1,11 +1,11 @@
-//! The async runtime for openraft: tokio, with tasks and random numbers from [`crate::platform`].
+//! The async runtime for openraft: tokio, with tasks and random numbers from [`platform`].
 
-use crate::platform::{self, Task, TaskError};
 use futures::FutureExt;
 use openraft::OptionalSend;
 use openraft::impls::TokioRuntime;
 use openraft::rt::AsyncRuntime;
 use openraft::rt::deterministic_rng::DeterministicRng;
+use platform::{Task, TaskError};
 use std::future::Future;
 use std::io;
 use std::time::Duration;

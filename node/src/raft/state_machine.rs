@@ -2,14 +2,13 @@
 
 use super::transport::ConnectionPool;
 use super::types::{self, RaftLogId, Register, SnapshotMeta, StoredMembership, TypeConfig};
-use crate::batch::Answers;
-use crate::fault::Fault;
-use crate::platform;
-use crate::state::{Entry, Snapshot, State};
 use futures::{Stream, TryStreamExt};
 use ledger::codec;
 use openraft::storage::{EntryResponder, RaftStateMachine};
 use openraft::{EntryPayload, OptionalSend, RaftSnapshotBuilder};
+use platform::fault::Fault;
+use state::batch::Answers;
+use state::{Entry, Snapshot, State};
 use std::io;
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;

@@ -12,7 +12,7 @@ use super::connection_health::{BodyKind, ConnectionHealth, monitored, status_in}
 use super::delivery::Deliveries;
 use super::promises::Promises;
 use super::types::{Instance, Member, NodeId, TypeConfig};
-use crate::certificate::Certificate;
+use crate::trust::certificate::Certificate;
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use openraft::alias::WatchReceiverOf;

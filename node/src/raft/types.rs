@@ -12,12 +12,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::io::Read as _;
 
-use crate::batch::{Answers, Batch};
-use crate::state::LogId;
+use state::LogId;
+use state::batch::{Answers, Batch};
 
-/// The id of a node: province code × 1 000 000 + incarnation. Ids are never reused. A rebuilt
-/// machine gets a new one.
-pub type NodeId = u64;
+pub use platform::NodeId;
 
 /// openraft's type configuration.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]

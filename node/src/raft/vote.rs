@@ -8,9 +8,9 @@
 //! has an older vote than this file, the log is damaged.
 
 use super::types::VoteBytes;
-use crate::fault::Fault;
-use crate::state::files;
 use ledger::codec;
+use platform::fault::Fault;
+use state::files;
 use std::path::{Path, PathBuf};
 
 /// The file with the copy.

@@ -1,7 +1,8 @@
 //! Runs audits for operators, one at a time. An audit reports its progress, and stops when its
 //! caller has gone.
 
-use crate::audit::{self, Ended, Run};
+use super::fault_status;
+use crate::offline::audit::{self, Ended, Run};
 use crate::shared::Shared;
 use proto::status;
 use proto::v1::{self as pb, Reason, audit_response::Kind};
@@ -73,7 +74,7 @@ fn last(ended: Result<Result<pb::AuditReport, Ended>, JoinError>) -> Step {
     match ended {
         Ok(Ok(report)) => Ok(step(Kind::Report(report))),
         Ok(Err(Ended::Stopped)) => Err(status::status(Reason::NodeStopping, "")),
-        Ok(Err(Ended::Fault(fault))) => Err(fault.into()),
+        Ok(Err(Ended::Fault(fault))) => Err(fault_status(fault)),
         Err(error) => Err(Status::internal(error.to_string())),
     }
 }

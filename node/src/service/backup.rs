@@ -1,18 +1,17 @@
 //! Sends backups to operators: the ledger as a file, and the log entries behind it.
 
-use super::check_room;
-use crate::clock;
-use crate::fault::{Fault, hex};
+use super::{check_room, fault_status, task_status};
 use crate::listener::{Budget, Origin, Share};
-use crate::platform;
 use crate::shared::Shared;
-use crate::state::State;
-use crate::state::backup::Outgoing;
 use futures::future::BoxFuture;
 use futures::stream::{self, BoxStream};
 use futures::{FutureExt, StreamExt};
+use platform::clock;
+use platform::fault::{Fault, hex};
 use proto::status;
 use proto::v1::{self as pb, Reason};
+use state::State;
+use state::backup::Outgoing;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::timeout;
@@ -49,7 +48,9 @@ pub(super) fn send(
         let backup = Outgoing::open(&state.build_snapshot()?, since, cluster, node, clock::now())?;
         Ok::<_, Fault>((Box::new(backup), share))
     };
-    let sending = Sending::Opening(async { Ok(platform::blocking(open).await??) }.boxed());
+    let sending = Sending::Opening(
+        async { platform::blocking(open).await.map_err(task_status)?.map_err(fault_status) }.boxed(),
+    );
     let shared = shared.clone();
     let pieces = stream::try_unfold(sending, move |sending| {
         let shared = shared.clone();
@@ -66,7 +67,10 @@ pub(super) fn send(
 
 /// Refuses a backup whose snapshot could fill the disk, because then the node would stop.
 fn check_disk(state: &State) -> Result<(), Status> {
-    let bytes = state.current_snapshot()?.map_or_else(|| state.sizes().store_bytes, |newest| newest.bytes);
+    let bytes = state
+        .current_snapshot()
+        .map_err(fault_status)?
+        .map_or_else(|| state.sizes().store_bytes, |newest| newest.bytes);
     check_room(&state.receive_path("backup"), bytes, 0)
 }
 
@@ -80,7 +84,7 @@ async fn next_piece(sending: Sending) -> Result<Option<(pb::BackupResponse, Send
     };
     let total_bytes = backup.bytes();
     let read = platform::blocking(move || backup.piece().map(|piece| (backup, piece)));
-    let (backup, piece) = read.await??;
+    let (backup, piece) = read.await.map_err(task_status)?.map_err(fault_status)?;
     let answer = |piece: Vec<u8>| pb::BackupResponse { piece: piece.into(), total_bytes };
     Ok(piece.map(|piece| (answer(piece), Sending::Open(backup, share))))
 }
@@ -101,7 +105,8 @@ pub(super) fn read_log(
             return Ok(None);
         }
         // This has a task of its own, so that a client that stops reading cannot keep the journal's lock.
-        let (answer, next) = platform::spawn(page(shared.clone(), from, until)).await??;
+        let (answer, next) =
+            platform::spawn(page(shared.clone(), from, until)).await.map_err(task_status)??;
         Ok(Some((answer, (shared, next, share))))
     });
     Ok(stream::iter([Ok(first)]).chain(entries).boxed())

@@ -6,15 +6,11 @@
 
 mod members;
 
-use super::Reply;
-use crate::fault::hex;
-use crate::identity::Identity;
+use super::{Reply, fault_status};
 use crate::listener::{Budget, Origin};
-use crate::propose::unsigned;
 use crate::read::Freshness;
 use crate::shared::Shared;
-use crate::state::Snapshot;
-use crate::wire;
+use crate::trust::identity::Identity;
 use futures::StreamExt;
 use futures::TryStreamExt;
 use futures::stream::BoxStream;
@@ -22,8 +18,11 @@ use ledger::command::{KinshipScope, Policy};
 use ledger::rules::{ActivateRules, Genesis, RegisterProvince};
 use ledger::{Call, Caller, Outcome, Province};
 use members::{Change, members_from_proto};
+use platform::clock::unsigned;
+use platform::fault::hex;
 use proto::status;
 use proto::v1::{self as pb, Reason};
+use state::Snapshot;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::Semaphore;
@@ -170,10 +169,10 @@ impl pb::cluster_server::Cluster for ClusterService {
 
     async fn snapshot(&self, _request: Request<pb::SnapshotRequest>) -> Reply<pb::SnapshotResponse> {
         let applied = *self.shared.applied.borrow();
-        self.shared.consensus.snapshot().await?;
+        self.shared.consensus.snapshot().await.map_err(fault_status)?;
         let taken = async {
             loop {
-                let current = self.shared.state.current_snapshot()?;
+                let current = self.shared.state.current_snapshot().map_err(fault_status)?;
                 if let Some(snapshot) = current.filter(|found| found.applied.index() >= applied) {
                     return Ok::<_, Status>(snapshot);
                 }
@@ -237,7 +236,7 @@ impl pb::cluster_server::Cluster for ClusterService {
 
     async fn server_info(&self, _request: Request<pb::ServerInfoRequest>) -> Reply<pb::ServerInfoResponse> {
         let node = self.shared.pool.node();
-        let key = self.shared.notary.key().await?;
+        let key = self.shared.notary.key().await.map_err(fault_status)?;
         Ok(Response::new(pb::ServerInfoResponse {
             version: env!("CARGO_PKG_VERSION").into(),
             node,
@@ -259,7 +258,7 @@ impl Shared {
     pub(crate) fn set_cluster(&self, cluster: [u8; 16]) -> Result<(), Status> {
         let mut data_dir = self.data_dir.lock();
         let data_dir = data_dir.as_mut().ok_or_else(|| status::status(Reason::NodeStopping, ""))?;
-        data_dir.set_cluster(cluster)?;
+        data_dir.set_cluster(cluster).map_err(fault_status)?;
         self.state.set_cluster(cluster);
         self.pool.set_cluster(cluster);
         Ok(())

@@ -3,9 +3,8 @@
 use super::Reply;
 use super::submit::Sender;
 use super::visibility::{Viewer, check_caller};
-use crate::identity::Identity;
 use crate::shared::Shared;
-use crate::wire;
+use crate::trust::identity::Identity;
 use futures::StreamExt;
 use futures::stream::BoxStream;
 use proto::encoded::{EncodedBatch, EncodedResults, EncodedStreamBatch, EncodedStreamResults, ledger_server};

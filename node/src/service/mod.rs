@@ -14,7 +14,7 @@
 //!
 //! 1. `listener` has accepted the connection, and has checked that the holder of its certificate may
 //!    call this method at all.
-//! 2. [`ledger`] passes the message to `submit`, which converts it with [`crate::wire`]. A malformed one
+//! 2. [`ledger`] passes the message to `submit`, which converts it with [`wire`]. A malformed one
 //!    is refused here.
 //! 3. `visibility` checks that the sender speaks for the caller in the transaction. A hospital cannot
 //!    send payments of another one.
@@ -36,11 +36,10 @@
 //!
 //! * [`ledger`], [`query`], [`cluster`] and [`peer`] have one service each. Start with [`ledger`].
 //! * `cluster/members`, `node_status`, `backup` and `audit` do the work of operators' calls.
-//! * `watch` sends the decisions of the ledger to watchers. `arrival` tells how far a snapshot has arrived.
+//! * `watch` sends the decisions of the ledger to watchers.
 //! * `prove` proves decisions with signatures of the other nodes.
 //! * `serve` puts the services behind the two ports. `rest` also answers HTTP requests with them.
 
-mod arrival;
 mod audit;
 mod backup;
 pub mod cluster;
@@ -57,21 +56,20 @@ mod submit;
 mod visibility;
 mod watch;
 
-pub(crate) use arrival::Arrival;
 use room::check_room;
 
-use crate::fault::Fault;
 use crate::listener::{Origin, Share};
-use crate::platform::{self, TaskError};
 use crate::read::{Freshness, ReadError};
-use crate::seal::{SealCheck, SealedTransactions};
 use crate::shared::Shared;
-use crate::state::{JournalPage, Reader, State};
-use crate::wire;
+use crate::trust::seal::SealCheck;
 use ::ledger::rules::ActivateRules;
 use ::ledger::{Call, Caller, Transaction, needs_signature};
+use platform::TaskError;
+use platform::fault::Fault;
 use proto::status;
 use proto::v1::{self as pb, Reason};
+use state::batch::SealedTransactions;
+use state::{JournalPage, Reader, State};
 use std::time::Duration;
 use tonic::{Response, Status};
 
@@ -159,21 +157,14 @@ impl From<ReadError> for Status {
 }
 
 /// Clients do not get the text of a fault, so it is logged.
-fn fault_status(fault: &Fault) -> Status {
+fn fault_status(fault: Fault) -> Status {
     tracing::error!(%fault, "a request could not be answered");
     status::status(Reason::NodeUnwell, "")
 }
 
-impl From<Fault> for Status {
-    fn from(fault: Fault) -> Status {
-        fault_status(&fault)
-    }
-}
-
-impl From<TaskError> for Status {
-    fn from(ended: TaskError) -> Status {
-        Status::internal(ended.to_string())
-    }
+/// The status for a task that has ended without its result.
+fn task_status(ended: TaskError) -> Status {
+    Status::internal(ended.to_string())
 }
 
 fn freshness(consistency: Option<&pb::Consistency>) -> Freshness {
@@ -188,7 +179,7 @@ fn freshness(consistency: Option<&pb::Consistency>) -> Freshness {
 impl Shared {
     /// The ledger as this node has applied it.
     fn reader(&self) -> Result<Reader<'_>, Status> {
-        Ok(self.state.reader()?)
+        self.state.reader().map_err(fault_status)
     }
 
     /// Reads a page of the journal, and converts it, outside of the runtime's threads. Fails if the journal does
@@ -201,7 +192,7 @@ impl Shared {
     ) -> Result<T, Status> {
         let state = self.state.clone();
         let read = platform::blocking(move || {
-            let page = state.journal_read(from, most_bytes)?;
+            let page = state.journal_read(from, most_bytes).map_err(fault_status)?;
             if let Some((_, missing)) = page.missing {
                 let oldest = (missing + 1).to_string();
                 let text = format!("entries before {oldest} are not kept here: ask another node");
@@ -209,7 +200,7 @@ impl Shared {
             }
             convert(&state, page)
         });
-        read.await?
+        read.await.map_err(task_status)?
     }
 
     /// Takes a client's share of the open watches.

@@ -1,18 +1,16 @@
 //! The status of this node and of the other nodes.
 
-use crate::clock;
-use crate::fault::hex;
-use crate::platform;
 use crate::raft::clocks::duration;
 use crate::raft::transport::TrafficClass;
 use crate::raft::{Member, NodeId};
 use crate::shared::Shared;
-use crate::state::DIGESTS_KEPT;
-use crate::wire;
 use bytes::Bytes;
 use ledger::Province;
 use ledger::rules::ActivateRules;
+use platform::clock;
+use platform::fault::hex;
 use proto::v1 as pb;
+use state::DIGESTS_KEPT;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -76,6 +74,7 @@ impl Shared {
             snapshot_index: sizes.snapshot_index,
             checkpoint_index: sizes.checkpoint_index,
             version: env!("CARGO_PKG_VERSION").into(),
+            commit: self.commit.into(),
             leader: raft_status.leader.unwrap_or(0),
             started_at: Some(wire::stamp_to_proto(self.started)),
             trouble: trouble.join("; "),
@@ -254,7 +253,7 @@ impl Shared {
     }
 
     /// The header of every response to a query.
-    pub(crate) fn reply_header(&self, reader: &crate::state::Reader<'_>) -> pb::ReplyHeader {
+    pub(crate) fn reply_header(&self, reader: &state::Reader<'_>) -> pb::ReplyHeader {
         let heard = self.leader_heard_at.load(std::sync::atomic::Ordering::Relaxed);
         let age_ms = if self.consensus.leads() { 0 } else { clock::now().0.saturating_sub(heard) };
         let ledger_time = Some(wire::stamp_to_proto(reader.time()));

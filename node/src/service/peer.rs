@@ -3,22 +3,21 @@
 mod collect;
 mod snapshots;
 
-use super::Reply;
-use crate::clock;
-use crate::identity::Identity;
-use crate::platform;
-use crate::promise_check;
+use super::{Reply, task_status};
 use crate::propose::ProposeError;
-use crate::seal::SealedTransactions;
 use crate::shared::Shared;
-use crate::state::Named;
+use crate::tasks::promise_check;
+use crate::trust::identity::Identity;
 use bytes::Bytes;
 use futures::StreamExt;
 use futures::stream::BoxStream;
 use ledger::codec;
+use platform::clock;
 use proto::status;
 use proto::v1::{self as pb, Reason};
 use snapshots::receive_path;
+use state::Named;
+use state::batch::SealedTransactions;
 use std::collections::HashSet;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -205,7 +204,9 @@ impl pb::peer_server::Peer for PeerService {
         let header = Some(self.check_member(&identity, asked.header.as_ref())?);
         let sent = self.shared.pool.deliveries.parts().into_iter().find(|(id, _)| *id == asked.snapshot);
         let (_, parts) = sent.ok_or_else(|| Status::not_found("this snapshot is not being sent"))?;
-        let names = platform::blocking(move || parts.names(&asked.from, &asked.until, NAMES_MAX)).await?;
+        let names = platform::blocking(move || parts.names(&asked.from, &asked.until, NAMES_MAX))
+            .await
+            .map_err(task_status)?;
         let names = names.map_err(|fault| Status::data_loss(fault.to_string()))?;
         Ok(Response::new(pb::ListPartsResponse { header, parts: codec::encode(&names).into() }))
     }
@@ -218,7 +219,8 @@ impl pb::peer_server::Peer for PeerService {
         wanted.truncate(NAMES_MAX);
         let sent: Vec<_> = self.shared.pool.deliveries.parts().into_iter().map(|(_, parts)| parts).collect();
         let (state, most) = (self.shared.state.clone(), asked.most_bytes.min(PARTS_BYTES_MAX) as usize);
-        let parts = platform::blocking(move || state.parts_for(&wanted, &sent, most)).await?;
+        let parts =
+            platform::blocking(move || state.parts_for(&wanted, &sent, most)).await.map_err(task_status)?;
         let (parts, stored_bytes) =
             (parts.into_iter().map(Bytes::from).collect(), self.shared.state.parts_bytes());
         Ok(Response::new(pb::GetPartsResponse { header, parts, stored_bytes }))

@@ -1,10 +1,10 @@
 //! Proves a decision to a client that may see it, and the ledger's history to everybody. Helps other nodes to do
 //! the same.
 
+use super::fault_status;
 use super::visibility::{Viewer, Visible};
 use crate::notary::{DecidedEntry, DecidedTransaction};
 use crate::shared::Shared;
-use crate::wire;
 use ::ledger::State;
 use bytes::Bytes;
 use client::proof::tree::TreeHash;
@@ -29,7 +29,7 @@ pub(super) async fn prove(
     // An entry without transactions is not in the journal.
     let read = shared.read_journal(index, 1, move |_, page| {
         let record = page.entries.first().filter(|record| record.index == index);
-        Ok(record.map(DecidedEntry::of).transpose()?)
+        record.map(DecidedEntry::of).transpose().map_err(fault_status)
     });
     let entry = read.await?.ok_or_else(unknown)?;
     let found = entry.decisions.iter().position(|decision| decision.place == place).ok_or_else(unknown)?;
@@ -39,7 +39,7 @@ pub(super) async fn prove(
     let late = || status::status(Reason::NotProvedYet, "");
     let size = shared.notary.leaf(index).ok_or_else(late)? + 1;
     let signed = shared.signed_head(size).await.ok_or_else(late)?;
-    let path = shared.notary.prove(&entry.leaf(), &signed.head).await?;
+    let path = shared.notary.prove(&entry.leaf(), &signed.head).await.map_err(fault_status)?;
     let decision = (found, entry.decisions[found].message.clone());
     let proof = Proof::new(&entry.leaf(), &entry.hashes(), decision, path.ok_or_else(late)?, signed);
     Ok(pb::ProveResponse { proof: proof.to_string() })
@@ -58,7 +58,7 @@ pub(super) async fn head(
     }
     let signed = shared.signed_head(size).await.ok_or_else(late)?;
     let text = "this node does not have the oldest log entries: ask another node";
-    let path = shared.notary.consistency(since, signed.head.size).await?;
+    let path = shared.notary.consistency(since, signed.head.size).await.map_err(fault_status)?;
     let path = path.ok_or_else(|| status::status(Reason::IndexCompacted, text))?;
     Ok(pb::GetHeadResponse { head: Continuation::new(since, path, signed).to_string() })
 }
@@ -67,7 +67,7 @@ pub(super) async fn head(
 /// Then the other node asks again.
 pub(super) async fn own_head(shared: &Shared, size: u64) -> Result<(String, String), Status> {
     shared.notary.reach(size).await;
-    let signed = shared.notary.sign(size).await?;
+    let signed = shared.notary.sign(size).await.map_err(fault_status)?;
     Ok(signed.map(|ours| (ours.signed.to_string(), ours.key)).unwrap_or_default())
 }
 
@@ -77,7 +77,7 @@ pub(super) async fn tree_ends(
     size: u64,
     signed: u64,
 ) -> Result<pb::GetTreeResponse, Status> {
-    let ends = shared.notary.ends(size, signed).await?;
+    let ends = shared.notary.ends(size, signed).await.map_err(fault_status)?;
     let (levels, consistency) = ends.map(|ends| (ends.levels, ends.consistency)).unwrap_or_default();
     let bytes = |hashes: &[TreeHash]| Bytes::copy_from_slice(hashes.as_flattened());
     Ok(pb::GetTreeResponse {

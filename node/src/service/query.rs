@@ -7,6 +7,7 @@
 mod activity;
 mod clearing;
 mod history;
+mod methods;
 mod movements;
 mod pages;
 mod reconcile;
@@ -15,18 +16,16 @@ mod relations;
 
 use super::visibility::{Viewer, check_caller};
 use super::{fault_status, from_client};
-use crate::clock;
 use crate::shared::Shared;
-use crate::state::Reader;
-use crate::wire;
 use ::ledger::state::{PaymentNo, Spent};
 use ::ledger::{Answer, Position};
+use platform::clock;
 use proto::status;
 use proto::v1::{self as pb, Reason};
+use state::Reader;
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use tonic::codegen::BoxStream;
-use tonic::{Request, Response, Status};
+use tonic::Status;
 
 /// The gRPC service `gongji.v1.Query`.
 pub struct QueryService {
@@ -41,31 +40,6 @@ impl QueryService {
 
 /// An answer, or an error.
 type Answered<T> = Result<T, Status>;
-
-/// Answers each method of the API with the method of [`QueryCall`] that has the same name.
-macro_rules! answer {
-    (
-        { $($method:ident($question:ident) -> $answer:ident)* }
-        { $($stream:ident($streamed:ident) -> $part:ident)* }
-    ) => {
-        #[tonic::async_trait]
-        impl pb::query_server::Query for QueryService {
-            $(async fn $method(&self, asked: Request<pb::$question>) -> Answered<Response<pb::$answer>> {
-                let call = QueryCall { shared: &self.shared, viewer: Viewer::of(&asked)? };
-                call.$method(asked.into_inner()).await.map(Response::new)
-            })*
-            $(async fn $stream(
-                &self,
-                asked: Request<pb::$streamed>,
-            ) -> Answered<Response<BoxStream<pb::$part>>> {
-                let call = QueryCall { shared: &self.shared, viewer: Viewer::of(&asked)? };
-                call.$stream(asked.into_inner()).await.map(Response::new)
-            })*
-        }
-    };
-}
-
-proto::queries!(answer);
 
 /// A call of a query: the node that answers it, and the client who asks.
 struct QueryCall<'a> {
@@ -152,7 +126,7 @@ impl QueryCall<'_> {
             .map_err(|bad| status::bad_field(&format!("transaction.{}", bad.field), &bad.problem))?;
         check_caller(self.shared, self.viewer.identity(), &transaction.caller).await?;
         self.shared.fresh(asked.consistency.as_ref()).await?;
-        let outcome = self.shared.state.forecast(now, &transaction).map_err(|fault| fault_status(&fault))?;
+        let outcome = self.shared.state.forecast(now, &transaction).map_err(fault_status)?;
         // A forecast has no position in the log.
         let answer = Answer::new(Position { index: 0, offset: 0 }, outcome);
         let result = wire::answer_to_proto(transaction.request, &answer);

@@ -21,9 +21,8 @@ mod limits;
 mod openapi;
 mod stream;
 
-use crate::identity::Identity;
-use crate::json::{self, Malformed, Shape};
 use crate::listener::{ConnectionInfo, LimitedRoutes, Origin};
+use crate::trust::identity::Identity;
 use axum::Router;
 use axum::extract::{RawPathParams, Request};
 use axum::response::Response;
@@ -44,6 +43,7 @@ use tonic::codegen::http::{HeaderMap, StatusCode};
 use tonic::codegen::{Service, http};
 use tonic::{Code, Status};
 use uuid::Uuid;
+use wire::json::{self, Malformed, Shape};
 
 /// The header that may have the request id instead of the body.
 const KEY: &str = "idempotency-key";

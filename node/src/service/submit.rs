@@ -2,17 +2,16 @@
 
 use super::from_client;
 use super::visibility::{check_callers, not_yours};
-use crate::batch::Answers;
-use crate::identity::Identity;
 use crate::listener::{Origin, Share};
-use crate::seal::{MessageSeal, check_form};
 use crate::shared::Shared;
-use crate::wire;
+use crate::trust::identity::Identity;
+use crate::trust::seal::{MessageSeal, check_form};
 use ::ledger::{Answer, RequestId, Transaction};
 use bytes::Bytes;
 use prost::Message;
 use proto::status;
 use proto::v1::{self as pb, Reason};
+use state::batch::Answers;
 use std::sync::Arc;
 use std::time::{Duration, Instant, UNIX_EPOCH};
 use tonic::{Request, Status};
@@ -172,10 +171,11 @@ impl Sender {
         let mut lengths = Vec::with_capacity(messages.len());
         for (decided, message) in decided.each().zip(&messages) {
             let start = all.len();
-            match decided {
-                Ok((request, answer)) => wire::append_result(request, answer, &mut all),
-                Err(why) => why.into_result(message).encode(&mut all).expect("a vector grows"),
-            }
+            let result = match decided {
+                Ok((request, answer)) => wire::answer_to_proto(request, answer),
+                Err(why) => why.into_result(message),
+            };
+            result.encode(&mut all).expect("a vector grows");
             lengths.push(all.len() - start);
         }
         let mut all = Bytes::from(all);

@@ -1,9 +1,8 @@
 //! Decides for whom a client may send transactions, and which records it may see. Forbidden and
 //! missing records get the same answer.
 
-use crate::identity::Identity;
 use crate::shared::Shared;
-use crate::wire;
+use crate::trust::identity::Identity;
 use ::ledger::state::{
     CaseNo, HoldNo, InstitutionRecord, OfferNo, Payee, PaymentNo, PersonNo, RecordNo, RefundNo, RelationNo,
     State,

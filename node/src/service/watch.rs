@@ -1,17 +1,17 @@
 //! Sends the decisions of the ledger to watchers, in the order of the log.
 
+use super::fault_status;
 use super::visibility::Viewer;
 use crate::listener::Origin;
-use crate::platform;
-use crate::seal::SealedTransactions;
 use crate::shared::Shared;
-use crate::state::{JournalPage, JournalRecord, State};
-use crate::wire;
+use crate::trust::seal::seal_to_proto;
 use futures::StreamExt;
 use futures::stream::BoxStream;
 use prost::Message;
 use proto::status;
 use proto::v1::{self as pb, Reason, watch_response::Kind};
+use state::batch::SealedTransactions;
+use state::{JournalPage, JournalRecord, State};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::mpsc;
@@ -173,7 +173,8 @@ fn entry_to_proto(
         ..wire::decision_to_proto(transaction.caller, transaction.request, answer)
     });
     let shown = seals.iter().filter(|_| asked.with_seals);
-    let shown = shown.filter_map(|seal| seal.to_proto(transactions, |caller| viewer.follows(state, caller)));
+    let shown =
+        shown.filter_map(|seal| seal_to_proto(seal, transactions, |caller| viewer.follows(state, caller)));
     Ok(pb::Entry {
         index: record.index,
         stamp: Some(wire::stamp_to_proto(time)),
@@ -194,7 +195,7 @@ async fn read_page(
     let _turn = shared.journal_lock.lock().await;
     let (viewer, asked) = (viewer.clone(), *asked);
     let convert = move |state: &State, page: JournalPage| {
-        let reader = state.reader()?;
+        let reader = state.reader().map_err(fault_status)?;
         let entries = page.entries.iter().map(|record| entry_to_proto(&reader, &viewer, record, &asked));
         let mut entries = entries.collect::<Result<Vec<_>, _>>()?;
         entries.retain(|entry| !entry.decisions.is_empty());

@@ -97,7 +97,11 @@ impl Cluster {
             let certs = cluster.settings.folder.join("certs");
             let hosts =
                 cluster.nodes.iter().filter_map(|node| Some(node.clients.split_once(':')?.0.to_owned()));
-            node::issue::for_this_machine(&certs, &cluster.settings.nodes, &hosts.collect::<Vec<_>>())?;
+            node::trust::issue::for_this_machine(
+                &certs,
+                &cluster.settings.nodes,
+                &hosts.collect::<Vec<_>>(),
+            )?;
             cluster.keyring = Some(Keyring::open(&certs)?);
         }
         Ok(cluster)

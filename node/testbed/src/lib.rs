@@ -45,7 +45,7 @@ pub enum Error {
     NotFormed(tonic::Status),
     /// The certificates could not be created.
     #[error("no certificates: {0}")]
-    Certificates(#[from] node::issue::Failed),
+    Certificates(#[from] node::trust::issue::Failed),
     /// A call has no outcome.
     #[error(transparent)]
     Client(#[from] client::Error),

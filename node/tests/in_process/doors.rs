@@ -5,7 +5,7 @@ use crate::one::settings;
 use ledger::rules::Tick;
 use ledger::{Call, Caller, RequestId, Transaction, codec};
 use node::Node;
-use node::seal::SealedTransactions;
+use node::state::batch::SealedTransactions;
 use proto::v1::{self as pb, Reason};
 
 fn transaction(caller: Caller, call: Call) -> Transaction {

@@ -155,7 +155,7 @@ fn escaped(text: &str) -> String {
 async fn fuzz_http() {
     let seed =
         std::env::var("FUZZ_SEED").map_or_else(|_| fuzz::fresh(), |seed| seed.parse().expect("a number"));
-    println!("replay: FUZZ_SEED={seed} cargo test -p node --test in_process fuzz_http");
+    println!("replay: FUZZ_SEED={seed} cargo test --workspace --test in_process fuzz_http");
     let dir = tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir()).expect("a folder");
     let one = One::formed(dir.path()).await;
     furnish(&one, yuan("500.00")).await;

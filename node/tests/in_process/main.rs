@@ -15,6 +15,7 @@ mod permissions;
 mod promises;
 mod proofs;
 mod questions;
+mod raft_suite;
 mod recovery;
 mod removed;
 mod renewal;

@@ -4,7 +4,7 @@ use crate::cluster::PATIENCE;
 use crate::one::{member, settings};
 use client::Client;
 use client::trust::{Keyring, Name, NodeConnector, Purpose};
-use node::issue::{Authority, DAY, from_now};
+use node::trust::issue::{Authority, DAY, from_now};
 use node::{Node, Settings};
 use proto::v1 as pb;
 use proto::v1::cluster_client::ClusterClient;

@@ -1,8 +1,8 @@
 //! Nodes in this process, and a client of one of them. The tests of the program use this file, too.
 
 use client::{Call, Caller, Client, Outcome, Receipt, RequestId, Verb};
-use node::clock::Clock;
 use node::console::ConsoleSettings;
+use node::platform::clock::Clock;
 use node::raft::consensus::RaftSettings;
 use node::raft::log::LogSettings;
 use node::state::StateSettings;
@@ -33,10 +33,11 @@ pub fn settings(node: u64, data_dir: &Path) -> Settings {
         state: StateSettings::default(),
         clock: Clock::default(),
         tick_interval: node::server::TICK_INTERVAL,
-        expected: node::data_dir::Expected::New,
+        expected: node::offline::data_dir::Expected::New,
         moved: Vec::new(),
         keyring: None,
         seals_from: None,
+        commit: "",
     }
 }
 
@@ -132,7 +133,7 @@ impl One {
 
 /// Sets a clock to a time of day, in milliseconds since 1970.
 pub fn set(clock: &Clock, ms: u64) {
-    clock.set_ahead_ms(ms as i64 - node::clock::now().0 as i64);
+    clock.set_ahead_ms(ms as i64 - node::platform::clock::now().0 as i64);
 }
 
 /// The outcome of a call.

@@ -168,7 +168,7 @@ impl Traitor {
         let transaction = node::wire::transaction_from_proto(&call).expect("well-formed");
         let applied = node.state().applied();
         let stamp = ledger::Stamp(applied.time.0 + 1);
-        let batch = node::batch::Batch::new(stamp, vec![transaction]);
+        let batch = node::state::batch::Batch::new(stamp, vec![transaction]);
         let log = LogId { term, node: id, index: applied.index() + 1 };
         let kind =
             EntryKind::Normal { bytes: batch.bytes().len() as u32, crc: crc32fast::hash(batch.bytes()) };

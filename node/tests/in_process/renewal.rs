@@ -4,7 +4,7 @@ use crate::cluster::{PATIENCE, stop, until};
 use crate::nation::{NODE, Nation, PERSON, met, name};
 use client::trust::{Keyring, NodeConnector, Purpose};
 use client::{Caller, Client, Outcome};
-use node::issue::DAY;
+use node::trust::issue::DAY;
 use proto::v1 as pb;
 use std::fs;
 use std::sync::Arc;
@@ -107,7 +107,7 @@ async fn certificates_are_renewed_and_revoked_under_load_without_a_failed_call()
         assert!(load.await.expect("no call fails") > 0);
     }
     stop(nodes).await;
-    let (lines, _) = node::admin_log::read(&nation.path("data")).expect("a trail");
+    let (lines, _) = node::health::admin_log::read(&nation.path("data")).expect("a trail");
     assert!(lines.iter().any(|line| line.contains("revocation list")), "{lines:?}");
 }
 

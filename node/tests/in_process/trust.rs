@@ -3,7 +3,7 @@
 use crate::cluster::header;
 use crate::nation::{NODE, Nation, met};
 use client::trust::{Keyring, NodeConnector, Purpose};
-use node::issue::{Authority, DAY, from_now};
+use node::trust::issue::{Authority, DAY, from_now};
 use node::{Node, Settings};
 use proto::status::reason_of;
 use proto::v1 as pb;
@@ -120,7 +120,7 @@ async fn the_trail_tells_who_administered_the_node() {
         removed.expect_err("there is no such node");
     }
     node.shutdown().await;
-    let (lines, broken) = node::admin_log::read(&nation.path("data")).expect("a trail");
+    let (lines, broken) = node::health::admin_log::read(&nation.path("data")).expect("a trail");
     assert_eq!(broken, None);
     let lines: Vec<serde_json::Value> =
         lines.iter().map(|line| serde_json::from_str(line).expect("an object")).collect();

@@ -92,7 +92,7 @@ fn fuzz_between_nodes() {
     let words: &[&[u8]] = &[&[0xff; 10], &[0x0a], &[0x0b], &[0x80; 5]];
     let format = Format {
         name: "between-nodes",
-        test: "-p proto --lib fuzz_between_nodes",
+        test: "--lib fuzz_between_nodes",
         samples,
         words,
         seal: Some(&seal),

@@ -63,7 +63,7 @@ pub type Seal<'a> = &'a dyn Fn(&mut [u8]);
 pub struct Format<'a> {
     /// The name of the format, and of its corpus folder.
     pub name: &'static str,
-    /// The arguments of `cargo test` that run its test: `-p ledger --test fuzz keys`.
+    /// The arguments of `cargo test --workspace` that run its test: `--lib fuzz_entries`.
     pub test: &'static str,
     /// Valid inputs.
     pub samples: Vec<Vec<u8>>,
@@ -108,7 +108,10 @@ pub fn run(format: &Format<'_>, decode: impl Fn(&[u8]) -> Read) -> Tally {
     let usual = format.inputs * number("FUZZ_TIMES").unwrap_or(1);
     let (seed, inputs) = (seed(), number("FUZZ_INPUTS").unwrap_or(usual));
     let replay = |inputs| {
-        format!("replay: FUZZ_SEED={seed} FUZZ_INPUTS={inputs} cargo test{AS_BUILT} {}", format.test)
+        format!(
+            "replay: FUZZ_SEED={seed} FUZZ_INPUTS={inputs} cargo test{AS_BUILT} --workspace {}",
+            format.test
+        )
     };
     println!("fuzz {}: seed {seed}, {inputs} inputs; {}", format.name, replay(inputs));
     match explore(format, decode, seed, inputs, &corpus::folder(format.name)) {
@@ -238,10 +241,10 @@ fn seed() -> u64 {
     number("FUZZ_SEED").unwrap_or_else(fresh)
 }
 
-/// Returns a new seed.
+/// Returns the seed of all tests, `GONGJI_TEST_SEED`, or a new one.
 pub fn fresh() -> u64 {
     let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
-    u64::from(now.subsec_nanos()) << 20 ^ now.as_secs()
+    number("GONGJI_TEST_SEED").unwrap_or(u64::from(now.subsec_nanos()) << 20 ^ now.as_secs())
 }
 
 fn number(name: &str) -> Option<u64> {

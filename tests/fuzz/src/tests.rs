@@ -32,7 +32,8 @@ fn seal(bytes: &mut [u8]) {
 fn explored(seed: u64, inputs: u64, decode: impl Fn(&[u8]) -> Read) -> Result<Tally, Violation> {
     let samples = vec![vec![3, 1, 2, 3, 6], vec![0, 0]];
     let words: &[&[u8]] = &[b"word"];
-    let format = Format { name: "toy", test: "-p fuzz", samples, words, seal: Some(&seal), inputs: TRIES };
+    let format =
+        Format { name: "toy", test: "--lib tests::", samples, words, seal: Some(&seal), inputs: TRIES };
     explore(&format, decode, seed, inputs, Path::new("nowhere"))
 }
 

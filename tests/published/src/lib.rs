@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 use std::path::Path;
+use std::process::Command;
 use std::{env, fs};
 
 /// Compares the names of a surface with its list. With `UPDATE_GOLDENFILES=1`, new names are added to
@@ -37,6 +38,19 @@ pub fn check(surface: &str, names: impl IntoIterator<Item = String>) {
         "these names are new in {surface}, and nobody may ever lose them again: {new:#?}\n\
          If you mean them, UPDATE_GOLDENFILES=1 cargo test --workspace are_published lists them."
     );
+}
+
+/// Cargo, for a test that must build something. It gets none of the variables that cargo has set for the test: build
+/// scripts watch them, so both this cargo and the next one would compile their libraries again.
+pub fn cargo() -> Command {
+    let mut cargo = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
+    for (name, _) in env::vars_os() {
+        let of_the_test = ["CARGO_PKG_", "CARGO_MANIFEST_", "CARGO_BIN_", "OUT_DIR"];
+        if of_the_test.iter().any(|start| name.to_string_lossy().starts_with(start)) {
+            cargo.env_remove(name);
+        }
+    }
+    cargo
 }
 
 /// The listed names that a surface has no more, without those that were withdrawn for a reason.

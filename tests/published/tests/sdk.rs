@@ -2,7 +2,6 @@
 
 use std::fs;
 use std::path::Path;
-use std::process::Command;
 
 /// The ids on a page of rustdoc, up to the traits that every type has.
 fn ids(page: &str) -> impl Iterator<Item = String> {
@@ -46,8 +45,19 @@ fn members(item: &str, page: &str) -> Vec<String> {
 #[test]
 fn the_items_of_the_sdk_are_published() {
     let target = Path::new(env!("CARGO_TARGET_TMPDIR")).parent().expect("the folder of builds");
-    let made = Command::new(env!("CARGO"))
-        .args(["doc", "--quiet", "--package", "client", "--no-deps", "--target-dir"])
+    let made = published::cargo()
+        // With the features of the program, the libraries are those that clippy has checked.
+        .args([
+            "doc",
+            "--quiet",
+            "--lib",
+            "--package",
+            "client",
+            "--package",
+            "gongji",
+            "--no-deps",
+            "--target-dir",
+        ])
         .arg(target)
         .status();
     assert!(made.expect("cargo").success(), "cargo doc has failed");

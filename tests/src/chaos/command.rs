@@ -33,7 +33,7 @@ pub struct Chaos {
 
 impl Chaos {
     pub fn run(self) -> ExitCode {
-        let _turn = harness::machine_lock();
+        let _turn = harness::turn();
         let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build();
         let runtime = runtime.expect("a runtime needs two threads");
         let whole = runtime.block_on(async {

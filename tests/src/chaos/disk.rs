@@ -53,7 +53,7 @@ pub struct Strace {
 
 impl Strace {
     /// Returns an error if strace cannot attach to processes here. Tries it only once.
-    async fn possible() -> Result<(), String> {
+    pub async fn possible() -> Result<(), String> {
         static POSSIBLE: OnceCell<Result<(), String>> = OnceCell::const_new();
         let tried = POSSIBLE.get_or_init(|| async {
             let mut idle = Command::new("sleep");

@@ -282,9 +282,9 @@ mod tests {
 
     #[test]
     fn a_panic_differs_from_a_message_about_one() {
-        assert!(is_panic("thread 'tokio-runtime-worker' (2760) panicked at node/src/tick.rs:3:5:"));
+        assert!(is_panic("thread 'tokio-runtime-worker' (2760) panicked at node/src/tasks/tick.rs:3:5:"));
         assert!(is_panic(
-            "2026-12-17T19:22:28Z ERROR gongji::log: thread 'main' panicked at node/src/tick.rs:3:5:"
+            "2026-12-17T19:22:28Z ERROR gongji::log: thread 'main' panicked at node/src/tasks/tick.rs:3:5:"
         ));
         assert!(!is_panic("thread 'open-state' (2760) panicked at sled/src/lib.rs:3:5:"), "it is caught");
         assert!(!is_panic("ERROR node::state::recover: sm/gen-2 is damaged (sled panicked):"));

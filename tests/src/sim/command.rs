@@ -1,4 +1,4 @@
-//! `cargo run --release -p tests -- sim`.
+//! `cargo run --profile test -p tests -- sim`.
 
 use crate::sim::coverage::table;
 use crate::sim::history::TraceMode;
@@ -156,7 +156,8 @@ impl Sim {
     }
 }
 
-fn replay_command(seed: u64) -> String {
+/// The command that runs a seed again.
+pub fn replay_command(seed: u64) -> String {
     let profile = if cfg!(debug_assertions) { "--profile test" } else { "--release" };
     format!("replay: cargo run {profile} -p tests -- sim --seeds 1 --seed {seed}")
 }

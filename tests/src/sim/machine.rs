@@ -6,7 +6,7 @@ use crate::sim::scheduler::{MachineId, Scheduler, rng};
 use crate::sim::table;
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use node::fault::Fault;
+use node::platform::fault::Fault;
 use node::platform::{SimulatedMachine, Synced, Table};
 use parking_lot::Mutex;
 use rand::Rng;

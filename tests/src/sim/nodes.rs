@@ -14,9 +14,9 @@ use crate::sim::machine::{DiskFaults, Machine};
 use crate::sim::net::{Net, SimTransport};
 use crate::sim::scheduler::{MachineId, Scheduler};
 use ledger::Stamp;
-use node::clock::Clock;
 use node::console::ConsoleSettings;
-use node::data_dir::Expected;
+use node::offline::data_dir::Expected;
+use node::platform::clock::Clock;
 use node::raft::consensus::Role;
 use node::raft::{Instance, Member, NodeId};
 use node::{Node, Settings};
@@ -37,7 +37,7 @@ const PROVINCES: [u64; 6] = [32, 41, 37, 34, 44, 51];
 #[derive(Debug)]
 pub enum NodeEvent {
     /// A node stopped by itself, for this reason.
-    Stopped(NodeId, MachineId, node::fault::Fault),
+    Stopped(NodeId, MachineId, node::platform::fault::Fault),
 }
 
 /// A node over all of its restarts.
@@ -287,6 +287,7 @@ impl SimNodes {
             moved: Vec::new(),
             keyring: None,
             seals_from: None,
+            commit: "",
         }
     }
 

@@ -2,7 +2,7 @@
 //! table to one file, so it is for small states only.
 
 use ledger::codec;
-use node::fault::Fault;
+use node::platform::fault::Fault;
 use node::platform::{self, EachRow, Table, TableChange};
 use parking_lot::RwLock;
 use std::collections::BTreeMap;

@@ -4,7 +4,7 @@ use crate::sim::disk::{Disk, Loss, Unsynced};
 use crate::sim::table;
 use crate::storage::operations::{FolderWatcher, RecordedOperations};
 use futures::future::BoxFuture;
-use node::fault::Fault;
+use node::platform::fault::Fault;
 use node::platform::{SimulatedMachine, Synced, Table};
 use parking_lot::Mutex;
 use rand::Rng;

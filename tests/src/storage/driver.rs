@@ -3,7 +3,7 @@
 use crate::storage::crash_host::{CrashHost, FaultFreeHost, VoteSaved};
 use crate::storage::script::Script;
 use futures::FutureExt;
-use node::data_dir::{DataDir, Expected};
+use node::offline::data_dir::{DataDir, Expected};
 use node::platform;
 use node::raft::log::{LogSettings, LogStore};
 use node::raft::types::TypeConfig;
@@ -73,7 +73,7 @@ pub fn term_of(index: u64) -> u64 {
 }
 
 /// Applies an entry of the script to a state.
-pub fn apply(script: &Script, state: &State, index: u64) -> Result<(), node::fault::Fault> {
+pub fn apply(script: &Script, state: &State, index: u64) -> Result<(), node::platform::fault::Fault> {
     let log = LogId { term: term_of(index), node: NODE, index };
     state.apply(Entry { log, membership: None, batch: script.step(index).batch.clone() }).map(drop)
 }

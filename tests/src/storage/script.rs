@@ -5,7 +5,7 @@ use crate::sim::workload::{Workload, of_ledger};
 use client::{Caller, v1};
 use ledger::digest::Digest;
 use ledger::{Answer, At, Policy, Stamp, State, Transaction};
-use node::batch::Batch;
+use node::state::batch::Batch;
 use rand::Rng;
 use rand::rngs::SmallRng;
 

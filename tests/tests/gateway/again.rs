@@ -1,9 +1,9 @@
 //! Hospitals send messages again, also to a gateway that knows nothing of the first one.
 
-use crate::hospital::{HOSPITAL, enrol, front, message, msgid, settings, standing, started};
-use crate::messages::folder;
-use crate::platform::Platform;
-use crate::{ask, country, signed};
+use super::hospital::{HOSPITAL, enrol, front, message, msgid, settings, standing, started};
+use super::messages::folder;
+use super::platform::Platform;
+use super::{ask, country, signed};
 use client::Client;
 use gateway::signature::XCa;
 use serde_json::{Value, json};
@@ -45,7 +45,7 @@ impl Town {
 /// Otherwise, the hospital would take the aid in cash, too.
 #[test]
 fn a_repeated_settlement_shows_the_aid_that_was_paid() {
-    run("gateway", "a_repeated_settlement_shows_the_aid_that_was_paid", async |_| {
+    run(async |_| {
         let town = Town::start().await;
         let (first, second) = (msgid(1), msgid(2));
         assert!(town.settle(&first, "TEST-ID-1", "M1").await);
@@ -59,7 +59,7 @@ fn a_repeated_settlement_shows_the_aid_that_was_paid() {
 /// hospital must know that the aid has gone.
 #[test]
 fn a_refused_cancellation_tells_that_the_aid_has_gone_back() {
-    run("gateway", "a_refused_cancellation_tells_that_the_aid_has_gone_back", async |_| {
+    run(async |_| {
         let town = Town::start().await;
         // The platform does not cancel visits with this number.
         assert!(town.settle(&msgid(1), "TEST-ID-1", "M7").await);
@@ -76,7 +76,7 @@ fn a_refused_cancellation_tells_that_the_aid_has_gone_back() {
 /// The platform can cancel what the ledger has never seen.
 #[test]
 fn a_hospital_without_mutual_aid_can_cancel() {
-    run("gateway", "a_hospital_without_mutual_aid_can_cancel", async |_| {
+    run(async |_| {
         let town = Town::start().await;
         let gateway = front(&town.client, &town.upstream);
         let fee = json!({"mdtrt_cert_no": "TEST-ID-1", "medfee_sumamt": 40, "mdtrt_id": "M1"});
@@ -90,7 +90,7 @@ fn a_hospital_without_mutual_aid_can_cancel() {
 
 #[test]
 fn a_reversal_needs_no_right_clock() {
-    run("gateway", "a_reversal_needs_no_right_clock", async |_| {
+    run(async |_| {
         let town = Town::start().await;
         for (number, year) in [(1, "2020"), (2, "2099")] {
             let paid = msgid(number);
@@ -107,7 +107,7 @@ fn a_reversal_needs_no_right_clock() {
 /// when the hospital asks once more stands.
 #[test]
 fn the_ledger_agrees_with_the_last_answer() {
-    run("gateway", "the_ledger_agrees_with_the_last_answer", async |_| {
+    run(async |_| {
         let mut town = Town::start().await;
         let (later, before) = (msgid(1), msgid(2));
         assert!(town.settle(&before, "TEST-ID-1", "M2").await);
@@ -127,7 +127,7 @@ fn the_ledger_agrees_with_the_last_answer() {
 /// Signatures that the settings do not name are those of the platform.
 #[test]
 fn a_gateway_without_keys_leaves_signatures_to_the_platform() {
-    run("gateway", "a_gateway_without_keys_leaves_signatures_to_the_platform", async |_| {
+    run(async |_| {
         let town = Town::start().await;
         let body = message("2207", &msgid(1), &json!({"medfee_sumamt": 40}));
         let head = signed(&XCa, "the secret of the platform", body.as_bytes());

@@ -1,9 +1,9 @@
 //! Hospitals cancel a settlement more than once, and reverse cancellations. The aid goes back if the platform
 //! has cancelled the settlement, and only then.
 
-use crate::again::Town;
-use crate::ask;
-use crate::hospital::{front, message, msgid, standing};
+use super::again::Town;
+use super::ask;
+use super::hospital::{front, message, msgid, standing};
 use futures::future::{join, join_all};
 use rand::Rng;
 use serde_json::{Value, json};
@@ -26,7 +26,7 @@ async fn cancelled_in_vain(town: &Town, paid: &str, cancel: &str) -> Value {
 /// A donor would pay for a cancelled treatment if the first message took its refund back.
 #[test]
 fn a_cancellation_that_is_overtaken_takes_no_aid() {
-    run("gateway", "a_cancellation_that_is_overtaken_takes_no_aid", async |_| {
+    run(async |_| {
         let town = Town::start().await;
         let [paid, first, second] = [1, 2, 3].map(msgid);
         assert!(town.settle(&paid, "TEST-ID-1", "M1").await);
@@ -49,7 +49,7 @@ fn a_cancellation_that_is_overtaken_takes_no_aid() {
 /// The platform has never heard of the first message, so there is nothing to reverse.
 #[test]
 fn a_reversal_spares_the_cancellation_of_another_message() {
-    run("gateway", "a_reversal_spares_the_cancellation_of_another_message", async |_| {
+    run(async |_| {
         let town = Town::start().await;
         let [paid, first, second] = [1, 2, 3].map(msgid);
         let data = cancelled_in_vain(&town, &paid, &first).await;
@@ -67,7 +67,7 @@ fn a_reversal_spares_the_cancellation_of_another_message() {
 /// The first answer is lost, and so is that of the same message when it is sent again.
 #[test]
 fn a_repeated_cancellation_can_be_reversed() {
-    run("gateway", "a_repeated_cancellation_can_be_reversed", async |_| {
+    run(async |_| {
         let town = Town::start().await;
         let [paid, cancel, reversal] = [1, 2, 3].map(msgid);
         let data = cancelled_in_vain(&town, &paid, &cancel).await;
@@ -81,7 +81,7 @@ fn a_repeated_cancellation_can_be_reversed() {
 /// A hospital settles again, cancels, and reverses the cancellations, in any order and at the same time.
 #[test]
 fn messages_at_the_same_time_leave_both_books_equal() {
-    run("gateway", "messages_at_the_same_time_leave_both_books_equal", async |seed| {
+    run(async |seed| {
         let town = Town::start().await;
         let (gateway, mut rng) = (front(&town.client, &town.upstream), rng(seed, 0));
         let mut stood = 0;

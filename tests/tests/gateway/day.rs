@@ -1,10 +1,10 @@
 //! A day of five hospitals whose programs follow different habits. The gateway, a node and the platform are killed
 //! or slow at random. At the end, the books of all hospitals, of the platform and of the ledger agree.
 
-use crate::hospital::{aid, enrol, killed_after, settings, started};
-use crate::messages::{folder, packed, unpacked};
-use crate::national::{National, Numbers, SECRET, Settlement, fen, style};
-use crate::{message_time, signed};
+use super::hospital::{aid, enrol, killed_after, settings, started};
+use super::messages::{folder, packed, unpacked};
+use super::national::{National, Numbers, SECRET, Settlement, fen, style};
+use super::{message_time, signed};
 use axum::body::to_bytes;
 use axum::http::Request;
 use client::Client;
@@ -289,7 +289,7 @@ async fn standing(client: &Client, institution: &str, msgid: &str, patient: &str
 
 #[test]
 fn all_books_agree_at_the_end_of_a_day() {
-    run("gateway", "all_books_agree_at_the_end_of_a_day", async |seed| {
+    run(async |seed| {
         let mut cluster = Cluster::start(Options::default()).await;
         let client = cluster.client(0);
         register(&client, None, &["320500", "410100", "110000", "370100"]).await.expect("registered");

@@ -1,7 +1,7 @@
 //! The hospital's side: messages, and gateways in front of a platform.
 
-use crate::messages::folder;
-use crate::{ask, message_time, sandbox};
+use super::messages::folder;
+use super::{ask, message_time, sandbox};
 use client::{Client, Yuan, v1};
 use gateway::{Gateway, Settings};
 use serde_json::{Value, json};

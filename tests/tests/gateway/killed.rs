@@ -1,8 +1,8 @@
 //! A hospital whose gateway is killed again and again.
 
-use crate::ask;
-use crate::hospital::{killed_after, message, msgid, standing, started};
-use crate::platform::Platform;
+use super::ask;
+use super::hospital::{killed_after, message, msgid, standing, started};
+use super::platform::Platform;
 use client::Client;
 use gateway::Settings;
 use rand::Rng;

@@ -1,6 +1,6 @@
 //! The messages in `tests/gateway/`, and their answers in `answers.txt` there.
 
-use crate::message_time;
+use super::message_time;
 use axum::body::to_bytes;
 use axum::response::Response;
 use std::fmt::Write as _;

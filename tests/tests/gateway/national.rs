@@ -1,7 +1,7 @@
 //! A platform with books of its own, as the national interface describes it. It knows nothing of mutual aid.
 
-use crate::messages::{packed, unpacked};
-use crate::platform::listen;
+use super::messages::{packed, unpacked};
+use super::platform::listen;
 use axum::extract::Request;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};

@@ -1,9 +1,9 @@
 //! Treatment does not wait for aid: if the ledger cannot pay, the platform's answer goes through.
 
-use crate::hospital::{HOSPITAL, enrol, front, message, msgid};
-use crate::national::National;
-use crate::platform::Platform;
-use crate::{ask, country};
+use super::hospital::{HOSPITAL, enrol, front, message, msgid};
+use super::national::National;
+use super::platform::Platform;
+use super::{ask, country};
 use client::Client;
 use serde_json::{Value, json};
 use testbed::setup::register;
@@ -24,7 +24,7 @@ async fn stays_cash(client: &Client) {
 
 #[test]
 fn without_the_ledger_a_share_stays_cash() {
-    run("gateway", "without_the_ledger_a_share_stays_cash", async |_| {
+    run(async |_| {
         stays_cash(&Client::connect_lazy(["http://127.0.0.1:1"]).expect("an address")).await;
         // Connections are made, but nobody answers.
         let silent = TcpListener::bind("127.0.0.1:0").await.expect("a port");
@@ -35,7 +35,7 @@ fn without_the_ledger_a_share_stays_cash() {
 
 #[test]
 fn without_a_quorum_a_share_stays_cash() {
-    run("gateway", "without_a_quorum_a_share_stays_cash", async |_| {
+    run(async |_| {
         let mut cluster = Cluster::start(Options { voters: 3, ..Options::default() }).await;
         let client = cluster.client(0);
         register(&client, None, &["320500", "410100", "110000"]).await.expect("registered");
@@ -48,7 +48,7 @@ fn without_a_quorum_a_share_stays_cash() {
 
 #[test]
 fn a_platform_that_cannot_be_reached_has_done_nothing() {
-    run("gateway", "a_platform_that_cannot_be_reached_has_done_nothing", async |_| {
+    run(async |_| {
         let (_cluster, client) = country().await;
         let gateway = front(&client, "http://127.0.0.1:1");
         let fee = json!({"mdtrt_cert_no": "TEST-ID-1", "medfee_sumamt": 120});
@@ -60,7 +60,7 @@ fn a_platform_that_cannot_be_reached_has_done_nothing() {
 /// The ledger has refunded first, and has undone that. So the same request can never refund again.
 #[test]
 fn a_cancellation_that_failed_needs_a_new_id() {
-    run("gateway", "a_cancellation_that_failed_needs_a_new_id", async |seed| {
+    run(async |seed| {
         let (_cluster, client) = country().await;
         let platform = National::new(rng(seed, 1), 0.0);
         let gateway = front(&client, &platform.serve().await);
@@ -83,7 +83,7 @@ fn a_cancellation_that_failed_needs_a_new_id() {
 /// The windows of a hospital may count their messages from 1 each.
 #[test]
 fn two_patients_with_one_id_have_two_payments() {
-    run("gateway", "two_patients_with_one_id_have_two_payments", async |seed| {
+    run(async |seed| {
         let (_cluster, client) = country().await;
         let platform = National::new(rng(seed, 1), 0.0);
         let gateway = front(&client, &platform.serve().await);

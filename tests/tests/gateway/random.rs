@@ -1,9 +1,9 @@
 //! Random messages with few patients, few ids and odd amounts, as no hospital would send them. Whatever the gateway
 //! answers, its sums hold, nobody gets back cash, and nobody hears of another patient's aid.
 
-use crate::hospital::{HOSPITAL, enrol, front, message};
-use crate::national::{National, fen};
-use crate::{ask, country, message_time};
+use super::hospital::{HOSPITAL, enrol, front, message};
+use super::national::{National, fen};
+use super::{ask, country, message_time};
 use client::Yuan;
 use gateway::PersonKey;
 use rand::Rng;
@@ -23,7 +23,7 @@ const READABLE: usize = 4;
 
 #[test]
 fn no_answer_has_wrong_sums_or_the_aid_of_another_patient() {
-    run("gateway", "no_answer_has_wrong_sums_or_the_aid_of_another_patient", async |seed| {
+    run(async |seed| {
         let (_cluster, client) = country().await;
         for certificate in PATIENTS {
             enrol(&client, certificate).await;

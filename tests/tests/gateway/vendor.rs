@@ -1,7 +1,7 @@
 //! The sandbox shows vendors what holds at a platform, too.
 
-use crate::hospital::HOSPITAL;
-use crate::{ask, country, message_time, sandbox};
+use super::hospital::HOSPITAL;
+use super::{ask, country, message_time, sandbox};
 use client::{Caller, Client, Insurance, Side};
 use gateway::{Gateway, PersonKey};
 use serde_json::{Value, json};
@@ -51,7 +51,7 @@ fn refused(answer: &Value) -> &str {
 
 #[test]
 fn a_pharmacy_hears_the_price_first_and_sells_once() {
-    run("gateway", "a_pharmacy_hears_the_price_first_and_sells_once", async |_| {
+    run(async |_| {
         let vendor = Vendor::new().await;
         let sale = json!({
             "druginfo": {"psn_no": "410100TEST-ID-1", "medfee_sumamt": 34.8, "invono": "I-1", "med_type": "41"},
@@ -75,7 +75,7 @@ fn a_pharmacy_hears_the_price_first_and_sells_once() {
 
 #[test]
 fn a_stay_in_hospital_is_paid_at_its_end() {
-    run("gateway", "a_stay_in_hospital_is_paid_at_its_end", async |_| {
+    run(async |_| {
         let vendor = Vendor::new().await;
         let patient = "410100TEST-EMP-2";
         let stay = json!({"psn_no": patient, "ipt_no": "住院-17", "med_type": "21"});
@@ -99,7 +99,7 @@ fn a_stay_in_hospital_is_paid_at_its_end() {
 
 #[test]
 fn another_patient_needs_another_id() {
-    run("gateway", "another_patient_needs_another_id", async |_| {
+    run(async |_| {
         let vendor = Vendor::new().await;
         let fee = |patient: &str, visit: &str| json!({"data": {"psn_no": patient, "mdtrt_id": visit, "medfee_sumamt": 80}});
         let first = fee("410100TEST-ID-1", "V1");
@@ -127,7 +127,7 @@ fn another_patient_needs_another_id() {
 
 #[test]
 fn mistakes_are_named_at_once() {
-    run("gateway", "mistakes_are_named_at_once", async |_| {
+    run(async |_| {
         let vendor = Vendor::new().await;
         let fee = json!({"data": {"psn_no": "410100TEST-ID-1", "mdtrt_id": "V1", "medfee_sumamt": 80}});
         let foreign = vendor.send("H41010099999", "2207", 1, fee.clone()).await;
@@ -151,7 +151,7 @@ fn mistakes_are_named_at_once() {
 /// A sandbox may have been killed while it enrolled a person.
 #[test]
 fn a_half_enrolled_person_is_completed() {
-    run("gateway", "a_half_enrolled_person_is_completed", async |_| {
+    run(async |_| {
         let vendor = Vendor::new().await;
         let person = PersonKey::new("sandbox").person("01", "TEST-ID-9");
         let agency = vendor.client.acting_as(Caller::agency("410100"));

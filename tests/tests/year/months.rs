@@ -1,8 +1,7 @@
-//! Compares the closed months and the reports of a node with the count.
+//! Checks that the obligations, lines, positions and reports of closed months agree.
 
-use crate::count::{Count, CountedReport, Figure, ReportRow};
-use crate::line::fen;
-use client::{Client, v1};
+use super::export::{Aid, fen};
+use client::Client;
 use std::collections::BTreeMap;
 
 /// The most rows of a page.
@@ -12,25 +11,17 @@ const PAGE: u32 = 1_000;
 pub type Balance = (i128, i128);
 
 /// Checks a closed month. Returns the balances of the provinces.
-pub async fn check(client: &Client, month: &str, count: &Count) -> BTreeMap<String, Balance> {
+pub async fn check(client: &Client, month: &str, aid: &Aid) -> BTreeMap<String, Balance> {
     let obligations = client.obligations(month).page_size(PAGE).all().await.expect("the obligations");
     let lines = client.clearing(month).page_size(PAGE).all().await.expect("the lines");
     let period = client.period(month).await.expect("the month").value;
     let positions = client.positions(month).await.expect("the positions").value;
     let report = client.statistics(month).await.expect("the report").value;
 
-    let mut owed = BTreeMap::new();
-    for row in &obligations {
-        owed.insert((row.payer.clone(), row.payee.clone(), row.usage()), fen(&row.owed));
-    }
-    owed.retain(|_, amount| *amount != 0);
-    let counted = count.obligations(month);
-    assert_eq!(owed, counted, "the obligations of {month}, and those in the journal");
-
     // A line has the sum of all uses. If it is negative, payer and payee change places.
     let mut pairs: BTreeMap<(&str, &str), i128> = BTreeMap::new();
-    for ((payer, payee, _), amount) in &counted {
-        *pairs.entry((payer.as_str(), payee.as_str())).or_default() += amount;
+    for row in &obligations {
+        *pairs.entry((&row.payer, &row.payee)).or_default() += fen(&row.owed);
     }
     let mut due: BTreeMap<(&str, &str), i128> = BTreeMap::new();
     for ((payer, payee), amount) in pairs.into_iter().filter(|(_, amount)| *amount != 0) {
@@ -39,7 +30,7 @@ pub async fn check(client: &Client, month: &str, count: &Count) -> BTreeMap<Stri
     }
     let answered: BTreeMap<(&str, &str), i128> =
         lines.iter().map(|line| ((&*line.payer, &*line.payee), fen(&line.amount))).collect();
-    assert_eq!(answered, due, "the lines of {month}, and those of the journal");
+    assert_eq!(answered, due, "the lines of {month}, and those of its obligations");
 
     assert!(period.closed_at.is_some(), "{month} is not closed");
     assert_eq!(
@@ -62,43 +53,13 @@ pub async fn check(client: &Client, month: &str, count: &Count) -> BTreeMap<Stri
         assert_eq!(fen(&row.net), is_owed - owes, "{row:?}");
         answered.insert(row.province.clone(), (owes, is_owed));
     }
-    assert_eq!(answered, by_province, "the positions of {month}, and those of the journal");
+    assert_eq!(answered, by_province, "the positions of {month}, and those of its obligations");
 
-    assert_eq!(reported(&report), count.report(month), "the report of {month}, and that of the journal");
+    let total = report.total.and_then(|total| total.growth).map_or(0, |growth| fen(&growth.amount));
+    assert_eq!(
+        total,
+        aid.get(month).copied().unwrap_or(0),
+        "the report of {month}, and the aid in the export"
+    );
     by_province
-}
-
-/// The ledger's report in the form of the count.
-fn reported(report: &v1::Statistics) -> CountedReport {
-    let lines = [
-        ("total", &report.total),
-        ("same area", &report.same_area),
-        ("in province", &report.in_province),
-        ("cross province", &report.cross_province),
-        ("institution", &report.institution),
-        ("pharmacy", &report.pharmacy),
-        ("premium", &report.premium),
-        ("other", &report.other),
-        ("residual", &report.residual),
-    ];
-    let provinces = report.provinces.iter().map(|row| (format!("province {}", row.province), &row.line));
-    let lines = lines.into_iter().map(|(name, line)| (name.to_string(), line)).chain(provinces);
-    let figure = |figure: &Option<v1::Figure>| {
-        figure.as_ref().map_or(Figure::default(), |figure| Figure {
-            count: i128::from(figure.count),
-            fen: fen(&figure.amount),
-        })
-    };
-    let row = |line: &Option<v1::StatisticsLine>| {
-        line.as_ref().map_or(ReportRow::default(), |line| ReportRow {
-            sum: figure(&line.sum),
-            growth: figure(&line.growth),
-        })
-    };
-    let rows = lines.map(|(name, line)| (name, row(line))).filter(|(_, row)| *row != ReportRow::default());
-    CountedReport {
-        rows: rows.collect(),
-        top_by_count: report.top_by_count.clone(),
-        top_by_amount: report.top_by_amount.clone(),
-    }
 }

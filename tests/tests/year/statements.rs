@@ -1,9 +1,9 @@
 //! Writes the statements of all provinces for a month with the program, and compares them. Then it
 //! submits marks as a clerk makes them.
 
-use crate::line::fen;
-use crate::months::Balance;
-use crate::{gongji, text};
+use super::export::fen;
+use super::months::Balance;
+use super::{gongji, text};
 use client::{Client, v1};
 use ledger::Province;
 use serde_json::Value;

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use client::v1::{self, Reason};
 use client::{Outcome, Receipt, Refused, RequestId};
 use http_body_util::{BodyExt, Full};
-use node::json::Shape;
+use node::wire::json::Shape;
 use serde_json::Value;
 use std::future::poll_fn;
 use tonic::body::Body;

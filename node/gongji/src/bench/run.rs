@@ -190,7 +190,7 @@ impl Caller {
 
     /// The next transaction, and its encoded form.
     fn ask(&mut self) -> (Transaction, Prepared) {
-        let transaction = country::transaction(self.traffic.ask(node::clock::time_of_day()));
+        let transaction = country::transaction(self.traffic.ask(node::platform::clock::time_of_day()));
         let prepared = Prepared::new(&transaction).expect("a fresh request id is well-formed");
         (transaction, prepared)
     }

@@ -8,8 +8,8 @@ use crate::remote::connect::Nodes;
 use crate::show::{self, Output};
 use anyhow::Result;
 use indicatif::ProgressBar;
-use node::audit::{Ended, Run};
-use node::fault::Fault;
+use node::offline::audit::{Ended, Run};
+use node::platform::fault::Fault;
 use proto::v1;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -45,7 +45,7 @@ fn stopped(dir: &Path, bar: &ProgressBar) -> Result<v1::AuditReport, CliError> {
     check_owner(dir)?;
     let audited = Run::default();
     let ended = std::thread::scope(|scope| {
-        let work = scope.spawn(|| node::audit::audit_stopped(dir, &audited));
+        let work = scope.spawn(|| node::offline::audit::audit_stopped(dir, &audited));
         while !work.is_finished() {
             bar.set_position(audited.records_read());
             std::thread::sleep(BEAT);

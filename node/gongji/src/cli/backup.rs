@@ -15,10 +15,10 @@ use client::trust::Purpose;
 use futures::stream::BoxStream;
 use futures::{Stream, StreamExt, TryStreamExt};
 use ledger::Stamp;
-use node::audit::Run;
-use node::backup::{BACKUP, CHANGES, Folder, Source, archive_name, rebuild};
-use node::clock;
-use node::fault::Fault;
+use node::offline::audit::Run;
+use node::offline::backup::{BACKUP, CHANGES, Folder, Source, archive_name, rebuild};
+use node::platform::clock;
+use node::platform::fault::Fault;
 use node::state::backup::{self, ArchiveHead, ArchiveWriter, BackupHead};
 use proto::v1::{self, Reason, Role};
 use serde_json::json;
@@ -410,7 +410,7 @@ fn verify(choice: &Choice, scratch: Option<PathBuf>) -> Result<Exit, CliError> {
     let scratch = TempDir::new("gongji-verify", &[place])
         .map_err(|problem| problem.next(tr!("--scratch with a folder on a disk")))?;
     let state = rebuild(&source, scratch.path())?;
-    let report = node::audit::audit(&state, source.backup.node, &Run::default());
+    let report = node::offline::audit::audit(&state, source.backup.node, &Run::default());
     state.close();
     let report = report.map_err(|ended| CliError::new(Exit::InputOutput, ended.to_string()).next("df -h"))?;
     show::line(about(&source.backup));

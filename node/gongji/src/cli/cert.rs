@@ -7,7 +7,7 @@ use crate::remote::connect::unusable;
 use crate::show;
 use client::Keyring;
 use client::trust::Name;
-use node::issue::{self, Authority, DAY, from_now};
+use node::trust::issue::{self, Authority, DAY, from_now};
 use std::path::{Path, PathBuf};
 
 /// The validity of an authority, in days.

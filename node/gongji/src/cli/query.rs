@@ -1,16 +1,19 @@
 //! `gongji query`: reads the ledger.
 
+mod records;
+
 use crate::cli_error::{CliError, Exit};
 use crate::remote::connect::{Nodes, Reached, reach, refused};
 use crate::show::{self, Output};
 use crate::yuan;
 use anyhow::Result;
 use client::trust::Purpose;
-use node::json::Shape;
+use node::wire::json::Shape;
 use prost::{Message, Name};
 use proto::v1;
 use proto::v1::ledger_client::LedgerClient;
 use proto::v1::query_client::QueryClient;
+use records::Record;
 use serde_json::{Value, json};
 use std::str::FromStr;
 use tonic::transport::Channel;
@@ -63,40 +66,6 @@ impl FromStr for ConsistencyArg {
         }
     }
 }
-
-/// Writes the commands for records that are found by their id.
-macro_rules! records {
-    ($(
-        $command:ident $sdk:ident $text:literal
-        $method:ident($question:ident { $id:ident $argument:literal })
-            -> $answer:ident { $name:ident: $kind:ident }
-    )*) => {
-        /// The records that are found by their id. The API has their names and texts.
-        #[derive(Debug, clap::Subcommand)]
-        enum Record {$(
-            #[command(about = $text)]
-            $command {
-                #[arg(help = $argument)]
-                $id: String,
-            },
-        )*}
-
-        impl Record {
-            /// Returns the answer, and the name of the record in it.
-            async fn ask(self, runner: &mut QueryRunner) -> Result<(Value, &'static str), CliError> {
-                match self {$(
-                    Record::$command { $id } => {
-                        let question = v1::$question { $id, consistency: runner.consistency };
-                        let answer = runner.client.$method(question).await;
-                        Ok((runner.read(answer)?, stringify!($name)))
-                    }
-                )*}
-            }
-        }
-    };
-}
-
-proto::records!(records);
 
 /// The records and lists that can be read.
 #[derive(Debug, clap::Subcommand)]

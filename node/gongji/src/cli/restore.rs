@@ -7,7 +7,7 @@ use super::export::line::moment;
 use crate::cli_error::{CliError, Exit};
 use crate::files::other_owner;
 use crate::show;
-use node::backup::{Founded, Founder, Remains, restore};
+use node::offline::backup::{Founded, Founder, Remains, restore};
 use node::raft::Member;
 use proto::v1;
 use std::path::{Path, PathBuf};
@@ -67,7 +67,7 @@ pub fn run(args: &RestoreArgs) -> Result<Exit, CliError> {
 pub fn recover(args: &Recover) -> Result<Exit, CliError> {
     check_owner(&args.first.data_dir)?;
     let founder = args.first.founder();
-    let (remains, founded) = node::backup::recover(&args.from, &founder, !args.accept_loss)?;
+    let (remains, founded) = node::offline::backup::recover(&args.from, &founder, !args.accept_loss)?;
     show::line(left(&remains));
     let Some(founded) = founded else {
         let what = tr!("nothing was done: the loss was not accepted");

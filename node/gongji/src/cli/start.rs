@@ -12,9 +12,9 @@ use crate::show;
 use anyhow::Result;
 use clap::{Arg, ArgMatches, Command};
 use client::Keyring;
-use node::clock::Clock;
 use node::console::ConsoleSettings;
-use node::data_dir::Expected;
+use node::offline::data_dir::Expected;
+use node::platform::clock::Clock;
 use node::raft::Member;
 use node::{Node, Settings};
 use rustix::fs::Mode;
@@ -144,6 +144,8 @@ pub fn run(args: StartArgs) -> Result<Exit> {
         CliError::usage(tr!("log.level = {}: {problem}", config.text("log.level"), problem))
             .next("--log-level info")
     })?;
+    let (version, rule_level) = (env!("CARGO_PKG_VERSION"), ledger::rules::ActivateRules::KNOWN);
+    tracing::info!(%version, commit = %settings.commit, rule_level, node = settings.node, "gongji starts");
     block_on(serve(settings, args.stop_with_stdin, args.clock_ahead))
 }
 
@@ -181,6 +183,7 @@ pub fn settings(config: &Config) -> Result<Settings, CliError> {
         expected: Expected::Kept,
         moved: Vec::new(),
         keyring: None,
+        commit: crate::version::COMMIT,
         seals_from: config.given("seals.from").map(|_| config.count("seals.from")),
     })
 }

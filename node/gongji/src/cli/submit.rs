@@ -17,7 +17,7 @@ use client::trust::Purpose;
 use client::{BATCH_MAX, Client, Error, Outcome, RequestId, v1};
 use ids::{Ids, Known};
 use lines::{InputLine, LineRequest, Unnamed};
-use node::json::POOL;
+use node::wire::json::POOL;
 use prost::Message;
 use results::OutcomeCounts;
 use serde_json::{Map, Value, json};
@@ -348,7 +348,8 @@ mod tests {
 
     #[test]
     fn every_verb_of_clients_has_an_example() {
-        let transaction = node::json::POOL.get_message_by_name("gongji.v1.Transaction").expect("the message");
+        let transaction =
+            node::wire::json::POOL.get_message_by_name("gongji.v1.Transaction").expect("the message");
         let calls = transaction.oneofs().find(|oneof| oneof.name() == "call").expect("the calls");
         let mut verbs: Vec<String> = calls.fields().map(|call| call.name().to_owned()).collect();
         // These are for the cluster itself.

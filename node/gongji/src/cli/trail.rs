@@ -5,7 +5,7 @@ use crate::show;
 use std::path::Path;
 
 pub fn run(data_dir: &Path) -> Result<Exit, CliError> {
-    let (lines, broken) = node::admin_log::read(data_dir)?;
+    let (lines, broken) = node::health::admin_log::read(data_dir)?;
     lines.iter().for_each(show::line);
     match broken {
         None => Ok(Exit::Done),

@@ -113,7 +113,7 @@ mod tests {
         let folder = tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir()).expect("a folder");
         let path = folder.path().join("node.toml");
         let words: &[&[u8]] = &[b"[", b"]]", b"=", b"\"\"\"", b"{", b"a.b.c.d", b"1979-05-27", b"nan"];
-        fuzz_reader("config", "--workspace --bin gongji fuzz_config", &[text], words, 10_000, |bytes| {
+        fuzz_reader("config", "--bin gongji fuzz_config", &[text], words, 10_000, |bytes| {
             parse(std::str::from_utf8(bytes).map_err(|_| "not UTF-8")?, "x")
                 .map_err(|why| why.to_string())?;
             // The values must not cause a panic, either.

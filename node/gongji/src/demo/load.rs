@@ -6,7 +6,7 @@ use crate::provinces::node_label;
 use client::v1::Transaction;
 use client::{Client, Outcome, Prepared, Reason, Submitter};
 use country::{Family, Habits, Traffic, credit, set_quota};
-use node::clock::time_of_day;
+use node::platform::clock::time_of_day;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};

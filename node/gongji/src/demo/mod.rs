@@ -345,7 +345,7 @@ fn stay(cluster: &Cluster, family: &Family, say: &Say) {
     });
     say.line(format!("echo '{line}' | {program} submit"));
     say.line(format!("{program} query balances {}", family.donor));
-    say.line(format!("{program} query obligations {}", month_of(node::clock::time_of_day())));
+    say.line(format!("{program} query obligations {}", month_of(node::platform::clock::time_of_day())));
 }
 
 /// Opens a sandbox for programs of hospitals, and prints a line that pays.

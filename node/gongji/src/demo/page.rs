@@ -12,7 +12,7 @@ use axum::routing::{get, post};
 use client::v1::{self, Side};
 use client::{Caller, Client, Error, Insurance, Outcome, Prepared, RequestId};
 use country::{hospital, month_of};
-use node::json::Shape;
+use node::wire::json::Shape;
 use serde_json::{Value, json};
 use std::fmt::Display;
 use std::sync::Arc;
@@ -83,7 +83,7 @@ fn reply(answer: Result<Value, impl Display>) -> Response {
 /// Enrols a new daughter and her father. Neither has a wallet yet.
 async fn family(State(page): State<Arc<Page>>) -> Response {
     let [daughter, father] = [(); 2].map(|()| uuid::Uuid::now_v7().to_string());
-    let month = month_of(node::clock::time_of_day());
+    let month = month_of(node::platform::clock::time_of_day());
     let enrol = async {
         let suzhou = page.client.acting_as(Caller::agency(SUZHOU));
         let henan = page.client.acting_as(Caller::agency(ZHENGZHOU));

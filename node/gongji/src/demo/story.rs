@@ -88,7 +88,8 @@ impl Family {
         done(suzhou.enrol_person(&daughter, Insurance::Employee, SUZHOU)).await?;
         done(henan.enrol_person(&father, Insurance::Resident, ZHENGZHOU)).await?;
         self.step(say, tr!("Enrolment: the daughter as an employee in Suzhou (310), her father as a resident in Zhengzhou, Henan (390)."));
-        done(suzhou.credit_account(&daughter, yuan(CREDIT), month_of(node::clock::time_of_day()))).await?;
+        done(suzhou.credit_account(&daughter, yuan(CREDIT), month_of(node::platform::clock::time_of_day())))
+            .await?;
         self.step(say, tr!("Suzhou credits {} to her personal account. He has none.", yuan(CREDIT)));
         self.balances(say, CREDIT, 0, None).await?;
         done(self.hers().activate_wallet(&daughter)).await?;
@@ -203,7 +204,7 @@ impl Family {
 
     /// Prints the debt that is left between the two areas.
     async fn owed(&mut self, say: &mut Say) -> Result<(), CliError> {
-        let month = month_of(node::clock::time_of_day());
+        let month = month_of(node::platform::clock::time_of_day());
         let pages = self.client.obligations(&month).payer("32").payee("41");
         let rows = pages.all().await?;
         let ours =

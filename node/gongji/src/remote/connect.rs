@@ -5,7 +5,7 @@ use crate::language;
 use crate::language::relayed::{CONNECTION, FIELD, STATUS};
 use client::trust::{NodeConnector, Purpose};
 use client::{Client, Keyring};
-use node::cause;
+use node::platform::cause;
 use proto::v1::cluster_client::ClusterClient;
 use proto::v1::{self, Reason};
 use std::io;

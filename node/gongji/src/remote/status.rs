@@ -7,6 +7,7 @@ use crate::show;
 use comfy_table::Cell;
 use node::raft::clocks;
 use proto::v1;
+use std::collections::BTreeMap;
 use textwrap::core::display_width;
 
 /// The longest note in the table. Longer ones are printed below it.
@@ -27,6 +28,7 @@ pub fn page(status: &v1::StatusResponse) -> String {
         return headline(status);
     }
     let mut lines = vec![headline(status), nodes(status)];
+    lines.extend(programs(status));
     lines.extend(quorum(status));
     if status.compared_index > 0 {
         let verdict = match status.digests_equal {
@@ -52,6 +54,26 @@ pub fn page(status: &v1::StatusResponse) -> String {
         ));
     }
     lines.join("\n")
+}
+
+/// Names each program that the nodes run, and the rule level in force.
+fn programs(status: &v1::StatusResponse) -> Vec<String> {
+    let mut programs: BTreeMap<(&str, &str, u32), Vec<String>> = BTreeMap::new();
+    for node in status.nodes.iter().filter(|node| !node.version.is_empty()) {
+        let commit = if node.commit.is_empty() { "?" } else { &node.commit };
+        programs
+            .entry((&node.version, commit, node.known_rule_level))
+            .or_default()
+            .push(node.node.to_string());
+    }
+    let is_mixed = programs.len() > 1;
+    let lines = programs.into_iter().map(|((version, commit, level), nodes)| {
+        let program =
+            tr!("gongji {version}, commit {commit}, knows rule level {level}", version, commit, level);
+        if is_mixed { format!("{program}: {}", nodes.join(", ")) } else { program }
+    });
+    let in_force = (status.rule_level > 0).then(|| tr!("rules of level {} are in force", status.rule_level));
+    lines.chain(in_force).collect()
 }
 
 /// Says what to do if no further voter may fail. None if one may, or if not all voters were asked.
@@ -216,6 +238,23 @@ mod tests {
         let next = "if another voter fails; next: systemctl start gongji, on the machine of 41000001 河南";
         assert!(shown.contains(next), "{shown}");
         assert_eq!(exit(&status()), Exit::Done);
+    }
+
+    #[test]
+    fn the_page_names_version_commit_and_rule_level() {
+        let mut status = v1::StatusResponse { rule_level: 1, ..status() };
+        status.nodes.iter_mut().for_each(|node| node.known_rule_level = 1);
+        let old = "gongji 0.1.0, commit ?, knows rule level 1";
+        assert!(
+            page(&status).contains(&format!("{old}\nrules of level 1 are in force")),
+            "{}",
+            page(&status)
+        );
+        let node = &mut status.nodes[0];
+        (node.version, node.commit, node.known_rule_level) = ("0.3.0".into(), "5f1c09ab".into(), 4);
+        let both =
+            format!("{old}: 11000001, 41000001\ngongji 0.3.0, commit 5f1c09ab, knows rule level 4: 32000001");
+        assert!(page(&status).contains(&both), "{}", page(&status));
     }
 
     #[test]

@@ -328,7 +328,7 @@ fn fuzz_statements() {
         ours
     });
     let words: &[&[u8]] = &[b"\"", b",", b"\r\n", b"-", b"320500", b"24-0-0", b"9999999999999999999999.99"];
-    let test = "--workspace --bin gongji fuzz_statements";
+    let test = "--bin gongji fuzz_statements";
     let samples = [&*begun("summary"), &begun("details")];
     // Each input is a file that is opened several times.
     fuzz_reader("statement", test, &samples, words, 2_000, |bytes| {

@@ -299,7 +299,7 @@ mod tests {
             column("", "row", ColumnType::Count, 8),
             column("", "words", ColumnType::Words, 8),
         ];
-        fuzz_reader("csv", "--workspace --bin gongji fuzz_csv", &samples, words, 10_000, |bytes| {
+        fuzz_reader("csv", "--bin gongji fuzz_csv", &samples, words, 10_000, |bytes| {
             let mut records = Records::begin(bytes, &[&["amount", "row"]])?;
             while records.cells(&columns)?.is_some() {}
             Ok(())

@@ -4,7 +4,7 @@ use crate::one::{address, form, settings};
 use crate::program::{gongji, shutdown, text, until};
 use client::{Caller, Client, Outcome, Reason};
 use ledger::codec;
-use node::clock::Clock;
+use node::platform::clock::Clock;
 use node::raft::clocks::describe;
 use node::state::LogId;
 use node::{Node, Settings};

@@ -6,7 +6,6 @@ use client::trust::Keyring;
 use client::v1;
 use node::{Node, Settings};
 use serde_json::Value;
-use sha2::{Digest, Sha256};
 use std::fs;
 use std::path::Path;
 use std::process::Stdio;
@@ -29,7 +28,7 @@ fn read(path: &Path) -> (Vec<Value>, Value) {
 }
 
 fn hash(text: &str) -> String {
-    format!("{:x}", Sha256::digest(text))
+    node::platform::fault::hex(&client::proof::tree::sha256(text.as_bytes()))
 }
 
 fn number(value: &Value) -> u64 {
@@ -121,7 +120,7 @@ async fn what_was_exported_can_be_submitted_again() {
 async fn the_senders_signatures_in_an_export_are_checked_with_the_authority_alone() {
     let dir = tempfile::tempdir().expect("a folder");
     let path = |name: &str| dir.path().join(name).display().to_string();
-    node::issue::for_this_machine(Path::new(&path("certs")), &[NODE], &[]).expect("certificates");
+    node::trust::issue::for_this_machine(Path::new(&path("certs")), &[NODE], &[]).expect("certificates");
     let keyring = Some(Keyring::open(path(&format!("certs/{NODE}"))).expect("a keyring"));
     let settings = Settings { keyring, seals_from: Some(1), ..settings(NODE, Path::new(&path("node"))) };
     let node = Node::start(settings).await.expect("it starts");

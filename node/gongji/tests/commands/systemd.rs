@@ -2,7 +2,7 @@
 
 use crate::one::{address, member, settings};
 use node::Node;
-use node::data_dir::Expected;
+use node::offline::data_dir::Expected;
 use proto::v1 as pb;
 use std::path::Path;
 use std::time::Duration;

@@ -5,15 +5,15 @@
 //! ahead of the median, before they store it. So one wrong clock never changes ledger time.
 
 use super::Consensus;
-use crate::clock::Clock;
 use crate::raft::transport::{ConnectionPool, TrafficClass};
 use crate::raft::types::{self, BadBytes, Member, NodeId, TypeConfig, VoteBytes, is_near};
-use crate::state::LogId;
 use ledger::Stamp;
 use openraft::EntryPayload;
 use openraft::async_runtime::WatchReceiver;
 use openraft::raft::AppendEntriesRequest;
 use parking_lot::Mutex;
+use platform::clock::Clock;
+use state::LogId;
 use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::sync::Arc;

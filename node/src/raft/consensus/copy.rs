@@ -10,9 +10,9 @@ use super::Consensus;
 use crate::raft::promises::Promise;
 use crate::raft::transport::TrafficClass;
 use crate::raft::types::{self, BadBytes, Member, MembershipBytes, NodeId, StoredMembership, VoteBytes};
-use crate::state::LogId;
 use openraft::async_runtime::WatchReceiver;
 use openraft::raft::VoteRequest;
+use state::LogId;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 

@@ -4,11 +4,11 @@
 //! client asks there, with the operator's own certificate.
 
 use super::{ClusterService, POLL};
-use crate::identity::Identity;
 use crate::listener::Origin;
 use crate::raft::clocks::describe;
 use crate::raft::{Member, NodeId, RaftStatus};
 use crate::service::node_status::STATUS_TIMEOUT;
+use crate::trust::identity::Identity;
 use ledger::Province;
 use proto::status;
 use proto::v1::{self as pb, Reason};

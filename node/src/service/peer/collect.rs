@@ -3,20 +3,19 @@
 //! Any node may have a part, because its digest says if it is the right one. So the nearest node that has a ledger is
 //! asked first. The leader sends the rest, and the names of the parts.
 
-use crate::fault::Fault;
-use crate::platform;
 use crate::raft::network::SNAPSHOT_TIMEOUT;
 use crate::raft::transport::{PeerChannel, TrafficClass};
 use crate::raft::{Member, NodeId};
-use crate::service::check_room;
+use crate::service::{check_room, task_status};
 use crate::shared::Shared;
-use crate::state::{Incoming, Named, Snapshot};
 use bytes::Bytes;
 use futures::future::join_all;
 use ledger::codec;
+use platform::fault::Fault;
 use proto::status;
 use proto::v1::peer_client::PeerClient;
 use proto::v1::{self as pb, Reason};
+use state::{Incoming, Named, Snapshot};
 use std::ops::Range;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -107,7 +106,7 @@ pub(super) async fn collect(
     let (state, path) = (shared.state.clone(), list.clone());
     let begun =
         platform::blocking(move || state.incoming(&path).inspect_err(|_| state.discard_received(&path)));
-    let incoming = begun.await?.map_err(lost)?;
+    let incoming = begun.await.map_err(task_status)?.map_err(lost)?;
     let incoming =
         incoming.ok_or_else(|| status::status(Reason::Overloaded, "another snapshot is being received"))?;
     let (bytes, there) = incoming.bytes();
@@ -152,7 +151,8 @@ impl Collector<'_> {
     ) -> Result<T, Status> {
         let mut incoming =
             self.incoming.take().ok_or_else(|| Status::internal("collecting parts has panicked"))?;
-        let (done, incoming) = platform::blocking(move || (work(&mut incoming), incoming)).await?;
+        let (done, incoming) =
+            platform::blocking(move || (work(&mut incoming), incoming)).await.map_err(task_status)?;
         self.incoming = Some(incoming);
         done.map_err(lost)
     }

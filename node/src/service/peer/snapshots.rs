@@ -2,13 +2,13 @@
 
 use super::PeerService;
 use super::collect::collect;
-use crate::platform;
+use crate::raft::Arrival;
 use crate::raft::network::SNAPSHOT_TIMEOUT;
-use crate::service::{Arrival, check_room};
+use crate::service::{check_room, task_status};
 use crate::shared::Shared;
-use crate::state::Snapshot;
 use proto::status;
 use proto::v1::{self as pb, Reason};
+use state::Snapshot;
 use std::collections::HashSet;
 use std::io::{Seek, SeekFrom, Write};
 use std::path::PathBuf;
@@ -73,13 +73,14 @@ impl PeerService {
             let state = shared.state.clone();
             // A damaged file is deleted, so that the next transfer starts from the beginning.
             let verify = move || state.received(&path).inspect_err(|_| state.discard_received(&path));
-            let verified = platform::blocking(move || snapshot.map_or_else(verify, Ok)).await?;
+            let verified =
+                platform::blocking(move || snapshot.map_or_else(verify, Ok)).await.map_err(task_status)?;
             let snapshot = verified.map_err(|fault| Status::data_loss(fault.to_string()))?;
             let installed = shared.consensus.on_snapshot(&vote, snapshot).await;
             shared.arrival.ended();
             installed
         });
-        installed.await?
+        installed.await.map_err(task_status)?
     }
 }
 
@@ -139,7 +140,7 @@ async fn receive(
             }
             Ok::<_, std::io::Error>(file)
         });
-        file = written.await?.map_err(disk)?;
+        file = written.await.map_err(task_status)?.map_err(disk)?;
         if last {
             return Ok(path);
         }

@@ -1,9 +1,8 @@
 //! The query for what the ledger did lately.
 
 use super::{Answered, QueryCall, bad};
-use crate::activity::SECONDS;
+use crate::health::activity::SECONDS;
 use crate::service::fault_status;
-use crate::wire;
 use ::ledger::state::Payee;
 use ::ledger::{PaymentId, Position};
 use proto::v1 as pb;
@@ -24,7 +23,7 @@ impl QueryCall<'_> {
         let before = before.transpose().map_err(bad)?.unwrap_or(newest);
         let shared = &self.shared;
         let now = shared.consensus.time();
-        let recent = shared.activity.recent(&shared.state, now).map_err(|fault| fault_status(&fault))?;
+        let recent = shared.activity.recent(&shared.state, now).map_err(fault_status)?;
         let refused = shared.state.decisions().refused_by_second;
         let until = now.0 / 1_000;
         let refusals = until.saturating_sub(SECONDS)..until;

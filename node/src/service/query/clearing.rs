@@ -2,7 +2,6 @@
 
 use super::pages::{page, page_rows, read_token};
 use super::{Answered, QueryCall, absent, bad};
-use crate::wire;
 use ::ledger::query::{clearing, statistics};
 use ::ledger::{Area, Province};
 use proto::v1 as pb;

@@ -2,7 +2,6 @@
 
 use super::pages::{make_token, page_rows, read_token};
 use super::{Answered, QueryCall, bad};
-use crate::wire;
 use ::ledger::query::history::{aid, grants, payments};
 use ::ledger::state::{GrantNo, PaymentNo};
 use ::ledger::{PaymentId, Position};

@@ -2,7 +2,6 @@
 
 use super::pages::{make_token, page_rows, read_token};
 use super::{Answered, QueryCall, bad};
-use crate::wire;
 use ::ledger::query::movements::{MovementPage, PageLimits, page};
 use ::ledger::{Month, Position, Province};
 use proto::v1 as pb;

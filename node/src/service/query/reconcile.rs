@@ -4,7 +4,6 @@
 use super::{Answered, QueryCall, absent, bad};
 use crate::service::visibility::Parties;
 use crate::shared::Shared;
-use crate::wire;
 use ::ledger::query::reconcile::{DayPage, Detail, Reconciler, Totals, page};
 use ::ledger::{Day, Stamp};
 use futures::StreamExt;

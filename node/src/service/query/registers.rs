@@ -1,7 +1,6 @@
 //! Queries for policies, provinces, areas, tariffs and calendars.
 
 use super::{Answered, QueryCall, absent, bad};
-use crate::wire;
 use proto::v1 as pb;
 
 impl QueryCall<'_> {

@@ -2,7 +2,6 @@
 
 use super::pages::{make_token, page_rows, read_token};
 use super::{Answered, QueryCall, absent, bad};
-use crate::wire;
 use ::ledger::query::relations::{given, proposed};
 use ::ledger::state::{CaseState, PersonNo, RelationNo, State};
 use ::ledger::{Fen, Person, RelationId};

@@ -4,7 +4,6 @@
 //! with the same request id, never takes an unknown outcome for a refusal.
 
 use super::form::Form;
-use crate::json;
 use axum::response::{IntoResponse, Response};
 use prost_reflect::{DynamicMessage, ReflectMessage};
 use proto::catalogue::{self, ReasonText};
@@ -13,6 +12,7 @@ use proto::v1::{Outcome, Reason};
 use serde_json::{Value, json};
 use tonic::codegen::http::{HeaderValue, StatusCode};
 use tonic::{Code, Status};
+use wire::json;
 
 /// Reasons that say nothing about an earlier copy of the request, which may have been done.
 const NOT_FINAL: [Reason; 5] = [

@@ -3,13 +3,12 @@
 //! They are found by asking the conversion of transactions itself: it is given a transaction with each field,
 //! with other values and without it. So the description refuses what the ledger refuses.
 
-use crate::json::{POOL, Shape};
-use crate::wire;
 use prost_reflect::{FieldDescriptor, Kind, MessageDescriptor, OneofDescriptor};
 use proto::counted::LIST_MAX;
 use proto::v1;
 use serde_json::{Map, Value, json};
 use std::collections::{BTreeMap, BTreeSet};
+use wire::json::{POOL, Shape};
 
 const UUID: &str = "[0-9A-Fa-f]{8}(-[0-9A-Fa-f]{4}){3}-[0-9A-Fa-f]{12}";
 const UUID_V7: &str = "[0-9A-Fa-f]{8}-[0-9A-Fa-f]{4}-7[0-9A-Fa-f]{3}-[89ABab][0-9A-Fa-f]{3}-[0-9A-Fa-f]{12}";

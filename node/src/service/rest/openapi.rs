@@ -344,7 +344,7 @@ fn the_description_of_the_routes_is_current() {
     let differs = found.lines().zip(text.lines()).find(|(found, text)| found != text);
     assert!(
         found == text,
-        "docs/openapi.json is old: {differs:?}\nUPDATE_GOLDENFILES=1 cargo test -p node openapi writes it"
+        "docs/openapi.json is old: {differs:?}\nUPDATE_GOLDENFILES=1 cargo test --workspace --lib openapi writes it"
     );
     assert!(found.contains(Reason::BalanceExceeded.as_str_name()), "no schemas");
 }

@@ -3,7 +3,6 @@
 use super::answer::{error, explain};
 use super::call::Messages;
 use super::form::Form;
-use crate::json;
 use axum::body::Body;
 use axum::response::{IntoResponse, Response};
 use futures::StreamExt;
@@ -12,6 +11,7 @@ use prost_reflect::DynamicMessage;
 use serde_json::{Value, json};
 use std::io;
 use tonic::Status;
+use wire::json;
 
 /// Sends the entries of a watch as server-sent events, each with its log index as id. If there is nothing
 /// new, the id alone is sent, so that a client goes on from there after a lost connection.

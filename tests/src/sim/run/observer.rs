@@ -45,13 +45,13 @@ impl Simulation {
                 Some(NodeEvent::Stopped(node, machine, fault)) = events.recv() => {
                     if self.nodes().node_on(machine) == Some(node) {
                         note!(self.trace(), "node {node} stops: {}", self.nodes().without_folder(&fault.to_string()));
-                        if let node::fault::Fault::Diverged { .. } = fault {
+                        if let node::platform::fault::Fault::Diverged { .. } = fault {
                             self.report_violation("digests", &format!("node {node}: {fault}"));
                         } else if let Some((_, machine)) = self.nodes().node(node) {
                             self.nodes().check_fault(node, &machine, &fault, "stopped");
                         }
                         self.nodes().crash(node, true).await;
-                        if let node::fault::Fault::WrongDirectory { .. } = fault {
+                        if let node::platform::fault::Fault::WrongDirectory { .. } = fault {
                             self.nodes().follow_advice(node, &fault);
                         }
                     }
@@ -217,7 +217,7 @@ impl Simulation {
                     ..Default::default()
                 };
                 let mut asked = tonic::Request::new(asked);
-                asked.extensions_mut().insert(node::identity::Identity::Anyone);
+                asked.extensions_mut().insert(node::trust::identity::Identity::Anyone);
                 let Ok(stream) = node.ledger_service().watch(asked).await else {
                     return;
                 };

@@ -3,7 +3,7 @@
 use super::line::CheckLine;
 use crate::cli_error::CliError;
 use crate::files::{Part, exists, folder_of, unwritten, with_ending};
-use crate::text::hex;
+use node::platform::fault::hex;
 use ring::digest::{Context, SHA256};
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -8,7 +8,7 @@ use client::Caller;
 use client::proof::tree::TreeHash;
 use client::proof::{check_seal, may_sign, transaction_hash};
 use client::trust::{Authorities, Holder, ledger_of};
-use node::json::Malformed;
+use node::wire::json::Malformed;
 use prost_types::Timestamp;
 use proto::v1;
 use std::collections::{BTreeMap, HashSet};

@@ -16,7 +16,7 @@ use client::v1::{self, Transaction};
 use client::{Caller, Client, Error, Outcome, Prepared, Reason, RequestId};
 use comfy_table::Cell;
 use futures::{StreamExt, TryStreamExt, stream};
-use node::clock::time_of_day;
+use node::platform::clock::time_of_day;
 use serde_json::{Value, json};
 use std::collections::HashMap;
 use std::path::PathBuf;

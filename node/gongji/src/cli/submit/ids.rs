@@ -23,7 +23,7 @@ use crate::cli_error::{CliError, Exit};
 use crate::files::{failed, folder_of, sync_folder, with_ending};
 use client::{Caller, Client, Outcome, Reason, Refused, RequestId};
 use names::{Seed, VERSION};
-use node::clock::time_of_day;
+use node::platform::clock::time_of_day;
 use proto::v1::ServerInfoResponse;
 use serde_json::{Value, json};
 use std::collections::{HashMap, HashSet};

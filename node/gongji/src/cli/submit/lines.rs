@@ -5,7 +5,7 @@ use crate::json;
 use crate::text::{SavedText, decoded, is_blank};
 use client::v1::Transaction;
 use client::{Prepared, RequestId};
-use node::json::Malformed;
+use node::wire::json::Malformed;
 use std::io::{self, BufRead, BufReader, Read};
 use tokio::sync::mpsc;
 

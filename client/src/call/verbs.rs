@@ -1,0 +1,345 @@
+// Generated from the API by proto/tests/generated.rs. `scripts/golden.sh` writes it again.
+
+use super::{PbCall, Verb, pb};
+
+impl Verb for pb::Genesis {
+    fn into_call(self) -> PbCall {
+        PbCall::Genesis(self)
+    }
+}
+
+impl Verb for pb::RegisterProvince {
+    fn into_call(self) -> PbCall {
+        PbCall::RegisterProvince(self)
+    }
+}
+
+impl Verb for pb::RegisterArea {
+    fn into_call(self) -> PbCall {
+        PbCall::RegisterArea(self)
+    }
+}
+
+impl Verb for pb::SetAreaOpen {
+    fn into_call(self) -> PbCall {
+        PbCall::SetAreaOpen(self)
+    }
+}
+
+impl Verb for pb::SetPolicy {
+    fn into_call(self) -> PbCall {
+        PbCall::SetPolicy(self)
+    }
+}
+
+impl Verb for pb::RegisterInstitution {
+    fn into_call(self) -> PbCall {
+        PbCall::RegisterInstitution(self)
+    }
+}
+
+impl Verb for pb::EnrolPerson {
+    fn into_call(self) -> PbCall {
+        PbCall::EnrolPerson(self)
+    }
+}
+
+impl Verb for pb::CreditAccount {
+    fn into_call(self) -> PbCall {
+        PbCall::CreditAccount(self)
+    }
+}
+
+impl Verb for pb::ActivateWallet {
+    fn into_call(self) -> PbCall {
+        PbCall::ActivateWallet(self)
+    }
+}
+
+impl Verb for pb::ProposeRelation {
+    fn into_call(self) -> PbCall {
+        PbCall::ProposeRelation(self)
+    }
+}
+
+impl Verb for pb::AcceptRelation {
+    fn into_call(self) -> PbCall {
+        PbCall::AcceptRelation(self)
+    }
+}
+
+impl Verb for pb::DeclineRelation {
+    fn into_call(self) -> PbCall {
+        PbCall::DeclineRelation(self)
+    }
+}
+
+impl Verb for pb::SetQuota {
+    fn into_call(self) -> PbCall {
+        PbCall::SetQuota(self)
+    }
+}
+
+impl Verb for pb::ReduceQuota {
+    fn into_call(self) -> PbCall {
+        PbCall::ReduceQuota(self)
+    }
+}
+
+impl Verb for pb::SetPriority {
+    fn into_call(self) -> PbCall {
+        PbCall::SetPriority(self)
+    }
+}
+
+impl Verb for pb::Settle {
+    fn into_call(self) -> PbCall {
+        PbCall::Settle(self)
+    }
+}
+
+impl Verb for pb::Refund {
+    fn into_call(self) -> PbCall {
+        PbCall::Refund(self)
+    }
+}
+
+impl Verb for pb::ReleaseRelation {
+    fn into_call(self) -> PbCall {
+        PbCall::ReleaseRelation(self)
+    }
+}
+
+impl Verb for pb::Tick {
+    fn into_call(self) -> PbCall {
+        PbCall::Tick(self)
+    }
+}
+
+impl Verb for pb::AcceptOffer {
+    fn into_call(self) -> PbCall {
+        PbCall::AcceptOffer(self)
+    }
+}
+
+impl Verb for pb::DeclineOffer {
+    fn into_call(self) -> PbCall {
+        PbCall::DeclineOffer(self)
+    }
+}
+
+impl Verb for pb::AuthoriseSpend {
+    fn into_call(self) -> PbCall {
+        PbCall::AuthoriseSpend(self)
+    }
+}
+
+impl Verb for pb::ConfirmSpend {
+    fn into_call(self) -> PbCall {
+        PbCall::ConfirmSpend(self)
+    }
+}
+
+impl Verb for pb::VoidSpend {
+    fn into_call(self) -> PbCall {
+        PbCall::VoidSpend(self)
+    }
+}
+
+impl Verb for pb::PayPremium {
+    fn into_call(self) -> PbCall {
+        PbCall::PayPremium(self)
+    }
+}
+
+impl Verb for pb::Reverse {
+    fn into_call(self) -> PbCall {
+        PbCall::Reverse(self)
+    }
+}
+
+impl Verb for pb::SetInsuranceStatus {
+    fn into_call(self) -> PbCall {
+        PbCall::SetInsuranceStatus(self)
+    }
+}
+
+impl Verb for pb::SetRetired {
+    fn into_call(self) -> PbCall {
+        PbCall::SetRetired(self)
+    }
+}
+
+impl Verb for pb::TerminateInsurance {
+    fn into_call(self) -> PbCall {
+        PbCall::TerminateInsurance(self)
+    }
+}
+
+impl Verb for pb::RegisterDeath {
+    fn into_call(self) -> PbCall {
+        PbCall::RegisterDeath(self)
+    }
+}
+
+impl Verb for pb::Payout {
+    fn into_call(self) -> PbCall {
+        PbCall::Payout(self)
+    }
+}
+
+impl Verb for pb::MoveWithinProvince {
+    fn into_call(self) -> PbCall {
+        PbCall::MoveWithinProvince(self)
+    }
+}
+
+impl Verb for pb::ApplyTransfer {
+    fn into_call(self) -> PbCall {
+        PbCall::ApplyTransfer(self)
+    }
+}
+
+impl Verb for pb::AcceptTransfer {
+    fn into_call(self) -> PbCall {
+        PbCall::AcceptTransfer(self)
+    }
+}
+
+impl Verb for pb::SendTransfer {
+    fn into_call(self) -> PbCall {
+        PbCall::SendTransfer(self)
+    }
+}
+
+impl Verb for pb::ReceiveTransfer {
+    fn into_call(self) -> PbCall {
+        PbCall::ReceiveTransfer(self)
+    }
+}
+
+impl Verb for pb::CompleteTransfer {
+    fn into_call(self) -> PbCall {
+        PbCall::CompleteTransfer(self)
+    }
+}
+
+impl Verb for pb::AbandonTransfer {
+    fn into_call(self) -> PbCall {
+        PbCall::AbandonTransfer(self)
+    }
+}
+
+impl Verb for pb::FailTransfer {
+    fn into_call(self) -> PbCall {
+        PbCall::FailTransfer(self)
+    }
+}
+
+impl Verb for pb::Suspend {
+    fn into_call(self) -> PbCall {
+        PbCall::Suspend(self)
+    }
+}
+
+impl Verb for pb::LiftSuspension {
+    fn into_call(self) -> PbCall {
+        PbCall::LiftSuspension(self)
+    }
+}
+
+impl Verb for pb::SetTariff {
+    fn into_call(self) -> PbCall {
+        PbCall::SetTariff(self)
+    }
+}
+
+impl Verb for pb::SetCalendar {
+    fn into_call(self) -> PbCall {
+        PbCall::SetCalendar(self)
+    }
+}
+
+impl Verb for pb::ClosePeriod {
+    fn into_call(self) -> PbCall {
+        PbCall::ClosePeriod(self)
+    }
+}
+
+impl Verb for pb::ConfirmClearing {
+    fn into_call(self) -> PbCall {
+        PbCall::ConfirmClearing(self)
+    }
+}
+
+impl Verb for pb::DisputeClearing {
+    fn into_call(self) -> PbCall {
+        PbCall::DisputeClearing(self)
+    }
+}
+
+impl Verb for pb::PayClearing {
+    fn into_call(self) -> PbCall {
+        PbCall::PayClearing(self)
+    }
+}
+
+impl Verb for pb::FundPrepayment {
+    fn into_call(self) -> PbCall {
+        PbCall::FundPrepayment(self)
+    }
+}
+
+impl Verb for pb::AdjustPrepayment {
+    fn into_call(self) -> PbCall {
+        PbCall::AdjustPrepayment(self)
+    }
+}
+
+impl Verb for pb::DeactivateWallet {
+    fn into_call(self) -> PbCall {
+        PbCall::DeactivateWallet(self)
+    }
+}
+
+impl Verb for pb::SetTimeBack {
+    fn into_call(self) -> PbCall {
+        PbCall::SetTimeBack(self)
+    }
+}
+
+impl Verb for pb::SetAreaTerms {
+    fn into_call(self) -> PbCall {
+        PbCall::SetAreaTerms(self)
+    }
+}
+
+impl Verb for pb::SetProvinceTerms {
+    fn into_call(self) -> PbCall {
+        PbCall::SetProvinceTerms(self)
+    }
+}
+
+impl Verb for pb::ImportQuota {
+    fn into_call(self) -> PbCall {
+        PbCall::ImportQuota(self)
+    }
+}
+
+impl Verb for pb::SetDirectLimits {
+    fn into_call(self) -> PbCall {
+        PbCall::SetDirectLimits(self)
+    }
+}
+
+impl Verb for pb::ReversePayment {
+    fn into_call(self) -> PbCall {
+        PbCall::ReversePayment(self)
+    }
+}
+
+impl Verb for pb::ActivateRules {
+    fn into_call(self) -> PbCall {
+        PbCall::ActivateRules(self)
+    }
+}

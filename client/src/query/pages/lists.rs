@@ -1,0 +1,199 @@
+// Generated from the API by proto/tests/generated.rs. `scripts/golden.sh` writes it again.
+
+use super::*;
+
+impl Client {
+    /// The relations of a person, as donor or as beneficiary.
+    pub fn relations(&self, person: impl Into<String>, side: pb::Side) -> Pages<pb::ListRelationsRequest> {
+        let question = pb::ListRelationsRequest {
+            person: person.into(),
+            side: side.into(),
+            consistency: self.consistency.into(),
+            ..Default::default()
+        };
+        Pages { client: self.clone(), question, ended: false }
+    }
+
+    /// The payments of a person, the newest first (消费记录): those for a beneficiary, or those of others with a donor's money.
+    pub fn payments(&self, person: impl Into<String>, side: pb::Side) -> Pages<pb::ListPaymentsRequest> {
+        let question = pb::ListPaymentsRequest {
+            person: person.into(),
+            side: side.into(),
+            consistency: self.consistency.into(),
+            ..Default::default()
+        };
+        Pages { client: self.clone(), question, ended: false }
+    }
+
+    /// The money that a donor added to quotas, the newest first (共济记录).
+    pub fn grants(&self, person: impl Into<String>) -> Pages<pb::ListGrantsRequest> {
+        let question = pb::ListGrantsRequest {
+            person: person.into(),
+            consistency: self.consistency.into(),
+            ..Default::default()
+        };
+        Pages { client: self.clone(), question, ended: false }
+    }
+
+    /// The obligations between areas for a month.
+    pub fn obligations(&self, month: impl Into<String>) -> Pages<pb::ListObligationsRequest> {
+        let question = pb::ListObligationsRequest {
+            month: month.into(),
+            consistency: self.consistency.into(),
+            ..Default::default()
+        };
+        Pages { client: self.clone(), question, ended: false }
+    }
+
+    /// The movements behind the obligations of a month (清算明细). Each row is a part of a transaction that increased or reduced an obligation. Movements of a closed month never change.
+    pub fn movements(&self, month: impl Into<String>) -> Pages<pb::ListMovementsRequest> {
+        let question = pb::ListMovementsRequest {
+            month: month.into(),
+            consistency: self.consistency.into(),
+            ..Default::default()
+        };
+        Pages { client: self.clone(), question, ended: false }
+    }
+
+    /// The clearing lines of a closed month, which must be paid.
+    pub fn clearing(&self, month: impl Into<String>) -> Pages<pb::ListClearingRequest> {
+        let question = pb::ListClearingRequest {
+            month: month.into(),
+            consistency: self.consistency.into(),
+            ..Default::default()
+        };
+        Pages { client: self.clone(), question, ended: false }
+    }
+}
+
+impl PagedQuestion for pb::ListRelationsRequest {
+    type Row = pb::Relation;
+
+    fn size(&mut self, rows: u32) {
+        self.page_size = rows;
+    }
+
+    fn turn(&mut self, token: String) {
+        self.page_token = token;
+    }
+
+    async fn ask(
+        self,
+        client: &Client,
+        channel: Channel,
+        limit: Duration,
+    ) -> Result<Page<Self::Row>, tonic::Status> {
+        let answer = querying(channel).list_relations(client.request(self, limit)).await?.into_inner();
+        Ok((answer.header, answer.relations, answer.next_page_token))
+    }
+}
+
+impl PagedQuestion for pb::ListPaymentsRequest {
+    type Row = pb::Payment;
+
+    fn size(&mut self, rows: u32) {
+        self.page_size = rows;
+    }
+
+    fn turn(&mut self, token: String) {
+        self.page_token = token;
+    }
+
+    async fn ask(
+        self,
+        client: &Client,
+        channel: Channel,
+        limit: Duration,
+    ) -> Result<Page<Self::Row>, tonic::Status> {
+        let answer = querying(channel).list_payments(client.request(self, limit)).await?.into_inner();
+        Ok((answer.header, answer.payments, answer.next_page_token))
+    }
+}
+
+impl PagedQuestion for pb::ListGrantsRequest {
+    type Row = pb::Grant;
+
+    fn size(&mut self, rows: u32) {
+        self.page_size = rows;
+    }
+
+    fn turn(&mut self, token: String) {
+        self.page_token = token;
+    }
+
+    async fn ask(
+        self,
+        client: &Client,
+        channel: Channel,
+        limit: Duration,
+    ) -> Result<Page<Self::Row>, tonic::Status> {
+        let answer = querying(channel).list_grants(client.request(self, limit)).await?.into_inner();
+        Ok((answer.header, answer.grants, answer.next_page_token))
+    }
+}
+
+impl PagedQuestion for pb::ListObligationsRequest {
+    type Row = pb::Obligation;
+
+    fn size(&mut self, rows: u32) {
+        self.page_size = rows;
+    }
+
+    fn turn(&mut self, token: String) {
+        self.page_token = token;
+    }
+
+    async fn ask(
+        self,
+        client: &Client,
+        channel: Channel,
+        limit: Duration,
+    ) -> Result<Page<Self::Row>, tonic::Status> {
+        let answer = querying(channel).list_obligations(client.request(self, limit)).await?.into_inner();
+        Ok((answer.header, answer.obligations, answer.next_page_token))
+    }
+}
+
+impl PagedQuestion for pb::ListMovementsRequest {
+    type Row = pb::Movement;
+
+    fn size(&mut self, rows: u32) {
+        self.page_size = rows;
+    }
+
+    fn turn(&mut self, token: String) {
+        self.page_token = token;
+    }
+
+    async fn ask(
+        self,
+        client: &Client,
+        channel: Channel,
+        limit: Duration,
+    ) -> Result<Page<Self::Row>, tonic::Status> {
+        let answer = querying(channel).list_movements(client.request(self, limit)).await?.into_inner();
+        Ok((answer.header, answer.movements, answer.next_page_token))
+    }
+}
+
+impl PagedQuestion for pb::ListClearingRequest {
+    type Row = pb::ClearingLine;
+
+    fn size(&mut self, rows: u32) {
+        self.page_size = rows;
+    }
+
+    fn turn(&mut self, token: String) {
+        self.page_token = token;
+    }
+
+    async fn ask(
+        self,
+        client: &Client,
+        channel: Channel,
+        limit: Duration,
+    ) -> Result<Page<Self::Row>, tonic::Status> {
+        let answer = querying(channel).list_clearing(client.request(self, limit)).await?.into_inner();
+        Ok((answer.header, answer.lines, answer.next_page_token))
+    }
+}

@@ -1,0 +1,7 @@
+//! Tests of the SDK against servers that answer by a script.
+
+mod seal;
+mod submit;
+mod submitter;
+mod support;
+mod watch;

@@ -1,0 +1,223 @@
+//! Faults: errors that stop a node.
+//!
+//! A fault names the step that failed, the place, and the next command for the operator. It is
+//! never sent to a client and never ignored. Its message includes the hint, so that nobody can
+//! print it without the hint. [`Fault::exit_code`] is the exit code of the process.
+
+use crate::cause::Cause;
+use ledger::rules::ActivateRules;
+use std::fmt::{Display, Write};
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+/// An error after which the node must stop, before it gives wrong answers.
+///
+/// Faults can be cloned, because every call fails with the same fault after the first write error.
+#[derive(Clone, Debug, thiserror::Error)]
+pub enum Fault {
+    /// The operating system refused a step.
+    #[error("{step} failed at {}: {source}; next: {}", path.display(), self.hint())]
+    Io {
+        /// The step that failed.
+        step: &'static str,
+        /// The file or folder.
+        path: PathBuf,
+        /// The error of the operating system.
+        source: Arc<io::Error>,
+    },
+    /// Stored data is damaged.
+    #[error("damaged data in {place}: {what}; next: {hint}")]
+    Corrupt {
+        /// The file and, if known, the position.
+        place: String,
+        /// The damage.
+        what: String,
+        /// The next command for the operator.
+        hint: String,
+    },
+    /// The data directory belongs to something else.
+    #[error("{} is not this node's data directory: {what}; next: {hint}", path.display())]
+    WrongDirectory {
+        /// The directory.
+        path: PathBuf,
+        /// The reason why it is the wrong one.
+        what: String,
+        /// The next command for the operator.
+        hint: String,
+    },
+    /// The ledger works by rules that this program does not know.
+    #[error(
+        "the ledger works by rules of level {level}, and this program knows them up to {known}; next: {}",
+        self.hint(), known = ActivateRules::KNOWN
+    )]
+    Outdated {
+        /// The level.
+        level: u16,
+    },
+    /// Another process uses the data directory.
+    #[error("{} is in use by another process; next: {}", path.display(), self.hint())]
+    InUse {
+        /// The directory.
+        path: PathBuf,
+    },
+    /// Two nodes have different states at the same index.
+    #[error(
+        "state differs at index {index}: ours {}, theirs {}; next: {}",
+        hex(&ours[..8]), hex(&theirs[..8]), self.hint()
+    )]
+    Diverged {
+        /// The log index of both digests.
+        index: u64,
+        /// This node's digest.
+        ours: [u8; 32],
+        /// The other node's digest.
+        theirs: [u8; 32],
+    },
+    /// The cluster has another log entry where this node has already applied one.
+    #[error(
+        "log entry {index} was committed and applied here, and the cluster now has another one in its place: acknowledged payments may be missing from the other nodes; next: {}",
+        self.hint()
+    )]
+    Overruled {
+        /// The first replaced entry.
+        index: u64,
+    },
+    /// The node cannot listen at an address.
+    #[error("listen for {whom} at {address} failed: {source}; next: {}", self.hint())]
+    Listen {
+        /// Clients or peers.
+        whom: &'static str,
+        /// The address.
+        address: String,
+        /// The error of the operating system.
+        source: Arc<io::Error>,
+    },
+    /// A task of the node, such as consensus, has stopped by itself.
+    #[error("the node stopped: {reason}; next: {}", self.hint())]
+    Stopped {
+        /// The reason.
+        reason: String,
+    },
+    /// The settings are invalid.
+    #[error("{what}; next: {hint}")]
+    Config {
+        /// The setting and its problem.
+        what: String,
+        /// The next command for the operator.
+        hint: String,
+    },
+}
+
+impl Fault {
+    /// Creates the fault for an error of the operating system.
+    pub fn io(step: &'static str, path: &Path, source: io::Error) -> Fault {
+        Fault::Io { step, path: path.to_path_buf(), source: Arc::new(source) }
+    }
+
+    /// Creates the fault for damaged data. `place` is the file and, if known, the position.
+    pub fn corrupt(place: impl Display, what: impl Into<String>, hint: impl Into<String>) -> Fault {
+        Fault::Corrupt { place: place.to_string(), what: what.into(), hint: hint.into() }
+    }
+
+    /// Creates the fault for a directory that belongs to something else.
+    pub fn wrong_directory(path: &Path, what: impl Into<String>, hint: impl Into<String>) -> Fault {
+        Fault::WrongDirectory { path: path.to_path_buf(), what: what.into(), hint: hint.into() }
+    }
+
+    /// Creates the fault for invalid settings.
+    pub fn config(what: impl Into<String>, hint: impl Into<String>) -> Fault {
+        Fault::Config { what: what.into(), hint: hint.into() }
+    }
+
+    /// The exit code of the process. 1 is reserved for bugs, and 2 for wrong usage.
+    pub fn exit_code(&self) -> u8 {
+        match self {
+            Fault::Config { .. } => 2,
+            Fault::Corrupt { .. } | Fault::Diverged { .. } | Fault::Overruled { .. } => 8,
+            Fault::WrongDirectory { .. } | Fault::Outdated { .. } | Fault::InUse { .. } => 9,
+            Fault::Io { path, source, .. } => Cause::of(source, path).exit,
+            Fault::Stopped { .. } => 10,
+            Fault::Listen { .. } => 5,
+        }
+    }
+
+    /// Creates the fault for stored data that another version of the program may be able to decode.
+    pub fn undecodable(place: impl Display, error: impl Display) -> Fault {
+        Fault::corrupt(place, error.to_string(), "start the binary that wrote it, or a newer one")
+    }
+
+    /// The next command for the operator.
+    pub fn hint(&self) -> String {
+        let text = match self {
+            Fault::Io { path, source, .. } => return Cause::of(source, path).next_for(path),
+            Fault::InUse { path } => {
+                let lock = path.join("LOCK");
+                let lock = lock.display();
+                return format!("fuser -v {lock}; stop that process, or use another data directory");
+            }
+            Fault::Listen { address, .. } => {
+                let port = address.rsplit(':').next().unwrap_or(address);
+                return format!(
+                    "ss -ltnp 'sport = :{port}' shows who listens there; stop it, or set another address"
+                );
+            }
+            Fault::Stopped { .. } => "read the log above for the step that failed, then start the node again",
+            Fault::Outdated { .. } => {
+                "install the newer gongji that the other nodes have, then start the node again"
+            }
+            Fault::Overruled { .. } => {
+                "keep this node's directory: it may be the only one with these payments; compare its journal with another node's, and replace this node under a new node id"
+            }
+            Fault::Diverged { .. } => {
+                "keep its directory for study, and replace this node under a new node id: its snapshots may differ, too"
+            }
+            Fault::Corrupt { hint, .. } | Fault::WrongDirectory { hint, .. } | Fault::Config { hint, .. } => {
+                &**hint
+            }
+        };
+        text.into()
+    }
+}
+
+/// Formats bytes as hexadecimal digits.
+pub fn hex(bytes: &[u8]) -> String {
+    bytes.iter().fold(String::with_capacity(bytes.len() * 2), |mut text, byte| {
+        write!(text, "{byte:02x}").expect("writing to a String cannot fail");
+        text
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_fault_names_step_place_and_next_command() {
+        let full = Fault::io("write redo file", Path::new("/d/sm/redo"), io::ErrorKind::StorageFull.into());
+        let text = full.to_string();
+        assert!(text.contains("write redo file") && text.contains("/d/sm/redo"), "{text}");
+        assert!(text.contains("next: df -h /d/sm/redo"), "{text}");
+        assert_eq!(full.exit_code(), 10);
+        assert!(text.ends_with(&full.hint()));
+        let clone = full.clone();
+        assert_eq!(clone.to_string(), text);
+    }
+
+    #[test]
+    fn the_next_command_fits_the_problem() {
+        let system = io::Error::from_raw_os_error;
+        let io = |step, path: &str, source| Fault::io(step, Path::new(path), source);
+        for (fault, said, unsaid) in [
+            // A share that cannot sync is not taken for a broken disk, nor is a lack of file descriptors.
+            (io("sync folder", "/share", system(22)), "next: df -T /share; use a local disk", "dmesg"),
+            (io("write file", "/d/MARK.tmp", system(24)), "next: raise the limit of open files", "disk"),
+            // A path that leads through a file is looked at where it breaks.
+            (io("create folder", "/d/file/sm", system(20)), "next: ls -ld /d/file;", "dmesg"),
+            (Fault::Diverged { index: 7, ours: [0xab; 32], theirs: [1; 32] }, "index 7: ours abababab", "\n"),
+        ] {
+            let text = fault.to_string();
+            assert!(text.contains(said) && !text.contains(unsaid), "{text}");
+        }
+    }
+}

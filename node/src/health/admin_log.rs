@@ -1,0 +1,173 @@
+//! The administration log: a record of everything that operators did with this node, and of the results.
+//!
+//! The data directory has a file for each day, `trail/2026-12-21.jsonl`, with one JSON object per
+//! line. Each line has the hash of the line before it, even across days. So a line that was
+//! changed, removed or inserted breaks the chain, and `gongji trail` finds the place.
+//!
+//! Lines at the end can be cut off unnoticed. To exclude that, collect the log of the process,
+//! which has the same lines.
+
+use client::proof::tree::sha256;
+use parking_lot::Mutex;
+use platform::clock;
+use platform::fault::{Fault, hex};
+use serde_json::{Value, json};
+use std::fs::{self, File, OpenOptions};
+use std::io::Write;
+use std::path::{Path, PathBuf};
+use time::OffsetDateTime;
+
+/// The number of days that are kept. The law asks for six months.
+const DAYS_KEPT: usize = 200;
+/// The hash before the very first line.
+const FIRST: &str = "";
+
+/// The administration log of a node.
+#[derive(Debug)]
+pub struct AdminLog {
+    folder: PathBuf,
+    end: Mutex<ChainEnd>,
+}
+
+#[derive(Debug)]
+struct ChainEnd {
+    /// The hash of the last line.
+    hash: String,
+    /// The day of the current file, and the file.
+    file: Option<(String, File)>,
+}
+
+impl AdminLog {
+    /// Opens the log in a data directory, and continues it. If it cannot be read, the node runs
+    /// without it and logs an error.
+    pub fn open(data_dir: &Path) -> AdminLog {
+        let folder = data_dir.join("trail");
+        let hash = fs::create_dir_all(&folder).and_then(|()| whole(&folder)).unwrap_or_else(|error| {
+            tracing::error!(%error, folder = %folder.display(), "the admin log cannot be read");
+            FIRST.into()
+        });
+        AdminLog { folder, end: Mutex::new(ChainEnd { hash, file: None }) }
+    }
+
+    /// Records an action and its outcome. If that fails, the action is only in the log of the process.
+    pub fn record(&self, who: &str, what: &str, outcome: &str) {
+        tracing::info!(who, what, outcome, "administration");
+        if let Err(error) = self.write(who, what, outcome) {
+            tracing::error!(%error, folder = %self.folder.display(), "the admin log cannot be written");
+        }
+    }
+
+    fn write(&self, who: &str, what: &str, outcome: &str) -> std::io::Result<()> {
+        let now = OffsetDateTime::from(clock::time_of_day());
+        let day = format!("{:04}-{:02}-{:02}", now.year(), u8::from(now.month()), now.day());
+        let at = format!("{day}T{:02}:{:02}:{:02}Z", now.hour(), now.minute(), now.second());
+        let mut end = self.end.lock();
+        // If the clock went back, the newest file is still the current one.
+        let newest = days(&self.folder)?.pop().and_then(|path| Some(path.file_stem()?.to_str()?.to_owned()));
+        let day = newest.filter(|newest| *newest > day).unwrap_or(day);
+        if end.file.as_ref().is_none_or(|(open, _)| *open != day) {
+            let path = self.folder.join(format!("{day}.jsonl"));
+            end.file = Some((day, OpenOptions::new().append(true).create(true).open(path)?));
+            let days = days(&self.folder)?;
+            days.iter().take(days.len().saturating_sub(DAYS_KEPT)).try_for_each(fs::remove_file)?;
+        }
+        let line =
+            json!({ "at": at, "who": who, "what": what, "outcome": outcome, "before": end.hash }).to_string();
+        if let Some((_, file)) = &mut end.file {
+            file.write_all(format!("{line}\n").as_bytes())?;
+        }
+        end.hash = hash_of(line.as_bytes());
+        Ok(())
+    }
+}
+
+fn hash_of(line: &[u8]) -> String {
+    hex(&sha256(line))
+}
+
+/// Removes a last line that a power failure has cut off. Returns the hash of the last complete line.
+fn whole(folder: &Path) -> std::io::Result<String> {
+    for day in days(folder)?.into_iter().rev() {
+        let bytes = fs::read(&day)?;
+        let end = bytes.iter().rposition(|byte| *byte == b'\n').map_or(0, |end| end + 1);
+        if end < bytes.len() {
+            OpenOptions::new().write(true).open(&day)?.set_len(end as u64)?;
+        }
+        if let Some(last) = bytes[..end].split(|byte| *byte == b'\n').rfind(|line| !line.is_empty()) {
+            return Ok(hash_of(last));
+        }
+    }
+    Ok(FIRST.into())
+}
+
+/// The files of the days, the oldest first.
+fn days(folder: &Path) -> std::io::Result<Vec<PathBuf>> {
+    let days = fs::read_dir(folder)?.map(|entry| Ok(entry?.path()));
+    let mut days = days.collect::<std::io::Result<Vec<_>>>()?;
+    days.retain(|path| path.extension().is_some_and(|end| end == "jsonl"));
+    days.sort();
+    Ok(days)
+}
+
+/// Reads the log in a data directory. Returns its lines, and the first place at which the chain is broken.
+/// Fails if a file cannot be read.
+pub fn read(data_dir: &Path) -> Result<(Vec<String>, Option<String>), Fault> {
+    let folder = data_dir.join("trail");
+    let failed = |source| Fault::io("read the admin log", &folder, source);
+    let (mut lines, mut broken, mut before) = (Vec::new(), None, None);
+    for day in days(&folder).map_err(failed)? {
+        let text = fs::read(&day).map_err(failed)?;
+        for (number, line) in String::from_utf8_lossy(&text).lines().enumerate() {
+            // A line that is not JSON breaks the chain.
+            let named = serde_json::from_str::<Value>(line).ok();
+            let named = named.as_ref().and_then(|line| line.get("before")?.as_str());
+            // Older days may have been deleted, so the hash in the first line cannot be checked.
+            let fits = named.is_some() && (before.is_none() || named == before.as_deref());
+            if !fits && broken.is_none() {
+                broken = Some(format!("{}, line {}", day.display(), number + 1));
+            }
+            before = Some(hash_of(line.as_bytes()));
+            lines.push(line.to_owned());
+        }
+    }
+    Ok((lines, broken))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_line_that_is_changed_removed_or_inserted_is_found() {
+        let dir = tempfile::tempdir().expect("a folder");
+        // Each restart of the node continues the log.
+        for life in 0..3 {
+            let log = AdminLog::open(dir.path());
+            for what in ["start", "remove node/41000001", "stop"] {
+                log.record("operator/32/zhang.wei", what, &format!("life {life}"));
+            }
+        }
+        let (lines, broken) = read(dir.path()).expect("it is read");
+        assert_eq!((lines.len(), broken), (9, None));
+        let day = days(&dir.path().join("trail")).expect("days").pop().expect("today");
+        let rewritten = |lines: &[String]| {
+            fs::write(&day, lines.join("\n") + "\n").expect("written");
+            read(dir.path()).expect("it is read").1
+        };
+        let mut changed = lines.clone();
+        changed[4] = changed[4].replace("41000001", "11000001");
+        assert!(rewritten(&changed).is_some_and(|place| place.ends_with("line 6")), "the next line tells");
+        let mut removed = lines.clone();
+        removed.remove(3);
+        assert!(rewritten(&removed).is_some_and(|place| place.ends_with("line 4")));
+        let mut inserted = lines.clone();
+        inserted.insert(2, lines[1].clone());
+        assert!(rewritten(&inserted).is_some_and(|place| place.ends_with("line 3")));
+        assert_eq!(rewritten(&lines), None);
+        // A line that was cut off by a power failure does not break the chain.
+        fs::write(&day, lines.join("\n") + "\n{\"at\":").expect("written");
+        AdminLog::open(dir.path()).record("node/1", "start", "");
+        let (lines, broken) = read(dir.path()).expect("it is read");
+        assert_eq!((lines.len(), broken), (10, None));
+    }
+}

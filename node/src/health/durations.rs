@@ -1,0 +1,120 @@
+//! The durations of calls and log entries, for consoles and monitoring.
+
+use parking_lot::Mutex;
+use platform::clock::histogram;
+use prometheus_client::encoding::{EncodeLabelSet, EncodeLabelValue, LabelValueEncoder};
+use prometheus_client::metrics::family::Family;
+use prometheus_client::metrics::histogram::Histogram;
+use std::collections::VecDeque;
+use std::fmt::{self, Write};
+use std::time::Duration;
+use tokio::time::Instant;
+use tonic::Code;
+
+/// The durations of calls, by method and status code. Clones share them.
+#[derive(Clone, Debug)]
+pub(crate) struct CallTimes(Family<CallLabels, Histogram>);
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
+pub(crate) struct CallLabels {
+    method: String,
+    code: CodeLabel,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+struct CodeLabel(Code);
+
+impl EncodeLabelValue for CodeLabel {
+    fn encode(&self, encoder: &mut LabelValueEncoder<'_>) -> fmt::Result {
+        write!(encoder, "{:?}", self.0)
+    }
+}
+
+impl Default for CallTimes {
+    fn default() -> CallTimes {
+        CallTimes(Family::new_with_constructor(histogram))
+    }
+}
+
+impl CallTimes {
+    /// Adds a call. Methods that do not exist are left out, because callers could invent them without end.
+    pub(crate) fn add(&self, method: &str, code: Code, took: Duration) {
+        if code != Code::Unimplemented {
+            let labels = CallLabels { method: method.to_owned(), code: CodeLabel(code) };
+            self.0.get_or_create(&labels).observe(took.as_secs_f64());
+        }
+    }
+
+    /// The durations of all calls since the start.
+    pub(crate) fn family(&self) -> Family<CallLabels, Histogram> {
+        self.0.clone()
+    }
+}
+
+/// The age after which an entry does not count in the median.
+const AGE_MAX: Duration = Duration::from_secs(60);
+/// The most entries that count there. Under load, these are the last seconds.
+const ENTRIES_MAX: usize = 1_000;
+
+/// The times that log entries take to be committed and applied, on the node that proposes them.
+#[derive(Debug)]
+pub(crate) struct CommitTimes {
+    /// The moments at which the last entries were proposed, and their times.
+    recent: Mutex<VecDeque<(Instant, Duration)>>,
+    /// All times, for monitoring.
+    histogram: Histogram,
+}
+
+impl Default for CommitTimes {
+    fn default() -> CommitTimes {
+        CommitTimes { recent: Mutex::default(), histogram: histogram() }
+    }
+}
+
+impl CommitTimes {
+    /// Adds an entry that was proposed at this moment and is applied now.
+    pub(crate) fn add(&self, proposed: Instant) {
+        let took = proposed.elapsed();
+        self.histogram.observe(took.as_secs_f64());
+        let mut times = self.recent.lock();
+        if times.len() == ENTRIES_MAX {
+            times.pop_front();
+        }
+        times.push_back((proposed, took));
+    }
+
+    /// The median of the last minute. None if nothing was committed.
+    pub(crate) fn median(&self) -> Option<Duration> {
+        let times = self.recent.lock();
+        let recent = times.iter().filter(|(proposed, _)| proposed.elapsed() < AGE_MAX);
+        let mut recent: Vec<Duration> = recent.map(|(_, took)| *took).collect();
+        drop(times);
+        let middle = recent.len() / 2;
+        (!recent.is_empty()).then(|| *recent.select_nth_unstable(middle).1)
+    }
+
+    /// The times of all entries since the start.
+    pub(crate) fn histogram(&self) -> Histogram {
+        self.histogram.clone()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn the_median_is_that_of_the_last_minute() {
+        let times = CommitTimes::default();
+        assert_eq!(times.median(), None);
+        for ms in [500, 500, 500, 1, 2, 3] {
+            let proposed = Instant::now();
+            tokio::time::advance(Duration::from_millis(ms)).await;
+            times.add(proposed);
+            if ms == 500 {
+                tokio::time::advance(AGE_MAX).await;
+            }
+        }
+        assert_eq!(times.median(), Some(Duration::from_millis(2)));
+    }
+}

@@ -1,0 +1,81 @@
+//! Browsers that have signed in without a certificate.
+//!
+//! `gongji console` asks the node for a link, with the certificate of its user. The browser that opens the
+//! link first gets a cookie, and may then see what this certificate allows. Links and sessions are kept
+//! in memory only. All of them end when the node reads other certificates or revocation lists, because
+//! the certificate behind them may have been revoked.
+
+use crate::listener::{Budget, Origin, Share};
+use client::trust::{Holder, Keys, random_secret};
+use parking_lot::Mutex;
+use platform::clock;
+use platform::fault::hex;
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::{Duration, SystemTime};
+
+/// The time in which a link must be opened.
+const LINK_TIME: Duration = Duration::from_secs(5 * 60);
+/// The longest time for which a browser stays signed in.
+pub(crate) const SESSION_TIME: Duration = Duration::from_secs(8 * 3_600);
+/// The most links and sessions at the same time. One certificate gets at most half.
+const SESSIONS_MAX: usize = 1_024;
+
+/// The links and sessions of a node, by their secrets.
+pub(crate) struct Sessions {
+    budget: Budget,
+    open: Mutex<HashMap<String, Session>>,
+}
+
+struct Session {
+    /// True for a link that nobody has opened yet.
+    is_link: bool,
+    holder: Arc<Holder>,
+    until: SystemTime,
+    /// The certificates and revocation lists at the time of the link.
+    keys: Arc<Keys>,
+    _share: Share,
+}
+
+impl Session {
+    fn is_valid(&self, keys: &Arc<Keys>) -> bool {
+        let now = clock::time_of_day();
+        now < self.until && now < self.holder.until && Arc::ptr_eq(&self.keys, keys)
+    }
+}
+
+impl Default for Sessions {
+    fn default() -> Sessions {
+        Sessions { budget: Budget::new(SESSIONS_MAX), open: Mutex::default() }
+    }
+}
+
+impl Sessions {
+    /// Creates a link for the holder of a certificate, and returns its secret. None if there are too many.
+    pub(crate) fn create_link(&self, origin: Origin, holder: Arc<Holder>, keys: Arc<Keys>) -> Option<String> {
+        let mut open = self.open.lock();
+        // Their shares return to the budget first.
+        open.retain(|_, session| session.is_valid(&keys));
+        let (share, until) = (self.budget.take(origin, 1)?, clock::time_of_day() + LINK_TIME);
+        let secret = hex(&random_secret());
+        open.insert(secret.clone(), Session { is_link: true, holder, until, keys, _share: share });
+        Some(secret)
+    }
+
+    /// Opens a link, and returns the secret of the new session. None if the link is not valid any more.
+    pub(crate) fn sign_in(&self, link: &str, keys: &Arc<Keys>) -> Option<String> {
+        let mut open = self.open.lock();
+        open.get(link).filter(|session| session.is_link && session.is_valid(keys))?;
+        let (secret, mut session) = (hex(&random_secret()), open.remove(link)?);
+        (session.is_link, session.until) = (false, clock::time_of_day() + SESSION_TIME);
+        open.insert(secret.clone(), session);
+        Some(secret)
+    }
+
+    /// The holder of the certificate behind a session.
+    pub(crate) fn holder(&self, secret: &str, keys: &Arc<Keys>) -> Option<Arc<Holder>> {
+        let open = self.open.lock();
+        let session = open.get(secret).filter(|session| !session.is_link && session.is_valid(keys))?;
+        Some(session.holder.clone())
+    }
+}

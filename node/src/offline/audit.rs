@@ -1,0 +1,126 @@
+//! Runs the ledger's audit over the state of a running node, or over the files of a stopped one. A
+//! running node does not wait for it.
+
+use crate::offline::data_dir::DataDir;
+use crate::raft::NodeId;
+use platform::fault::{Fault, hex};
+use proto::v1 as pb;
+use state::{Reread, State, StateSettings};
+use std::path::Path;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::time::Instant;
+
+/// The number of the invariant that only the node can check: the state in memory is the same as on disk.
+const DIGEST: u32 = 18;
+
+/// The progress of an audit.
+#[derive(Debug, Default)]
+pub struct Run {
+    records: AtomicU64,
+    stopped: AtomicBool,
+}
+
+impl Run {
+    /// The number of records that have been read.
+    pub fn records_read(&self) -> u64 {
+        self.records.load(Ordering::Relaxed)
+    }
+
+    /// Stops the audit at its next read.
+    pub fn stop(&self) {
+        self.stopped.store(true, Ordering::Relaxed);
+    }
+}
+
+/// The reason why an audit ended early.
+#[derive(Clone, Debug, thiserror::Error)]
+pub enum Ended {
+    /// The audit was stopped.
+    #[error("the audit was stopped")]
+    Stopped,
+    /// The state cannot be read.
+    #[error(transparent)]
+    Fault(#[from] Fault),
+}
+
+/// Audits the current state as it is on disk. The node goes on meanwhile. Fails with the reason why the audit
+/// ended early. A violated invariant is a finding, not an error.
+pub fn audit(state: &State, node: NodeId, run: &Run) -> Result<pb::AuditReport, Ended> {
+    let begun = Instant::now();
+    let goes_on = |records: usize| {
+        run.records.fetch_add(records as u64, Ordering::Relaxed);
+        !run.stopped.load(Ordering::Relaxed)
+    };
+    let Reread { applied, mut ledger, same, different } = state.reread(&goes_on)?.ok_or(Ended::Stopped)?;
+    let audit = state.audit(&mut ledger, &goes_on)?.ok_or(Ended::Stopped)?;
+    let findings = |number: u8| {
+        audit.findings.iter().filter(|finding| finding.invariant.number() == number).count() as u64
+    };
+    let of_ledger = audit.counted.iter().map(|(invariant, checked)| pb::AuditedInvariant {
+        number: invariant.number().into(),
+        what: invariant.counts().into(),
+        checked: *checked,
+        findings: findings(invariant.number()),
+    });
+    let (of_node, differs) = memory_and_disk(same, different);
+    let mut invariants: Vec<_> = of_ledger.chain([of_node]).collect();
+    invariants.sort_by_key(|invariant| invariant.number);
+    let listed = audit.findings.iter().map(|finding| pb::AuditFinding {
+        invariant: finding.invariant.number().into(),
+        place: finding.place.clone(),
+        what: finding.what.into(),
+    });
+    Ok(pb::AuditReport {
+        node,
+        index: applied.index(),
+        digest: hex(&applied.digest),
+        invariants,
+        findings: listed.chain(differs).collect(),
+        more_findings: audit.more,
+        took_ms: begun.elapsed().as_millis() as u64,
+    })
+}
+
+/// The invariant that only the node can check, from the numbers of equal and of different parts.
+fn memory_and_disk(same: u64, different: u64) -> (pb::AuditedInvariant, Option<pb::AuditFinding>) {
+    let what = "parts of the state that are the same in memory and on disk".into();
+    let finding = (different > 0).then(|| pb::AuditFinding {
+        invariant: DIGEST,
+        place: "the state in memory".into(),
+        what: "it is not the one on disk".into(),
+    });
+    (pb::AuditedInvariant { number: DIGEST, what, checked: same + different, findings: different }, finding)
+}
+
+/// Audits the files of a stopped node. The state is opened as in a normal start. Log entries behind it are
+/// not read. Fails if the directory is in use, is not a node's, or cannot be read.
+pub fn audit_stopped(dir: &Path, run: &Run) -> Result<pb::AuditReport, Ended> {
+    let data_dir = DataDir::open(dir)?;
+    let state = State::open(dir, StateSettings { cluster: data_dir.cluster(), ..StateSettings::offline() })?;
+    let report = audit(&state, data_dir.node, run);
+    state.close();
+    report
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_part_that_differs_in_memory_is_a_finding() {
+        let (invariant, finding) = memory_and_disk(6, 1);
+        assert_eq!((invariant.number, invariant.checked, invariant.findings), (18, 7, 1));
+        assert_eq!(finding.expect("a finding").what, "it is not the one on disk");
+        assert_eq!(memory_and_disk(7, 0).1, None);
+    }
+
+    #[test]
+    fn an_audit_that_nobody_wants_ends() {
+        let dir = tempfile::tempdir().expect("a folder");
+        let state = State::open(dir.path(), StateSettings::default()).expect("a fresh state");
+        let run = Run::default();
+        run.stop();
+        assert!(matches!(audit(&state, 32_000_001, &run), Err(Ended::Stopped)));
+        state.checkpoint().expect("nothing holds it up");
+    }
+}

@@ -1,0 +1,226 @@
+//! Tests that backups and archives restore every index exactly, and that damage is reported.
+
+use super::*;
+use ledger::command::{KinshipScope, Policy};
+use ledger::rules::{Genesis, RegisterProvince};
+use ledger::{Call, Caller, Province};
+use platform::clock::Clock;
+use platform::clock::unsigned;
+use state::backup::{ArchiveWriter, Outgoing, check};
+use std::collections::BTreeMap;
+use std::fs;
+
+const CLUSTER: &str = "01a28580-a207-7707-abdb-2f30b0179b92";
+const NODE: NodeId = 11_000_001;
+/// Indexes without transactions, like those of a new leader and of a change of members.
+const BLANK: [u64; 3] = [1, 4, 9];
+const LAST: u64 = 12;
+
+/// A batch with a transaction.
+fn batch(index: u64, clock: &Clock) -> Batch {
+    let province =
+        |place: usize| Province::ALL.into_iter().filter_map(Province::new).nth(place).expect("a province");
+    let call = match index {
+        2 => Call::Genesis(Genesis { cluster: [7; 16], policy: Policy::default() }),
+        _ => Call::RegisterProvince(RegisterProvince {
+            province: province(index as usize),
+            kinship: KinshipScope::Wide,
+            effective: None,
+        }),
+    };
+    let now = clock.now();
+    Batch::new(now, vec![unsigned(now, Caller::National, call)])
+}
+
+/// Creates a folder with backups at 3 and 10, an archive from 4 to 8 and one from 7 to 12. Returns
+/// the digest at every index.
+fn backups(folder: &Path) -> BTreeMap<u64, String> {
+    live(tempfile::tempdir().expect("a folder").path(), folder)
+}
+
+/// Creates the same folder from a state that stays in a directory.
+fn live(dir: &Path, folder: &Path) -> BTreeMap<u64, String> {
+    let clock = Clock::default();
+    let state = State::open(dir, StateSettings::default()).expect("a new state");
+    let (mut digests, mut batches) = (BTreeMap::new(), BTreeMap::new());
+    for index in 1..=LAST {
+        let log = LogId { term: 1, node: NODE, index };
+        let batch = (!BLANK.contains(&index)).then(|| batch(index, &clock));
+        state.apply(Entry { log, membership: None, batch: batch.clone() }).expect("applied");
+        batches.extend(batch.map(|batch| (index, batch)));
+        digests.insert(index, hex(&state.applied().digest));
+        if index == 3 || index == 10 {
+            let snapshot = state.build_snapshot().expect("a snapshot");
+            let mut backup =
+                Outgoing::open(&snapshot, None, CLUSTER.into(), NODE, Stamp(index)).expect("a backup");
+            let (length, mut bytes) = (backup.bytes(), Vec::new());
+            while let Some(piece) = backup.piece().expect("read") {
+                bytes.extend(piece);
+            }
+            assert_eq!(bytes.len() as u64, length);
+            fs::write(folder.join(format!("{index}{BACKUP}")), bytes).expect("written");
+        }
+    }
+    for (from, until) in [(4, 8), (7, LAST)] {
+        let digest = digests[&until].clone();
+        let head = ArchiveHead { cluster: CLUSTER.into(), from, until, digest, program: PROGRAM.into() };
+        let mut archive =
+            ArchiveWriter::create(&folder.join(format!("{from}{ARCHIVE}")), &head).expect("made");
+        for (index, batch) in batches.range(from..=until) {
+            archive.entry(*index, batch.bytes()).expect("written");
+        }
+        archive.finish().expect("written");
+    }
+    state.checkpoint().expect("written");
+    state.close();
+    digests
+}
+
+#[test]
+fn every_index_behind_a_backup_comes_back_with_its_digest() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let digests = backups(folder.path());
+    let found = Folder::read(folder.path()).expect("read");
+    assert!(found.damaged.is_empty() && found.backups.len() == 2 && found.archives.len() == 2, "{found:?}");
+    for until in 3..=LAST {
+        let source = found.source(Some(until)).unwrap_or_else(|| panic!("nothing leads to {until}"));
+        assert_eq!(source.backup.index, if until < 10 { 3 } else { 10 });
+        let dir = tempfile::tempdir().expect("a folder");
+        let state = rebuild(&source, dir.path()).expect("restored");
+        assert_eq!(hex(&state.applied().digest), digests[&until], "index {until}");
+        state.close();
+    }
+    assert_eq!(found.source(None).map(|source| source.until), Some(LAST));
+    assert!(found.source(Some(2)).is_none() && found.source(Some(LAST + 1)).is_none());
+    assert_eq!(found.archived(CLUSTER), Some(LAST));
+    // Without the first archive, there is a gap after the first backup.
+    let holed = Folder { archives: found.archives[1..].to_vec(), ..found.clone() };
+    assert!(holed.source(Some(8)).is_none() && holed.source(Some(11)).is_some());
+    // Without the second one, the first backup still reaches 8, and the log is archived from there on.
+    let behind = Folder { archives: found.archives[..1].to_vec(), ..found };
+    assert_eq!((behind.archived(CLUSTER), behind.archived("another")), (Some(8), None));
+}
+
+#[test]
+fn a_hole_in_the_archived_log_is_named_and_filled() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let archive = |from, until| {
+        let head = ArchiveHead { cluster: CLUSTER.into(), from, until, ..ArchiveHead::default() };
+        // Only the file name matters here.
+        fs::write(folder.path().join(archive_name(&head)), "").expect("written");
+    };
+    backups(folder.path());
+    fs::remove_file(folder.path().join("7.log")).expect("removed");
+    archive(11, 12);
+    archive(15, 20);
+    archive(21, 30);
+    let found = Folder::list(folder.path()).expect("read");
+    let source = found.source(None).expect("a way");
+    assert_eq!((source.until, found.hole(&source)), (12, Some((13, 14))));
+    assert_eq!(found.archived(CLUSTER), Some(12));
+    archive(13, 31);
+    let found = Folder::list(folder.path()).expect("read");
+    let source = found.source(None).expect("a way");
+    assert_eq!((source.until, found.hole(&source)), (31, None));
+}
+
+#[test]
+fn entries_that_another_program_decided_are_no_damage() {
+    let (folder, dir) = (tempfile::tempdir().expect("a folder"), tempfile::tempdir().expect("a folder"));
+    backups(folder.path());
+    let (digest, program) = ("ab".into(), "0.0.9".into());
+    let head = ArchiveHead { cluster: CLUSTER.into(), from: 11, until: 13, digest, program };
+    let archive = ArchiveWriter::create(&folder.path().join("7.log"), &head).expect("made");
+    archive.finish().expect("written");
+    let source = Folder::read(folder.path()).expect("read").source(None).expect("a way");
+    let text = rebuild(&source, dir.path()).err().expect("another digest").to_string();
+    assert!(text.contains("decided by gongji 0.0.9") && text.ends_with("--until 10"), "{text}");
+}
+
+#[test]
+fn entries_that_only_the_journal_of_a_survivor_has_come_back_and_so_does_its_history() {
+    let [folder, old, new] = [(); 3].map(|()| tempfile::tempdir().expect("a folder"));
+    let survivor = DataDir::reserve(old.path(), NODE).expect("an empty folder");
+    survivor.set_cluster([7; 16]).expect("written");
+    drop(survivor);
+    let digests = live(old.path(), folder.path());
+    let log = LogId { term: 1, node: NODE, index: 10 };
+    LogStore::create_behind(&old.path().join("log"), NODE, log, LogSettings::default()).expect("a log");
+    let founder = Founder { data_dir: new.path().into(), node: NODE, member: Member::default() };
+    let (remains, founded) = recover(old.path(), &founder, false).expect("recovered");
+    let founded = founded.expect("a new cluster");
+    assert_eq!((remains.last.index, founded.index, &founded.digest), (LAST, LAST, &digests[&LAST]));
+    let state = State::open(new.path(), StateSettings::default()).expect("a state");
+    let page = state.journal_read(1, usize::MAX).expect("a journal");
+    let indexes: Vec<u64> = page.entries.iter().map(|entry| entry.index).collect();
+    assert_eq!((indexes, page.missing), (vec![2, 3, 5, 6, 7, 8, 10, 11, 12], None));
+}
+
+#[test]
+fn a_restored_directory_is_another_clusters_and_begins_behind_all_old_ids() {
+    let (folder, place) = (tempfile::tempdir().expect("a folder"), tempfile::tempdir().expect("a folder"));
+    backups(folder.path());
+    let source = Folder::read(folder.path()).expect("read").source(Some(7)).expect("a way");
+    let member = Member { peer: "a:1".into(), api: "a:2".into(), ..Member::default() };
+    let founder = Founder { data_dir: place.path().join("node"), node: NODE, member };
+    let founded = restore(&source, &founder).expect("restored");
+    assert_ne!(founded.cluster, CLUSTER);
+    assert_eq!(founded.index, 7);
+    let data_dir = DataDir::open(&founder.data_dir).expect("a node's directory");
+    assert_eq!(data_dir.cluster().map(wire::cluster_to_proto), Some(founded.cluster));
+    drop(data_dir);
+    let again = restore(&source, &founder).expect_err("it is not empty");
+    assert!(matches!(again, Fault::WrongDirectory { .. }), "{again}");
+}
+
+#[test]
+fn a_new_log_begins_where_no_cluster_with_the_same_past_can_have_been() {
+    let begins = |index, ms| beginning(index, Stamp(ms)).ok();
+    assert_eq!(begins(1_311, 1_000_000), Some(10_000_000));
+    // Another cluster is created from the same backup a second later.
+    assert_eq!(begins(1_311, 1_001_000), Some(10_010_000));
+    // The clock is behind.
+    assert_eq!(begins(10_000_007, 1_000_000), None);
+}
+
+#[test]
+fn a_flipped_bit_is_told_and_a_failed_restore_leaves_the_directory_free() {
+    let (folder, place) = (tempfile::tempdir().expect("a folder"), tempfile::tempdir().expect("a folder"));
+    backups(folder.path());
+    let (backup, archive) = (folder.path().join("3.backup"), folder.path().join("4.log"));
+    for path in [&backup, &archive] {
+        let whole = fs::read(path).expect("a file");
+        for at in 0..whole.len() {
+            let mut hurt = whole.clone();
+            hurt[at] ^= 1 << (at % 8);
+            fs::write(path, hurt).expect("written");
+            let read = if path == &backup { check(path).map(drop) } else { entries(path, |_, _| Ok(())) };
+            assert!(matches!(read, Err(Fault::Corrupt { .. })), "{} at byte {at}: {read:?}", path.display());
+        }
+        fs::write(path, &whole).expect("written");
+    }
+    let source = Folder::read(folder.path()).expect("read").source(Some(7)).expect("a way");
+    let founder = Founder { data_dir: place.path().into(), node: NODE, member: Member::default() };
+    let whole = fs::read(&archive).expect("a file");
+    fs::write(&archive, &whole[..whole.len() - 9]).expect("written");
+    assert!(restore(&source, &founder).is_err());
+    fs::write(&archive, &whole).expect("written");
+    restore(&source, &founder).expect("tried again in the same place");
+}
+
+#[test]
+fn golden_archive() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let path = folder.path().join("a.log");
+    let (digest, program) = ("ab".into(), "0.1.0".into());
+    let head = ArchiveHead { cluster: CLUSTER.into(), from: 3, until: 9, digest, program };
+    let mut archive = ArchiveWriter::create(&path, &head).expect("made");
+    archive.entry(5, b"five").expect("written");
+    archive.finish().expect("written");
+    let bytes = fs::read(&path).expect("a file");
+    let head = r#"{"cluster":"01a28580-a207-7707-abdb-2f30b0179b92","from":3,"until":9,"digest":"ab","program":"0.1.0"}"#;
+    assert!(bytes.starts_with(b"GJLOGS01") && bytes[16..].starts_with(head.as_bytes()));
+    let block = [8, 0, 0, 0, 0, 0, 0, 0, 0, 5, 1, 4, 0, 0, 0, b'f', b'i', b'v', b'e'];
+    assert_eq!(bytes[16 + head.len() + 13..][..block.len()], block);
+    assert_eq!(bytes.len(), 16 + head.len() + 13 + block.len() + 45);
+}

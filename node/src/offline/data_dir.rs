@@ -1,0 +1,375 @@
+//! The data directory of a node, and the checks that it is the right one.
+//!
+//! The file `VERSION` names the format, the node, the directory's own id and, once known, the
+//! cluster. The file `LOCK` is held while the process runs. A directory of another node, cluster or
+//! format is refused before anything is changed.
+//!
+//! If a voter restarts without entries that it has acknowledged, payments can be lost. So a directory is
+//! created only for a new node. `VERSION` also contains its own inode number. If the file has another inode,
+//! the directory is a copy, which may be older than the last acknowledgement. `VERSION` is written as a new
+//! file at each start and every hour. So even a backup that is restored in place is recognized as one. A copy
+//! is opened only if the operator says so, and then the node does not vote until it has caught up.
+
+use crate::raft::types::Instance;
+use parking_lot::Mutex;
+use platform::fault::Fault;
+use state::files;
+use std::collections::BTreeMap;
+use std::fs::{self, File, TryLockError};
+use std::io::{self, Read};
+use std::os::unix::fs::{MetadataExt, PermissionsExt};
+use std::path::{Path, PathBuf};
+use uuid::Uuid;
+
+/// The format of a data directory. It is raised whenever an older program could not read what a
+/// newer one writes.
+///
+/// Format 2 has stored values and log entries for all rules ([`ledger::codec::VERSION`] 2). Format
+/// 3 has the directory's own id, and stored values of version 3. Format 4 has the state in
+/// parts, and format 5 stored values of version 4.
+const FORMAT: u64 = 5;
+const VERSION: &str = "VERSION";
+/// The first words of the lines in `VERSION`.
+const WORDS: [&str; 6] = ["format", "node", "instance", "file", "cluster", "check"];
+const LOCK: &str = "LOCK";
+/// This file exists from the first start with a copied directory until the node has caught up.
+const COPIED: &str = "COPIED";
+/// This file exists while `gongji restore` or another command fills the directory. What it has written is removed at the
+/// next try, because it may be incomplete.
+const UNFINISHED: &str = "UNFINISHED";
+/// The files and folders that such a command writes.
+const FILLED: [&str; 8] = ["snap", "sm", "quarantine", "journal", "log", "old-log", "VOTE", UNFINISHED];
+/// This file exists once the node knows that it was removed from its cluster.
+const REMOVED: &str = "REMOVED";
+/// The files of a directory whose first `VERSION` was not written because of a crash.
+const OURS: [&str; 5] = [LOCK, UNFINISHED, "UNFINISHED.tmp", "VERSION.tmp", "lost+found"];
+
+/// The expected state of a data directory.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Expected {
+    /// The directory exists, and nobody has moved it since the node's last stop.
+    #[default]
+    Kept,
+    /// The node is new. The directory is created if it does not exist.
+    New,
+    /// The directory was copied from another disk after the node's last stop.
+    Copied,
+}
+
+/// An open, locked data directory.
+#[derive(Debug)]
+pub struct DataDir {
+    pub(crate) path: PathBuf,
+    pub(crate) node: u64,
+    /// The directory's own id.
+    pub(crate) instance: Instance,
+    cluster: Mutex<Option<[u8; 16]>>,
+    /// Held open to keep the lock.
+    _lock: File,
+}
+
+#[derive(Default)]
+struct Version {
+    format: u64,
+    node: u64,
+    instance: Instance,
+    /// The file in which this was written: see [`platform::file_id`].
+    file: String,
+    /// The file from which this was read.
+    found: String,
+    cluster: Option<[u8; 16]>,
+}
+
+impl DataDir {
+    /// Opens the directory of a node, or creates it if the node is new. Fails if the directory belongs to
+    /// something else, is missing, is a copy, is in use, or cannot be read or written.
+    pub fn open_for(path: &Path, node: u64, expected: Expected) -> Result<DataDir, Fault> {
+        let version = match read_version(&path.join(VERSION))? {
+            Some(version) => version,
+            None if expected == Expected::New => {
+                let dir = DataDir::reserve(path, node)?;
+                dir.write_version(None)?;
+                return Ok(dir);
+            }
+            None => return Err(missing(path, node)),
+        };
+        refuse_foreign(path, &version, node)?;
+        let dir = DataDir::locked(path, &version)?;
+        if !platform::is_same_file(&version.file, &version.found) {
+            if expected != Expected::Copied {
+                return Err(copied(path, node));
+            }
+            // Written first, because later starts do not see that the directory is a copy.
+            files::replace(&path.join(COPIED), b"")?;
+        }
+        dir.renew()?;
+        keep_private(&path.canonicalize().unwrap_or_else(|_| path.to_path_buf()));
+        Ok(dir)
+    }
+
+    /// Locks or creates an empty directory for a new node. No node can start there before
+    /// [`DataDir::set_cluster`] is called. Fails if the directory is not empty, is in use, or cannot be
+    /// created.
+    pub fn reserve(path: &Path, node: u64) -> Result<DataDir, Fault> {
+        fs::create_dir_all(path).map_err(|e| Fault::io("create data directory", path, e))?;
+        let is_unfinished = path.join(UNFINISHED).exists() && !path.join(VERSION).exists();
+        if !is_unfinished {
+            refuse_used(path)?;
+        }
+        let lock = lock(path)?;
+        if is_unfinished {
+            remove_filled(path)?;
+        }
+        files::replace(&path.join(UNFINISHED), b"")?;
+        if let Some(parent) = path.parent().filter(|parent| !parent.as_os_str().is_empty()) {
+            files::sync_dir(parent)?;
+        }
+        keep_private(&path.canonicalize().unwrap_or_else(|_| path.to_path_buf()));
+        let (instance, cluster) = (platform::random_id(), Mutex::new(None));
+        Ok(DataDir { path: path.to_path_buf(), node, instance, cluster, _lock: lock })
+    }
+
+    fn locked(path: &Path, version: &Version) -> Result<DataDir, Fault> {
+        Ok(DataDir {
+            path: path.to_path_buf(),
+            node: version.node,
+            instance: version.instance,
+            cluster: Mutex::new(version.cluster),
+            _lock: lock(path)?,
+        })
+    }
+
+    /// Opens the directory of any stopped node. Never creates one.
+    pub fn open(path: &Path) -> Result<DataDir, Fault> {
+        let Some(version) = read_version(&path.join(VERSION))? else {
+            let listed = fs::read_dir(path).map_err(|e| Fault::io("open data directory", path, e));
+            let hint = format!("ls -la {}; give the data_dir of a node's settings", path.display());
+            let unnamed = || Fault::wrong_directory(path, "it has no VERSION file", hint);
+            return Err(listed.err().unwrap_or_else(unnamed));
+        };
+        refuse_foreign(path, &version, version.node)?;
+        DataDir::locked(path, &version)
+    }
+
+    /// True from the first start with a copied directory until [`DataDir::set_caught_up`].
+    pub(crate) fn is_copy(&self) -> bool {
+        self.path.join(COPIED).exists()
+    }
+
+    /// Forgets that the directory was copied.
+    pub(crate) fn set_caught_up(&self) -> Result<(), Fault> {
+        files::remove(&self.path.join(COPIED))?;
+        files::sync_dir(&self.path)
+    }
+
+    /// True once the node knows that it was removed from its cluster.
+    pub(crate) fn is_removed(&self) -> bool {
+        self.path.join(REMOVED).exists()
+    }
+
+    /// Remembers that the node was removed from its cluster.
+    pub(crate) fn set_removed(&self) -> Result<(), Fault> {
+        files::replace(&self.path.join(REMOVED), b"")
+    }
+
+    /// The cluster that it belongs to, once known.
+    pub fn cluster(&self) -> Option<[u8; 16]> {
+        *self.cluster.lock()
+    }
+
+    /// Binds the directory to a cluster, durably. This happens when the cluster is formed, or at
+    /// the first contact with it.
+    pub fn set_cluster(&self, cluster: [u8; 16]) -> Result<(), Fault> {
+        match self.cluster() {
+            Some(known) if known == cluster => Ok(()),
+            Some(known) => Err(other_cluster(&self.path, known, cluster)),
+            None => self.write_version(Some(cluster)),
+        }
+    }
+
+    /// Writes `VERSION` as a new file. From now on, all earlier backups of the directory are
+    /// recognized as copies.
+    pub fn renew(&self) -> Result<(), Fault> {
+        self.write_version(self.cluster())
+    }
+
+    fn write_version(&self, cluster: Option<[u8; 16]>) -> Result<(), Fault> {
+        files::replace_with(&self.path.join(VERSION), |file| {
+            let instance = Uuid::from_bytes(self.instance).simple();
+            let mut text = format!("format {FORMAT}\nnode {}\ninstance {instance}\n", self.node);
+            text += &format!("file {}\n", platform::file_id(file)?);
+            if let Some(cluster) = cluster {
+                text += &format!("cluster {}\n", Uuid::from_bytes(cluster));
+            }
+            Ok(text.clone() + &check_line(&text))
+        })?;
+        files::remove(&self.path.join(UNFINISHED))?;
+        *self.cluster.lock() = cluster;
+        Ok(())
+    }
+}
+
+/// Removes what an interrupted command has written.
+fn remove_filled(path: &Path) -> Result<(), Fault> {
+    for name in FILLED {
+        let path = path.join(name);
+        let removed = if path.is_dir() { fs::remove_dir_all(&path) } else { fs::remove_file(&path) };
+        match removed {
+            Err(e) if e.kind() != io::ErrorKind::NotFound => {
+                return Err(Fault::io("remove folder", &path, e));
+            }
+            _ => {}
+        }
+    }
+    Ok(())
+}
+
+/// The last line of `VERSION`, a checksum. Without it, a flipped bit could name another node or cluster.
+fn check_line(text: &str) -> String {
+    format!("check {:08x}\n", crc32fast::hash(text.as_bytes()))
+}
+
+/// Removes the access rights of other users, because the directory has people's accounts.
+fn keep_private(path: &Path) {
+    let close = || -> io::Result<()> {
+        let found = fs::symlink_metadata(path)?;
+        if !found.is_symlink() && found.mode() & 0o077 != 0 {
+            fs::set_permissions(path, fs::Permissions::from_mode(found.mode() & 0o700))?;
+        }
+        if found.is_dir() {
+            fs::read_dir(path)?.flatten().for_each(|entry| keep_private(&entry.path()));
+        }
+        Ok(())
+    };
+    if let Err(error) = close()
+        && !path.ends_with("lost+found")
+    {
+        tracing::warn!(path = %path.display(), %error, "others may be able to read this: chmod go= it");
+    }
+}
+
+fn lock(path: &Path) -> Result<File, Fault> {
+    let place = path.join(LOCK);
+    let file = File::options().create(true).truncate(false).write(true).open(&place);
+    let file = file.map_err(|e| Fault::io("open lock file", &place, e))?;
+    match file.try_lock() {
+        Ok(()) => Ok(file),
+        Err(TryLockError::WouldBlock) => Err(Fault::InUse { path: path.to_path_buf() }),
+        Err(TryLockError::Error(e)) => Err(Fault::io("lock data directory", &place, e)),
+    }
+}
+
+fn read_version(path: &Path) -> Result<Option<Version>, Fault> {
+    let read = || -> io::Result<(Vec<u8>, String)> {
+        let (mut file, mut bytes) = (File::open(path)?, Vec::new());
+        file.read_to_end(&mut bytes)?;
+        Ok((bytes, platform::file_id(&file)?))
+    };
+    let (bytes, found) = match read() {
+        Ok(read) => read,
+        Err(e) if e.kind() == io::ErrorKind::NotFound => return Ok(None),
+        Err(e) => return Err(Fault::io("read VERSION", path, e)),
+    };
+    let damaged = |what: &str| {
+        let hint = "keep the directory for study, and replace this node under a new id: gongji start --new, gongji cluster replace";
+        Fault::corrupt(path.display(), what, hint)
+    };
+    let text = String::from_utf8(bytes).map_err(|_| damaged("it is not text"))?;
+    let mut fields = BTreeMap::new();
+    for line in text.lines() {
+        let field = line.split_once(' ').filter(|(word, _)| !fields.contains_key(word));
+        let (word, value) = field.ok_or_else(|| damaged(&format!("line {line:?} is not understood")))?;
+        fields.insert(word, value);
+    }
+    let wrong = |word: &str| damaged(&format!("its {word} is wrong or missing"));
+    let number = |word| fields.get(word)?.parse::<u64>().ok();
+    let (format, node) = number("format").zip(number("node")).ok_or_else(|| wrong("format or node"))?;
+    if fields.contains_key("check") && !text.ends_with(&check_line(text.split("check ").next().unwrap_or("")))
+    {
+        return Err(damaged("its checksum does not match"));
+    }
+    if format != FORMAT {
+        // Other formats have other lines, and are refused by their number.
+        return Ok(Some(Version { format, node, found, ..Version::default() }));
+    }
+    if let Some(word) = fields.keys().find(|word| !WORDS.contains(word)) {
+        return Err(damaged(&format!("line {word:?} is not understood")));
+    }
+    // An id has one form only.
+    let id = |word: &str, form: fn(Uuid) -> String| match fields.get(word) {
+        Some(text) => match Uuid::try_parse(text) {
+            Ok(id) if form(id) == *text => Ok(Some(id.into_bytes())),
+            _ => Err(wrong(word)),
+        },
+        None => Ok(None),
+    };
+    let instance = id("instance", |id| id.simple().to_string())?.ok_or_else(|| wrong("instance"))?;
+    let file = fields.get("file").ok_or_else(|| wrong("file"))?.to_string();
+    Ok(Some(Version { format, node, instance, file, found, cluster: id("cluster", |id| id.to_string())? }))
+}
+
+fn refuse_foreign(path: &Path, found: &Version, node: u64) -> Result<(), Fault> {
+    let format = format!("its format is {}, this binary reads {FORMAT}", found.format);
+    if found.format > FORMAT {
+        return Err(Fault::wrong_directory(path, format, "start it with the newer gongji that wrote it"));
+    }
+    if found.format < FORMAT {
+        let hint = "bring its ledger over: gongji ledger export with the older gongji, then gongji ledger import with this one";
+        return Err(Fault::wrong_directory(path, format, hint));
+    }
+    if found.node != node {
+        let what = format!("it belongs to node {}, not to node {node}", found.node);
+        let hint = format!("set the data directory of node {node}, or start this one as node {}", found.node);
+        return Err(Fault::wrong_directory(path, what, hint));
+    }
+    Ok(())
+}
+
+/// The command that replaces a node whose data directory is lost or may be incomplete.
+pub(crate) fn replacement(node: u64) -> String {
+    format!(
+        "set node id {0} and an empty data directory in its settings, gongji start --new, then gongji cluster replace {node} {0}=PEER_ADDR,API_ADDR",
+        node + 1
+    )
+}
+
+fn missing(path: &Path, node: u64) -> Fault {
+    let hint = format!(
+        "check that its disk is mounted; if this node was never started before, add --new; if its data is lost: {}",
+        replacement(node)
+    );
+    Fault::wrong_directory(path, "there is no VERSION file", hint)
+}
+
+fn copied(path: &Path, node: u64) -> Fault {
+    let what = "it is a copy, and may lack what the node has acknowledged since it was made";
+    let hint = format!(
+        "{}; only if it was copied after the node's last stop: add --copied to this start",
+        replacement(node)
+    );
+    Fault::wrong_directory(path, what, hint)
+}
+
+fn other_cluster(path: &Path, theirs: [u8; 16], ours: [u8; 16]) -> Fault {
+    let [theirs, ours] = [theirs, ours].map(Uuid::from_bytes);
+    let what = format!("it belongs to cluster {theirs}, not to cluster {ours}");
+    let hint = "start this node with its own data directory, or check the addresses of the cluster's members";
+    Fault::wrong_directory(path, what, hint)
+}
+
+/// Refuses a directory that has files but no `VERSION`, because it may belong to something else.
+fn refuse_used(path: &Path) -> Result<(), Fault> {
+    let entries = fs::read_dir(path).map_err(|e| Fault::io("list data directory", path, e))?;
+    for entry in entries {
+        let name = entry.map_err(|e| Fault::io("list data directory", path, e))?.file_name();
+        if !OURS.iter().any(|ours| name == *ours) {
+            let what = format!("it has no VERSION file but holds {:?}", name.to_string_lossy());
+            let hint = format!("ls -la {}; give an empty directory", path.display());
+            return Err(Fault::wrong_directory(path, what, hint));
+        }
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests;

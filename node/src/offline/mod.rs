@@ -1,0 +1,9 @@
+//! The work on a node's files that needs no running cluster.
+//!
+//! * [`data_dir`] opens and locks a data directory, and knows whose it is.
+//! * [`audit`] checks every sum of the state.
+//! * [`backup`] creates a new cluster after a loss.
+
+pub mod audit;
+pub mod backup;
+pub mod data_dir;

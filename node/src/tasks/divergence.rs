@@ -1,0 +1,75 @@
+//! Compares this node's digest with the digests of the other nodes, and stops the node if it is wrong.
+//!
+//! At the same log index, all nodes must have the same digest. So each node regularly asks the
+//! others for their digest at an index that it has applied. If a majority of the answers has
+//! another digest, this node is wrong.
+
+use crate::shared::Shared;
+use ledger::Stamp;
+use platform::fault::Fault;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// The interval of the comparisons.
+const ROUND: Duration = Duration::from_secs(2);
+/// The distance to the last applied entry, under load. The other nodes have probably applied that entry, too.
+const BACK: u64 = 64;
+
+/// Runs until this node differs from the others. The fault names the index.
+pub(crate) async fn run(shared: Arc<Shared>) -> Fault {
+    let mut last = 0;
+    loop {
+        tokio::time::sleep(ROUND).await;
+        let applied = *shared.applied.borrow();
+        let index = place(applied, last);
+        last = applied;
+        if index > 0
+            && let Some(fault) = compare(&shared, index).await
+        {
+            return fault;
+        }
+    }
+}
+
+/// Chooses the index of the next comparison. `last` is the last entry applied at the comparison before.
+fn place(applied: u64, last: u64) -> u64 {
+    // If there are few new entries, the others have had enough time to apply the last one.
+    applied.saturating_sub(BACK).max(last)
+}
+
+async fn compare(shared: &Arc<Shared>, index: u64) -> Option<Fault> {
+    let ours = shared.state.digest_at(index)?;
+    let replies = shared.ask_members(|shared, node, member| async move {
+        let reply = shared.ask_status(node, &member, index, true).await.ok()?;
+        shared.learn_revocations(node, &member, &reply.revocations);
+        shared.last_backup.learn(Stamp(reply.last_backup_ms));
+        Some(reply)
+    });
+    let mut held: BTreeMap<Vec<u8>, usize> = BTreeMap::from([(ours.to_vec(), 1)]);
+    for reply in replies.await.into_values() {
+        if reply.digest_index == index && !reply.digest.is_empty() {
+            *held.entry(reply.digest.to_vec()).or_default() += 1;
+        }
+    }
+    let answered: usize = held.values().sum();
+    let (theirs, count) =
+        held.iter().filter(|(digest, _)| **digest != ours).max_by_key(|(_, count)| **count)?;
+    if count * 2 > answered {
+        let theirs: [u8; 32] = theirs.as_slice().try_into().ok()?;
+        return Some(Fault::Diverged { index, ours, theirs });
+    }
+    tracing::error!(index, nodes = count, answered, "other nodes have another state than this one");
+    None
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_newest_entry_is_compared_once_the_ledger_rests() {
+        assert_eq!(place(5, 5), 5);
+        assert_eq!(place(1_000, 10), 936);
+    }
+}

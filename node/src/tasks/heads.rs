@@ -1,0 +1,227 @@
+//! Follows the journal, and collects the signatures of all nodes under one head.
+//!
+//! Any node can collect them. It asks all members for their own head of the same size, and puts the equal
+//! ones together. A node never signs a smaller tree than before, so a node that was asked for a larger one
+//! meanwhile answers with that, and everybody is asked again.
+//!
+//! If another node has signed another root for the same size, both heads are evidence. The first entry that
+//! differs is then found by comparing the roots of smaller trees.
+
+use crate::notary::{Comparison, Missing, OwnHead, TreeEnds, compare, root_of_ends};
+use crate::raft::transport::TrafficClass;
+use crate::raft::{Member, NodeId};
+use crate::shared::{Shared, until_stop};
+use bytes::Bytes;
+use client::proof::tree::TreeHash;
+use client::proof::{SignedHead, WitnessKey, WitnessPolicy};
+use platform::fault::Fault;
+use proto::v1 as pb;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::time::{sleep, timeout};
+
+/// The pause at the end of the journal, so that many entries are hashed at once.
+const GATHER: Duration = Duration::from_millis(100);
+/// The pause after an error, or if other nodes cannot help yet.
+const RETRY: Duration = Duration::from_secs(5);
+/// The interval at which the leader collects signatures if something was decided. Then a fork is noticed even if
+/// nobody asks for a proof.
+const HEAD_INTERVAL: Duration = Duration::from_secs(60);
+/// The longest time for the signature of another node.
+const SIGN_TIMEOUT: Duration = Duration::from_secs(1);
+/// Attempts to get enough signatures.
+const ATTEMPTS: usize = 3;
+
+/// Keeps the tree up to date until the node stops.
+pub(crate) async fn run(shared: Arc<Shared>) {
+    tokio::select! {
+        biased;
+        () = until_stop(shared.stopping.clone()) => {}
+        () = follow(&shared) => {}
+        () = sign_regularly(&shared) => {}
+    }
+}
+
+async fn follow(shared: &Arc<Shared>) {
+    let notary = &shared.notary;
+    let mut applied = shared.applied.clone();
+    loop {
+        let reached = *applied.borrow_and_update();
+        let Some(cluster) = shared.pool.cluster().filter(|_| reached > 0) else {
+            // The channel closes when consensus has stopped.
+            if applied.changed().await.is_err() {
+                return;
+            }
+            continue;
+        };
+        let from = notary.next();
+        let followed = match notary.follow(cluster).await {
+            Ok(Some(missing)) => continue_behind(shared, missing).await,
+            followed => followed.map(|_| true),
+        };
+        notary.set_trouble(followed.as_ref().err());
+        if followed.is_err() {
+            notary.close().await;
+        }
+        match followed {
+            // A pause after each page would limit the speed, however many cores are idle.
+            Ok(true) if (from + 1..=reached).contains(&notary.next()) => {}
+            Ok(true) => sleep(GATHER).await,
+            Ok(false) | Err(_) => sleep(RETRY).await,
+        }
+        // A damaged tree is built again without a new entry, too.
+        while notary.next() > *applied.borrow() {
+            if let Ok(Err(_)) = timeout(RETRY, applied.changed()).await {
+                return;
+            }
+        }
+    }
+}
+
+async fn sign_regularly(shared: &Arc<Shared>) {
+    let mut last = 0;
+    loop {
+        sleep(HEAD_INTERVAL).await;
+        let size = shared.notary.size();
+        if shared.consensus.leads() && size > last {
+            last = size;
+            if shared.signed_head(size).await.is_none() {
+                tracing::warn!(size, "too few nodes sign the history of the ledger");
+            }
+        }
+    }
+}
+
+/// Gets the hashes of entries that this node lacks. A majority of the voters must agree, because this node
+/// cannot check them. Returns false if it does not.
+async fn continue_behind(shared: &Arc<Shared>, Missing { size, signed }: Missing) -> Result<bool, Fault> {
+    let status = shared.consensus.status();
+    let others = status.voters.iter().filter(|voter| **voter != status.node).count();
+    let needed = (status.voters.len() / 2 + 1).min(others.max(1));
+    let answers = shared.ask_members(|shared, node, member| async move {
+        timeout(SIGN_TIMEOUT, shared.ask_ends(node, &member, size, signed)).await.ok()?
+    });
+    let mut same: Vec<(TreeEnds, usize)> = Vec::new();
+    for (node, ends) in answers.await {
+        match same.iter_mut().find(|(known, _)| *known == ends) {
+            _ if !status.voters.contains(&node) => {}
+            Some((_, count)) => *count += 1,
+            None => same.push((ends, 1)),
+        }
+    }
+    let Some((ends, _)) = same.into_iter().find(|(_, count)| *count >= needed) else {
+        tracing::info!(size, needed, "too few nodes know the hashes of the entries that are missing here");
+        return Ok(false);
+    };
+    let continues = shared.notary.continue_at(size, ends).await?;
+    if !continues {
+        tracing::error!(size, "the other nodes' history does not continue the one that this node has signed");
+    }
+    Ok(continues)
+}
+
+impl Shared {
+    /// Asks a node for the hashes with which a tree of this size continues.
+    async fn ask_ends(&self, node: NodeId, member: &Member, size: u64, signed: u64) -> Option<TreeEnds> {
+        let mut client = self.pool.client(node, member, TrafficClass::Control).ok()?;
+        let header = Some(self.pool.header(node, member));
+        let reply = client.get_tree(pb::GetTreeRequest { header, size, signed }).await.ok()?.into_inner();
+        let hashes = |bytes: &Bytes| bytes.as_chunks::<32>().0.to_vec();
+        let levels: Vec<Vec<TreeHash>> = reply.levels.iter().map(hashes).collect();
+        let consistency = reply.consistency.iter().flat_map(hashes).collect();
+        (!levels.is_empty()).then_some(TreeEnds { levels, consistency })
+    }
+
+    /// Asks all other members for their heads over this many leaves, and notes their keys.
+    async fn ask_heads(self: &Arc<Self>, size: u64) -> BTreeMap<NodeId, OwnHead> {
+        let heads = self.ask_members(|shared, node, member| async move {
+            let mut client = shared.pool.client(node, &member, TrafficClass::Control).ok()?;
+            let asked = pb::SignHeadRequest { header: Some(shared.pool.header(node, &member)), size };
+            let reply = timeout(SIGN_TIMEOUT, client.sign_head(asked)).await.ok()?.ok()?.into_inner();
+            Some(OwnHead { signed: reply.head.parse().ok()?, key: reply.key })
+        });
+        let heads = heads.await;
+        let keys =
+            heads.iter().filter_map(|(node, head)| Some((*node, head.key.parse::<WitnessKey>().ok()?)));
+        self.notary.keys.lock().extend(keys.filter(|(node, key)| key.node() == Some(*node)));
+        heads
+    }
+
+    /// The witnesses whose signatures count, as this node knows them. None if it does not know the key of a
+    /// member.
+    pub(crate) async fn witnesses(self: &Arc<Self>) -> Option<String> {
+        let own = self.notary.key().await.ok()??.parse().ok()?;
+        self.notary.keys.lock().insert(self.pool.node(), own);
+        let members = self.consensus.status().members;
+        if !members.keys().all(|node| self.notary.keys.lock().contains_key(node)) {
+            self.ask_heads(0).await;
+        }
+        let keys = self.notary.keys.lock();
+        let keys: Option<Vec<WitnessKey>> = members.keys().map(|node| keys.get(node).cloned()).collect();
+        Some(WitnessPolicy::of_nodes(&keys?))
+    }
+
+    /// The first log index from which on the history of a node differs from ours. `size` is the number of
+    /// leaves in a tree that differs. If the node does not help, this is the last index of that tree.
+    async fn first_difference(self: &Arc<Self>, node: NodeId, size: u64) -> u64 {
+        let member = self.consensus.status().members.remove(&node);
+        let (mut same, mut different) = (0, size);
+        while different - same > 1 {
+            let middle = same + (different - same) / 2;
+            let theirs = async {
+                let ends = timeout(SIGN_TIMEOUT, self.ask_ends(node, member.as_ref()?, middle, 0));
+                root_of_ends(middle, &ends.await.ok()??.levels)
+            };
+            let (Some(theirs), Some(ours)) = (theirs.await, self.notary.root(middle).await) else { break };
+            if theirs == ours { same = middle } else { different = middle }
+        }
+        self.notary.index(different - 1)
+    }
+
+    /// A head over at least this many leaves, signed by a majority of the voters. None if too few sign it.
+    pub(crate) async fn signed_head(self: &Arc<Self>, size: u64) -> Option<SignedHead> {
+        // One collection serves all who wait for it.
+        let mut collected = self.notary.collected.lock().await;
+        if let Some(head) = collected.as_ref().filter(|signed| signed.head.size >= size) {
+            return Some(head.clone());
+        }
+        self.notary.reach(size).await?;
+        let mut size = self.notary.size();
+        for _ in 0..ATTEMPTS {
+            self.notary.reach(size).await?;
+            let ours = self.notary.sign(size).await.ok()??;
+            size = ours.signed.head.size;
+            let heads = self.ask_heads(size).await;
+            let largest = heads.values().map(|theirs| theirs.signed.head.size).max().unwrap_or(size);
+            if largest > size {
+                size = largest;
+                continue;
+            }
+            let mut signed = ours.signed.clone();
+            let voters = self.consensus.status().voters;
+            let mut votes = usize::from(voters.contains(&self.pool.node()));
+            for (node, theirs) in heads {
+                match compare(node, &ours, &theirs) {
+                    Comparison::Same => {
+                        votes += usize::from(voters.contains(&node));
+                        signed.signatures.extend(theirs.signed.signatures);
+                    }
+                    Comparison::Different if !self.notary.evidence.found().contains_key(&node) => {
+                        let index = self.first_difference(node, size).await;
+                        self.notary.evidence.keep(node, index, &ours, &theirs);
+                    }
+                    Comparison::Different => {}
+                    Comparison::Unsigned => {
+                        tracing::error!(node, "another node's head of the ledger has no valid signature");
+                    }
+                }
+            }
+            if votes > voters.len() / 2 {
+                *collected = Some(signed.clone());
+                return Some(signed);
+            }
+        }
+        None
+    }
+}

@@ -1,0 +1,13 @@
+//! The tasks that run beside the way of a payment.
+//!
+//! * [`tick`] proposes an entry when something in the ledger has expired.
+//! * `heads` collects the signatures of all nodes over the ledger's history.
+//! * [`divergence`] compares digests with the other nodes.
+//! * `promise_check` stops a node that has forgotten a vote or an acknowledged entry.
+//! * `warnings` finds problems of the node before they lead to an outage.
+
+pub mod divergence;
+pub(crate) mod heads;
+pub(crate) mod promise_check;
+pub mod tick;
+pub(crate) mod warnings;

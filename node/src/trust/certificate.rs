@@ -1,0 +1,295 @@
+//! The certificate of this node, and the revocation lists that nodes exchange.
+//!
+//! An operator gives a new revocation list to one node. The other nodes compare digests with it
+//! every two seconds, and learn then that it has other lists. A node accepts a list if a trusted
+//! authority has signed it. It stores the newest list of each authority in its data directory,
+//! beside those in the folder of its certificates.
+
+use bytes::Bytes;
+use client::proof::tree::sha256;
+use client::trust::{CertificateRefused, Holder, Keyring, Keys, Name, NodeConnector, Purpose};
+use parking_lot::Mutex;
+use platform::NodeId;
+use platform::fault::{Fault, hex};
+use state::files;
+use std::collections::{BTreeMap, HashMap};
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::{Duration, SystemTime};
+use tonic::transport::{Channel, Endpoint};
+use x509_parser::num_bigint::BigUint;
+use x509_parser::oid_registry::OID_X509_EXT_ISSUER_DISTRIBUTION_POINT;
+use x509_parser::prelude::{CertificateRevocationList, FromDer, X509Certificate};
+
+/// The last part of a certificate's life, in which the node warns that it must be renewed.
+const EXPIRES_SOON: Duration = Duration::from_secs(30 * 86_400);
+
+/// The most revocation lists that are accepted from another node at a time.
+const LISTS_MAX: usize = 256;
+
+/// The certificate of this node.
+#[derive(Debug)]
+pub(crate) struct Certificate {
+    node: NodeId,
+    keyring: Keyring,
+    /// The folder of the revocation lists from other nodes.
+    taken: PathBuf,
+    lists: Mutex<Option<(Arc<Keys>, Arc<Lists>)>>,
+    /// The hash of the last lists that were requested from each node.
+    asked: Mutex<HashMap<NodeId, Bytes>>,
+    /// Held while revocation lists are written.
+    writing: Mutex<()>,
+}
+
+/// The newest revocation lists.
+#[derive(Debug, Default)]
+struct Lists {
+    newest: BTreeMap<Series, (Issue, Bytes)>,
+    hash: Bytes,
+}
+
+/// Identifies lists that replace one another: those of one public key for one distribution point.
+type Series = (Vec<u8>, Vec<u8>);
+
+/// The age of a list in its series: its date in seconds since 1970, and its number.
+type Issue = (i64, Option<BigUint>);
+
+impl Certificate {
+    /// Checks that a certificate names this node, and that others will accept it. Fails if the certificate is
+    /// not for this node, or no trusted authority has issued it.
+    pub(crate) fn open(keyring: &Keyring, node: NodeId, data_dir: &Path) -> Result<Certificate, Fault> {
+        let taken = data_dir.join("revoked");
+        let keyring = keyring.with_lists(taken.clone());
+        let keys = keyring.keys();
+        let pair = keys.pair(&Purpose::Node(node));
+        let names: Vec<String> = pair.names.iter().map(Name::to_string).collect();
+        let path = keyring.folder().join(format!("{}.crt", pair.file));
+        let bad = |what: String| Fault::Config {
+            what: format!("{} is not a certificate for node/{node}: {what}", path.display()),
+            hint: format!("gongji cert request node/{node}"),
+        };
+        if pair.names != [Name::Node(node)] {
+            return Err(bad(format!("it names {}", names.join(", "))));
+        }
+        match keys.authorities().own(pair) {
+            // A new certificate or the right time solves this without a restart.
+            Err(refused) if refused.was_good() => {
+                tracing::error!(%refused, "other nodes and clients refuse this node's certificate");
+            }
+            checked => _ = checked.map_err(|refused| bad(refused.to_string()))?,
+        }
+        let (lists, asked, writing) = (Mutex::default(), Mutex::default(), Mutex::default());
+        Ok(Certificate { node, keyring, taken, lists, asked, writing })
+    }
+
+    /// The folder of certificates that this one comes from.
+    pub(crate) fn keyring(&self) -> &Keyring {
+        &self.keyring
+    }
+
+    /// Returns a connection to any port of a node. It is made when it is first used.
+    pub(crate) fn channel(&self, node: NodeId, endpoint: &Endpoint) -> Channel {
+        let address = endpoint.uri().authority().map_or("", |address| address.as_str());
+        let purpose = Purpose::Node(self.node);
+        endpoint.connect_with_connector_lazy(NodeConnector::new(&self.keyring, &purpose, address, Some(node)))
+    }
+
+    /// The certificate as others see it, or the reason why they refuse it.
+    fn own(&self) -> Result<Holder, CertificateRefused> {
+        let keys = self.keyring.keys();
+        keys.authorities().own(keys.pair(&Purpose::Node(self.node)))
+    }
+
+    /// The time at which this certificate expires. None if it is refused already.
+    pub(crate) fn expires_at(&self) -> Option<SystemTime> {
+        self.own().ok().map(|holder| holder.until)
+    }
+
+    /// Describes the problems of this certificate.
+    pub(crate) fn trouble(&self) -> Vec<String> {
+        let expiry = match self.own().map(|holder| holder.left()) {
+            Ok(left) if left < EXPIRES_SOON => Some(format!(
+                "certificate is valid for {} more days: renew it (gongji cert sign)",
+                left.as_secs() / 86_400
+            )),
+            Ok(_) => None,
+            Err(refused) => Some(format!("certificate is no longer accepted: {refused}")),
+        };
+        let unused = self.keyring.trouble();
+        let unused = unused.map(|trouble| format!("a certificate file is ignored: {trouble}"));
+        expiry.into_iter().chain(unused).collect()
+    }
+
+    fn lists(&self) -> Arc<Lists> {
+        let keys = self.keyring.keys();
+        let mut known = self.lists.lock();
+        match &*known {
+            Some((of, lists)) if Arc::ptr_eq(of, &keys) => lists.clone(),
+            _ => {
+                let lists = Arc::new(Lists::of(&keys));
+                *known = Some((keys, lists.clone()));
+                lists
+            }
+        }
+    }
+
+    /// The SHA-256 hash of the revocation lists that are in force here.
+    pub(crate) fn lists_hash(&self) -> Bytes {
+        self.lists().hash.clone()
+    }
+
+    /// The revocation lists that are in force here, concatenated.
+    pub(crate) fn all_lists(&self) -> Bytes {
+        let lists = self.lists();
+        lists.newest.values().flat_map(|(_, list)| list.iter().copied()).collect()
+    }
+
+    /// True if another node should be asked for its revocation lists, which have this hash. It is
+    /// asked once for each hash.
+    pub(crate) fn wants(&self, node: NodeId, hash: &Bytes) -> bool {
+        let differ = !hash.is_empty() && *hash != self.lists_hash();
+        differ && self.asked.lock().insert(node, hash.clone()).as_ref() != Some(hash)
+    }
+
+    /// Allows another request to a node that did not answer.
+    pub(crate) fn forget(&self, node: NodeId) {
+        self.asked.lock().remove(&node);
+    }
+
+    /// Stores the revocation lists of another node that are newer than this node's. Returns their number.
+    /// Fails if the data directory cannot be written.
+    pub(crate) fn take(&self, mut lists: &[u8]) -> Result<usize, Fault> {
+        let _writing = self.writing.lock();
+        let (keys, ours) = (self.keyring.keys(), self.lists());
+        let mut took = 0;
+        for _ in 0..LISTS_MAX {
+            let Ok((rest, _)) = CertificateRevocationList::from_der(lists) else { break };
+            let list = &lists[..lists.len() - rest.len()];
+            lists = rest;
+            let Some((series, issue)) = signed(&keys, list) else { continue };
+            let name = sha256(&[&series.0[..], &series.1].concat());
+            let path = self.taken.join(format!("{}.crl", hex(&name[..8])));
+            let in_force = ours.newest.get(&series).map(|(issue, _)| issue.clone());
+            // A list that was accepted a moment ago may not be in force yet.
+            let written = fs::read(&path).ok().and_then(|list| Some(signed(&keys, &list)?.1));
+            if Some(issue) > in_force.max(written) {
+                files::make_dir(&self.taken)?;
+                files::replace(&path, list)?;
+                took += 1;
+            }
+        }
+        Ok(took)
+    }
+}
+
+impl Lists {
+    fn of(keys: &Keys) -> Lists {
+        let mut newest: BTreeMap<Series, (Issue, Bytes)> = BTreeMap::new();
+        for list in keys.authorities().lists() {
+            let Some((series, issue)) = signed(keys, list) else { continue };
+            if newest.get(&series).is_none_or(|(held, _)| *held < issue) {
+                newest.insert(series, (issue, Bytes::copy_from_slice(list)));
+            }
+        }
+        let lists: Vec<&[u8]> = newest.values().map(|(_, list)| &list[..]).collect();
+        let hash = Bytes::copy_from_slice(&sha256(&lists.concat()));
+        Lists { newest, hash }
+    }
+}
+
+/// Returns the series and the age of a list, or none if no trusted authority has signed it.
+fn signed(keys: &Keys, list: &[u8]) -> Option<(Series, Issue)> {
+    // The keyring must be able to read the list, too.
+    if !client::trust::is_revocation_list(list) {
+        return None;
+    }
+    let (_, list) = CertificateRevocationList::from_der(list).ok()?;
+    let authorities = keys.authorities().certificates().iter();
+    let mut authorities = authorities.filter_map(|der| Some(X509Certificate::from_der(der).ok()?.1));
+    let signer = authorities.find(|authority| {
+        authority.subject() == list.issuer() && list.verify_signature(authority.public_key()).is_ok()
+    })?;
+    let mut points =
+        list.extensions().iter().filter(|found| found.oid == OID_X509_EXT_ISSUER_DISTRIBUTION_POINT);
+    let point = points.next().map_or_else(Vec::new, |point| point.value.to_vec());
+    let issue = (list.last_update().timestamp(), list.crl_number().cloned());
+    Some(((signer.public_key().raw.to_vec(), point), issue))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::trust::issue::{Authority, DAY, for_this_machine, from_now, request, requested};
+    use x509_parser::pem::parse_x509_pem;
+
+    /// Revokes a name. Returns the new list.
+    fn revoke(authority: &Authority, folder: &Path) -> Vec<u8> {
+        authority.revoke(&"auditor".parse().expect("a name"), None).expect("a list");
+        let pem = fs::read(folder.join("ca.crl")).expect("it is written");
+        parse_x509_pem(&pem).expect("a list").1.contents
+    }
+
+    #[test]
+    fn a_newer_list_by_a_trusted_authority_is_taken_and_no_other() {
+        let dir = tempfile::tempdir().expect("a folder");
+        let path = |name: &str| dir.path().join(name);
+        for_this_machine(&path("certs"), &[32_000_001], &[]).expect("certificates");
+        let folder = path("certs/32000001");
+        let make = |name: &str| {
+            let authority = Authority::create(&path(name), "other", from_now(DAY)).expect("an authority");
+            fs::write(path(name).join("issued"), "").expect("written");
+            authority
+        };
+        let (trusted, stranger) = (make("trusted"), make("stranger"));
+        // A node may trust several authorities.
+        let both =
+            [folder.join("ca.crt"), path("trusted/ca.crt")].map(|file| fs::read(file).expect("it is there"));
+        fs::write(folder.join("ca.crt"), both.concat()).expect("written");
+        let keyring = Keyring::open(&folder).expect("a keyring");
+        let certificate = Certificate::open(&keyring, 32_000_001, &path("data")).expect("a certificate");
+        fs::create_dir(path("data")).expect("a folder");
+        let take = |list: &[u8]| certificate.take(list).expect("written");
+
+        let older = revoke(&trusted, &path("trusted"));
+        let newer = revoke(&trusted, &path("trusted"));
+        let mut forged = newer.clone();
+        *forged.last_mut().expect("a signature") ^= 1;
+        assert_eq!(take(&forged), 0, "a signature that is wrong");
+        assert_eq!(take(&revoke(&stranger, &path("stranger"))), 0, "by an authority that is not trusted");
+        assert_eq!(take(&newer[..newer.len() - 1]), 0, "cut short");
+        let both = [newer.as_slice(), &older, b"more"].concat();
+        assert_eq!(take(&both), 1, "the newer one, with what stands behind it");
+        assert_eq!(take(&newer), 0, "it is there already");
+        assert_eq!(take(&older), 0, "an older one");
+        let kept =
+            fs::read_dir(path("data/revoked")).expect("a folder").map(|file| file.expect("a file").path());
+        let kept: Vec<Vec<u8>> = kept.map(|file| fs::read(file).expect("it is there")).collect();
+        assert_eq!(kept, [newer]);
+    }
+
+    #[test]
+    fn a_certificate_is_to_be_renewed_weeks_before_it_ends() {
+        let dir = tempfile::tempdir().expect("a folder");
+        let path = |name: &str| dir.path().join(name);
+        let authority = Authority::create(&path("ca"), "gongji", from_now(100 * DAY)).expect("an authority");
+        let name = Name::Node(32_000_001);
+        request(&path("certs"), "node", &name).expect("a key");
+        fs::copy(path("ca/ca.crt"), path("certs/ca.crt")).expect("copied");
+        let key = requested(&path("certs/node.csr")).expect("its request");
+        let trouble = |valid| {
+            let certificate =
+                authority.issue(std::slice::from_ref(&name), &[], &key, valid).expect("a certificate");
+            fs::write(path("certs/node.crt"), certificate).expect("written");
+            let keyring = Keyring::open(path("certs")).expect("a keyring");
+            // A node also starts with an expired certificate, so that a new one takes effect at once.
+            Certificate::open(&keyring, 32_000_001, &path("data")).expect("a certificate").trouble().concat()
+        };
+        assert_eq!(trouble(from_now(31 * DAY)), "");
+        let soon = "certificate is valid for 6 more days: renew it (gongji cert sign)";
+        assert_eq!(trouble(from_now(7 * DAY)), soon);
+        let now = from_now(DAY).start;
+        let ended = trouble(now - 9 * DAY..now - DAY);
+        assert!(ended.starts_with("certificate is no longer accepted"), "{ended}");
+    }
+}

@@ -1,0 +1,195 @@
+//! The identity of a client or node at the other end of a connection, and the methods that it may call.
+//!
+//! An identity comes from a certificate, which names its holder. The table `RIGHTS` lists the names that may
+//! call each method. Further checks follow later: for whom somebody may send transactions
+//! (`Identity::speaks_for`), and which records somebody may read (`service::visibility`).
+
+use client::trust::Name::{Agency, Auditor, Institution, National, Operator, Platform, Province};
+use client::trust::{Holder, Name};
+use ledger::Caller;
+use platform::NodeId;
+use platform::clock;
+use proto::status;
+use proto::v1::Reason;
+use std::fmt;
+use std::sync::Arc;
+use tonic::Status;
+use tonic::codegen::http::Extensions;
+
+/// The identity of the other end of a connection.
+#[derive(Clone, Debug)]
+pub enum Identity {
+    /// Any program on this machine. The node was started without certificates.
+    Anyone,
+    /// A browser without a certificate, which has not signed in.
+    Nobody,
+    /// The holder of a certificate.
+    Named(Arc<Holder>),
+}
+
+/// True for the names that may call a method.
+type Holders = fn(&Name) -> bool;
+
+/// The names that may send transactions.
+const ACTING: Holders = |name| matches!(name, National | Province(_) | Agency(_) | Institution(_) | Platform);
+const READING: Holders = |name| ACTING(name) || *name == Auditor;
+/// The names that may see how the nodes are.
+const WATCHING: Holders = |name| matches!(name, National | Province(_) | Auditor | Operator { .. });
+const AUDITING: Holders = |name| matches!(name, National | Auditor | Operator { .. });
+const OPERATING: Holders = |name| matches!(name, Operator { .. });
+/// Operators of all nodes.
+const CHANGING: Holders = |name| matches!(name, Operator { province: None, .. });
+
+/// The names that may call each method. The first row that fits counts. Nobody may call a method that is not
+/// listed here or in `OPEN`. Operators of a province may only call its own nodes.
+const RIGHTS: &[(&str, Holders)] = &[
+    ("/gongji.v1.Ledger/Submit", ACTING),
+    ("/gongji.v1.Ledger/SubmitBatch", ACTING),
+    ("/gongji.v1.Ledger/SubmitStream", ACTING),
+    ("/gongji.v1.Ledger/GetReceipt", ACTING),
+    ("/gongji.v1.Ledger/Watch", READING),
+    ("/gongji.v1.Ledger/Prove", READING),
+    ("/gongji.v1.Ledger/GetHead", READING),
+    ("/gongji.v1.Query/GetActivity", WATCHING),
+    ("/gongji.v1.Query/", READING),
+    ("/gongji.v1.Cluster/Status", WATCHING),
+    ("/gongji.v1.Cluster/Audit", AUDITING),
+    ("/gongji.v1.Cluster/Snapshot", OPERATING),
+    ("/gongji.v1.Cluster/HandOver", OPERATING),
+    ("/gongji.v1.Cluster/Backup", OPERATING),
+    ("/gongji.v1.Cluster/BackupChanges", OPERATING),
+    ("/gongji.v1.Cluster/ReadLog", OPERATING),
+    ("/gongji.v1.Cluster/Init", CHANGING),
+    ("/gongji.v1.Cluster/AddLearner", CHANGING),
+    ("/gongji.v1.Cluster/Move", CHANGING),
+    ("/gongji.v1.Cluster/Promote", CHANGING),
+    ("/gongji.v1.Cluster/Demote", CHANGING),
+    ("/gongji.v1.Cluster/Remove", CHANGING),
+];
+
+/// The methods that every name may call, at every node.
+const OPEN: &[&str] = &[
+    "/gongji.v1.Cluster/ServerInfo",
+    "/gongji.v1.Cluster/OpenConsole",
+    "/grpc.health.v1.Health/",
+    "/grpc.reflection.v1.ServerReflection/",
+    "/grpc.reflection.v1alpha.ServerReflection/",
+];
+
+/// True if a row of a table has this path.
+fn fits(row: &str, path: &str) -> bool {
+    path == row || (row.ends_with('/') && path.starts_with(row))
+}
+
+/// True for methods that change the cluster or export the ledger.
+pub(crate) fn is_administration(path: &str) -> bool {
+    let is_known = RIGHTS.iter().any(|(method, _)| *method == path && !path.ends_with("/Status"));
+    is_known && path.starts_with("/gongji.v1.Cluster/") || path.ends_with(".Cluster/OpenConsole")
+}
+
+impl Identity {
+    /// The sender of a request. Fails if the request did not come through a port.
+    pub fn of(extensions: &Extensions) -> Result<Identity, Status> {
+        extensions.get().cloned().ok_or_else(|| Status::unauthenticated("nobody is known to ask"))
+    }
+
+    /// The identity of a node, for simulated messages.
+    pub fn node(node: NodeId) -> Identity {
+        Identity::Named(Arc::new(Holder {
+            names: vec![Name::Node(node)],
+            serial: String::new(),
+            until: clock::time_of_day(),
+        }))
+    }
+
+    /// True for institutions, which speak only for themselves.
+    pub(crate) fn is_institution(&self) -> bool {
+        self.names().is_some_and(|names| names.iter().all(|name| matches!(name, Name::Institution(_))))
+    }
+
+    /// The names in the certificate. None if no certificates are used.
+    fn names(&self) -> Option<&[Name]> {
+        match self {
+            Identity::Anyone => None,
+            Identity::Nobody => Some(&[]),
+            Identity::Named(holder) => Some(&holder.names),
+        }
+    }
+
+    /// True if one of the names is allowed to do something. Without certificates, everything is allowed.
+    fn has(&self, may: impl Fn(&Name) -> bool) -> bool {
+        self.names().is_none_or(|names| names.iter().any(may))
+    }
+
+    /// Checks that this identity may call a method of a node.
+    pub(crate) fn check_method(&self, path: &str, node: NodeId) -> Result<(), Status> {
+        if matches!(self, Identity::Nobody) {
+            return Err(Status::unauthenticated("use a client certificate, or the link of `gongji console`"));
+        }
+        let may = RIGHTS.iter().find(|(method, _)| fits(method, path)).map(|(_, may)| may);
+        let own = |name: &Name| match name {
+            Operator { province: Some(province), .. } => u64::from(*province) == node / 1_000_000,
+            _ => true,
+        };
+        let is_open = OPEN.iter().any(|method| fits(method, path));
+        if is_open || self.has(|name| may.is_some_and(|may| may(name)) && own(name)) {
+            return Ok(());
+        }
+        Err(status::status(Reason::MethodNotYours, &format!("{self} may not call {path} here")))
+    }
+
+    /// Checks that a message comes from the node that it names.
+    pub(crate) fn check_node(&self, from: NodeId) -> Result<(), Status> {
+        if self.has(|name| *name == Name::Node(from)) {
+            return Ok(());
+        }
+        Err(Status::unauthenticated(format!("{self} is not node/{from}")))
+    }
+
+    /// True for the agency of an area.
+    pub(crate) fn is_agency(&self) -> bool {
+        self.names().is_some_and(|names| names.iter().any(|name| matches!(name, Name::Agency(_))))
+    }
+
+    /// True for the agency of a province.
+    pub(crate) fn is_province(&self) -> bool {
+        self.has(|name| matches!(name, Name::Province(_)))
+    }
+
+    /// True if all records may be read.
+    pub(crate) fn reads_everything(&self) -> bool {
+        self.has(|name| matches!(name, Name::National | Name::Auditor))
+    }
+
+    /// True if this identity may send transactions for a caller. `area` returns an institution's
+    /// area in the register.
+    pub(crate) fn speaks_for(&self, caller: &Caller, area: impl Fn() -> Option<ledger::Area>) -> bool {
+        let province = match caller {
+            Caller::Province(province) => Some(*province),
+            Caller::Agency(area) => Some(area.province()),
+            Caller::Institution(code) => code.province(),
+            _ => None,
+        };
+        self.has(|name| match (name, caller) {
+            (Name::National, Caller::National) | (Name::Platform, Caller::Person(_)) => true,
+            // The ledger itself refuses transactions of auditors.
+            (Name::Auditor, Caller::Auditor) => true,
+            (Name::Province(own), _) => province.is_some_and(|province| *own == province.code()),
+            (Name::Agency(own), Caller::Agency(area)) => *own == area.code(),
+            (Name::Agency(own), Caller::Institution(_)) => area().is_some_and(|area| *own == area.code()),
+            (Name::Institution(own), Caller::Institution(code)) => own.as_bytes() == code.bytes(),
+            _ => false,
+        })
+    }
+}
+
+impl fmt::Display for Identity {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.names() {
+            None => f.write_str("anyone"),
+            Some([only]) => write!(f, "{only}"),
+            Some([first, others @ ..]) => write!(f, "{first} (and {} other names)", others.len()),
+            Some([]) => f.write_str("nobody"),
+        }
+    }
+}

@@ -1,0 +1,338 @@
+//! Issues and revokes certificates, for `gongji cert` and for clusters on one machine.
+//!
+//! A certificate authority is a folder with five files. `ca.crt` is its certificate, and `ca.key`
+//! its secret key. `issued` has a line for each certificate, `keys` has the fingerprint of its key, and `ca.crl` is
+//! the revocation list.
+
+use client::proof::tree::sha256;
+use client::trust::Name;
+use platform::clock;
+use platform::fault::hex;
+use rcgen::{
+    BasicConstraints, CertificateParams, CertificateRevocationListParams, CertificateSigningRequestParams,
+    DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyIdMethod, KeyPair, KeyUsagePurpose,
+    PKCS_ECDSA_P256_SHA256, PublicKeyData, RevokedCertParams, SanType, SerialNumber,
+};
+use state::files;
+use std::collections::HashSet;
+use std::fmt::{Display, Write as _};
+use std::fs::{self, OpenOptions};
+use std::io::Write;
+use std::ops::Range;
+use std::os::unix::fs::OpenOptionsExt;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, SystemTime};
+use uuid::Uuid;
+
+/// A day, for the validity of certificates.
+pub const DAY: Duration = Duration::from_secs(86_400);
+/// The validity of certificates for tests, demos and benchmarks. It is very long, because those
+/// simulate other times.
+fn always() -> Range<SystemTime> {
+    at(946_684_800)..at(4_102_444_800)
+}
+
+fn at(seconds: u64) -> SystemTime {
+    SystemTime::UNIX_EPOCH + Duration::from_secs(seconds)
+}
+
+/// Six random hexadecimal digits.
+fn mark() -> String {
+    hex(&Uuid::now_v7().into_bytes()[13..])
+}
+
+/// An error with the step that failed.
+#[derive(Clone, Debug, thiserror::Error)]
+#[error("{step}: {why}")]
+pub struct Failed {
+    step: String,
+    why: String,
+}
+
+fn failed<E: Display>(step: impl Display) -> impl FnOnce(E) -> Failed {
+    move |why| Failed { step: step.to_string(), why: why.to_string() }
+}
+
+/// A validity that began an hour ago, for clocks that are a little behind.
+pub fn from_now(time: Duration) -> Range<SystemTime> {
+    let now = clock::time_of_day();
+    now - Duration::from_secs(3_600)..now + time
+}
+
+fn date(time: SystemTime) -> impl Into<time::OffsetDateTime> {
+    time::OffsetDateTime::from(time)
+}
+
+/// A certificate authority.
+pub struct Authority {
+    folder: PathBuf,
+    /// The ledger that its certificates are for.
+    ledger: String,
+    certificate: String,
+    issuer: Issuer<'static, KeyPair>,
+}
+
+impl Authority {
+    /// Creates an authority in a folder. Fails if the folder already has an authority, or cannot be written.
+    pub fn create(folder: &Path, ledger: &str, valid: Range<SystemTime>) -> Result<Authority, Failed> {
+        let key = new_key()?;
+        let mut params = CertificateParams::default();
+        // The random digits tell two authorities of the same name apart in errors.
+        let name = format!("{ledger} authority {}", mark());
+        params.distinguished_name.push(DnType::CommonName, name);
+        params.subject_alt_names = vec![uri(&Name::National, ledger)?];
+        params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+        params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
+        (params.not_before, params.not_after) = (date(valid.start).into(), date(valid.end).into());
+        params.serial_number = Some(serial());
+        let certificate = params.self_signed(&key).map_err(failed("make the authority's certificate"))?.pem();
+        fs::create_dir_all(folder).map_err(failed(format!("make {}", folder.display())))?;
+        write_new(&folder.join("ca.crt"), 0o666, &certificate)?;
+        write_new(&folder.join("ca.key"), 0o600, &key.serialize_pem())?;
+        Authority::open(folder)
+    }
+
+    /// Opens an authority. Fails if a file is missing or damaged.
+    pub fn open(folder: &Path) -> Result<Authority, Failed> {
+        let certificate = read(&folder.join("ca.crt"))?;
+        let key = KeyPair::from_pem(&read(&folder.join("ca.key"))?).map_err(failed("read ca.key"))?;
+        let ledger = client::trust::ledger_of(&certificate).map_err(failed("read ca.crt"))?;
+        let issuer = Issuer::from_ca_cert_pem(&certificate, key).map_err(failed("read ca.crt"))?;
+        Ok(Authority { folder: folder.to_owned(), ledger, certificate, issuer })
+    }
+
+    /// The ledger that its certificates are for.
+    pub fn ledger(&self) -> &str {
+        &self.ledger
+    }
+
+    /// Issues a certificate with these names for a public key. `hosts` are host names and addresses, for
+    /// programs that identify a node by them. Fails if the certificate cannot be created, the list of issued
+    /// certificates cannot be written, or a certificate of this key was revoked: somebody else may have the key.
+    pub fn issue(
+        &self,
+        names: &[Name],
+        hosts: &[String],
+        key: &impl PublicKeyData,
+        valid: Range<SystemTime>,
+    ) -> Result<String, Failed> {
+        let step = "make the certificate";
+        if let Some(serial) = self.revoked_serial(&fingerprint(key))? {
+            let why = format!(
+                "the certificate {serial} of the same key was revoked, so the holder needs a new key"
+            );
+            return Err(failed(step)(why));
+        }
+        let first = names.first().map(Name::to_string).unwrap_or_default();
+        let local = ["localhost", "127.0.0.1"].map(str::to_owned);
+        let is_node = names.iter().any(|name| matches!(name, Name::Node(_)));
+        let hosts: Vec<String> = local.into_iter().filter(|_| is_node).chain(hosts.iter().cloned()).collect();
+        let mut params = CertificateParams::new(hosts).map_err(failed(step))?;
+        for name in names {
+            params.subject_alt_names.push(uri(name, &self.ledger)?);
+        }
+        params.distinguished_name.push(DnType::CommonName, first);
+        params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
+        params.extended_key_usages =
+            vec![ExtendedKeyUsagePurpose::ClientAuth, ExtendedKeyUsagePurpose::ServerAuth];
+        (params.not_before, params.not_after) = (date(valid.start).into(), date(valid.end).into());
+        let serial = serial();
+        params.serial_number = Some(serial.clone());
+        params.use_authority_key_identifier_extension = true;
+        let certificate = params.signed_by(key, &self.issuer).map_err(failed(step))?;
+        let names: Vec<String> = names.iter().map(Name::to_string).collect();
+        let until = valid.end.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_secs();
+        let number = hex(&serial.to_bytes());
+        self.note("keys", &format!("{number} {}\n", fingerprint(key)))?;
+        self.note("issued", &format!("{number} {until} {}\n", names.join(",")))?;
+        Ok(certificate.pem())
+    }
+
+    /// Adds a line to a file of the authority.
+    fn note(&self, file: &str, line: &str) -> Result<(), Failed> {
+        let path = self.folder.join(file);
+        let file = OpenOptions::new().append(true).create(true).open(&path);
+        let written = file.and_then(|mut file| file.write_all(line.as_bytes()));
+        written.map_err(failed(format!("write {}", path.display())))
+    }
+
+    /// The serial number of a revoked certificate with this key, if there is one. Certificates of the first release
+    /// are not found, because it did not note their keys.
+    fn revoked_serial(&self, fingerprint: &str) -> Result<Option<String>, Failed> {
+        let path = self.folder.join("keys");
+        if !path.exists() {
+            return Ok(None);
+        }
+        let (keys, issued) = (read(&path)?, read(&self.folder.join("issued"))?);
+        let revoked = issued.lines().filter(|line| line.split(' ').nth(3).is_some());
+        let revoked: HashSet<&str> = revoked.filter_map(|line| line.split(' ').next()).collect();
+        let mut same =
+            keys.lines().filter_map(|line| line.split_once(' ')).filter(|(_, key)| *key == fingerprint);
+        Ok(same.find(|(serial, _)| revoked.contains(serial)).map(|(serial, _)| serial.to_owned()))
+    }
+
+    /// Revokes all certificates with a name, or only the one with a certain serial number, and writes a new
+    /// revocation list. Returns the number of revoked certificates. Fails if the lists cannot be read or
+    /// written.
+    pub fn revoke(&self, name: &Name, serial: Option<&str>) -> Result<usize, Failed> {
+        let issued = read(&self.folder.join("issued"))?;
+        let mut lines: Vec<String> = issued.lines().map(str::to_owned).collect();
+        // Nodes keep the newest list. So the new one must be newer than the last one, even if the
+        // clock has gone back.
+        let before = lines.iter().filter_map(|line| line.split(' ').nth(3)?.parse().ok()).max().map(at);
+        let now =
+            clock::time_of_day().max(before.map_or(SystemTime::UNIX_EPOCH, |at| at + Duration::from_secs(1)));
+        let (mut revoked, mut count) = (Vec::new(), 0);
+        for line in &mut lines {
+            let [number, _, names, rest @ ..] = &line.split(' ').collect::<Vec<_>>()[..] else { continue };
+            let wanted = serial.is_none_or(|serial| serial == *number);
+            let named = wanted && names.split(',').any(|found| found == name.to_string());
+            let Ok(number) = u128::from_str_radix(number, 16) else { continue };
+            let since = match rest.first().and_then(|seconds| seconds.parse().ok()) {
+                Some(seconds) => at(seconds),
+                None if named => {
+                    count += 1;
+                    now
+                }
+                None => continue,
+            };
+            revoked.push(RevokedCertParams {
+                serial_number: SerialNumber::from_slice(&number.to_be_bytes()),
+                revocation_time: date(since).into(),
+                reason_code: None,
+                invalidity_date: None,
+            });
+            if rest.is_empty() {
+                let seconds = now.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_secs();
+                _ = write!(line, " {seconds}");
+            }
+        }
+        let number = now.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_millis() as u64;
+        let list = CertificateRevocationListParams {
+            this_update: date(now).into(),
+            next_update: date(now + 30 * DAY).into(),
+            crl_number: SerialNumber::from(number),
+            issuing_distribution_point: None,
+            revoked_certs: revoked,
+            key_identifier_method: KeyIdMethod::Sha256,
+        };
+        let list =
+            list.signed_by(&self.issuer).and_then(|list| list.pem()).map_err(failed("make the list"))?;
+        write(&self.folder.join("issued"), &(lines.join("\n") + "\n"))?;
+        write(&self.folder.join("ca.crl"), &list)?;
+        Ok(count)
+    }
+}
+
+fn uri(name: &Name, ledger: &str) -> Result<SanType, Failed> {
+    Ok(SanType::URI(name.uri(ledger).try_into().map_err(failed("write the name"))?))
+}
+
+fn new_key() -> Result<KeyPair, Failed> {
+    KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256).map_err(failed("make a key"))
+}
+
+fn serial() -> SerialNumber {
+    let mut bytes = Uuid::now_v7().into_bytes();
+    // The number must be positive and always have the same length.
+    bytes[0] = bytes[0] & 0x3f | 0x40;
+    SerialNumber::from_slice(&bytes)
+}
+
+fn read(path: &Path) -> Result<String, Failed> {
+    fs::read_to_string(path).map_err(failed(format!("read {}", path.display())))
+}
+
+/// Replaces a file as a whole, or not at all.
+fn write(path: &Path, text: &str) -> Result<(), Failed> {
+    files::replace(path, text.as_bytes()).map_err(failed(format!("write {}", path.display())))
+}
+
+/// Creates a file with these access rights.
+fn write_new(path: &Path, mode: u32, text: &str) -> Result<(), Failed> {
+    let file = OpenOptions::new().write(true).create_new(true).mode(mode).open(path);
+    let written = file.and_then(|mut file| file.write_all(text.as_bytes()));
+    written.map_err(failed(format!("write {}", path.display())))
+}
+
+/// The fingerprint of a public key, in eight groups that two people can compare by telephone.
+pub fn fingerprint(key: &impl PublicKeyData) -> String {
+    let hash = sha256(&key.subject_public_key_info());
+    hash[..16].chunks(2).map(hex).collect::<Vec<_>>().join(" ")
+}
+
+/// Creates a key in a folder, and a request for its certificate. Returns the key's fingerprint. `file` is the
+/// name of both files without their extensions. Fails if a key with this name exists, or the folder cannot be
+/// written.
+pub fn request(folder: &Path, file: &str, name: &Name) -> Result<String, Failed> {
+    fs::create_dir_all(folder).map_err(failed(format!("make {}", folder.display())))?;
+    let key = new_key()?;
+    let mut params = CertificateParams::default();
+    params.distinguished_name.push(DnType::CommonName, name.to_string());
+    let request = params.serialize_request(&key).and_then(|request| request.pem());
+    let request = request.map_err(failed("make the request"))?;
+    write_new(&folder.join(format!("{file}.key")), 0o600, &key.serialize_pem())?;
+    write(&folder.join(format!("{file}.csr")), &request)?;
+    Ok(fingerprint(&key))
+}
+
+/// Reads the public key of a request. The rest of the request is ignored, because its sender can write
+/// anything there. Fails if the file is not a request.
+pub fn requested(path: &Path) -> Result<rcgen::PublicKey, Failed> {
+    let request = CertificateSigningRequestParams::from_pem(&read(path)?);
+    Ok(request.map_err(failed(format!("read {}", path.display())))?.public_key)
+}
+
+/// Creates all certificates for a cluster on this machine, unless they exist: one for each node, in a folder
+/// with its id, and one for clients that may do everything. The key of the authority is deleted at the end.
+/// `hosts` are more addresses of the nodes. Fails if the folder cannot be written.
+pub fn for_this_machine(folder: &Path, nodes: &[u64], hosts: &[String]) -> Result<(), Failed> {
+    if folder.join("ca.crt").exists() {
+        return Ok(());
+    }
+    let making = folder.join("authority");
+    let authority = Authority::create(&making, &format!("local-{}", mark()), always())?;
+    let give = |folder: &Path, file: &str, names: &[Name], hosts: &[String]| {
+        let key = new_key()?;
+        let certificate = authority.issue(names, hosts, &key, always())?;
+        fs::create_dir_all(folder).map_err(failed(format!("make {}", folder.display())))?;
+        write_new(&folder.join(format!("{file}.key")), 0o600, &key.serialize_pem())?;
+        write(&folder.join(format!("{file}.crt")), &certificate)?;
+        write(&folder.join("ca.crt"), &authority.certificate)
+    };
+    for node in nodes {
+        give(&folder.join(node.to_string()), "node", &[Name::Node(*node)], hosts)?;
+    }
+    let provinces = ledger::Province::ALL.into_iter().map(Name::Province);
+    let operator = Name::Operator { province: None, person: None };
+    let others = [Name::National, Name::Platform, Name::Auditor, operator];
+    let everybody: Vec<Name> = others.into_iter().chain(provinces).collect();
+    give(folder, "client", &everybody, &[])?;
+    fs::remove_dir_all(&making).map_err(failed("forget the authority"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_key_whose_certificate_was_revoked_gets_no_other() {
+        let dir = tempfile::tempdir().expect("a folder");
+        let authority =
+            Authority::create(&dir.path().join("ca"), "gongji", from_now(DAY)).expect("an authority");
+        let name: Name = "operator/32/li.na".parse().expect("a name");
+        let ask = |file: &str| {
+            request(dir.path(), file, &name).expect("a key");
+            requested(&dir.path().join(format!("{file}.csr"))).expect("its request")
+        };
+        let sign =
+            |key: &rcgen::PublicKey| authority.issue(std::slice::from_ref(&name), &[], key, from_now(DAY));
+        let stolen = ask("stolen");
+        sign(&stolen).expect("a certificate");
+        sign(&stolen).expect("it is renewed");
+        assert_eq!(authority.revoke(&name, None).expect("revoked"), 2);
+        let refused = sign(&stolen).expect_err("a thief may have the key").to_string();
+        assert!(refused.contains("of the same key was revoked"), "{refused}");
+        sign(&ask("new")).expect("a new key");
+    }
+}

@@ -1,0 +1,10 @@
+//! Certificates, and the rights and signatures of their holders.
+//!
+//! * [`issue`] makes keys, certificates and revocation lists. `certificate` has the node's own ones.
+//! * [`identity`] knows which methods the holder of a certificate may call.
+//! * `seal` checks the signatures of senders over their transactions.
+
+pub(crate) mod certificate;
+pub mod identity;
+pub mod issue;
+pub(crate) mod seal;

@@ -1,0 +1,177 @@
+//! Seals: the signatures of senders over their messages.
+//!
+//! A node that was stolen can neither invent a transaction nor change one, because it has no sender's key.
+//! Each seal is checked three times:
+//!
+//! 1. by the node that gets the message from the client,
+//! 2. by the leader, if another node has forwarded the message,
+//! 3. by every node, from the log, before it signs the history of the ledger. If a transaction has no valid seal
+//!    there, the leader has invented it.
+//!
+//! [`client::proof::check_seal`] describes the signed text.
+
+use client::proof::tree::TreeHash;
+use client::proof::{check_seal, may_sign, transaction_hash};
+use client::trust::{Holder, Keyring, Purpose};
+use ledger::{Answer, Call, Caller, Outcome, Stamp, Transaction};
+use prost::Message;
+use proto::v1 as pb;
+use state::batch::{Seal, SealedTransactions};
+use std::time::{Duration, SystemTime};
+use wire::BadField;
+
+/// The most bytes of a signature with its certificates.
+const SEAL_BYTES_MAX: usize = 16 << 10;
+
+/// The hashes of all transactions in a sealed message, in its order. None if the seal covers transactions that
+/// are not there.
+fn hashes(seal: &Seal, entry: &[Transaction]) -> Option<Vec<TreeHash>> {
+    let mut own = seal.covered(entry)?.iter();
+    let mut malformed = seal.malformed.iter().peekable();
+    let count = seal.count as usize + seal.malformed.len();
+    let hashes = (0..count as u32).map(|place| match malformed.next_if(|(at, _)| *at == place) {
+        Some((_, hash)) => Some(*hash),
+        None => own.next().map(|own| transaction_hash(&wire::transaction_to_proto(own))),
+    });
+    hashes.collect()
+}
+
+/// A seal with all hashes, for clients. None if `is_shown` is false for all of its transactions.
+pub(crate) fn seal_to_proto(
+    seal: &Seal,
+    entry: &[Transaction],
+    is_shown: impl Fn(&Caller) -> bool,
+) -> Option<pb::Seal> {
+    if !seal.covered(entry)?.iter().any(|transaction| is_shown(&transaction.caller)) {
+        return None;
+    }
+    Some(pb::Seal { hashes: hashes(seal, entry)?.concat().into(), ..pb::Seal::decode(&*seal.seal).ok()? })
+}
+
+/// The seal of a message that a client has sent. It was checked.
+pub(crate) struct MessageSeal {
+    hashes: Vec<TreeHash>,
+    seal: Vec<u8>,
+}
+
+impl MessageSeal {
+    /// Adds the seal to the transactions that the message has brought. `malformed` has the places of all others.
+    pub(crate) fn with(self, transactions: Vec<Transaction>, malformed: &[usize]) -> SealedTransactions {
+        let malformed = malformed.iter().map(|place| (*place as u32, self.hashes[*place])).collect();
+        let count = transactions.len() as u32;
+        SealedTransactions { transactions, seals: vec![Seal { first: 0, count, malformed, seal: self.seal }] }
+    }
+}
+
+/// Checks that a transaction was sent in the form in which the log keeps it. Otherwise, nobody could check its
+/// seal later.
+pub(crate) fn check_form(message: &pb::Transaction, transaction: &Transaction) -> Result<(), BadField> {
+    if wire::transaction_to_proto(transaction) == *message {
+        return Ok(());
+    }
+    let problem = "is not in the form for signing: all defaults filled in, ids in small letters, times in whole milliseconds";
+    Err(BadField::new("call", problem))
+}
+
+/// Checks seals with the authorities that this node trusts.
+#[derive(Debug)]
+pub(crate) struct SealCheck {
+    keyring: Keyring,
+    /// The name of the ledger in all certificates.
+    ledger: String,
+    /// The log index from which on every transaction needs a seal.
+    needed_from: Option<u64>,
+}
+
+impl SealCheck {
+    pub(crate) fn new(keyring: &Keyring, node: u64, needed_from: Option<u64>) -> SealCheck {
+        let ledger = keyring.keys().pair(&Purpose::Node(node)).ledger.clone();
+        SealCheck { keyring: keyring.clone(), ledger, needed_from }
+    }
+
+    /// True if every transaction of a log entry needs a seal.
+    pub(crate) fn is_needed(&self, index: u64) -> bool {
+        self.needed_from.is_some_and(|from| index >= from)
+    }
+
+    fn signer(&self, seal: &pb::Seal, hashes: &[TreeHash], time: SystemTime) -> Result<Holder, String> {
+        let keys = self.keyring.keys();
+        check_seal(seal, hashes, keys.authorities(), &self.ledger, time)
+            .map_err(|refused| refused.to_string())
+    }
+
+    /// Checks the seal of a client's message. Fails with the reason why the seal is refused.
+    pub(crate) fn check_message(
+        &self,
+        transactions: &[pb::Transaction],
+        seal: &pb::Seal,
+        time: SystemTime,
+    ) -> Result<MessageSeal, BadField> {
+        let bad = |problem: String| BadField::new("seal", problem);
+        let seal = pb::Seal { hashes: Vec::new().into(), ..seal.clone() };
+        let bytes = seal.encode_to_vec();
+        if bytes.len() > SEAL_BYTES_MAX {
+            return Err(bad(format!("is longer than {SEAL_BYTES_MAX} bytes")));
+        }
+        let hashes: Vec<TreeHash> = transactions.iter().map(transaction_hash).collect();
+        let signer =
+            self.signer(&seal, &hashes, time).map_err(|refused| bad(format!("is refused: {refused}")))?;
+        let callers = transactions.iter().filter_map(|transaction| transaction.caller.clone());
+        let mut callers = callers.filter_map(|caller| client::Caller::from_proto(Some(caller)));
+        if callers.any(|caller| !may_sign(&signer.names, &caller)) {
+            return Err(bad(format!("is by {}, who may not sign for all these callers", signer.names[0])));
+        }
+        Ok(MessageSeal { hashes, seal: bytes })
+    }
+
+    /// Checks a log entry with its answers, if its transactions need seals. Fails with the transaction that
+    /// has no valid seal.
+    pub(crate) fn check_decided(
+        &self,
+        index: u64,
+        (stamp, entry): &(Stamp, SealedTransactions),
+        answers: &[Answer],
+    ) -> Result<(), String> {
+        if !self.is_needed(index) {
+            return Ok(());
+        }
+        // The nodes themselves begin the ledger. Nobody can do that a second time.
+        let is_genesis =
+            entry.transactions.first().is_some_and(|first| matches!(first.call, Call::Genesis(_)));
+        let is_done = answers.first().is_some_and(|first| matches!(first.outcome, Outcome::Done(_)));
+        if is_genesis && is_done { Ok(()) } else { self.check_entry(*stamp, entry) }
+    }
+
+    /// Checks that every transaction of a log entry was signed by its sender. Only nodes themselves propose
+    /// transactions without a seal. Fails with the transaction that has no valid seal.
+    pub(crate) fn check_entry(&self, time: Stamp, entry: &SealedTransactions) -> Result<(), String> {
+        let time = SystemTime::UNIX_EPOCH + Duration::from_millis(time.0);
+        let mut sealed = vec![false; entry.transactions.len()];
+        for seal in &entry.seals {
+            let Some(hashes) = hashes(seal, &entry.transactions) else {
+                return Err("a seal covers transactions that are not there".into());
+            };
+            let message = pb::Seal::decode(&*seal.seal).map_err(|error| error.to_string())?;
+            let signer = self.signer(&message, &hashes, time);
+            let signer = signer
+                .map_err(|refused| format!("the seal of transaction {} is refused: {refused}", seal.first))?;
+            let covered = seal.covered(&entry.transactions).unwrap_or_default();
+            let mut last = None;
+            for (place, caller) in (seal.first as usize..).zip(covered.iter().map(|covered| covered.caller)) {
+                // Most messages have one caller only.
+                if last.replace(caller) != Some(caller) {
+                    let caller = client::Caller::from_proto(Some(wire::caller_to_proto(caller)));
+                    if !caller.is_some_and(|caller| may_sign(&signer.names, &caller)) {
+                        return Err(format!("{} may not sign transaction {place}", signer.names[0]));
+                    }
+                }
+                sealed[place] = true;
+            }
+        }
+        let callers = entry.transactions.iter().map(|transaction| transaction.caller);
+        match callers.zip(sealed).position(|(caller, sealed)| !sealed && caller != Caller::Node) {
+            Some(place) => Err(format!("transaction {place} was not signed by its sender")),
+            None => Ok(()),
+        }
+    }
+}

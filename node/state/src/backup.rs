@@ -1,0 +1,364 @@
+//! Backup files: a whole state, the parts that have changed since one, or the log entries after one.
+//!
+//! All are containers (`blocks.rs`). Their heads are JSON, so that every later version can read
+//! them. Restoring an archive decides its log entries again. Only the same version of the program
+//! is sure to decide them in the same way, so the head names it.
+//!
+//! ```text
+//! backup   "GJBACK02" | head | the parts of a snapshot                    state at one index
+//! changes  "GJCHNG01" | head | all names, and the parts that have changed   state at one index, with a backup
+//! archive  "GJLOGS01" | head | index, 8 bytes big-endian -> entry's bytes   log entries from one index to another
+//! ```
+
+use crate::blocks::{BlockReader, BlockWriter, FOOT, foot, front};
+use crate::parts::END;
+use crate::recover::{generation, make_current};
+use crate::source::PartSource;
+use crate::{Applied, LogId, Snapshot, StateSettings, files, snapshot};
+use ledger::Stamp;
+use ledger::digest::Digest;
+use ledger::state::OWN;
+use platform::fault::{Fault, hex};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use std::fs::File;
+use std::io::{Read, Seek, SeekFrom};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+const BACKUP: &[u8; 8] = b"GJBACK02";
+/// The first version of backups. Its records were different.
+const BACKUP_1: &[u8; 8] = b"GJBACK01";
+const CHANGES: &[u8; 8] = b"GJCHNG01";
+const ARCHIVE: &[u8; 8] = b"GJLOGS01";
+/// Bytes that are read from a snapshot at a time.
+const PIECE: u64 = 1 << 20;
+
+/// The head of a backup.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct BackupHead {
+    /// The cluster's id, as a UUID.
+    pub cluster: String,
+    /// The last log index in the state.
+    pub index: u64,
+    /// The term of that entry.
+    pub term: u64,
+    /// The state's digest in hexadecimal.
+    pub digest: String,
+    /// Ledger time, in milliseconds since 1970.
+    pub ledger_time: u64,
+    /// The node that wrote the backup.
+    pub node: u64,
+    /// The time at which it was written, by the clock of that node, in milliseconds since 1970.
+    pub written: u64,
+    /// The version of the program that wrote it.
+    pub program: String,
+    /// The backup that has the other parts, if the file has only those that have changed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub base: Option<Base>,
+}
+
+/// The backup that a file of changes continues.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Base {
+    /// Its last log index.
+    pub index: u64,
+    /// The sum of the digests of all parts with the changes, in hexadecimal.
+    pub parts: String,
+}
+
+impl BackupHead {
+    /// True if this is the backup that a file of changes continues.
+    pub fn is_base_of(&self, changes: &BackupHead) -> bool {
+        let index = changes.base.as_ref().map(|base| base.index);
+        self.base.is_none() && self.cluster == changes.cluster && Some(self.index) == index
+    }
+
+    /// Reads the head from the first bytes of a file. They are not verified.
+    pub fn of_file(beginning: &[u8]) -> Option<BackupHead> {
+        let rest = beginning.strip_prefix(BACKUP).or_else(|| beginning.strip_prefix(CHANGES))?;
+        let length = u32::from_le_bytes(rest.first_chunk().copied()?);
+        serde_json::from_slice(beginning.get(16..)?.get(..length as usize)?).ok()
+    }
+}
+
+/// The head of an archive of log entries.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ArchiveHead {
+    /// The cluster's id, as a UUID.
+    pub cluster: String,
+    /// The first log index.
+    pub from: u64,
+    /// The last log index.
+    pub until: u64,
+    /// The state's digest at the last index, in hexadecimal. Empty if the node did not know it any more.
+    pub digest: String,
+    /// The version of the program that decided the entries.
+    pub program: String,
+}
+
+/// A backup that is being sent. It has the blocks of a snapshot and a head of its own.
+pub struct Outgoing {
+    path: PathBuf,
+    file: File,
+    front: Option<Vec<u8>>,
+    blocks: u64,
+    records: u64,
+    hasher: blake3::Hasher,
+    bytes: u64,
+    ended: bool,
+}
+
+impl Outgoing {
+    /// Opens a snapshot as a backup, after writing it into one file. With the index of an earlier backup, it has only the
+    /// parts that have changed since, if the snapshot knows them. `cluster` is a UUID. Fails if the snapshot cannot be read, or
+    /// the file cannot be written.
+    pub fn open(
+        snapshot: &Snapshot,
+        since: Option<u64>,
+        cluster: String,
+        node: u64,
+        now: Stamp,
+    ) -> Result<Outgoing, Fault> {
+        let mut head = BackupHead {
+            cluster,
+            index: snapshot.applied.index(),
+            term: snapshot.applied.log.map_or(0, |log| log.term),
+            digest: hex(&snapshot.applied.digest),
+            ledger_time: snapshot.applied.time.0,
+            node,
+            written: now.0,
+            program: env!("CARGO_PKG_VERSION").into(),
+            base: None,
+        };
+        let Some(index) = since.filter(|index| *index <= head.index && snapshot.has_pages()) else {
+            return Outgoing::of(&snapshot.in_one_file()?.path, front(BACKUP, &json(&head)));
+        };
+        let (_, parts) = snapshot.by_parts()?;
+        head.base = Some(Base { index, parts: hex(&parts.digest().bytes()) });
+        let path = snapshot.path.with_extension(format!("{:x}.tmp", platform::random()));
+        let write = || {
+            let mut writer = BlockWriter::create(&path, snapshot::MAGIC, &[], true)?;
+            parts.rows(&[], END, |name, row| {
+                let bytes =
+                    parts.has_changed(&row, index).then(|| parts.read(name, row.place)).transpose()?;
+                writer.record(name, bytes.as_deref())
+            })?;
+            writer.finish()?;
+            Outgoing::of(&path, front(CHANGES, &json(&head)))
+        };
+        let opened = write();
+        files::remove(&path)?;
+        opened
+    }
+
+    /// Opens the blocks of a file, to send them behind another head.
+    fn of(path: &Path, front: Vec<u8>) -> Result<Outgoing, Fault> {
+        let begin = open(path, snapshot::MAGIC)?.at;
+        let mut hasher = blake3::Hasher::new();
+        hasher.update(&front);
+        let read = |e| Fault::io("read file", path, e);
+        let mut file = File::open(path).map_err(read)?;
+        let mut records = [0; 8];
+        let bytes = file.metadata().map_err(read)?.len();
+        let end = bytes - FOOT;
+        file.seek(SeekFrom::Start(end + 1)).and_then(|_| file.read_exact(&mut records)).map_err(read)?;
+        file.seek(SeekFrom::Start(begin)).map_err(read)?;
+        Ok(Outgoing {
+            path: path.to_path_buf(),
+            file,
+            bytes: front.len() as u64 + bytes - begin,
+            front: Some(front),
+            blocks: end - begin,
+            records: u64::from_le_bytes(records),
+            hasher,
+            ended: false,
+        })
+    }
+
+    /// The length of the whole file.
+    pub fn bytes(&self) -> u64 {
+        self.bytes
+    }
+
+    /// The next bytes of the file, or none at its end. The first piece is the whole head. Fails if the
+    /// snapshot cannot be read.
+    pub fn piece(&mut self) -> Result<Option<Vec<u8>>, Fault> {
+        if let Some(front) = self.front.take() {
+            return Ok(Some(front));
+        }
+        if self.blocks == 0 {
+            let last = foot(self.records, *self.hasher.finalize().as_bytes());
+            return Ok((!std::mem::replace(&mut self.ended, true)).then_some(last));
+        }
+        let mut piece = vec![0; usize::try_from(self.blocks.min(PIECE)).expect("a piece fits into memory")];
+        self.file.read_exact(&mut piece).map_err(|e| Fault::io("read file", &self.path, e))?;
+        self.blocks -= piece.len() as u64;
+        self.hasher.update(&piece);
+        Ok(Some(piece))
+    }
+}
+
+/// Writes an archive.
+pub struct ArchiveWriter(BlockWriter);
+
+impl ArchiveWriter {
+    /// Creates a file, or overwrites it. Fails if it cannot be written.
+    pub fn create(path: &Path, head: &ArchiveHead) -> Result<ArchiveWriter, Fault> {
+        BlockWriter::create(path, ARCHIVE, &json(head), true).map(ArchiveWriter)
+    }
+
+    /// Appends an entry. Indexes must ascend. Fails if it cannot be written.
+    pub fn entry(&mut self, index: u64, bytes: &[u8]) -> Result<(), Fault> {
+        self.0.record(&index.to_be_bytes(), Some(bytes))
+    }
+
+    /// Makes the file durable. Fails if it cannot be written.
+    pub fn finish(self) -> Result<(), Fault> {
+        self.0.finish().map(drop)
+    }
+}
+
+/// Reads the head of a backup. Fails if the file cannot be read, or is not a backup.
+pub fn backup_head(path: &Path) -> Result<BackupHead, Fault> {
+    head(&open_backup(path)?)
+}
+
+/// Reads the head of an archive. Fails if the file cannot be read, or is not an archive.
+pub fn archive_head(path: &Path) -> Result<ArchiveHead, Fault> {
+    head(&open(path, ARCHIVE)?)
+}
+
+fn open_backup(path: &Path) -> Result<BlockReader, Fault> {
+    open(path, CHANGES).or_else(|_| open(path, BACKUP))
+}
+
+/// The digest with these hexadecimal digits.
+fn digest_of(digits: &str, reader: &BlockReader) -> Result<[u8; 32], Fault> {
+    let digest =
+        blake3::Hash::from_hex(digits).map_err(|_| reader.damaged(16, "its head names no digest"))?;
+    Ok(*digest.as_bytes())
+}
+
+/// The head of a backup, the digest of its state, and its parts. Changes need their backup in the same folder.
+fn parts_of(path: &Path) -> Result<(BackupHead, [u8; 32], PartSource), Fault> {
+    let reader = open_backup(path)?;
+    let head: BackupHead = head(&reader)?;
+    let root = digest_of(&head.digest, &reader)?;
+    let Some(Base { parts, .. }) = &head.base else { return Ok((head, root, PartSource::File(reader))) };
+    let digest = Digest::from_bytes(&digest_of(parts, &reader)?);
+    let folder = path.parent().filter(|folder| folder.is_dir()).unwrap_or(Path::new("."));
+    let is_base = |path: &PathBuf| backup_head(path).is_ok_and(|other| other.is_base_of(&head));
+    let mut backups =
+        files::list(folder)?.into_iter().filter(|(name, _)| name.ends_with(".backup")).map(|(_, path)| path);
+    let base = backups.find(is_base).ok_or_else(|| without_base(path, &head))?;
+    let base = Box::new(PartSource::File(open(&base, BACKUP)?));
+    Ok((head, root, PartSource::Changes { changes: reader, base, digest }))
+}
+
+/// The fault for changes whose backup is not there.
+pub fn without_base(path: &Path, head: &BackupHead) -> Fault {
+    let index = head.base.as_ref().map_or(0, |base| base.index);
+    let what =
+        format!("it has the changes since the backup of log index {index}, which is not in its folder");
+    Fault::corrupt(path.display(), what, "copy that backup into the folder, or use another backup")
+}
+
+/// Reads a whole backup, and verifies its checksums, its parts and its digest. Keeps none of them in memory. Fails if it is
+/// damaged, or cannot be read.
+pub fn check(path: &Path) -> Result<BackupHead, Fault> {
+    let (head, root, mut source) = parts_of(path)?;
+    let (mut ledger, mut damage) = (ledger::State::new(), None);
+    source.each(&mut |name, bytes| {
+        let read = if name == [OWN] {
+            ledger.load(name, bytes).map(drop)
+        } else {
+            ledger::State::check(name, bytes)
+        };
+        damage = damage.take().or(read.err());
+        Ok(())
+    })?;
+    let damaged = |what: String| Err(Fault::corrupt(path.display(), what, another(path)));
+    match damage {
+        Some(what) => damaged(format!("a part of its state: {what}")),
+        None if ledger.root != root => {
+            damaged("its state does not have the digest that its head names".into())
+        }
+        None => Ok(head),
+    }
+}
+
+/// Creates a state from a backup in a new data directory. It has no membership yet. Fails if the backup is
+/// damaged, or a file cannot be read or written.
+pub fn load(path: &Path, dir: &Path) -> Result<BackupHead, Fault> {
+    let (head, digest, source) = parts_of(path)?;
+    let log = Some(LogId { term: head.term, node: head.node, index: head.index });
+    let time = Stamp(head.ledger_time);
+    create_state(dir, Applied { log, membership: Vec::new(), digest, time }, source)?;
+    Ok(head)
+}
+
+/// Creates a state from a snapshot of another cluster in a new data directory. It has no membership yet.
+/// Fails if the snapshot is damaged, or a file cannot be read or written.
+pub fn load_snapshot(snapshot: &Snapshot, dir: &Path) -> Result<(), Fault> {
+    let (head, source, _) = snapshot::open(&snapshot.path, None)?;
+    create_state(dir, Applied { membership: Vec::new(), ..head.applied }, source)
+}
+
+/// Passes the index and the bytes of each entry in an archive to `take`, in order. Fails if the archive is
+/// damaged or cannot be read, or `take` fails.
+pub fn entries(path: &Path, mut take: impl FnMut(u64, &[u8]) -> Result<(), Fault>) -> Result<(), Fault> {
+    let mut reader = open(path, ARCHIVE)?;
+    let head: ArchiveHead = head(&reader)?;
+    let mut last = head.from.saturating_sub(1);
+    let mut at = reader.at;
+    while let Some(block) = reader.block()? {
+        for (key, value) in block.changes() {
+            let index = <[u8; 8]>::try_from(key).map(u64::from_be_bytes);
+            match (index, value) {
+                (Ok(index), Some(value)) if index > last && index <= head.until => {
+                    take(index, value)?;
+                    last = index;
+                }
+                _ => return Err(reader.damaged(at, "an entry that does not belong there")),
+            }
+        }
+        at = reader.at;
+    }
+    Ok(())
+}
+
+/// Creates a state from these parts in a new data directory.
+fn create_state(dir: &Path, applied: Applied, source: PartSource) -> Result<(), Fault> {
+    for folder in ["snap", "sm", "quarantine"] {
+        files::make_dir(&dir.join(folder))?;
+    }
+    let stored = generation(dir, Some((applied, source)), None, &StateSettings::offline(), &Arc::default())?;
+    make_current(dir, stored.store.number)
+}
+
+/// The next step if a file is damaged.
+fn another(path: &Path) -> String {
+    format!("ls -l {}; use another backup", path.parent().unwrap_or(Path::new(".")).display())
+}
+
+fn open(path: &Path, magic: &[u8; 8]) -> Result<BlockReader, Fault> {
+    let hint = another(path);
+    if magic == BACKUP
+        && let Ok(reader) = BlockReader::open(path, BACKUP_1, true, hint.clone())
+    {
+        let head: BackupHead = head(&reader)?;
+        let what = format!("{} is in the layout of gongji {}", path.display(), head.program);
+        let hint = "restore it with that version, and take another backup with this one";
+        return Err(Fault::config(what, hint));
+    }
+    BlockReader::open(path, magic, true, hint)
+}
+
+fn head<T: DeserializeOwned>(reader: &BlockReader) -> Result<T, Fault> {
+    serde_json::from_slice(&reader.head).map_err(|e| reader.damaged(16, &format!("its head: {e}")))
+}
+
+fn json(head: &impl Serialize) -> Vec<u8> {
+    serde_json::to_vec(head).expect("a head is plain data")
+}

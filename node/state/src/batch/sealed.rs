@@ -1,0 +1,83 @@
+//! Transactions with the signatures of their senders, as the log keeps them.
+
+use ledger::Transaction;
+use serde::de::{SeqAccess, Visitor};
+use serde::{Deserialize, Deserializer, Serialize};
+use std::fmt;
+
+/// The signature over a message, as the log keeps it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Seal {
+    /// The place of the message's first transaction in the log entry.
+    pub first: u32,
+    /// The number of transactions that the log entry has from the message.
+    pub count: u32,
+    /// The other transactions of the message, which were malformed: their places there, and their hashes.
+    pub malformed: Vec<(u32, [u8; 32])>,
+    /// The encoded message `Seal` of the API.
+    pub seal: Vec<u8>,
+}
+
+/// Transactions in the order of the log, with the seals of the messages in which they came.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SealedTransactions {
+    /// The transactions.
+    #[serde(deserialize_with = "transactions")]
+    pub transactions: Vec<Transaction>,
+    /// The seals. Messages without a seal have none.
+    pub seals: Vec<Seal>,
+}
+
+/// The most transactions for which room is made before they are decoded: a full batch of the API.
+const ROOM_MAX: usize = 8 << 10;
+
+/// Decodes the transactions of an entry. serde has room for a megabyte at first, so it would copy those of a full one.
+fn transactions<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<Transaction>, D::Error> {
+    struct All;
+
+    impl<'de> Visitor<'de> for All {
+        type Value = Vec<Transaction>;
+
+        fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+            f.write_str("transactions")
+        }
+
+        fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<Vec<Transaction>, A::Error> {
+            let mut all = Vec::with_capacity(items.size_hint().unwrap_or(0).min(ROOM_MAX));
+            while let Some(transaction) = items.next_element()? {
+                all.push(transaction);
+            }
+            Ok(all)
+        }
+    }
+
+    from.deserialize_seq(All)
+}
+
+impl From<Vec<Transaction>> for SealedTransactions {
+    fn from(transactions: Vec<Transaction>) -> SealedTransactions {
+        SealedTransactions { transactions, seals: Vec::new() }
+    }
+}
+
+impl SealedTransactions {
+    /// Adds the transactions of further messages.
+    pub fn append(&mut self, mut more: SealedTransactions) {
+        let first = self.transactions.len() as u32;
+        more.seals.iter_mut().for_each(|seal| seal.first += first);
+        self.transactions.append(&mut more.transactions);
+        self.seals.append(&mut more.seals);
+    }
+
+    /// The size of the seals in a log entry, roughly.
+    pub fn seal_bytes(&self) -> usize {
+        self.seals.iter().map(|seal| 16 + 36 * seal.malformed.len() + seal.seal.len()).sum()
+    }
+}
+
+impl Seal {
+    /// The transactions of the log entry that came in this message.
+    pub fn covered<'a>(&self, entry: &'a [Transaction]) -> Option<&'a [Transaction]> {
+        entry.get(self.first as usize..)?.get(..self.count as usize)
+    }
+}

@@ -1,0 +1,144 @@
+//! File operations whose faults name the step and the path.
+
+use platform::fault::Fault;
+use std::fs::{self, File};
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+
+/// Syncs a folder. Without this, new and renamed files may be lost in a power failure.
+pub fn sync_dir(dir: &Path) -> Result<(), Fault> {
+    File::open(dir)
+        .and_then(|file| platform::sync_all(&file, dir))
+        .map_err(|e| Fault::io("sync folder", dir, e))
+}
+
+/// Creates a folder, and makes its entry in the parent durable.
+pub fn make_dir(dir: &Path) -> Result<(), Fault> {
+    match fs::create_dir(dir) {
+        Ok(()) => dir.parent().map_or(Ok(()), sync_dir),
+        Err(e) if e.kind() == io::ErrorKind::AlreadyExists => Ok(()),
+        Err(e) => Err(Fault::io("create folder", dir, e)),
+    }
+}
+
+/// Replaces a small file. After a crash, there is either the whole old one or the whole new one.
+pub fn replace(path: &Path, bytes: &[u8]) -> Result<(), Fault> {
+    replace_with(path, |_| Ok(bytes))
+}
+
+/// The same for a text that depends on the new file.
+pub fn replace_with<T: AsRef<[u8]>>(
+    path: &Path,
+    text: impl FnOnce(&File) -> io::Result<T>,
+) -> Result<(), Fault> {
+    let temporary = path.with_extension("tmp");
+    let write = || -> io::Result<()> {
+        let mut file = File::create(&temporary)?;
+        let text = text(&file)?;
+        file.write_all(text.as_ref())?;
+        platform::sync_all(&file, &temporary)
+    };
+    write().map_err(|e| Fault::io("write file", &temporary, e))?;
+    rename(&temporary, path)
+}
+
+/// Renames a file, and makes this durable.
+pub fn rename(from: &Path, to: &Path) -> Result<(), Fault> {
+    fs::rename(from, to).map_err(|e| Fault::io("rename file", from, e))?;
+    match (from.parent(), to.parent()) {
+        (Some(old), Some(new)) if old != new => {
+            sync_dir(new)?;
+            sync_dir(old)
+        }
+        (_, Some(new)) => sync_dir(new),
+        _ => Ok(()),
+    }
+}
+
+/// Gives a file that never changes a second name.
+pub fn link(file: &Path, link: &Path) -> Result<(), Fault> {
+    // Some file systems have no links.
+    let made = fs::hard_link(file, link).or_else(|_| fs::copy(file, link).map(drop));
+    made.map_err(|e| Fault::io("link file", link, e))
+}
+
+/// The content of a file, or none if it does not exist.
+pub fn read(path: &Path) -> Result<Option<Vec<u8>>, Fault> {
+    match fs::read(path) {
+        Ok(bytes) => Ok(Some(bytes)),
+        Err(e) if e.kind() == io::ErrorKind::NotFound => Ok(None),
+        Err(e) => Err(Fault::io("read file", path, e)),
+    }
+}
+
+/// Removes a file, if it exists.
+pub fn remove(path: &Path) -> Result<(), Fault> {
+    match fs::remove_file(path) {
+        Ok(()) => Ok(()),
+        Err(e) if e.kind() == io::ErrorKind::NotFound => Ok(()),
+        Err(e) => Err(Fault::io("remove file", path, e)),
+    }
+}
+
+/// The names and paths in a folder, sorted by name. Empty if the folder does not exist.
+pub fn list(dir: &Path) -> Result<Vec<(String, PathBuf)>, Fault> {
+    let entries = match fs::read_dir(dir) {
+        Ok(entries) => entries,
+        Err(e) if e.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
+        Err(e) => return Err(Fault::io("list folder", dir, e)),
+    };
+    let mut found = Vec::new();
+    for entry in entries {
+        let entry = entry.map_err(|e| Fault::io("list folder", dir, e))?;
+        found.push((entry.file_name().to_string_lossy().into_owned(), entry.path()));
+    }
+    found.sort();
+    Ok(found)
+}
+
+/// Syncs all files and folders below a folder.
+pub fn sync_tree(dir: &Path) -> Result<(), Fault> {
+    for (_, path) in list(dir)? {
+        let sync = || match fs::symlink_metadata(&path)?.is_dir() {
+            true => Ok(true),
+            false => platform::sync_data(&File::open(&path)?, &path).map(|()| false),
+        };
+        match sync() {
+            Ok(true) => sync_tree(&path)?,
+            Ok(false) => {}
+            // The owner of a file may remove it meanwhile. Then there is nothing to sync.
+            Err(e) if e.kind() == io::ErrorKind::NotFound => {}
+            Err(e) => return Err(Fault::io("sync file", &path, e)),
+        }
+    }
+    sync_dir(dir)
+}
+
+/// The size of all files below a folder. Files that disappear meanwhile do not count.
+pub fn tree_bytes(dir: &Path) -> u64 {
+    let bytes = |(_, path): &(String, PathBuf)| match fs::symlink_metadata(path) {
+        Ok(meta) if meta.is_dir() => tree_bytes(path),
+        Ok(meta) => meta.len(),
+        Err(_) => 0,
+    };
+    list(dir).unwrap_or_default().iter().map(bytes).sum()
+}
+
+/// The CRC-32 of some bytes, as files have it.
+pub fn crc_of(pieces: &[&[u8]]) -> [u8; 4] {
+    let mut hasher = crc32fast::Hasher::new();
+    pieces.iter().for_each(|piece| hasher.update(piece));
+    hasher.finalize().to_le_bytes()
+}
+
+/// Appends the checksum of these bytes.
+pub fn sealed(mut bytes: Vec<u8>) -> Vec<u8> {
+    bytes.extend_from_slice(&crc_of(&[&bytes]));
+    bytes
+}
+
+/// Checks and removes the checksum at the end.
+pub fn unsealed(bytes: &[u8]) -> Result<&[u8], &'static str> {
+    let (body, crc) = bytes.split_last_chunk::<4>().ok_or("it is cut short")?;
+    if crc_of(&[body]) == *crc { Ok(body) } else { Err("its checksum does not match") }
+}

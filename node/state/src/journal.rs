@@ -1,0 +1,320 @@
+//! The journal: every log entry with the answers to its transactions. Watchers read it.
+//!
+//! ```text
+//! segment  journal/<first index, 20 digits>.seg: head, then records in the order of their indexes
+//! head     "GJJOURN1" | first index u64 | first index and length of the segment before, u64 | crc32
+//! record   length of what follows crc u32 | crc32 | index u64 | stamp u64 | raw length u32 | body
+//! body     zstd if shorter than the raw length; raw = batch length u32 | batch | answers
+//! MARK     the synced position, the last index covered, and the gaps
+//! ```
+//!
+//! [`Journal::append`] only puts the entry into a queue. A thread compresses and writes it. The
+//! journal is not synced for each entry, because the log has them all. A checkpoint syncs the
+//! journal and writes MARK before it is valid itself. So everything before MARK must be complete.
+//! Anything behind it may be torn, and is written again when the log is replayed.
+
+use crate::batch::{Answers, Batch};
+use crate::files;
+use crate::poison::{Poison, caught};
+use crate::segment::{self, Blob, JournalFiles};
+use crate::segment_writer::SegmentWriter;
+use crate::{StateSettings, Steps};
+use bytes::Bytes;
+use ledger::{Answer, codec};
+use parking_lot::{Mutex, RwLock};
+use platform::Worker;
+use platform::fault::Fault;
+use std::collections::VecDeque;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::mpsc::{Sender, channel};
+
+/// Entries that may wait for the writer. If there are more, `append` waits.
+const QUEUE: usize = 64;
+
+/// The size of an encoded answer, roughly.
+const ANSWER_BYTES: usize = 100;
+
+/// An entry of the journal.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct JournalRecord {
+    /// The entry's log index.
+    pub index: u64,
+    /// Ledger time of the entry.
+    pub stamp: u64,
+    /// Its transactions.
+    pub batch: Batch,
+    /// The answers to its transactions, in order.
+    pub answers: Answers,
+}
+
+impl JournalRecord {
+    /// The size in the journal before compression, roughly.
+    fn bytes(&self) -> usize {
+        self.batch.bytes().len() + self.answers.len() * ANSWER_BYTES
+    }
+}
+
+/// A page of the journal.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct JournalPage {
+    /// The entries, in order. The log also has blank and membership entries, which are left out.
+    pub entries: Vec<JournalRecord>,
+    /// The first gap in the requested range, from and to inclusive. It lies before `entries`.
+    pub missing: Option<(u64, u64)>,
+    /// The index to continue with.
+    pub next: u64,
+    /// The last index that the journal covers.
+    pub covered: u64,
+}
+
+enum Command {
+    Append(JournalRecord),
+    /// Writes all entries to the file.
+    Flush,
+    /// Also syncs it, and notes this covered index in MARK.
+    Sync(u64),
+    /// Marks all entries up to this index as missing, because a snapshot was installed.
+    Gap(u64),
+}
+
+/// The sender for the result, if somebody waits for it.
+type Reply = Option<Sender<Result<(), Fault>>>;
+
+#[derive(Default)]
+struct Recent {
+    records: VecDeque<JournalRecord>,
+    bytes: usize,
+}
+
+/// The open journal.
+pub(crate) struct Journal {
+    shared: Arc<JournalFiles>,
+    recent_bytes: usize,
+    recent: Mutex<Recent>,
+    writer: Worker<(Command, Reply)>,
+    poison: Arc<Poison>,
+}
+
+struct JournalWriter {
+    writer: SegmentWriter,
+    poison: Arc<Poison>,
+    steps: Steps,
+    dir: PathBuf,
+}
+
+impl Journal {
+    /// Opens the journal of a state that was applied up to `applied`. Removes a torn end behind MARK, and
+    /// refuses damage before it. If the journal ends before the state, the rest becomes a gap.
+    pub(crate) fn open(
+        dir: &Path,
+        applied: u64,
+        settings: &StateSettings,
+        poison: Arc<Poison>,
+        notes: &mut Vec<String>,
+    ) -> Result<Journal, Fault> {
+        files::make_dir(dir)?;
+        let mut torn = Vec::new();
+        let opened = segment::open_all(dir, &mut torn)?;
+        // This is normal after a process was killed.
+        torn.iter().for_each(|end| tracing::info!("{end}"));
+        let mut gaps = opened.mark.gaps;
+        let mut covered = opened.covered;
+        let behind = applied > covered;
+        if behind {
+            if covered > 0 || !opened.segments.is_empty() {
+                let place = dir.display();
+                notes.push(format!("journal: entries {} to {applied} are missing in {place}", covered + 1));
+            }
+            segment::add_gap(&mut gaps, covered + 1, applied);
+            covered = applied;
+        }
+        let shared = Arc::new(JournalFiles {
+            dir: dir.to_path_buf(),
+            segments: RwLock::new(opened.segments.into_iter().map(Arc::new).collect()),
+            gaps: RwLock::new(gaps),
+            keep_bytes: settings.journal_keep_bytes,
+            covered: AtomicU64::new(covered),
+        });
+        let mut writer = SegmentWriter::new(shared.clone(), settings.journal_segment_bytes)?;
+        if behind {
+            // MARK must have the gap before entries behind it are written. Otherwise a crash would hide it.
+            writer.sync(covered)?;
+        }
+        let (steps, place) = (settings.steps.clone(), dir.to_path_buf());
+        let mut journal_writer = JournalWriter { writer, poison: poison.clone(), steps, dir: place };
+        let writer =
+            Worker::start("journal", QUEUE, move |(command, reply)| journal_writer.execute(command, reply))
+                .map_err(|e| Fault::io("start thread", dir, e))?;
+        let recent_bytes = settings.journal_recent_bytes;
+        Ok(Journal { shared, recent_bytes, recent: Mutex::default(), writer, poison })
+    }
+
+    /// The last index that was appended or is known to be missing.
+    pub(crate) fn covered(&self) -> u64 {
+        self.shared.covered()
+    }
+
+    /// Appends an entry. An entry that the journal has already is skipped, as in a replay after a crash.
+    pub(crate) fn append(&self, index: u64, record: Option<JournalRecord>) -> Result<(), Fault> {
+        if index <= self.covered() {
+            return Ok(());
+        }
+        if let Some(record) = record {
+            self.recent.lock().push(record.clone(), self.recent_bytes);
+            self.send(Command::Append(record), None)?;
+        }
+        self.shared.covered.store(index, Ordering::Release);
+        Ok(())
+    }
+
+    /// Makes everything up to `covered` durable, and notes this in MARK.
+    pub(crate) fn sync(&self, covered: u64) -> Result<(), Fault> {
+        self.request(Command::Sync(covered))
+    }
+
+    /// Marks all entries between the covered ones and `upto` as missing.
+    pub(crate) fn gap(&self, upto: u64) -> Result<(), Fault> {
+        if upto <= self.covered() {
+            return Ok(());
+        }
+        self.request(Command::Gap(upto))?;
+        *self.recent.lock() = Recent::default();
+        self.shared.covered.store(upto, Ordering::Release);
+        Ok(())
+    }
+
+    /// Returns entries from an index on, up to this many uncompressed bytes, but at least one.
+    pub(crate) fn read(&self, from: u64, most_bytes: usize) -> Result<JournalPage, Fault> {
+        let (covered, from) = (self.covered(), from.max(1));
+        let gaps = self.shared.gaps.read().clone();
+        let missing = gaps.iter().find(|(gap_from, gap_to)| (*gap_from..=*gap_to).contains(&from));
+        let missing = missing.map(|(_, gap_to)| (from, *gap_to));
+        let start = missing.map_or(from, |(_, gap_to)| gap_to + 1);
+        // A page ends before the next gap, because it can describe only one.
+        let next_gap = gaps.iter().find(|(gap_from, _)| *gap_from >= start);
+        let stop = next_gap.map_or(covered, |(gap_from, _)| covered.min(gap_from - 1));
+        let recent = self.recent.lock().from(start, stop, most_bytes);
+        let (entries, bytes) = match recent {
+            Some(found) => found,
+            None => {
+                self.request(Command::Flush)?;
+                let blobs = segment::read(&self.shared, start, stop, most_bytes)?;
+                let bytes = blobs.iter().map(|blob| blob.raw.len()).sum();
+                let records = blobs.into_iter().map(|blob| unpack(&self.shared.dir, blob));
+                (records.collect::<Result<_, _>>()?, bytes)
+            }
+        };
+        let next = match entries.last() {
+            Some(last) if bytes >= most_bytes => last.index + 1,
+            _ => stop.saturating_add(1).max(start),
+        };
+        Ok(JournalPage { entries, missing, next, covered })
+    }
+
+    /// The size on disk.
+    pub(crate) fn bytes(&self) -> u64 {
+        self.shared.segments.read().iter().map(|segment| segment.length()).sum()
+    }
+
+    fn request(&self, command: Command) -> Result<(), Fault> {
+        let (reply, answer) = channel();
+        self.send(command, Some(reply))?;
+        answer.recv().unwrap_or_else(|_| Err(self.gone()))
+    }
+
+    fn send(&self, command: Command, reply: Reply) -> Result<(), Fault> {
+        if self.writer.send((command, reply)) { Ok(()) } else { Err(self.gone()) }
+    }
+
+    /// The fault after the writer has ended. It stores the reason before it ends.
+    fn gone(&self) -> Fault {
+        self.poison.check().err().unwrap_or_else(|| {
+            let ended = std::io::Error::other("the journal's thread has ended");
+            Fault::io("write journal", &self.shared.dir, ended)
+        })
+    }
+}
+
+impl Drop for Journal {
+    /// Writes all waiting entries. They are not synced, because the log has them.
+    fn drop(&mut self) {
+        // A fault is logged where it is stored.
+        self.request(Command::Flush).ok();
+    }
+}
+
+impl Recent {
+    fn push(&mut self, record: JournalRecord, most: usize) {
+        self.bytes += record.bytes();
+        self.records.push_back(record);
+        while self.bytes > most {
+            let Some(oldest) = self.records.pop_front() else { break };
+            self.bytes -= oldest.bytes();
+        }
+    }
+
+    /// Copies entries from memory, and counts their bytes. None if the first ones are no longer there.
+    fn from(&self, start: u64, stop: u64, most: usize) -> Option<(Vec<JournalRecord>, usize)> {
+        if self.records.front().is_none_or(|first| first.index > start) {
+            return (start > stop).then(Default::default);
+        }
+        let (mut found, mut bytes) = (Vec::new(), 0);
+        let place = self.records.partition_point(|record| record.index < start);
+        for record in self.records.range(place..).take_while(|record| record.index <= stop) {
+            found.push(record.clone());
+            bytes += record.bytes();
+            if bytes >= most {
+                break;
+            }
+        }
+        Some((found, bytes))
+    }
+}
+
+impl JournalWriter {
+    /// Carries out an order. Returns false if it failed, and then nothing more is written.
+    fn execute(&mut self, command: Command, reply: Reply) -> bool {
+        let JournalWriter { writer, poison, steps, dir } = self;
+        let done = caught("write journal", dir, || {
+            steps.at("journal order");
+            match command {
+                Command::Append(JournalRecord { index, stamp, batch, answers }) => {
+                    writer.append(&Blob { index, stamp, raw: pack(batch.bytes(), &answers) })
+                }
+                Command::Flush => writer.flush(),
+                Command::Sync(covered) => writer.sync(covered),
+                Command::Gap(upto) => writer.gap(upto),
+            }
+        });
+        // The fault must be stored first, because callers look for it when they get no reply.
+        let done = poison.guard(done);
+        let well = done.is_ok();
+        if let Some(reply) = reply {
+            // The caller may have given up. A fault is stored anyway.
+            let _ = reply.send(done);
+        }
+        well
+    }
+}
+
+pub(crate) fn pack(batch: &[u8], answers: &[Answer]) -> Vec<u8> {
+    let mut raw = Vec::with_capacity(4 + batch.len() + answers.len() * ANSWER_BYTES);
+    raw.extend_from_slice(&u32::try_from(batch.len()).expect("a log entry is far below 4 GiB").to_le_bytes());
+    codec::copy_into(batch, &mut raw);
+    codec::encode_into(&answers, &mut raw);
+    raw
+}
+
+pub(crate) fn unpack(dir: &Path, blob: Blob) -> Result<JournalRecord, Fault> {
+    let corrupt =
+        |what: String| segment::corrupt(format!("{}, entry {}", dir.display(), blob.index), what, dir);
+    let cut_short = || corrupt("a record cut short".into());
+    let (length, rest) = blob.raw.split_first_chunk::<4>().ok_or_else(cut_short)?;
+    let length = u32::from_le_bytes(*length) as usize;
+    let (_, answers) = rest.split_at_checked(length).ok_or_else(cut_short)?;
+    let answers: Vec<Answer> = codec::decode(answers).map_err(|e| corrupt(e.to_string()))?;
+    let batch = Batch::from_bytes(Bytes::from(blob.raw).slice(4..4 + length));
+    Ok(JournalRecord { index: blob.index, stamp: blob.stamp, batch, answers: answers.into() })
+}

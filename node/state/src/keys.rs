@@ -1,0 +1,315 @@
+//! The keys of the ledger's indexes, on disk.
+//!
+//! A checkpoint writes the keys that were added or removed into a new file, a run. A run that is not much
+//! larger than the newer ones is merged with them, so there are few. A large merge takes several checkpoints. Each
+//! checkpoint has a list of its runs:
+//!
+//! ```text
+//! gen-N/keys/<number>.keys  a run (`run.rs`)
+//! gen-N/keys/<number>.runs  the runs that belong to the file of parts with this number
+//! ```
+//!
+//! A key that was removed is in a run, too, until it is merged with the oldest one. Readers take the newest run that
+//! has a key. Most hashes that they look for are in no run, or in one, and a filter for each small run tells which.
+//!
+//! The parts of the ledger contain everything here. So after any damage, the next start removes all runs and builds
+//! them again from the parts (`recover.rs`).
+
+mod run;
+#[cfg(test)]
+mod tests;
+
+use crate::Steps;
+use crate::files::{self, sealed, unsealed};
+use ledger::codec;
+use ledger::state::{ALIKE, HASHED, KeyChange, StoredKey};
+use parking_lot::{Mutex, RwLock};
+use platform::fault::Fault;
+use run::{Cursor, Run, RunWriter, rank};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+
+/// A run is merged with the newer ones if it has fewer times as many bytes.
+const MUCH_LARGER: u64 = 4;
+
+/// The keys that each merge takes in one checkpoint: at least so many, and so many times as many as the checkpoint has.
+const PACE: (usize, usize) = (1 << 20, 32);
+
+/// Runs from the oldest to the newest.
+#[derive(Clone, Default)]
+pub(crate) struct Runs(Arc<Vec<Arc<Run>>>);
+
+/// Runs that are being merged into one.
+struct Merge {
+    /// The numbers of the first and the last one.
+    runs: (u64, u64),
+    keys: Merged,
+    /// Removed keys are needed as long as an older run may have them.
+    keeps_removed: bool,
+    number: u64,
+    writer: RunWriter,
+}
+
+impl Merge {
+    /// Merges up to so many keys. Returns true at the end.
+    fn advance(&mut self, most: usize, steps: &Steps) -> Result<bool, Fault> {
+        for done in 0..most {
+            let Some((key, is_added)) = self.keys.step()? else { return Ok(true) };
+            if is_added || self.keeps_removed {
+                self.writer.add(&key, is_added)?;
+            }
+            if done.is_multiple_of(4_096) {
+                steps.at("keys merged");
+            }
+        }
+        Ok(false)
+    }
+}
+
+/// The keys of a generation of checkpoints.
+pub(crate) struct KeyFiles {
+    dir: PathBuf,
+    runs: RwLock<Runs>,
+    /// From those of the oldest runs to those of the newest. After a restart, they begin again.
+    merges: Mutex<Vec<Merge>>,
+    pace: (usize, usize),
+    /// The number of the next run.
+    next: AtomicU64,
+    /// True if the runs have all keys of the ledger. Only then do checkpoints get a list.
+    is_whole: AtomicBool,
+}
+
+impl KeyFiles {
+    /// Opens or creates the folder. There are no keys until [`KeyFiles::load`] finds them.
+    pub(crate) fn open(dir: &Path) -> Result<KeyFiles, Fault> {
+        files::make_dir(dir)?;
+        let numbers = files::list(dir)?.into_iter().filter_map(|(name, _)| number_of(&name, ".keys"));
+        let next = AtomicU64::new(numbers.max().unwrap_or(0) + 1);
+        let (runs, is_whole) = (RwLock::default(), AtomicBool::new(false));
+        Ok(KeyFiles { dir: dir.to_path_buf(), runs, merges: Mutex::default(), pace: PACE, next, is_whole })
+    }
+
+    /// Opens the runs of this checkpoint. Returns false if they are not all there. Then there are no keys, and they
+    /// must be added again.
+    pub(crate) fn load(&self, checkpoint: u64) -> Result<bool, Fault> {
+        let opened = self.listed(checkpoint).and_then(|numbers| {
+            let open = |number: &u64| Run::open(&self.run_path(*number), *number).map(Arc::new);
+            numbers.iter().map(open).collect::<Result<Vec<_>, Fault>>()
+        });
+        match opened {
+            Ok(runs) => {
+                *self.runs.write() = Runs(Arc::new(runs));
+                self.is_whole.store(true, Ordering::Release);
+                Ok(true)
+            }
+            Err(why) => {
+                *self.runs.write() = Runs::default();
+                self.merges.lock().clear();
+                // A new node has no list yet, nor one that was upgraded.
+                let why = self.list_path(checkpoint).exists().then(|| why.to_string());
+                tracing::info!(checkpoint, why, "the indexes are built from the records");
+                self.discard()?;
+                Ok(false)
+            }
+        }
+    }
+
+    /// Begins with links to the runs of another generation. Returns false if that does not have all its keys.
+    pub(crate) fn link(&self, older: &KeyFiles) -> Result<bool, Fault> {
+        if !older.is_whole.load(Ordering::Acquire) {
+            return Ok(false);
+        }
+        let link = |run: &Arc<Run>| {
+            let number = self.next.fetch_add(1, Ordering::Relaxed);
+            files::link(&older.run_path(run.number), &self.run_path(number))?;
+            Run::open(&self.run_path(number), number).map(Arc::new)
+        };
+        *self.runs.write() = Runs(Arc::new(older.runs().0.iter().map(link).collect::<Result<_, _>>()?));
+        Ok(true)
+    }
+
+    /// Removes all lists, so that the next start builds the keys again.
+    pub(crate) fn discard(&self) -> Result<(), Fault> {
+        self.is_whole.store(false, Ordering::Release);
+        for (name, path) in files::list(&self.dir)? {
+            if number_of(&name, ".runs").is_some() {
+                files::remove(&path)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Adds and removes keys. They are durable, but belong to no checkpoint yet.
+    pub(crate) fn change(&self, mut changes: Vec<KeyChange>, steps: &Steps) -> Result<(), Fault> {
+        if changes.is_empty() {
+            return Ok(());
+        }
+        changes.sort_unstable_by_key(|(key, _)| rank(key));
+        let (number, mut writer) =
+            self.begin(changes.iter().filter(|(key, _)| key[0] & HASHED != 0).count())?;
+        changes.iter().try_for_each(|(key, is_added)| writer.add(key, *is_added))?;
+        let mut runs = Vec::clone(&self.runs().0);
+        runs.push(self.end(number, writer)?);
+        steps.at("keys written");
+        let place =
+            |runs: &[Arc<Run>], number| runs.iter().position(|run| run.number == number).expect("a run");
+        let mut merges = self.merges.lock();
+        let free = merges.last().map_or(0, |merge| place(&runs, merge.runs.1) + 1);
+        let (mut first, mut newer) = (runs.len() - 1, runs[runs.len() - 1].bytes);
+        while first > free && runs[first - 1].bytes < newer.saturating_mul(MUCH_LARGER) {
+            first -= 1;
+            newer += runs[first].bytes;
+        }
+        if first + 1 < runs.len() {
+            let keys = Merged::new(&runs[first..], &[0; 20], &[u8::MAX; 20])?;
+            let (merged, writer) = self.begin(runs[first..].iter().map(|run| run.hashes as usize).sum())?;
+            merges.push(Merge {
+                runs: (runs[first].number, number),
+                keys,
+                keeps_removed: first > 0,
+                number: merged,
+                writer,
+            });
+        }
+        for turn in (0..merges.len()).rev() {
+            if merges[turn].advance(self.pace.0.max(self.pace.1 * changes.len()), steps)? {
+                let Merge { runs: (first, last), number, writer, .. } = merges.remove(turn);
+                let replaced = place(&runs, first)..=place(&runs, last);
+                runs.splice(replaced, [self.end(number, writer)?]);
+            }
+        }
+        *self.runs.write() = Runs(Arc::new(runs));
+        Ok(())
+    }
+
+    /// Begins a run with so many hashes at most.
+    fn begin(&self, hashes: usize) -> Result<(u64, RunWriter), Fault> {
+        let number = self.next.fetch_add(1, Ordering::Relaxed);
+        Ok((number, RunWriter::create(&self.run_path(number), hashes)?))
+    }
+
+    fn end(&self, number: u64, writer: RunWriter) -> Result<Arc<Run>, Fault> {
+        writer.finish()?;
+        Run::open(&self.run_path(number), number).map(Arc::new)
+    }
+
+    /// The keys as they are now.
+    pub(crate) fn runs(&self) -> Runs {
+        self.runs.read().clone()
+    }
+
+    /// Says that the keys are all there.
+    pub(crate) fn is_built(&self) {
+        self.is_whole.store(true, Ordering::Release);
+    }
+
+    /// Writes the list of a checkpoint, before the checkpoint is current. Removes what belongs neither to it nor to the
+    /// one before.
+    pub(crate) fn commit(&self, checkpoint: u64) -> Result<(), Fault> {
+        if !self.is_whole.load(Ordering::Acquire) {
+            return Ok(());
+        }
+        let mut kept: Vec<u64> = self.runs().0.iter().map(|run| run.number).collect();
+        files::sync_dir(&self.dir)?;
+        files::replace(&self.list_path(checkpoint), &sealed(codec::encode(&kept)))?;
+        kept.extend(self.merges.lock().iter().map(|merge| merge.number));
+        let found = files::list(&self.dir)?;
+        let lists = found.iter().filter_map(|(name, _)| number_of(name, ".runs"));
+        let before = lists.filter(|number| *number < checkpoint).max();
+        kept.extend(before.into_iter().filter_map(|before| self.listed(before).ok()).flatten());
+        for (name, path) in &found {
+            let is_old = match (number_of(name, ".runs"), number_of(name, ".keys")) {
+                (Some(list), _) => list != checkpoint && Some(list) != before,
+                (_, Some(run)) => !kept.contains(&run),
+                _ => true,
+            };
+            if is_old {
+                files::remove(path)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn listed(&self, checkpoint: u64) -> Result<Vec<u64>, Fault> {
+        let path = self.list_path(checkpoint);
+        let damaged = |what: &str| run::corrupt(&path, 0, what);
+        let bytes = files::read(&path)?.ok_or_else(|| damaged("it does not exist"))?;
+        codec::decode(unsealed(&bytes).map_err(damaged)?).map_err(|error| damaged(&error.to_string()))
+    }
+
+    fn run_path(&self, number: u64) -> PathBuf {
+        self.dir.join(format!("{number:010}.keys"))
+    }
+
+    fn list_path(&self, checkpoint: u64) -> PathBuf {
+        self.dir.join(format!("{checkpoint:010}.runs"))
+    }
+}
+
+impl Runs {
+    /// The first keys of a range, up to this number.
+    pub(crate) fn range(
+        &self,
+        from: &StoredKey,
+        until: &StoredKey,
+        most: usize,
+    ) -> Result<Vec<StoredKey>, Fault> {
+        let there = Merged::new(&self.0, from, until)?.filter_map(|change| match change {
+            Ok((key, is_added)) => is_added.then_some(Ok(key)),
+            Err(fault) => Some(Err(fault)),
+        });
+        there.take(most).collect()
+    }
+
+    /// The keys that begin with the same bytes as this hash.
+    pub(crate) fn alike(&self, hash: &StoredKey) -> Result<Vec<StoredKey>, Fault> {
+        let found: Vec<Arc<Run>> = self.0.iter().filter(|run| run.may_have(hash)).cloned().collect();
+        if found.is_empty() {
+            return Ok(Vec::new());
+        }
+        let mut until = *hash;
+        until[ALIKE..].fill(u8::MAX);
+        // Hashes are never removed.
+        Merged::new(&found, hash, &until)?.map(|change| change.map(|(key, _)| key)).collect()
+    }
+}
+
+fn number_of(name: &str, end: &str) -> Option<u64> {
+    name.strip_suffix(end)?.parse().ok()
+}
+
+/// The newest changes of several runs in a range, in the order of their keys.
+struct Merged {
+    /// From the oldest to the newest.
+    cursors: Vec<Cursor>,
+    until: StoredKey,
+}
+
+impl Merged {
+    fn new(runs: &[Arc<Run>], from: &StoredKey, until: &StoredKey) -> Result<Merged, Fault> {
+        let cursors = runs.iter().map(|run| Cursor::new(run, from)).collect::<Result<_, _>>()?;
+        Ok(Merged { cursors, until: *until })
+    }
+
+    fn step(&mut self) -> Result<Option<KeyChange>, Fault> {
+        let first = self.cursors.iter().filter_map(|cursor| Some(rank(&cursor.next.as_ref()?.0))).min();
+        let Some(key) = first.filter(|key| *key < rank(&self.until)) else { return Ok(None) };
+        let mut newest = None;
+        for cursor in &mut self.cursors {
+            if let Some(change) = cursor.next.filter(|(found, _)| rank(found) == key) {
+                newest = Some(change);
+                cursor.advance()?;
+            }
+        }
+        Ok(newest)
+    }
+}
+
+impl Iterator for Merged {
+    type Item = Result<KeyChange, Fault>;
+
+    fn next(&mut self) -> Option<Result<KeyChange, Fault>> {
+        self.step().transpose()
+    }
+}

@@ -1,0 +1,298 @@
+//! All parts of a state at one moment, in files that never change.
+//!
+//! ```text
+//! parts/<number>   "GJPART01" | head: the number | the name of a part -> its bytes | an end
+//! pages/<number>   "GJPAGE01" | head: the number | the first name of a page -> the places of its parts | an end
+//! ```
+//!
+//! A page has the places of up to 128 parts, in the order of their names. Only the list of the pages is in memory. Newer
+//! parts go into a new file, and so do the pages that name them (`writer`). So an older moment stays whole for as long as
+//! somebody has its list and its files: a snapshot, an audit, or another node that is receiving it.
+//!
+//! A page is checked against the checksum in the list, and a part against the digest in its page.
+
+mod files;
+mod page;
+mod writer;
+
+#[cfg(test)]
+pub(crate) use files::FILES_MAX;
+pub(crate) use files::file_name;
+pub(crate) use page::{Page, Place, Row};
+pub(crate) use writer::{PartWriter, RowChange, unpacked};
+
+use crate::files::sync_tree;
+use files::Files;
+use ledger::digest::Digest;
+use platform::fault::{Fault, hex};
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::ControlFlow;
+use std::path::{Path, PathBuf};
+
+/// The first bytes of a file of parts, and of a file of pages.
+pub(crate) const MAGIC: &[u8; 8] = b"GJPART01";
+pub(crate) const PAGES_MAGIC: &[u8; 8] = b"GJPAGE01";
+/// The name of the last record in both. It sorts after the names of all parts.
+pub(crate) const END: &[u8] = &[0xff];
+
+/// Receives the name and the bytes of a part.
+pub(crate) type EachPart<'a> = &'a mut dyn FnMut(&[u8], &[u8]) -> Result<(), Fault>;
+/// Receives the name and the row of a part, and says if more are wanted.
+type EachRow<'a> = &'a mut dyn FnMut(&[u8], Row) -> Result<ControlFlow<()>, Fault>;
+
+/// The facts that are stored beside the list of pages.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Summary {
+    /// The sum of the digests of all parts.
+    pub(crate) digest: Digest,
+    /// The log index from which on the rows know when their parts have changed.
+    pub(crate) born: u64,
+    /// The files with current parts, and the size of those.
+    pub(crate) live: Vec<(u64, u64)>,
+}
+
+impl Summary {
+    /// The size of all parts, as the list says it.
+    pub(crate) fn bytes(&self) -> u64 {
+        self.live.iter().fold(0, |sum, (_, live)| sum.saturating_add(*live))
+    }
+}
+
+/// All parts of a state at one moment.
+#[derive(Clone)]
+pub struct Parts {
+    dir: PathBuf,
+    pages: Vec<Page>,
+    born: u64,
+    files: Files,
+    page_files: Files,
+    /// The next step for an operator if something is damaged.
+    hint: &'static str,
+}
+
+impl std::fmt::Debug for Parts {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "Parts({})", self.dir.display())
+    }
+}
+
+impl Parts {
+    /// No parts at all, in this folder.
+    pub(crate) fn none(dir: &Path, hint: &'static str) -> Parts {
+        let (files, page_files) = (Files::new(dir.join("parts")), Files::new(dir.join("pages")));
+        Parts { dir: dir.to_path_buf(), pages: Vec::new(), born: 0, files, page_files, hint }
+    }
+
+    /// Opens the files of these pages. The digests of the pages must add up to that of the summary.
+    pub(crate) fn open(
+        dir: &Path,
+        pages: Vec<Page>,
+        summary: &Summary,
+        hint: &'static str,
+    ) -> Result<Parts, Fault> {
+        let mut parts = Parts { pages, born: summary.born, ..Parts::none(dir, hint) };
+        let are_sorted = parts.pages.first().is_none_or(|page| page.first.is_empty())
+            && parts.pages.is_sorted_by(|one, next| one.first < next.first);
+        if !are_sorted || parts.digest() != summary.digest {
+            return Err(Fault::corrupt(dir.display(), "its parts do not have its digest", hint));
+        }
+        for (file, live) in &summary.live {
+            parts.files.add(*file, *live);
+        }
+        for page in &parts.pages {
+            parts.page_files.add(page.file, page.length.into());
+        }
+        parts.files.open(hint)?;
+        parts.page_files.open(hint)?;
+        Ok(parts)
+    }
+
+    pub(crate) fn pages(&self) -> &[Page] {
+        &self.pages
+    }
+
+    /// The sum of the digests of all parts.
+    pub(crate) fn digest(&self) -> Digest {
+        self.pages.iter().fold(Digest::default(), |sum, page| sum.plus(page.digest))
+    }
+
+    pub(crate) fn summary(&self) -> Summary {
+        Summary { digest: self.digest(), born: self.born, live: self.files.live().collect() }
+    }
+
+    /// The size of all parts on disk.
+    pub(crate) fn bytes(&self) -> u64 {
+        self.files.live().map(|(_, live)| live).sum()
+    }
+
+    /// The highest number that a file has.
+    pub(crate) fn newest_file(&self) -> u64 {
+        self.files.live().chain(self.page_files.live()).map(|(number, _)| number).max().unwrap_or(0)
+    }
+
+    /// Forgets when the parts have changed before this log index.
+    pub(crate) fn born_at(self, born: u64) -> Parts {
+        Parts { born, ..self }
+    }
+
+    /// True if a part may have changed after this log index.
+    pub(crate) fn has_changed(&self, row: &Row, index: u64) -> bool {
+        row.changed.max(self.born) > index
+    }
+
+    /// The files of parts that are mostly outdated, or small among many.
+    pub(crate) fn worth_compacting(&self) -> BTreeSet<u64> {
+        self.files.worth_compacting()
+    }
+
+    /// The number of the page to which a name belongs.
+    fn page_of(&self, name: &[u8]) -> usize {
+        self.pages.partition_point(|page| &page.first[..] <= name).saturating_sub(1)
+    }
+
+    fn page(&self, page: &Page) -> Result<Vec<u8>, Fault> {
+        let bytes = self.page_files.read(page.file, page.at, page.length, self.hint)?;
+        match page.has(&bytes) {
+            true => Ok(bytes),
+            false => {
+                Err(self.page_files.damaged(page.file, page.at, "not the page that was written", self.hint))
+            }
+        }
+    }
+
+    /// Passes on the rows with `from <= name < until` in order, for as long as `take` wants.
+    pub(crate) fn rows_while(&self, from: &[u8], until: &[u8], take: EachRow<'_>) -> Result<(), Fault> {
+        let pages = self.pages.iter().skip(self.page_of(from));
+        for page in pages.take_while(|page| &page.first[..] < until) {
+            let bytes = self.page(page)?;
+            for (name, row) in page::rows(&bytes).skip_while(|(name, _)| *name < from) {
+                if name >= until || take(name, Row::from(row))?.is_break() {
+                    return Ok(());
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Passes on all rows with `from <= name < until`, in order.
+    pub(crate) fn rows(
+        &self,
+        from: &[u8],
+        until: &[u8],
+        mut take: impl FnMut(&[u8], Row) -> Result<(), Fault>,
+    ) -> Result<(), Fault> {
+        self.rows_while(from, until, &mut |name, row| take(name, row).map(ControlFlow::Continue))
+    }
+
+    /// The first names and digests of a range, up to this number.
+    pub fn names(&self, from: &[u8], until: &[u8], most: usize) -> Result<Vec<(Vec<u8>, Digest)>, Fault> {
+        let mut names = Vec::new();
+        self.rows_while(from, until, &mut |name, row| {
+            names.push((name.to_vec(), row.place.digest));
+            Ok(if names.len() < most { ControlFlow::Continue(()) } else { ControlFlow::Break(()) })
+        })?;
+        Ok(names)
+    }
+
+    /// Passes on the names of the parts that older ones lack, or have with other bytes.
+    pub(crate) fn each_newer(
+        &self,
+        older: &Parts,
+        mut take: impl FnMut(&[u8]) -> Result<(), Fault>,
+    ) -> Result<(), Fault> {
+        for (place, page) in self.pages.iter().enumerate() {
+            let until = self.pages.get(place + 1).map_or(END, |next| &next.first);
+            let old: BTreeMap<_, _> = older.names(&page.first, until, usize::MAX)?.into_iter().collect();
+            self.rows(&page.first, until, |name, row| match old.get(name) == Some(&row.place.digest) {
+                true => Ok(()),
+                false => take(name),
+            })?;
+        }
+        Ok(())
+    }
+
+    /// The place of a part.
+    pub(crate) fn place(&self, name: &[u8]) -> Result<Option<Place>, Fault> {
+        let Some(page) = self.pages.get(self.page_of(name)) else { return Ok(None) };
+        let bytes = self.page(page)?;
+        let found = page::rows(&bytes).find(|(other, _)| *other == name);
+        Ok(found.map(|(_, row)| Row::from(row).place))
+    }
+
+    /// The name and the place of the last part of a table.
+    pub(crate) fn last_of(&self, table: u8) -> Result<Option<(Vec<u8>, Place)>, Fault> {
+        let behind = self.pages.partition_point(|page| page.first.first() <= Some(&table));
+        for page in self.pages[..behind].iter().rev() {
+            let bytes = self.page(page)?;
+            let last = page::rows(&bytes).filter(|(name, _)| name.first() == Some(&table)).last();
+            if last.is_some() || page.first.first() < Some(&table) {
+                return Ok(last.map(|(name, row)| (name.to_vec(), Row::from(row).place)));
+            }
+        }
+        Ok(None)
+    }
+
+    fn stored_bytes(&self, place: Place) -> Result<Vec<u8>, Fault> {
+        self.files.read(place.file, place.at, place.length, self.hint)
+    }
+
+    fn damaged(&self, place: Place) -> Fault {
+        self.files.damaged(place.file, place.at, "not the part that was written", self.hint)
+    }
+
+    /// The bytes of a part.
+    pub(crate) fn read(&self, name: &[u8], place: Place) -> Result<Vec<u8>, Fault> {
+        let bytes = unpacked(self.stored_bytes(place)?);
+        bytes.filter(|bytes| Digest::of(name, bytes) == place.digest).ok_or_else(|| self.damaged(place))
+    }
+
+    /// A part as it is stored, perhaps compressed. It is verified.
+    pub(crate) fn read_stored(&self, name: &[u8], place: Place) -> Result<Vec<u8>, Fault> {
+        let stored = self.stored_bytes(place)?;
+        if is_part(name, &stored, place.digest) { Ok(stored) } else { Err(self.damaged(place)) }
+    }
+
+    /// The bytes of the part with this name, if there is one.
+    pub(crate) fn find(&self, name: &[u8]) -> Result<Option<Vec<u8>>, Fault> {
+        self.place(name)?.map(|place| self.read(name, place)).transpose()
+    }
+
+    /// The bytes of a part that must be there.
+    pub(crate) fn get(&self, name: &[u8]) -> Result<Vec<u8>, Fault> {
+        let gone = || Fault::corrupt(self.dir.display(), format!("part {} is gone", hex(name)), self.hint);
+        self.find(name)?.ok_or_else(gone)
+    }
+
+    /// Passes all parts to `take`, in the order of their names.
+    pub(crate) fn each(&self, take: EachPart<'_>) -> Result<(), Fault> {
+        self.rows(&[], END, |name, row| take(name, &self.read(name, row.place)?))
+    }
+
+    /// Links all files into another folder, and makes this durable. Returns the parts as they are there.
+    pub(crate) fn link(&self, dir: &Path, hint: &'static str) -> Result<Parts, Fault> {
+        let (files, page_files) =
+            (self.files.link(dir.join("parts"))?, self.page_files.link(dir.join("pages"))?);
+        sync_tree(&dir.join("parts"))?;
+        sync_tree(&dir.join("pages"))?;
+        Ok(Parts {
+            dir: dir.to_path_buf(),
+            pages: self.pages.clone(),
+            born: self.born,
+            files,
+            page_files,
+            hint,
+        })
+    }
+
+    /// Removes the files in the folder that these parts do not need.
+    pub(crate) fn sweep(&self) -> Result<(), Fault> {
+        self.files.sweep()?;
+        self.page_files.sweep()
+    }
+}
+
+/// True if stored bytes are the part with this name and digest.
+pub(crate) fn is_part(name: &[u8], stored: &[u8], digest: Digest) -> bool {
+    unpacked(stored.to_vec()).is_some_and(|bytes| Digest::of(name, &bytes) == digest)
+}

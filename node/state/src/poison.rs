@@ -1,0 +1,130 @@
+//! The end of a state: it keeps its first fault, turns panics into faults, and detects writes that hang.
+
+use parking_lot::Mutex;
+use platform::TaskError;
+use platform::fault::Fault;
+use std::io;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::Path;
+use std::sync::OnceLock;
+use std::time::{Duration, Instant};
+use tokio::sync::watch;
+
+/// The first fault of a state. Every later call returns it.
+#[derive(Default)]
+pub(crate) struct Poison {
+    first: OnceLock<Fault>,
+    told: watch::Sender<Option<Fault>>,
+}
+
+impl Poison {
+    /// The fault that poisoned the state.
+    pub(crate) fn check(&self) -> Result<(), Fault> {
+        self.first.get().cloned().map_or(Ok(()), Err)
+    }
+
+    /// Stores the fault if it is the first, and notifies the watchers.
+    pub(crate) fn set(&self, fault: Fault) {
+        if self.first.set(fault.clone()).is_ok() {
+            self.told.send_replace(Some(fault.clone()));
+            tracing::error!(%fault, "the state accepts no more changes");
+        }
+    }
+
+    /// Stores the fault of a failed result.
+    pub(crate) fn guard<T>(&self, result: Result<T, Fault>) -> Result<T, Fault> {
+        if let Err(fault) = &result {
+            self.set(fault.clone());
+        }
+        result
+    }
+
+    /// Does some work, and stores its fault. A panic is a fault, too. If there was a fault before, that one is
+    /// returned.
+    pub(crate) fn attempt<T>(
+        &self,
+        step: &'static str,
+        path: &Path,
+        work: impl FnOnce() -> Result<T, Fault>,
+    ) -> Result<T, Fault> {
+        self.guard(caught(step, path, work)).map_err(|fault| self.first.get().cloned().unwrap_or(fault))
+    }
+
+    /// Watches for the fault. The watch reports an existing one at once.
+    pub(crate) fn watch(&self) -> watch::Receiver<Option<Fault>> {
+        let mut told = self.told.subscribe();
+        if told.borrow().is_some() {
+            told.mark_changed();
+        }
+        told
+    }
+}
+
+/// Does some work, and turns a panic into a fault. The data that the work has changed must not be
+/// used afterwards.
+pub(crate) fn caught<T>(
+    step: &'static str,
+    path: &Path,
+    work: impl FnOnce() -> Result<T, Fault>,
+) -> Result<T, Fault> {
+    catch_unwind(AssertUnwindSafe(work))
+        .unwrap_or_else(|panic| Err(Fault::io(step, path, TaskError::panicked(&*panic).into())))
+}
+
+/// The last step of the thread that writes to disk.
+#[derive(Default)]
+pub(crate) struct Progress(Mutex<(u64, &'static str)>);
+
+impl Progress {
+    pub(crate) fn note(&self, step: &'static str) {
+        let mut last = self.0.lock();
+        *last = (last.0 + 1, step);
+    }
+}
+
+/// Detects that a write makes no progress.
+pub(crate) struct StallDetector {
+    seen: u64,
+    since: Instant,
+    most: Duration,
+}
+
+impl StallDetector {
+    pub(crate) fn new(progress: &Progress, most: Duration, now: Instant) -> StallDetector {
+        StallDetector { seen: progress.0.lock().0, since: now, most }
+    }
+
+    /// Fails if there was no progress for too long.
+    pub(crate) fn check(&mut self, progress: &Progress, dir: &Path, now: Instant) -> Result<(), Fault> {
+        let (count, step) = *progress.0.lock();
+        if count != self.seen {
+            (self.seen, self.since) = (count, now);
+        }
+        if now - self.since <= self.most {
+            return Ok(());
+        }
+        let step = if step.is_empty() { "before the first step" } else { step };
+        let what = format!("no progress for {} s, last step: {step}", self.most.as_secs_f32());
+        Err(Fault::io("write checkpoint", dir, io::Error::new(io::ErrorKind::TimedOut, what)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_slow_write_is_not_taken_for_one_that_hangs() {
+        let (progress, begun, most) = (Progress::default(), Instant::now(), Duration::from_secs(10));
+        let mut stall = StallDetector::new(&progress, most, begun);
+        let mut check =
+            |seconds| stall.check(&progress, Path::new("/d"), begun + Duration::from_secs(seconds));
+        for seconds in (0..100).step_by(9) {
+            progress.note("part written");
+            check(seconds).expect("it moves");
+        }
+        check(109).expect("the last step was ten seconds ago");
+        let text = check(110).expect_err("it hangs").to_string();
+        assert!(text.contains("no progress for 10 s, last step: part written"), "{text}");
+    }
+}

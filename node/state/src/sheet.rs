@@ -1,0 +1,123 @@
+//! The numbers of an audit: in memory as far as they fit, and otherwise in a file without a name.
+
+use platform::fault::Fault;
+use std::fs::File;
+use std::io;
+use std::os::unix::fs::FileExt;
+use std::path::{Path, PathBuf};
+
+/// Numbers that are read and written together.
+const CELLS: usize = 32;
+const CELL: usize = size_of::<i128>();
+const BYTES: usize = CELLS * CELL;
+
+/// Some numbers in memory.
+struct Slot {
+    /// Their place in the file.
+    number: u64,
+    has_changed: bool,
+    bytes: [u8; BYTES],
+}
+
+/// A sheet that takes a limited amount of memory.
+pub(crate) struct ScratchSheet {
+    path: PathBuf,
+    /// None if all numbers fit into memory.
+    file: Option<File>,
+    /// Each number has one slot in which it may be.
+    slots: Vec<Slot>,
+    /// The first error. The numbers are wrong from then on.
+    failed: Option<io::Error>,
+}
+
+impl ScratchSheet {
+    /// Creates a sheet with so many cells, and with so many bytes of them in memory. Fails if the others would take more
+    /// than half of the free space in the folder.
+    pub(crate) fn new(folder: &Path, cells: u64, memory: usize) -> Result<ScratchSheet, Fault> {
+        let (path, needed) = (folder.join("audit.tmp"), cells.div_ceil(CELLS as u64));
+        let slots = needed.min((memory / BYTES) as u64).max(1);
+        let file = (slots < needed).then(|| nameless(&path, needed * BYTES as u64)).transpose();
+        let file = file.map_err(|e| Fault::io("create file", &path, e))?;
+        let slots = (0..slots).map(|number| Slot { number, has_changed: false, bytes: [0; BYTES] }).collect();
+        Ok(ScratchSheet { path, file, slots, failed: None })
+    }
+
+    /// Fails if the file could not be read or written.
+    pub(crate) fn check(self) -> Result<(), Fault> {
+        self.failed.map_or(Ok(()), |e| Err(Fault::io("use file", &self.path, e)))
+    }
+
+    /// The slot of a cell, and its position there.
+    fn slot(&mut self, cell: u64) -> (&mut Slot, usize) {
+        let (number, count) = (cell / CELLS as u64, self.slots.len() as u64);
+        let slot = &mut self.slots[(number % count) as usize];
+        if let Some(file) = self.file.as_ref().filter(|_| slot.number != number) {
+            let written = match std::mem::take(&mut slot.has_changed) {
+                true => file.write_all_at(&slot.bytes, slot.number * BYTES as u64),
+                false => Ok(()),
+            };
+            let read = written.and_then(|()| file.read_exact_at(&mut slot.bytes, number * BYTES as u64));
+            self.failed = self.failed.take().or(read.err());
+            slot.number = number;
+        }
+        (slot, (cell % CELLS as u64) as usize * CELL)
+    }
+}
+
+/// A file of zeros that disappears when it is closed.
+fn nameless(path: &Path, bytes: u64) -> io::Result<File> {
+    let file = File::options().read(true).write(true).create(true).truncate(true).open(path)?;
+    std::fs::remove_file(path)?;
+    let disk = rustix::fs::fstatvfs(&file)?;
+    if bytes > disk.f_bavail.saturating_mul(disk.f_frsize) / 2 {
+        return Err(io::ErrorKind::StorageFull.into());
+    }
+    file.set_len(bytes)?;
+    Ok(file)
+}
+
+impl ledger::audit::Sheet for ScratchSheet {
+    fn get(&mut self, cell: u64) -> i128 {
+        let (slot, at) = self.slot(cell);
+        i128::from_le_bytes(slot.bytes[at..at + CELL].try_into().expect("a cell"))
+    }
+
+    fn set(&mut self, cell: u64, number: i128) {
+        let (slot, at) = self.slot(cell);
+        slot.bytes[at..at + CELL].copy_from_slice(&number.to_le_bytes());
+        slot.has_changed = true;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use ledger::audit::Sheet;
+    use rand::rngs::SmallRng;
+    use rand::{Rng, SeedableRng};
+
+    #[test]
+    fn numbers_that_left_memory_come_back() {
+        let (folder, mut rng) = (tempfile::tempdir().expect("a folder"), SmallRng::seed_from_u64(1));
+        for memory in [0, 3 * BYTES, 1 << 20] {
+            let (mut sheet, mut plain) =
+                (ScratchSheet::new(folder.path(), 1_001, memory).expect("a sheet"), vec![0; 1_001]);
+            for _ in 0..5_000 {
+                let (cell, number) = (rng.random_range(0..1_001), rng.random());
+                assert_eq!(sheet.get(cell), plain[cell as usize], "cell {cell} with {memory} bytes");
+                sheet.set(cell, number);
+                plain[cell as usize] = number;
+            }
+            assert!(sheet.slots.len() * BYTES <= memory.max(BYTES));
+            sheet.check().expect("no error");
+        }
+        assert_eq!(std::fs::read_dir(folder.path()).expect("a folder").count(), 0);
+    }
+
+    #[test]
+    fn a_sheet_that_would_fill_the_disk_is_refused() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let refused = ScratchSheet::new(folder.path(), 1 << 56, 1 << 10).err().expect("no disk is so large");
+        assert!(refused.to_string().contains("df -h"), "{refused}");
+    }
+}

@@ -1,0 +1,282 @@
+//! Snapshots: whole states, for other nodes, for backups, and for a node whose checkpoint is damaged.
+//!
+//! A node takes a snapshot after so many log entries. It does not copy the state: the snapshot is a folder with links
+//! to the files that the checkpoint has, and a list of its pages. Other nodes get that list, and ask for the parts that
+//! they lack (`incoming.rs`). Only for a backup or a node with an older program, the parts are written into one file.
+//!
+//! ```text
+//! snap/<id>.pages/LIST            "GJLIST01" | head | the place of each page
+//! snap/<id>.pages/parts/, pages/  links to the files (`parts.rs`)
+//! snap/<id>.snap                  "GJSNAP02" | head | the name of each part -> its bytes
+//! snap/<id>.links/                a snapshot of an earlier program (`linked.rs`)
+//! ```
+//!
+//! All heads have the cluster, the log position, the membership and the digest. A file gets its name only after it was
+//! synced, and a folder gets its list last. A snapshot is verified whenever it is used. Damaged ones are reported, and
+//! never deleted silently.
+
+use crate::blocks::{BlockReader, BlockWriter};
+use crate::files;
+use crate::linked::Linked;
+use crate::parts::{Page, Parts, Summary};
+use crate::source::PartSource;
+use crate::{Applied, Steps};
+use ledger::codec;
+use parking_lot::Mutex;
+use platform::fault::{Fault, hex};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+pub(crate) const MAGIC: &[u8; 8] = b"GJSNAP02";
+const LIST_MAGIC: &[u8; 8] = b"GJLIST01";
+const LINKS_MAGIC: &[u8; 8] = b"GJLINK01";
+const LIST: &str = "LIST";
+/// The next step if a part is damaged. The state needs the same file.
+pub(crate) const REPLACE: &str = "replace this node by one with a new id (see node/README.md)";
+
+/// A snapshot on this node.
+#[derive(Clone, Debug)]
+pub struct Snapshot {
+    /// The name: index, term, node, and the first digits of the digest.
+    pub id: String,
+    /// The position, the membership and the digest of the state.
+    pub applied: Applied,
+    /// Its file, or the folder with its links.
+    pub path: PathBuf,
+    /// The size of that file, or of all parts.
+    pub bytes: u64,
+}
+
+impl Snapshot {
+    /// The same snapshot as one file. It is written if it does not exist yet.
+    pub fn in_one_file(&self) -> Result<Snapshot, Fault> {
+        static ONE_AT_A_TIME: Mutex<()> = Mutex::new(());
+        if !self.path.is_dir() {
+            return Ok(self.clone());
+        }
+        let _one = ONE_AT_A_TIME.lock();
+        let path = self.path.with_extension("snap");
+        if !path.exists() {
+            let (head, mut source, _) = open(&self.path, None)?;
+            let temporary = self.path.with_extension("whole.tmp");
+            let mut writer = BlockWriter::create(&temporary, MAGIC, &codec::encode(&head), true)?;
+            source.each(&mut |name, bytes| writer.record(name, Some(bytes)))?;
+            writer.finish()?;
+            files::rename(&temporary, &path)?;
+        }
+        let bytes = length_of(&path)?;
+        Ok(Snapshot { path, bytes, ..self.clone() })
+    }
+
+    /// True if it has a list of pages.
+    pub fn has_pages(&self) -> bool {
+        self.path.extension().is_some_and(|end| end == "pages")
+    }
+
+    /// The file with its list of pages, and its parts. They can be read even after the snapshot was removed.
+    pub fn by_parts(&self) -> Result<(PathBuf, Arc<Parts>), Fault> {
+        Ok((self.path.join(LIST), Arc::new(parts(&self.path, REPLACE)?.1)))
+    }
+
+    /// True if a file begins like a list of pages.
+    pub fn is_list(path: &Path) -> bool {
+        BlockReader::open(path, LIST_MAGIC, true, String::new()).is_ok()
+    }
+
+    /// Removes the snapshot in all its forms.
+    pub(crate) fn remove(&self) -> Result<(), Fault> {
+        files::remove(&self.path.with_extension("snap"))?;
+        remove_folder(&self.path.with_extension("links"))?;
+        remove_folder(&self.path.with_extension("pages"))
+    }
+}
+
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Head {
+    /// The cluster's id, or zeros if it was not known yet.
+    cluster: [u8; 16],
+    pub(crate) applied: Applied,
+}
+
+/// The id for a snapshot of this state.
+pub(crate) fn id(applied: &Applied) -> String {
+    let (index, term, node) = applied.log.map_or((0, 0, 0), |log| (log.index, log.term, log.node));
+    format!("{index:020}-{term}-{node}-{}", hex(&applied.digest[..4]))
+}
+
+/// Takes a snapshot of these parts.
+pub(crate) fn take(
+    dir: &Path,
+    cluster: [u8; 16],
+    applied: &Applied,
+    parts: &Parts,
+    steps: &Steps,
+) -> Result<Snapshot, Fault> {
+    let id = id(applied);
+    let path = dir.join(format!("{id}.pages"));
+    remove_folder(&path)?;
+    files::make_dir(&path)?;
+    let linked = parts.link(&path, REPLACE)?;
+    write_list(&path, &Head { cluster, applied: applied.clone() }, &linked, steps)?;
+    Ok(Snapshot { id, applied: applied.clone(), path, bytes: parts.bytes() })
+}
+
+/// Writes the list of the pages in a folder, or replaces it.
+pub(crate) fn write_list(folder: &Path, head: &Head, parts: &Parts, steps: &Steps) -> Result<(), Fault> {
+    let temporary = folder.join("LIST.tmp");
+    let mut writer =
+        BlockWriter::create(&temporary, LIST_MAGIC, &codec::encode(&(head, parts.summary())), true)?;
+    for page in parts.pages() {
+        steps.at("snapshot part");
+        writer.record(&[], Some(&codec::encode(page)))?;
+    }
+    writer.finish()?;
+    steps.at("snapshot written");
+    files::rename(&temporary, &folder.join(LIST))?;
+    steps.at("snapshot renamed");
+    Ok(())
+}
+
+/// Reads a list of pages of this cluster.
+pub(crate) fn read_list(path: &Path, cluster: Option<[u8; 16]>) -> Result<(Head, Summary, Vec<Page>), Fault> {
+    let snapshot = path.parent().filter(|_| path.ends_with(LIST)).unwrap_or(path);
+    let mut reader = BlockReader::open(path, LIST_MAGIC, true, hint(snapshot))?;
+    let ((head, summary), mut pages): ((Head, Summary), _) = (head_of(&reader)?, Vec::new());
+    check_cluster(snapshot, &head, cluster)?;
+    while let Some(block) = reader.block()? {
+        for (_, page) in block.changes() {
+            let page = codec::decode(page.unwrap_or_default());
+            pages.push(page.map_err(|e| reader.damaged(reader.at, &format!("a page: {e}")))?);
+        }
+    }
+    Ok((head, summary, pages))
+}
+
+/// Opens the parts in a folder with a list of pages.
+pub(crate) fn parts(folder: &Path, hint: &'static str) -> Result<(Head, Parts), Fault> {
+    let (head, summary, pages) = read_list(&folder.join(LIST), None)?;
+    Ok((head, Parts::open(folder, pages, &summary, hint)?))
+}
+
+/// Reads a whole snapshot, and verifies its checksums and its cluster.
+pub(crate) fn verify(path: &Path, cluster: Option<[u8; 16]>) -> Result<Snapshot, Fault> {
+    let (head, mut source, bytes) = open(path, cluster)?;
+    source.each(&mut |_, _| Ok(()))?;
+    Ok(Snapshot { id: id(&head.applied), applied: head.applied, path: path.to_path_buf(), bytes })
+}
+
+/// The newest undamaged snapshot in a folder. The folder is not changed.
+pub fn newest_whole(dir: &Path) -> Result<Option<Snapshot>, Fault> {
+    // Names begin with the index, so this order is the right one.
+    for (name, path) in files::list(dir)?.into_iter().rev().filter(|(name, _)| is_snapshot(name)) {
+        match verify(&path, None) {
+            Ok(found) => return Ok(Some(found)),
+            Err(fault) => tracing::warn!(name, %fault, "a snapshot is passed over"),
+        }
+    }
+    Ok(None)
+}
+
+fn is_snapshot(name: &str) -> bool {
+    [".snap", ".links", ".pages"].iter().any(|end| name.ends_with(end))
+}
+
+/// Returns all snapshots, the newest first. Reads only their heads. Removes unfinished ones, because after a power
+/// failure they may have the right length and wrong content.
+pub(crate) fn list(dir: &Path, cluster: Option<[u8; 16]>) -> Result<Vec<Snapshot>, Fault> {
+    let mut found: Vec<Snapshot> = Vec::new();
+    for (name, path) in files::list(dir)? {
+        if path.is_dir() && !path.join(LIST).exists() {
+            remove_folder(&path)?;
+        } else if is_snapshot(&name) {
+            let snapshot = describe(&path, cluster)?;
+            match found.last().is_some_and(|linked| linked.id == snapshot.id) {
+                true if path.is_dir() => *found.last_mut().expect("it was found") = snapshot,
+                // It was written for another node or a backup.
+                true => files::remove(&path)?,
+                false => found.push(snapshot),
+            }
+        } else if name.ends_with(".tmp") || name.ends_with(".part") {
+            tracing::debug!(path = %path.display(), "removing an unfinished snapshot");
+            files::remove(&path)?;
+        }
+    }
+    found.sort_by_key(|snapshot| std::cmp::Reverse(snapshot.applied.index()));
+    Ok(found)
+}
+
+/// Describes a snapshot of this cluster by its head.
+pub(crate) fn describe(path: &Path, cluster: Option<[u8; 16]>) -> Result<Snapshot, Fault> {
+    let (head, bytes) = match has_pages(path) {
+        true => {
+            let (head, summary): (Head, Summary) =
+                head_of(&BlockReader::open(&path.join(LIST), LIST_MAGIC, true, hint(path))?)?;
+            check_cluster(path, &head, cluster)?;
+            (head, summary.bytes())
+        }
+        false => open(path, cluster).map(|(head, _, bytes)| (head, bytes))?,
+    };
+    Ok(Snapshot { id: id(&head.applied), applied: head.applied, path: path.to_path_buf(), bytes })
+}
+
+fn has_pages(path: &Path) -> bool {
+    path.is_dir() && path.extension().is_none_or(|end| end != "links")
+}
+
+/// Opens a snapshot of this cluster. Also returns [`Snapshot::bytes`].
+pub(crate) fn open(path: &Path, cluster: Option<[u8; 16]>) -> Result<(Head, PartSource, u64), Fault> {
+    let (head, source, bytes) = if has_pages(path) {
+        let (head, parts) = parts(path, REPLACE)?;
+        let bytes = parts.bytes();
+        (head, PartSource::Pages(parts), bytes)
+    } else if path.is_dir() {
+        let reader = BlockReader::open(&path.join(LIST), LINKS_MAGIC, true, hint(path))?;
+        let (head, bytes) = head_of(&reader)?;
+        (head, PartSource::Links(reader, Linked::open(path)?), bytes)
+    } else {
+        let reader = BlockReader::open(path, MAGIC, true, hint(path))?;
+        (head_of(&reader)?, PartSource::File(reader), length_of(path)?)
+    };
+    check_cluster(path, &head, cluster)?;
+    Ok((head, source, bytes))
+}
+
+fn head_of<T: DeserializeOwned>(reader: &BlockReader) -> Result<T, Fault> {
+    codec::decode(&reader.head).map_err(|e| reader.damaged(16, &format!("its head: {e}")))
+}
+
+fn check_cluster(path: &Path, head: &Head, cluster: Option<[u8; 16]>) -> Result<(), Fault> {
+    if let Some(ours) =
+        cluster.filter(|ours| *ours != head.cluster && *ours != [0; 16] && head.cluster != [0; 16])
+    {
+        let (theirs, ours) = (hex(&head.cluster), hex(&ours));
+        let what = format!("it is a snapshot of cluster {theirs}, this node is of {ours}");
+        let hint = format!("move {} elsewhere; check which peers this node is given", path.display());
+        return Err(Fault::wrong_directory(path, what, hint));
+    }
+    Ok(())
+}
+
+fn length_of(path: &Path) -> Result<u64, Fault> {
+    Ok(std::fs::metadata(path).map_err(|e| Fault::io("look at file", path, e))?.len())
+}
+
+pub(crate) fn remove_folder(path: &Path) -> Result<(), Fault> {
+    match std::fs::remove_dir_all(path) {
+        Err(e) if e.kind() != std::io::ErrorKind::NotFound => Err(Fault::io("remove folder", path, e)),
+        _ => Ok(()),
+    }
+}
+
+/// The next step for a damaged snapshot. Moving it aside is safe only if the state opens without
+/// it. Otherwise, the next start reports that.
+fn hint(path: &Path) -> String {
+    let aside = path.parent().map(|snap| snap.with_file_name("quarantine")).unwrap_or_default();
+    format!(
+        "mv {} {}/; start again: the node goes on from its state, or a peer sends a snapshot",
+        path.display(),
+        aside.display()
+    )
+}

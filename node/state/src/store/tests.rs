@@ -1,0 +1,241 @@
+//! The store alone, against a plain map of the parts that it must hold.
+
+use super::*;
+use crate::LogId;
+use crate::parts::FILES_MAX;
+use crate::tests::{copy_dir, memory};
+use rand::rngs::SmallRng;
+use rand::{Rng, SeedableRng};
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::File;
+use std::os::unix::fs::FileExt;
+
+type Rows = BTreeMap<Vec<u8>, Vec<u8>>;
+
+/// Opens a store as a start does.
+fn open(dir: &Path) -> Store {
+    // sled lets go of its folder a moment after it was closed.
+    let store = loop {
+        match Store::open(dir, 1, 4 << 20) {
+            Err(fault) if Store::is_busy(&fault) => std::thread::yield_now(),
+            opened => break opened.expect("open"),
+        }
+    };
+    if store.index.get(END).expect("read").is_some() {
+        held(&store).expect("whole");
+    }
+    store
+}
+
+/// The parts in a store. The digests must be right.
+fn held(store: &Store) -> Result<Rows, Fault> {
+    let mut held = Rows::new();
+    store.recover(&Steps::default())?;
+    store.parts().each(&mut |name, bytes| {
+        held.insert(name.to_vec(), bytes.to_vec());
+        Ok(())
+    })?;
+    Ok(held)
+}
+
+/// Writes these parts as the next checkpoint, and notes them in a map.
+fn write(store: &Store, rows: &mut Rows, parts: &[(u8, Option<Vec<u8>>)]) {
+    let last = store.older_manifest().unwrap_or_default();
+    let log = Some(LogId { term: 1, node: 1, index: last.applied.index() + 1 });
+    let mut checkpoint = store.begin(&last, &Applied { log, ..Applied::default() }).expect("begun");
+    for (name, bytes) in parts {
+        checkpoint.part(&[*name], bytes.as_deref()).expect("written");
+        match bytes {
+            Some(bytes) => rows.insert(vec![*name], bytes.clone()),
+            None => rows.remove(&vec![*name]),
+        };
+    }
+    let manifest = checkpoint.end(&Steps::default()).expect("entered");
+    store.compact(manifest, &Steps::default()).expect("compacted");
+}
+
+fn files(dir: &Path) -> BTreeSet<u64> {
+    let files = files::list(&dir.join("parts")).expect("a folder");
+    files.iter().map(|(name, _)| name.parse().expect("a number")).collect()
+}
+
+#[test]
+fn what_was_written_last_is_held_and_files_without_it_are_removed() {
+    let (dir, mut rows, mut rng) = (memory(), Rows::new(), SmallRng::seed_from_u64(1));
+    let (mut store, mut most) = (open(dir.path()), 0);
+    for round in 1..=300 {
+        let names: BTreeSet<u8> = (0..rng.random_range(1..5)).map(|_| rng.random_range(0..250)).collect();
+        let mut bytes =
+            || (rng.random_range(0..4) > 0).then(|| vec![rng.random(); rng.random_range(1..20_000)]);
+        let parts: Vec<_> = names.into_iter().map(|name| (name, bytes())).collect();
+        write(&store, &mut rows, &parts);
+        most = most.max(files(dir.path()).len());
+        if round % 20 == 0 {
+            drop(store);
+            store = open(dir.path());
+            assert!(held(&store).expect("whole") == rows, "round {round}");
+        }
+        let known = store.parts().summary().live;
+        assert!(known.iter().map(|(number, _)| *number).eq(files(dir.path())), "round {round}: other files");
+        let live: u64 = known.iter().map(|(_, live)| live).sum();
+        assert_eq!(live, rows.values().map(|bytes| bytes.len() as u64).sum::<u64>(), "round {round}");
+    }
+    assert!((FILES_MAX / 2..=FILES_MAX + 1).contains(&most), "{most} files");
+}
+
+#[test]
+fn a_lost_row_and_a_claim_that_lies_are_found() {
+    let (dir, mut rows) = (memory(), Rows::new());
+    let store = open(dir.path());
+    write(&store, &mut rows, &[(1, Some(vec![1; 100])), (2, Some(vec![2; 100]))]);
+    let (manifest, row) = (store.older_manifest().expect("a manifest"), store.index.get(&[1]).expect("read"));
+    let put =
+        |name: &[u8], row: Option<Vec<u8>>| store.index.change(vec![(name.to_vec(), row)]).expect("put");
+    let refused = || held(&store).expect_err("it is not whole").to_string();
+    put(&PAGES.0, None);
+    put(&[1], None);
+    assert!(refused().contains("do not have the digest of index 1"), "{}", refused());
+    put(&[1], row);
+    assert!(held(&store).expect("the rows of older programs make the page again") == rows);
+    let other = Manifest { digest: manifest.digest.plus(Digest::of(b"more", b"")), ..manifest };
+    let bytes = codec::encode(&other);
+    put(END, Some(bytes.clone()));
+    assert!(refused().contains("manifest: its checksum"), "{}", refused());
+    put(END, Some(sealed(bytes)));
+    assert!(refused().contains("do not have the digest of index 1"), "{}", refused());
+}
+
+/// The ledger's own record at a level of the rules.
+fn own(level: u16) -> Vec<u8> {
+    let (mut ledger, mut bytes) = (ledger::State::new(), Vec::new());
+    let genesis = ledger::rules::Genesis { cluster: [1; 16], policy: ledger::Policy::default() };
+    let (stamp, caller) = (ledger::Stamp(1 << 40), ledger::Caller::National);
+    ledger::apply(
+        &mut ledger,
+        ledger::At { index: 1, stamp },
+        &[platform::clock::unsigned(stamp, caller, genesis.into())],
+    );
+    ledger.ledger.as_mut().expect("begun").rule_level = level;
+    ledger.parts()[0].write(&mut bytes);
+    bytes
+}
+
+#[test]
+fn pages_find_thousands_of_parts_and_from_level_4_on_sled_has_only_them() {
+    let (dir, mut rows, mut rng) = (memory(), Rows::new(), SmallRng::seed_from_u64(2));
+    let (mut store, mut last) = (open(dir.path()), Manifest::default());
+    for round in 0..30 {
+        let mut checkpoint = store.begin(&last, &Applied::default()).expect("begun");
+        let mut changes = BTreeMap::from([(vec![OWN], Some(own(if round < 10 { 3 } else { 4 })))]);
+        for _ in 0..rng.random_range(0..600) {
+            let name = vec![rng.random_range(5..8), rng.random_range(0..8), rng.random()];
+            // Table 7 has no parts at the end.
+            changes.insert(
+                name.clone(),
+                (rng.random_ratio(3, 4) && name[0] < 7).then(|| vec![rng.random(); 1_000]),
+            );
+        }
+        for (name, bytes) in changes {
+            checkpoint.part(&name, bytes.as_deref()).expect("written");
+            rows.remove(&name);
+            rows.extend(bytes.map(|bytes| (name, bytes)));
+        }
+        last = checkpoint
+            .end(&Steps::default())
+            .and_then(|last| store.compact(last, &Steps::default()))
+            .expect("entered");
+        if round % 4 == 0 {
+            drop(store);
+            store = open(dir.path());
+        }
+        let (parts, name) = (store.parts(), [5, rng.random_range(0..8), rng.random()]);
+        assert_eq!(parts.find(&name).expect("whole").as_ref(), rows.get(&name[..]), "round {round}");
+        for table in 0..9 {
+            let last = rows.keys().rfind(|name| name[0] == table);
+            assert_eq!(
+                parts.last_of(table).expect("whole").map(|(name, _)| name).as_ref(),
+                last,
+                "round {round}"
+            );
+        }
+        let mut in_sled = 0;
+        let mut count = |_: &[u8], _: &[u8]| {
+            in_sled += 1;
+            Ok(())
+        };
+        store.index.each(&[], END, &mut count).expect("read");
+        assert_eq!(in_sled, if round < 10 { rows.len() } else { 1 }, "round {round}");
+        assert!(held(&store).expect("whole") == rows, "round {round}");
+    }
+    let (pages, bytes) = (store.parts().pages().len(), store.parts().bytes() as usize);
+    assert!(
+        (rows.len() / 128..rows.len() / 40).contains(&pages) && bytes < rows.len() * 500,
+        "{pages} pages, {bytes} bytes"
+    );
+    store.index.change(vec![(PAGES.0.to_vec(), None)]).expect("lost");
+    assert!(held(&store).expect_err("a page is lost").to_string().contains("do not have its digest"));
+}
+
+/// Puts the index back to what it was in a copy.
+fn forget(dir: &Path, copy: &Path) {
+    std::fs::remove_dir_all(dir.join("index")).expect("removed");
+    copy_dir(copy, &dir.join("index"));
+}
+
+#[test]
+fn files_that_sled_has_forgotten_are_entered_again() {
+    let (dir, old, mut rows) = (memory(), memory(), Rows::new());
+    let store = open(dir.path());
+    write(&store, &mut rows, &[(1, Some(vec![1; 100])), (2, Some(vec![2; 100]))]);
+    drop(store);
+    copy_dir(&dir.path().join("index"), old.path());
+    let store = open(dir.path());
+    write(&store, &mut rows, &[(1, None), (3, Some(vec![3; 100]))]);
+    write(&store, &mut rows, &[(4, Some(vec![4; 100]))]);
+    drop(store);
+    forget(dir.path(), old.path());
+    let store = open(dir.path());
+    assert_eq!(store.older_manifest().expect("a manifest").applied.index(), 3);
+    assert!(held(&store).expect("whole") == rows);
+}
+
+#[test]
+fn files_behind_a_gap_do_not_come_back() {
+    let (dir, old, mut rows) = (memory(), memory(), Rows::new());
+    let store = open(dir.path());
+    write(&store, &mut rows, &[(1, Some(vec![1; 100]))]);
+    drop(store);
+    copy_dir(&dir.path().join("index"), old.path());
+    let store = open(dir.path());
+    // The first file of these has no live part once there is the second.
+    for byte in [2, 3] {
+        write(&store, &mut Rows::new(), &[(2, Some(vec![byte; 100]))]);
+    }
+    assert_eq!(files(dir.path()), [1, 3].into());
+    drop(store);
+    forget(dir.path(), old.path());
+    let mut store = open(dir.path());
+    for byte in [4, 5, 6] {
+        assert!(held(&store).expect("whole") == rows);
+        write(&store, &mut rows, &[(byte, Some(vec![byte; 100]))]);
+        drop(store);
+        store = open(dir.path());
+    }
+    assert!(held(&store).expect("whole") == rows);
+}
+
+#[test]
+fn damage_in_a_part_that_nobody_needs_does_no_harm() {
+    let (dir, mut rows) = (memory(), Rows::new());
+    let store = open(dir.path());
+    write(&store, &mut rows, &[(1, Some(vec![1; 100])), (2, Some(vec![2; 100]))]);
+    let stale = store.parts().place(&[1]).expect("read").expect("it is there");
+    write(&store, &mut rows, &[(1, Some(vec![3; 100]))]);
+    let file = File::options().write(true).open(store.path("parts", stale.file)).expect("a file");
+    file.write_all_at(&[0; 100], stale.at).expect("hurt");
+    for name in 3..3 + FILES_MAX as u8 {
+        write(&store, &mut rows, &[(name, Some(vec![name]))]);
+    }
+    assert!(!files(dir.path()).contains(&stale.file), "it was never compacted");
+    assert!(held(&store).expect("whole") == rows);
+}

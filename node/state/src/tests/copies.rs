@@ -1,0 +1,258 @@
+//! Copies of a state that have only what is lacking: for another node, and as a backup.
+
+use super::crash::Photographer;
+use super::*;
+use crate::backup::{self, Outgoing};
+use crate::parts::END;
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+
+const SHAPE: Shape = Shape { entries: 120, persons: 100, steps: 6 };
+
+/// A log with some pages of parts that never change, and with older rules until this entry.
+fn log(seed: u64) -> TestLog {
+    let mut log = TestLog::random(seed, SHAPE);
+    log.register_areas(321_000..322_000);
+    for code in 326_000..326_010 {
+        log.register_areas(code..code + 1);
+    }
+    log
+}
+
+/// Collects the parts of a snapshot that a state lacks, from these nodes in turn, up to so many. Returns the number that
+/// each has sent, and the snapshot if it is complete.
+fn collect(
+    to: &State,
+    sent: &Snapshot,
+    from: &[&State],
+    most: usize,
+) -> Result<(Vec<usize>, Option<Snapshot>), Fault> {
+    let (list, parts) = sent.by_parts()?;
+    let mut incoming = to.incoming(&list)?.expect("nothing else is received");
+    assert!(to.incoming(&list)?.is_none(), "one at a time");
+    let mut counts = vec![0; from.len()];
+    while let Some(std::ops::Range { start: first, end: until }) = incoming.next_range()? {
+        let mut wanted = incoming.lacking(&first, &until, parts.names(&first, &until, usize::MAX)?)?;
+        let left = most - counts.iter().sum::<usize>();
+        let is_cut = wanted.len() > left;
+        wanted.truncate(left);
+        for (place, node) in from.iter().enumerate() {
+            let is_leader = place + 1 == from.len();
+            let found = node.parts_for(&wanted, &[parts.clone()][..usize::from(is_leader)], usize::MAX);
+            let asked = wanted.len();
+            wanted = incoming.take(wanted.into_iter().zip(found.into_iter().map(Into::into)).collect())?;
+            counts[place] += asked - wanted.len();
+        }
+        assert!(wanted.is_empty(), "the leader has all parts");
+        if is_cut {
+            return incoming.keep().map(|()| (counts, None));
+        }
+    }
+    Ok((counts, Some(incoming.finish()?)))
+}
+
+/// Collects a whole snapshot and installs it. Returns the number of parts that each node has sent.
+fn install(to: &State, sent: &Snapshot, from: &[&State]) -> Vec<usize> {
+    let (counts, collected) = collect(to, sent, from, usize::MAX).expect("collected");
+    to.install_snapshot(&collected.expect("all parts").path).expect("installed");
+    assert_eq!(to.applied(), sent.applied);
+    counts
+}
+
+fn count_of(snapshot: &Snapshot) -> usize {
+    snapshot.by_parts().and_then(|(_, parts)| parts.names(&[], END, usize::MAX)).expect("parts").len()
+}
+
+#[test]
+fn a_node_gets_only_the_parts_that_it_lacks_and_others_spare_the_leader() {
+    let log = log(61);
+    // Before the level that leaves older programs behind, over it, and behind it.
+    for (has, sent) in [(10, 40), (40, 100), (100, 125)] {
+        let ((_leader, leader), (root, state)) = (replayed(&log, sent), replayed(&log, has));
+        state.checkpoint().expect("checkpoint");
+        install(&state, &leader.build_snapshot().expect("snapshot"), &[&leader]);
+        assert!(!root.path().join("snap/incoming").exists());
+        log.must_lead_to_the_end(&state, &format!("from {has} to {sent}"));
+    }
+    let ((_leader, leader), (_near, near), (_new, new)) =
+        (replayed(&log, 130), replayed(&log, 122), replayed(&log, 0));
+    let sent = leader.build_snapshot().expect("snapshot");
+    near.checkpoint().expect("checkpoint");
+    let counts = install(&new, &sent, &[&near, &leader]);
+    assert!(counts[0] > 1_000 && counts[1] < 15 && counts[0] + counts[1] == count_of(&sent), "{counts:?}");
+    assert_eq!(install(&near, &sent, &[&leader]), [counts[1]]);
+    for state in [new, near] {
+        log.must_lead_to_the_end(&state, "with parts of two nodes");
+    }
+}
+
+/// A state at an index with a checkpoint, which counts how often it has taken over its indexes.
+fn counting(log: &TestLog, upto: u64) -> (tempfile::TempDir, State, Arc<AtomicUsize>) {
+    let (root, count) = (folder(), Arc::new(AtomicUsize::new(0)));
+    let counted = count.clone();
+    let steps = Steps::new(move |step| _ = counted.fetch_add((step == "keys taken over").into(), Relaxed));
+    let state = State::open(root.path(), StateSettings { steps, ..small() }).expect("open");
+    log.replay(&state, upto).and_then(|()| state.checkpoint()).expect("checkpoint");
+    (root, state, count)
+}
+
+fn keys_of(state: &State) -> Vec<ledger::state::StoredKey> {
+    state.inner.store.read().keys.runs().range(&[0; 20], &[u8::MAX; 20], usize::MAX).expect("keys")
+}
+
+#[test]
+fn a_node_that_was_away_keeps_its_indexes_and_a_new_one_builds_them() {
+    let log = TestLog::random(66, SHAPE);
+    let (_leader, leader) = replayed(&log, 118);
+    let sent = leader.build_snapshot().expect("snapshot");
+    for (has, taken_over) in [(0, 0), (80, 1), (100, 1), (117, 1)] {
+        let (root, state, count) = counting(&log, has);
+        install(&state, &sent, &[&leader]);
+        assert_eq!(count.load(Relaxed), taken_over, "from {has}");
+        assert!(keys_of(&state) == keys_of(&leader), "from {has}");
+        next_life_must_reach_the_end(&log, root.path(), &format!("from {has}"));
+    }
+}
+
+#[test]
+fn indexes_are_built_if_the_old_state_is_damaged_or_of_another_history() {
+    let (log, other) = (TestLog::random(67, SHAPE), TestLog::random(68, SHAPE));
+    let (_leader, leader) = replayed(&log, 118);
+    let sent = leader.build_snapshot().expect("snapshot");
+    for (own, hurt) in [(&log, Some("keys")), (&log, Some("parts")), (&other, None)] {
+        let (root, state, count) = counting(own, 100);
+        for (_, file) in
+            hurt.iter().flat_map(|hurt| files_named(&root.path().join("sm/gen-1").join(hurt), ""))
+        {
+            std::fs::write(&file, b"damaged").expect("hurt");
+        }
+        // Collected parts would share the damaged files.
+        let whole = root.path().join("whole");
+        copy_dir(&sent.path, &whole);
+        state.install_snapshot(&whole).expect("installed");
+        assert_eq!(count.load(Relaxed), 0, "{hurt:?}");
+        assert!(keys_of(&state) == keys_of(&leader), "{hurt:?}");
+        log.must_lead_to_the_end(&state, &format!("{hurt:?}"));
+    }
+}
+
+#[test]
+fn what_has_arrived_stays_for_the_next_start_and_a_newer_snapshot() {
+    let log = log(62);
+    let ((_leader, leader), (root, state), next) = (replayed(&log, 122), replayed(&log, 0), folder());
+    let (_, whole) =
+        collect(&state, &leader.build_snapshot().expect("snapshot"), &[&leader], 900).expect("begun");
+    assert!(whole.is_none());
+    copy_dir(root.path(), next.path());
+    let state = State::open(next.path(), small()).expect("open");
+    log.replay(&leader, 131).expect("apply");
+    let newer = leader.build_snapshot().expect("snapshot");
+    let counts = install(&state, &newer, &[&leader]);
+    assert!(counts[0] < count_of(&newer) - 890, "{counts:?} of {}", count_of(&newer));
+    log.must_lead_to_the_end(&state, "in two goes");
+}
+
+#[test]
+fn parts_that_are_no_longer_needed_are_removed() {
+    let log = log(63);
+    let ((_leader, leader), (root, state)) = (replayed(&log, 122), replayed(&log, 5));
+    collect(&state, &leader.build_snapshot().expect("snapshot"), &[&leader], 10).expect("begun");
+    for (upto, stays) in [(50, true), (122, false)] {
+        log.replay(&state, upto).expect("apply");
+        state.build_snapshot().expect("snapshot");
+        assert_eq!(root.path().join("snap/incoming").exists(), stays, "at {upto}");
+    }
+}
+
+#[test]
+fn a_damaged_part_is_received_again_wherever_it_came_from() {
+    let log = log(64);
+    let ((_leader, leader), (root, state)) = (replayed(&log, 130), replayed(&log, 121));
+    let sent = leader.build_snapshot().expect("snapshot");
+    state.checkpoint().expect("checkpoint");
+    let (_, newest) = files_named(&root.path().join("sm/gen-1/parts"), "").pop().expect("a file");
+    let mut bytes = std::fs::read(&newest).expect("read");
+    bytes.iter_mut().step_by(50).for_each(|byte| *byte ^= 1);
+    std::fs::write(&newest, bytes).expect("hurt");
+    let fault = collect(&state, &sent, &[&leader], usize::MAX).expect_err("its own parts are damaged");
+    assert!(matches!(fault, Fault::Corrupt { .. }), "{fault}");
+    // Nor are they taken from its own checkpoint.
+    assert!(install(&state, &sent, &[&state, &leader])[1] > 100);
+    log.must_lead_to_the_end(&state, "mended");
+}
+
+#[test]
+fn a_crash_while_parts_are_collected_and_installed_loses_nothing() {
+    let log = log(65);
+    let ((_leader, leader), root) = (replayed(&log, 125), folder());
+    let sent = leader.build_snapshot().expect("snapshot");
+    let photographer = Photographer::new(root.path(), 2, "parts received");
+    let state = State::open(root.path(), photographer.settings()).expect("open");
+    log.replay(&state, 70).and_then(|()| state.checkpoint()).expect("checkpoint");
+    collect(&state, &sent, &[&leader], 300).expect("begun");
+    install(&state, &sent, &[&leader]);
+    let steps = ["parts received", "snapshot renamed", "index synced", "install loaded", "install current"];
+    for (name, image) in photographer.album(&steps) {
+        let state = State::open(&image, small()).unwrap_or_else(|fault| panic!("{name}: {fault}"));
+        if state.applied() != sent.applied {
+            assert_eq!(state.applied(), log.at(70), "{name}");
+            install(&state, &sent, &[&leader]);
+        }
+        log.must_lead_to_the_end(&state, &name);
+    }
+}
+
+/// Saves a backup of a state, or its changes since an index. Returns the file and its length.
+fn save(state: &State, since: Option<u64>, folder: &Path) -> (PathBuf, u64) {
+    let snapshot = state.build_snapshot().expect("snapshot");
+    let mut backup = Outgoing::open(&snapshot, since, "cluster".into(), 1, Stamp(0)).expect("a backup");
+    let bytes: Vec<u8> = std::iter::from_fn(|| backup.piece().expect("read")).flatten().collect();
+    let path = folder.join(format!("{}.{}", snapshot.id, if since.is_some() { "changes" } else { "backup" }));
+    std::fs::write(&path, bytes).expect("written");
+    (path, backup.bytes())
+}
+
+#[test]
+fn the_changes_of_any_node_continue_the_backup_of_any_other() {
+    let log = log(66);
+    let mut rng = SmallRng::seed_from_u64(66);
+    for base in [5, 33, 70, 101, 122] {
+        let (backups, (_first, first), (_other, other)) = (folder(), replayed(&log, base), replayed(&log, 0));
+        save(&first, None, backups.path());
+        let until = rng.random_range(base..=131);
+        for upto in (0..until).filter(|_| rng.random_ratio(1, 9)).collect::<Vec<u64>>() {
+            log.replay(&other, upto).and_then(|()| other.checkpoint()).expect("checkpoint");
+        }
+        log.replay(&other, until).expect("apply");
+        // A node that got its state as a snapshot does not know what has changed before.
+        let (_new, new) = replayed(&log, 2);
+        new.checkpoint().expect("checkpoint");
+        install(&new, &other.build_snapshot().expect("snapshot"), &[&other]);
+        for node in [other, new] {
+            let ((changes, _), restored) = (save(&node, Some(base), backups.path()), folder());
+            assert_eq!(backup::check(&changes).expect("whole").index, until);
+            backup::load(&changes, restored.path()).expect("restored");
+            let state = State::open(restored.path(), small()).expect("open");
+            assert!(
+                model::parts(&state.reader().expect("read")) == model::parts(&node.reader().expect("read"))
+            );
+        }
+    }
+}
+
+#[test]
+fn changes_are_small_and_need_their_own_backup() {
+    let (mut log, backups) = (TestLog::random(67, Shape { entries: 100, persons: 600, steps: 60 }), folder());
+    log.register_areas(321_000..321_001);
+    let (_root, state) = replayed(&log, 100);
+    let (base, whole) = save(&state, None, backups.path());
+    log.replay(&state, 101).expect("apply");
+    let (changes, bytes) = save(&state, Some(100), backups.path());
+    assert!(bytes < whole / 10, "{bytes} of {whole} bytes");
+    std::fs::remove_file(&base).expect("removed");
+    let alone = backup::check(&changes).expect_err("its backup is gone").to_string();
+    assert!(alone.contains("the backup of log index 100, which is not in its folder"), "{alone}");
+    let (_other, other) = replayed(&TestLog::random(68, SHAPE), 100);
+    save(&other, None, backups.path());
+    let wrong = backup::check(&changes).expect_err("another history").to_string();
+    assert!(wrong.contains("it does not fit the backup that it continues"), "{wrong}");
+}

@@ -1,0 +1,223 @@
+//! Damage at rest: whatever becomes of a file is reported or harmless, and never a wrong record; lost folders are
+//! rebuilt.
+
+use super::*;
+use std::sync::atomic::AtomicBool;
+
+const SHAPE: Shape = Shape { entries: 100, persons: 100, steps: 6 };
+
+/// A directory with a bit of everything: two snapshots, files of parts, journal segments. It is as it was at this step
+/// of the last checkpoint.
+fn at_rest(log: &TestLog, copied_at: &'static str) -> tempfile::TempDir {
+    let (root, image) = (folder(), memory());
+    let (from, to) = (root.path().to_path_buf(), image.path().to_path_buf());
+    let armed = Arc::new(AtomicBool::new(false));
+    let told = armed.clone();
+    let steps = Steps::new(move |step| {
+        if step == copied_at && told.swap(false, Ordering::Relaxed) {
+            copy_dir(&from, &to);
+        }
+    });
+    let state = State::open(root.path(), StateSettings { steps, ..small() }).expect("open");
+    for upto in [30, 60, 80] {
+        log.replay(&state, upto).expect("apply");
+        if upto == 80 {
+            state.checkpoint().expect("checkpoint");
+        } else {
+            state.build_snapshot().expect("snapshot");
+        }
+    }
+    log.replay(&state, 95).expect("apply");
+    armed.store(true, Ordering::Relaxed);
+    state.checkpoint().expect("checkpoint");
+    assert!(!armed.load(Ordering::Relaxed), "no {copied_at}");
+    image
+}
+
+fn all_files(dir: &Path) -> Vec<PathBuf> {
+    let found = files::list(dir).expect("a folder").into_iter();
+    found.flat_map(|(_, path)| if path.is_dir() { all_files(&path) } else { vec![path] }).collect()
+}
+
+/// Opens a hurt directory. Whatever is served must be right. Returns true if something was rebuilt.
+fn judge(log: &TestLog, dir: &Path, what: &str) -> bool {
+    let state = match State::open(dir, small()) {
+        Ok(state) => state,
+        Err(fault) => {
+            let text = fault.to_string();
+            assert!(matches!(fault, Fault::Corrupt { .. } | Fault::WrongDirectory { .. }), "{what}: {text}");
+            assert!(text.contains(&*dir.to_string_lossy()) && text.contains("next: "), "{what}: {text}");
+            return false;
+        }
+    };
+    log.must_lead_to_the_end(&state, what);
+    if let Err(fault) = log.must_be_told_by(&state, what) {
+        assert!(matches!(fault, Fault::Corrupt { .. }), "{what}: {fault}");
+    }
+    !state.recovery_notes().is_empty()
+}
+
+/// The storage tests (`tests/tests/storage.rs`) damage all other files, but they have no sled.
+#[test]
+fn a_lost_file_and_any_damage_to_sled_are_reported_or_harmless() {
+    let log = TestLog::random(31, SHAPE);
+    let (mut rng, mut rebuilt) = (SmallRng::seed_from_u64(4), 0);
+    for copied_at in ["checkpoint renamed", "index synced", "manifest synced"] {
+        let image = at_rest(&log, copied_at);
+        for path in all_files(image.path()) {
+            let relative = path.strip_prefix(image.path()).expect("within");
+            let whole = std::fs::read(&path).expect("a file");
+            let is_sled = relative.starts_with("sm/gen-1/index") && !whole.is_empty();
+            for round in 0..if is_sled { 12 } else { 1 } {
+                let hurt = memory();
+                copy_dir(image.path(), hurt.path());
+                let victim = hurt.path().join(relative);
+                if round == 0 {
+                    std::fs::remove_file(victim).expect("removed");
+                } else {
+                    let (mut bytes, at) = (whole.clone(), rng.random_range(0..whole.len()));
+                    match round {
+                        1 => bytes.truncate(at),
+                        _ => bytes[at] ^= 1 << rng.random_range(0..8),
+                    }
+                    std::fs::write(victim, bytes).expect("written");
+                }
+                let what = format!("{copied_at}: {}, round {round}", relative.display());
+                rebuilt += usize::from(judge(&log, hurt.path(), &what));
+            }
+        }
+    }
+    assert!(rebuilt > 10, "{rebuilt} rebuilt");
+}
+
+#[test]
+fn a_lost_folder_is_rebuilt() {
+    let log = TestLog::random(32, SHAPE);
+    let image = at_rest(&log, "manifest synced");
+    let lose = |what: &dyn Fn(&Path)| {
+        let hurt = memory();
+        copy_dir(image.path(), hurt.path());
+        what(hurt.path());
+        let state = State::open(hurt.path(), small()).expect("open");
+        let (notes, index) = (state.recovery_notes(), state.applied().index());
+        log.must_lead_to_the_end(&state, "rebuilt");
+        (notes.join("\n"), index)
+    };
+    let remove = |path: PathBuf| std::fs::remove_dir_all(path).expect("removed");
+    let (notes, index) = lose(&|dir| remove(dir.join("sm")));
+    assert!(notes.contains("sm/ is gone") && index == 60, "{index} {notes}");
+    let (notes, index) = lose(&|dir| {
+        remove(dir.join("sm"));
+        remove(dir.join("snap"));
+    });
+    assert!(index == 0, "{index} {notes}");
+    for part in ["sm/gen-1", "sm/gen-1/index", "sm/gen-1/parts", "sm/gen-1/pages"] {
+        let (notes, index) = lose(&|dir| remove(dir.join(part)));
+        assert!(notes.contains("rebuilt from the newest snapshot") && index == 60, "{part}: {index} {notes}");
+    }
+    let (notes, index) =
+        lose(&|dir| std::fs::write(dir.join("sm").join("CURRENT"), "gen-1\n").expect("written"));
+    assert!(notes.contains("CURRENT") && index == 60, "{index} {notes}");
+    let (notes, index) = lose(&|dir| remove(dir.join("journal")));
+    assert_eq!(index, 95, "{notes}");
+    // Older but whole: the snapshot is ahead, and the log may be gone up to it.
+    let (old, state) = replayed(&log, 20);
+    state.checkpoint().expect("checkpoint");
+    state.close();
+    let (notes, index) = lose(&|dir| {
+        remove(dir.join("sm"));
+        copy_dir(&old.path().join("sm"), &dir.join("sm"));
+    });
+    assert!(notes.contains("sm/gen-1 stands at 20") && notes.contains(".pages at 60"), "{notes}");
+    assert_eq!(index, 60, "{notes}");
+}
+
+#[test]
+fn a_snapshot_that_is_damaged_or_of_another_cluster_is_not_installed() {
+    let log = TestLog::random(33, SHAPE);
+    let ((_leader, source), (behind, state)) = (replayed(&log, 50), replayed(&log, 10));
+    let sent = source.build_snapshot().expect("snapshot");
+    let bytes = std::fs::read(sent.in_one_file().expect("a file").path).expect("snapshot");
+    let mut rng = SmallRng::seed_from_u64(9);
+    let part = state.receive_path("../../../etc/passwd");
+    assert_eq!(part.parent(), Some(behind.path().join("snap").as_path()), "an id never leaves the folder");
+    for _ in 0..300 {
+        let mut hurt = bytes.clone();
+        match rng.random_range(0..4) {
+            0 => hurt.truncate(rng.random_range(0..bytes.len())),
+            1 => hurt.push(0),
+            _ => {
+                let at = rng.random_range(0..bytes.len());
+                hurt[at] ^= 1 << rng.random_range(0..8);
+            }
+        }
+        std::fs::write(&part, hurt).expect("received");
+        let fault = state.install_snapshot(&part).expect_err("a damaged snapshot");
+        assert!(matches!(fault, Fault::Corrupt { .. }), "{fault}");
+    }
+    std::fs::write(&part, &bytes).expect("received");
+    let stranger =
+        State::open(folder().path(), StateSettings { cluster: Some([8; 16]), ..small() }).expect("open");
+    let fault = stranger.install_snapshot(&part).expect_err("another cluster's");
+    assert!(matches!(fault, Fault::WrongDirectory { .. }), "{fault}");
+    assert_eq!(state.applied(), log.at(10), "nothing was changed");
+    state.install_snapshot(&part).expect("the whole one");
+    log.must_lead_to_the_end(&state, "installed");
+}
+
+#[test]
+fn after_a_write_fault_nothing_more_is_accepted() {
+    let log = TestLog::random(34, SHAPE);
+    let (root, state) = replayed(&log, 20);
+    state.checkpoint().expect("checkpoint");
+    log.replay(&state, 30).expect("apply");
+    let obstacle = root.path().join("sm/gen-1/parts/0000000003.tmp");
+    std::fs::create_dir(&obstacle).expect("an obstacle");
+    let first = state.checkpoint().expect_err("the parts cannot be written");
+    assert!(matches!(first, Fault::Io { .. }) && first.to_string().contains("0000000003.tmp"), "{first}");
+    std::fs::remove_dir(&obstacle).expect("removed");
+    for again in [
+        state.checkpoint().expect_err("poisoned"),
+        log.replay(&state, 31).expect_err("poisoned"),
+        state.build_snapshot().expect_err("poisoned"),
+        state.current_snapshot().expect_err("poisoned"),
+    ] {
+        assert_eq!(again.to_string(), first.to_string());
+    }
+    next_life_must_reach_the_end(&log, root.path(), "after a restart");
+}
+
+/// Needs the right to mount: `cargo test --workspace --lib a_full_disk -- --ignored`.
+#[test]
+#[ignore = "needs root, to mount a small disk"]
+fn a_full_disk_is_reported_and_loses_nothing() {
+    let log = TestLog::random(35, Shape { entries: 100, persons: 2000, steps: 300 });
+    let root = folder();
+    let mounted = std::process::Command::new("mount")
+        .args(["-t", "tmpfs", "-o", "size=2m", "tmpfs"])
+        .arg(root.path())
+        .status();
+    assert!(mounted.is_ok_and(|status| status.success()), "no right to mount");
+    let mut filled = None;
+    {
+        let state = State::open(root.path(), small()).expect("open");
+        for upto in (10..=100).step_by(10) {
+            let done = log.replay(&state, upto).and_then(|()| state.build_snapshot().map(drop));
+            if let Err(fault) = done {
+                filled = Some(fault);
+                break;
+            }
+        }
+        let again = state.checkpoint().expect_err("poisoned");
+        assert_eq!(filled.as_ref().map(ToString::to_string), Some(again.to_string()));
+    }
+    let next = folder();
+    copy_dir(root.path(), next.path());
+    drop(std::process::Command::new("umount").arg(root.path()).status());
+    let text = filled.expect("2 MiB are not enough").to_string();
+    assert!(text.contains("next: df -h"), "{text}");
+    println!("{text}");
+    let state = State::open(next.path(), small()).expect("open with room");
+    println!("stands at {}, {:?}", state.applied().index(), state.recovery_notes());
+    log.must_lead_to_the_end(&state, "with room again");
+}

@@ -1,0 +1,294 @@
+//! Trouble: what panics, hangs or cannot be read ends the state, tells whoever watches, and loses nothing.
+
+use super::*;
+use ledger::rules::{ActivateRules, Tick};
+use ledger::{Call, Caller};
+use platform::clock::unsigned;
+use std::sync::atomic::AtomicBool;
+
+const SHAPE: Shape = Shape { entries: 60, persons: 80, steps: 6 };
+
+/// Panics at this step, once armed.
+fn panicking(at: &'static str) -> (Arc<AtomicBool>, Steps) {
+    let armed = Arc::new(AtomicBool::new(false));
+    let told = armed.clone();
+    let steps = Steps::new(move |step| {
+        assert!(step != at || !told.load(Ordering::Relaxed), "struck at {step}");
+    });
+    (armed, steps)
+}
+
+/// Waits until the watcher is told.
+fn told(watcher: &watch::Receiver<Option<Fault>>) -> Fault {
+    until("a fault is told", || watcher.borrow().is_some());
+    watcher.borrow().clone().expect("just seen")
+}
+
+/// An entry of the log without transactions, behind the last one.
+fn blank(state: &State) -> Result<(), Fault> {
+    let log = LogId { term: 9, node: 11_000_001, index: state.applied().index() + 1 };
+    state.apply(Entry { log, membership: None, batch: None }).map(drop)
+}
+
+/// After a fault every way in gives it, the directory opens, and the log's end is reached.
+fn must_be_over(log: &TestLog, state: &State, dir: &Path, fault: &Fault, what: &str) {
+    let tick = unsigned(Stamp(0), Caller::Node, Call::Tick(Tick));
+    for again in [
+        blank(state).expect_err(what),
+        state.checkpoint().expect_err(what),
+        state.checkpoint().expect_err(what),
+        state.build_snapshot().expect_err(what),
+        state.current_snapshot().expect_err(what),
+        state.reader().err().expect(what),
+        state.forecast(Stamp(0), &tick).expect_err(what),
+        state.reread(&|_| true).err().expect(what),
+    ] {
+        assert_eq!(again.to_string(), fault.to_string(), "{what}");
+    }
+    assert!(state.fault().has_changed().expect("the state lives"), "{what}: who watches late is told too");
+    next_life_must_reach_the_end(log, dir, what);
+}
+
+#[test]
+fn a_panic_in_the_checkpoint_thread_ends_the_state() {
+    let log = TestLog::random(41, SHAPE);
+    for at in [
+        "image begun",
+        "journal synced",
+        "part written",
+        "checkpoint written",
+        "checkpoint renamed",
+        "index synced",
+        "manifest synced",
+    ] {
+        let root = folder();
+        let (armed, steps) = panicking(at);
+        let settings = StateSettings { steps, checkpoint_transactions: 20, ..small() };
+        let state = State::open(root.path(), settings).expect("open");
+        let watcher = state.fault();
+        log.replay(&state, 5).expect("apply");
+        state.checkpoint().expect("checkpoint");
+        armed.store(true, Ordering::Relaxed);
+        // It may end meanwhile.
+        let refused = log.replay(&state, 50).err();
+        let fault = told(&watcher);
+        assert_eq!(refused.unwrap_or_else(|| fault.clone()).to_string(), fault.to_string(), "{at}");
+        let text = fault.to_string();
+        assert!(text.contains("write checkpoint") && text.contains(&format!("struck at {at}")), "{text}");
+        armed.store(false, Ordering::Relaxed);
+        must_be_over(&log, &state, root.path(), &fault, at);
+    }
+}
+
+#[test]
+fn a_panic_in_an_entry_ends_the_state_and_nobody_sees_half_of_it() {
+    let log = TestLog::random(42, SHAPE);
+    let (root, state) = replayed(&log, 30);
+    let last = state.applied().log.expect("an entry");
+    // More than an entry holds.
+    let many =
+        vec![log.entries[0].first().expect("genesis").1.clone(); ledger::limits::ENTRY_TRANSACTIONS_MAX + 1];
+    let batch = Some(Batch::new(Stamp(0), many));
+    let next = LogId { index: last.index + 1, ..last };
+    let fault = state.apply(Entry { log: next, membership: None, batch }).expect_err("too many");
+    let text = fault.to_string();
+    assert!(text.contains("apply entry") && text.contains("it panicked"), "{text}");
+    assert_eq!(state.applied(), log.at(30));
+    must_be_over(&log, &state, root.path(), &fault, "panicked");
+}
+
+#[test]
+fn a_checkpoint_that_is_stuck_ends_the_state() {
+    let log = TestLog::random(43, SHAPE);
+    let root = folder();
+    let [reached, released] = [(); 2].map(|()| Arc::new(AtomicBool::new(false)));
+    let (here, wait) = (reached.clone(), released.clone());
+    let steps = Steps::new(move |step| {
+        while step == "journal synced" && !wait.load(Ordering::Relaxed) {
+            here.store(true, Ordering::Relaxed);
+            std::thread::sleep(Duration::from_millis(5));
+        }
+    });
+    let write_stall = Duration::from_millis(300);
+    let settings = StateSettings { steps, write_stall, checkpoint_transactions: 1, ..small() };
+    let state = State::open(root.path(), settings).expect("open");
+    log.replay(&state, 1).expect("apply");
+    until("it is stuck", || reached.load(Ordering::Relaxed));
+    let mut applied = log.replay(&state, 60);
+    while applied.is_ok() {
+        applied = blank(&state);
+    }
+    let text = applied.expect_err("stuck").to_string();
+    let begun = Instant::now();
+    state.close();
+    assert!(begun.elapsed() < Duration::from_secs(60), "closing does not hang either");
+    released.store(true, Ordering::Relaxed);
+    assert!(text.contains("write checkpoint") && text.contains("last step: journal synced"), "{text}");
+    must_be_over(&log, &state, root.path(), &told(&state.fault()), "stuck");
+}
+
+#[test]
+fn a_panic_in_the_journal_thread_ends_the_state() {
+    let log = TestLog::random(44, SHAPE);
+    for asked in [false, true] {
+        let root = folder();
+        let (armed, steps) = panicking("journal order");
+        let state = State::open(root.path(), StateSettings { steps, ..small() }).expect("open");
+        let watcher = state.fault();
+        log.replay(&state, 20).expect("apply");
+        state.checkpoint().expect("checkpoint");
+        armed.store(true, Ordering::Relaxed);
+        let first = match asked {
+            true => Some(state.journal_read(1, 10).expect_err("nobody to ask")),
+            false => log.replay(&state, 50).err(),
+        };
+        let fault = told(&watcher);
+        assert!(fault.to_string().contains("write journal"), "{fault}");
+        assert!(fault.to_string().contains("struck at journal order"), "{fault}");
+        assert_eq!(first.map_or(fault.to_string(), |first| first.to_string()), fault.to_string());
+        assert!(state.applied().index() < 60);
+        must_be_over(&log, &state, root.path(), &fault, "journal");
+    }
+}
+
+#[test]
+fn whoever_reads_damage_from_the_disk_ends_the_state() {
+    let log = TestLog::random(45, SHAPE);
+    for is_read_by_rules in [false, true] {
+        let ((root, state), copy) = (replayed(&log, 50), folder());
+        let snapshot = state.build_snapshot().expect("snapshot");
+        copy_dir(root.path(), copy.path());
+        for (_, path) in files_named(&root.path().join("sm/gen-1/parts"), "") {
+            let length = std::fs::metadata(&path).expect("a file").len() as usize;
+            std::fs::write(&path, vec![0; length]).expect("hurt");
+        }
+        let watcher = state.fault();
+        let unsent = snapshot.in_one_file().expect_err("a part is gone").to_string();
+        assert!(unsent.contains("not the part that was written"), "{unsent}");
+        let fault = match is_read_by_rules {
+            false => state.reread(&|_| true).map(drop),
+            true => log.replay(&state, 60),
+        };
+        let fault = fault.expect_err("a part is gone");
+        assert!(fault.to_string().contains("not the part that was written"), "{fault}");
+        assert_eq!(told(&watcher).to_string(), fault.to_string());
+        must_be_over(&log, &state, copy.path(), &fault, "read");
+    }
+}
+
+#[test]
+fn an_audit_finds_a_state_in_memory_that_is_not_the_one_on_disk() {
+    let log = TestLog::random(50, SHAPE);
+    let (_root, state) = replayed(&log, 60);
+    state.checkpoint().expect("checkpoint");
+    {
+        let ledger = &mut state.inner.memory.write().ledger;
+        let person = ledger.persons.numbers().next().expect("a person");
+        ledger.persons[person].retired = true;
+        // No checkpoint is told of it, as of a bit that flips in memory.
+        ledger.begin_image(false);
+        ledger.take_image(usize::MAX);
+    }
+    assert_eq!(state.reread(&|_| true).expect("read").expect("not ended").different, 1);
+}
+
+#[test]
+fn an_audit_with_little_memory_counts_what_one_in_memory_does_while_the_node_goes_on() {
+    let log = TestLog::random(51, Shape { entries: 120, persons: 900, steps: 80 });
+    let (_root, state) = replayed(&log, 100);
+    let mut plain = ledger::State::new();
+    log.entries[..100].iter().for_each(|entry| entry.decide(&mut plain));
+    let mut ledger = state.reread(&|_| true).expect("read").expect("not ended").ledger;
+    let goes_on = |_| {
+        let next = (state.applied().index() + 2).min(120);
+        log.replay(&state, next).and_then(|()| state.checkpoint()).is_ok()
+    };
+    let audit = state.audit(&mut ledger, &goes_on).expect("read").expect("not ended");
+    assert!(audit.is_clean() && state.applied().index() == 120, "{audit}");
+    assert_eq!(audit.counted, ledger::audit(&plain).counted);
+    assert!(ledger.resident_bytes() < plain.resident_bytes() / 3, "{} bytes", ledger.resident_bytes());
+}
+
+#[test]
+fn whoever_finds_a_fault_can_end_the_state() {
+    let log = TestLog::random(46, SHAPE);
+    let (root, state) = replayed(&log, 10);
+    let watcher = state.fault();
+    assert!(watcher.borrow().is_none() && !watcher.has_changed().expect("it lives"));
+    let found = Fault::Stopped { reason: "found by a query".into() };
+    state.poison(found.clone());
+    state.poison(Fault::Stopped { reason: "a later one".into() });
+    assert_eq!(told(&watcher).to_string(), found.to_string());
+    must_be_over(&log, &state, root.path(), &found, "found");
+}
+
+#[test]
+fn partly_received_snapshots_do_not_outlive_the_process() {
+    let log = TestLog::random(47, SHAPE);
+    let (root, state) = replayed(&log, 20);
+    let kept = state.build_snapshot().expect("snapshot");
+    let parts = ["00000000000000000050-1-2-aabbccdd", "x"].map(|id| state.receive_path(id));
+    parts.iter().for_each(|part| std::fs::write(part, [0; 1000]).expect("received"));
+    let elsewhere = root.path().join("journal").join("x.part");
+    std::fs::write(&elsewhere, b"not received").expect("written");
+    state.discard_received(&parts[0]);
+    state.discard_received(&parts[0]);
+    state.discard_received(&kept.path);
+    state.discard_received(&elsewhere);
+    state.discard_received(&root.path().join("snap").join("..").join("journal").join("x.part"));
+    assert!(!parts[0].exists() && parts[1].exists() && kept.path.exists() && elsewhere.exists());
+    std::fs::remove_file(elsewhere).expect("removed");
+    state.close();
+    drop(state);
+    let state = State::open(root.path(), small()).expect("open");
+    assert!(!parts[1].exists() && kept.path.exists(), "a torn file would be taken for a good beginning");
+    assert_eq!(state.recovery_notes(), Vec::<String>::new());
+    log.must_lead_to_the_end(&state, "without parts");
+}
+
+#[test]
+fn an_older_snapshot_is_not_installed() {
+    let log = TestLog::random(48, SHAPE);
+    let (_root, state) = replayed(&log, 20);
+    let old = state.build_snapshot().expect("snapshot");
+    log.replay(&state, 21).expect("apply");
+    let part = state.receive_path("old");
+    std::fs::copy(old.in_one_file().expect("a file").path, &part).expect("received");
+    let fault = state.install_snapshot(&part).expect_err("older");
+    assert!(matches!(fault, Fault::Corrupt { .. }), "{fault}");
+    assert!(fault.to_string().contains("a snapshot at 20, but entries up to 21"), "{fault}");
+    assert_eq!(state.applied(), log.at(21), "nothing was changed");
+    let same = state.build_snapshot().expect("snapshot");
+    std::fs::copy(same.in_one_file().expect("a file").path, &part).expect("received");
+    state.install_snapshot(&part).expect("the same state once more");
+    // As new as ours, but of another history.
+    let other_log = TestLog::random(49, SHAPE);
+    let (_other_root, other) = replayed(&other_log, 21);
+    std::fs::copy(
+        other.build_snapshot().and_then(|built| built.in_one_file()).expect("snapshot").path,
+        &part,
+    )
+    .expect("received");
+    let fault = state.install_snapshot(&part).expect_err("another history");
+    assert!(matches!(fault, Fault::Diverged { index: 21, .. }), "{fault}");
+    log.must_lead_to_the_end(&state, "after refusals");
+}
+
+#[test]
+fn rules_that_this_program_does_not_know_end_the_state_before_they_count() {
+    let log = TestLog::random(47, SHAPE);
+    let (root, state) = replayed(&log, SHAPE.entries);
+    let before = state.applied();
+    let level = ActivateRules::KNOWN + 1;
+    let mut author = Author::new(47);
+    author.ask(Caller::National, ActivateRules { level });
+    let (transactions, at) = (author.finish(), before.log.expect("entries were applied"));
+    let batch = Batch::new(before.time, transactions);
+    let next = LogId { index: at.index + 1, ..at };
+    let fault = state.apply(Entry { log: next, membership: None, batch: Some(batch) }).expect_err("unknown");
+    assert!(matches!(fault, Fault::Outdated { level: found } if found == level), "{fault}");
+    drop(state);
+    // Nothing of the entry was kept, so a newer program decides it.
+    let state = State::open(root.path(), small()).expect("open");
+    log.must_lead_to_the_end(&state, "after the fault");
+}

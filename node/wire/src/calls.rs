@@ -1,0 +1,241 @@
+//! Reads and writes transactions. Each verb has a message of its own, with the same fields.
+//!
+//! A verb is converted by the names of its fields. Only verbs whose messages have another form are
+//! written out. The tests convert random verbs there and back, and expect the same ones again.
+
+mod verbs;
+
+#[cfg(test)]
+pub use verbs::random_calls;
+pub use verbs::{call_from_proto, call_to_proto};
+
+use super::enums::insurance_status;
+use super::invoice::Books;
+use super::text;
+use super::twin::{Read, Write, list, parts, twins};
+use super::{BadField, given};
+use ledger::command::{
+    Credential, CredentialKind, DirectLimits, Expiry, InsuranceStatus, Party, Spend, Tariff,
+};
+use ledger::rules::*;
+use ledger::{Call, Day, Institution, MedType, Person, RelationId};
+use proto::v1::{self as pb, party::Who, set_quota, set_tariff, transaction::Call as PbCall};
+
+/// The most relations in one order of donors.
+pub const ORDER_MAX: usize = 256;
+/// The most days in each list of a calendar.
+pub const CALENDAR_DAYS_MAX: usize = 366;
+
+// `verbs` converts the verbs whose messages have the same fields. These are the other ones.
+twins! {
+    SetCalendar { year by year, holidays, workdays }
+    SetInsuranceStatus { person, status by settable }
+    ActivateRules { level by level }
+    SetDirectLimits { relation, limits by limits_or_none }
+    Credential { kind, holder }
+}
+
+parts! { Credential: pb::Credential; }
+
+fn year(number: &u32) -> Result<u16, BadField> {
+    Ok(text::year(*number)?)
+}
+
+fn level(number: &u32) -> Result<u16, BadField> {
+    Ok(text::rule_level(*number)?)
+}
+
+/// Reads a status that an agency may set. The other ones have verbs of their own.
+fn settable(number: &i32) -> Result<InsuranceStatus, BadField> {
+    match insurance_status("", *number)? {
+        InsuranceStatus::Terminated => Err("is set by terminate_insurance")?,
+        InsuranceStatus::Deceased => Err("is set by register_death")?,
+        status => Ok(status),
+    }
+}
+
+fn limits_or_none(limits: &Option<pb::DirectLimits>) -> Result<DirectLimits, BadField> {
+    Ok(Option::read(limits)?.unwrap_or_default())
+}
+
+impl Read<Vec<String>> for Vec<RelationId> {
+    fn read(order: &Vec<String>) -> Result<Vec<RelationId>, BadField> {
+        list(order, ORDER_MAX, "relations")
+    }
+}
+
+impl Read<Vec<String>> for Vec<Day> {
+    fn read(days: &Vec<String>) -> Result<Vec<Day>, BadField> {
+        list(days, CALENDAR_DAYS_MAX, "days")
+    }
+}
+
+impl Read<Option<pb::Party>> for Party {
+    fn read(party: &Option<pb::Party>) -> Result<Party, BadField> {
+        match given("", &given("", party)?.who)? {
+            Who::Person(id) => Person::read(id).map(Party::Person).map_err(|bad| bad.within("person")),
+            Who::Institution(code) => {
+                Institution::read(code).map(Party::Institution).map_err(|bad| bad.within("institution"))
+            }
+        }
+    }
+}
+
+impl Write<Option<pb::Party>> for Party {
+    fn write(&self) -> Option<pb::Party> {
+        let who = match self {
+            Party::Person(person) => Who::Person(person.write()),
+            Party::Institution(institution) => Who::Institution(institution.write()),
+        };
+        Some(pb::Party { who: Some(who) })
+    }
+}
+
+impl Read<pb::SetQuota> for SetQuota {
+    fn read(it: &pb::SetQuota) -> Result<SetQuota, BadField> {
+        Ok(SetQuota {
+            relation: field("relation", &it.relation)?,
+            amount: field("amount", &it.amount)?,
+            expiry: match &it.expiry {
+                None => Expiry::Keep,
+                Some(set_quota::Expiry::Never(_)) => Expiry::Never,
+                Some(set_quota::Expiry::ExpiresAt(moment)) => Expiry::At(field("expires_at", moment)?),
+            },
+        })
+    }
+}
+
+impl Write<pb::SetQuota> for SetQuota {
+    fn write(&self) -> pb::SetQuota {
+        let expiry = match &self.expiry {
+            Expiry::Keep => None,
+            Expiry::Never => Some(set_quota::Expiry::Never(pb::Never {})),
+            Expiry::At(moment) => Some(set_quota::Expiry::ExpiresAt(moment.write())),
+        };
+        pb::SetQuota { relation: self.relation.write(), amount: self.amount.write(), expiry }
+    }
+}
+
+impl Read<pb::SetTariff> for SetTariff {
+    fn read(it: &pb::SetTariff) -> Result<SetTariff, BadField> {
+        Ok(SetTariff {
+            area: field("area", &it.area)?,
+            premium: field("premium", &it.premium)?,
+            year: year(&it.year).map_err(|bad| bad.within("year"))?,
+            effective: field("effective", &it.effective)?,
+            tariff: match given("tariff", &it.tariff)? {
+                set_tariff::Tariff::NotOffered(_) => Tariff::NotOffered,
+                set_tariff::Tariff::AnyAmount(_) => Tariff::AnyAmount,
+                set_tariff::Tariff::Exactly(amount) => Tariff::Exactly(field("exactly", amount)?),
+            },
+        })
+    }
+}
+
+impl Write<pb::SetTariff> for SetTariff {
+    fn write(&self) -> pb::SetTariff {
+        let tariff = match &self.tariff {
+            Tariff::NotOffered => set_tariff::Tariff::NotOffered(pb::NotOffered {}),
+            Tariff::AnyAmount => set_tariff::Tariff::AnyAmount(pb::AnyAmount {}),
+            Tariff::Exactly(amount) => set_tariff::Tariff::Exactly(amount.write()),
+        };
+        pb::SetTariff {
+            area: self.area.write(),
+            premium: self.premium.write(),
+            year: self.year.write(),
+            effective: self.effective.write(),
+            tariff: Some(tariff),
+        }
+    }
+}
+
+/// Reads a field, and names it in errors.
+fn field<T: Read<M>, M>(name: &str, message: &M) -> Result<T, BadField> {
+    T::read(message).map_err(|bad| bad.within(name))
+}
+
+/// Reads the kind of treatment. The default is the most common one for the institution.
+fn treatment(kind: &String, institution: Institution) -> Result<MedType, BadField> {
+    match (kind.as_str(), institution.bytes()[0]) {
+        ("", b'P') => Ok(MedType::PHARMACY),
+        ("", _) => Ok(MedType::OUTPATIENT),
+        _ => field("med_type", kind),
+    }
+}
+
+/// The two verbs for a personal share have the same fields.
+macro_rules! spends {
+    ($name:ident) => {
+        impl Read<pb::$name> for $name {
+            fn read(it: &pb::$name) -> Result<$name, BadField> {
+                let institution = field("institution", &it.institution)?;
+                let beneficiary = field("beneficiary", &it.beneficiary)?;
+                // The default is the patient's own electronic code.
+                let own = Credential { kind: CredentialKind::ElectronicCode, holder: beneficiary };
+                Ok($name(Spend {
+                    beneficiary,
+                    credential: field::<Option<_>, _>("credential", &it.credential)?.unwrap_or(own),
+                    institution,
+                    med_type: treatment(&it.med_type, institution)?,
+                    amount: field("amount", &it.amount)?,
+                    use_own_account: it.use_own_account.unwrap_or(true),
+                    all_or_nothing: it.all_or_nothing,
+                    quota_first: it.quota_first,
+                    invoice: it.invoice()?,
+                }))
+            }
+        }
+
+        impl Write<pb::$name> for $name {
+            fn write(&self) -> pb::$name {
+                let $name(spend) = self;
+                pb::$name {
+                    beneficiary: spend.beneficiary.write(),
+                    institution: spend.institution.write(),
+                    amount: spend.amount.write(),
+                    use_own_account: Some(spend.use_own_account),
+                    all_or_nothing: spend.all_or_nothing,
+                    credential: spend.credential.write(),
+                    med_type: spend.med_type.write(),
+                    quota_first: spend.quota_first,
+                    ..Default::default()
+                }
+                .with_invoice(spend.invoice.as_deref())
+            }
+        }
+    };
+}
+
+spends!(Settle);
+spends!(AuthoriseSpend);
+
+impl Read<pb::PayPremium> for PayPremium {
+    fn read(it: &pb::PayPremium) -> Result<PayPremium, BadField> {
+        Ok(PayPremium {
+            beneficiary: field("beneficiary", &it.beneficiary)?,
+            premium: field("premium", &it.premium)?,
+            year: year(&it.year).map_err(|bad| bad.within("year"))?,
+            amount: field("amount", &it.amount)?,
+            use_own_account: it.use_own_account.unwrap_or(true),
+            all_or_nothing: it.all_or_nothing,
+            quota_first: it.quota_first,
+            invoice: it.invoice()?,
+        })
+    }
+}
+
+impl Write<pb::PayPremium> for PayPremium {
+    fn write(&self) -> pb::PayPremium {
+        pb::PayPremium {
+            beneficiary: self.beneficiary.write(),
+            premium: self.premium.write(),
+            year: self.year.write(),
+            amount: self.amount.write(),
+            use_own_account: Some(self.use_own_account),
+            all_or_nothing: self.all_or_nothing,
+            quota_first: self.quota_first,
+            ..Default::default()
+        }
+        .with_invoice(self.invoice.as_deref())
+    }
+}

@@ -1,0 +1,538 @@
+// Generated from the API by proto/tests/generated.rs. `scripts/golden.sh` writes it again.
+
+use super::{Event, Kind, Write, pb, settled};
+#[cfg(test)]
+use crate::tests::values::{Chance, Random};
+
+/// Writes an event.
+pub fn kind(event: &Event) -> Kind {
+    match event {
+        Event::Settled { .. } => Kind::Settled(settled(event)),
+        Event::LedgerBegun { cluster } => Kind::LedgerBegun(pb::LedgerBegun { cluster: cluster.write() }),
+        Event::ProvinceRegistered { province } => {
+            Kind::ProvinceRegistered(pb::ProvinceRegistered { province: province.write() })
+        }
+        Event::AreaRegistered { area } => Kind::AreaRegistered(pb::AreaRegistered { area: area.write() }),
+        Event::AreaOpeningSet { area, from, until } => Kind::AreaOpeningSet(pb::AreaOpeningSet {
+            area: area.write(),
+            from: from.write(),
+            until: until.write(),
+        }),
+        Event::PolicySet { effective } => Kind::PolicySet(pb::PolicySet { effective: effective.write() }),
+        Event::InstitutionRegistered { institution, kind, wallet_open } => {
+            Kind::InstitutionRegistered(pb::InstitutionRegistered {
+                institution: institution.write(),
+                kind: kind.write(),
+                wallet_open: wallet_open.write(),
+            })
+        }
+        Event::PersonEnrolled { person, insurance, area } => Kind::PersonEnrolled(pb::PersonEnrolled {
+            person: person.write(),
+            insurance: insurance.write(),
+            area: area.write(),
+        }),
+        Event::AccountCredited { person, amount, available } => Kind::AccountCredited(pb::AccountCredited {
+            person: person.write(),
+            amount: amount.write(),
+            available: available.write(),
+        }),
+        Event::WalletActivated { person } => {
+            Kind::WalletActivated(pb::WalletActivated { person: person.write() })
+        }
+        Event::RelationProposed { relation, donor, beneficiary } => {
+            Kind::RelationProposed(pb::RelationProposed {
+                relation: relation.write(),
+                donor: donor.write(),
+                beneficiary: beneficiary.write(),
+            })
+        }
+        Event::RelationAccepted { relation, sequence } => Kind::RelationAccepted(pb::RelationAccepted {
+            relation: relation.write(),
+            sequence: sequence.write(),
+        }),
+        Event::RelationDeclined { relation } => {
+            Kind::RelationDeclined(pb::RelationDeclined { relation: relation.write() })
+        }
+        Event::ProposalLapsed { relation } => {
+            Kind::ProposalLapsed(pb::ProposalLapsed { relation: relation.write() })
+        }
+        Event::QuotaSet { relation, amount, unused, available, expires } => Kind::QuotaSet(pb::QuotaSet {
+            relation: relation.write(),
+            amount: amount.write(),
+            unused: unused.write(),
+            available: available.write(),
+            expires_at: expires.write(),
+        }),
+        Event::QuotaReduced { relation, amount, unused, available } => Kind::QuotaReduced(pb::QuotaReduced {
+            relation: relation.write(),
+            amount: amount.write(),
+            unused: unused.write(),
+            available: available.write(),
+        }),
+        Event::PrioritySet { beneficiary } => {
+            Kind::PrioritySet(pb::PrioritySet { beneficiary: beneficiary.write() })
+        }
+        Event::Refunded { payment, amount, cash, legs, own, refund, late } => Kind::Refunded(pb::Refunded {
+            payment: payment.write(),
+            amount: amount.write(),
+            cash: cash.write(),
+            legs: legs.write(),
+            own: own.write(),
+            refund: refund.write(),
+            late: late.write(),
+        }),
+        Event::RelationReleased { relation, returned, cause } => {
+            Kind::RelationReleased(pb::RelationReleased {
+                relation: relation.write(),
+                returned: returned.write(),
+                cause: cause.write(),
+            })
+        }
+        Event::Ticked { forgotten } => Kind::Ticked(pb::Ticked { forgotten: forgotten.write() }),
+        Event::OfferMade { offer, relation, amount, returns, available } => Kind::OfferMade(pb::OfferMade {
+            offer: offer.write(),
+            relation: relation.write(),
+            amount: amount.write(),
+            returns_at: returns.write(),
+            available: available.write(),
+        }),
+        Event::OfferAccepted { offer, relation, amount, unused, expires } => {
+            Kind::OfferAccepted(pb::OfferAccepted {
+                offer: offer.write(),
+                relation: relation.write(),
+                amount: amount.write(),
+                unused: unused.write(),
+                expires_at: expires.write(),
+            })
+        }
+        Event::OfferDeclined { offer, relation, amount } => Kind::OfferDeclined(pb::OfferDeclined {
+            offer: offer.write(),
+            relation: relation.write(),
+            amount: amount.write(),
+        }),
+        Event::OfferReturned { offer, relation, amount } => Kind::OfferReturned(pb::OfferReturned {
+            offer: offer.write(),
+            relation: relation.write(),
+            amount: amount.write(),
+        }),
+        Event::QuotaExpired { relation, returned } => {
+            Kind::QuotaExpired(pb::QuotaExpired { relation: relation.write(), returned: returned.write() })
+        }
+        Event::SpendAuthorised { hold, own, legs, cash, expires, skipped } => {
+            Kind::SpendAuthorised(pb::SpendAuthorised {
+                hold: hold.write(),
+                own: own.write(),
+                legs: legs.write(),
+                cash: cash.write(),
+                expires_at: expires.write(),
+                skipped: skipped.write(),
+            })
+        }
+        Event::HoldReleased { hold, amount, own, legs } => Kind::HoldReleased(pb::HoldReleased {
+            hold: hold.write(),
+            amount: amount.write(),
+            own: own.write(),
+            legs: legs.write(),
+        }),
+        Event::RefundUndone { refund, undoes, payment, amount, cash, legs, own } => {
+            Kind::RefundUndone(pb::RefundUndone {
+                refund: refund.write(),
+                undoes: undoes.write(),
+                payment: payment.write(),
+                amount: amount.write(),
+                cash: cash.write(),
+                legs: legs.write(),
+                own: own.write(),
+            })
+        }
+        Event::Reversed { original, found } => {
+            Kind::Reversed(pb::Reversed { original: original.write(), found: found.write() })
+        }
+        Event::ReleasesUnderWay { person } => {
+            Kind::ReleasesUnderWay(pb::ReleasesUnderWay { person: person.write() })
+        }
+        Event::InsuranceStatusSet { person, status } => Kind::InsuranceStatusSet(pb::InsuranceStatusSet {
+            person: person.write(),
+            status: status.write(),
+        }),
+        Event::RetiredSet { person, retired } => {
+            Kind::RetiredSet(pb::RetiredSet { person: person.write(), retired: retired.write() })
+        }
+        Event::InsuranceTerminated { person } => {
+            Kind::InsuranceTerminated(pb::InsuranceTerminated { person: person.write() })
+        }
+        Event::DeathRegistered { person } => {
+            Kind::DeathRegistered(pb::DeathRegistered { person: person.write() })
+        }
+        Event::PaidOut { person, reason, amount } => Kind::PaidOut(pb::PaidOut {
+            person: person.write(),
+            reason: reason.write(),
+            amount: amount.write(),
+        }),
+        Event::PersonMoved { person, from, to } => {
+            Kind::PersonMoved(pb::PersonMoved { person: person.write(), from: from.write(), to: to.write() })
+        }
+        Event::TransferApplied { case, person, from, to } => Kind::TransferApplied(pb::TransferApplied {
+            case: case.write(),
+            person: person.write(),
+            from: from.write(),
+            to: to.write(),
+        }),
+        Event::TransferAccepted { case, source_due, due } => Kind::TransferAccepted(pb::TransferAccepted {
+            case: case.write(),
+            source_due: source_due.write(),
+            due: due.write(),
+        }),
+        Event::TransferSent { case, amount } => {
+            Kind::TransferSent(pb::TransferSent { case: case.write(), amount: amount.write() })
+        }
+        Event::TransferReceived { case, amount } => {
+            Kind::TransferReceived(pb::TransferReceived { case: case.write(), amount: amount.write() })
+        }
+        Event::TransferCompleted { case } => {
+            Kind::TransferCompleted(pb::TransferCompleted { case: case.write() })
+        }
+        Event::TransferAbandoned { case } => {
+            Kind::TransferAbandoned(pb::TransferAbandoned { case: case.write() })
+        }
+        Event::TransferFailed { case, returned } => {
+            Kind::TransferFailed(pb::TransferFailed { case: case.write(), returned: returned.write() })
+        }
+        Event::TransferOverdue { case, step } => {
+            Kind::TransferOverdue(pb::TransferOverdue { case: case.write(), step: step.write() })
+        }
+        Event::Suspended { party } => Kind::Suspended(pb::Suspended { party: party.write() }),
+        Event::SuspensionLifted { party } => {
+            Kind::SuspensionLifted(pb::SuspensionLifted { party: party.write() })
+        }
+        Event::TariffSet { area, premium, year } => Kind::TariffSet(pb::TariffSet {
+            area: area.write(),
+            premium: premium.write(),
+            year: year.write(),
+        }),
+        Event::CalendarSet { year } => Kind::CalendarSet(pb::CalendarSet { year: year.write() }),
+        Event::PeriodClosing { month } => Kind::PeriodClosing(pb::PeriodClosing { month: month.write() }),
+        Event::PeriodClosed { month, lines, total, digest } => Kind::PeriodClosed(pb::PeriodClosed {
+            month: month.write(),
+            lines: lines.write(),
+            total: total.write(),
+            digest: digest.write(),
+        }),
+        Event::PrepaymentAdvanced { month, province, amount, balance } => {
+            Kind::PrepaymentAdvanced(pb::PrepaymentAdvanced {
+                month: month.write(),
+                province: province.write(),
+                amount: amount.write(),
+                balance: balance.write(),
+            })
+        }
+        Event::PrepaymentAlarm { month, province, percent, red } => {
+            Kind::PrepaymentAlarm(pb::PrepaymentAlarm {
+                month: month.write(),
+                province: province.write(),
+                percent: percent.write(),
+                red: red.write(),
+            })
+        }
+        Event::ClearingConfirmed { month, payer, payee, by_payer, by_payee } => {
+            Kind::ClearingConfirmed(pb::ClearingConfirmed {
+                month: month.write(),
+                payer: payer.write(),
+                payee: payee.write(),
+                by_payer: by_payer.write(),
+                by_payee: by_payee.write(),
+            })
+        }
+        Event::ClearingDisputed { month, payer, payee } => Kind::ClearingDisputed(pb::ClearingDisputed {
+            month: month.write(),
+            payer: payer.write(),
+            payee: payee.write(),
+        }),
+        Event::ClearingPaid { month, payer, payee, amount, refilled, outstanding } => {
+            Kind::ClearingPaid(pb::ClearingPaid {
+                month: month.write(),
+                payer: payer.write(),
+                payee: payee.write(),
+                amount: amount.write(),
+                refilled: refilled.write(),
+                outstanding: outstanding.write(),
+            })
+        }
+        Event::PrepaymentFunded { province, amount, balance } => {
+            Kind::PrepaymentFunded(pb::PrepaymentFunded {
+                province: province.write(),
+                amount: amount.write(),
+                balance: balance.write(),
+            })
+        }
+        Event::PrepaymentAdjusted { province, size, returned } => {
+            Kind::PrepaymentAdjusted(pb::PrepaymentAdjusted {
+                province: province.write(),
+                size: size.write(),
+                returned: returned.write(),
+            })
+        }
+        Event::WalletDeactivated { person } => {
+            Kind::WalletDeactivated(pb::WalletDeactivated { person: person.write() })
+        }
+        Event::TimeSetBack { from, requests_from } => {
+            Kind::TimeSetBack(pb::TimeSetBack { from: from.write(), requests_from: requests_from.write() })
+        }
+        Event::AreaTermsSet { area, effective } => {
+            Kind::AreaTermsSet(pb::AreaTermsSet { area: area.write(), effective: effective.write() })
+        }
+        Event::ProvinceTermsSet { province, effective } => Kind::ProvinceTermsSet(pb::ProvinceTermsSet {
+            province: province.write(),
+            effective: effective.write(),
+        }),
+        Event::ReturnDelayed { relation, amount, returns } => Kind::ReturnDelayed(pb::ReturnDelayed {
+            relation: relation.write(),
+            amount: amount.write(),
+            returns_at: returns.write(),
+        }),
+        Event::QuotaReturned { donor, amount } => {
+            Kind::QuotaReturned(pb::QuotaReturned { donor: donor.write(), amount: amount.write() })
+        }
+        Event::DirectLimitsSet { relation } => {
+            Kind::DirectLimitsSet(pb::DirectLimitsSet { relation: relation.write() })
+        }
+        Event::PaymentReversed { payment, found } => {
+            Kind::PaymentReversed(pb::PaymentReversed { payment: payment.write(), found: found.write() })
+        }
+        Event::QuotaImported { relation, amount, unused, available } => {
+            Kind::QuotaImported(pb::QuotaImported {
+                relation: relation.write(),
+                amount: amount.write(),
+                unused: unused.write(),
+                available: available.write(),
+            })
+        }
+        Event::RulesActivated { level } => Kind::RulesActivated(pb::RulesActivated { level: level.write() }),
+    }
+}
+
+/// A random event of each kind but `Settled`.
+#[cfg(test)]
+pub fn random_events(from: &mut Chance) -> Vec<Event> {
+    vec![
+        Event::LedgerBegun { cluster: Random::random(from) },
+        Event::ProvinceRegistered { province: Random::random(from) },
+        Event::AreaRegistered { area: Random::random(from) },
+        Event::AreaOpeningSet {
+            area: Random::random(from),
+            from: Random::random(from),
+            until: Random::random(from),
+        },
+        Event::PolicySet { effective: Random::random(from) },
+        Event::InstitutionRegistered {
+            institution: Random::random(from),
+            kind: Random::random(from),
+            wallet_open: Random::random(from),
+        },
+        Event::PersonEnrolled {
+            person: Random::random(from),
+            insurance: Random::random(from),
+            area: Random::random(from),
+        },
+        Event::AccountCredited {
+            person: Random::random(from),
+            amount: Random::random(from),
+            available: Random::random(from),
+        },
+        Event::WalletActivated { person: Random::random(from) },
+        Event::RelationProposed {
+            relation: Random::random(from),
+            donor: Random::random(from),
+            beneficiary: Random::random(from),
+        },
+        Event::RelationAccepted { relation: Random::random(from), sequence: Random::random(from) },
+        Event::RelationDeclined { relation: Random::random(from) },
+        Event::ProposalLapsed { relation: Random::random(from) },
+        Event::QuotaSet {
+            relation: Random::random(from),
+            amount: Random::random(from),
+            unused: Random::random(from),
+            available: Random::random(from),
+            expires: Random::random(from),
+        },
+        Event::QuotaReduced {
+            relation: Random::random(from),
+            amount: Random::random(from),
+            unused: Random::random(from),
+            available: Random::random(from),
+        },
+        Event::PrioritySet { beneficiary: Random::random(from) },
+        Event::Refunded {
+            payment: Random::random(from),
+            amount: Random::random(from),
+            cash: Random::random(from),
+            legs: Random::random(from),
+            own: Random::random(from),
+            refund: Random::random(from),
+            late: Random::random(from),
+        },
+        Event::RelationReleased {
+            relation: Random::random(from),
+            returned: Random::random(from),
+            cause: Random::random(from),
+        },
+        Event::Ticked { forgotten: Random::random(from) },
+        Event::OfferMade {
+            offer: Random::random(from),
+            relation: Random::random(from),
+            amount: Random::random(from),
+            returns: Random::random(from),
+            available: Random::random(from),
+        },
+        Event::OfferAccepted {
+            offer: Random::random(from),
+            relation: Random::random(from),
+            amount: Random::random(from),
+            unused: Random::random(from),
+            expires: Random::random(from),
+        },
+        Event::OfferDeclined {
+            offer: Random::random(from),
+            relation: Random::random(from),
+            amount: Random::random(from),
+        },
+        Event::OfferReturned {
+            offer: Random::random(from),
+            relation: Random::random(from),
+            amount: Random::random(from),
+        },
+        Event::QuotaExpired { relation: Random::random(from), returned: Random::random(from) },
+        Event::SpendAuthorised {
+            hold: Random::random(from),
+            own: Random::random(from),
+            legs: Random::random(from),
+            cash: Random::random(from),
+            expires: Random::random(from),
+            skipped: Random::random(from),
+        },
+        Event::HoldReleased {
+            hold: Random::random(from),
+            amount: Random::random(from),
+            own: Random::random(from),
+            legs: Random::random(from),
+        },
+        Event::RefundUndone {
+            refund: Random::random(from),
+            undoes: Random::random(from),
+            payment: Random::random(from),
+            amount: Random::random(from),
+            cash: Random::random(from),
+            legs: Random::random(from),
+            own: Random::random(from),
+        },
+        Event::Reversed { original: Random::random(from), found: Random::random(from) },
+        Event::ReleasesUnderWay { person: Random::random(from) },
+        Event::InsuranceStatusSet { person: Random::random(from), status: Random::random(from) },
+        Event::RetiredSet { person: Random::random(from), retired: Random::random(from) },
+        Event::InsuranceTerminated { person: Random::random(from) },
+        Event::DeathRegistered { person: Random::random(from) },
+        Event::PaidOut {
+            person: Random::random(from),
+            reason: Random::random(from),
+            amount: Random::random(from),
+        },
+        Event::PersonMoved {
+            person: Random::random(from),
+            from: Random::random(from),
+            to: Random::random(from),
+        },
+        Event::TransferApplied {
+            case: Random::random(from),
+            person: Random::random(from),
+            from: Random::random(from),
+            to: Random::random(from),
+        },
+        Event::TransferAccepted {
+            case: Random::random(from),
+            source_due: Random::random(from),
+            due: Random::random(from),
+        },
+        Event::TransferSent { case: Random::random(from), amount: Random::random(from) },
+        Event::TransferReceived { case: Random::random(from), amount: Random::random(from) },
+        Event::TransferCompleted { case: Random::random(from) },
+        Event::TransferAbandoned { case: Random::random(from) },
+        Event::TransferFailed { case: Random::random(from), returned: Random::random(from) },
+        Event::TransferOverdue { case: Random::random(from), step: Random::random(from) },
+        Event::Suspended { party: Random::random(from) },
+        Event::SuspensionLifted { party: Random::random(from) },
+        Event::TariffSet {
+            area: Random::random(from),
+            premium: Random::random(from),
+            year: Random::random(from),
+        },
+        Event::CalendarSet { year: Random::random(from) },
+        Event::PeriodClosing { month: Random::random(from) },
+        Event::PeriodClosed {
+            month: Random::random(from),
+            lines: Random::random(from),
+            total: Random::random(from),
+            digest: Random::random(from),
+        },
+        Event::PrepaymentAdvanced {
+            month: Random::random(from),
+            province: Random::random(from),
+            amount: Random::random(from),
+            balance: Random::random(from),
+        },
+        Event::PrepaymentAlarm {
+            month: Random::random(from),
+            province: Random::random(from),
+            percent: Random::random(from),
+            red: Random::random(from),
+        },
+        Event::ClearingConfirmed {
+            month: Random::random(from),
+            payer: Random::random(from),
+            payee: Random::random(from),
+            by_payer: Random::random(from),
+            by_payee: Random::random(from),
+        },
+        Event::ClearingDisputed {
+            month: Random::random(from),
+            payer: Random::random(from),
+            payee: Random::random(from),
+        },
+        Event::ClearingPaid {
+            month: Random::random(from),
+            payer: Random::random(from),
+            payee: Random::random(from),
+            amount: Random::random(from),
+            refilled: Random::random(from),
+            outstanding: Random::random(from),
+        },
+        Event::PrepaymentFunded {
+            province: Random::random(from),
+            amount: Random::random(from),
+            balance: Random::random(from),
+        },
+        Event::PrepaymentAdjusted {
+            province: Random::random(from),
+            size: Random::random(from),
+            returned: Random::random(from),
+        },
+        Event::WalletDeactivated { person: Random::random(from) },
+        Event::TimeSetBack { from: Random::random(from), requests_from: Random::random(from) },
+        Event::AreaTermsSet { area: Random::random(from), effective: Random::random(from) },
+        Event::ProvinceTermsSet { province: Random::random(from), effective: Random::random(from) },
+        Event::ReturnDelayed {
+            relation: Random::random(from),
+            amount: Random::random(from),
+            returns: Random::random(from),
+        },
+        Event::QuotaReturned { donor: Random::random(from), amount: Random::random(from) },
+        Event::DirectLimitsSet { relation: Random::random(from) },
+        Event::PaymentReversed { payment: Random::random(from), found: Random::random(from) },
+        Event::QuotaImported {
+            relation: Random::random(from),
+            amount: Random::random(from),
+            unused: Random::random(from),
+            available: Random::random(from),
+        },
+        Event::RulesActivated { level: Random::random(from) },
+    ]
+}

@@ -1,0 +1,162 @@
+// Generated from the API by proto/tests/generated.rs. `scripts/golden.sh` writes it again.
+
+#![allow(clippy::needless_update, reason = "some messages have only a part of the facts")]
+
+use super::{BadField, Books, Invoice, Write, fact, if_given, pb};
+
+impl Books for pb::Settle {
+    fn invoice(&self) -> Result<Option<Box<Invoice>>, BadField> {
+        Ok(if_given(Invoice {
+            reference: fact("reference", &self.reference)?,
+            bill: fact("bill", &self.bill)?,
+            total: fact("total", &self.total)?,
+            fund: fact("fund", &self.fund)?,
+            ..Invoice::default()
+        }))
+    }
+
+    fn with_invoice(mut self, invoice: Option<&Invoice>) -> Self {
+        if let Some(invoice) = invoice {
+            self.reference = invoice.reference.write();
+            self.bill = invoice.bill.write();
+            self.total = invoice.total.write();
+            self.fund = invoice.fund.write();
+        }
+        self
+    }
+}
+
+impl Books for pb::AuthoriseSpend {
+    fn invoice(&self) -> Result<Option<Box<Invoice>>, BadField> {
+        Ok(if_given(Invoice {
+            reference: fact("reference", &self.reference)?,
+            bill: fact("bill", &self.bill)?,
+            total: fact("total", &self.total)?,
+            fund: fact("fund", &self.fund)?,
+            ..Invoice::default()
+        }))
+    }
+
+    fn with_invoice(mut self, invoice: Option<&Invoice>) -> Self {
+        if let Some(invoice) = invoice {
+            self.reference = invoice.reference.write();
+            self.bill = invoice.bill.write();
+            self.total = invoice.total.write();
+            self.fund = invoice.fund.write();
+        }
+        self
+    }
+}
+
+impl Books for pb::PayPremium {
+    fn invoice(&self) -> Result<Option<Box<Invoice>>, BadField> {
+        Ok(if_given(Invoice {
+            reference: fact("reference", &self.reference)?,
+            bill: fact("bill", &self.bill)?,
+            total: fact("total", &self.total)?,
+            fund: fact("fund", &self.fund)?,
+            ..Invoice::default()
+        }))
+    }
+
+    fn with_invoice(mut self, invoice: Option<&Invoice>) -> Self {
+        if let Some(invoice) = invoice {
+            self.reference = invoice.reference.write();
+            self.bill = invoice.bill.write();
+            self.total = invoice.total.write();
+            self.fund = invoice.fund.write();
+        }
+        self
+    }
+}
+
+impl Books for pb::Payment {
+    fn invoice(&self) -> Result<Option<Box<Invoice>>, BadField> {
+        Ok(if_given(Invoice {
+            reference: fact("reference", &self.reference)?,
+            bill: fact("bill", &self.bill)?,
+            total: fact("total", &self.total)?,
+            fund: fact("fund", &self.fund)?,
+            ..Invoice::default()
+        }))
+    }
+
+    fn with_invoice(mut self, invoice: Option<&Invoice>) -> Self {
+        if let Some(invoice) = invoice {
+            self.reference = invoice.reference.write();
+            self.bill = invoice.bill.write();
+            self.total = invoice.total.write();
+            self.fund = invoice.fund.write();
+        }
+        self
+    }
+}
+
+impl Books for pb::Movement {
+    fn invoice(&self) -> Result<Option<Box<Invoice>>, BadField> {
+        Ok(if_given(Invoice {
+            reference: fact("reference", &self.reference)?,
+            bill: fact("bill", &self.bill)?,
+            total: fact("total", &self.total)?,
+            fund: fact("fund", &self.fund)?,
+            ..Invoice::default()
+        }))
+    }
+
+    fn with_invoice(mut self, invoice: Option<&Invoice>) -> Self {
+        if let Some(invoice) = invoice {
+            self.reference = invoice.reference.write();
+            self.bill = invoice.bill.write();
+            self.total = invoice.total.write();
+            self.fund = invoice.fund.write();
+        }
+        self
+    }
+}
+
+impl Books for pb::Hold {
+    fn invoice(&self) -> Result<Option<Box<Invoice>>, BadField> {
+        Ok(if_given(Invoice {
+            reference: fact("reference", &self.reference)?,
+            bill: fact("bill", &self.bill)?,
+            total: fact("total", &self.total)?,
+            fund: fact("fund", &self.fund)?,
+            ..Invoice::default()
+        }))
+    }
+
+    fn with_invoice(mut self, invoice: Option<&Invoice>) -> Self {
+        if let Some(invoice) = invoice {
+            self.reference = invoice.reference.write();
+            self.bill = invoice.bill.write();
+            self.total = invoice.total.write();
+            self.fund = invoice.fund.write();
+        }
+        self
+    }
+}
+
+impl Books for pb::ReconcileRow {
+    fn invoice(&self) -> Result<Option<Box<Invoice>>, BadField> {
+        Ok(if_given(Invoice {
+            reference: fact("reference", &self.reference)?,
+            bill: fact("bill", &self.bill)?,
+            total: fact("total", &self.total)?,
+            fund: fact("fund", &self.fund)?,
+            ..Invoice::default()
+        }))
+    }
+
+    fn with_invoice(mut self, invoice: Option<&Invoice>) -> Self {
+        if let Some(invoice) = invoice {
+            self.reference = invoice.reference.write();
+            self.bill = invoice.bill.write();
+            self.total = invoice.total.write();
+            self.fund = invoice.fund.write();
+        }
+        self
+    }
+}
+
+#[cfg(test)]
+crate::tests::values::random_structs! { Invoice { reference, bill, total, fund } }

@@ -1,0 +1,492 @@
+//! Messages of the API as JSON: proto3 JSON with the original field names.
+
+use prost::Message;
+use prost_reflect::{
+    DescriptorPool, DeserializeOptions, DynamicMessage, Kind, MessageDescriptor, SerializeOptions,
+};
+use proto::counted::{BATCH_MAX, LIST_MAX};
+use serde::de::{DeserializeSeed, Deserializer, Error, MapAccess, SeqAccess, Visitor};
+use serde_json::Value;
+use std::collections::HashSet;
+use std::fmt;
+use std::sync::LazyLock;
+
+/// The descriptors of the API.
+pub static POOL: LazyLock<DescriptorPool> = LazyLock::new(|| {
+    DescriptorPool::decode(proto::DESCRIPTORS).expect("the descriptors are made with the binary")
+});
+
+/// Writes a message as a JSON value. Numbers of 64 bits become strings. `short` leaves out fields that
+/// have their default.
+pub fn write(message: &DynamicMessage, short: bool) -> Value {
+    let options = SerializeOptions::new()
+        .use_proto_field_name(true)
+        .stringify_64_bit_integers(true)
+        .skip_default_fields(short);
+    message
+        .serialize_with_options(serde_json::value::Serializer, &options)
+        .expect("proto3 JSON of a well-formed message")
+}
+
+/// The problem of a JSON text.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Malformed {
+    /// The field, such as `settle.amount`. Empty if the whole text is not JSON.
+    pub field: String,
+    /// The problem of the field.
+    pub problem: String,
+}
+
+/// Reads and writes messages of one type.
+#[derive(Clone, Debug)]
+pub struct Shape {
+    descriptor: MessageDescriptor,
+}
+
+impl Shape {
+    /// Creates the converter for a message of package `gongji.v1`.
+    ///
+    /// # Panics
+    /// The message does not exist, because this program has misspelt it.
+    pub fn of(name: &str) -> Shape {
+        let full = format!("gongji.v1.{name}");
+        let descriptor = POOL.get_message_by_name(&full).unwrap_or_else(|| panic!("no message {full}"));
+        Shape::new(descriptor)
+    }
+
+    /// Creates the converter for a message.
+    pub fn new(descriptor: MessageDescriptor) -> Shape {
+        Shape { descriptor }
+    }
+
+    /// Reads a message. Unknown fields, unknown enum values and repeated fields are errors.
+    ///
+    /// # Errors
+    /// The field and its problem.
+    pub fn read<M: Message + Default>(&self, text: &str) -> Result<M, Malformed> {
+        self.read_dynamic(text, false)?
+            .transcode_to()
+            .map_err(|problem| Malformed { field: String::new(), problem: problem.to_string() })
+    }
+
+    /// Reads a message that somebody has sent. Its lists are limited as in [`proto::counted`].
+    ///
+    /// # Errors
+    /// The field and its problem.
+    pub fn read_request(&self, text: &str) -> Result<DynamicMessage, Malformed> {
+        self.read_dynamic(text, true)
+    }
+
+    fn read_dynamic(&self, text: &str, limited: bool) -> Result<DynamicMessage, Malformed> {
+        if let Some(malformed) = check(text, limited) {
+            return Err(malformed);
+        }
+        let mut track = serde_path_to_error::Track::new();
+        let mut json = serde_json::Deserializer::from_str(text);
+        let tracked = serde_path_to_error::Deserializer::new(&mut json, &mut track);
+        let options = DeserializeOptions::new().deny_unknown_fields(true);
+        let dynamic = DynamicMessage::deserialize_with_options(self.descriptor.clone(), tracked, &options)
+            .map_err(|problem| self.malformed(&track.path().to_string(), &problem))?;
+        json.end().map_err(|problem| self.malformed("", &problem))?;
+        Ok(dynamic)
+    }
+
+    /// Writes a message as a JSON value with all fields. Numbers of 64 bits become strings.
+    pub fn write<M: Message>(&self, message: &M) -> Value {
+        self.value(message, false)
+    }
+
+    /// Writes a message as a JSON value without fields that have their default.
+    pub fn write_short<M: Message>(&self, message: &M) -> Value {
+        self.value(message, true)
+    }
+
+    fn value<M: Message>(&self, message: &M, short: bool) -> Value {
+        let mut dynamic = DynamicMessage::new(self.descriptor.clone());
+        dynamic.transcode_from(message).expect("the descriptor belongs to the message");
+        write(&dynamic, short)
+    }
+
+    fn malformed(&self, path: &str, problem: &serde_json::Error) -> Malformed {
+        let text = problem.to_string();
+        // The input is a single line, so serde_json's line number would only confuse.
+        let (text, column) = match text.rsplit_once(" at line ") {
+            Some((text, place)) => {
+                (text.to_owned(), place.rsplit_once("column ").map(|(_, column)| column.to_owned()))
+            }
+            None => (text, None),
+        };
+        let mut problem = text.clone();
+        // A text that ends too early has a path that ends in `?`.
+        let mut field = path.trim_end_matches(['?', '.']).to_owned();
+        if let Some(name) = quoted(&text).filter(|_| text.starts_with("unrecognized field name")) {
+            // The path ends at the object with the unknown field, or at the field itself.
+            if !field.ends_with(&name) {
+                field = if field.is_empty() { name.clone() } else { format!("{field}.{name}") };
+            }
+            problem = "no such field".into();
+            let above = field.rsplit_once('.').map_or("", |(above, _)| above);
+            let names = self.holder(above).map(|descriptor| fields(&descriptor)).unwrap_or_default();
+            if let Some(right) = nearest(&name, names.iter().map(String::as_str)) {
+                problem = format!("no such field, did you mean {right}?");
+            }
+        }
+        if let Some(better) = self.explain(&field, &text) {
+            problem = better;
+        }
+        if field.is_empty() {
+            problem = match column {
+                Some(column) => format!("not a JSON object: {problem} (column {column})"),
+                None => format!("not a JSON object: {problem}"),
+            };
+        }
+        Malformed { field, problem }
+    }
+
+    /// Says what a field may have, if its value is of another kind.
+    fn explain(&self, path: &str, text: &str) -> Option<String> {
+        let (above, name) = path.rsplit_once('.').unwrap_or(("", path));
+        let name = name.split('[').next().unwrap_or(name);
+        let holder = self.holder(above)?;
+        let field = holder.get_field_by_name(name).or_else(|| holder.get_field_by_json_name(name))?;
+        let given = quoted(text).unwrap_or_default();
+        Some(match field.kind() {
+            Kind::Enum(kind) if text.starts_with("unrecognized enum value") => {
+                let names: Vec<String> = kind.values().map(|value| value.name().to_owned()).collect();
+                let known: Vec<&str> =
+                    names.iter().map(String::as_str).filter(|name| !name.ends_with("_UNSPECIFIED")).collect();
+                format!("{given:?} is not one of {}", known.join(", "))
+            }
+            Kind::Message(kind) if kind.full_name() == "google.protobuf.Timestamp" => {
+                "is not a time, such as \"2026-10-03T09:00:00+08:00\"".into()
+            }
+            _ if !text.starts_with("invalid type") => return None,
+            Kind::String if !given.is_empty() => {
+                // A number has lost the zeros that an amount needs.
+                let zeros = match given.split_once('.') {
+                    Some((_, decimals)) if decimals.len() == 1 => "0",
+                    None if name == "amount" && given.parse::<u64>().is_ok() => ".00",
+                    _ => "",
+                };
+                let given = format!("{given}{zeros}");
+                format!("must be in quotes: \"{given}\"")
+            }
+            Kind::String => "must be a text in quotes".into(),
+            Kind::Bool => "must be true or false, without quotes".into(),
+            Kind::Message(_) => "must be an object: {…}".into(),
+            _ => return None,
+        })
+    }
+
+    /// The type of the message at a path, in which an unknown field was found.
+    fn holder(&self, path: &str) -> Option<MessageDescriptor> {
+        let mut descriptor = self.descriptor.clone();
+        for name in path.split('.').filter(|name| !name.is_empty()) {
+            // `transactions[3]` is an element of `transactions`.
+            let name = name.split('[').next().unwrap_or(name);
+            let field =
+                descriptor.get_field_by_name(name).or_else(|| descriptor.get_field_by_json_name(name))?;
+            descriptor = field.kind().as_message()?.clone();
+        }
+        Some(descriptor)
+    }
+}
+
+/// Finds the first field that appears twice in its object. JSON allows this, and most readers
+/// silently use the last one. If `limited`, it also finds the first list that is too long.
+fn check(text: &str, limited: bool) -> Option<Malformed> {
+    let mut path = Vec::new();
+    let mut problem = None;
+    let fields = Fields { path: &mut path, problem: &mut problem, limited };
+    // This fails at a problem, or if the text is not JSON. The reader that comes next reports the
+    // latter.
+    fields.deserialize(&mut serde_json::Deserializer::from_str(text)).ok();
+    problem.map(|problem| Malformed { field: path.join("."), problem })
+}
+
+/// Skips a JSON value, and stops at the first problem.
+struct Fields<'a> {
+    /// The path of the current value.
+    path: &'a mut Vec<String>,
+    problem: &'a mut Option<String>,
+    limited: bool,
+}
+
+impl<'de> DeserializeSeed<'de> for Fields<'_> {
+    type Value = ();
+
+    fn deserialize<D: Deserializer<'de>>(self, value: D) -> Result<(), D::Error> {
+        value.deserialize_any(self)
+    }
+}
+
+impl<'de> Visitor<'de> for Fields<'_> {
+    type Value = ();
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("JSON")
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<(), A::Error> {
+        let Fields { path, problem, limited } = self;
+        let mut seen = HashSet::new();
+        while let Some(name) = map.next_key::<String>()? {
+            // proto3 JSON accepts both names of a field: request_id and requestId.
+            let plain = name.replace('_', "").to_ascii_lowercase();
+            path.push(name);
+            if !seen.insert(plain) {
+                *problem = Some("appears twice".into());
+                return Err(A::Error::custom("a field appears twice"));
+            }
+            map.next_value_seed(Fields { path, problem, limited })?;
+            path.pop();
+        }
+        Ok(())
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, mut list: A) -> Result<(), A::Error> {
+        let Fields { path, problem, limited } = self;
+        let is_batch = path.last().is_some_and(|name| name == "transactions");
+        let (most, mut count) = (if is_batch { BATCH_MAX } else { LIST_MAX }, 0);
+        while list.next_element_seed(Fields { path, problem, limited })?.is_some() {
+            count += 1;
+            if limited && count > most {
+                *problem = Some(format!("more than {most} in one message"));
+                return Err(A::Error::custom("a list is too long"));
+            }
+        }
+        Ok(())
+    }
+
+    fn visit_bool<E: Error>(self, _: bool) -> Result<(), E> {
+        Ok(())
+    }
+
+    fn visit_i64<E: Error>(self, _: i64) -> Result<(), E> {
+        Ok(())
+    }
+
+    fn visit_u64<E: Error>(self, _: u64) -> Result<(), E> {
+        Ok(())
+    }
+
+    fn visit_f64<E: Error>(self, _: f64) -> Result<(), E> {
+        Ok(())
+    }
+
+    fn visit_str<E: Error>(self, _: &str) -> Result<(), E> {
+        Ok(())
+    }
+
+    fn visit_unit<E: Error>(self) -> Result<(), E> {
+        Ok(())
+    }
+}
+
+/// The field names of a message, for "did you mean".
+fn fields(descriptor: &MessageDescriptor) -> Vec<String> {
+    descriptor.fields().map(|field| field.name().to_owned()).collect()
+}
+
+/// Finds the name that was probably meant by `given`, for "did you mean".
+pub fn nearest<'a>(given: &str, names: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
+    let last = |name: &str| name.rsplit('.').next().unwrap_or_default().to_owned();
+    names
+        .into_iter()
+        .map(|name| {
+            // "hearbeat" without its table should still find "raft.heartbeat".
+            let whole = strsim::jaro_winkler(given, name);
+            let part =
+                if given.contains('.') { 0.0 } else { strsim::jaro_winkler(given, &last(name)) * 0.99 };
+            (whole.max(part), name)
+        })
+        .filter(|(likeness, _)| *likeness > 0.8)
+        .max_by(|a, b| a.0.total_cmp(&b.0))
+        .map(|(_, name)| name)
+}
+
+fn quoted(text: &str) -> Option<String> {
+    let start = text.find(['\'', '"', '`'])?;
+    let rest = &text[start + 1..];
+    Some(rest[..rest.find(['\'', '"', '`'])?].to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use prost_reflect as reflect;
+    use proto::v1;
+
+    fn read(text: &str) -> Result<v1::Transaction, Malformed> {
+        Shape::of("Transaction").read(text)
+    }
+
+    #[test]
+    fn a_transaction_is_read_by_its_original_field_names() {
+        let text = r#"{"request_id":"r","caller":{"institution":"H41010000001"},"settle":{"beneficiary":"b","institution":"H41010000001","amount":"98.60","all_or_nothing":true},"not_after":"2026-11-22T08:00:00+08:00"}"#;
+        let transaction = read(text).expect("good");
+        assert_eq!(transaction.not_after.map(|at| at.seconds), Some(1_795_305_600));
+        let Some(v1::transaction::Call::Settle(settle)) = transaction.call else { panic!("not a settle") };
+        assert_eq!(
+            (settle.amount.as_str(), settle.all_or_nothing, settle.use_own_account),
+            ("98.60", true, None)
+        );
+    }
+
+    #[test]
+    fn a_value_of_another_kind_is_told_what_fits() {
+        let problem = |text: &str| {
+            let malformed = read(text).expect_err(text);
+            format!("{} {}", malformed.field, malformed.problem)
+        };
+        let settle = |field: &str| problem(&format!(r#"{{"settle":{{{field}}}}}"#));
+        assert_eq!(settle(r#""amount":98.60"#), r#"settle.amount must be in quotes: "98.60""#);
+        assert_eq!(settle(r#""amount":98"#), r#"settle.amount must be in quotes: "98.00""#);
+        assert_eq!(
+            settle(r#""amount":null,"all_or_nothing":"yes""#),
+            "settle.all_or_nothing must be true or false, without quotes"
+        );
+        let kinship = problem(r#"{"propose_relation":{"kinship":"PARENT"}}"#);
+        assert!(kinship.contains("\"PARENT\" is not one of KINSHIP_SPOUSE, KINSHIP_PARENT, "), "{kinship}");
+        assert_eq!(problem(r#"{"settle":7}"#), "settle must be an object: {…}");
+        assert!(problem(r#"{"not_after":"2026-10-03"}"#).starts_with("not_after is not a time, such as"));
+    }
+
+    #[test]
+    fn the_nearest_name_is_found_across_tables() {
+        let names = ["raft.heartbeat", "raft.election", "listen.api", "data_dir"];
+        assert_eq!(nearest("raft.hearbeat", names), Some("raft.heartbeat"));
+        assert_eq!(nearest("hearbeat", names), Some("raft.heartbeat"));
+        assert_eq!(nearest("datadir", names), Some("data_dir"));
+        assert_eq!(nearest("zzz", names), None);
+    }
+
+    #[test]
+    fn fuzz_json() {
+        let lines = [
+            r#"{"request_id":"r","caller":{"institution":"H41010000001"},"settle":{"beneficiary":"b","institution":"H41010000001","amount":"98.60","all_or_nothing":true},"not_after":"2026-11-22T08:00:00+08:00"}"#,
+            r#"{"caller":{"national":{}},"signature":"qrs=","enrol_person":{"person":"p","insurance":"INSURANCE_EMPLOYEE"}}"#,
+        ];
+        let samples = lines.iter().map(|line| line.as_bytes().to_vec()).collect();
+        let words: &[&[u8]] = &[
+            b"\"",
+            b"{",
+            b"[[[[[[[[[[[[[[[[",
+            b"null",
+            b"-1e999",
+            b"\\ud800",
+            b"9223372036854775808",
+            b",",
+            b"\"settle\":{",
+        ];
+        let test = "--lib fuzz_json";
+        let format = fuzz::Format { name: "json", test, samples, words, seal: None, inputs: fuzz::INPUTS };
+        let shape = Shape::of("Transaction");
+        fuzz::run(&format, |bytes| {
+            let Ok(text) = std::str::from_utf8(bytes) else { return fuzz::Read::Refused("not UTF-8".into()) };
+            match shape.read::<v1::Transaction>(text) {
+                Ok(transaction) => fuzz::Read::Alike(shape.write_short(&transaction).to_string().into()),
+                Err(malformed) => fuzz::Read::Refused(malformed.problem),
+            }
+        });
+    }
+
+    #[test]
+    fn a_field_that_stands_twice_is_malformed() {
+        for (text, field) in [
+            (
+                r#"{"credit_account":{"amount":"1.00","period":"2026-12","amount":"9.00"}}"#,
+                "credit_account.amount",
+            ),
+            (r#"{"settle":{"use_own_account":true,"useOwnAccount":false}}"#, "settle.useOwnAccount"),
+            (r#"{"caller":{"agency":"320500"},"tick":{},"caller":{"national":{}}}"#, "caller"),
+            (r#"{"set_priority":{"donors":["a",{"x":1,"x":1}]}}"#, "set_priority.donors.x"),
+        ] {
+            let found = read(text).unwrap_err();
+            assert_eq!((found.field.as_str(), found.problem.as_str()), (field, "appears twice"), "{text}");
+        }
+        assert!(read(r#"{"settle":{"amount":"1.00"},"caller":{"national":{}}}"#).is_ok());
+    }
+
+    #[test]
+    fn what_is_malformed_is_named_by_its_field() {
+        let field = |text: &str| read(text).map(drop).unwrap_err();
+        assert_eq!(field(r#"{"settle":{"amuont":"1.00"}}"#).field, "settle.amuont");
+        assert_eq!(field(r#"{"settle":{"amuont":"1.00"}}"#).problem, "no such field, did you mean amount?");
+        assert_eq!(field(r#"{"requestid":"r"}"#).field, "requestid");
+        assert_eq!(field(r#"{"settle":{"amount":98.60}}"#).field, "settle.amount");
+        assert_eq!(
+            field(r#"{"enrol_person":{"insurance":"INSURANCE_PET"}}"#).field,
+            "enrol_person.insurance"
+        );
+        assert_eq!(field(r#"{"settle":{"all_or_nothing":"yes"}}"#).field, "settle.all_or_nothing");
+        for garbage in ["", "x", "[]", "3", "{\"settle\":", "{} {}", "\u{0}\u{1}", "{\"settle\":{},}"] {
+            let found = field(garbage);
+            assert!(!found.problem.is_empty(), "{garbage:?}");
+        }
+    }
+
+    /// Creates a message with a value in every field. Of a oneof, the first field is set.
+    fn filled(descriptor: &MessageDescriptor) -> DynamicMessage {
+        let mut message = DynamicMessage::new(descriptor.clone());
+        if descriptor.full_name() == "google.protobuf.Timestamp" {
+            message.set_field_by_name("seconds", reflect::Value::I64(1_795_305_600));
+            message.set_field_by_name("nanos", reflect::Value::I32(123_000_000));
+            return message;
+        }
+        for field in descriptor.fields() {
+            let others = field.containing_oneof().is_some_and(|oneof| {
+                !field.supports_presence() || oneof.fields().next().is_some_and(|first| first != field)
+            });
+            if !others {
+                let value = sample(&field.kind());
+                message.set_field(
+                    &field,
+                    if field.is_list() { reflect::Value::List(vec![value]) } else { value },
+                );
+            }
+        }
+        message
+    }
+
+    fn sample(kind: &Kind) -> reflect::Value {
+        match kind {
+            Kind::Message(inner) => reflect::Value::Message(filled(inner)),
+            Kind::Enum(inner) => {
+                reflect::Value::EnumNumber(inner.values().last().map_or(0, |value| value.number()))
+            }
+            Kind::Bool => reflect::Value::Bool(true),
+            Kind::Uint32 => reflect::Value::U32(2026),
+            Kind::Uint64 => reflect::Value::U64(1 << 60),
+            Kind::String => reflect::Value::String("98.60".into()),
+            Kind::Bytes => reflect::Value::Bytes(vec![1, 2, 3].into()),
+            other => panic!("transactions have no fields of kind {other:?} yet"),
+        }
+    }
+
+    #[test]
+    fn every_call_is_read_back_from_its_line() {
+        let shape = Shape::of("Transaction");
+        let calls = shape.descriptor.oneofs().find(|oneof| oneof.name() == "call").expect("the calls");
+        let mut tried = 0;
+        for call in calls.fields() {
+            let mut message = filled(&shape.descriptor);
+            message.set_field(&call, sample(&call.kind()));
+            let transaction: v1::Transaction = message.transcode_to().expect("our own message");
+            let line = shape.write_short(&transaction).to_string();
+            assert!(line.contains(&format!("\"{}\":{{", call.name())), "{line}");
+            assert_eq!(shape.read::<v1::Transaction>(&line), Ok(transaction), "{line}");
+            tried += 1;
+        }
+        assert!(tried > 40, "all calls");
+    }
+
+    #[test]
+    fn sixty_four_bit_numbers_are_strings() {
+        let status = v1::NodeStatus { node: 32_000_001, applied_index: u64::MAX, ..Default::default() };
+        let json = Shape::of("NodeStatus").write(&status);
+        assert_eq!(json["applied_index"], "18446744073709551615");
+        assert_eq!(json["lag"], "0");
+        assert_eq!(json["role"], "ROLE_UNSPECIFIED");
+    }
+}

@@ -1,0 +1,253 @@
+//! Converts between the messages of the API and the types of the ledger. No other module does this.
+//!
+//! The API and the ledger describe the same things in different ways. A message has texts and optional
+//! parts, so that clients in any language can write it. The ledger has types whose values are always
+//! valid, so that a rule never meets a wrong one:
+//!
+//! ```text
+//! message                                     ledger
+//! settle { beneficiary: "0193f5a0-…"          Settle(Spend { beneficiary: Person(…),
+//!          amount: "98.60"                                   amount: Fen 9860,
+//!          … }                                               … })
+//! ```
+//!
+//! The two also change at different times. Clients of all ages use the API, and the log keeps the
+//! ledger's types for ever. Between them, this module is the only place that a change must cross.
+//!
+//! # From clients to the ledger
+//!
+//! A message may be malformed. Then the conversion fails with a [`BadField`], and the request never
+//! enters the log. The error names the field by its path, and the problem as the end of a sentence:
+//! `transactions[3].settle.amount is missing`. It never repeats the value, which could be somebody's
+//! identity number.
+//!
+//! Each value has only one valid form. `"98.60"` is an amount, and `"98.6"` is not. So a request that
+//! is sent again has the same meaning and the same bytes.
+//!
+//! # From the ledger to clients
+//!
+//! These conversions always succeed. They use `match` without a `_` arm, so the compiler names the
+//! missing conversion when the ledger gets a new verb, event or refusal.
+//!
+//! # Where to read on
+//!
+//! * `text` reads and writes single values: ids, codes, amounts and dates. `enums` has the lists of
+//!   words.
+//! * `calls` converts transactions, in both directions.
+//! * `events` and `answers` convert the results of transactions.
+//! * `records`, `movements` and `policy` convert the records that queries return.
+//! * [`json`] reads and writes messages as JSON.
+//! * `proto/gongji/v1/` defines the messages, and `node/ledger/src/types/` the types.
+
+mod answers;
+mod calls;
+mod enums;
+mod events;
+mod invoice;
+pub mod json;
+mod movements;
+mod policy;
+mod records;
+mod text;
+mod twin;
+
+#[cfg(test)]
+mod tests;
+
+pub use answers::*;
+pub use calls::{CALENDAR_DAYS_MAX, ORDER_MAX};
+pub use events::event_to_proto;
+pub use movements::*;
+pub use policy::{policy_from_proto, policy_to_proto};
+pub use records::*;
+pub use text::{of_day, of_fen, of_hash, of_month};
+
+use calls::{call_from_proto, call_to_proto};
+use ledger::command::Premium;
+use ledger::{
+    Area, Caller, CaseId, Day, Fen, HoldId, Institution, Month, OfferId, PaymentId, Person, Province,
+    Reference, RefundId, RelationId, RequestId, Stamp, Transaction,
+};
+use prost_types::Timestamp;
+use proto::v1::{self as pb, caller::Who};
+use text::{Problem, of_area, of_institution, of_person, of_province, of_request_id, of_uuid};
+
+/// The longest signature, in bytes.
+pub const SIGNATURE_BYTES_MAX: usize = 512;
+
+/// The error for a malformed request. Its text never repeats the value, which could be somebody's
+/// identity number.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{field} {problem}")]
+pub struct BadField {
+    /// The path of the field: "settle.amount".
+    pub field: String,
+    /// The problem, as the end of a sentence that begins with the field.
+    pub problem: String,
+}
+
+impl BadField {
+    /// Creates the error for a field.
+    pub fn new(field: impl Into<String>, problem: impl Into<String>) -> BadField {
+        BadField { field: field.into(), problem: problem.into() }
+    }
+
+    /// Adds the name of the outer message: `bad.within("transactions[3]")`.
+    pub fn within(mut self, outer: &str) -> BadField {
+        if !self.field.is_empty() && !self.field.starts_with('[') {
+            self.field.insert(0, '.');
+        }
+        self.field.insert_str(0, outer);
+        self
+    }
+}
+
+impl From<BadField> for tonic::Status {
+    fn from(bad: BadField) -> tonic::Status {
+        proto::status::bad_field(&bad.field, &bad.problem)
+    }
+}
+
+/// Adds the name of the field to a problem.
+fn at<T>(field: &str, value: Result<T, Problem>) -> Result<T, BadField> {
+    value.map_err(|error| BadField::new(field, error))
+}
+
+/// Returns a required part of a message.
+fn given<'a, T>(field: &str, part: &'a Option<T>) -> Result<&'a T, BadField> {
+    part.as_ref().ok_or_else(|| BadField::new(field, "is missing"))
+}
+
+// ---- From messages to the ledger ----
+
+/// Reads a transaction.
+pub fn transaction_from_proto(transaction: &pb::Transaction) -> Result<Transaction, BadField> {
+    if transaction.signature.len() > SIGNATURE_BYTES_MAX {
+        return Err(BadField::new("signature", format!("is longer than {SIGNATURE_BYTES_MAX} bytes")));
+    }
+    Ok(Transaction {
+        request: at("request_id", text::request_id(&transaction.request_id))?,
+        caller: caller_from_proto(transaction.caller.as_ref())?,
+        not_after: stamp_if_given("not_after", &transaction.not_after)?,
+        signature: transaction.signature.to_vec(),
+        call: call_from_proto(given("call", &transaction.call)?)?,
+    })
+}
+
+/// Readers for the values of queries, which name the field in errors.
+macro_rules! of_field {
+    ($($name:ident, $read:ident: $kind:ident;)*) => {$(
+        #[doc = concat!("A `", stringify!($kind), "`, of a field.")]
+        pub fn $name(field: &str, value: &str) -> Result<$kind, BadField> {
+            at(field, text::$read(value))
+        }
+    )*};
+}
+
+of_field! {
+    request_id_from_proto, request_id: RequestId;
+    person_from_proto, person: Person;
+    relation_from_proto, relation: RelationId;
+    payment_from_proto, payment: PaymentId;
+    offer_from_proto, offer: OfferId;
+    hold_from_proto, hold: HoldId;
+    refund_from_proto, refund: RefundId;
+    case_from_proto, case: CaseId;
+    amount_from_proto, yuan: Fen;
+    institution_from_proto, institution: Institution;
+    province_from_proto, province: Province;
+    area_from_proto, area: Area;
+    month_from_proto, month: Month;
+    day_from_proto, day: Day;
+}
+
+/// Reads a year.
+pub fn year_from_proto(field: &str, year: u32) -> Result<u16, BadField> {
+    at(field, text::year(year))
+}
+
+/// Reads a premium.
+pub fn premium_from_proto(field: &str, number: i32) -> Result<Premium, BadField> {
+    enums::premium(field, number)
+}
+
+/// Reads a province for a filter. An empty field means all provinces.
+pub fn province_if_given(field: &str, province: &str) -> Result<Option<Province>, BadField> {
+    if province.is_empty() { Ok(None) } else { at(field, text::province(province)).map(Some) }
+}
+
+/// Reads an institution's own reference for a payment.
+pub fn reference_from_proto(field: &str, reference: &str) -> Result<Reference, BadField> {
+    at(field, text::reference(reference))?.ok_or_else(|| BadField::new(field, "is empty"))
+}
+
+/// Reads a cluster's id.
+pub fn cluster_from_proto(field: &str, cluster: &str) -> Result<[u8; 16], BadField> {
+    at(field, text::uuid(cluster))
+}
+
+/// Reads the field `caller`.
+pub fn caller_from_proto(caller: Option<&pb::Caller>) -> Result<Caller, BadField> {
+    let caller = caller.ok_or_else(|| BadField::new("caller", "is missing"))?;
+    Ok(match given("caller", &caller.who)? {
+        Who::National(pb::National {}) => Caller::National,
+        Who::Province(code) => Caller::Province(at("caller.province", text::province(code))?),
+        Who::Agency(code) => Caller::Agency(at("caller.agency", text::area(code))?),
+        Who::Institution(code) => Caller::Institution(at("caller.institution", text::institution(code))?),
+        Who::Person(id) => Caller::Person(at("caller.person", text::person(id))?),
+        Who::Auditor(pb::Auditor {}) => Caller::Auditor,
+        Who::Node(pb::Node {}) => Caller::Node,
+    })
+}
+
+/// Reads a time.
+pub fn stamp_from_proto(field: &str, stamp: &Timestamp) -> Result<Stamp, BadField> {
+    at(field, text::stamp(stamp.seconds, stamp.nanos))
+}
+
+fn stamp_if_given(field: &str, stamp: &Option<Timestamp>) -> Result<Option<Stamp>, BadField> {
+    stamp.as_ref().map(|stamp| stamp_from_proto(field, stamp)).transpose()
+}
+
+// ---- From the ledger to messages ----
+
+/// Writes a transaction.
+pub fn transaction_to_proto(transaction: &Transaction) -> pb::Transaction {
+    pb::Transaction {
+        request_id: of_request_id(transaction.request),
+        caller: Some(caller_to_proto(transaction.caller)),
+        not_after: transaction.not_after.map(stamp_to_proto),
+        signature: transaction.signature.clone().into(),
+        call: Some(call_to_proto(&transaction.call)),
+    }
+}
+
+/// Writes a caller.
+pub fn caller_to_proto(caller: Caller) -> pb::Caller {
+    let who = match caller {
+        Caller::National => Who::National(pb::National {}),
+        Caller::Province(province) => Who::Province(of_province(province)),
+        Caller::Agency(area) => Who::Agency(of_area(area)),
+        Caller::Institution(institution) => Who::Institution(of_institution(institution)),
+        Caller::Person(person) => Who::Person(of_person(person)),
+        Caller::Auditor => Who::Auditor(pb::Auditor {}),
+        Caller::Node => Who::Node(pb::Node {}),
+    };
+    pb::Caller { who: Some(who) }
+}
+
+/// Writes a time.
+pub fn stamp_to_proto(stamp: Stamp) -> Timestamp {
+    let (seconds, nanos) = text::of_stamp(stamp);
+    Timestamp { seconds, nanos }
+}
+
+/// Writes a request id.
+pub fn request_id_to_proto(request: RequestId) -> String {
+    of_request_id(request)
+}
+
+/// Writes a cluster's id.
+pub fn cluster_to_proto(cluster: [u8; 16]) -> String {
+    of_uuid(cluster)
+}

@@ -1,0 +1,121 @@
+//! Tests that every transaction is the same after it was written and read.
+
+use super::values::*;
+use super::*;
+use prost::Message;
+
+/// Senders sign transactions in the form in which the log keeps them.
+#[test]
+fn the_defaults_for_senders_are_those_of_the_ledger() {
+    let person = || "0193f5a0-0000-7000-8000-000000000002".to_owned();
+    let relation = || "1311-0".to_owned();
+    for institution in ["H32050000001", "P32050000001"].map(str::to_owned) {
+        let (beneficiary, amount) = (person(), "98.60".to_owned());
+        let settle = pb::Settle { beneficiary, institution, amount, ..Default::default() };
+        let pb::Settle { beneficiary, institution, amount, .. } = settle.clone();
+        let authorise = pb::AuthoriseSpend { beneficiary, institution, amount, ..Default::default() };
+        let premium = pb::PayPremium {
+            beneficiary: person(),
+            premium: pb::Premium::Resident.into(),
+            year: 2027,
+            amount: "400.00".into(),
+            ..Default::default()
+        };
+        let limits = pb::SetDirectLimits { relation: relation(), limits: None };
+        let calls = [
+            PbCall::Settle(settle),
+            PbCall::AuthoriseSpend(authorise),
+            PbCall::PayPremium(premium),
+            PbCall::SetDirectLimits(limits),
+        ];
+        for call in calls {
+            let mut sent = pb::Transaction {
+                request_id: REQUEST.into(),
+                caller: Some(pb::Caller { who: Some(proto::v1::caller::Who::Person(person())) }),
+                not_after: Some(Timestamp { seconds: 1_790_994_120, nanos: 123_456_789 }),
+                call: Some(call),
+                ..Default::default()
+            };
+            let kept = transaction_to_proto(&transaction_from_proto(&sent).expect("well-formed"));
+            proto::defaults::fill(&mut sent);
+            assert_eq!(sent, kept);
+        }
+    }
+}
+
+/// A random call of every verb.
+pub fn calls(from: &mut Chance) -> Vec<Call> {
+    let mut calls = crate::calls::random_calls(from);
+    calls.iter_mut().for_each(make_readable);
+    calls
+}
+
+/// Some values have a wider type than the rules for their fields allow.
+fn make_readable(call: &mut Call) {
+    let year = match call {
+        Call::SetCalendar(verb) => &mut verb.year,
+        Call::SetTariff(verb) => &mut verb.year,
+        Call::PayPremium(verb) => &mut verb.year,
+        Call::SetInsuranceStatus(verb) => {
+            if matches!(verb.status, InsuranceStatus::Terminated | InsuranceStatus::Deceased) {
+                verb.status = InsuranceStatus::Normal;
+            }
+            return;
+        }
+        _ => return,
+    };
+    *year = 2_000 + *year % 8_000;
+}
+
+proptest! {
+    #![proptest_config(cases(1000))]
+
+    #[test]
+    fn every_transaction_survives_the_wire(seed in any::<u64>()) {
+        let from = &mut Chance::wide(seed);
+        for call in calls(from) {
+            let (request, caller) = Random::random(from);
+            let (not_after, signature) = Random::random(from);
+            let sent = Transaction { request, caller, not_after, signature, call };
+            let bytes = transaction_to_proto(&sent).encode_to_vec();
+            let heard = pb::Transaction::decode(bytes.as_slice()).expect("decodes");
+            prop_assert_eq!(transaction_from_proto(&heard), Ok(sent));
+        }
+    }
+
+    #[test]
+    fn amounts_have_one_way_to_be_written(amount in random::<Fen>()) {
+        let written = of_yuan(amount);
+        prop_assert_eq!(text::yuan(&written), Ok(amount));
+        prop_assert_eq!(text::sum(&written), Ok(Sum::ZERO.plus(amount)));
+        let expected = format!("{}.{:02}", amount.get() / 100, amount.get() % 100);
+        prop_assert_eq!(written, expected);
+    }
+
+    #[test]
+    fn no_text_is_read_as_an_amount_unless_it_is_one(text in "[-+ 0-9.,eE]{0,20}") {
+        if let Ok(amount) = text::yuan(&text) {
+            prop_assert_eq!(of_yuan(amount), text.clone());
+        }
+        if let Ok(sum) = text::sum(&text) {
+            prop_assert_eq!(of_sum(sum), text);
+        }
+    }
+
+    #[test]
+    fn no_text_is_read_as_a_day_unless_it_is_one(text in "[0-9]{3,5}-[0-9]{1,2}-[0-9]{1,3}") {
+        if let Ok(day) = text::day(&text) {
+            prop_assert_eq!(of_day(day), text);
+        }
+    }
+
+    #[test]
+    fn differences_are_written_with_their_sign(charged in random::<Fen>(), refunded in random::<Fen>()) {
+        let (plus, minus) = (charged.get(), refunded.get());
+        let fen = plus.abs_diff(minus);
+        let sign = if plus < minus { "-" } else { "" };
+        let expected = format!("{sign}{}.{:02}", fen / 100, fen % 100);
+        prop_assert_eq!(of_difference(Sum::ZERO.plus(charged), Sum::ZERO.plus(refunded)), expected.clone());
+        prop_assert_eq!(of_fen(i128::from(plus) - i128::from(minus)), expected);
+    }
+}

@@ -1,0 +1,48 @@
+//! Tests that events and refusals lose nothing when they are written.
+
+use super::super::events::random_events as events;
+use super::values::*;
+use super::*;
+use ledger::{Answer, Outcome, Refusal};
+use prost::Message;
+
+#[test]
+fn every_event_of_the_wire_is_tried() {
+    let mut tried = BTreeSet::new();
+    for event in events(&mut Chance::wide(1)) {
+        let bytes = event_to_proto(&event).encode_to_vec();
+        let number = field_number(&bytes);
+        assert!(tried.insert(number), "event {number} is tried twice");
+    }
+    assert_eq!(tried, variants("Event", "kind"));
+}
+
+#[test]
+fn every_refusal_goes_out_by_its_number_and_with_its_words() {
+    let request = text::request_id(REQUEST).expect("well-formed");
+    for refusal in Refusal::ALL {
+        let outcome = Outcome::Refused(*refusal, None);
+        let answer = Answer::new(Position { index: 1, offset: 0 }, outcome);
+        let result = answer_to_proto(request, &answer);
+        assert_eq!(result.outcome(), pb::Outcome::Refused);
+        let reason = pb::Reason::try_from(result.reason).expect("in the catalogue");
+        assert_eq!(reason as i32, i32::from(refusal.number()));
+        assert_eq!(proto::catalogue::text(reason).number, i32::from(refusal.number()));
+    }
+}
+
+proptest! {
+    #![proptest_config(cases(3000))]
+
+    #[test]
+    fn different_events_are_different_on_the_wire(seeds in any::<[u64; 2]>()) {
+        // Often, they differ in one field only.
+        let [first, second] = seeds.map(|seed| events(&mut Chance::narrow(seed)));
+        for (one, other) in first.iter().zip(&second) {
+            let (written, second) = (event_to_proto(one), event_to_proto(other));
+            prop_assert_eq!(one == other, written == second, "{:?} and {:?}", one, other);
+            let heard = pb::Event::decode(written.encode_to_vec().as_slice()).expect("decodes");
+            prop_assert_eq!(heard, written);
+        }
+    }
+}

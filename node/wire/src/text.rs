@@ -1,0 +1,295 @@
+//! Reads and writes the small values of messages as text: ids, codes, amounts and dates.
+//!
+//! Every transaction needs these functions, so they are fast and allocate nothing but their result.
+//! Each value has only one valid form. So equal requests have equal bytes.
+
+mod money;
+mod time;
+
+pub use money::*;
+pub use time::*;
+
+use ledger::digest::Digest;
+use ledger::{
+    Area, CaseId, FileNumber, HoldId, Institution, MedType, OfferId, PaymentId, Person, Position, Province,
+    Reference, RefundId, RelationId, RequestId,
+};
+
+/// The problem of a text, as the end of a sentence that begins with the field.
+pub type Problem = &'static str;
+
+/// The value of each hexadecimal digit. 0xff for other bytes.
+const HEX: [u8; 256] = {
+    let mut table = [0xff_u8; 256];
+    let mut digit = 0;
+    while digit < 16 {
+        table[b"0123456789abcdef"[digit] as usize] = digit as u8;
+        table[b"0123456789ABCDEF"[digit] as usize] = digit as u8;
+        digit += 1;
+    }
+    table
+};
+
+/// Reads a UUID of 36 characters.
+pub fn uuid(text: &str) -> Result<[u8; 16], Problem> {
+    const FORM: Problem = "is not a UUID of 36 characters";
+    // The positions of the two digits of each byte: 8-4-4-4-12.
+    const AT: [usize; 16] = [0, 2, 4, 6, 9, 11, 14, 16, 19, 21, 24, 26, 28, 30, 32, 34];
+    let bytes: &[u8; 36] = match text.as_bytes() {
+        [] => return Err("is empty"),
+        bytes => bytes.try_into().map_err(|_| FORM)?,
+    };
+    if [bytes[8], bytes[13], bytes[18], bytes[23]] != *b"----" {
+        return Err(FORM);
+    }
+    let mut id = [0; 16];
+    let mut bad = 0;
+    for (byte, at) in id.iter_mut().zip(AT) {
+        let (high, low) = (HEX[usize::from(bytes[at])], HEX[usize::from(bytes[at + 1])]);
+        bad |= high | low;
+        *byte = high << 4 | low & 0x0f;
+    }
+    if bad > 0x0f { Err(FORM) } else { Ok(id) }
+}
+
+/// The end of a buffer into which digits were written.
+fn ascii(bytes: &[u8]) -> String {
+    std::str::from_utf8(bytes).expect("only ASCII was written").to_owned()
+}
+
+/// Writes a UUID.
+pub fn of_uuid(id: [u8; 16]) -> String {
+    uuid::Uuid::from_bytes(id).hyphenated().encode_lower(&mut [0; 36]).to_owned()
+}
+
+/// Reads a request id: a UUIDv7.
+pub fn request_id(text: &str) -> Result<RequestId, Problem> {
+    let id = uuid(text)?;
+    if id[6] >> 4 != 7 || id[8] >> 6 != 0b10 {
+        return Err("is not a UUIDv7");
+    }
+    Ok(RequestId(id))
+}
+
+/// Writes a request id.
+pub fn of_request_id(request: RequestId) -> String {
+    of_uuid(request.0)
+}
+
+/// Reads a person, a UUID. Refuses identity numbers.
+pub fn person(text: &str) -> Result<Person, Problem> {
+    match uuid(text) {
+        Ok([0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0]) => Err("is the empty UUID"),
+        Ok(id) => Ok(Person(id)),
+        Err(_) if looks_like_identity_number(text.trim()) => {
+            Err("looks like an identity number; the ledger takes opaque UUIDs only")
+        }
+        Err(error) => Err(error),
+    }
+}
+
+/// Writes a person.
+pub fn of_person(person: Person) -> String {
+    of_uuid(person.0)
+}
+
+/// True for 17 digits and a digit or X, and for the 15 digits of old identity numbers.
+fn looks_like_identity_number(text: &str) -> bool {
+    let bytes = text.as_bytes();
+    match bytes {
+        [digits @ .., last] if bytes.len() == 18 => {
+            digits.iter().all(u8::is_ascii_digit) && (last.is_ascii_digit() || matches!(last, b'X' | b'x'))
+        }
+        _ => bytes.len() == 15 && bytes.iter().all(u8::is_ascii_digit),
+    }
+}
+
+/// Writes a hash in hexadecimal digits.
+pub fn of_hash(hash: Digest) -> String {
+    platform::fault::hex(&hash.bytes())
+}
+
+/// Reads a log position: "1311-0".
+pub fn position(text: &str) -> Result<Position, Problem> {
+    const FORM: Problem = "is not of the form INDEX-PLACE, such as \"1311-0\"";
+    if text.is_empty() {
+        return Err("is empty");
+    }
+    let (index, place) = text.split_once('-').ok_or(FORM)?;
+    let canonical = |part: &str| {
+        let digits = part.bytes().all(|byte| byte.is_ascii_digit());
+        !part.is_empty() && digits && (part.len() == 1 || !part.starts_with('0'))
+    };
+    if !canonical(index) || !canonical(place) {
+        return Err(FORM);
+    }
+    Ok(Position { index: index.parse().map_err(|_| FORM)?, offset: place.parse().map_err(|_| FORM)? })
+}
+
+/// Writes a log position.
+pub fn of_position(position: Position) -> String {
+    // There are up to 20 digits of an index, the hyphen and 5 digits of a position.
+    let mut buffer = [0; 36];
+    let hyphen = digits_before(&mut buffer, 36, u64::from(position.offset)) - 1;
+    buffer[hyphen] = b'-';
+    let start = digits_before(&mut buffer, hyphen, position.index);
+    ascii(&buffer[start..])
+}
+
+/// Writes a number that ends before a position in the buffer. Returns its start.
+fn digits_before(buffer: &mut [u8], end: usize, number: u64) -> usize {
+    let (mut at, mut rest) = (end, number);
+    loop {
+        at -= 1;
+        buffer[at] = b'0' + (rest % 10) as u8;
+        rest /= 10;
+        if rest == 0 {
+            return at;
+        }
+    }
+}
+
+/// Defines the readers and writers of ids that are log positions.
+macro_rules! places {
+    ($($read:ident, $write:ident: $id:ident;)*) => {$(
+        #[doc = concat!("Reads the place in the log that is a `", stringify!($id), "`.")]
+        pub fn $read(text: &str) -> Result<$id, Problem> {
+            position(text).map($id)
+        }
+
+        #[doc = concat!("Writes a `", stringify!($id), "` as its place in the log.")]
+        pub fn $write(id: $id) -> String {
+            of_position(id.0)
+        }
+    )*};
+}
+
+places! {
+    relation, of_relation: RelationId;
+    payment, of_payment: PaymentId;
+    offer, of_offer: OfferId;
+    hold, of_hold: HoldId;
+    refund, of_refund: RefundId;
+    case, of_case: CaseId;
+}
+
+/// Reads a number with an exact count of digits.
+fn digits(text: &str, count: usize, form: Problem) -> Result<u32, Problem> {
+    if text.is_empty() {
+        return Err("is empty");
+    }
+    if text.len() != count || !text.bytes().all(|byte| byte.is_ascii_digit()) {
+        return Err(form);
+    }
+    text.parse().map_err(|_| form)
+}
+
+/// Reads a province: "32".
+pub fn province(text: &str) -> Result<Province, Problem> {
+    let code = digits(text, 2, "is not a province of two digits, such as \"32\"")?;
+    u8::try_from(code).ok().and_then(Province::new).ok_or("is not a province of the scheme")
+}
+
+/// Writes a province.
+pub fn of_province(province: Province) -> String {
+    province.to_string()
+}
+
+/// Reads an area: "320500".
+pub fn area(text: &str) -> Result<Area, Problem> {
+    let code = digits(text, 6, "is not a pooling area of six digits, such as \"320500\"")?;
+    Area::new(code).ok_or("does not start with a province of the scheme")
+}
+
+/// Writes an area.
+pub fn of_area(area: Area) -> String {
+    area.to_string()
+}
+
+/// Reads an institution: "H41010000001".
+pub fn institution(text: &str) -> Result<Institution, Problem> {
+    if text.is_empty() {
+        return Err("is empty");
+    }
+    Institution::new(text).ok_or("is not an institution code: H or P and eleven digits")
+}
+
+/// Writes an institution.
+pub fn of_institution(institution: Institution) -> String {
+    institution.as_str().to_owned()
+}
+
+/// Reads a kind of medical service: "11", "140104".
+pub fn med_type(text: &str) -> Result<MedType, Problem> {
+    MedType::new(text).ok_or("is not a med_type of 2 to 8 digits, such as \"11\"")
+}
+
+/// Writes a kind of medical service.
+pub fn of_med_type(kind: MedType) -> String {
+    kind.as_str().to_owned()
+}
+
+/// Reads a case number. Refuses identity numbers.
+pub fn file(text: &str) -> Result<FileNumber, Problem> {
+    if text.is_empty() {
+        return Err("is empty");
+    }
+    if is_identity_number(text) {
+        return Err("is an identity number; the ledger takes case numbers only");
+    }
+    FileNumber::new(text)
+        .ok_or("is not a case number: 1 to 24 letters, digits and hyphens, or like 豫医保异〔2026〕3号")
+}
+
+/// Writes a case number.
+pub fn of_file(file: FileNumber) -> String {
+    file.as_str().to_owned()
+}
+
+/// Reads an institution's own reference for a payment, if there is one. Refuses identity numbers.
+pub fn reference(text: &str) -> Result<Option<Reference>, Problem> {
+    if text.is_empty() {
+        return Ok(None);
+    }
+    if holds_identity_number(text) {
+        return Err("looks like an identity number; put a letter in front if it is a bill number");
+    }
+    let reference = Reference::new(text);
+    reference.map(Some).ok_or("is not a reference: 1 to 64 letters, digits and any of -_./:")
+}
+
+/// Writes an institution's own reference for a payment. Empty without one.
+pub fn of_reference(reference: Option<Reference>) -> String {
+    reference.map_or_else(String::new, |reference| reference.as_str().to_owned())
+}
+
+/// True if a text has an identity number in it: 17 digits and a digit or X, with a valid area and
+/// date of birth.
+///
+/// The check digit is ignored. Otherwise, a system whose bill numbers look like this would have
+/// only some of them refused, seemingly at random.
+fn holds_identity_number(text: &str) -> bool {
+    let numbers = text.split(|letter: char| !letter.is_ascii_digit() && !matches!(letter, 'X' | 'x'));
+    numbers.filter(|number| number.len() == 18 && looks_like_identity_number(number)).any(|number| {
+        let part = |from: usize, until: usize| number[from..until].parse::<u16>().unwrap_or_default();
+        let province = u8::try_from(part(0, 2)).ok().and_then(Province::new);
+        let born = (1900..=2099).contains(&part(6, 10))
+            && (1..=12).contains(&part(10, 12))
+            && (1..=31).contains(&part(12, 14));
+        province.is_some() && born
+    })
+}
+
+/// True for an identity number with a correct check digit (GB 11643). Case numbers may have the
+/// same length, so the form alone is not enough.
+fn is_identity_number(text: &str) -> bool {
+    let bytes = text.as_bytes();
+    if bytes.len() != 18 || !looks_like_identity_number(text) {
+        return false;
+    }
+    // The last character has the weight 1. Each one before it has twice the weight, modulo 11.
+    let value = |byte: u8| if byte.is_ascii_digit() { u32::from(byte - b'0') } else { 10 };
+    let (sum, _) =
+        bytes.iter().rev().fold((0, 1), |(sum, weight), byte| (sum + value(*byte) * weight, weight * 2 % 11));
+    sum % 11 == 1
+}

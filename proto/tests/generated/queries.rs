@@ -1,0 +1,196 @@
+//! The code for each query.
+
+use super::{each, snake_case};
+use prost_reflect::{DescriptorPool, Kind, MethodDescriptor};
+
+/// A query that takes an id, and returns a record or a list of them.
+struct Lookup {
+    method: MethodDescriptor,
+    /// The method's name in Rust.
+    call: String,
+    question: String,
+    /// The field with the id.
+    id: String,
+    /// The field of the answer with the records, and their type.
+    part: String,
+    record: String,
+}
+
+impl Lookup {
+    /// The id that is asked for comes first in a request, and the header first in an answer.
+    fn of(method: MethodDescriptor) -> Lookup {
+        let (input, output, call) = (method.input(), method.output(), snake_case(method.name()));
+        let id = input.fields().find(|field| field.kind() == Kind::String);
+        let part = output.fields().find(|field| field.name() != "header");
+        let (Some(id), Some((Kind::Message(record), part))) = (id, part.map(|part| (part.kind(), part)))
+        else {
+            panic!("{call} finds no record by a text");
+        };
+        let [question, id, part, record] =
+            [input.name(), id.name(), part.name(), record.name()].map(String::from);
+        Lookup { method, call, question, id, part, record }
+    }
+
+    /// The comment of the method, on one line.
+    fn comment(&self) -> String {
+        let file = self.method.parent_service().parent_file();
+        let info = file.file_descriptor_proto().source_code_info.as_ref();
+        let place = info.and_then(|info| info.location.iter().find(|place| place.path == self.method.path()));
+        let text = place.and_then(|place| place.leading_comments.as_deref()).unwrap_or_default();
+        text.split_whitespace().collect::<Vec<_>>().join(" ")
+    }
+
+    /// The descriptions of the record and of its id.
+    fn texts(&self) -> (String, String) {
+        let help =
+            option(&self.method, "help").unwrap_or_else(|| self.comment().trim_end_matches('.').into());
+        (help, option(&self.method, "argument").unwrap_or_default())
+    }
+}
+
+fn option(method: &MethodDescriptor, name: &str) -> Option<String> {
+    let option = method.parent_pool().get_extension_by_name(&format!("gongji.v1.{name}")).expect("an option");
+    method.options().get_extension(&option).as_str().filter(|text| !text.is_empty()).map(String::from)
+}
+
+fn methods(api: &DescriptorPool) -> Vec<MethodDescriptor> {
+    api.get_service_by_name("gongji.v1.Query").expect("the service Query").methods().collect()
+}
+
+/// The queries that find one record by its id.
+fn records(api: &DescriptorPool) -> impl Iterator<Item = Lookup> {
+    methods(api).into_iter().filter(|method| option(method, "argument").is_some()).map(Lookup::of)
+}
+
+/// The queries for lists that come in pages.
+fn lists(api: &DescriptorPool) -> impl Iterator<Item = Lookup> {
+    let is_list = |method: &MethodDescriptor| {
+        let part = method.output().fields().find(|field| field.name() != "header");
+        let has_records = part.is_some_and(|part| part.kind().as_message().is_some());
+        has_records && method.input().get_field_by_name("page_token").is_some()
+    };
+    methods(api).into_iter().filter(is_list).map(Lookup::of)
+}
+
+/// The SDK's method for each record.
+pub fn sdk_records(api: &DescriptorPool) -> String {
+    let methods = each(records(api), |lookup| {
+        let (help, argument) = lookup.texts();
+        let Lookup { call, question, id, part, record, .. } = lookup;
+        format!(
+            "
+            /// {help}.
+            ///
+            /// * `{id}`: {argument}
+            pub async fn {}(&self, {id}: impl Into<String>) -> Result<Read<pb::{record}>, Error> {{
+                let question = pb::{question} {{ {id}: {id}.into(), consistency: self.consistency.into() }};
+                ask!(self.{call}(question) -> {part}).found({part:?})
+            }}\n",
+            snake_case(&record)
+        )
+    });
+    format!("use super::*;\n\nimpl Client {{ {methods} }}")
+}
+
+/// The SDK's method for each list, and the reading of its pages.
+pub fn sdk_lists(api: &DescriptorPool) -> String {
+    let methods = each(lists(api), |lookup| {
+        let Lookup { method, call, question, id, .. } = &lookup;
+        let input = method.input();
+        let words = || input.fields().filter_map(|field| Some((field.kind().as_enum()?.clone(), field)));
+        let taken = each(words(), |(kind, field)| format!("{}: pb::{},", field.name(), kind.name()));
+        let given = each(words(), |(_, field)| format!("{0}: {0}.into(),", field.name()));
+        format!(
+            "
+            /// {}
+            pub fn {}(&self, {id}: impl Into<String>, {taken}) -> Pages<pb::{question}> {{
+                let question = pb::{question} {{
+                    {id}: {id}.into(), {given} consistency: self.consistency.into(), ..Default::default()
+                }};
+                Pages {{ client: self.clone(), question, ended: false }}
+            }}\n",
+            lookup.comment(),
+            call.trim_start_matches("list_"),
+        )
+    });
+    let pages = each(lists(api), |Lookup { call, question, part, record, .. }| {
+        format!(
+            "
+            impl PagedQuestion for pb::{question} {{
+                type Row = pb::{record};
+
+                fn size(&mut self, rows: u32) {{ self.page_size = rows; }}
+
+                fn turn(&mut self, token: String) {{ self.page_token = token; }}
+
+                async fn ask(self, client: &Client, channel: Channel, limit: Duration)
+                    -> Result<Page<Self::Row>, tonic::Status> {{
+                    let answer = querying(channel).{call}(client.request(self, limit)).await?.into_inner();
+                    Ok((answer.header, answer.{part}, answer.next_page_token))
+                }}
+            }}\n"
+        )
+    });
+    format!("use super::*;\n\nimpl Client {{ {methods} }}\n{pages}")
+}
+
+/// The command of `gongji query` for each record.
+pub fn commands(api: &DescriptorPool) -> String {
+    let command = |lookup: &Lookup| lookup.method.name().trim_start_matches("Get").to_owned();
+    let variants = each(records(api), |lookup| {
+        let ((help, argument), id) = (lookup.texts(), &lookup.id);
+        format!(
+            "#[command(about = {help:?})]\n{} {{\n#[arg(help = {argument:?})]\n{id}: String }},\n",
+            command(&lookup)
+        )
+    });
+    let asks = each(records(api), |lookup| {
+        let Lookup { call, question, id, part, .. } = &lookup;
+        format!(
+            "Record::{} {{ {id} }} => {{
+                let answer = runner.client.{call}(v1::{question} {{ {id}, consistency }}).await;
+                Ok((runner.read(answer)?, {part:?}))
+            }}\n",
+            command(&lookup)
+        )
+    });
+    format!(
+        "use super::{{CliError, QueryRunner, Value, v1}};
+
+        /// The records that are found by their id. The API has their names and texts.
+        #[derive(Debug, clap::Subcommand)]
+        pub(super) enum Record {{ {variants} }}
+
+        impl Record {{
+            /// Returns the answer, and the name of the record in it.
+            pub(super) async fn ask(self, runner: &mut QueryRunner) -> Result<(Value, &'static str), CliError> {{
+                let consistency = runner.consistency;
+                match self {{ {asks} }}
+            }}
+        }}"
+    )
+}
+
+/// The node's service, which answers each query with the method of `QueryCall` that has the same name.
+pub fn service(api: &DescriptorPool) -> String {
+    let methods = each(methods(api), |method| {
+        let (call, input, output) = (snake_case(method.name()), method.input(), method.output());
+        let (question, answer) = (input.name(), format!("pb::{}", output.name()));
+        let answer = if method.is_server_streaming() { format!("BoxStream<{answer}>") } else { answer };
+        format!(
+            "
+            async fn {call}(&self, asked: Request<pb::{question}>) -> Answered<Response<{answer}>> {{
+                let call = QueryCall {{ shared: &self.shared, viewer: Viewer::of(&asked)? }};
+                call.{call}(asked.into_inner()).await.map(Response::new)
+            }}\n"
+        )
+    });
+    format!(
+        "use super::{{Answered, QueryCall, QueryService, Viewer, pb}};
+        use tonic::codegen::BoxStream;
+        use tonic::{{Request, Response}};
+
+        #[tonic::async_trait]
+        impl pb::query_server::Query for QueryService {{ {methods} }}"
+    )
+}

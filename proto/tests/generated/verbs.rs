@@ -1,0 +1,147 @@
+//! The code for each verb and each event.
+
+use super::{each, message, snake_case};
+use prost_reflect::{DescriptorPool, MessageDescriptor};
+
+/// The verbs whose messages have another form than in the ledger. `node/wire/src/calls.rs` converts them.
+const BY_HAND: [&str; 9] = [
+    "SetCalendar",
+    "SetInsuranceStatus",
+    "ActivateRules",
+    "SetDirectLimits",
+    "SetQuota",
+    "SetTariff",
+    "Settle",
+    "AuthoriseSpend",
+    "PayPremium",
+];
+
+/// The messages of a oneof.
+fn variants(api: &DescriptorPool, name: &str, oneof: &str) -> Vec<MessageDescriptor> {
+    let oneof = message(api, name).oneofs().find(|found| found.name() == oneof).expect("a oneof");
+    oneof.fields().filter_map(|field| field.kind().as_message().cloned()).collect()
+}
+
+/// The fields of a message, as Rust has them: a oneof is one field.
+fn fields(message: &MessageDescriptor) -> Vec<String> {
+    let mut names: Vec<String> = Vec::new();
+    for field in message.fields() {
+        let oneof = field.containing_oneof().filter(|oneof| !oneof.is_synthetic());
+        let name = oneof.as_ref().map_or(field.name(), |oneof| oneof.name()).to_owned();
+        if !names.contains(&name) {
+            names.push(name);
+        }
+    }
+    names
+}
+
+/// Lets the SDK send each verb.
+pub fn sdk(api: &DescriptorPool) -> String {
+    let verbs = each(variants(api, "Transaction", "call"), |verb| {
+        let name = verb.name();
+        format!("impl Verb for pb::{name} {{ fn into_call(self) -> PbCall {{ PbCall::{name}(self) }} }}\n\n")
+    });
+    format!("use super::{{PbCall, Verb, pb}};\n\n{verbs}")
+}
+
+/// Converts each verb to the ledger's type and back.
+pub fn calls(api: &DescriptorPool) -> String {
+    let verbs = variants(api, "Transaction", "call");
+    let names = || verbs.iter().map(MessageDescriptor::name);
+    let reads = each(names(), |name| {
+        format!("PbCall::{name}(it) => ({:?}, Read::read(it).map(Call::{name})),\n", snake_case(name))
+    });
+    let writes = each(names(), |name| format!("Call::{name}(verb) => PbCall::{name}(verb.write()),\n"));
+    let twins = each(verbs.iter().filter(|verb| !BY_HAND.contains(&verb.name())), |verb| {
+        format!("    {} {{ {} }}\n", verb.name(), fields(verb).join(", "))
+    });
+    let random = each(names(), |name| format!("Call::{name}(Random::random(from)),\n"));
+    format!(
+        "use super::*;
+        #[cfg(test)]
+        use crate::tests::values::{{Chance, Random}};
+
+        /// Reads the verb of a transaction.
+        pub fn call_from_proto(call: &PbCall) -> Result<Call, BadField> {{
+            let (name, read) = match call {{ {reads} }};
+            read.map_err(|bad| bad.within(name))
+        }}
+
+        /// Writes the verb of a transaction.
+        pub fn call_to_proto(call: &Call) -> PbCall {{ match call {{ {writes} }} }}
+
+        twins! {{\n{twins}}}
+
+        /// A random call of each verb.
+        #[cfg(test)]
+        pub fn random_calls(from: &mut Chance) -> Vec<Call> {{ vec![{random}] }}"
+    )
+}
+
+/// Converts each event to its message. Only `Settled` has another form there, and is written by hand.
+pub fn events(api: &DescriptorPool) -> String {
+    let mut events = variants(api, "Event", "kind");
+    events.retain(|event| event.name() != "Settled");
+    // The ledger has the shorter names for moments: `expires` for `expires_at`.
+    let own = |field: &str| field.strip_suffix("_at").unwrap_or(field).to_owned();
+    let writes = each(&events, |event| {
+        let (name, taken) = (event.name(), each(fields(event), |field| own(&field) + ","));
+        let given = each(fields(event), |field| format!("{field}: {}.write(),", own(&field)));
+        format!("Event::{name} {{ {taken} }} => Kind::{name}(pb::{name} {{ {given} }}),\n")
+    });
+    let random = each(&events, |event| {
+        let given = each(fields(event), |field| format!("{}: Random::random(from),", own(&field)));
+        format!("Event::{} {{ {given} }},\n", event.name())
+    });
+    format!(
+        "use super::{{Event, Kind, Write, pb, settled}};
+        #[cfg(test)]
+        use crate::tests::values::{{Chance, Random}};
+
+        /// Writes an event.
+        pub fn kind(event: &Event) -> Kind {{
+            match event {{ Event::Settled {{ .. }} => Kind::Settled(settled(event)), {writes} }}
+        }}
+
+        /// A random event of each kind but `Settled`.
+        #[cfg(test)]
+        pub fn random_events(from: &mut Chance) -> Vec<Event> {{ vec![{random}] }}"
+    )
+}
+
+/// Reads and writes the facts for the books of an institution, in each message that has a bill.
+pub fn books(api: &DescriptorPool) -> String {
+    let option = api.get_extension_by_name("gongji.v1.books").expect("the option books");
+    let settle = message(api, "Settle");
+    let facts = settle.fields().filter(|field| field.options().has_extension(&option));
+    let facts: Vec<String> = facts.map(|field| field.name().to_owned()).collect();
+    let has = |message: &MessageDescriptor, name: &str| message.get_field_by_name(name).is_some();
+    let books = each(api.all_messages().filter(|it| has(it, "reference") && has(it, "bill")), |message| {
+        let own: Vec<&String> = facts.iter().filter(|fact| has(&message, fact)).collect();
+        let reads = each(&own, |fact| format!("{fact}: fact({fact:?}, &self.{fact})?,"));
+        let writes = each(&own, |fact| format!("self.{fact} = invoice.{fact}.write();"));
+        format!(
+            "impl Books for pb::{} {{
+                fn invoice(&self) -> Result<Option<Box<Invoice>>, BadField> {{
+                    Ok(if_given(Invoice {{ {reads} ..Invoice::default() }}))
+                }}
+
+                fn with_invoice(mut self, invoice: Option<&Invoice>) -> Self {{
+                    if let Some(invoice) = invoice {{ {writes} }}
+                    self
+                }}
+            }}\n\n",
+            message.name()
+        )
+    });
+    format!(
+        "#![allow(clippy::needless_update, reason = \"some messages have only a part of the facts\")]
+
+        use super::{{BadField, Books, Invoice, Write, fact, if_given, pb}};
+
+        {books}
+        #[cfg(test)]
+        crate::tests::values::random_structs! {{ Invoice {{ {} }} }}",
+        facts.join(", ")
+    )
+}

@@ -1,0 +1,352 @@
+//! Checks the project's rules for its source code. Each test is named after its rule.
+
+mod imports;
+
+use imports::Module;
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+fn root() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR"))
+        .ancestors()
+        .nth(2)
+        .expect("the tests lie in the workspace")
+        .to_path_buf()
+}
+
+/// All files with this extension below a folder of the workspace.
+fn files(folder: &str, ending: &str) -> Vec<PathBuf> {
+    let mut found = Vec::new();
+    let mut folders = vec![root().join(folder)];
+    while let Some(folder) = folders.pop() {
+        for entry in
+            fs::read_dir(&folder).unwrap_or_else(|problem| panic!("read {}: {problem}", folder.display()))
+        {
+            let path = entry.expect("a folder's entry").path();
+            if path.is_dir() {
+                if !path.ends_with("target") {
+                    folders.push(path);
+                }
+            } else if path.extension().is_some_and(|found| found == ending) {
+                found.push(path);
+            }
+        }
+    }
+    assert!(!found.is_empty(), "no .{ending} files under {folder}: has the layout changed?");
+    found
+}
+
+fn read(path: &Path) -> String {
+    fs::read_to_string(path).unwrap_or_else(|problem| panic!("read {}: {problem}", path.display()))
+}
+
+/// A line of code without its comment.
+fn code(line: &str) -> &str {
+    line.split("//").next().unwrap_or_default()
+}
+
+/// Source files of the node and of its program whose code contains a word.
+fn sources_naming(word: &str) -> Vec<String> {
+    ["gongji/src", "platform/src", "src", "state/src", "wire/src"]
+        .map(|folder| naming(&format!("node/{folder}"), word))
+        .concat()
+}
+
+/// Files whose code contains a word.
+fn naming(folder: &str, word: &str) -> Vec<String> {
+    let names = |path: &PathBuf| read(path).lines().any(|line| code(line).contains(word));
+    let short = |path: PathBuf| path.strip_prefix(root()).expect("under the root").display().to_string();
+    let mut found: Vec<String> = files(folder, "rs").into_iter().filter(names).map(short).collect();
+    found.sort();
+    found
+}
+
+fn dependencies(manifest: &str) -> Vec<String> {
+    let text = read(&root().join(manifest));
+    let section = text.split("[dependencies]").nth(1).expect("a section of dependencies");
+    let lines = section.lines().take_while(|line| !line.starts_with('['));
+    lines.filter_map(|line| line.split_once('=')).map(|(name, _)| name.trim().to_string()).collect()
+}
+
+#[test]
+fn the_contract_depends_on_data_crates_only() {
+    let data = [
+        "bincode",
+        "blake3",
+        "hashbrown",
+        "once_cell",
+        "serde",
+        "smallvec",
+        "tables",
+        "thin-vec",
+        "xxhash-rust",
+    ];
+    for folder in ["node/ledger", "node/tables"] {
+        assert!(
+            read(&root().join(folder).join("src/lib.rs")).contains("#![no_std]"),
+            "{folder} must be #![no_std]"
+        );
+        for name in dependencies(&format!("{folder}/Cargo.toml")) {
+            assert!(data.contains(&&*name), "{folder} needs {name}: data crates only, each with its reason");
+        }
+        for word in ["f32", "f64", "HashMap", "HashSet", "extern crate std"] {
+            let mut found = naming(&format!("{folder}/src"), word);
+            // The traits of serde name floats. These files refuse them.
+            found.retain(|path| !(word.starts_with('f') && path.starts_with("node/tables/src/codec/grown/")));
+            assert_eq!(found, Vec::<String>::new(), "`{word}` in the contract");
+        }
+    }
+}
+
+#[test]
+fn each_external_crate_is_used_in_one_place() {
+    assert_eq!(sources_naming("sled::"), ["node/state/src/store.rs"]);
+    assert_eq!(naming("node", "bincode::"), ["node/tables/src/codec.rs"]);
+    assert_eq!(sources_naming("rcgen::"), ["node/src/trust/issue.rs"]);
+    assert_eq!(sources_naming("rustls::"), ["node/src/listener/mod.rs"]);
+    for path in sources_naming("openraft::") {
+        assert!(path.starts_with("node/src/raft/"), "openraft in {path}");
+    }
+    for path in sources_naming("SystemTime::now").into_iter().chain(naming("client/src", "SystemTime::now")) {
+        assert!(
+            path == "node/platform/src/clock.rs" || path.starts_with("client/"),
+            "{path} reads the clock"
+        );
+    }
+}
+
+#[test]
+fn crates_know_only_what_lies_below_them() {
+    let knows = |manifest: &str, name: &str| dependencies(manifest).iter().any(|found| found == name);
+    assert!(!knows("proto/Cargo.toml", "ledger"), "proto must not know the ledger");
+    assert!(!knows("node/ledger/Cargo.toml", "proto"), "the ledger must not know proto");
+    assert!(!knows("client/Cargo.toml", "ledger"), "an SDK must not change because a rule did");
+    assert!(!knows("client/Cargo.toml", "node"), "the client must not know the node");
+    assert!(!knows("node/Cargo.toml", "clap"), "the library must not know the command line");
+}
+
+/// The source folders of all crates.
+fn source_folders() -> Vec<String> {
+    let manifest = read(&root().join("Cargo.toml"));
+    let members = manifest.lines().find_map(|line| line.strip_prefix("members = ")).expect("members");
+    members.split('"').skip(1).step_by(2).map(|member| format!("{member}/src")).collect()
+}
+
+/// The source texts of a crate by module, and the path of each module's file.
+fn modules(folder: &str) -> (BTreeMap<Module, String>, BTreeMap<Module, String>) {
+    let base = root().join(folder);
+    let mut paths = files(folder, "rs");
+    // Beside a library, `main.rs` is a crate of its own.
+    paths.retain(|path| !path.ends_with("src/main.rs") || !base.join("lib.rs").exists());
+    let module = |path: &PathBuf| {
+        let path = path.strip_prefix(&base).expect("in the folder").with_extension("");
+        let mut module: Module = path.iter().map(|part| part.to_string_lossy().into_owned()).collect();
+        module.pop_if(|last| ["lib", "main", "mod"].contains(&last.as_str()));
+        module
+    };
+    let short = |path: &PathBuf| path.strip_prefix(root()).expect("under the root").display().to_string();
+    (
+        paths.iter().map(|path| (module(path), read(path))).collect(),
+        paths.iter().map(|path| (module(path), short(path))).collect(),
+    )
+}
+
+#[test]
+fn files_do_not_import_each_other_in_a_circle() {
+    for folder in source_folders() {
+        let (texts, paths) = modules(&folder);
+        let imports = imports::imports(&texts);
+        assert!(texts.len() < 5 || imports.values().any(|all| all.len() > 1), "no imports in {folder}");
+        if let Some(circle) = imports::circle(&imports) {
+            let files: Vec<&str> = circle.into_iter().map(|module| paths[module].as_str()).collect();
+            panic!(
+                "{}\nEach of these files imports the next one. Move an item that closes the circle to the file that it \
+                 belongs to, or to a new one. Only the root file of a folder and the files below it may import each other.",
+                files.join("\n  -> ")
+            );
+        }
+    }
+}
+
+#[test]
+fn no_folder_of_the_node_imports_one_above_it() {
+    let layers = [
+        "server", "console", "service", "tasks", "shared", "notary", "offline", "listener", "propose",
+        "read", "raft", "trust", "health",
+    ];
+    let layer = |name: &String| {
+        let place = layers.iter().position(|layer| layer == name);
+        place.unwrap_or_else(|| {
+            panic!("move node/src/{name} into a folder, or give it a layer here and in lib.rs")
+        })
+    };
+    let (texts, paths) = modules("node/src");
+    for (module, imported) in imports::imports(&texts) {
+        let Some(own) = module.first().map(layer) else { continue };
+        let above = imported.iter().find(|other| other.first().is_some_and(|name| layer(name) < own));
+        assert!(above.is_none(), "{} imports {above:?}, which lies above it", paths[&module]);
+    }
+}
+
+#[test]
+fn commands_in_the_documents_use_the_build_of_all_tests() {
+    // With `-p`, cargo chooses the features of that package alone, and builds the libraries again.
+    for document in files("", "md") {
+        assert!(!read(&document).contains("cargo test -p"), "{}: use --workspace", document.display());
+    }
+}
+
+#[test]
+fn public_types_of_a_crate_have_different_names() {
+    let mut repeated = Vec::new();
+    for folder in source_folders() {
+        let (texts, paths) = modules(&folder);
+        let mut places: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+        for (module, text) in &texts {
+            for line in text.lines().map(str::trim_start) {
+                let public = line.strip_prefix("pub ").or_else(|| line.strip_prefix("pub(crate) "));
+                let Some((kind, rest)) = public.and_then(|item| item.split_once(' ')) else { continue };
+                if ["struct", "enum", "trait", "type"].contains(&kind) {
+                    let name =
+                        rest.split(|letter: char| !letter.is_alphanumeric()).next().unwrap_or_default();
+                    places.entry(name).or_default().push(&paths[module]);
+                }
+            }
+        }
+        repeated.extend(
+            places.into_iter().filter(|(_, files)| files.len() > 1).map(|place| format!("{place:?}")),
+        );
+    }
+    assert!(repeated.is_empty(), "say in the name which one it is, such as `ClearingLine`: {repeated:#?}");
+}
+
+/// The refusals of the contract with their numbers, in order.
+fn refusals() -> Vec<(String, u16)> {
+    let text = read(&root().join("node/ledger/src/types/refusal.rs"));
+    let list = text.split("\nrefusals! {").nth(1).expect("the list of refusals");
+    let line = |line: &str| {
+        let (name, number) = code(line).trim().trim_end_matches(',').split_once(" = ")?;
+        Some((name.to_string(), number.parse().ok()?))
+    };
+    list.lines().filter_map(line).collect()
+}
+
+fn screaming(name: &str) -> String {
+    let mut out = String::from("REASON");
+    for letter in name.chars() {
+        if letter.is_ascii_uppercase() {
+            out.push('_');
+        }
+        out.push(letter.to_ascii_uppercase());
+    }
+    out
+}
+
+#[test]
+fn every_refusal_stands_in_the_catalogue_with_its_number_and_in_its_order() {
+    let refusals = refusals();
+    assert!(refusals.len() > 30, "the list of refusals was not found");
+    let text = read(&root().join("proto/gongji/v1/reason.proto"));
+    let line = |line: &str| {
+        let (name, rest) = code(line).trim().split_once(" = ")?;
+        let number: u16 = rest.split([' ', ';', '[']).next()?.parse().ok()?;
+        (name.starts_with("REASON_") && (1..9_000).contains(&number)).then(|| (name.to_string(), number))
+    };
+    let catalogue: Vec<(String, u16)> = text.lines().filter_map(line).collect();
+    let wanted: Vec<(String, u16)> =
+        refusals.into_iter().map(|(name, number)| (screaming(&name), number)).collect();
+    assert_eq!(catalogue, wanted);
+}
+
+/// The text of a document without its blocks of code.
+fn prose(document: &Path) -> String {
+    let mut in_code = false;
+    let text = read(document);
+    let lines = text.lines().filter(|line| {
+        let is_fence = line.trim_start().starts_with("```");
+        in_code ^= is_fence;
+        !in_code && !is_fence
+    });
+    lines.collect::<Vec<_>>().join("\n")
+}
+
+#[test]
+fn every_file_named_in_the_documents_exists() {
+    let (root, mut count, mut missing) = (root(), 0, Vec::new());
+    for document in files("", "md") {
+        let (text, folder) = (prose(&document), document.parent().expect("a folder"));
+        let mut check = |path: &str, exists: bool| {
+            count += 1;
+            if !exists {
+                missing.push(format!("{}: {path}", document.display()));
+            }
+        };
+        let links = text.split("](").skip(1).filter_map(|rest| rest.split([')', '#']).next());
+        for link in links.filter(|link| !link.is_empty() && !link.contains(':')) {
+            check(link, folder.join(link).exists());
+        }
+        for code in text.split('`').skip(1).step_by(2) {
+            let path = code.split(' ').next().unwrap_or_default();
+            let is_path = path.contains('/')
+                && (path.contains('.') || path.ends_with('/'))
+                && path.chars().all(|letter| letter.is_ascii_alphanumeric() || "/._-".contains(letter));
+            // Paths that begin with none of our folders are on the reader's machine.
+            let first = path.split('/').next().unwrap_or_default();
+            let is_ours =
+                [root.as_path(), folder].iter().any(|base| !first.is_empty() && base.join(first).exists());
+            if is_path && (is_ours || path.ends_with(".rs")) {
+                check(path, root.join(path).exists() || folder.join(path).exists());
+            }
+        }
+    }
+    assert!(missing.is_empty(), "documents name files that do not exist: {missing:#?}");
+    assert!(count > 100, "the documents name only {count} files: has their form changed?");
+}
+
+#[test]
+fn files_are_short() {
+    let mut long = Vec::new();
+    for folder in ["node", "client", "gateway", "proto", "tests"] {
+        for path in files(folder, "rs") {
+            let lines = read(&path).lines().count();
+            if lines > 500 && !read(&path).starts_with("// Generated") {
+                long.push(format!("{} has {lines} lines", path.display()));
+            }
+        }
+    }
+    assert!(long.is_empty(), "files of more than 500 lines: {long:#?}");
+}
+
+/// The first lines of all doc comments in a text, with their line numbers.
+fn comments(text: &str) -> Vec<(usize, &str)> {
+    let mut found = Vec::new();
+    let mut before = None;
+    for (number, line) in (1..).zip(text.lines().map(str::trim_start)) {
+        let mark = ["///", "//!", "//"].into_iter().find(|mark| line.starts_with(mark));
+        if let Some(mark) = mark.filter(|_| mark != before) {
+            found.push((number, line[mark.len()..].trim_start()));
+        }
+        before = mark;
+    }
+    found
+}
+
+#[test]
+fn comments_name_the_thing_instead_of_asking() {
+    let mut asking = Vec::new();
+    let rust = ["node", "client", "gateway", "proto", "tests"].map(|folder| (folder, "rs"));
+    let others = [("proto", "proto"), ("node/console", "js"), ("tests/console", "mjs")];
+    for (folder, ending) in rust.into_iter().chain(others) {
+        for path in files(folder, ending) {
+            let short = path.strip_prefix(root()).expect("under the root").display().to_string();
+            for (number, line) in comments(&read(&path)) {
+                let word = line.split(|letter: char| !letter.is_alphabetic()).next().unwrap_or_default();
+                if ["What", "Who", "Whose", "Whether", "How", "Where", "When"].contains(&word) {
+                    asking.push(format!("{short}:{number}: {line}"));
+                }
+            }
+        }
+    }
+    assert!(asking.is_empty(), "begin with the thing or with a verb: {asking:#?}");
+}
