@@ -1,0 +1,160 @@
+#!/usr/bin/env python3
+"""Puts known bugs back into a copy of the code, and expects the tests to find each of them.
+
+One build has all the bugs of bugs.toml, and the variable GONGJI_MUTANT switches one of them on.
+"""
+
+from __future__ import annotations
+
+import argparse
+import json
+import os
+import random
+import re
+import shutil
+import subprocess
+import sys
+import time
+import tomllib
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+COPY = ROOT / "target/mutants"
+# The arguments of cargo that build each program, and the name of its target.
+PROGRAMS = {
+    "sim": (["build", "--profile", "test", "--package", "tests", "--bin", "mutated"], "mutated"),
+    "state": (["test", "--no-run", "--package", "state", "--package", "gongji", "--lib"], "state"),
+    "system": (["test", "--no-run", "--workspace", "--test", "system"], "system"),
+    "in_process": (["test", "--no-run", "--workspace", "--test", "in_process"], "in_process"),
+}
+# The most seeds in which the simulation must find a bug.
+SEEDS = 300
+
+
+@dataclass
+class Mutant:
+    """A table of bugs.toml."""
+
+    name: str
+    bug: str
+    program: str
+    edits: list[list[str]]
+    fails: str | None = None
+    seed: int = 1
+
+
+def mutated(mutants: list[Mutant]) -> dict[str, str]:
+    """The texts of the files that have bugs. Ends the program if an edit does not fit the code."""
+    texts: dict[str, str] = {}
+    for mutant in mutants:
+        switch = f'std::env::var_os("GONGJI_MUTANT").is_some_and(|name| name == "{mutant.name}")'
+        for file, old, new in mutant.edits:
+            text = texts.get(file) or (ROOT / file).read_text()
+            if text.count(old) != 1:
+                sys.exit(f"{mutant.name}: {file} has this text {text.count(old)} times, not once:\n{old}")
+            texts[file] = text.replace(old, new.replace("BUG", switch))
+    return texts
+
+
+def copy_with(texts: dict[str, str]) -> None:
+    """Copies the project with these texts. Unchanged files keep their times, so cargo compiles only what is new."""
+    # With another version and another name, these builds lie beside the ordinary ones, and share their libraries.
+    texts["Cargo.toml"] = re.sub(r'(?m)^(version = ".*)"', r'\1-mutated"', (ROOT / "Cargo.toml").read_text(), count=1)
+    texts["tests/Cargo.toml"] = (ROOT / "tests/Cargo.toml").read_text().replace('"tests"\npath', '"mutated"\npath')
+    simulation = "tests/tests/simulation.rs"
+    texts[simulation] = (ROOT / simulation).read_text().replace("CARGO_BIN_EXE_tests", "CARGO_BIN_EXE_mutated")
+    listed = subprocess.check_output(["git", "ls-files", "-zco", "--exclude-standard"], cwd=ROOT, text=True)
+    files = {file for file in listed.split("\0") if (ROOT / file).is_file()}
+    for stale in [path for path in COPY.rglob("*.rs") if str(path.relative_to(COPY)) not in files]:
+        stale.unlink()
+    for file in files:
+        content = texts[file].encode() if file in texts else (ROOT / file).read_bytes()
+        to = COPY / file
+        if not to.exists() or to.read_bytes() != content:
+            to.parent.mkdir(parents=True, exist_ok=True)
+            to.write_bytes(content)
+            shutil.copymode(ROOT / file, to)
+
+
+def build(program: str) -> str:
+    """Builds a program of the copy, and returns its path."""
+    arguments, target = PROGRAMS[program]
+    command = ["cargo", *arguments, "--quiet", "--message-format", "json-render-diagnostics"]
+    said = subprocess.check_output([*command, "--target-dir", str(ROOT / "target")], cwd=COPY, text=True)
+    built = (json.loads(line) for line in said.splitlines())
+    return str(next(it["executable"] for it in built if it.get("executable") and it["target"]["name"] == target))
+
+
+def output(command: list[str], mutant: str) -> str:
+    """The output of a program in which this bug is on."""
+    variables = {**os.environ, "GONGJI_MUTANT": mutant}
+    ran = subprocess.run(command, check=False, env=variables, capture_output=True, text=True, errors="replace")
+    return ran.stdout
+
+
+def found_by_test(program: str, mutant: Mutant) -> str | None:
+    """The test, if it passes without the bug and fails with it."""
+    command = [program, "--exact", str(mutant.fails)]
+    passes = f"test {mutant.fails} ... ok" in output(command, "")
+    return mutant.fails if passes and f"test {mutant.fails} ... FAILED" in output(command, mutant.name) else None
+
+
+def found_by_simulation(program: str, mutant: Mutant) -> str | None:
+    """The checker and the seed that show the bug. The same seed must pass without it."""
+    first, end = mutant.seed, mutant.seed + SEEDS
+    while first < end:
+        said = output([program, "sim", "--jobs", "1", "--seed", str(first), "--seeds", str(end - first)], mutant.name)
+        failures = re.split(r"(?m)^seed (\d+) fails:$", said)[1:]
+        if not failures:
+            return None
+        for seed, report in zip(failures[::2], failures[1::2], strict=True):
+            # A run that only does not end shows nothing.
+            checkers = [name for name in re.findall(r"(?m)^- \[(.*?)\]", report) if name != "end"]
+            checkers = [name for name in checkers if mutant.fails in (None, name)]
+            if checkers and "1 seeds, 0 failed" in output([program, "sim", "--seed", seed, "--seeds", "1"], ""):
+                return f"the checker `{checkers[0]}` in seed {seed}"
+            first = max(first, int(seed) + 1)
+    return None
+
+
+def is_found(program: str, mutant: Mutant) -> bool:
+    """Tries a mutant, and prints the result."""
+    begun = time.monotonic()
+    by = (found_by_simulation if mutant.program == "sim" else found_by_test)(program, mutant)
+    result = f"found by {by}" if by else f"MISSED ({mutant.bug}); replay: tests/mutants/run.py {mutant.name}"
+    print(f"{mutant.name}: {result}; {time.monotonic() - begun:.0f} s", flush=True)
+    return by is not None
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("names", nargs="*", help="the mutants to try; all by default")
+    parser.add_argument("--some", type=int, metavar="SEED", help="try up to four of one program, chosen by this seed")
+    parser.add_argument("--check", action="store_true", help="only check that the edits fit the code")
+    asked = parser.parse_args()
+    tables = tomllib.loads((ROOT / "tests/mutants/bugs.toml").read_text())
+    mutants = [Mutant(name, **table) for name, table in tables.items()]
+    if unknown := set(asked.names) - set(tables):
+        parser.error(f"bugs.toml has no {', '.join(unknown)}")
+    texts = mutated(mutants)
+    if asked.check:
+        print(f"{len(mutants)} mutants fit the code")
+        return 0
+    chosen = [mutant for mutant in mutants if mutant.name in asked.names] or mutants
+    if asked.some is not None:
+        random.Random(asked.some).shuffle(chosen)
+        chosen = [mutant for mutant in chosen if mutant.program == chosen[0].program][:4]
+        # For so few runs, optimising takes longer than it saves.
+        os.environ["CARGO_PROFILE_TEST_OPT_LEVEL"] = "0"
+    copy_with(texts)
+    programs = {program: build(program) for program in sorted({mutant.program for mutant in chosen})}
+    with ThreadPoolExecutor(os.cpu_count()) as pool:
+        missed = list(pool.map(lambda mutant: is_found(programs[mutant.program], mutant), chosen)).count(False)
+    print(f"{len(chosen) - missed} found, {missed} missed")
+    return 1 if missed else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
