@@ -6,14 +6,14 @@
 #   scripts/cluster.sh kill N        kills node N (1, 2 or 3) hard, with kill -9; `start` brings it back
 #   scripts/cluster.sh stop          stops them; their data stays
 #   scripts/cluster.sh clean         stops them and deletes their data
-# GONGJI: the program (default: target/release/gongji, built when missing). DIR: data and certificates (default:
+# GONGJI: the program (default: target/debug/gongji, built when missing). DIR: data and certificates (default:
 # /tmp/gongji-cluster). PORT: the nodes listen at ports from this one on (default: 7710).
 set -eu
 cd "$(dirname "$0")/.."
-GONGJI=${GONGJI:-target/release/gongji}
+GONGJI=${GONGJI:-target/debug/gongji}
 DIR=${DIR:-/tmp/gongji-cluster}
 PORT=${PORT:-7710}
-[ -x "$GONGJI" ] || cargo build --release
+[ -x "$GONGJI" ] || cargo build
 
 node() { case $1 in 1) echo 11000001 ;; 2) echo 32000001 ;; 3) echo 41000001 ;; *) echo "no node $1: 1, 2 or 3" >&2; exit 2 ;; esac; }
 peer() { echo "127.0.0.1:$((PORT + 10 * $1 - 10))"; }

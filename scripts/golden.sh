@@ -1,12 +1,14 @@
 #!/usr/bin/env bash
-# Writes the files that follow from the source: stored bytes, the rule book, the leaves of receipts, docs/openapi.json and
-# the published names. Tests compare them. Read the difference before you commit it: stored bytes of older
-# lines may not change.
+# Writes the files that follow from the source: generated code, stored bytes, the rule book, the leaves of receipts,
+# docs/openapi.json and the published names. Tests compare them. Read the difference before you commit it: stored bytes of
+# older lines may not change.
 set -eu
 cd "$(dirname "$0")/.."
 export UPDATE_GOLDENFILES=1
-cargo test --workspace --quiet --test golden --test scripts
+# The other crates need the generated code to compile.
+cargo test --workspace --quiet --test proto
+cargo test --workspace --quiet --test ledger -- golden:: scripts::
 cargo test --workspace --quiet --lib -- notary openapi
-cargo test --workspace --quiet --bin gongji --test stable --test sdk --test in_process are_published
+cargo test --workspace --quiet --bin gongji --test sdk --test in_process are_published
 git add --intent-to-add .
 git diff --stat

@@ -18,8 +18,8 @@ if [ "${1:-}" != --inside ]; then
     cd "$(dirname "$script")/.."
     [ -n "${GONGJI_TEST_BIN:-}" ] || cargo build --quiet --profile nightly -p gongji
     export GONGJI_TEST_BIN=${GONGJI_TEST_BIN:-$PWD/target/nightly/gongji}
-    cargo test --quiet --workspace --test hosts --no-run
-    set -- cargo test --quiet --offline --workspace --test hosts -- --ignored --nocapture
+    cargo test --quiet --workspace --test system --no-run
+    set -- cargo test --quiet --offline --workspace --test system hosts:: -- --ignored --nocapture
   fi
   # Delays from 2 to 30 ms, mixed, so that the voters at the front are near and far.
   usual=$(for n in {0..30}; do echo -n "$((2 + n * 11 % 29)) "; done)24:1mbit

@@ -52,13 +52,13 @@ part power 10 env "$program" scripts/power.sh @seed 30
 # With a disk that only pretends to sync, the test must find lost data.
 part power-lie 0 env "$program" scripts/power.sh @seed 5 --lie
 part storage 10 env GONGJI_TEST_SEED=@seed GONGJI_TEST_IMAGES=20000 GONGJI_TEST_FLIPS=20000 \
-  cargo test --profile nightly -p tests --test storage --no-fail-fast -- --nocapture
+  cargo test --profile nightly --workspace --test system storage:: --no-fail-fast -- --nocapture
 part fuzz 10 env FUZZ_SEED=@seed FUZZ_TIMES=50 cargo test --profile nightly --workspace --no-fail-fast fuzz_ -- --nocapture
-part laws 0 env LAWS_SEED=@seed LAWS_TRANSACTIONS=10000000 cargo test --profile nightly -p ledger --test laws -- --ignored --nocapture long
-part year 5 env GONGJI_TEST_SEED=@seed GONGJI_TEST_TRANSACTIONS=100000 cargo test --profile nightly -p tests --test year -- --nocapture
+part laws 0 env LAWS_SEED=@seed LAWS_TRANSACTIONS=10000000 cargo test --profile nightly --workspace --test ledger laws::long -- --nocapture
+part year 5 env GONGJI_TEST_SEED=@seed GONGJI_TEST_TRANSACTIONS=100000 cargo test --profile nightly --workspace --test system year:: -- --nocapture
 part clients 0 env "$program" tests/clients/judge.py --seed @seed
 part upgrade 0 scripts/upgrade.sh
-part mutants 0 scripts/mutants.sh
+part mutants 0 tests/mutants/run.py
 part package 0 scripts/package-test.sh
 part install 0 scripts/install-test.sh
 for what in "${skipped[@]}"; do echo "$what"; done

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Upgrades running clusters node by node, back, and forth again, under load: from the last release to this version,
+# Upgrades running clusters node by node, back, and forth again, under load: from 0.1.0 to this version,
 # and from this version to a next one with other rules and new fields.
 #   scripts/upgrade.sh [NODES]    32 nodes by default
 # tests/upgrade.patch turns this version into the next one. Where it adds to the end of a list, it names only the lines
@@ -25,7 +25,7 @@ build() {
 # Runs tests with an older and a newer program: check OLDER NEWER [TEST]
 check() {
   GONGJI_TEST_BIN=$programs/$1 GONGJI_TEST_NEXT=$programs/$2 GONGJI_TEST_NODES=$nodes \
-    cargo test --quiet --workspace --test upgrade "${3:-}" -- --ignored --nocapture
+    cargo test --quiet --workspace --test system "upgrade::${3:-}" -- --ignored --nocapture
 }
 
 mkdir -p "$programs"

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the programs that others have written for earlier versions against this one: tests/published/run.py [PROGRAM...]
+"""Runs the programs that were written against earlier versions with this one: tests/published/run.py [PROGRAM...]
 
 Each folder has those for a version. They are never changed, so a failure means that this version breaks them. Each one
 uses a node with the settings of that version. GONGJI_TEST_BIN names the program; without it, cargo builds it. The exit
@@ -213,7 +213,7 @@ def passes(program: Callable[[Path, Path], None], version: Path, folder: Path) -
     except Skipped as missing:
         result, why = None, f"\n{missing}"
     except Exception as problem:  # noqa: BLE001 - one program must not stop the others
-        result, why = False, f"\nThis version breaks programs that others have written.\n{problem}"
+        result, why = False, f"\nThis version breaks programs that were written against that one.\n{problem}"
     word = {True: "passed", None: "SKIPPED", False: "FAILED"}[result]
     name = program.__name__
     print(
@@ -229,7 +229,7 @@ def main() -> int:
     if not set(wanted) <= set(names):
         sys.exit(f"the programs are {', '.join(names)}")
     if "GONGJI_TEST_BIN" not in os.environ:
-        run("cargo", "build", "--quiet", "--workspace", "--bin", "gongji", "--examples", cwd=ROOT)
+        run("cargo", "build", "--profile", "test", "--quiet", "--workspace", "--bins", "--examples", cwd=ROOT)
     program = Path(os.environ.get("GONGJI_TEST_BIN", ROOT / "target/debug/gongji")).resolve()
     results = []
     for version in sorted(HERE.glob("*.*.*/")):
