@@ -60,17 +60,18 @@ pub fn page(status: &v1::StatusResponse) -> String {
 fn programs(status: &v1::StatusResponse) -> Vec<String> {
     let mut programs: BTreeMap<(&str, &str, u32), Vec<String>> = BTreeMap::new();
     for node in status.nodes.iter().filter(|node| !node.version.is_empty()) {
-        let commit = if node.commit.is_empty() { "?" } else { &node.commit };
         programs
-            .entry((&node.version, commit, node.known_rule_level))
+            .entry((&node.version, &node.commit, node.known_rule_level))
             .or_default()
             .push(node.node.to_string());
     }
     let is_mixed = programs.len() > 1;
     let lines = programs.into_iter().map(|((version, commit, level), nodes)| {
-        let program =
-            tr!("gongji {version}, commit {commit}, knows rule level {level}", version, commit, level);
-        if is_mixed { format!("{program}: {}", nodes.join(", ")) } else { program }
+        let program = match commit {
+            "" => tr!("gongji {version}, knows rule level {level}", version, level),
+            _ => tr!("gongji {version}, commit {commit}, knows rule level {level}", version, commit, level),
+        };
+        if is_mixed { tr!("{program}: on {nodes}", program, nodes.join(", ")) } else { program }
     });
     let in_force = (status.rule_level > 0).then(|| tr!("rules of level {} are in force", status.rule_level));
     lines.chain(in_force).collect()
@@ -244,7 +245,7 @@ mod tests {
     fn the_page_names_version_commit_and_rule_level() {
         let mut status = v1::StatusResponse { rule_level: 1, ..status() };
         status.nodes.iter_mut().for_each(|node| node.known_rule_level = 1);
-        let old = "gongji 0.1.0, commit ?, knows rule level 1";
+        let old = "gongji 0.1.0, knows rule level 1";
         assert!(
             page(&status).contains(&format!("{old}\nrules of level 1 are in force")),
             "{}",
@@ -252,8 +253,9 @@ mod tests {
         );
         let node = &mut status.nodes[0];
         (node.version, node.commit, node.known_rule_level) = ("0.3.0".into(), "5f1c09ab".into(), 4);
-        let both =
-            format!("{old}: 11000001, 41000001\ngongji 0.3.0, commit 5f1c09ab, knows rule level 4: 32000001");
+        let both = format!(
+            "{old}: on 11000001, 41000001\ngongji 0.3.0, commit 5f1c09ab, knows rule level 4: on 32000001"
+        );
         assert!(page(&status).contains(&both), "{}", page(&status));
     }
 
