@@ -17,7 +17,11 @@ cargo=(cargo test --quiet --no-run --workspace --test commands)
 build() {
   rm -rf "$tree" && git worktree prune
   git worktree add --quiet --detach "$tree" "$2"
-  (cd "$tree" && git apply --allow-empty --unidiff-zero "${3:-/dev/null}" && "${cargo[@]}")
+  if [ -n "${3:-}" ]; then
+    # The patch changes the API, so the code that follows from it is written again.
+    (cd "$tree" && git apply --unidiff-zero "$3" && UPDATE_GOLDENFILES=1 cargo test --quiet --workspace --test proto generated)
+  fi
+  (cd "$tree" && "${cargo[@]}")
   mv target/debug/gongji "$programs/$1"
   git worktree remove --force "$tree"
 }
