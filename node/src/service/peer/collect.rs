@@ -1,4 +1,4 @@
-//! Asks other nodes for the parts of a snapshot that this node lacks (`state/incoming.rs`).
+//! Asks other nodes for the parts of a snapshot that this node lacks (`node/state/src/incoming.rs`).
 //!
 //! Any node may have a part, because its digest says if it is the right one. So the nearest node that has a ledger is
 //! asked first. The leader sends the rest, and the names of the parts.
