@@ -82,6 +82,10 @@ def build(program: str) -> str:
     """Builds a program of the copy, and returns its path."""
     arguments, target = PROGRAMS[program]
     command = ["cargo", *arguments, "--quiet", "--message-format", "json-render-diagnostics"]
+    # For so few runs, optimising pays only for the crates in which the simulation spends its time.
+    command += ["--config", "profile.test.opt-level=0"]
+    if program == "sim":
+        command += [f"--config=profile.test.package.{name}.opt-level=1" for name in ("node", "state", "tests")]
     said = subprocess.check_output([*command, "--target-dir", str(ROOT / "target")], cwd=COPY, text=True)
     built = (json.loads(line) for line in said.splitlines())
     return str(next(it["executable"] for it in built if it.get("executable") and it["target"]["name"] == target))
@@ -146,8 +150,6 @@ def main() -> int:
     if asked.some is not None:
         random.Random(asked.some).shuffle(chosen)
         chosen = [mutant for mutant in chosen if mutant.program == chosen[0].program][:4]
-        # For so few runs, optimising takes longer than it saves.
-        os.environ["CARGO_PROFILE_TEST_OPT_LEVEL"] = "0"
     copy_with(texts)
     programs = {program: build(program) for program in sorted({mutant.program for mutant in chosen})}
     with ThreadPoolExecutor(os.cpu_count()) as pool:
