@@ -151,7 +151,9 @@ def main() -> int:
         random.Random(asked.some).shuffle(chosen)
         chosen = [mutant for mutant in chosen if mutant.program == chosen[0].program][:4]
     copy_with(texts)
-    programs = {program: build(program) for program in sorted({mutant.program for mutant in chosen})}
+    # `system` builds an unoptimised simulation under the same path, so the optimised one comes last.
+    needed = sorted({mutant.program for mutant in chosen}, key=lambda program: program == "sim")
+    programs = {program: build(program) for program in needed}
     with ThreadPoolExecutor(os.cpu_count()) as pool:
         missed = list(pool.map(lambda mutant: is_found(programs[mutant.program], mutant), chosen)).count(False)
     print(f"{len(chosen) - missed} found, {missed} missed")
