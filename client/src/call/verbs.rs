@@ -343,3 +343,45 @@ impl Verb for pb::ActivateRules {
         PbCall::ActivateRules(self)
     }
 }
+
+impl Verb for pb::BookCredit {
+    fn into_call(self) -> PbCall {
+        PbCall::BookCredit(self)
+    }
+}
+
+impl Verb for pb::DebitAccount {
+    fn into_call(self) -> PbCall {
+        PbCall::DebitAccount(self)
+    }
+}
+
+impl Verb for pb::SetAccountKeeping {
+    fn into_call(self) -> PbCall {
+        PbCall::SetAccountKeeping(self)
+    }
+}
+
+impl Verb for pb::FundApplication {
+    fn into_call(self) -> PbCall {
+        PbCall::FundApplication(self)
+    }
+}
+
+impl Verb for pb::DeclineApplication {
+    fn into_call(self) -> PbCall {
+        PbCall::DeclineApplication(self)
+    }
+}
+
+impl Verb for pb::FundQuota {
+    fn into_call(self) -> PbCall {
+        PbCall::FundQuota(self)
+    }
+}
+
+impl Verb for pb::ImportRelation {
+    fn into_call(self) -> PbCall {
+        PbCall::ImportRelation(self)
+    }
+}

@@ -73,6 +73,17 @@ impl Client {
         ask!(self.get_offer(question) -> offer).found("offer")
     }
 
+    /// An application for quota (共济申请), with the answer of the donor's province.
+    ///
+    /// * `application`: The application: INDEX-PLACE, such as 1311-0
+    pub async fn application(&self, application: impl Into<String>) -> Result<Read<pb::Application>, Error> {
+        let question = pb::GetApplicationRequest {
+            application: application.into(),
+            consistency: self.consistency.into(),
+        };
+        ask!(self.get_application(question) -> application).found("application")
+    }
+
     /// A spending hold.
     ///
     /// * `hold`: The hold: INDEX-PLACE, such as 1311-0

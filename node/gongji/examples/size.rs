@@ -143,7 +143,8 @@ impl Inventor {
             let relation = ledger.relations.add(RelationId(position), record);
             ledger.persons[beneficiary].donors.push(relation);
             let (at, previous) = (ledger.now, ledger.persons[donor].last.grant);
-            let grant = ledger.grants.add(position, GrantRecord { relation, amount, at, previous });
+            let grant =
+                ledger.grants.add(position, GrantRecord { relation, amount, at, previous, agency: None });
             ledger.persons[donor].last.grant = Some(grant);
             let account = ledger.persons[donor].account.as_mut().expect("an employee");
             account.available = account.available.checked_sub(amount).expect("enough for two quotas");

@@ -96,7 +96,8 @@ fn decide(state: &mut State, transaction: &Transaction) -> Answer {
 fn rule(state: &mut State, transaction: &Transaction) -> RuleResult {
     let (verb, caller) = (transaction.call.verb(), &transaction.caller);
     ensure(transaction.not_after.is_none_or(|moment| state.now <= moment), Refusal::DeadlinePassed)?;
-    ensure(verb.permits(caller), Refusal::NotPermitted)?;
+    let is_permitted = verb.permits(caller) || state.rule_level() >= 5 && verb.also_permits(caller);
+    ensure(is_permitted, Refusal::NotPermitted)?;
     ensure(state.ledger.is_some() || matches!(transaction.call, Call::Genesis(_)), Refusal::NotBegun)?;
     ensure(verb.belongs_to(state, caller), Refusal::NotPermitted)?;
     verb.decide(state, caller)

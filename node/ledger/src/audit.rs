@@ -1,5 +1,5 @@
 //! Checks that a state is consistent, by 18 invariants. For example, the credits of an account are
-//! always equal to the money that is available, frozen, held, spent and paid out.
+//! always equal to the money that is available, frozen, held, spent, paid out and debited.
 //!
 //! ```
 //! let state = ledger::State::new();
@@ -36,11 +36,13 @@
 //! * `report` has the invariants and the report.
 //! * `steps` has the order of the checks, and `sums` the numbers on the sheet.
 //! * `people` checks persons, relations, offers and transfers.
+//! * `books` checks debits, credits with references, applications and moves.
 //! * `spending` checks payments, refunds, holds and requests.
 //! * `areas` checks obligations, clearing, funds and statistics.
 //! * `node/src/offline/audit.rs` reads the state from the disk, and compares it with the one in memory.
 
 mod areas;
+mod books;
 mod history;
 mod people;
 mod report;

@@ -60,8 +60,8 @@ pub use audit::{Audit, audit};
 pub use command::{Caller, Level, Policy};
 pub use decision::{Answer, Event, Hint, Outcome, Refusal};
 pub use id::{
-    Area, CaseId, FileNumber, HoldId, Institution, MedType, OfferId, PaymentId, Person, Position, Province,
-    Reference, RefundId, RelationId, RequestId,
+    ApplicationId, Area, CaseId, FileNumber, HoldId, Institution, MedType, OfferId, PaymentId, Person,
+    Position, Province, Reference, RefundId, RelationId, RequestId,
 };
 pub use money::{Fen, Sum};
 pub use rules::{Call, Transaction, tick_due};

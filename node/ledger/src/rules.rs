@@ -28,6 +28,8 @@
 //! `settle` and `pay`.
 
 // Steps that several rules share.
+mod application;
+mod booking;
 mod calendar;
 mod give_back;
 mod hint;
@@ -52,20 +54,26 @@ mod activate_wallet;
 mod adjust_prepayment;
 mod apply_transfer;
 mod authorise_spend;
+mod book_credit;
 mod close_period;
 mod complete_transfer;
 mod confirm_clearing;
 mod confirm_spend;
 mod credit_account;
 mod deactivate_wallet;
+mod debit_account;
+mod decline_application;
 mod decline_offer;
 mod decline_relation;
 mod dispute_clearing;
 mod enrol_person;
 mod fail_transfer;
+mod fund_application;
 mod fund_prepayment;
+mod fund_quota;
 mod genesis;
 mod import_quota;
+mod import_relation;
 mod lift_suspension;
 mod move_within_province;
 mod pay_clearing;
@@ -83,6 +91,7 @@ mod release_relation;
 mod reverse;
 mod reverse_payment;
 mod send_transfer;
+mod set_account_keeping;
 mod set_area_open;
 mod set_area_terms;
 mod set_calendar;
@@ -136,6 +145,11 @@ pub(crate) type RuleResult<T = Events> = Result<T, Refusal>;
 pub(crate) trait Verb {
     /// True if this caller may send the request, as far as the transaction itself shows.
     fn permits(&self, caller: &Caller) -> bool;
+
+    /// True for a caller who may send the request from level 5 on, too. Most are agencies at their counters (rule 5g.6).
+    fn also_permits(&self, _caller: &Caller) -> bool {
+        false
+    }
 
     /// True if the person, relation, payment or case in the request belongs to the caller. The
     /// answer is the same for records of others and for missing ones, so that callers cannot find
@@ -248,6 +262,13 @@ verbs! {
     SetDirectLimits in set_direct_limits,
     ReversePayment in reverse_payment,
     ActivateRules in activate_rules,
+    BookCredit in book_credit,
+    DebitAccount in debit_account,
+    SetAccountKeeping in set_account_keeping,
+    FundApplication in fund_application,
+    DeclineApplication in decline_application,
+    FundQuota in fund_quota,
+    ImportRelation in import_relation,
 }
 
 /// Refuses unless the condition holds.
@@ -270,7 +291,7 @@ fn done(event: Event) -> RuleResult {
 
 /// True for any agency or province. Later checks ask which one.
 fn is_agency(caller: &Caller) -> bool {
-    matches!(caller, Caller::Agency(_) | Caller::Province(_))
+    caller.agency().is_some()
 }
 
 /// True if the caller insures people in this area. An agency acts for its area, and a province for
@@ -290,7 +311,18 @@ fn kept_by(state: &State, caller: &Caller, person: Person) -> bool {
     state.persons.get(person).is_some_and(|record| insures(caller, record.paying_area()))
 }
 
-/// True if the caller is a person who may do this with the relation.
+/// True if the caller is this person, or the agency that insures the person.
+fn acts_for(state: &State, caller: &Caller, person: Person) -> bool {
+    *caller == Caller::Person(person) || insured_by(state, caller, person)
+}
+
+/// True if the caller keeps the account of the relation's donor.
+fn keeps_donor(state: &State, caller: &Caller, relation: RelationId) -> bool {
+    let keeps = |record: &RelationRecord| insures(caller, state.persons[record.donor].paying_area());
+    state.relations.get(relation).map_or(state.is_ahead(relation.0), keeps)
+}
+
+/// True if the caller acts for a party who may do this with the relation.
 fn concerns(
     state: &State,
     relation: RelationId,
@@ -298,8 +330,9 @@ fn concerns(
     may: impl Fn(&RelationRecord, PersonNo) -> bool,
 ) -> bool {
     let Some(relation) = state.relations.find(relation) else { return state.is_ahead(relation.0) };
-    let Caller::Person(person) = caller else { return false };
-    state.persons.find(*person).is_some_and(|person| may(&state.relations[relation], person))
+    let record = &state.relations[relation];
+    let acts = |party: PersonNo| may(record, party) && acts_for(state, caller, state.persons.key(party));
+    acts(record.donor) || acts(record.beneficiary)
 }
 
 /// True if the hold at this position belongs to the caller, or if the caller may refund the payment

@@ -25,6 +25,8 @@
 //! be rebuilt from the records, so their keys are no parts. A node stores them beside the parts ([`State::take_keys`]). With
 //! them, [`State::take_over`] needs few parts at a start, and rules read the others from [`Storage`] when they need them.
 
+mod application;
+mod booking;
 mod case;
 mod derive;
 mod entry;
@@ -40,6 +42,8 @@ mod stored;
 
 use scheme::in_force;
 
+pub use application::{ApplicationRecord, ApplicationState};
+pub use booking::{Areas, Booked, BookingName, BookingRecord, MoveRecord};
 pub use case::{CaseRecord, CaseState, PortabilityRecord};
 pub(crate) use derive::Indexed;
 pub(crate) use months::within;
@@ -49,7 +53,7 @@ pub use payment::{
     RefundPart, RefundRecord, Spent,
 };
 pub use person::{Account, Last, PersonRecord};
-pub use relation::{Direct, GrantRecord, OfferRecord, OfferState, RelationRecord, RelationState};
+pub use relation::{Counter, Direct, GrantRecord, OfferRecord, OfferState, RelationRecord, RelationState};
 pub use requests::{Identity, RequestRecord, Requests};
 pub(crate) use scheme::add_version;
 pub use scheme::{
@@ -64,8 +68,8 @@ pub(crate) use tables::{FEW, Few, Keys};
 use crate::command::{Policy, Premium};
 use crate::decision::Refusal;
 use crate::id::{
-    Area, CaseId, HoldId, Institution, OfferId, PaymentId, Person, Position, Province, Reference, RefundId,
-    RelationId, RequestId,
+    ApplicationId, Area, CaseId, HoldId, Institution, OfferId, PaymentId, Person, Position, Province,
+    Reference, RefundId, RelationId, RequestId,
 };
 use crate::money::{Fen, Sum};
 use crate::stamp::{Day, Month, Stamp};
@@ -80,6 +84,10 @@ pub type RelationNo = RecordNo<RelationRecord>;
 pub type GrantNo = RecordNo<GrantRecord>;
 /// The number of an offer.
 pub type OfferNo = RecordNo<OfferRecord>;
+/// The number of an application.
+pub type ApplicationNo = RecordNo<ApplicationRecord>;
+/// The number of a change of a person's areas.
+pub type MoveNo = RecordNo<MoveRecord>;
 /// The number of a hold.
 pub type HoldNo = RecordNo<HoldRecord>;
 /// The number of a payment.
@@ -178,6 +186,12 @@ pub struct State {
     pub invoices: Table<(Institution, Reference), InvoiceRecord>,
     /// Money that donors added to quotas.
     pub grants: Table<Position, GrantRecord>,
+    /// Debits, fundings and credits with a reference, by the area that kept the account.
+    pub bookings: Table<(Area, BookingName), BookingRecord>,
+    /// Applications for quota.
+    pub applications: Table<ApplicationId, ApplicationRecord>,
+    /// Changes of persons' areas.
+    pub moves: Table<Position, MoveRecord>,
 
     // Indexes, which can be rebuilt from the records. Each has a line in `list::DERIVED`.
     /// Pairs of payer and payee that owe each other something in a month.
@@ -200,6 +214,10 @@ pub struct State {
     pub(crate) transfers_by_deadline: Keys<(Stamp, CaseNo)>,
     /// Persons whose relations are being released in steps.
     pub(crate) persons_releasing: Keys<Person>,
+    /// Open applications by the time at which they lapse.
+    pub(crate) applications_by_deadline: Keys<(Stamp, ApplicationNo)>,
+    /// Open applications by relation.
+    pub(crate) applications_by_relation: Keys<(RelationNo, ApplicationNo)>,
 }
 
 impl State {

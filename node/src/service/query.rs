@@ -77,6 +77,8 @@ records! {
         institutions, institution_from_proto, institution_to_proto, "the institution is not registered";
     get_offer(GetOfferRequest) -> GetOfferResponse { offer }:
         offers, offer_from_proto, offer_to_proto, "there is no such offer";
+    get_application(GetApplicationRequest) -> GetApplicationResponse { application }:
+        applications, application_from_proto, application_to_proto, "there is no such application";
     get_hold(GetHoldRequest) -> GetHoldResponse { hold }:
         holds, hold_from_proto, hold_to_proto, "there is no such hold";
     get_refund(GetRefundRequest) -> GetRefundResponse { refund }:

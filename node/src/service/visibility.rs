@@ -4,8 +4,8 @@
 use crate::shared::Shared;
 use crate::trust::identity::Identity;
 use ::ledger::state::{
-    CaseNo, HoldNo, InstitutionRecord, OfferNo, Payee, PaymentNo, PersonNo, RecordNo, RefundNo, RelationNo,
-    State,
+    ApplicationNo, CaseNo, HoldNo, InstitutionRecord, OfferNo, Payee, PaymentNo, PersonNo, RecordNo,
+    RefundNo, RelationNo, State,
 };
 use ::ledger::{Area, Caller, Institution, Person, Province};
 use proto::status;
@@ -185,6 +185,13 @@ impl Visible for RelationNo {
 impl Visible for OfferNo {
     fn parties(self, state: &State) -> Option<Parties> {
         state.offers[self].relation.parties(state)
+    }
+}
+
+impl Visible for ApplicationNo {
+    /// An application is between the donor and the province. Its answer may tell of the donor's balance.
+    fn parties(self, state: &State) -> Option<Parties> {
+        state.relations[state.applications[self].relation].donor.parties(state)
     }
 }
 

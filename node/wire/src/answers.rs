@@ -39,7 +39,7 @@ pub fn answer_to_proto(request: RequestId, answer: &Answer) -> pb::Result {
 /// The nearest request that would have been possible.
 fn hint_to_proto(hint: &Hint) -> pb::Hint {
     let kind = match hint {
-        Hint::AtMost(amount) => hint::Kind::AtMost(of_yuan(*amount)),
+        Hint::AtMost(amount) | Hint::Frozen(amount, _) => hint::Kind::AtMost(of_yuan(*amount)),
         Hint::Exactly(amount) => hint::Kind::Exactly(of_yuan(*amount)),
         Hint::Missing(amount, _) => hint::Kind::Missing(of_yuan(*amount)),
         Hint::From(moment) => hint::Kind::From(stamp_to_proto(*moment)),
@@ -51,7 +51,11 @@ fn hint_to_proto(hint: &Hint) -> pb::Hint {
         Hint::Missing(_, skipped) => skipped.write(),
         _ => Vec::new(),
     };
-    pb::Hint { kind: Some(kind), skipped }
+    let frozen_for = match hint {
+        Hint::Frozen(_, relations) => relations.write(),
+        _ => Vec::new(),
+    };
+    pb::Hint { kind: Some(kind), skipped, frozen_for }
 }
 
 /// The result of a malformed transaction in a batch.

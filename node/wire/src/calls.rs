@@ -15,11 +15,11 @@ use super::text;
 use super::twin::{Read, Write, list, parts, twins};
 use super::{BadField, given};
 use ledger::command::{
-    Credential, CredentialKind, DirectLimits, Expiry, InsuranceStatus, Party, Spend, Tariff,
+    Credential, CredentialKind, CreditKind, DirectLimits, Expiry, InsuranceStatus, Party, Spend, Tariff,
 };
 use ledger::rules::*;
 use ledger::{Call, Day, Institution, MedType, Person, RelationId};
-use proto::v1::{self as pb, party::Who, set_quota, set_tariff, transaction::Call as PbCall};
+use proto::v1::{self as pb, fund_quota, party::Who, set_quota, set_tariff, transaction::Call as PbCall};
 
 /// The most relations in one order of donors.
 pub const ORDER_MAX: usize = 256;
@@ -32,6 +32,7 @@ twins! {
     SetInsuranceStatus { person, status by settable }
     ActivateRules { level by level }
     SetDirectLimits { relation, limits by limits_or_none }
+    BookCredit { person, amount, kind by or_contribution, reference, period }
     Credential { kind, holder }
 }
 
@@ -52,6 +53,10 @@ fn settable(number: &i32) -> Result<InsuranceStatus, BadField> {
         InsuranceStatus::Deceased => Err("is set by register_death")?,
         status => Ok(status),
     }
+}
+
+fn or_contribution(number: &i32) -> Result<CreditKind, BadField> {
+    if *number == 0 { Ok(CreditKind::Contribution) } else { CreditKind::read(number) }
 }
 
 fn limits_or_none(limits: &Option<pb::DirectLimits>) -> Result<DirectLimits, BadField> {
@@ -113,6 +118,41 @@ impl Write<pb::SetQuota> for SetQuota {
             Expiry::At(moment) => Some(set_quota::Expiry::ExpiresAt(moment.write())),
         };
         pb::SetQuota { relation: self.relation.write(), amount: self.amount.write(), expiry }
+    }
+}
+
+impl Read<pb::FundQuota> for FundQuota {
+    fn read(it: &pb::FundQuota) -> Result<FundQuota, BadField> {
+        if it.imported && it.expiry.is_some() {
+            return Err(BadField::new("imported", "changes no expiry"));
+        }
+        Ok(FundQuota {
+            relation: field("relation", &it.relation)?,
+            amount: field("amount", &it.amount)?,
+            reference: field("reference", &it.reference)?,
+            expiry: match &it.expiry {
+                None => Expiry::Keep,
+                Some(fund_quota::Expiry::Never(_)) => Expiry::Never,
+                Some(fund_quota::Expiry::ExpiresAt(moment)) => Expiry::At(field("expires_at", moment)?),
+            },
+            imported: it.imported,
+        })
+    }
+}
+
+impl Write<pb::FundQuota> for FundQuota {
+    fn write(&self) -> pb::FundQuota {
+        pb::FundQuota {
+            relation: self.relation.write(),
+            amount: self.amount.write(),
+            reference: self.reference.write(),
+            expiry: match &self.expiry {
+                Expiry::Keep => None,
+                Expiry::Never => Some(fund_quota::Expiry::Never(pb::Never {})),
+                Expiry::At(moment) => Some(fund_quota::Expiry::ExpiresAt(moment.write())),
+            },
+            imported: self.imported,
+        }
     }
 }
 

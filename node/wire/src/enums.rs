@@ -2,8 +2,8 @@
 
 use super::BadField;
 use ledger::command::{
-    CredentialKind, DisputeReason, InstitutionKind, Insurance, InsuranceStatus, Kinship, KinshipScope,
-    PayoutReason, Premium, SuspensionReason, Termination,
+    CredentialKind, CreditKind, DebitReason, DeclineReason, DisputeReason, InstitutionKind, Insurance,
+    InsuranceStatus, Kinship, KinshipScope, PayoutReason, Premium, SuspensionReason, Termination,
 };
 use ledger::decision::{CaseStep, Original, ReleaseCause};
 use ledger::state::{CaseState, OfferState, Use};
@@ -64,6 +64,9 @@ twins! {
     credential_kind, of_credential_kind: CredentialKind { ElectronicCode, IdentityCard, SocialSecurityCard }
     suspension_reason, of_suspension_reason: SuspensionReason { Impersonation, FalseSettlement, Other }
     dispute_reason, of_dispute_reason: DisputeReason { SumDiffers, SettlementUnknown, CountedTwice, Other }
+    credit_kind, of_credit_kind: CreditKind { Contribution, OpeningBalance, Interest, Correction }
+    debit_reason, of_debit_reason: DebitReason { Correction, SpentAtHome, Returned }
+    decline_reason, of_decline_reason: DeclineReason { BalanceExceeded, BelowFloor, AccountUnknown, AccountBlocked, Other }
 }
 
 // Only nodes write these enums, and clients read them.

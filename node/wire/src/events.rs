@@ -21,13 +21,22 @@ pub(super) fn random_events(from: &mut crate::tests::values::Chance) -> Vec<Even
     let ((payment, hold), (premium, own)) = (Random::random(from), Random::random(from));
     let ((legs, cash), skipped) = (Random::random(from), Random::random(from));
     let mut events = kinds::random_events(from);
-    events.push(Event::Settled { payment, hold, premium, own, legs, cash, skipped });
+    events.push(Event::Settled {
+        payment,
+        hold,
+        premium,
+        own,
+        legs,
+        cash,
+        skipped,
+        own_skipped: Random::random(from),
+    });
     events
 }
 
 /// Writes the only event that has another form in messages.
 fn settled(event: &Event) -> pb::Settled {
-    let Event::Settled { payment, hold, premium, own, legs, cash, skipped } = event else {
+    let Event::Settled { payment, hold, premium, own, legs, cash, skipped, own_skipped } = event else {
         unreachable!("only settlements come here")
     };
     pb::Settled {
@@ -36,6 +45,7 @@ fn settled(event: &Event) -> pb::Settled {
         legs: legs.write(),
         cash: cash.write(),
         skipped: skipped.write(),
+        own_skipped: own_skipped.write(),
         hold: hold.write(),
         premium: premium.map(|(premium, _)| premium.write()).unwrap_or_default(),
         premium_year: premium.map(|(_, year)| year.into()).unwrap_or_default(),
@@ -45,6 +55,12 @@ fn settled(event: &Event) -> pb::Settled {
 writes! {
     LegPaid { relation, amount, unused }
     LegRefunded { relation, amount, to_quota }
+}
+
+impl Write<Option<i32>> for Option<Refusal> {
+    fn write(&self) -> Option<i32> {
+        self.map(|reason| i32::from(reason.number()))
+    }
 }
 
 impl Write<pb::Skipped> for Skipped {

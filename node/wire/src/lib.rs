@@ -65,8 +65,8 @@ pub use text::{of_day, of_fen, of_hash, of_month};
 use calls::{call_from_proto, call_to_proto};
 use ledger::command::Premium;
 use ledger::{
-    Area, Caller, CaseId, Day, Fen, HoldId, Institution, Month, OfferId, PaymentId, Person, Province,
-    Reference, RefundId, RelationId, RequestId, Stamp, Transaction,
+    ApplicationId, Area, Caller, CaseId, Day, Fen, HoldId, Institution, Month, OfferId, PaymentId, Person,
+    Province, Reference, RefundId, RelationId, RequestId, Stamp, Transaction,
 };
 use prost_types::Timestamp;
 use proto::v1::{self as pb, caller::Who};
@@ -150,6 +150,7 @@ of_field! {
     relation_from_proto, relation: RelationId;
     payment_from_proto, payment: PaymentId;
     offer_from_proto, offer: OfferId;
+    application_from_proto, application: ApplicationId;
     hold_from_proto, hold: HoldId;
     refund_from_proto, refund: RefundId;
     case_from_proto, case: CaseId;

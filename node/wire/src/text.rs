@@ -11,8 +11,8 @@ pub use time::*;
 
 use ledger::digest::Digest;
 use ledger::{
-    Area, CaseId, FileNumber, HoldId, Institution, MedType, OfferId, PaymentId, Person, Position, Province,
-    Reference, RefundId, RelationId, RequestId,
+    ApplicationId, Area, CaseId, FileNumber, HoldId, Institution, MedType, OfferId, PaymentId, Person,
+    Position, Province, Reference, RefundId, RelationId, RequestId,
 };
 
 /// The problem of a text, as the end of a sentence that begins with the field.
@@ -168,6 +168,7 @@ places! {
     relation, of_relation: RelationId;
     payment, of_payment: PaymentId;
     offer, of_offer: OfferId;
+    application, of_application: ApplicationId;
     hold, of_hold: HoldId;
     refund, of_refund: RefundId;
     case, of_case: CaseId;

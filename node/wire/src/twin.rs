@@ -12,8 +12,8 @@ use super::{BadField, stamp_to_proto};
 use ledger::decision::Legs;
 use ledger::digest::Digest;
 use ledger::{
-    Area, CaseId, Day, Fen, FileNumber, HoldId, Institution, MedType, Month, OfferId, PaymentId, Person,
-    Province, Reference, RefundId, RelationId, RequestId, Stamp, Sum,
+    ApplicationId, Area, CaseId, Day, Fen, FileNumber, HoldId, Institution, MedType, Month, OfferId,
+    PaymentId, Person, Province, Reference, RefundId, RelationId, RequestId, Stamp, Sum,
 };
 use prost_types::Timestamp;
 
@@ -59,6 +59,7 @@ texts! {
     Institution: institution, of_institution;
     RelationId: relation, of_relation;
     OfferId: offer, of_offer;
+    ApplicationId: application, of_application;
     HoldId: hold, of_hold;
     PaymentId: payment, of_payment;
     RefundId: refund, of_refund;
@@ -93,6 +94,12 @@ impl Write<String> for Digest {
 impl Write<String> for Option<HoldId> {
     fn write(&self) -> String {
         self.map(of_hold).unwrap_or_default()
+    }
+}
+
+impl Write<String> for Option<ApplicationId> {
+    fn write(&self) -> String {
+        self.map(of_application).unwrap_or_default()
     }
 }
 
@@ -166,6 +173,7 @@ pub(super) use parts;
 parts! {
     Stamp: Timestamp;
     Fen: String;
+    Month: String;
     Person: String;
     Area: String;
     Institution: String;

@@ -4,7 +4,9 @@ use super::{each, message, snake_case};
 use prost_reflect::{DescriptorPool, MessageDescriptor};
 
 /// The verbs whose messages have another form than in the ledger. `node/wire/src/calls.rs` converts them.
-const BY_HAND: [&str; 9] = [
+const BY_HAND: [&str; 11] = [
+    "BookCredit",
+    "FundQuota",
     "SetCalendar",
     "SetInsuranceStatus",
     "ActivateRules",

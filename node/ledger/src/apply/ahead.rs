@@ -60,6 +60,8 @@ fn stored<'a>(
     }));
     state.persons.read_ahead(transactions.iter().filter_map(|asked| match (&asked.call, asked.caller) {
         (Call::CreditAccount(credit), _) => Some(credit.person),
+        (Call::BookCredit(credit), _) => Some(credit.person),
+        (Call::DebitAccount(debit), _) => Some(debit.person),
         (Call::EnrolPerson(enrolment), _) => Some(enrolment.person),
         (_, Caller::Person(person)) => Some(person),
         _ => None,

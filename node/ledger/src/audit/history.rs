@@ -15,7 +15,12 @@ fn end<R>(last: Option<RecordNo<R>>) -> i128 {
 
 impl Auditor<'_, '_> {
     /// Adds a record to a history. Returns true if it names the one before it.
-    fn follows<R>(&mut self, history: Cell, previous: Option<RecordNo<R>>, number: RecordNo<R>) -> bool {
+    pub(super) fn follows<R>(
+        &mut self,
+        history: Cell,
+        previous: Option<RecordNo<R>>,
+        number: RecordNo<R>,
+    ) -> bool {
         self.sums.replace(history, end(Some(number))) == end(previous)
     }
 
@@ -46,8 +51,9 @@ impl Auditor<'_, '_> {
 
     /// Checks invariant 8: a person names the last record of each history.
     pub(super) fn history_ends(&mut self, person: PersonNo, id: &Person, record: &PersonRecord) {
-        let histories = [OfPerson::LastPayment, OfPerson::LastAid, OfPerson::LastGrant];
-        let ends = [end(record.last.payment), end(record.last.aid), end(record.last.grant)];
+        let histories = [OfPerson::LastPayment, OfPerson::LastAid, OfPerson::LastGrant, OfPerson::LastMove];
+        let ends =
+            [end(record.last.payment), end(record.last.aid), end(record.last.grant), end(record.moved)];
         let same = histories.map(|history| self.sums.get(history.of(person))) == ends;
         self.audit.check(Invariant::OneEffect, id, same, "the history has another end");
     }

@@ -274,7 +274,15 @@ impl Auditor<'_, '_> {
             [account.available, account.reserved, account.held, account.paid_out, account.credited].map(wide)
         });
         let audit = &mut self.audit;
-        let whole = credited == available + reserved + held + paid_out + sum(OfPerson::Gone);
+        let debited = account.and_then(|account| account.debited).map_or(0, wide);
+        let is_booked = debited == sum(OfPerson::Debited) && credited >= sum(OfPerson::Booked);
+        audit.expect(
+            Invariant::Conservation,
+            id,
+            is_booked,
+            "the debits or credits do not match their bookings",
+        );
+        let whole = credited - debited == available + reserved + held + paid_out + sum(OfPerson::Gone);
         let what = "the credits are not the sum of money left, spent and paid out";
         audit.check(Invariant::Conservation, id, whole, what);
         let what = "the reserved money is not the sum of quotas and open offers";

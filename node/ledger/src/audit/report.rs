@@ -29,14 +29,14 @@ macro_rules! invariants {
 // Numbers are never reused. A node checks invariant 18 itself: its disk has the same state as its
 // memory.
 invariants! {
-    1 Conservation "persons whose credits are the sum of money available, reserved, held, in transfer, spent and paid out",
+    1 Conservation "persons whose credits less debits are the sum of money available, reserved, held, in transfer, spent and paid out",
     2 NoneNegative "amounts within their range",
     3 Reserved "accounts whose reserved and held money is the sum of their quotas, offers and holds",
     4 Limit "relations whose limit is the sum of used, held and unused money, as payments and holds show it",
     5 OwnSpend "payments whose own part comes from an existing account",
     6 Split "payments and holds whose parts add up to the personal share",
     7 Refunds "payments refunded by the sum of their refunds, and never by more than was paid",
-    8 OneEffect "requests, holds and offers with one effect each",
+    8 OneEffect "requests, holds, offers, applications and references with one effect each",
     9 OnePair "persons, relations and indexes that match one another",
     10 NoSurvivors "persons without an active relation after their insurance has ended or while it moves",
     11 Openness "quotas and payments across provinces while both areas were open",

@@ -35,6 +35,15 @@ pub fn audit_at(desk: &mut dyn Desk, sheet: &mut dyn Sheet) -> Option<Audit> {
     steps.each(|state| state.refunds.len(), |auditor, places| auditor.refunds(places))?;
     steps.each(|state| state.payments.len(), |auditor, places| auditor.payments(places))?;
     steps.each(|state| state.grants.len(), |auditor, places| auditor.grants(places))?;
+    steps.each(|state| state.bookings.len(), |auditor, places| auditor.bookings(places))?;
+    steps.each(|state| state.moves.len(), |auditor, places| auditor.moves(places))?;
+    steps.each(
+        |state| state.applications.len(),
+        |auditor, applications| {
+            auditor.applications(applications.clone());
+            auditor.indexed(Indexed { applications, ..Indexed::default() });
+        },
+    )?;
     steps.each(
         |state| state.holds.len(),
         |auditor, holds| {

@@ -35,6 +35,10 @@ pub(super) enum OfPerson {
     Held,
     Offers,
     Holds,
+    /// Credits that have a booking.
+    Booked,
+    Debited,
+    LastMove,
     LastPayment,
     LastAid,
     LastGrant,

@@ -1,7 +1,7 @@
 //! An offer of a quota is accepted.
 
 use super::quota::{Raised, keeps_expiry, raise};
-use super::{RuleResult, Verb, done, ensure, ensure_none, offer};
+use super::{RuleResult, Verb, done, ensure, ensure_none, is_agency, offer};
 use crate::command::{Caller, Expiry};
 use crate::decision::{Event, Refusal};
 use crate::id::OfferId;
@@ -21,11 +21,15 @@ impl Verb for AcceptOffer {
         matches!(caller, Caller::Person(_))
     }
 
+    fn also_permits(&self, caller: &Caller) -> bool {
+        is_agency(caller)
+    }
+
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
         offer::concerns(state, self.offer, caller, |record, person| record.beneficiary == person)
     }
 
-    fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
+    fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {
         let offer = state.offers.find(self.offer).ok_or(Refusal::OfferUnknown)?;
         let record = &state.offers[offer];
         let OfferRecord { relation, amount, expiry, .. } = *record;
@@ -52,7 +56,7 @@ impl Verb for AcceptOffer {
 
         // From here on the acceptance must succeed.
         offer::close(state, offer, OfferState::Accepted);
-        let Raised { unused, expires } = raise(state, relation, amount, expiry);
+        let Raised { unused, expires } = raise(state, relation, amount, expiry, caller);
         let relation = state.relations.key(relation);
         done(Event::OfferAccepted { offer: self.offer, relation, amount, unused, expires })
     }

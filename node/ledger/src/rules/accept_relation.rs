@@ -2,7 +2,7 @@
 
 use super::propose_relation::{agree, begin, lives, room_for_donor};
 use super::release::{self, is_party};
-use super::{RuleResult, Verb, concerns, done, ensure};
+use super::{RuleResult, Verb, concerns, done, ensure, is_agency};
 use crate::command::Caller;
 use crate::decision::Refusal;
 use crate::id::RelationId;
@@ -22,6 +22,10 @@ impl Verb for AcceptRelation {
         matches!(caller, Caller::Person(_))
     }
 
+    fn also_permits(&self, caller: &Caller) -> bool {
+        is_agency(caller)
+    }
+
     /// Proposers cannot accept their own proposals. Once a proposal is answered, both parties
     /// may learn that.
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
@@ -35,7 +39,7 @@ impl Verb for AcceptRelation {
         })
     }
 
-    fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
+    fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {
         let relation = state.relation(self.relation)?;
         let record = &state.relations[relation];
         let parties = (state.persons.key(record.donor), state.persons.key(record.beneficiary));
@@ -51,6 +55,7 @@ impl Verb for AcceptRelation {
         room_for_donor(state, beneficiary)?;
 
         // From here on the acceptance must succeed.
+        state.relations[relation].note(caller, |counter| &mut counter.accepted);
         done(begin(state, relation))
     }
 }

@@ -23,7 +23,7 @@ pub struct ActivateRules {
 
 impl ActivateRules {
     /// The highest level that this program knows. It is raised by the first change of a rule after a release.
-    pub const KNOWN: u16 = 4;
+    pub const KNOWN: u16 = 5;
 }
 
 impl Verb for ActivateRules {

@@ -1,6 +1,6 @@
 //! A person activates the wallet (医保钱包).
 
-use super::{RuleResult, Verb, done, ensure};
+use super::{RuleResult, Verb, acts_for, done, ensure, is_agency};
 use crate::command::{Caller, InsuranceStatus};
 use crate::decision::{Event, Refusal};
 use crate::id::Person;
@@ -17,6 +17,14 @@ pub struct ActivateWallet {
 impl Verb for ActivateWallet {
     fn permits(&self, caller: &Caller) -> bool {
         *caller == Caller::Person(self.person)
+    }
+
+    fn also_permits(&self, caller: &Caller) -> bool {
+        is_agency(caller)
+    }
+
+    fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
+        acts_for(state, caller, self.person)
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {

@@ -30,7 +30,7 @@ impl Verb for AuthoriseSpend {
         let id = HoldId(state.position);
         let (at, expires) = (state.now, state.now.plus_ms(state.policy.hold_ms));
         let (legs, held) = pay::hold_parts(state, &plan.parts);
-        let (own, cash) = (plan.own, plan.cash);
+        let (own, cash, own_skipped) = (plan.own, plan.cash, plan.own_skipped);
         let beneficiary = &mut state.persons[bill.beneficiary];
         beneficiary.holds += 1;
         if !own.is_zero() {
@@ -52,12 +52,21 @@ impl Verb for AuthoriseSpend {
             state: HoldState::Held,
             invoice: spend.invoice.clone(),
             skipped: pay::remembered(state, &plan.skipped),
+            own_skipped,
         };
         let hold = state.holds.add(id, record);
         if let Some(invoice) = &spend.invoice {
             invoice::claim(state, spend.institution, invoice, Spent::Held(hold));
         }
         state.holds_by_expiry.add((expires, hold));
-        done(Event::SpendAuthorised { hold: id, own, legs: held, cash, skipped: plan.skipped, expires })
+        done(Event::SpendAuthorised {
+            hold: id,
+            own,
+            legs: held,
+            cash,
+            skipped: plan.skipped,
+            expires,
+            own_skipped,
+        })
     }
 }

@@ -60,6 +60,7 @@ impl Verb for ConfirmSpend {
             invoice: record.invoice.clone(),
             previous: None,
             skipped: record.skipped.clone(),
+            own_skipped: record.own_skipped,
         };
         let ended = HoldState::Confirmed(state.payments.next());
         let Resolved { own, legs, cash, paid, released } = resolve(state, hold, amount, ended);
@@ -67,7 +68,8 @@ impl Verb for ConfirmSpend {
         let skipped = unpaid.skipped.clone().filter(|_| !cash.is_zero());
         let named = skipped.as_deref().unwrap_or_default().to_vec();
         let own = OwnPart { amount: own, ..unpaid.own };
-        let payment = PaymentRecord { own, legs: legs.into(), cash, skipped, ..unpaid };
+        let own_skipped = unpaid.own_skipped.filter(|_| unpaid.own_first || !cash.is_zero());
+        let payment = PaymentRecord { own, legs: legs.into(), cash, skipped, own_skipped, ..unpaid };
         let settled = pay::book(state, payment, Some(self.hold), paid, named);
         Ok(released.into_iter().chain([settled]).collect())
     }

@@ -1,12 +1,12 @@
 //! Money is credited to a personal account (个人账户).
 
-use super::{RuleResult, Verb, done, ensure, is_agency, kept_by, transfer};
+use super::{RuleResult, Verb, booking, done, ensure, ensure_none, is_agency, kept_by, transfer};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
-use crate::id::Person;
+use crate::id::{Person, Reference};
 use crate::money::Fen;
 use crate::stamp::Month;
-use crate::state::State;
+use crate::state::{PersonNo, State};
 use serde::{Deserialize, Serialize};
 
 /// Credits contributions or interest, whatever the status of the insurance. The money goes to the
@@ -31,23 +31,34 @@ impl Verb for CreditAccount {
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
-        let amount = self.amount;
-        ensure(!amount.is_zero(), Refusal::AmountZero)?;
-        let person = state.person(self.person)?;
-        let account = state.persons[person].account.as_ref().ok_or(Refusal::AccountMissing)?;
-        let credited = account.credited.checked_add(amount).ok_or(Refusal::AmountOverflow)?;
-        let under_way = transfer::under_way(state, person);
-
-        // From here on the credit must succeed.
-        let account = state.persons[person].account();
-        account.credited = credited;
-        if under_way.is_none() {
-            account.restore(amount);
-        }
-        let available = account.available;
-        if let Some(case) = under_way {
-            transfer::add(state, case, amount, None);
-        }
-        done(Event::AccountCredited { person: self.person, amount, available })
+        done(credit(state, self.person, self.amount, None)?.1)
     }
+}
+
+/// Checks a credit and carries it out. An account that is kept outside gets money by funding only (rule 5g.2).
+pub(super) fn credit(
+    state: &mut State,
+    id: Person,
+    amount: Fen,
+    reference: Option<Reference>,
+) -> RuleResult<(PersonNo, Event)> {
+    ensure(!amount.is_zero(), Refusal::AmountZero)?;
+    let person = state.person(id)?;
+    let account = state.persons[person].account.as_ref().ok_or(Refusal::AccountMissing)?;
+    ensure_none(&[reference.and_then(|reference| booking::used(state, person, reference))])?;
+    ensure(!state.is_outside(person), Refusal::AccountOutside)?;
+    let credited = account.credited.checked_add(amount).ok_or(Refusal::AmountOverflow)?;
+    let under_way = transfer::under_way(state, person);
+
+    // From here on the credit must succeed.
+    let account = state.persons[person].account();
+    account.credited = credited;
+    if under_way.is_none() {
+        account.restore(amount);
+    }
+    let available = account.available;
+    if let Some(case) = under_way {
+        transfer::add(state, case, amount, None);
+    }
+    Ok((person, Event::AccountCredited { person: id, amount, available }))
 }

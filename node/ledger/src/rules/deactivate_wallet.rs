@@ -1,6 +1,6 @@
 //! A person closes the wallet (注销医保钱包).
 
-use super::{RuleResult, Verb, done, ensure};
+use super::{RuleResult, Verb, acts_for, done, ensure, is_agency};
 use crate::command::{Caller, InsuranceStatus};
 use crate::decision::{Event, Refusal};
 use crate::id::Person;
@@ -20,6 +20,14 @@ pub struct DeactivateWallet {
 impl Verb for DeactivateWallet {
     fn permits(&self, caller: &Caller) -> bool {
         *caller == Caller::Person(self.person)
+    }
+
+    fn also_permits(&self, caller: &Caller) -> bool {
+        is_agency(caller)
+    }
+
+    fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
+        acts_for(state, caller, self.person)
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {

@@ -1,7 +1,7 @@
 //! An offer of a quota is declined or withdrawn.
 
 use super::release::is_party;
-use super::{RuleResult, Verb, done, ensure, offer};
+use super::{RuleResult, Verb, done, ensure, is_agency, offer};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::OfferId;
@@ -18,6 +18,10 @@ pub struct DeclineOffer {
 impl Verb for DeclineOffer {
     fn permits(&self, caller: &Caller) -> bool {
         matches!(caller, Caller::Person(_))
+    }
+
+    fn also_permits(&self, caller: &Caller) -> bool {
+        is_agency(caller)
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {

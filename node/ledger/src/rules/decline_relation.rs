@@ -1,7 +1,7 @@
 //! A proposed relation is declined or withdrawn.
 
 use super::release::{self, is_party};
-use super::{RuleResult, Verb, concerns, done, ensure};
+use super::{RuleResult, Verb, concerns, done, ensure, is_agency};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::RelationId;
@@ -20,15 +20,20 @@ impl Verb for DeclineRelation {
         matches!(caller, Caller::Person(_))
     }
 
+    fn also_permits(&self, caller: &Caller) -> bool {
+        is_agency(caller)
+    }
+
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
         concerns(state, self.relation, caller, is_party)
     }
 
-    fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
+    fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {
         let relation = state.relation(self.relation)?;
         ensure(state.relations[relation].is_pending(state.now), Refusal::RelationNotPending)?;
 
         // From here on the decline must succeed.
+        state.relations[relation].note(caller, |counter| &mut counter.ended);
         release::lapse(state, relation);
         done(Event::RelationDeclined { relation: self.relation })
     }

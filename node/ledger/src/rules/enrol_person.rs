@@ -1,7 +1,7 @@
 //! A person is enrolled (参保), or changes to another insurance.
 
 use super::resolve::{none_open, sweep};
-use super::{RuleResult, Verb, done, ensure, insures, release};
+use super::{RuleResult, Verb, booking, done, ensure, insures, release};
 use crate::command::{Caller, Insurance, InsuranceStatus};
 use crate::decision::{Event, Refusal, ReleaseCause};
 use crate::id::{Area, Person};
@@ -11,7 +11,7 @@ use smallvec::SmallVec;
 
 /// Enrols a person. Insurance 310 comes with a personal account. A person has one insurance at a
 /// time (rule 5b.22). For a known person, this changes the kind or the area, or begins again after a
-/// termination.
+/// termination. From level 5 on, the national agency may enrol, too (rule 5g.5).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EnrolPerson {
     /// The person.
@@ -27,6 +27,10 @@ pub struct EnrolPerson {
 impl Verb for EnrolPerson {
     fn permits(&self, caller: &Caller) -> bool {
         insures(caller, self.area)
+    }
+
+    fn also_permits(&self, caller: &Caller) -> bool {
+        *caller == Caller::National
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
@@ -52,6 +56,7 @@ impl Verb for EnrolPerson {
             account: (insurance == Insurance::Employee).then(|| Account::empty(area)),
             donors: SmallVec::new(),
             last: Last::default(),
+            moved: None,
         };
         state.persons.add(person, record);
         done(Event::PersonEnrolled { person, insurance, area })
@@ -69,7 +74,10 @@ impl EnrolPerson {
         ensure(record.releasing.is_none(), Refusal::ReleaseUnderWay)?;
         ensure(!self.is_barred_by(record), Refusal::PersonEnrolled)?;
         let over = none_open(state, known)?;
-        ensure(!self.leaves_money(record), Refusal::TransferNeeded)?;
+        // Money of an account that is kept outside stays in that book (rule 5g.5).
+        let (leaves_money, left) = (self.leaves_money(record), record.areas());
+        let may_leave = || state.is_outside(known) && release::all_end_at_once(state, known);
+        ensure(!leaves_money || may_leave(), Refusal::TransferNeeded)?;
 
         // From here on the enrolment must succeed.
         let releases = record.area != area
@@ -84,6 +92,9 @@ impl EnrolPerson {
         if releases {
             release::all(state, known, ReleaseCause::InsuranceChange, &mut events);
         }
+        if leaves_money {
+            events.extend(booking::leave_behind(state, known));
+        }
         let record = &mut state.persons[known];
         record.insurance = insurance;
         record.area = area;
@@ -95,6 +106,7 @@ impl EnrolPerson {
         if insurance == Insurance::Employee {
             record.account.get_or_insert_with(|| Account::empty(area)).area = area;
         }
+        state.note_move(known, left);
         events.push(Event::PersonEnrolled { person, insurance, area });
         Ok(events)
     }

@@ -1,16 +1,18 @@
 //! Says what would have been possible instead of a request that was refused.
 
 use super::{
-    AcceptOffer, AuthoriseSpend, Call, ClosePeriod, ConfirmClearing, ConfirmSpend, FundPrepayment,
-    ImportQuota, PayClearing, PayPremium, Payout, ProposeRelation, ReduceQuota, Refund, ReversePayment,
-    SetQuota, Settle, invoice, pay, pay_premium, release, set_quota,
+    AcceptOffer, AuthoriseSpend, BookCredit, Call, ClosePeriod, ConfirmClearing, ConfirmSpend, DebitAccount,
+    FundApplication, FundPrepayment, FundQuota, ImportQuota, ImportRelation, PayClearing, PayPremium, Payout,
+    ProposeRelation, ReduceQuota, Refund, ReversePayment, SetQuota, Settle, booking, invoice, pay,
+    pay_premium, release, set_quota,
 };
 use crate::command::{Caller, PayoutReason, Tariff};
 use crate::decision::{Hint, Refusal};
 use crate::id::{Position, RelationId};
+use crate::limits::FROZEN_FOR_MAX;
 use crate::money::{Fen, Sum};
 use crate::stamp::Stamp;
-use crate::state::{PersonNo, RelationRecord, State};
+use crate::state::{PersonNo, RecordNo, RelationRecord, State};
 use alloc::vec;
 use alloc::vec::Vec;
 
@@ -26,16 +28,41 @@ pub(crate) fn hint(state: &State, caller: &Caller, call: &Call, refusal: Refusal
             let donor = &state.persons[state.relations.get(*relation)?.donor];
             Some(Hint::AtMost(donor.account?.available))
         }
-        (No::ClosedHours, Call::SetQuota(_)) => {
+        (No::RaiseTooLarge, Call::FundQuota(FundQuota { relation, .. })) => {
+            Some(Hint::AtMost(raise_max(state, *relation)?))
+        }
+        (No::BalanceExceeded, Call::DebitAccount(DebitAccount { person, .. })) => {
+            frozen(state, state.persons.find(*person)?)
+        }
+        (No::ReferenceUsed, _) => {
+            let donor_of = |relation| state.relations[relation].donor;
+            let (person, reference) = match *call {
+                Call::BookCredit(BookCredit { person, reference, .. })
+                | Call::DebitAccount(DebitAccount { person, reference, .. }) => {
+                    (state.persons.find(person)?, reference)
+                }
+                Call::FundQuota(FundQuota { relation, reference, .. }) => {
+                    (donor_of(state.relations.find(relation)?), reference)
+                }
+                Call::FundApplication(FundApplication { application, reference }) => {
+                    (donor_of(state.applications.get(application)?.relation), reference)
+                }
+                _ => return None,
+            };
+            Some(Hint::Earlier(vec![booking::first(state, person, reference)?]))
+        }
+        (No::ClosedHours, Call::SetQuota(_) | Call::FundQuota(_)) => {
             Some(Hint::From(set_quota::open_from(&state.policy, state.now)))
         }
-        (No::RaisesExhausted, Call::SetQuota(_)) => {
+        (No::RaisesExhausted, Call::SetQuota(_) | Call::FundQuota(_)) => {
             let tomorrow = state.now.day().next().start();
             Some(Hint::From(set_quota::open_from(&state.policy, tomorrow)))
         }
         (
             No::AreaClosed,
-            Call::SetQuota(SetQuota { relation, .. }) | Call::ImportQuota(ImportQuota { relation, .. }),
+            Call::SetQuota(SetQuota { relation, .. })
+            | Call::ImportQuota(ImportQuota { relation, .. })
+            | Call::FundQuota(FundQuota { relation, .. }),
         ) => Some(Hint::From(opening(state, state.relations.get(*relation)?)?)),
         (No::AreaClosed, Call::AcceptOffer(AcceptOffer { offer, .. })) => {
             let relation = state.offers.get(*offer)?.relation;
@@ -44,7 +71,11 @@ pub(crate) fn hint(state: &State, caller: &Caller, call: &Call, refusal: Refusal
         (No::QuotaExceeded, Call::ReduceQuota(ReduceQuota { relation, .. })) => {
             Some(Hint::AtMost(state.relations.get(*relation)?.unused))
         }
-        (No::RelationExists, Call::ProposeRelation(ProposeRelation { donor, beneficiary, .. })) => {
+        (
+            No::RelationExists,
+            Call::ProposeRelation(ProposeRelation { donor, beneficiary, .. })
+            | Call::ImportRelation(ImportRelation { donor, beneficiary, .. }),
+        ) => {
             let (donor, beneficiary) = (state.persons.find(*donor)?, state.persons.find(*beneficiary)?);
             let standing = release::between(state, donor, beneficiary)?;
             Some(Hint::Earlier(vec![state.relations.key(standing).0]))
@@ -119,6 +150,17 @@ fn missing(state: &State, bill: &pay::Bill) -> Option<Hint> {
     Some(Hint::Missing(cash, skipped))
 }
 
+/// The money of an account that is available, and the relations for which more is frozen.
+fn frozen(state: &State, donor: PersonNo) -> Option<Hint> {
+    let given = state.relations_by_donor.range((donor, RecordNo::MIN)..=(donor, RecordNo::MAX));
+    let holding = given.map(|(_, relation)| relation).take(FROZEN_FOR_MAX).filter(|relation| {
+        let record = &state.relations[*relation];
+        !record.unused.is_zero() || !record.held.is_zero() || !record.offers.is_empty()
+    });
+    let holding = holding.map(|relation| state.relations.key(relation)).collect();
+    Some(Hint::Frozen(state.persons[donor].account?.available, holding))
+}
+
 /// The most that can be added to a quota now.
 fn raise_max(state: &State, relation: RelationId) -> Option<Fen> {
     let donor = &state.persons[state.relations.get(relation)?.donor];
@@ -126,6 +168,9 @@ fn raise_max(state: &State, relation: RelationId) -> Option<Fen> {
     let floor = state.area_terms(account.area).floor;
     let terms = state.province_terms(donor.area.province());
     let most = terms.raise_max.unwrap_or(state.policy.raise_max);
+    if state.keeps_outside(account.area, state.now) {
+        return Some(most); // the balance is not known here
+    }
     let free = account.available.checked_sub(floor).unwrap_or(Fen::ZERO);
     Some(if most.is_zero() { free } else { free.min(most) })
 }

@@ -1,12 +1,12 @@
 //! Quota of the first wallet is taken over.
 
 use super::quota::{Raised, raise};
-use super::{RuleResult, Verb, done, ensure, ensure_none, insures, is_agency};
+use super::{RuleResult, Verb, done, ensure, ensure_none, is_agency, keeps_donor};
 use crate::command::{Caller, Expiry};
 use crate::decision::{Event, Refusal};
 use crate::id::RelationId;
 use crate::money::Fen;
-use crate::state::State;
+use crate::state::{RelationNo, State};
 use serde::{Deserialize, Serialize};
 
 /// Takes over the quota that a donor had set in the first wallet (医保钱包 1.0). The agency that keeps
@@ -26,40 +26,50 @@ impl Verb for ImportQuota {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        state.relations.get(self.relation).map_or(state.is_ahead(self.relation.0), |record| {
-            insures(caller, state.persons[record.donor].paying_area())
-        })
+        keeps_donor(state, caller, self.relation)
     }
 
-    fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
+    fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {
         let &ImportQuota { relation: id, amount } = self;
         ensure(!amount.is_zero(), Refusal::AmountZero)?;
         let relation = state.relation(id)?;
-        let record = &state.relations[relation];
-        let (donor_no, donor) = (record.donor, &state.persons[record.donor]);
-        let beneficiary = &state.persons[record.beneficiary];
-        ensure_none(&[donor.not_insured(), beneficiary.not_insured(), record.cannot_hold(amount)])?;
-        ensure(record.is_usable(donor, beneficiary), Refusal::RelationNotActive)?;
-        ensure(record.direct.is_none(), Refusal::RelationKindDiffers)?;
-        // From level 3 on, old quota needs no opening (rule 5e.8).
-        let is_open = state.rule_level() >= 3 || state.open_between(donor.area, beneficiary.area);
-        ensure(is_open, Refusal::AreaClosed)?;
-        ensure(!record.is_expired(state.now), Refusal::QuotaExpired)?;
-        ensure(record.imported.is_none(), Refusal::QuotaImported)?;
-        let available = donor.account.map_or(Fen::ZERO, |account| account.available);
+        let donor = state.relations[relation].donor;
+        let outside = state.is_outside(donor).then_some(Refusal::AccountOutside);
+        ensure_none(&[outside, check(state, relation, amount).err()])?;
+        let available = state.persons[donor].account.map_or(Fen::ZERO, |account| account.available);
         ensure(amount <= available, Refusal::BalanceExceeded)?;
 
         // From here on the import must succeed.
-        let account = state.persons[donor_no].account();
-        account.freeze(amount);
-        let available = account.available;
-        let raised = state.relations[relation].raised;
-        let Raised { unused, .. } = raise(state, relation, amount, Expiry::Keep);
-        if state.rule_level() >= 3 {
-            // The quota was set in the first wallet, whatever is open now.
-            state.relations[relation].raised = raised;
-        }
-        state.relations[relation].import(amount);
-        done(Event::QuotaImported { relation: id, amount, unused, available })
+        done(freeze(state, caller, relation, amount))
     }
+}
+
+/// Checks all conditions of an import, except those of the account.
+pub(super) fn check(state: &State, relation: RelationNo, amount: Fen) -> RuleResult<()> {
+    let record = &state.relations[relation];
+    let (donor, beneficiary) = (&state.persons[record.donor], &state.persons[record.beneficiary]);
+    ensure_none(&[donor.not_insured(), beneficiary.not_insured(), record.cannot_hold(amount)])?;
+    ensure(record.is_usable(donor, beneficiary), Refusal::RelationNotActive)?;
+    ensure(record.direct.is_none(), Refusal::RelationKindDiffers)?;
+    // From level 3 on, old quota needs no opening (rule 5e.8).
+    let is_open = state.rule_level() >= 3 || state.open_between(donor.area, beneficiary.area);
+    ensure(is_open, Refusal::AreaClosed)?;
+    ensure(!record.is_expired(state.now), Refusal::QuotaExpired)?;
+    ensure(record.imported.is_none(), Refusal::QuotaImported)
+}
+
+/// Freezes available money as quota of the first wallet.
+pub(super) fn freeze(state: &mut State, caller: &Caller, relation: RelationNo, amount: Fen) -> Event {
+    let donor = state.relations[relation].donor;
+    let account = state.persons[donor].account();
+    account.freeze(amount);
+    let available = account.available;
+    let raised = state.relations[relation].raised;
+    let Raised { unused, .. } = raise(state, relation, amount, Expiry::Keep, caller);
+    if state.rule_level() >= 3 {
+        // The quota was set in the first wallet, whatever is open now.
+        state.relations[relation].raised = raised;
+    }
+    state.relations[relation].import(amount);
+    Event::QuotaImported { relation: state.relations.key(relation), amount, unused, available }
 }

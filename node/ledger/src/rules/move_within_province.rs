@@ -39,7 +39,7 @@ impl Verb for MoveWithinProvince {
         ensure(record.area.province() == to.province(), Refusal::OtherProvince)?;
 
         // From here on the move must succeed.
-        let from = record.area;
+        let (from, left) = (record.area, record.areas());
         let mut events = sweep(state, over);
         release::give_all_late(state, person, &mut events);
         let record = &mut state.persons[person];
@@ -47,6 +47,7 @@ impl Verb for MoveWithinProvince {
         if let Some(account) = record.account.as_mut().filter(|account| account.area == from) {
             account.area = to;
         }
+        state.note_move(person, left);
         events.push(Event::PersonMoved { person: id, from, to });
         Ok(events)
     }

@@ -51,6 +51,8 @@ pub(super) struct Plan {
     pub cash: Fen,
     /// Relations with money that were skipped while something was left to pay.
     pub skipped: Vec<Skipped>,
+    /// The reason for which the own account was passed over while something was left to pay.
+    pub own_skipped: Option<Refusal>,
 }
 
 /// A donor's part of a planned payment.
@@ -103,8 +105,11 @@ pub(super) fn acting(state: &State, person: Person) -> RuleResult<PersonNo> {
 /// Finds money for the bill. If there is none, the plan is to pay everything in cash (rule 5b.24).
 pub(super) fn plan(state: &State, bill: &Bill) -> RuleResult<Plan> {
     let beneficiary = &state.persons[bill.beneficiary];
+    let is_outside = bill.use_own_account && state.is_outside(bill.beneficiary);
     let reach = match &beneficiary.account {
-        Some(account) if bill.use_own_account && beneficiary.pays_for_itself() => account.available,
+        Some(account) if bill.use_own_account && !is_outside && beneficiary.pays_for_itself() => {
+            account.available
+        }
         Some(_) | None => Fen::ZERO,
     };
     let own_first = state.policy.own_account_first && !bill.quota_first;
@@ -116,6 +121,7 @@ pub(super) fn plan(state: &State, bill: &Bill) -> RuleResult<Plan> {
         parts: SmallVec::new(),
         cash: Fen::ZERO,
         skipped: Vec::new(),
+        own_skipped: None,
     };
     if own_first {
         plan.own = take(&mut rest, reach);
@@ -125,6 +131,7 @@ pub(super) fn plan(state: &State, bill: &Bill) -> RuleResult<Plan> {
         plan.own = take(&mut rest, reach);
     }
     plan.cash = rest;
+    plan.own_skipped = (is_outside && (own_first || !rest.is_zero())).then_some(Refusal::AccountOutside);
     ensure(plan.cash.is_zero() || !bill.all_or_nothing, Refusal::NotCovered)?;
     Ok(plan)
 }
@@ -193,7 +200,8 @@ pub(super) fn not_paying(state: &State, relation: &RelationRecord) -> Option<Ref
     let not_allowed = (!is_allowed).then_some(Refusal::DirectNotAllowed);
     // Before level 3, direct aid ended while the donor could not set a quota (rule 5e.4).
     let not_giving = if state.rule_level() < 3 { donor.not_giving(&state.policy) } else { None };
-    not_giving.or(donor.not_paying()).or(not_allowed)
+    let outside = state.is_outside(relation.donor).then_some(Refusal::AccountOutside);
+    not_giving.or(donor.not_paying()).or(outside).or(not_allowed)
 }
 
 /// True if a quota may pay this bill under the terms of the beneficiary's `home`. Inside one province,
@@ -268,7 +276,7 @@ pub(super) fn hold_parts(state: &mut State, parts: &[PlannedLeg]) -> (Vec<HeldLe
 
 /// Takes the planned money and books the payment.
 pub(super) fn pay(state: &mut State, bill: Bill, plan: Plan) -> Event {
-    let Plan { own, own_area, own_first, parts, cash, skipped } = plan;
+    let Plan { own, own_area, own_first, parts, cash, skipped, own_skipped } = plan;
     let beneficiary = &state.persons[bill.beneficiary];
     let (insurance, home) = (beneficiary.insurance, beneficiary.area);
     if !own.is_zero() {
@@ -305,6 +313,7 @@ pub(super) fn pay(state: &mut State, bill: Bill, plan: Plan) -> Event {
         invoice: bill.invoice,
         previous: None,
         skipped: remembered(state, &skipped),
+        own_skipped,
     };
     book(state, record, None, paid, skipped)
 }
@@ -333,7 +342,7 @@ pub(super) fn book(
         Payee::Premium(premium, year) => Some((premium, year)),
         Payee::Institution(..) => None,
     };
-    let (own, cash) = (record.own.amount, record.cash);
+    let (own, cash, own_skipped) = (record.own.amount, record.cash, record.own_skipped);
     let (payee, invoice) = (record.payee, record.invoice.as_deref().copied());
     let number = state.payments.next();
     record.previous = state.persons[record.beneficiary].last.payment.replace(number);
@@ -345,5 +354,5 @@ pub(super) fn book(
     if let (Payee::Institution(institution, _), Some(invoice)) = (payee, invoice) {
         invoice::paid(state, institution, &invoice, number);
     }
-    Event::Settled { payment, hold, premium, own, legs: paid, cash, skipped }
+    Event::Settled { payment, hold, premium, own, legs: paid, cash, skipped, own_skipped }
 }

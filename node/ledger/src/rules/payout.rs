@@ -1,4 +1,4 @@
-//! A balance is paid out to a bank account. Money leaves the accounts in no other way (rule 5b.23).
+//! A balance is paid out to a bank account. Money becomes cash in no other way (rule 5b.23).
 
 use super::{RuleResult, Verb, done, ensure, is_agency, kept_by};
 use crate::command::{Caller, Insurance, InsuranceStatus, PayoutReason};
@@ -38,6 +38,7 @@ impl Verb for Payout {
         let estate = reason == PayoutReason::Estate;
         ensure(estate || record.status != InsuranceStatus::Frozen, Refusal::AccountFrozen)?;
         let available = record.account.as_ref().ok_or(Refusal::AccountMissing)?.available;
+        ensure(!state.is_outside(person), Refusal::AccountOutside)?;
         ensure(is_allowed(record, reason), Refusal::PayoutNotAllowed)?;
         let amount = amount.unwrap_or(available);
         let fits = if estate { amount == available } else { amount <= available };

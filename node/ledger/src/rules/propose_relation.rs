@@ -1,6 +1,6 @@
 //! A relation (共济关系) between a donor and a beneficiary is proposed.
 
-use super::{RuleResult, Verb, ensure, ensure_none, release};
+use super::{RuleResult, Verb, acts_for, ensure, ensure_none, is_agency, release};
 use crate::command::{Caller, DirectLimits, Insurance, Kinship, KinshipScope};
 use crate::decision::{Event, Events, Refusal};
 use crate::id::{Person, RelationId};
@@ -35,24 +35,60 @@ impl Verb for ProposeRelation {
         *caller == Caller::Person(self.donor) || *caller == Caller::Person(self.beneficiary)
     }
 
+    fn also_permits(&self, caller: &Caller) -> bool {
+        is_agency(caller)
+    }
+
+    fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
+        acts_for(state, caller, self.donor) || acts_for(state, caller, self.beneficiary)
+    }
+
     fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {
-        let by_donor = *caller == Caller::Person(self.donor);
-        let alone = by_donor && state.policy.donor_binds_alone;
+        // An agency that insures both parties acts for the donor.
+        let alone = acts_for(state, caller, self.donor) && state.policy.donor_binds_alone;
         let (donor, beneficiary) = agree(state, self.donor, self.beneficiary, self.kinship, alone)?;
-        let standing = release::between(state, donor, beneficiary);
-        ensure(
-            !standing.is_some_and(|standing| lives(state, &state.relations[standing])),
-            Refusal::RelationExists,
-        )?;
-        ensure(self.direct.is_none() || state.allows_direct(donor, beneficiary), Refusal::DirectNotAllowed)?;
-        room_for_donor(state, beneficiary)?;
+        self.check_room(state, donor, beneficiary)?;
         if !alone {
             room_for_proposal(state, beneficiary)?;
         }
 
         // From here on the proposal must succeed.
         let mut events = Events::new();
-        if let Some(lapsed) = standing {
+        let relation = self.add(state, caller, (donor, beneficiary), &mut events);
+        if alone {
+            for party in [donor, beneficiary] {
+                if state.persons[party].open_wallet() {
+                    events.push(Event::WalletActivated { person: state.persons.key(party) });
+                }
+            }
+            events.push(begin(state, relation));
+        }
+        Ok(events)
+    }
+}
+
+impl ProposeRelation {
+    /// Refuses if the two have a relation already, or cannot have one more of this kind.
+    pub(super) fn check_room(&self, state: &State, donor: PersonNo, beneficiary: PersonNo) -> RuleResult<()> {
+        let standing = release::between(state, donor, beneficiary);
+        ensure(
+            !standing.is_some_and(|standing| lives(state, &state.relations[standing])),
+            Refusal::RelationExists,
+        )?;
+        ensure(self.direct.is_none() || state.allows_direct(donor, beneficiary), Refusal::DirectNotAllowed)?;
+        room_for_donor(state, beneficiary)
+    }
+
+    /// Adds the relation as a proposal. It replaces one that has lapsed.
+    pub(super) fn add(
+        &self,
+        state: &mut State,
+        caller: &Caller,
+        (donor, beneficiary): (PersonNo, PersonNo),
+        events: &mut Events,
+    ) -> RelationNo {
+        let by_donor = acts_for(state, caller, self.donor);
+        if let Some(lapsed) = release::between(state, donor, beneficiary) {
             release::lapse(state, lapsed);
             events.push(Event::ProposalLapsed { relation: state.relations.key(lapsed) });
         }
@@ -78,8 +114,10 @@ impl Verb for ProposeRelation {
             direct: self
                 .direct
                 .map(|limits| Box::new(Direct { limits, month: state.month, spent: Fen::ZERO })),
+            counter: None,
         };
         let relation = state.relations.add(id, record);
+        state.relations[relation].note(caller, |counter| &mut counter.proposed);
         state.relations_by_donor.add((donor, relation));
         state.proposals_by_beneficiary.add((beneficiary, relation));
         state.proposals_by_deadline.add((lapses, relation));
@@ -88,15 +126,7 @@ impl Verb for ProposeRelation {
             donor: self.donor,
             beneficiary: self.beneficiary,
         });
-        if alone {
-            for party in [donor, beneficiary] {
-                if state.persons[party].open_wallet() {
-                    events.push(Event::WalletActivated { person: state.persons.key(party) });
-                }
-            }
-            events.push(begin(state, relation));
-        }
-        Ok(events)
+        relation
     }
 }
 
@@ -121,15 +151,26 @@ pub(super) fn agree(
     let giving = donor_record.not_giving(&state.policy).filter(|_| alone);
     let closed = beneficiary_record.wallet_closed.then_some(Refusal::WalletInactive);
     ensure_none(&[barred(donor_record), giving, barred(beneficiary_record), closed])?;
+    related(state, donor_no, beneficiary_no, kinship)?;
+    Ok((donor_no, beneficiary_no))
+}
+
+/// Checks that the one may be a donor of the other, whatever their status is.
+pub(super) fn related(
+    state: &State,
+    donor: PersonNo,
+    beneficiary: PersonNo,
+    kinship: Kinship,
+) -> RuleResult<()> {
+    let (donor_record, beneficiary_record) = (&state.persons[donor], &state.persons[beneficiary]);
     ensure(donor != beneficiary, Refusal::SamePerson)?;
     ensure(donor_record.insurance == Insurance::Employee, Refusal::DonorNotEligible)?;
     ensure(scope(state, donor_record, beneficiary_record)?.includes(kinship), Refusal::KinshipOutOfScope)?;
     // Only an active relation or a pending proposal can contradict (rule 5b.18).
-    let reverse = release::between(state, beneficiary_no, donor_no).map(|reverse| &state.relations[reverse]);
+    let reverse = release::between(state, beneficiary, donor).map(|reverse| &state.relations[reverse]);
     let contradicts =
         reverse.is_some_and(|reverse| lives(state, reverse) && reverse.kinship != kinship.reversed());
-    ensure(!contradicts, Refusal::KinshipContradicts)?;
-    Ok((donor_no, beneficiary_no))
+    ensure(!contradicts, Refusal::KinshipContradicts)
 }
 
 /// The scope of relatives: the province's own one inside a province, and the national one otherwise

@@ -1,6 +1,6 @@
 //! The quota (共济额度): the part of a donor's account that is frozen for one relation.
 
-use crate::command::Expiry;
+use crate::command::{Caller, Expiry};
 use crate::decision::{Event, Events};
 use crate::money::Fen;
 use crate::stamp::Stamp;
@@ -21,7 +21,13 @@ pub(super) fn keeps_expiry(before: Option<Stamp>, expiry: Expiry) -> bool {
 }
 
 /// Turns money that is already frozen into quota, and sets the expiry.
-pub(super) fn raise(state: &mut State, relation: RelationNo, amount: Fen, expiry: Expiry) -> Raised {
+pub(super) fn raise(
+    state: &mut State,
+    relation: RelationNo,
+    amount: Fen,
+    expiry: Expiry,
+    caller: &Caller,
+) -> Raised {
     let record = &mut state.relations[relation];
     let before = record.expires;
     record.limit = record.limit.checked_add(amount).expect("checked before");
@@ -42,7 +48,8 @@ pub(super) fn raise(state: &mut State, relation: RelationNo, amount: Fen, expiry
         state.quotas_by_expiry.add((at, relation));
     }
     let previous = state.persons[donor].last.grant;
-    let grant = GrantRecord { relation, amount, at: state.now, previous };
+    let agency = caller.agency().filter(|_| state.rule_level() >= 5);
+    let grant = GrantRecord { relation, amount, at: state.now, previous, agency };
     state.persons[donor].last.grant = Some(state.grants.add(state.position, grant));
     raised
 }

@@ -31,10 +31,12 @@ impl Verb for ReceiveTransfer {
         let record = &state.cases[case];
         let (person, to, amount) = (record.person, record.to, record.balance);
         let owner = &mut state.persons[person];
+        let left = owner.areas();
         owner.area = to;
         let account = owner.account();
         account.area = to;
         account.restore(amount);
+        state.note_move(person, left);
         transfer::change(state, case, |record| {
             record.state = CaseState::Received;
             record.balance = Fen::ZERO;

@@ -1,6 +1,6 @@
 //! The donor reduces a quota.
 
-use super::{RuleResult, Verb, concerns, done, ensure};
+use super::{RuleResult, Verb, concerns, done, ensure, is_agency};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::RelationId;
@@ -21,6 +21,10 @@ pub struct ReduceQuota {
 impl Verb for ReduceQuota {
     fn permits(&self, caller: &Caller) -> bool {
         matches!(caller, Caller::Person(_))
+    }
+
+    fn also_permits(&self, caller: &Caller) -> bool {
+        is_agency(caller)
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {

@@ -4,7 +4,7 @@
 //! In some areas, the unused quota returns to the donor at the end of the next month (rule 5c.7). It
 //! stays frozen until then, and belongs to nobody's quota.
 
-use super::offer;
+use super::{application, offer};
 use crate::decision::{Event, Events, ReleaseCause};
 use crate::limits::RELEASES_PER_STEP;
 use crate::money::Fen;
@@ -61,12 +61,13 @@ pub(super) fn one(
     if let Some(at) = expires {
         state.quotas_by_expiry.remove((at, relation));
     }
-    let relation = state.relations.key(relation);
+    let (number, relation) = (relation, state.relations.key(relation));
     events.push(Event::RelationReleased { relation, returned, cause });
     if is_late {
         let returns = delay(state, donor, unused);
         events.push(Event::ReturnDelayed { relation, amount: unused, returns });
     }
+    application::lapse_all(state, number, events);
 }
 
 /// The end of the next month, as the beginning of the month after it.
@@ -150,8 +151,9 @@ struct Step {
     remain: bool,
 }
 
-/// Ends the first relations and proposals. Those that the person receives money from come first.
-fn some(state: &mut State, person: PersonNo, cause: ReleaseCause, events: &mut Events) -> Step {
+/// The relations and proposals of a person that one step ends, and one more if others are left. Those that the person
+/// receives money from come first.
+fn next_to_end(state: &State, person: PersonNo) -> Vec<RelationNo> {
     let all = (person, RecordNo::MIN)..=(person, RecordNo::MAX);
     let proposed = state.proposals_by_beneficiary.range(all.clone()).map(|(_, relation)| relation);
     let mut relations: Vec<RelationNo> =
@@ -160,8 +162,18 @@ fn some(state: &mut State, person: PersonNo, cause: ReleaseCause, events: &mut E
     relations.extend(
         state.relations_by_donor.range(all).map(|(_, relation)| relation).take(RELEASES_PER_STEP + 1),
     );
-    // One more than this step ends shows that others are left.
     relations.truncate(RELEASES_PER_STEP + 1);
+    relations
+}
+
+/// True if one step ends all relations and proposals of a person.
+pub(super) fn all_end_at_once(state: &State, person: PersonNo) -> bool {
+    next_to_end(state, person).len() <= RELEASES_PER_STEP
+}
+
+/// Ends the first relations and proposals.
+fn some(state: &mut State, person: PersonNo, cause: ReleaseCause, events: &mut Events) -> Step {
+    let relations = next_to_end(state, person);
     let done = relations.len().min(RELEASES_PER_STEP);
     for relation in &relations[..done] {
         if state.relations[*relation].is_active() {

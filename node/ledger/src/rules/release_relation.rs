@@ -1,14 +1,14 @@
 //! A party ends a relation.
 
 use super::release::{self, is_party};
-use super::{RuleResult, Verb, concerns, ensure};
+use super::{RuleResult, Verb, acts_for, concerns, ensure, is_agency};
 use crate::command::Caller;
 use crate::decision::{Events, Refusal, ReleaseCause};
 use crate::id::RelationId;
 use crate::state::State;
 use serde::{Deserialize, Serialize};
 
-/// Either party ends the relation at once. The other party need not agree. The unused quota returns
+/// Either party, or its agency, ends the relation at once. The other party need not agree. The unused quota returns
 /// to the donor (rules 4.10 and 4.11).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReleaseRelation {
@@ -21,6 +21,10 @@ impl Verb for ReleaseRelation {
         matches!(caller, Caller::Person(_))
     }
 
+    fn also_permits(&self, caller: &Caller) -> bool {
+        is_agency(caller)
+    }
+
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
         concerns(state, self.relation, caller, is_party)
     }
@@ -30,11 +34,12 @@ impl Verb for ReleaseRelation {
         let record = &state.relations[relation];
         let is_usable = record.is_usable(&state.persons[record.donor], &state.persons[record.beneficiary]);
         ensure(is_usable, Refusal::RelationNotActive)?;
-        let by_donor = *caller == Caller::Person(state.persons.key(record.donor));
+        let by_donor = acts_for(state, caller, state.persons.key(record.donor));
         let cause = if by_donor { ReleaseCause::Donor } else { ReleaseCause::Beneficiary };
 
         // From here on the release must succeed.
         let mut events = Events::new();
+        state.relations[relation].note(caller, |counter| &mut counter.ended);
         release::one(state, relation, cause, None, &mut events);
         Ok(events)
     }

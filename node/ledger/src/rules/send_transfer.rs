@@ -1,13 +1,14 @@
 //! The old agency sends the balance of a transfer.
 
-use super::{RuleResult, Verb, done, ensure, insures, is_agency, transfer};
+use super::{RuleResult, Verb, booking, ensure, insures, is_agency, transfer};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::CaseId;
 use crate::state::{CaseState, State};
 use serde::{Deserialize, Serialize};
 
-/// The old agency sends the balance. No part of it may still be frozen.
+/// The old agency sends the balance. No part of it may still be frozen. A province that keeps its accounts outside
+/// sends no money through the ledger (rule 5g.4).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SendTransfer {
     /// The case.
@@ -29,6 +30,7 @@ impl Verb for SendTransfer {
         ensure(state.persons[person].releasing.is_none(), Refusal::ReleaseUnderWay)?;
 
         // From here on the sending must succeed.
+        let left_behind = booking::leave_behind(state, person);
         let account = state.persons[person].account();
         let amount = account.take_all();
         debug_assert!(account.is_empty(), "nothing is frozen or held once the relations are released");
@@ -36,6 +38,6 @@ impl Verb for SendTransfer {
             record.state = CaseState::Sent;
             record.balance = amount;
         });
-        done(Event::TransferSent { case: self.case, amount })
+        Ok(left_behind.into_iter().chain([Event::TransferSent { case: self.case, amount }]).collect())
     }
 }

@@ -1,6 +1,6 @@
 //! The donor sets the limits of direct aid.
 
-use super::{RuleResult, Verb, concerns, done, ensure};
+use super::{RuleResult, Verb, concerns, done, ensure, is_agency};
 use crate::command::{Caller, DirectLimits};
 use crate::decision::{Event, Refusal};
 use crate::id::RelationId;
@@ -20,6 +20,10 @@ pub struct SetDirectLimits {
 impl Verb for SetDirectLimits {
     fn permits(&self, caller: &Caller) -> bool {
         matches!(caller, Caller::Person(_))
+    }
+
+    fn also_permits(&self, caller: &Caller) -> bool {
+        is_agency(caller)
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {

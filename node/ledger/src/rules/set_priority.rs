@@ -1,6 +1,6 @@
 //! The beneficiary sets the order in which donors pay.
 
-use super::{RuleResult, Verb, done, ensure};
+use super::{RuleResult, Verb, acts_for, done, ensure, is_agency};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::{Person, RelationId};
@@ -24,6 +24,14 @@ pub struct SetPriority {
 impl Verb for SetPriority {
     fn permits(&self, caller: &Caller) -> bool {
         *caller == Caller::Person(self.beneficiary)
+    }
+
+    fn also_permits(&self, caller: &Caller) -> bool {
+        is_agency(caller)
+    }
+
+    fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
+        acts_for(state, caller, self.beneficiary)
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {

@@ -1,18 +1,19 @@
 //! The donor sets or raises a quota (共济额度).
 
 use super::quota::{Raised, keeps_expiry, raise};
-use super::{RuleResult, Verb, concerns, done, ensure, ensure_none, offer};
+use super::{RuleResult, Verb, application, concerns, done, ensure, ensure_none, is_agency, offer};
 use crate::command::{Caller, Expiry, Policy};
 use crate::decision::{Event, Refusal};
 use crate::id::RelationId;
 use crate::money::Fen;
 use crate::stamp::Stamp;
-use crate::state::State;
+use crate::state::{RelationNo, State};
 use serde::{Deserialize, Serialize};
 
 /// The donor freezes more money for a relation. It becomes quota at once, or an offer if the policy
 /// requires that. If the parties live in different provinces, both areas must be open (rule 5b.4).
-/// A relation may exist without that, but gets no money.
+/// A relation may exist without that, but gets no money. If the account is kept outside, this makes an application
+/// instead (rule 5g.3).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SetQuota {
     /// The relation.
@@ -28,21 +29,51 @@ impl Verb for SetQuota {
         matches!(caller, Caller::Person(_))
     }
 
+    fn also_permits(&self, caller: &Caller) -> bool {
+        is_agency(caller)
+    }
+
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
         concerns(state, self.relation, caller, |record, person| record.donor == person)
     }
 
-    fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
+    fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {
         let &SetQuota { relation: id, amount, expiry } = self;
         if let Expiry::At(at) = expiry {
             ensure(at > state.now, Refusal::EffectiveInPast)?;
         }
         ensure(!amount.is_zero(), Refusal::AmountZero)?;
         let relation = state.relation(id)?;
+        let raise = Raise { relation, amount, expiry };
+        ensure_none(&[raise.check(state).err(), closed_hours(state)])?;
+        let donor = state.relations[relation].donor;
+        if state.is_outside(donor) {
+            application::room(state, relation)?;
+            return Ok(application::make(state, caller, relation, amount, expiry));
+        }
+        let account = state.persons[donor].account.expect("an active relation's donor has an account");
+        let left = account.available.checked_sub(amount).ok_or(Refusal::BalanceExceeded)?;
+        ensure(left >= state.area_terms(account.area).floor, Refusal::BelowFloor)?;
+
+        // From here on the raise must succeed.
+        done(raise.freeze(state, caller))
+    }
+}
+
+/// Money that a donor adds to a quota, from the account or by the province's funding.
+pub(super) struct Raise {
+    pub relation: RelationNo,
+    pub amount: Fen,
+    pub expiry: Expiry,
+}
+
+impl Raise {
+    /// Checks all conditions, except the hours and the balance.
+    pub(super) fn check(&self, state: &State) -> RuleResult<()> {
+        let &Raise { relation, amount, expiry } = self;
         let record = &state.relations[relation];
-        let donor_no = record.donor;
         let (donor, beneficiary, policy) =
-            (&state.persons[donor_no], &state.persons[record.beneficiary], &state.policy);
+            (&state.persons[record.donor], &state.persons[record.beneficiary], &state.policy);
         let wallet = (!beneficiary.wallet_active).then_some(Refusal::WalletInactive);
         let overflow = record.cannot_hold(amount);
         ensure_none(&[
@@ -55,10 +86,7 @@ impl Verb for SetQuota {
         ensure(record.is_usable(donor, beneficiary), Refusal::RelationNotActive)?;
         ensure(record.direct.is_none(), Refusal::RelationKindDiffers)?;
         ensure(state.open_between(donor.area, beneficiary.area), Refusal::AreaClosed)?;
-        ensure(!is_closed_at(policy, state.now), Refusal::ClosedHours)?;
-        let account = donor.account.as_ref().expect("an active relation's donor has an account");
-        let today = state.now.day();
-        let raises = if account.raised_on == today { account.raises } else { 0 };
+        let raises = donor.account.map_or(0, |account| account.raises_on(state.now.day()));
         let terms = state.province_terms(donor.area.province());
         let raises_max = terms.raises_per_day.unwrap_or(policy.raises_per_day);
         ensure(raises_max == 0 || raises < raises_max, Refusal::RaisesExhausted)?;
@@ -68,22 +96,28 @@ impl Verb for SetQuota {
             offer::room(state, relation)?;
         }
         ensure(expiry != Expiry::Keep || !record.is_expired(state.now), Refusal::QuotaExpired)?;
-        ensure(!policy.quotas_are_final || keeps_expiry(record.expires, expiry), Refusal::QuotaFinal)?;
-        let left = account.available.checked_sub(amount).ok_or(Refusal::BalanceExceeded)?;
-        ensure(left >= state.area_terms(account.area).floor, Refusal::BelowFloor)?;
+        ensure(!policy.quotas_are_final || keeps_expiry(record.expires, expiry), Refusal::QuotaFinal)
+    }
 
-        // From here on the raise must succeed.
-        let account = state.persons[donor_no].account();
+    /// Freezes available money. It becomes quota, or an offer if the policy requires that.
+    pub(super) fn freeze(&self, state: &mut State, caller: &Caller) -> Event {
+        let &Raise { relation, amount, expiry } = self;
+        let (donor, today) = (state.relations[relation].donor, state.now.day());
+        let account = state.persons[donor].account();
         account.freeze(amount);
-        account.raised_on = today;
-        account.raises = raises.saturating_add(1);
+        (account.raises, account.raised_on) = (account.raises_on(today).saturating_add(1), today);
         let available = account.available;
         if state.policy.offers {
-            return done(offer::make(state, relation, amount, expiry));
+            return offer::make(state, relation, amount, expiry);
         }
-        let Raised { unused, expires } = raise(state, relation, amount, expiry);
-        done(Event::QuotaSet { relation: id, amount, unused, available, expires })
+        let Raised { unused, expires } = raise(state, relation, amount, expiry, caller);
+        Event::QuotaSet { relation: state.relations.key(relation), amount, unused, available, expires }
     }
+}
+
+/// The refusal if quotas cannot be set now.
+pub(super) fn closed_hours(state: &State) -> Option<Refusal> {
+    is_closed_at(&state.policy, state.now).then_some(Refusal::ClosedHours)
 }
 
 /// True if quotas cannot be set at this time of the day. These hours may include midnight.

@@ -2,12 +2,12 @@
 //! continues.
 
 use super::resolve::resolve;
-use super::{RuleResult, Verb, close_period, offer, quota, release, transfer};
+use super::{RuleResult, Verb, application, close_period, offer, quota, release, transfer};
 use crate::command::Caller;
 use crate::decision::{Event, Events};
 use crate::limits::{
-    CASES_PER_TICK, HELD_LEGS_PER_TICK, HOLDS_PER_TICK, OFFERS_PER_TICK, PROPOSALS_PER_TICK, QUOTAS_PER_TICK,
-    RELEASES_PER_STEP, REQUESTS_PER_TICK,
+    APPLICATIONS_PER_TICK, CASES_PER_TICK, HELD_LEGS_PER_TICK, HOLDS_PER_TICK, OFFERS_PER_TICK,
+    PROPOSALS_PER_TICK, QUOTAS_PER_TICK, RELEASES_PER_STEP, REQUESTS_PER_TICK,
 };
 use crate::money::Fen;
 use crate::stamp::Stamp;
@@ -16,7 +16,7 @@ use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
 /// Forgets expired request ids, the oldest first. Then it releases expired proposals, quotas,
-/// offers and holds, and reports overdue transfers. Finally it continues to release relations and
+/// offers, applications and holds, and reports overdue transfers. Finally it continues to release relations and
 /// to close a month.
 ///
 /// All of this is limited for each tick. The exact time of a tick does not matter, because rules
@@ -52,6 +52,9 @@ impl Verb for Tick {
             let amount = offer::undo(state, offer, OfferState::Returned);
             let relation = state.relations.key(state.offers[offer].relation);
             events.push(Event::OfferReturned { offer: state.offers.key(offer), relation, amount });
+        }
+        for (_, late) in state.applications_by_deadline.due((soon, RecordNo::MIN), APPLICATIONS_PER_TICK) {
+            events.push(application::lapse(state, late));
         }
         // A hold may have as many legs as the beneficiary has donors, so legs are limited, too.
         let mut legs = 0;
@@ -112,6 +115,7 @@ pub fn tick_due(state: &State, now: Stamp) -> bool {
         || state.returns.range(..(now.plus_ms(1), RecordNo::MIN)).next().is_some()
         || release::too_late(state, now).next().is_some()
         || is_due(&state.offers_by_return, now)
+        || is_due(&state.applications_by_deadline, now)
         || is_due(&state.holds_by_expiry, now)
         || is_due(&state.transfers_by_deadline, now)
         || !state.persons_releasing.is_empty()

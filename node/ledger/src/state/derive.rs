@@ -1,7 +1,7 @@
 //! The indexes of the state follow from its records: they are built from them, and compared with them.
 
 use super::list::{self, DERIVED};
-use super::{HoldState, OfferState, PersonNo, RecordNo, RelationState, State};
+use super::{ApplicationState, HoldState, OfferState, PersonNo, RecordNo, RelationState, State};
 use crate::codec::DecodeError;
 use alloc::vec::Vec;
 use core::ops::Range;
@@ -16,6 +16,7 @@ pub(crate) struct Indexed {
     pub(crate) offers: Range<usize>,
     pub(crate) holds: Range<usize>,
     pub(crate) cases: Range<usize>,
+    pub(crate) applications: Range<usize>,
 }
 
 impl State {
@@ -28,6 +29,7 @@ impl State {
             offers: known.offers.end..self.offers.len(),
             holds: known.holds.end..self.holds.len(),
             cases: known.cases.end..self.cases.len(),
+            applications: known.applications.end..self.applications.len(),
         }
     }
 
@@ -44,6 +46,7 @@ impl State {
             offers: places(list::OFFERS, self.offers.len()),
             holds: places(list::HOLDS, self.holds.len()),
             cases: places(list::CASES, self.cases.len()),
+            applications: places(list::APPLICATIONS, self.applications.len()),
         }
     }
 
@@ -81,6 +84,12 @@ impl State {
         }
         let open = self.holds.within(places.holds).filter(|(.., record)| record.state == HoldState::Held);
         keys.extend(open.map(|(hold, _, record)| stored_key(list::HOLDS_BY_EXPIRY, (record.expires, hold))));
+        for (application, _, record) in self.applications.within(places.applications) {
+            if record.state == ApplicationState::Open {
+                keys.push(stored_key(list::APPLICATIONS_BY_DEADLINE, (record.lapses, application)));
+                keys.push(stored_key(list::APPLICATIONS_BY_RELATION, (record.relation, application)));
+            }
+        }
         let mut deadlines = Vec::new();
         for (case, _, record) in self.cases.within(places.cases) {
             deadlines.extend(record.awaited().map(|(at, _)| (at, case)));

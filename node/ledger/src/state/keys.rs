@@ -1,9 +1,10 @@
 //! The types that are keys of tables and of indexes.
 
+use super::BookingName;
 use super::months::{Scope, Use};
 use crate::id::{
-    Area, CaseId, HoldId, Institution, OfferId, PaymentId, Person, Position, Province, Reference, RefundId,
-    RelationId,
+    ApplicationId, Area, CaseId, HoldId, Institution, OfferId, PaymentId, Person, Position, Province,
+    Reference, RefundId, RelationId,
 };
 use crate::stamp::{Month, Stamp};
 use tables::{Key, KeyBytes, Sorted};
@@ -15,6 +16,7 @@ impl Key for Area {}
 impl Key for Province {}
 impl Key for Scope {}
 impl Key for Use {}
+impl Key for BookingName {}
 
 impl Key for Reference {
     const LISTS: usize = 64;
@@ -45,6 +47,7 @@ macro_rules! positions {
 positions! {
     RelationId: 0,
     OfferId: 0,
+    ApplicationId: 0,
     HoldId: 160,
     CaseId: 0,
     PaymentId: 144,

@@ -47,6 +47,9 @@ pub(super) const KEPT: &[Listed] = &[
     Listed { number: 35, since: 0, field: &Field(|s| &s.returns, |s| &mut s.returns) },
     Listed { number: 36, since: 0, field: &Field(|s| &s.invoices, |s| &mut s.invoices) },
     Listed { number: 37, since: 0, field: &Field(|s| &s.grants, |s| &mut s.grants) },
+    Listed { number: 38, since: 5, field: &Field(|s| &s.bookings, |s| &mut s.bookings) },
+    Listed { number: APPLICATIONS, since: 5, field: &Field(|s| &s.applications, |s| &mut s.applications) },
+    Listed { number: 40, since: 5, field: &Field(|s| &s.moves, |s| &mut s.moves) },
 ];
 
 // The numbers of the tables whose records are in indexes.
@@ -56,6 +59,7 @@ pub(super) const OBLIGATIONS: u8 = 12;
 pub(super) const OFFERS: u8 = 16;
 pub(super) const HOLDS: u8 = 18;
 pub(super) const CASES: u8 = 23;
+pub(super) const APPLICATIONS: u8 = 39;
 
 // The numbers of the indexes.
 pub(super) const OBLIGATIONS_BY_PAIR: u8 = 64;
@@ -68,6 +72,8 @@ pub(super) const OFFERS_BY_DONOR: u8 = 70;
 pub(super) const HOLDS_BY_EXPIRY: u8 = 71;
 pub(super) const TRANSFERS_BY_DEADLINE: u8 = 72;
 pub(super) const PERSONS_RELEASING: u8 = 73;
+pub(super) const APPLICATIONS_BY_DEADLINE: u8 = 74;
+pub(super) const APPLICATIONS_BY_RELATION: u8 = 75;
 
 /// An index of the state.
 pub(super) struct ListedIndex {
@@ -140,6 +146,18 @@ pub(super) const DERIVED: &[ListedIndex] = &[
         name: "persons_releasing",
         of: |s| &s.persons_releasing,
         of_mut: |s| &mut s.persons_releasing,
+    },
+    ListedIndex {
+        number: APPLICATIONS_BY_DEADLINE,
+        name: "applications_by_deadline",
+        of: |s| &s.applications_by_deadline,
+        of_mut: |s| &mut s.applications_by_deadline,
+    },
+    ListedIndex {
+        number: APPLICATIONS_BY_RELATION,
+        name: "applications_by_relation",
+        of: |s| &s.applications_by_relation,
+        of_mut: |s| &mut s.applications_by_relation,
     },
 ];
 

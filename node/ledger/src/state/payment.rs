@@ -3,7 +3,7 @@
 use super::{CaseNo, HoldNo, PaymentNo, PersonNo, RefundNo, RelationNo, Use};
 use crate::codec;
 use crate::command::{Insurance, Invoice, Premium};
-use crate::decision::Skipped;
+use crate::decision::{Refusal, Skipped};
 use crate::id::{Area, Institution, MedType, RequestId};
 use crate::money::Fen;
 use crate::stamp::Stamp;
@@ -59,6 +59,9 @@ pub struct PaymentRecord {
     /// Relations that were passed over while something was left to pay, from level 3 on.
     #[serde(with = "codec::later")]
     pub skipped: Option<Box<[Skipped]>>,
+    /// The reason for which the own account was passed over.
+    #[serde(with = "codec::later")]
+    pub own_skipped: Option<Refusal>,
 }
 
 /// The payments and holds of an institution with one reference or one bill.
@@ -168,6 +171,9 @@ pub struct HoldRecord {
     /// Relations that were passed over while something was left to pay, from level 3 on.
     #[serde(with = "codec::later")]
     pub skipped: Option<Box<[Skipped]>>,
+    /// The reason for which the own account was passed over.
+    #[serde(with = "codec::later")]
+    pub own_skipped: Option<Refusal>,
 }
 
 impl HoldRecord {

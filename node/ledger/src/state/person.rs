@@ -1,6 +1,6 @@
 //! Insured persons and their accounts.
 
-use super::{CaseNo, GrantNo, PaymentNo, RelationNo, Suspension};
+use super::{Areas, CaseNo, GrantNo, MoveNo, PaymentNo, RelationNo, Suspension};
 use crate::codec;
 use crate::command::{Insurance, InsuranceStatus, Policy};
 use crate::decision::{Refusal, ReleaseCause};
@@ -45,6 +45,9 @@ pub struct PersonRecord {
     pub donors: SmallVec<[RelationNo; 4]>,
     /// The newest records of the person. Each one names the one before it.
     pub last: Last,
+    /// The last change of the person's areas, from level 5 on.
+    #[serde(with = "codec::later")]
+    pub moved: Option<MoveNo>,
 }
 
 /// The newest records of a person.
@@ -63,6 +66,11 @@ impl PersonRecord {
     /// there is no account.
     pub fn paying_area(&self) -> Area {
         self.account.as_ref().map_or(self.area, |account| account.area)
+    }
+
+    /// The areas that insure the person and keep the account.
+    pub fn areas(&self) -> Areas {
+        Areas { insurance: self.area, account: self.paying_area() }
     }
 
     /// The account of a person who is known to have one.
@@ -138,7 +146,7 @@ pub struct Account {
     pub reserved: Fen,
     /// The owner's own money that is held for authorised spending.
     pub held: Fen,
-    /// The total of contributions and interest.
+    /// The total of credits.
     pub credited: Fen,
     /// The total that was paid out.
     pub paid_out: Fen,
@@ -148,6 +156,9 @@ pub struct Account {
     pub raises: u16,
     /// The number of open offers.
     pub offers: u16,
+    /// The total of debits, once there was one.
+    #[serde(with = "codec::later")]
+    pub debited: Option<Fen>,
 }
 
 impl Account {
@@ -185,6 +196,18 @@ impl Account {
     pub(crate) fn pay_out(&mut self, amount: Fen) {
         self.spend(amount);
         self.paid_out = self.paid_out.checked_add(amount).expect("no more than was credited");
+    }
+
+    /// Takes available money out of the ledger.
+    pub(crate) fn debit(&mut self, amount: Fen) {
+        self.spend(amount);
+        let debited = self.debited.unwrap_or_default().checked_add(amount);
+        self.debited = Some(debited.expect("no more than was credited"));
+    }
+
+    /// The number of times that the owner has set or raised a quota on this day.
+    pub(crate) fn raises_on(&self, day: Day) -> u16 {
+        if self.raised_on == day { self.raises } else { 0 }
     }
 
     /// True if no money is left.
@@ -226,6 +249,7 @@ impl Account {
             raised_on: Day(0),
             raises: 0,
             offers: 0,
+            debited: None,
         }
     }
 

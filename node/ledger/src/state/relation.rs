@@ -2,10 +2,10 @@
 
 use super::{GrantNo, OfferNo, PersonNo, PersonRecord, RelationNo};
 use crate::codec;
-use crate::command::{DirectLimits, Expiry, Kinship};
+use crate::command::{Caller, DirectLimits, Expiry, Kinship};
 use crate::decision::{Refusal, ReleaseCause};
 use crate::money::{Fen, Sum};
-use crate::stamp::{Month, Stamp};
+use crate::stamp::{Day, Month, Stamp};
 use alloc::boxed::Box;
 use serde::{Deserialize, Serialize};
 use thin_vec::ThinVec;
@@ -72,6 +72,22 @@ pub struct RelationRecord {
     pub raised: Option<Stamp>,
     /// Set for direct aid. There is no quota then: `limit` is all that was spent or is held.
     pub direct: Option<Box<Direct>>,
+    /// Set once an agency has acted for a party.
+    #[serde(with = "codec::later")]
+    pub counter: Option<Box<Counter>>,
+}
+
+/// The agencies that have acted for the parties of a relation (rule 5g.6).
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Counter {
+    /// The day on which an imported relation began in the books of its province.
+    pub since: Option<Day>,
+    /// The agency that proposed or imported it.
+    pub proposed: Option<Caller>,
+    /// The agency that accepted it.
+    pub accepted: Option<Caller>,
+    /// The agency that ended or declined it.
+    pub ended: Option<Caller>,
 }
 
 /// Direct aid, without a quota.
@@ -131,6 +147,13 @@ impl RelationRecord {
     /// the relation's parties.
     pub(crate) fn takes_back(&self, donor: &PersonRecord, beneficiary: &PersonRecord, now: Stamp) -> bool {
         self.is_usable(donor, beneficiary) && !self.is_expired(now) && self.direct.is_none()
+    }
+
+    /// Notes an agency that acts for a party. Nothing is noted if a person acts.
+    pub(crate) fn note(&mut self, caller: &Caller, step: fn(&mut Counter) -> &mut Option<Caller>) {
+        if let Some(agency) = caller.agency() {
+            *step(self.counter.get_or_insert_default()) = Some(agency);
+        }
     }
 
     /// The unused quota that a payment can take now.
@@ -286,6 +309,9 @@ pub struct GrantRecord {
     pub at: Stamp,
     /// The donor's grant before this one.
     pub previous: Option<GrantNo>,
+    /// The agency that added the money, from level 5 on.
+    #[serde(with = "codec::later")]
+    pub agency: Option<Caller>,
 }
 
 /// An offer of a quota that waits for the beneficiary.

@@ -2,7 +2,10 @@
 //! record of itself.
 
 use super::{PersonNo, State};
-use crate::command::{AreaTerms, InstitutionKind, KinshipScope, ProvinceTerms, SuspensionReason, Tariff};
+use crate::codec;
+use crate::command::{
+    AreaTerms, InstitutionKind, Keeping, KinshipScope, ProvinceTerms, SuspensionReason, Tariff,
+};
 use crate::id::{Area, FileNumber, Province};
 use crate::stamp::{Day, Month, Stamp};
 use alloc::vec::Vec;
@@ -37,11 +40,23 @@ impl State {
         self.provinces.get(province).map(|record| record.terms_at(self.now)).unwrap_or_default()
     }
 
+    /// True if the accounts of an area are kept outside the ledger at this moment (rule 5g.2).
+    pub fn keeps_outside(&self, area: Area, at: Stamp) -> bool {
+        self.provinces.get(area.province()).is_some_and(|record| record.keeping_at(at).outside)
+    }
+
+    /// True if the person's account is kept outside the ledger now.
+    pub(crate) fn is_outside(&self, person: PersonNo) -> bool {
+        self.persons[person].account.is_some_and(|account| self.keeps_outside(account.area, self.now))
+    }
+
     /// True if a beneficiary may draw on a donor's account directly: the accounts belong to one province,
-    /// which allows it (rule 5c.9).
+    /// which allows it, and the ledger keeps them (rules 5c.9 and 5g.4).
     pub(crate) fn allows_direct(&self, donor: PersonNo, beneficiary: PersonNo) -> bool {
         let province = self.persons[donor].paying_area().province();
-        province == self.persons[beneficiary].area.province() && self.province_terms(province).direct_aid
+        province == self.persons[beneficiary].area.province()
+            && self.province_terms(province).direct_aid
+            && !self.is_outside(donor)
     }
 }
 
@@ -89,6 +104,9 @@ pub struct ProvinceRecord {
     pub scopes: Vec<(Stamp, KinshipScope)>,
     /// The terms for the province's donors, in the same order.
     pub terms: Vec<(Stamp, ProvinceTerms)>,
+    /// The keepers of the province's accounts, in the same order, once one was set.
+    #[serde(with = "codec::later")]
+    pub keeping: Option<Vec<(Stamp, Keeping)>>,
 }
 
 impl ProvinceRecord {
@@ -100,6 +118,11 @@ impl ProvinceRecord {
     /// The terms in force at this moment.
     pub fn terms_at(&self, at: Stamp) -> ProvinceTerms {
         in_force(&self.terms, at).unwrap_or_default()
+    }
+
+    /// The keeper of the accounts at this moment.
+    pub fn keeping_at(&self, at: Stamp) -> Keeping {
+        self.keeping.as_deref().and_then(|versions| in_force(versions, at)).unwrap_or_default()
     }
 }
 

@@ -1,10 +1,10 @@
 //! The values in requests, and the parties that send them.
 
-pub use super::parameters::{AreaTerms, Level, Policy, ProvinceTerms};
+pub use super::parameters::{AreaTerms, Keeping, Level, Policy, ProvinceTerms};
 pub use super::words::{
-    Credential, CredentialKind, DirectLimits, DisputeReason, Expiry, InstitutionKind, Insurance,
-    InsuranceStatus, Invoice, Kinship, KinshipScope, Party, PayoutReason, Premium, Spend, SuspensionReason,
-    Tariff, Termination,
+    Credential, CredentialKind, CreditKind, DebitReason, DeclineReason, DirectLimits, DisputeReason, Expiry,
+    InstitutionKind, Insurance, InsuranceStatus, Invoice, Kinship, KinshipScope, Party, PayoutReason,
+    Premium, Spend, SuspensionReason, Tariff, Termination,
 };
 
 use crate::id::{Area, Institution, Person, Province};
@@ -27,4 +27,11 @@ pub enum Caller {
     Auditor,
     /// A node of the cluster.
     Node,
+}
+
+impl Caller {
+    /// The caller itself, if it is the agency of an area or a province.
+    pub(crate) fn agency(&self) -> Option<Caller> {
+        matches!(self, Caller::Agency(_) | Caller::Province(_)).then_some(*self)
+    }
 }

@@ -4,7 +4,7 @@ pub use super::event::{CaseStep, Event, LegPaid, LegRefunded, Legs, Original, Re
 pub use super::refusal::Refusal;
 
 use crate::codec;
-use crate::id::Position;
+use crate::id::{Position, RelationId};
 use crate::money::Fen;
 use crate::stamp::Stamp;
 use alloc::boxed::Box;
@@ -77,6 +77,8 @@ pub enum Hint {
     Missing(Fen, Vec<Skipped>),
     /// The moment from which the request is possible.
     From(Stamp),
-    /// The earlier payments, holds or relations.
+    /// The earlier payments, holds, relations or bookings.
     Earlier(Vec<Position>),
+    /// The largest debit that would have been accepted, and the relations that hold the rest of the account.
+    Frozen(Fen, Vec<RelationId>),
 }

@@ -1,11 +1,19 @@
 //! The events of a transaction that was done.
 
+mod parts;
+
+pub use parts::{CaseStep, LegPaid, LegRefunded, Original, ReleaseCause, Skipped};
+
 use super::refusal::Refusal;
 use crate::codec;
-use crate::command::{InstitutionKind, Insurance, InsuranceStatus, Party, PayoutReason, Premium};
+use crate::command::{
+    CreditKind, DebitReason, DeclineReason, InstitutionKind, Insurance, InsuranceStatus, Party, PayoutReason,
+    Premium,
+};
 use crate::digest::Digest;
 use crate::id::{
-    Area, CaseId, HoldId, Institution, OfferId, PaymentId, Person, Province, RefundId, RelationId, RequestId,
+    ApplicationId, Area, CaseId, HoldId, Institution, OfferId, PaymentId, Person, Province, Reference,
+    RefundId, RelationId, RequestId,
 };
 use crate::money::{Fen, Sum};
 use crate::stamp::{Day, Month, Stamp};
@@ -128,6 +136,9 @@ pub enum Event {
         skipped: Vec<Skipped>,
         /// The money returns at this moment if nobody confirms the hold.
         expires: Stamp,
+        /// The reason for which the own account was passed over.
+        #[serde(with = "codec::later")]
+        own_skipped: Option<Refusal>,
     },
     /// Held money returned: the hold was voided or timed out, or a part was not confirmed.
     HoldReleased {
@@ -157,6 +168,9 @@ pub enum Event {
         /// Relations with money that were skipped while something was left to pay. Either
         /// an area was not open, or the donor may not pay now (rules 5b.4 and 5b.20).
         skipped: Vec<Skipped>,
+        /// The reason for which the own account was passed over while something was left to pay (rule 5g.4).
+        #[serde(with = "codec::later")]
+        own_skipped: Option<Refusal>,
     },
     /// A payment was refunded, in part or in full.
     Refunded {
@@ -362,86 +376,45 @@ pub enum Event {
         /// The level, which may be higher than the requested one.
         level: u16,
     },
-}
-
-/// The reason for which a relation ended.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[repr(u8)]
-pub enum ReleaseCause {
-    /// The donor ended it.
-    Donor = 1,
-    /// The beneficiary ended it.
-    Beneficiary = 2,
-    /// A party's insurance moves to another province.
-    Transfer = 3,
-    /// A party's insurance was terminated.
-    Termination = 4,
-    /// A party died.
-    Death = 5,
-    /// A party changed from one kind of insurance to the other.
-    InsuranceChange = 6,
-}
-
-/// The effect of a reversal on the original request.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[repr(u8)]
-pub enum Original {
-    /// The request had been done. It was undone.
-    Undone = 1,
-    /// The request had been refused, or was already undone. Nothing changed.
-    NoEffect = 2,
-    /// The request has not arrived. It will be refused if it does.
-    NotArrived = 3,
-}
-
-/// A relation with money that was skipped in a payment.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Skipped {
-    /// The relation.
-    pub relation: RelationId,
-    /// The reason for which its donor does not pay now.
-    pub reason: Refusal,
-}
-
-/// A donor's part of a payment.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct LegPaid {
-    /// The relation whose quota paid.
-    pub relation: RelationId,
-    /// The amount.
-    pub amount: Fen,
-    /// The part of the quota that is left.
-    pub unused: Fen,
-}
-
-/// A donor's part of a refund.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct LegRefunded {
-    /// The relation whose quota had paid.
-    pub relation: RelationId,
-    /// The amount.
-    pub amount: Fen,
-    /// True if the money returned to the quota. False if it went to the donor's account, because the
-    /// relation has ended or the quota has expired.
-    pub to_quota: bool,
-}
-
-/// A step of a transfer that has a deadline.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[repr(u8)]
-pub enum CaseStep {
-    /// The old agency sends the balance.
-    Send = 1,
-    /// The transfer is completed.
-    Complete = 2,
-}
-
-impl CaseStep {
-    /// The position in [`CaseRecord::overdue`](crate::state::CaseRecord::overdue).
-    pub(crate) fn place(self) -> usize {
-        match self {
-            CaseStep::Send => 0,
-            CaseStep::Complete => 1,
-        }
-    }
+    /// A credit was booked under a reference. The event before this one has the balance.
+    CreditBooked { person: Person, area: Area, kind: CreditKind, reference: Reference },
+    /// Money was taken out of an account.
+    AccountDebited {
+        person: Person,
+        area: Area,
+        amount: Fen,
+        reason: DebitReason,
+        /// None if the ledger has returned the money by itself.
+        reference: Option<Reference>,
+        /// The balance afterwards.
+        available: Fen,
+    },
+    /// The keeper of a province's accounts was set.
+    AccountKeepingSet { province: Province, effective: Stamp, outside: bool },
+    /// A donor has applied for quota.
+    ApplicationMade {
+        application: ApplicationId,
+        relation: RelationId,
+        donor: Person,
+        /// The area that keeps the donor's account.
+        area: Area,
+        amount: Fen,
+        lapses: Stamp,
+    },
+    /// A province has declined an application.
+    ApplicationDeclined { application: ApplicationId, relation: RelationId, reason: DeclineReason },
+    /// An application has lapsed, or its relation has ended.
+    ApplicationLapsed { application: ApplicationId, relation: RelationId },
+    /// A province has credited money that it has frozen. The next event says what became of it.
+    QuotaFunded {
+        application: Option<ApplicationId>,
+        relation: RelationId,
+        donor: Person,
+        /// The area that keeps the donor's account.
+        area: Area,
+        amount: Fen,
+        reference: Reference,
+    },
+    /// A relation was taken over from the books of a province. The events before this one began it.
+    RelationImported { relation: RelationId, since: Day },
 }

@@ -166,7 +166,7 @@ pub struct Position {
 
 impl Position {
     /// The next possible position.
-    pub(crate) fn following(self) -> Position {
+    pub fn following(self) -> Position {
         match self.offset.checked_add(1) {
             Some(offset) => Position { offset, ..self },
             None => Position { index: self.index.saturating_add(1), offset: 0 },
@@ -191,6 +191,10 @@ pub struct PaymentId(pub Position);
 /// An offer that waits for the beneficiary, by its position.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct OfferId(pub Position);
+
+/// An application for quota (共济申请), by its position.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub struct ApplicationId(pub Position);
 
 /// A spending hold, by its position.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]

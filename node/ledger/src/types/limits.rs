@@ -18,6 +18,9 @@ pub const QUOTAS_PER_TICK: usize = 1_000;
 /// Offers that return in one tick.
 pub const OFFERS_PER_TICK: usize = 1_000;
 
+/// Applications that lapse in one tick.
+pub const APPLICATIONS_PER_TICK: usize = 1_000;
+
 /// Holds that time out in one tick.
 pub const HOLDS_PER_TICK: usize = 1_000;
 
@@ -41,6 +44,15 @@ pub const OFFERS_MAX: usize = 16;
 
 /// Open offers of one donor. The account counts them in two bytes.
 pub const OFFERS_OF_DONOR_MAX: u16 = u16::MAX;
+
+/// Applications of one relation that wait for the donor's province.
+pub const APPLICATIONS_MAX: usize = 16;
+
+/// The longest time that an application may wait, in seconds.
+pub const APPLICATION_SECONDS_MAX: u32 = 86_400;
+
+/// Relations of a donor that the refusal of a debit looks at.
+pub const FROZEN_FOR_MAX: usize = 256;
 
 /// Payments that are found by one reference. Of more, the newest are found. So many payments cannot be
 /// reversed by their reference.

@@ -203,6 +203,21 @@ pub struct ProvinceTerms {
     pub direct_aid: bool,
 }
 
+/// The keeper of a province's accounts, with a date from which this applies (rules 5g.2 and 5g.3).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Keeping {
+    /// True if the province keeps the accounts in its own book. Default: false.
+    pub outside: bool,
+    /// Seconds after which an application lapses. Default: 600.
+    pub application_seconds: u32,
+}
+
+impl Default for Keeping {
+    fn default() -> Keeping {
+        Keeping { outside: false, application_seconds: 600 }
+    }
+}
+
 /// The level of a fund's usage.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Level {

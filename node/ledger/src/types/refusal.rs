@@ -73,6 +73,8 @@ refusals! {
     NotBegun = 302,
     /// A date or a period is in the past.
     EffectiveInPast = 303,
+    /// A day that must have come is in the future.
+    DateInFuture = 314,
     /// An opening ends before it starts.
     PeriodEmpty = 304,
     /// A parameter of the policy is out of range.
@@ -160,6 +162,12 @@ refusals! {
     TransferNeeded = 424,
     /// The person has no personal account. Only employee insurance (310) has one.
     AccountMissing = 404,
+    /// The area has used this reference for an entry of an account already.
+    ReferenceUsed = 430,
+    /// The province keeps the account in its own book, outside the ledger.
+    AccountOutside = 431,
+    /// The ledger keeps the account, so no quota is funded from outside.
+    AccountInside = 432,
     /// The account or the total of the quota would exceed the largest amount.
     AmountOverflow = 405,
     /// The person's insurance does not allow a payout for this reason.
@@ -183,6 +191,8 @@ refusals! {
     RelationUnknown = 502,
     /// The offer cannot exist, because the log has not reached the position in its id.
     OfferUnknown = 511,
+    /// The application cannot exist, because the log has not reached the position in its id.
+    ApplicationUnknown = 515,
     /// The donor does not have employee insurance (310).
     DonorNotEligible = 503,
     /// The relationship is outside the scope. Within a province, the province's scope counts,
@@ -202,6 +212,8 @@ refusals! {
     RelationKindDiffers = 514,
     /// The offer is no longer open.
     OfferNotOpen = 512,
+    /// The application was funded or declined, or it has lapsed.
+    ApplicationNotOpen = 516,
     /// The beneficiary already has the most donors, or the most proposals that wait for an answer.
     DonorsFull = 509,
     /// The order has something that is not an active relation of the beneficiary, or a
@@ -224,6 +236,8 @@ refusals! {
     QuotaExpired = 608,
     /// A quota stays until its relation ends. It can neither be reduced nor expire earlier.
     QuotaFinal = 628,
+    /// The relation already has the most open applications.
+    ApplicationsFull = 635,
     /// Quota of the first wallet was already taken over for this relation.
     QuotaImported = 633,
     /// The donor's available balance is too small.

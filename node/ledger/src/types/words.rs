@@ -88,7 +88,49 @@ pub enum Termination {
     Other = 2,
 }
 
-/// The reason for paying out a balance. Money leaves the accounts in no other way (rule 5b.23).
+/// The kind of a credit (rule 5g.1).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[repr(u8)]
+pub enum CreditKind {
+    /// 缴费划入.
+    Contribution = 1,
+    /// 期初余额. The account enters the ledger with this balance.
+    OpeningBalance = 2,
+    /// 利息.
+    Interest = 3,
+    /// 更正. An earlier entry was wrong.
+    Correction = 4,
+}
+
+/// The reason for a debit (rule 5g.1).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[repr(u8)]
+pub enum DebitReason {
+    /// 更正. An earlier entry was wrong.
+    Correction = 1,
+    /// The owner has spent the money through the province's own platform.
+    SpentAtHome = 2,
+    /// The money returns to the province's own book.
+    Returned = 3,
+}
+
+/// The reason for which a province declines an application (rule 5g.3).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[repr(u8)]
+pub enum DeclineReason {
+    /// The account does not have so much money.
+    BalanceExceeded = 1,
+    /// The account would keep less than its area requires.
+    BelowFloor = 2,
+    /// The province's book has no account of this person.
+    AccountUnknown = 3,
+    /// The account is blocked.
+    AccountBlocked = 4,
+    /// Any other reason.
+    Other = 5,
+}
+
+/// The reason for paying out a balance. Money becomes cash in no other way (rule 5b.23).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[repr(u8)]
 pub enum PayoutReason {

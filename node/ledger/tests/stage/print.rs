@@ -113,6 +113,10 @@ fn line(month: Month, payer: Area, payee: Area) -> String {
     format!("{} to {} for {}", place(payer), place(payee), span_of(month))
 }
 
+fn own_passed_over(reason: Option<Refusal>) -> String {
+    reason.map_or(String::new(), |reason| format!(", own account skipped: {}", reason.name()))
+}
+
 /// Describes a refusal: `refused BelowFloor, at most 300`.
 pub fn refusal(stage: &Stage, refusal: Refusal, hint: Option<&Hint>) -> String {
     let hint = match hint {
@@ -121,6 +125,11 @@ pub fn refusal(stage: &Stage, refusal: Refusal, hint: Option<&Hint>) -> String {
         Some(Hint::Exactly(amount)) => format!(", exactly {}", amount.get()),
         Some(Hint::Missing(amount, skipped)) => {
             format!(", {} missing{}", amount.get(), passed_over(stage, skipped))
+        }
+        Some(Hint::Frozen(amount, relations)) => {
+            let relations: String =
+                relations.iter().map(|it| format!(", frozen for {}", made(stage, it.0))).collect();
+            format!(", at most {}{relations}", amount.get())
         }
         Some(Hint::From(stamp)) => format!(", from {}", clock(*stamp)),
         Some(Hint::Earlier(records)) => {
@@ -235,17 +244,17 @@ pub fn event(stage: &Stage, event: &Event) -> String {
             format!("{} quota -{amount}, unused {unused}, donor has {available}", made(relation.0))
         }
         Event::PrioritySet { beneficiary } => format!("{} ordered the donors", name(*beneficiary)),
-        Event::SpendAuthorised { hold, own, legs, cash, skipped, expires } => {
-            let split = split(stage, *own, legs, *cash, skipped);
+        Event::SpendAuthorised { hold, own, legs, cash, skipped, expires, own_skipped } => {
+            let split = split(stage, *own, legs, *cash, skipped) + &own_passed_over(*own_skipped);
             format!("{} holds: {split}, until {}", made(hold.0), clock(*expires))
         }
         Event::HoldReleased { hold, amount, own, legs } => {
             let legs = back(stage, legs, "to");
             format!("{} frees {}: own {}{legs}", made(hold.0), amount.get(), own.get())
         }
-        Event::Settled { payment, hold, premium, own, legs, cash, skipped } => {
+        Event::Settled { payment, hold, premium, own, legs, cash, skipped, own_skipped } => {
             let held = hold.map_or(String::new(), |hold| format!(" {}", made(hold.0)));
-            let split = split(stage, *own, legs, *cash, skipped);
+            let split = split(stage, *own, legs, *cash, skipped) + &own_passed_over(*own_skipped);
             format!("{} settled{held}{}: {split}", made(payment.0), kind(premium))
         }
         Event::Refunded { refund, payment, amount, cash, legs, own, late } => {

@@ -139,6 +139,14 @@ impl pb::query_server::Query for QueryService {
         call.get_offer(asked.into_inner()).await.map(Response::new)
     }
 
+    async fn get_application(
+        &self,
+        asked: Request<pb::GetApplicationRequest>,
+    ) -> Answered<Response<pb::GetApplicationResponse>> {
+        let call = QueryCall { shared: &self.shared, viewer: Viewer::of(&asked)? };
+        call.get_application(asked.into_inner()).await.map(Response::new)
+    }
+
     async fn get_hold(&self, asked: Request<pb::GetHoldRequest>) -> Answered<Response<pb::GetHoldResponse>> {
         let call = QueryCall { shared: &self.shared, viewer: Viewer::of(&asked)? };
         call.get_hold(asked.into_inner()).await.map(Response::new)

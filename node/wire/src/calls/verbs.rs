@@ -72,6 +72,15 @@ pub fn call_from_proto(call: &PbCall) -> Result<Call, BadField> {
         PbCall::SetDirectLimits(it) => ("set_direct_limits", Read::read(it).map(Call::SetDirectLimits)),
         PbCall::ReversePayment(it) => ("reverse_payment", Read::read(it).map(Call::ReversePayment)),
         PbCall::ActivateRules(it) => ("activate_rules", Read::read(it).map(Call::ActivateRules)),
+        PbCall::BookCredit(it) => ("book_credit", Read::read(it).map(Call::BookCredit)),
+        PbCall::DebitAccount(it) => ("debit_account", Read::read(it).map(Call::DebitAccount)),
+        PbCall::SetAccountKeeping(it) => ("set_account_keeping", Read::read(it).map(Call::SetAccountKeeping)),
+        PbCall::FundApplication(it) => ("fund_application", Read::read(it).map(Call::FundApplication)),
+        PbCall::DeclineApplication(it) => {
+            ("decline_application", Read::read(it).map(Call::DeclineApplication))
+        }
+        PbCall::FundQuota(it) => ("fund_quota", Read::read(it).map(Call::FundQuota)),
+        PbCall::ImportRelation(it) => ("import_relation", Read::read(it).map(Call::ImportRelation)),
     };
     read.map_err(|bad| bad.within(name))
 }
@@ -136,6 +145,13 @@ pub fn call_to_proto(call: &Call) -> PbCall {
         Call::SetDirectLimits(verb) => PbCall::SetDirectLimits(verb.write()),
         Call::ReversePayment(verb) => PbCall::ReversePayment(verb.write()),
         Call::ActivateRules(verb) => PbCall::ActivateRules(verb.write()),
+        Call::BookCredit(verb) => PbCall::BookCredit(verb.write()),
+        Call::DebitAccount(verb) => PbCall::DebitAccount(verb.write()),
+        Call::SetAccountKeeping(verb) => PbCall::SetAccountKeeping(verb.write()),
+        Call::FundApplication(verb) => PbCall::FundApplication(verb.write()),
+        Call::DeclineApplication(verb) => PbCall::DeclineApplication(verb.write()),
+        Call::FundQuota(verb) => PbCall::FundQuota(verb.write()),
+        Call::ImportRelation(verb) => PbCall::ImportRelation(verb.write()),
     }
 }
 
@@ -188,6 +204,11 @@ twins! {
     SetProvinceTerms { province, effective, terms }
     ImportQuota { relation, amount }
     ReversePayment { reference }
+    DebitAccount { person, amount, reason, reference }
+    SetAccountKeeping { province, effective, outside, application_seconds }
+    FundApplication { application, reference }
+    DeclineApplication { application, reason }
+    ImportRelation { donor, beneficiary, kinship, since, direct }
 }
 
 /// A random call of each verb.
@@ -251,5 +272,12 @@ pub fn random_calls(from: &mut Chance) -> Vec<Call> {
         Call::SetDirectLimits(Random::random(from)),
         Call::ReversePayment(Random::random(from)),
         Call::ActivateRules(Random::random(from)),
+        Call::BookCredit(Random::random(from)),
+        Call::DebitAccount(Random::random(from)),
+        Call::SetAccountKeeping(Random::random(from)),
+        Call::FundApplication(Random::random(from)),
+        Call::DeclineApplication(Random::random(from)),
+        Call::FundQuota(Random::random(from)),
+        Call::ImportRelation(Random::random(from)),
     ]
 }

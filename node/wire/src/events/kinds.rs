@@ -118,7 +118,7 @@ pub fn kind(event: &Event) -> Kind {
         Event::QuotaExpired { relation, returned } => {
             Kind::QuotaExpired(pb::QuotaExpired { relation: relation.write(), returned: returned.write() })
         }
-        Event::SpendAuthorised { hold, own, legs, cash, expires, skipped } => {
+        Event::SpendAuthorised { hold, own, legs, cash, expires, skipped, own_skipped } => {
             Kind::SpendAuthorised(pb::SpendAuthorised {
                 hold: hold.write(),
                 own: own.write(),
@@ -126,6 +126,7 @@ pub fn kind(event: &Event) -> Kind {
                 cash: cash.write(),
                 expires_at: expires.write(),
                 skipped: skipped.write(),
+                own_skipped: own_skipped.write(),
             })
         }
         Event::HoldReleased { hold, amount, own, legs } => Kind::HoldReleased(pb::HoldReleased {
@@ -308,6 +309,65 @@ pub fn kind(event: &Event) -> Kind {
             })
         }
         Event::RulesActivated { level } => Kind::RulesActivated(pb::RulesActivated { level: level.write() }),
+        Event::CreditBooked { person, area, kind, reference } => Kind::CreditBooked(pb::CreditBooked {
+            person: person.write(),
+            area: area.write(),
+            kind: kind.write(),
+            reference: reference.write(),
+        }),
+        Event::AccountDebited { person, area, amount, reason, reference, available } => {
+            Kind::AccountDebited(pb::AccountDebited {
+                person: person.write(),
+                area: area.write(),
+                amount: amount.write(),
+                reason: reason.write(),
+                reference: reference.write(),
+                available: available.write(),
+            })
+        }
+        Event::AccountKeepingSet { province, effective, outside } => {
+            Kind::AccountKeepingSet(pb::AccountKeepingSet {
+                province: province.write(),
+                effective: effective.write(),
+                outside: outside.write(),
+            })
+        }
+        Event::ApplicationMade { application, relation, donor, area, amount, lapses } => {
+            Kind::ApplicationMade(pb::ApplicationMade {
+                application: application.write(),
+                relation: relation.write(),
+                donor: donor.write(),
+                area: area.write(),
+                amount: amount.write(),
+                lapses_at: lapses.write(),
+            })
+        }
+        Event::ApplicationDeclined { application, relation, reason } => {
+            Kind::ApplicationDeclined(pb::ApplicationDeclined {
+                application: application.write(),
+                relation: relation.write(),
+                reason: reason.write(),
+            })
+        }
+        Event::ApplicationLapsed { application, relation } => {
+            Kind::ApplicationLapsed(pb::ApplicationLapsed {
+                application: application.write(),
+                relation: relation.write(),
+            })
+        }
+        Event::QuotaFunded { application, relation, donor, area, amount, reference } => {
+            Kind::QuotaFunded(pb::QuotaFunded {
+                application: application.write(),
+                relation: relation.write(),
+                donor: donor.write(),
+                area: area.write(),
+                amount: amount.write(),
+                reference: reference.write(),
+            })
+        }
+        Event::RelationImported { relation, since } => {
+            Kind::RelationImported(pb::RelationImported { relation: relation.write(), since: since.write() })
+        }
     }
 }
 
@@ -409,6 +469,7 @@ pub fn random_events(from: &mut Chance) -> Vec<Event> {
             cash: Random::random(from),
             expires: Random::random(from),
             skipped: Random::random(from),
+            own_skipped: Random::random(from),
         },
         Event::HoldReleased {
             hold: Random::random(from),
@@ -534,5 +595,47 @@ pub fn random_events(from: &mut Chance) -> Vec<Event> {
             available: Random::random(from),
         },
         Event::RulesActivated { level: Random::random(from) },
+        Event::CreditBooked {
+            person: Random::random(from),
+            area: Random::random(from),
+            kind: Random::random(from),
+            reference: Random::random(from),
+        },
+        Event::AccountDebited {
+            person: Random::random(from),
+            area: Random::random(from),
+            amount: Random::random(from),
+            reason: Random::random(from),
+            reference: Random::random(from),
+            available: Random::random(from),
+        },
+        Event::AccountKeepingSet {
+            province: Random::random(from),
+            effective: Random::random(from),
+            outside: Random::random(from),
+        },
+        Event::ApplicationMade {
+            application: Random::random(from),
+            relation: Random::random(from),
+            donor: Random::random(from),
+            area: Random::random(from),
+            amount: Random::random(from),
+            lapses: Random::random(from),
+        },
+        Event::ApplicationDeclined {
+            application: Random::random(from),
+            relation: Random::random(from),
+            reason: Random::random(from),
+        },
+        Event::ApplicationLapsed { application: Random::random(from), relation: Random::random(from) },
+        Event::QuotaFunded {
+            application: Random::random(from),
+            relation: Random::random(from),
+            donor: Random::random(from),
+            area: Random::random(from),
+            amount: Random::random(from),
+            reference: Random::random(from),
+        },
+        Event::RelationImported { relation: Random::random(from), since: Random::random(from) },
     ]
 }

@@ -1,14 +1,14 @@
 //! Writes persons, institutions, relations, offers and transfer cases.
 
 use super::super::enums::*;
-use super::super::stamp_to_proto;
 use super::super::text::*;
 use super::super::twin::Write;
+use super::super::{caller_to_proto, stamp_to_proto};
 use ledger::command::Expiry;
 use ledger::decision::{CaseStep, ReleaseCause};
 use ledger::state::{
-    Account, CaseNo, Direct, GrantNo, InstitutionRecord, OfferNo, PersonNo, RecordNo, RelationNo,
-    RelationRecord, RelationState, Suspension,
+    Account, ApplicationNo, ApplicationState, CaseNo, Direct, GrantNo, InstitutionRecord, OfferNo, PersonNo,
+    RecordNo, RelationNo, RelationRecord, RelationState, Suspension,
 };
 use ledger::{Day, Fen, Month, Stamp, State, Sum};
 use proto::v1::{self as pb, offer};
@@ -22,7 +22,7 @@ pub fn person_to_proto(state: &State, person: PersonNo) -> pb::Person {
         insurance: of_insurance(record.insurance),
         area: of_area(record.area),
         wallet_active: record.wallet_active,
-        account: record.account.as_ref().map(account_to_proto),
+        account: record.account.as_ref().map(|account| account_to_proto(state, account)),
         donors: record.donors.iter().map(|relation| of_relation(state.relations.key(*relation))).collect(),
         status: of_insurance_status(record.status),
         retired: record.retired,
@@ -50,7 +50,7 @@ fn returning(state: &State, donor: PersonNo) -> Vec<pb::ReturningMoney> {
     found
 }
 
-fn account_to_proto(account: &Account) -> pb::Account {
+fn account_to_proto(state: &State, account: &Account) -> pb::Account {
     let raised_on = Some(account.raised_on).filter(|day| *day != Day(0)); // day 0 stands for none
     pb::Account {
         available: of_yuan(account.available),
@@ -62,6 +62,8 @@ fn account_to_proto(account: &Account) -> pb::Account {
         raised_on: raised_on.map(of_day).unwrap_or_default(),
         raises: account.raises.into(),
         offers: account.offers.into(),
+        debited: of_yuan(account.debited.unwrap_or_default()),
+        outside: state.keeps_outside(account.area, state.time()),
     }
 }
 
@@ -130,6 +132,9 @@ pub fn relation_to_proto(state: &State, relation: RelationNo) -> pb::Relation {
         RelationState::Closed => (pb::RelationState::Closed, None, None),
         RelationState::Released { cause } => (pb::RelationState::Released, None, Some(cause)),
     };
+    let counter = record.counter.as_deref().copied().unwrap_or_default();
+    let applications =
+        state.applications_of(relation).map(|open| of_application(state.applications.key(open)));
     pb::Relation {
         relation: of_relation(state.relations.key(relation)),
         donor: of_person(state.persons.key(record.donor)),
@@ -150,6 +155,11 @@ pub fn relation_to_proto(state: &State, relation: RelationNo) -> pb::Relation {
         historic: of_yuan(record.historic()),
         returned: of_sum(record.returned),
         direct: record.direct.as_deref().map(|direct| direct_to_proto(direct, state.time().month())),
+        applications: applications.collect(),
+        since: counter.since.map(of_day).unwrap_or_default(),
+        proposed_at_counter: counter.proposed.map(caller_to_proto),
+        accepted_at_counter: counter.accepted.map(caller_to_proto),
+        ended_at_counter: counter.ended.map(caller_to_proto),
     }
 }
 
@@ -170,6 +180,28 @@ pub fn grant_to_proto(state: &State, grant: GrantNo) -> pb::Grant {
         amount: of_yuan(record.amount),
         at: Some(stamp_to_proto(record.at)),
         state: relation.state,
+        agency: record.agency.map(caller_to_proto),
+    }
+}
+
+/// An application for quota.
+pub fn application_to_proto(state: &State, application: ApplicationNo) -> pb::Application {
+    let record = &state.applications[application];
+    let (application_state, reason) = match record.state {
+        ApplicationState::Open => (pb::ApplicationState::Open, None),
+        ApplicationState::Funded => (pb::ApplicationState::Funded, None),
+        ApplicationState::Declined(reason) => (pb::ApplicationState::Declined, Some(reason)),
+        ApplicationState::Lapsed => (pb::ApplicationState::Lapsed, None),
+    };
+    pb::Application {
+        application: of_application(state.applications.key(application)),
+        relation: of_relation(state.relations.key(record.relation)),
+        amount: of_yuan(record.amount),
+        made_at: Some(stamp_to_proto(record.made)),
+        lapses_at: Some(stamp_to_proto(record.lapses)),
+        state: application_state as i32,
+        reason: reason.map(of_decline_reason).unwrap_or_default(),
+        agency: record.agency.map(caller_to_proto),
     }
 }
 

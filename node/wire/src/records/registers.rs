@@ -28,12 +28,19 @@ pub fn province_to_proto(province: Province, record: &ProvinceRecord, now: Stamp
         effective: Some(stamp_to_proto(*effective)),
         terms: (terms).write(),
     });
+    let keeping = record.keeping.iter().flatten().map(|(effective, keeping)| pb::AccountKeepingVersion {
+        effective: Some(stamp_to_proto(*effective)),
+        outside: keeping.outside,
+        application_seconds: keeping.application_seconds,
+    });
     pb::Province {
         province: of_province(province),
         kinship: of_kinship_scope(record.scope_at(now)),
         versions: versions.collect(),
         terms: (record.terms_at(now)).write(),
         terms_versions: terms.collect(),
+        accounts_outside: record.keeping_at(now).outside,
+        keeping_versions: keeping.collect(),
     }
 }
 

@@ -4,6 +4,7 @@ use super::super::enums::*;
 use super::super::events::skipped_to_proto;
 use super::super::invoice::Books;
 use super::super::text::*;
+use super::super::twin::Write;
 use super::super::{request_id_to_proto, stamp_to_proto};
 use ledger::state::{Destination, HoldNo, HoldState, Payee, PaymentNo, RefundNo, RefundPart};
 use ledger::{Fen, RequestId, State};
@@ -79,6 +80,7 @@ pub fn payment_to_proto(state: &State, payment: PaymentNo) -> pb::Payment {
         reversed: record.reversed,
         request_id: paid_by(state, payment).map_or_else(String::new, request_id_to_proto),
         skipped: skipped_to_proto(&record.skipped),
+        own_skipped: record.own_skipped.write(),
         ..Default::default()
     }
     .with_invoice(record.invoice.as_deref())
@@ -154,6 +156,7 @@ pub fn hold_to_proto(state: &State, hold: HoldNo) -> pb::Hold {
         state: hold_state as i32,
         payment: payment.map(|payment| of_payment(state.payments.key(payment))).unwrap_or_default(),
         skipped: skipped_to_proto(&record.skipped),
+        own_skipped: record.own_skipped.write(),
         ..Default::default()
     }
     .with_invoice(record.invoice.as_deref())

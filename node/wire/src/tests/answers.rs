@@ -95,6 +95,7 @@ fn a_settlement_goes_out_with_its_parts() {
     let relation = RelationId(Position { index: 7, offset: 1 });
     let payment = PaymentId(Position { index: 9, offset: 0 });
     let event = Event::Settled {
+        own_skipped: None,
         payment,
         hold: None,
         premium: Some((Premium::Care, 2026)),
@@ -104,6 +105,7 @@ fn a_settlement_goes_out_with_its_parts() {
         skipped: vec![ledger::decision::Skipped { relation, reason: Refusal::AreaClosed }],
     };
     let expected = pb::Settled {
+        own_skipped: None,
         payment: "9-0".into(),
         own: "0.05".into(),
         legs: vec![pb::LegPaid { relation: "7-1".into(), amount: "98.60".into(), unused: "0.00".into() }],

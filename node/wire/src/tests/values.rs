@@ -154,7 +154,7 @@ macro_rules! random_ids {
     )*};
 }
 
-random_ids! { RelationId OfferId HoldId PaymentId RefundId CaseId Settle AuthoriseSpend }
+random_ids! { RelationId ApplicationId OfferId HoldId PaymentId RefundId CaseId Settle AuthoriseSpend }
 
 impl<T: Random> Random for Option<T> {
     fn random(from: &mut Chance) -> Option<T> {
@@ -264,5 +264,19 @@ impl Random for Skipped {
     fn random(from: &mut Chance) -> Skipped {
         let reason = from.choose(&[Refusal::AreaClosed, Refusal::AccountFrozen]);
         Skipped { relation: Random::random(from), reason }
+    }
+}
+
+impl Random for Refusal {
+    fn random(from: &mut Chance) -> Refusal {
+        from.choose(Refusal::ALL)
+    }
+}
+
+impl Random for FundQuota {
+    fn random(from: &mut Chance) -> FundQuota {
+        let ((relation, amount), (reference, imported)) = Random::random(from);
+        let expiry = if imported { Expiry::Keep } else { Random::random(from) };
+        FundQuota { relation, amount, reference, expiry, imported }
     }
 }

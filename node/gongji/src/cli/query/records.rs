@@ -45,6 +45,11 @@ pub(super) enum Record {
         #[arg(help = "The offer: INDEX-PLACE, such as 1311-0")]
         offer: String,
     },
+    #[command(about = "An application for quota (共济申请), with the answer of the donor's province")]
+    Application {
+        #[arg(help = "The application: INDEX-PLACE, such as 1311-0")]
+        application: String,
+    },
     #[command(about = "A spending hold")]
     Hold {
         #[arg(help = "The hold: INDEX-PLACE, such as 1311-0")]
@@ -108,6 +113,13 @@ impl Record {
             Record::Offer { offer } => {
                 let answer = runner.client.get_offer(v1::GetOfferRequest { offer, consistency }).await;
                 Ok((runner.read(answer)?, "offer"))
+            }
+            Record::Application { application } => {
+                let answer = runner
+                    .client
+                    .get_application(v1::GetApplicationRequest { application, consistency })
+                    .await;
+                Ok((runner.read(answer)?, "application"))
             }
             Record::Hold { hold } => {
                 let answer = runner.client.get_hold(v1::GetHoldRequest { hold, consistency }).await;

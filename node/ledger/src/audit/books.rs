@@ -1,0 +1,75 @@
+//! Checks what concerns the books of provinces: bookings, applications, and the areas that persons have left.
+
+use super::sums::OfPerson;
+use super::{Auditor, Invariant, wide};
+use crate::state::{ApplicationState, Booked};
+use alloc::vec::Vec;
+use core::ops::Range;
+
+impl Auditor<'_, '_> {
+    /// Checks invariants 8 and 19 for some bookings, and adds them up for their accounts.
+    pub(super) fn bookings(&mut self, places: Range<usize>) {
+        let state = self.state;
+        let bookings = state.bookings.within(places);
+        state.persons.read_numbers(&bookings.clone().map(|(.., record)| record.person).collect::<Vec<_>>());
+        for (booking, key, record) in bookings {
+            let (area, id) = (key.0, &record.position);
+            let is_first = state.bookings.find(*key) == Some(booking);
+            self.audit.check(
+                Invariant::OneEffect,
+                id,
+                is_first,
+                "the reference does not lead to its booking",
+            );
+            let is_possible = self.in_time(record.at) && !record.amount.is_zero();
+            self.audit.check(
+                Invariant::Attributable,
+                id,
+                is_possible,
+                "the time of the booking is impossible, or its amount is zero",
+            );
+            let is_keeper = state.areas_before(record.person, record.position).account == area;
+            self.audit.expect(
+                Invariant::Attributable,
+                id,
+                is_keeper,
+                "the area of the booking did not keep the account",
+            );
+            let sum = match record.booked {
+                Booked::Credit(_) | Booked::Funding => OfPerson::Booked,
+                Booked::Debit(_) => OfPerson::Debited,
+            };
+            self.sums.add(sum.of(record.person), wide(record.amount));
+        }
+    }
+
+    /// Checks invariants 8 and 19 for some applications.
+    pub(super) fn applications(&mut self, places: Range<usize>) {
+        for (_, id, record) in self.state.applications.within(places) {
+            let lives =
+                record.state != ApplicationState::Open || self.state.relations[record.relation].is_active();
+            self.audit.check(
+                Invariant::OneEffect,
+                id,
+                lives,
+                "the application is open, but its relation has ended",
+            );
+            let is_possible =
+                self.in_time(record.made) && record.made < record.lapses && !record.amount.is_zero();
+            self.audit.check(
+                Invariant::Attributable,
+                id,
+                is_possible,
+                "the time of the application is impossible, or its amount is zero",
+            );
+        }
+    }
+
+    /// Checks invariant 8 for the next changes of areas.
+    pub(super) fn moves(&mut self, places: Range<usize>) {
+        for (number, id, record) in self.state.moves.within(places) {
+            let follows = self.follows(OfPerson::LastMove.of(record.person), record.previous, number);
+            self.audit.check(Invariant::OneEffect, id, follows, "a move is missing in its person's history");
+        }
+    }
+}

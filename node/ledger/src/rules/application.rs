@@ -1,0 +1,75 @@
+//! Applications (共济申请): requests for quota that wait for a province which keeps the account outside (rule 5g.3).
+//!
+//! An application ends exactly once: it is funded, declined, or lapses. The province relies on that, for the event of
+//! the end tells it if its freeze stays.
+
+use super::{RuleResult, ensure, keeps_donor};
+use crate::command::{Caller, Expiry};
+use crate::decision::{Event, Events, Refusal};
+use crate::id::ApplicationId;
+use crate::limits::APPLICATIONS_MAX;
+use crate::money::Fen;
+use crate::state::{ApplicationNo, ApplicationRecord, ApplicationState, RelationNo, State};
+use alloc::vec::Vec;
+
+/// True if the caller keeps the account of the application's donor.
+pub(super) fn is_asked(state: &State, caller: &Caller, application: ApplicationId) -> bool {
+    match state.applications.get(application) {
+        Some(record) => keeps_donor(state, caller, state.relations.key(record.relation)),
+        None => state.is_ahead(application.0),
+    }
+}
+
+/// Refuses another application if too many wait. Those that are past their time do not count.
+pub(super) fn room(state: &State, relation: RelationNo) -> RuleResult<()> {
+    let waiting = state.applications_of(relation).filter(|open| state.applications[*open].waits(state.now));
+    ensure(waiting.count() < APPLICATIONS_MAX, Refusal::ApplicationsFull)
+}
+
+/// Makes an application. Those of the relation that are past their time lapse first, so that it never has more than the
+/// most.
+pub(super) fn make(
+    state: &mut State,
+    caller: &Caller,
+    relation: RelationNo,
+    amount: Fen,
+    expiry: Expiry,
+) -> Events {
+    let late = state.applications_of(relation).filter(|open| !state.applications[*open].waits(state.now));
+    let late: Vec<ApplicationNo> = late.collect();
+    let mut events: Events = late.into_iter().map(|late| lapse(state, late)).collect();
+    let donor = state.relations[relation].donor;
+    let (id, made, area) = (ApplicationId(state.position), state.now, state.persons[donor].paying_area());
+    let keeping = state.provinces.get(area.province()).expect("it keeps the account").keeping_at(made);
+    let lapses = made.plus_ms(u64::from(keeping.application_seconds) * 1_000);
+    let (open, agency) = (ApplicationState::Open, caller.agency());
+    let record = ApplicationRecord { relation, amount, expiry, made, lapses, state: open, agency };
+    let application = state.applications.add(id, record);
+    state.applications_by_deadline.add((lapses, application));
+    state.applications_by_relation.add((relation, application));
+    let (relation, donor) = (state.relations.key(relation), state.persons.key(donor));
+    events.push(Event::ApplicationMade { application: id, relation, donor, area, amount, lapses });
+    events
+}
+
+/// Ends an open application.
+pub(super) fn close(state: &mut State, application: ApplicationNo, ended: ApplicationState) {
+    let record = &mut state.applications[application];
+    record.state = ended;
+    state.applications_by_deadline.remove((record.lapses, application));
+    state.applications_by_relation.remove((record.relation, application));
+}
+
+/// Ends an open application without an answer.
+pub(super) fn lapse(state: &mut State, application: ApplicationNo) -> Event {
+    close(state, application, ApplicationState::Lapsed);
+    let relation = state.relations.key(state.applications[application].relation);
+    Event::ApplicationLapsed { application: state.applications.key(application), relation }
+}
+
+/// Ends the open applications of a relation that has ended.
+pub(super) fn lapse_all(state: &mut State, relation: RelationNo, events: &mut Events) {
+    for open in state.applications_of(relation).collect::<Vec<_>>() {
+        events.push(lapse(state, open));
+    }
+}

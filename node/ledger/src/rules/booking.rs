@@ -1,0 +1,76 @@
+//! Entries of an account that have a name: debits, fundings, and credits with a reference (rule 5g.1).
+
+use crate::command::DebitReason;
+use crate::decision::{Event, Refusal};
+use crate::id::{Position, Reference};
+use crate::money::Fen;
+use crate::state::{Booked, BookingName, BookingRecord, PersonNo, State};
+
+/// The position of the booking that has this reference in the area of the person's account.
+pub(super) fn first(state: &State, person: PersonNo, reference: Reference) -> Option<Position> {
+    let key = (state.persons[person].paying_area(), BookingName::Reference(reference));
+    state.bookings.get(key).map(|record| record.position)
+}
+
+/// The refusal if the reference was used.
+pub(super) fn used(state: &State, person: PersonNo, reference: Reference) -> Option<Refusal> {
+    first(state, person, reference).map(|_| Refusal::ReferenceUsed)
+}
+
+/// The reason for which a province cannot fund so much for a donor.
+pub(super) fn not_fundable(
+    state: &State,
+    donor: PersonNo,
+    amount: Fen,
+    reference: Reference,
+) -> Option<Refusal> {
+    let inside = (!state.is_outside(donor)).then_some(Refusal::AccountInside);
+    let credited = state.persons[donor].account.map_or(Fen::ZERO, |account| account.credited);
+    let overflow = credited.checked_add(amount).is_none().then_some(Refusal::AmountOverflow);
+    used(state, donor, reference).or(inside).or(overflow)
+}
+
+/// Keeps a booking. Its reference is used from now on.
+pub(super) fn keep(
+    state: &mut State,
+    person: PersonNo,
+    booked: Booked,
+    amount: Fen,
+    reference: Option<Reference>,
+) {
+    let (position, at) = (state.position, state.now);
+    let name = reference.map_or(BookingName::Position(position), BookingName::Reference);
+    let key = (state.persons[person].paying_area(), name);
+    state.bookings.add(key, BookingRecord { person, booked, amount, position, at });
+}
+
+/// Credits money that the province has frozen. The caller must freeze it in the same transaction.
+pub(super) fn fund(state: &mut State, donor: PersonNo, amount: Fen, reference: Reference) {
+    let account = state.persons[donor].account();
+    account.credited = account.credited.checked_add(amount).expect("checked to be fundable");
+    account.restore(amount);
+    keep(state, donor, Booked::Funding, amount, Some(reference));
+}
+
+/// Takes available money out of an account.
+pub(super) fn debit(
+    state: &mut State,
+    person: PersonNo,
+    amount: Fen,
+    reason: DebitReason,
+    reference: Option<Reference>,
+) -> Event {
+    keep(state, person, Booked::Debit(reason), amount, reference);
+    let account = state.persons[person].account();
+    account.debit(amount);
+    let (area, available) = (account.area, account.available);
+    Event::AccountDebited { person: state.persons.key(person), area, amount, reason, reference, available }
+}
+
+/// Returns what is available to the province's book, before the account leaves an area that keeps it outside. The money
+/// is frozen in that book, so no other may get it (rules 5g.4 and 5g.5).
+pub(super) fn leave_behind(state: &mut State, person: PersonNo) -> Option<Event> {
+    let available = state.persons[person].account?.available;
+    let is_left = state.is_outside(person) && !available.is_zero();
+    is_left.then(|| debit(state, person, available, DebitReason::Returned, None))
+}

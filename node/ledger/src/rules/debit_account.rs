@@ -1,0 +1,49 @@
+//! Money is taken out of a personal account.
+
+use super::{RuleResult, Verb, booking, done, ensure, ensure_none, is_agency, kept_by};
+use crate::command::{Caller, DebitReason};
+use crate::decision::Refusal;
+use crate::id::{Person, Reference};
+use crate::money::Fen;
+use crate::state::State;
+use serde::{Deserialize, Serialize};
+
+/// Debits available money, whatever the status of the insurance. Frozen and held money is never taken (rule 5g.1).
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DebitAccount {
+    /// The account's owner.
+    pub person: Person,
+    /// The amount. None takes all that is available.
+    pub amount: Option<Fen>,
+    /// The reason.
+    pub reason: DebitReason,
+    /// The agency's name for the entry. It is used once in an area.
+    pub reference: Reference,
+}
+
+impl Verb for DebitAccount {
+    fn permits(&self, caller: &Caller) -> bool {
+        is_agency(caller)
+    }
+
+    fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
+        kept_by(state, caller, self.person)
+    }
+
+    fn level(&self) -> u16 {
+        5
+    }
+
+    fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
+        let &DebitAccount { person, amount, reason, reference } = self;
+        ensure(amount.is_none_or(|amount| !amount.is_zero()), Refusal::AmountZero)?;
+        let person = state.person(person)?;
+        let available = state.persons[person].account.ok_or(Refusal::AccountMissing)?.available;
+        ensure_none(&[booking::used(state, person, reference)])?;
+        let amount = amount.unwrap_or(available);
+        ensure(!amount.is_zero() && amount <= available, Refusal::BalanceExceeded)?;
+
+        // From here on the debit must succeed.
+        done(booking::debit(state, person, amount, reason, Some(reference)))
+    }
+}

@@ -1,0 +1,65 @@
+//! A relation that exists in the books of a province is taken over.
+
+use super::propose_relation::{begin, related};
+use super::{ProposeRelation, RuleResult, Verb, ensure, ensure_none, insured_by, is_agency};
+use crate::command::{Caller, DirectLimits, Kinship};
+use crate::decision::{Event, Events, Refusal};
+use crate::id::Person;
+use crate::stamp::Day;
+use crate::state::State;
+use serde::{Deserialize, Serialize};
+
+/// The donor's agency takes over a binding with its date. Both parties agreed to it then, so it is active at once,
+/// also if the donor could not bind today. Wallets open, unless their owners have closed them (rule 5g.6).
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ImportRelation {
+    /// The donor.
+    pub donor: Person,
+    /// The beneficiary.
+    pub beneficiary: Person,
+    /// Kinship of the beneficiary to the donor.
+    pub kinship: Kinship,
+    /// The day on which the relation began.
+    pub since: Day,
+    /// Set for direct aid, as in a proposal.
+    pub direct: Option<DirectLimits>,
+}
+
+impl Verb for ImportRelation {
+    fn permits(&self, caller: &Caller) -> bool {
+        is_agency(caller)
+    }
+
+    fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
+        insured_by(state, caller, self.donor)
+    }
+
+    fn level(&self) -> u16 {
+        5
+    }
+
+    fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {
+        let &ImportRelation { donor, beneficiary, kinship, since, direct } = self;
+        let proposal = ProposeRelation { donor, beneficiary, kinship, direct };
+        ensure(since <= state.now.day(), Refusal::DateInFuture)?;
+        let (donor, beneficiary) = (state.person(donor)?, state.person(beneficiary)?);
+        ensure_none(&[state.persons[donor].not_insured(), state.persons[beneficiary].not_insured()])?;
+        related(state, donor, beneficiary, kinship)?;
+        proposal.check_room(state, donor, beneficiary)?;
+
+        // From here on the import must succeed.
+        let mut events = Events::new();
+        let relation = proposal.add(state, caller, (donor, beneficiary), &mut events);
+        state.relations[relation].counter.get_or_insert_default().since = Some(since);
+        for party in [donor, beneficiary] {
+            let record = &state.persons[party];
+            if !record.wallet_closed && !record.wallet_active {
+                state.persons[party].open_wallet();
+                events.push(Event::WalletActivated { person: state.persons.key(party) });
+            }
+        }
+        events.push(begin(state, relation));
+        events.push(Event::RelationImported { relation: state.relations.key(relation), since });
+        Ok(events)
+    }
+}

@@ -1,0 +1,49 @@
+//! A province says who keeps its accounts.
+
+use super::{RuleResult, Verb, done, ensure};
+use crate::command::{Caller, Keeping};
+use crate::decision::{Event, Refusal};
+use crate::id::Province;
+use crate::limits::{APPLICATION_SECONDS_MAX, POLICIES_MAX};
+use crate::stamp::Stamp;
+use crate::state::{State, add_version};
+use serde::{Deserialize, Serialize};
+
+/// Sets from a date on if a province keeps its accounts outside the ledger (rule 5g.2). This is no part of
+/// [`ProvinceTerms`](crate::command::ProvinceTerms), which are set as a whole: a program that does not know it would
+/// bring the accounts back, and money could be spent twice.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SetAccountKeeping {
+    /// The province.
+    pub province: Province,
+    /// This applies from this moment, which is not in the past.
+    pub effective: Stamp,
+    /// True if the province keeps the accounts in its own book.
+    pub outside: bool,
+    /// Seconds after which an application lapses. None stands for the default.
+    pub application_seconds: Option<u32>,
+}
+
+impl Verb for SetAccountKeeping {
+    fn permits(&self, caller: &Caller) -> bool {
+        *caller == Caller::National || *caller == Caller::Province(self.province)
+    }
+
+    fn level(&self) -> u16 {
+        5
+    }
+
+    fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
+        let &SetAccountKeeping { province, effective, outside, application_seconds } = self;
+        ensure(effective >= state.now, Refusal::EffectiveInPast)?;
+        let application_seconds = application_seconds.unwrap_or(Keeping::default().application_seconds);
+        ensure((1..=APPLICATION_SECONDS_MAX).contains(&application_seconds), Refusal::PolicyOutOfRange)?;
+        let record = state.provinces.get(province).ok_or(Refusal::ProvinceUnknown)?;
+        ensure(record.keeping.iter().flatten().count() < POLICIES_MAX, Refusal::PoliciesFull)?;
+
+        // From here on the setting must succeed.
+        let versions = state.provinces.at(province).keeping.get_or_insert_default();
+        add_version(versions, effective, Keeping { outside, application_seconds });
+        done(Event::AccountKeepingSet { province, effective, outside })
+    }
+}

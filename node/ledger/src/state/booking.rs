@@ -1,0 +1,82 @@
+//! The entries of accounts that have a name, and the areas that persons have left.
+
+use super::{MoveNo, PersonNo, State};
+use crate::command::{CreditKind, DebitReason};
+use crate::id::{Area, Position, Reference};
+use crate::money::Fen;
+use crate::stamp::Stamp;
+use serde::{Deserialize, Serialize};
+
+/// The name of a booking in its area.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub enum BookingName {
+    /// The reference that an agency gave it.
+    Reference(Reference),
+    /// The position at which the ledger returned money by itself.
+    Position(Position),
+}
+
+/// The direction of a booking, with its reason.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Booked {
+    /// A credit.
+    Credit(CreditKind),
+    /// A credit that was frozen for a quota at once.
+    Funding,
+    /// A debit.
+    Debit(DebitReason),
+}
+
+/// A debit, a funding, or a credit with a reference (rule 5g.1).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct BookingRecord {
+    /// The account's owner.
+    pub person: PersonNo,
+    /// The direction and the reason.
+    pub booked: Booked,
+    /// The amount.
+    pub amount: Fen,
+    /// The position of the transaction.
+    pub position: Position,
+    /// Ledger time.
+    pub at: Stamp,
+}
+
+/// The areas of a person at one moment.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Areas {
+    /// The area of insurance.
+    pub insurance: Area,
+    /// The area that keeps the account, or that of the insurance if there is no account.
+    pub account: Area,
+}
+
+/// A change of a person's areas. Events belong to the areas of their moment (rule 5g.7), so the old ones are kept.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MoveRecord {
+    /// The person.
+    pub person: PersonNo,
+    /// The areas before the change.
+    pub left: Areas,
+    /// The person's change before this one.
+    pub previous: Option<MoveNo>,
+}
+
+impl State {
+    /// The areas of a person before the transaction at this position. Changes below level 5 are not known.
+    pub fn areas_before(&self, person: PersonNo, position: Position) -> Areas {
+        let record = &self.persons[person];
+        let moves = core::iter::successors(record.moved, |one| self.moves[*one].previous);
+        let since = moves.take_while(|one| self.moves.key(*one) >= position);
+        since.last().map_or(record.areas(), |one| self.moves[one].left)
+    }
+
+    /// Notes that a person's areas may have changed in this transaction.
+    pub(crate) fn note_move(&mut self, person: PersonNo, left: Areas) {
+        let record = &self.persons[person];
+        if self.rule_level() >= 5 && record.areas() != left {
+            let moved = MoveRecord { person, left, previous: record.moved };
+            self.persons[person].moved = Some(self.moves.add(self.position, moved));
+        }
+    }
+}
