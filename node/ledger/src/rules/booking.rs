@@ -3,13 +3,22 @@
 use crate::command::DebitReason;
 use crate::decision::{Event, Refusal};
 use crate::id::{Position, Reference};
+use crate::limits::MOVES_FOLLOWED_MAX;
 use crate::money::Fen;
 use crate::state::{Booked, BookingName, BookingRecord, PersonNo, State};
 
-/// The position of the booking that has this reference in the area of the person's account.
+/// The position of the booking that has this reference in the area of the person's account. The person's own
+/// bookings in areas of the same province that the account has left count, too. Otherwise a province that sends an
+/// entry again after a move would have it booked twice.
 pub(super) fn first(state: &State, person: PersonNo, reference: Reference) -> Option<Position> {
-    let key = (state.persons[person].paying_area(), BookingName::Reference(reference));
-    state.bookings.get(key).map(|record| record.position)
+    let here = state.persons[person].paying_area();
+    let booked_in = |area| state.bookings.get((area, BookingName::Reference(reference)));
+    let own_elsewhere = || {
+        let left = state.moves_of(person).take(MOVES_FOLLOWED_MAX).map(|one| state.moves[one].left.account);
+        let near = left.filter(|left| left.province() == here.province());
+        near.filter_map(booked_in).find(|record| record.person == person)
+    };
+    booked_in(here).or_else(own_elsewhere).map(|record| record.position)
 }
 
 /// The refusal if the reference was used.

@@ -65,10 +65,15 @@ pub struct MoveRecord {
 impl State {
     /// The areas of a person before the transaction at this position. Changes below level 5 are not known.
     pub fn areas_before(&self, person: PersonNo, position: Position) -> Areas {
-        let record = &self.persons[person];
-        let moves = core::iter::successors(record.moved, |one| self.moves[*one].previous);
-        let since = moves.take_while(|one| self.moves.key(*one) >= position);
-        since.last().map_or(record.areas(), |one| self.moves[one].left)
+        let since = self.moves_of(person).take_while(|one| self.moves.key(*one) >= position);
+        since.last().map_or(self.persons[person].areas(), |one| self.moves[one].left)
+    }
+
+    /// The changes of a person's areas, the newest first. The audit asks this of damaged states, too, so it ends where
+    /// a change names no earlier one.
+    pub(crate) fn moves_of(&self, person: PersonNo) -> impl Iterator<Item = MoveNo> {
+        let earlier = |one: &MoveNo| self.moves[*one].previous.filter(|previous| previous < one);
+        core::iter::successors(self.persons[person].moved, earlier)
     }
 
     /// Notes that a person's areas may have changed in this transaction.

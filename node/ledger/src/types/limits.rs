@@ -51,6 +51,9 @@ pub const APPLICATIONS_MAX: usize = 16;
 /// The longest time that an application may wait, in seconds.
 pub const APPLICATION_SECONDS_MAX: u32 = 86_400;
 
+/// The last moves of a person in which a used reference is looked for.
+pub const MOVES_FOLLOWED_MAX: usize = 16;
+
 /// Relations of a donor that the refusal of a debit looks at.
 pub const FROZEN_FOR_MAX: usize = 256;
 
