@@ -6,17 +6,19 @@ use ledger::audit::Invariant::{self, *};
 use ledger::command::{Insurance, InsuranceStatus, Premium};
 use ledger::decision::ReleaseCause;
 use ledger::state::{
-    Account, CaseRecord, CaseState, Destination, HoldRecord, HoldState, ObligationRecord, OfferRecord,
-    OfferState, Payee, PaymentRecord, PersonRecord, RefundRecord, RelationRecord, RelationState, Use,
+    Account, ApplicationRecord, ApplicationState, Booked, BookingRecord, CaseRecord, CaseState, Destination,
+    HoldRecord, HoldState, MoveRecord, ObligationRecord, OfferRecord, OfferState, Payee, PaymentRecord,
+    PersonRecord, RefundRecord, RelationRecord, RelationState, Use,
 };
 use ledger::{
-    Area, Audit, CaseId, Fen, HoldId, Month, OfferId, PaymentId, Province, RefundId, RelationId, Stamp,
-    State, Sum, audit,
+    ApplicationId, Area, Audit, CaseId, Fen, HoldId, Month, OfferId, PaymentId, Province, RefundId,
+    RelationId, Stamp, State, Sum, audit,
 };
+use std::convert::identity;
 use std::sync::LazyLock;
 
 /// A ledger with a bit of everything: payments of all kinds, refunds, holds, offers, premiums, a
-/// transfer in progress, and a closed month that was advanced and partly paid.
+/// transfer in progress, a closed month that was advanced and partly paid, bookings, moves and applications.
 static SOUND: LazyLock<Stage> = LazyLock::new(|| {
     let mut stage = Stage::new();
     let story = "at 2026-02-10 08:00
@@ -60,7 +62,18 @@ static SOUND: LazyLock<Stage> = LazyLock::new(|| {
         set-insurance-status person=M status=stopped
         apply-transfer as=T person=M to=zhengzhou
         accept-transfer case=T
-        send-transfer case=T";
+        send-transfer case=T
+        activate-rules level=5
+        insure K employee luoyang 0
+        book-credit as=K1 person=K amount=900 kind=opening-balance reference=K-1
+        move-within-province as=K2 person=K to=zhengzhou
+        debit-account as=K3 person=K amount=200 reason=correction reference=K-3
+        move-within-province as=K4 person=K to=luoyang
+        relate R5 K D3 sibling 0
+        set-account-keeping province=41 outside=yes
+        set-quota as=A relation=R5 amount=70
+        set-quota as=A0 relation=R5 amount=80
+        fund-application as=K5 application=A0 reference=K-5";
     for line in story.lines().map(str::trim) {
         stage.run(&[line]).unwrap_or_else(|why| panic!("{line}: {why}"));
     }
@@ -101,6 +114,14 @@ records! {
     payment PaymentId in payments: PaymentRecord,
     refund RefundId in refunds: RefundRecord,
     case CaseId in cases: CaseRecord,
+    application ApplicationId in applications: ApplicationRecord,
+    moved identity in moves: MoveRecord,
+}
+
+/// The booking that the transaction with this name has made.
+fn booking<'a>(state: &'a mut State, name: &str) -> &'a mut BookingRecord {
+    let no = state.bookings.numbers().find(|no| state.bookings[*no].position == SOUND.named[name]);
+    &mut state.bookings[no.expect("it was booked")]
 }
 
 fn insured<'a>(state: &'a mut State, name: &str) -> &'a mut PersonRecord {
@@ -154,6 +175,48 @@ fn money_from_nowhere_is_found() {
 }
 
 #[test]
+fn a_damaged_booking_or_debit_is_found() {
+    fn debited(state: &mut State) -> &mut Account {
+        insured(state, "K").account.as_mut().expect("310")
+    }
+    damage(Conservation, |state| debited(state).debited = None);
+    // The account still adds up, but no booking shows the debit.
+    damage(Conservation, |state| {
+        (debited(state).debited, debited(state).available) = (Some(fen(201)), fen(699))
+    });
+    damage(Conservation, |state| booking(state, "K3").amount = fen(199));
+    damage(Conservation, |state| booking(state, "K3").booked = Booked::Funding);
+    damage(Conservation, |state| booking(state, "K1").amount = fen(901));
+    damage(Conservation, |state| booking(state, "K5").amount = fen(81));
+    damage(Attributable, |state| booking(state, "K1").amount = Fen::ZERO);
+    damage(Attributable, |state| booking(state, "K1").at = Stamp(9));
+    damage(Attributable, |state| booking(state, "K1").person = relation(state, "R1").donor);
+    damage(Attributable, |state| booking(state, "K3").position = SOUND.named["K1"]);
+}
+
+#[test]
+fn a_damaged_application_is_found() {
+    damage(OneEffect, |state| {
+        application(state, "A").relation =
+            state.relations.find(RelationId(SOUND.named["R3"])).expect("proposed")
+    });
+    damage(Attributable, |state| application(state, "A").amount = Fen::ZERO);
+    damage(Attributable, |state| application(state, "A0").made = Stamp(9));
+    damage(Attributable, |state| application(state, "A0").lapses = Stamp(9));
+}
+
+#[test]
+fn a_damaged_move_is_found() {
+    damage(OneEffect, |state| moved(state, "K4").previous = None);
+    damage(OneEffect, |state| moved(state, "K2").person = relation(state, "R1").donor);
+    damage(OneEffect, |state| insured(state, "K").moved = moved(state, "K4").previous);
+    damage(OneEffect, |state| insured(state, "K").moved = None);
+    damage(Attributable, |state| moved(state, "K2").left.account = area(320_500));
+    // A history that runs in a circle must not keep the audit from ending.
+    damage(OneEffect, |state| moved(state, "K2").previous = insured(state, "K").moved);
+}
+
+#[test]
 fn a_relation_that_does_not_add_up_is_found() {
     damage(Limit, |state| relation(state, "R1").limit = fen(1));
     damage(Limit, |state| relation(state, "R1").raised = None);
@@ -183,13 +246,16 @@ fn a_relation_that_does_not_add_up_is_found() {
 #[test]
 fn an_index_that_does_not_fit_its_records_is_found() {
     type Change = fn(&mut State);
-    let changes: [(&[&str], Change); 7] = [
+    let changes: [(&[&str], Change); 8] = [
         (&["obligations_by_pair"], |state| _ = state.obligations.at(line(4))),
         (&["relations_by_donor", "proposals_by_beneficiary", "proposals_by_deadline"], |state| {
             relation(state, "R3").state = RelationState::Closed
         }),
         (&["quotas_by_expiry"], |state| relation(state, "R2").expires = Some(Stamp(9))),
         (&["offers_by_return", "offers_by_donor"], |state| offer(state, "O").returns = Stamp(9)),
+        (&["applications_by_deadline", "applications_by_relation"], |state| {
+            application(state, "A").state = ApplicationState::Lapsed
+        }),
         (&["holds_by_expiry"], |state| hold(state, "H").expires = Stamp(9)),
         (&["transfers_by_deadline"], |state| case(state, "T").overdue = [true, true]),
         (&["persons_releasing"], |state| insured(state, "D3").releasing = Some(ReleaseCause::Death)),

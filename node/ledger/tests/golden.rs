@@ -9,11 +9,13 @@ pub mod state;
 
 use crate::variants::{name_of, variants};
 use ledger::codec::{DecodeError, GROWN, VERSION, decode, encode};
-use ledger::command::{Credential, CredentialKind, InstitutionKind, Insurance, KinshipScope, Spend};
+use ledger::command::{Credential, CredentialKind, InstitutionKind, Insurance, Keeping, KinshipScope, Spend};
 use ledger::decision::Skipped;
 use ledger::rules::*;
-use ledger::stamp::Month;
-use ledger::state::{HoldRecord, PaymentRecord};
+use ledger::stamp::{Day, Month};
+use ledger::state::{
+    Account, Counter, GrantRecord, HoldRecord, PaymentRecord, PersonRecord, ProvinceRecord, RelationRecord,
+};
 use ledger::{
     Area, At, Call, Caller, Event, Fen, FileNumber, Hint, Institution, MedType, Outcome, PaymentId, Policy,
     Position, Province, Refusal, RequestId, State, Transaction, apply,
@@ -78,6 +80,7 @@ fn all_bytes() -> String {
         Hint::Missing(fen(3), vec![]),
         Hint::From(AT),
         Hint::Earlier(vec![RELATION.0]),
+        Hint::Frozen(fen(4), vec![RELATION]),
     ];
     for hint in hints {
         let refused = Outcome::Refused(Refusal::NotCovered, Some(hint.clone()));
@@ -108,9 +111,27 @@ fn later() -> Vec<(String, Vec<u8>)> {
     let state = state();
     let (_, payment) = state.payments.iter().next().expect("a payment");
     let (_, hold) = state.holds.iter().next().expect("a hold");
+    let (_, person) = state.persons.iter().next().expect("a person");
+    let (_, relation) = state.relations.iter().next().expect("a relation");
+    let (_, grant) = state.grants.iter().next().expect("a grant");
+    let (own_skipped, agency) = (Some(Refusal::AccountOutside), Some(Caller::Agency(area(320_500))));
+    let account = person.account.map(|account| Account { debited: Some(fen(8)), ..account });
+    let ended = Some(Caller::Province(province(41)));
+    let counter = Some(Box::new(Counter { since: Some(Day(9)), proposed: agency, accepted: None, ended }));
+    let keeping = Some(vec![(AT, Keeping { outside: true, application_seconds: 600 })]);
     vec![
         ("payment".into(), encode(&PaymentRecord { skipped: skipped.clone(), ..payment.clone() })),
         ("hold".into(), encode(&HoldRecord { skipped, ..hold.clone() })),
+        ("payment.own_skipped".into(), encode(&PaymentRecord { own_skipped, ..payment.clone() })),
+        ("hold.own_skipped".into(), encode(&HoldRecord { own_skipped, ..hold.clone() })),
+        ("person.debited".into(), encode(&PersonRecord { account, ..person.clone() })),
+        (
+            "person.moved".into(),
+            encode(&PersonRecord { moved: state.moves.numbers().next(), ..person.clone() }),
+        ),
+        ("relation.counter".into(), encode(&RelationRecord { counter, ..relation.clone() })),
+        ("grant.agency".into(), encode(&GrantRecord { agency, ..*grant })),
+        ("province.keeping".into(), encode(&ProvinceRecord { keeping, ..ProvinceRecord::default() })),
     ]
 }
 

@@ -1,6 +1,7 @@
 //! Runs random histories through the rules and through a second, simple ledger (`model`).
 //!
-//! All answers and records must be the same, and the state must pass the audit. A history with a
+//! All answers and records must be the same, and the state must pass the audit. Accounts that are kept
+//! outside must obey their law (`checker/outside.rs`). A history with a
 //! difference is shortened, and the failure prints the line that replays it. `LAWS_SEED` chooses
 //! the histories, or else `GONGJI_TEST_SEED`. `LAWS_CASES` sets their number.
 //!
@@ -14,8 +15,8 @@ use ledger::codec::{decode, encode};
 use ledger::rules::*;
 use ledger::state::{PersonRecord, RelationRecord};
 use ledger::{
-    At, Call, CaseId, Event, HoldId, OfferId, Outcome, PaymentId, Position, Refusal, RelationId, State,
-    Transaction, apply,
+    ApplicationId, At, Call, CaseId, Event, HoldId, OfferId, Outcome, PaymentId, Position, Refusal,
+    RelationId, State, Transaction, apply,
 };
 use proptest::test_runner::{Config, RngSeed, TestCaseError, TestRunner};
 use std::cell::RefCell;
@@ -216,6 +217,7 @@ fn rename(call: &mut Call, moved: &BTreeMap<Position, Position>) {
         | Call::ReleaseRelation(ReleaseRelation { relation })
         | Call::SetQuota(SetQuota { relation, .. })
         | Call::ImportQuota(ImportQuota { relation, .. })
+        | Call::FundQuota(FundQuota { relation, .. })
         | Call::SetDirectLimits(SetDirectLimits { relation, .. })
         | Call::ReduceQuota(ReduceQuota { relation, .. }) => *relation = RelationId(new(relation.0)),
         Call::SetPriority(SetPriority { order, .. }) => {
@@ -226,6 +228,10 @@ fn rename(call: &mut Call, moved: &BTreeMap<Position, Position>) {
         }
         Call::ConfirmSpend(ConfirmSpend { hold, .. }) | Call::VoidSpend(VoidSpend { hold }) => {
             *hold = HoldId(new(hold.0))
+        }
+        Call::FundApplication(FundApplication { application, .. })
+        | Call::DeclineApplication(DeclineApplication { application, .. }) => {
+            *application = ApplicationId(new(application.0))
         }
         Call::Refund(Refund { payment, .. }) => *payment = PaymentId(new(payment.0)),
         Call::AcceptTransfer(AcceptTransfer { case })

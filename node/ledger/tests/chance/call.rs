@@ -10,6 +10,9 @@ use ledger::{Call, Caller};
 impl Sender {
     pub(super) fn call(&mut self, model: &Model, ask: &Ask) -> (Caller, Call) {
         let mut ask = ask.clone();
+        if model.rule_level < 5 {
+            ask.verb = older(ask.verb);
+        }
         // If a call is not possible yet, its preconditions are usually created first.
         for _ in 0..6 {
             if ask.pick[6] < 200 {
@@ -68,6 +71,13 @@ impl Sender {
             | Verb::PayClearing
             | Verb::FundPrepayment
             | Verb::AdjustPrepayment => self.clear(model, ask),
+            Verb::BookCredit
+            | Verb::DebitAccount
+            | Verb::SetAccountKeeping
+            | Verb::FundApplication
+            | Verb::DeclineApplication
+            | Verb::FundQuota
+            | Verb::ImportRelation => self.keep(model, ask),
             Verb::SetRetired
             | Verb::TerminateInsurance
             | Verb::RegisterDeath
@@ -81,6 +91,18 @@ impl Sender {
                 (Caller::National, Call::ActivateRules(ActivateRules { level }))
             }
         }
+    }
+}
+
+/// The verb that is sent below level 5 in the place of one of that level. A node keeps those out of the log.
+fn older(verb: Verb) -> Verb {
+    match verb {
+        Verb::BookCredit => Verb::CreditAccount,
+        Verb::DebitAccount => Verb::Payout,
+        Verb::SetAccountKeeping => Verb::SetProvinceTerms,
+        Verb::FundApplication | Verb::DeclineApplication | Verb::FundQuota => Verb::SetQuota,
+        Verb::ImportRelation => Verb::ProposeRelation,
+        verb => verb,
     }
 }
 
@@ -100,7 +122,9 @@ fn first(model: &Model, verb: Verb) -> Verb {
         bond.phase == Phase::Living
             && !(model.human(bond.donor).wallet && model.human(bond.beneficiary).wallet)
     });
+    let applied = || model.applications.values().rev().take(8).any(|one| model.awaits_answer(one));
     match verb {
+        Verb::FundApplication | Verb::DeclineApplication if !applied() => Verb::SetQuota,
         Verb::AcceptRelation | Verb::DeclineRelation if !waits => Verb::ProposeRelation,
         Verb::AcceptOffer | Verb::DeclineOffer if !offered => Verb::SetQuota,
         Verb::ConfirmSpend | Verb::VoidSpend if !held => Verb::AuthoriseSpend,

@@ -9,7 +9,7 @@ use ledger::command::{
 };
 use ledger::rules::*;
 use ledger::stamp::DAY_MS;
-use ledger::{Call, Caller, Fen, FileNumber, MedType, Person, Reference, Stamp, Transaction};
+use ledger::{Area, Call, Caller, Fen, FileNumber, MedType, Person, Reference, Stamp, Transaction};
 
 impl Sender {
     pub fn flood(&mut self, model: &Model, pick: u8) -> Vec<Transaction> {
@@ -34,6 +34,8 @@ impl Sender {
                 Call::SetProvinceTerms(SetProvinceTerms { province: province(6), effective, terms })
             }
             11 => return self.payments(model, pick),
+            12 if pick < 128 => return self.applications(model, pick),
+            12 => return (0..257).flat_map(|_| self.change_over(model, area(6))).collect(),
             4..7 => return self.offers(model, pick),
             7..9 => return self.disputes(model, pick),
             _ => return self.relatives(model, pick),
@@ -57,6 +59,30 @@ impl Sender {
         }
         let call = Call::SetQuota(SetQuota { relation, amount, expiry });
         sent.extend((0..17).map(|_| self.plain(Caller::Person(donor), call.clone())));
+        sent
+    }
+
+    /// Lets the province of an area keep its accounts outside from now on.
+    fn change_over(&mut self, model: &Model, place: Area) -> Vec<Transaction> {
+        if model.begun.is_none() {
+            return vec![];
+        }
+        let (province, effective) = (place.province(), model.now.max(Stamp(self.stamp)));
+        let keeping = SetAccountKeeping { province, effective, outside: true, application_seconds: None };
+        let level = (model.rule_level < 5).then(|| Call::from(ActivateRules { level: 5 }));
+        level.into_iter().chain([keeping.into()]).map(|call| self.plain(Caller::National, call)).collect()
+    }
+
+    /// More applications than may wait, for each of a few relations.
+    fn applications(&mut self, model: &Model, pick: u8) -> Vec<Transaction> {
+        let living = model.bonds.iter().filter(|(_, bond)| bond.phase == Phase::Living && bond.aid.is_none());
+        let mut sent = vec![];
+        for (relation, bond) in living.skip(usize::from(pick / 16 % 2)).take(3) {
+            sent.extend(self.change_over(model, model.human(bond.donor).area));
+            let (amount, expiry) = (Fen::new(1).expect("an amount"), Expiry::Never);
+            let call = Call::SetQuota(SetQuota { relation: *relation, amount, expiry });
+            sent.extend((0..17).map(|_| self.plain(Caller::Person(bond.donor), call.clone())));
+        }
         sent
     }
 
@@ -125,20 +151,29 @@ impl Sender {
         let agency = Caller::Agency(place);
         let stopped =
             Call::SetInsuranceStatus(SetInsuranceStatus { person: donor, status: InsuranceStatus::Stopped });
+        let far = (0..8).map(area).find(|one| one.province() != place.province()).expect("another province");
+        let mut by = agency;
         let end = match pick / 16 % 8 {
             0 => Call::RegisterDeath(RegisterDeath { person: donor }),
             1 => Call::TerminateInsurance(TerminateInsurance { person: donor, reason: Termination::Other }),
-            2..6 => {
+            // So much money cannot be left behind in one step.
+            5 => {
+                sent.extend(self.change_over(model, place));
+                sent.push(self.plain(agency, stopped));
+                by = Caller::Agency(far);
+                EnrolPerson { person: donor, insurance: Insurance::Employee, area: far, retired: false }
+                    .into()
+            }
+            2..5 => {
                 let (insurance, area) = (Insurance::Resident, place);
                 Call::EnrolPerson(EnrolPerson { person: donor, insurance, area, retired: false })
             }
             _ => {
                 sent.push(self.plain(agency, stopped));
-                let far = (0..8).map(area).find(|one| one.province() != place.province());
-                Call::ApplyTransfer(ApplyTransfer { person: donor, to: far.expect("another province") })
+                Call::ApplyTransfer(ApplyTransfer { person: donor, to: far })
             }
         };
-        sent.push(self.plain(agency, end));
+        sent.push(self.plain(by, end));
         self.focus = Some(donor);
         sent
     }

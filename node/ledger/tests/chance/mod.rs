@@ -7,6 +7,7 @@ mod call;
 mod clear;
 mod flood;
 mod insure;
+mod keep;
 mod nation;
 mod plain;
 mod relate;
@@ -113,6 +114,13 @@ verbs! {
     12 SetDirectLimits,
     16 ReversePayment,
     8 ActivateRules,
+    12 BookCredit,
+    14 DebitAccount,
+    8 SetAccountKeeping,
+    24 FundApplication,
+    6 DeclineApplication,
+    16 FundQuota,
+    12 ImportRelation,
 }
 
 /// The start of a history.
@@ -120,7 +128,7 @@ verbs! {
 pub struct Start {
     /// True for a ledger without genesis, in which hardly anything is possible.
     pub bare: bool,
-    /// The policy at the start.
+    /// The policy at the start. It also says if the history begins at level 5.
     pub policy: u8,
 }
 
@@ -140,7 +148,7 @@ pub enum Step {
 pub struct Ask {
     pub verb: Verb,
     pub pick: [u8; 8],
-    /// The usual caller if this is below 238, and otherwise anyone.
+    /// The usual caller or its agency if this is below 238, and otherwise anyone.
     pub caller: u8,
     /// A fresh id if this is below 210, and otherwise an unusual one.
     pub id: u8,

@@ -41,6 +41,9 @@ impl Sender {
         let relation = match ask.verb {
             _ if answers && b < 225 && !waiting.is_empty() => waiting[usize::from(b) % waiting.len()],
             Verb::SetDirectLimits if b < 225 && !direct.is_empty() => direct[usize::from(b) % direct.len()],
+            Verb::SetQuota if b < 60 => {
+                self.funded_outside(model, a).unwrap_or_else(|| self.relation(model, a))
+            }
             _ => self.relation(model, a),
         };
         let (donor, beneficiary, by) = match model.bonds.get(&relation) {
@@ -86,7 +89,7 @@ impl Sender {
         }
     }
 
-    fn expiry(&self, pick: u8) -> Expiry {
+    pub(super) fn expiry(&self, pick: u8) -> Expiry {
         let spans = [10 * MINUTE_MS, HOUR_MS, DAY_MS, 9 * DAY_MS, 31 * DAY_MS];
         match pick {
             0..150 => Expiry::Keep,
@@ -96,7 +99,7 @@ impl Sender {
         }
     }
 
-    fn propose(&mut self, model: &Model, ask: &Ask) -> (Caller, Call) {
+    pub(super) fn propose(&mut self, model: &Model, ask: &Ask) -> (Caller, Call) {
         let [a, b, c, d, e, f, ..] = ask.pick;
         let gives = |model: &Model, id: Person| {
             let human = model.human(id);

@@ -2,7 +2,7 @@
 
 use super::world::{PERSONS, amount, area, person, policy, prelude, shop};
 use super::{Ask, Verb};
-use crate::model::{Model, Phase};
+use crate::model::{Model, Phase, at_counter};
 use ledger::command::{InsuranceStatus, Policy};
 use ledger::rules::Reverse;
 use ledger::stamp::{DAY_MS, HOUR_MS};
@@ -191,7 +191,10 @@ impl Sender {
             return old.clone();
         }
         let (usual, mut call) = self.call(model, ask);
+        // Below level 5 no agency acts for others, so it is tried rarely.
+        let is_agency = ask.caller >= if model.rule_level < 5 { 234 } else { 190 };
         let caller = match ask.caller {
+            0..238 if is_agency => agency(model, usual, &call, ask.caller),
             0..238 => usual,
             number => self.anyone(number, ask.pick[7]),
         };
@@ -214,5 +217,17 @@ impl Sender {
         };
         let signature = vec![ask.pick[6] % 2; usize::from(ask.deadline % 8 == 1)];
         self.send(Transaction { request, caller, not_after, signature, call })
+    }
+}
+
+/// The agency that acts in the place of the usual caller from level 5 on, or else that caller.
+fn agency(model: &Model, usual: Caller, call: &Call, pick: u8) -> Caller {
+    match usual {
+        Caller::Person(person) if at_counter(call) => {
+            let place = model.people.get(&person).map_or(area(pick), |human| human.area);
+            if pick.is_multiple_of(2) { Caller::Agency(place) } else { Caller::Province(place.province()) }
+        }
+        _ if matches!(call, Call::EnrolPerson(_)) => Caller::National,
+        _ => usual,
     }
 }

@@ -4,8 +4,9 @@ use ledger::command::{
     DirectLimits, InstitutionKind, Insurance, Kinship, KinshipScope, Policy, ProvinceTerms, Tariff,
 };
 use ledger::rules::{
-    AcceptRelation, ActivateWallet, CreditAccount, EnrolPerson, Genesis, ProposeRelation, RegisterArea,
-    RegisterInstitution, RegisterProvince, SetAreaOpen, SetProvinceTerms, SetQuota, SetTariff,
+    AcceptRelation, ActivateRules, ActivateWallet, CreditAccount, EnrolPerson, Genesis, ProposeRelation,
+    RegisterArea, RegisterInstitution, RegisterProvince, SetAccountKeeping, SetAreaOpen, SetProvinceTerms,
+    SetQuota, SetTariff,
 };
 use ledger::stamp::DAY_MS;
 use ledger::{Area, Call, Caller, Fen, Institution, MedType, Person, Position, Province, RelationId, Stamp};
@@ -205,6 +206,15 @@ pub fn prelude(now: Stamp, first_policy: u8, index: u64) -> Vec<(Caller, Call)> 
         calls.push((
             national,
             Call::SetTariff(SetTariff { area, premium, year: 2026, effective: now, tariff }),
+        ));
+    }
+    // In every fourth history, a province with quotas and balances changes over at once.
+    if first_policy % 4 == 3 {
+        calls.push((national, ActivateRules { level: 5 }.into()));
+        let (province, outside) = (province(first_policy / 4 % 6), true);
+        calls.push((
+            national,
+            SetAccountKeeping { province, effective: now, outside, application_seconds: None }.into(),
         ));
     }
     calls

@@ -1,6 +1,7 @@
 //! Runs the rules and the simple model side by side. Both must give the same answers and hold the
 //! same records.
 
+mod outside;
 mod pairs;
 mod queries;
 mod replica;
@@ -94,7 +95,13 @@ impl Pair {
         }
         self.log.push((at, transactions));
         let (_, transactions) = self.log.last().expect("just now");
+        // The state between the transactions of one entry cannot be seen.
+        let is_alone = transactions.len() == 1 && self.model.rule_level >= 5;
+        let before = is_alone.then(|| outside::accounts(&self.plain.state));
         let answers = apply(&mut self.plain.state, at, transactions);
+        if let Some(before) = before {
+            outside::check(&before, &answers[0], &self.plain.state)?;
+        }
         let again = apply(&mut self.forecasting.state, at, transactions);
         if again != answers || self.forecasting.state.root != self.plain.state.root {
             return Err(format!("{at:?}: a forecast or a restart leaves a trace"));
@@ -111,6 +118,9 @@ impl Pair {
                 && self.model.knows(file) != (asked.call.level() <= self.model.rule_level)
             {
                 return Err(format!("{position} {asked:?} needs another level"));
+            }
+            if asked.call.level() >= 5 && self.model.rule_level < 5 {
+                return Err(format!("{position} {asked:?} would not be let into the log"));
             }
             let should = self.model.answer(position, asked);
             if *is != should {

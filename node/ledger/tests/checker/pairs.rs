@@ -8,6 +8,17 @@ use ledger::decision::{LegPaid, LegRefunded};
 use ledger::rules::*;
 use ledger::{Call, Event, Person, RelationId};
 
+/// The verb as which a call counts in pairs. Those of level 5 do to a relation what an older one does, or count as none.
+pub fn kin(call: &Call) -> Verb {
+    match call {
+        Call::BookCredit(_) | Call::DebitAccount(_) => Verb::CreditAccount,
+        Call::FundQuota(FundQuota { imported: true, .. }) => Verb::ImportQuota,
+        Call::FundQuota(_) | Call::FundApplication(_) => Verb::SetQuota,
+        Call::ImportRelation(_) | Call::DeclineApplication(_) => Verb::Plain,
+        _ => Verb::of(call),
+    }
+}
+
 /// The relations that a transaction has changed, or whose parties it has changed.
 pub fn touched(model: &Model, call: &Call, events: &[Event]) -> Vec<RelationId> {
     let mut found: Vec<RelationId> = vec![];
@@ -62,6 +73,8 @@ fn named(event: &Event, found: &mut Vec<RelationId>) {
 fn person(model: &Model, call: &Call) -> Option<Person> {
     match call {
         Call::CreditAccount(CreditAccount { person, .. })
+        | Call::BookCredit(BookCredit { person, .. })
+        | Call::DebitAccount(DebitAccount { person, .. })
         | Call::ActivateWallet(ActivateWallet { person })
         | Call::DeactivateWallet(DeactivateWallet { person })
         | Call::EnrolPerson(EnrolPerson { person, .. })
@@ -102,7 +115,11 @@ fn stands(verb: Verb) -> Option<(u8, u8)> {
         Genesis | RegisterProvince | RegisterArea | SetAreaOpen | SetPolicy | RegisterInstitution
         | SetTariff | SetCalendar | ClosePeriod | ConfirmClearing | DisputeClearing | PayClearing
         | FundPrepayment | AdjustPrepayment | SetTimeBack | SetAreaTerms | SetProvinceTerms
-        | ActivateRules | Plain => return None,
+        | ActivateRules | SetAccountKeeping | Plain => return None,
+        // These count as their kin.
+        BookCredit | DebitAccount | FundApplication | DeclineApplication | FundQuota | ImportRelation => {
+            return None;
+        }
         // A lapsed proposal is closed when the new one comes. A donor may bind alone.
         ProposeRelation => (WAITING, WAITING | DROPPED | FRESH | UNDRAWN),
         AcceptRelation => (WAITING, FRESH | UNDRAWN),

@@ -41,6 +41,7 @@ impl Pair {
         }
         self.recommended()?;
         self.relations()?;
+        self.areas()?;
         [110_100, 320_100, 320_500, 410_100, 440_300]
             .into_iter()
             .filter_map(Area::new)
@@ -196,6 +197,18 @@ impl Pair {
             if let Some(second) = given.get(1) {
                 let rest = relations::given(state, person, Some(*second)).collect();
                 same("relations given from the second on", rest, given[1..].to_vec())?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks the areas of everybody who has moved: at the beginning, and before and after each move.
+    fn areas(&self) -> Law {
+        let (state, model) = (&self.plain.state, &self.model);
+        for (at, (id, _)) in &model.moves {
+            let person = state.persons.find(*id).ok_or("a person who has moved is missing")?;
+            for at in [Position { index: 0, offset: 0 }, *at, at.following()] {
+                same("the areas of a moment", state.areas_before(person, at), model.areas_before(*id, at))?;
             }
         }
         Ok(())

@@ -1,11 +1,31 @@
 //! Counts everything that has happened in all histories, to show what they do not cover.
 
-use super::pairs::{RARE, is_possible, touched};
+use super::pairs::{RARE, is_possible, kin, touched};
 use crate::chance::Verb;
-use crate::model::Model;
+use crate::model::{Model, at_counter};
 use crate::variants::{name_of, variants};
-use ledger::{Answer, Event, Outcome, Refusal, RelationId, Transaction};
+use ledger::{Answer, Caller, Event, Outcome, Refusal, RelationId, Transaction};
 use std::collections::{BTreeMap, BTreeSet};
+
+/// Cases of level 5 that no event, verb or refusal shows by itself. Each is an event with the verb that brings it.
+const CASES: [(Verb, &str); 12] = [
+    (Verb::EnrolPerson, "AccountDebited"),
+    (Verb::SendTransfer, "AccountDebited"),
+    (Verb::Tick, "ApplicationLapsed"),
+    (Verb::SetQuota, "ApplicationLapsed"),
+    (Verb::ReleaseRelation, "ApplicationLapsed"),
+    (Verb::FundApplication, "OfferMade"),
+    (Verb::FundQuota, "QuotaImported"),
+    (Verb::Settle, OWN_SKIPPED),
+    (Verb::ConfirmSpend, OWN_SKIPPED),
+    (Verb::Settle, "skipped AccountOutside"),
+    (Verb::EnrolPerson, "by the nation"),
+    (Verb::SetAccountKeeping, "back inside"),
+];
+const OWN_SKIPPED: &str = "own account skipped";
+
+/// The number of verbs that agencies take at their counters.
+const AT_COUNTER: usize = 12;
 
 #[derive(Default)]
 pub struct Report {
@@ -13,6 +33,10 @@ pub struct Report {
     refused: BTreeMap<(Verb, usize), u64>,
     repeated: u64,
     events: BTreeMap<String, u64>,
+    /// Verbs with their events, and with the other cases of [`CASES`].
+    cases: BTreeSet<(Verb, String)>,
+    /// Verbs of persons that an agency has done.
+    at_counter: BTreeSet<Verb>,
     /// Reasons for which donors were passed over.
     skipped: BTreeSet<Refusal>,
     /// Pairs of verbs that came one after the other on the same relation.
@@ -45,10 +69,12 @@ impl Report {
                 *self.done.entry(verb).or_default() += 1;
                 for event in events {
                     *self.events.entry(name_of(event)).or_default() += 1;
-                    if let Event::Settled { skipped, .. } = event {
-                        self.skipped.extend(skipped.iter().map(|one| one.reason));
-                    }
+                    self.note_cases(verb, &asked.caller, event);
                 }
+                if at_counter(&asked.call) && !matches!(asked.caller, Caller::Person(_)) {
+                    self.at_counter.insert(verb);
+                }
+                let verb = kin(&asked.call);
                 if verb == Verb::Plain {
                     return;
                 }
@@ -59,6 +85,23 @@ impl Report {
                 }
             }
         }
+    }
+
+    fn note_cases(&mut self, verb: Verb, caller: &Caller, event: &Event) {
+        let mut cases = vec![name_of(event)];
+        match event {
+            Event::Settled { skipped, own_skipped, .. } => {
+                self.skipped.extend(skipped.iter().map(|one| one.reason));
+                cases.extend(skipped.iter().map(|one| format!("skipped {}", one.reason.name())));
+                cases.extend(own_skipped.map(|_| OWN_SKIPPED.to_owned()));
+            }
+            Event::PersonEnrolled { .. } if *caller == Caller::National => {
+                cases.push("by the nation".to_owned())
+            }
+            Event::AccountKeepingSet { outside: false, .. } => cases.push("back inside".to_owned()),
+            _ => {}
+        }
+        self.cases.extend(cases.into_iter().map(|case| (verb, case)));
     }
 
     fn done(&self, verb: Verb) -> u64 {
@@ -85,6 +128,11 @@ impl Report {
         let mut never: Vec<String> = verbs.map(|(verb, _)| format!("{verb:?}")).collect();
         never.extend(refusals.map(|refusal| refusal.name().to_string()));
         never.extend(events.map(|event| event.to_string()));
+        let cases = CASES.iter().filter(|(verb, case)| !self.cases.contains(&(*verb, case.to_string())));
+        never.extend(cases.map(|(verb, case)| format!("{verb:?}: {case}")));
+        if self.at_counter.len() < AT_COUNTER {
+            never.push(format!("other verbs at a counter than {:?}", self.at_counter));
+        }
         if self.repeated == 0 {
             never.push("a repeated request".to_string());
         }

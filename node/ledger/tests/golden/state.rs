@@ -3,14 +3,14 @@
 use super::names::*;
 use ledger::codec::{decode, encode};
 use ledger::command::{
-    DirectLimits, DisputeReason, Expiry, InstitutionKind, Insurance, InsuranceStatus, Kinship, KinshipScope,
-    Policy, Premium, SuspensionReason, Tariff,
+    DebitReason, DeclineReason, DirectLimits, DisputeReason, Expiry, InstitutionKind, Insurance,
+    InsuranceStatus, Kinship, KinshipScope, Policy, Premium, SuspensionReason, Tariff,
 };
 use ledger::decision::{LegPaid, Outcome, Refusal, ReleaseCause, Skipped};
 use ledger::digest::Digest;
 use ledger::stamp::{Day, Month};
 use ledger::state::*;
-use ledger::{Caller, Event, MedType, Position, Reference, Stamp};
+use ledger::{ApplicationId, Caller, Event, MedType, Position, Reference, Stamp};
 
 const MONTH: Month = Month { year: 2026, month: 3 };
 
@@ -27,6 +27,7 @@ pub fn state() -> State {
     person.donors.push(relation);
     spending(&mut state, beneficiary, relation, case);
     clearing(&mut state);
+    books(&mut state, donor, relation);
     state.requests.set((REQUEST, Caller::Institution(shop())), request());
     state
 }
@@ -74,6 +75,7 @@ fn persons(state: &mut State) -> (PersonNo, PersonNo) {
         raised_on: Day(5),
         raises: 6,
         offers: 7,
+        debited: None,
     };
     let donor = PersonRecord {
         insurance: Insurance::Resident,
@@ -90,6 +92,7 @@ fn persons(state: &mut State) -> (PersonNo, PersonNo) {
         account: Some(account),
         donors: Default::default(),
         last: Default::default(),
+        moved: None,
     };
     let beneficiary = PersonRecord { suspended: None, releasing: None, account: None, ..donor.clone() };
     (state.persons.add(DONOR, donor), state.persons.add(USER, beneficiary))
@@ -116,13 +119,14 @@ fn relation(state: &mut State, donor: PersonNo, beneficiary: PersonNo) -> Relati
         returned: sum(6),
         raised: Some(Stamp(4)),
         direct: Some(Box::new(Direct { limits, month: MONTH, spent: fen(7) })),
+        counter: None,
     };
     let relation = state.relations.add(RELATION, record);
     let (made, returns, state_of) = (Stamp(1), AT, OfferState::Released);
     let offer =
         OfferRecord { relation, amount: fen(1), expiry: Expiry::Never, made, returns, state: state_of };
     let offer = state.offers.add(OFFER, offer);
-    let grant = GrantRecord { relation, amount: fen(9), at: AT, previous: None };
+    let grant = GrantRecord { relation, amount: fen(9), at: AT, previous: None, agency: None };
     state.persons[donor].last.grant = Some(state.grants.add(OFFER.0, grant));
     state.relations[relation].offers.push(offer);
     relation
@@ -172,6 +176,7 @@ fn spending(state: &mut State, beneficiary: PersonNo, relation: RelationNo, case
         invoice: Some(Box::new(invoice())),
         previous: None,
         skipped: None,
+        own_skipped: None,
     };
     let payment = state.payments.add(PAYMENT, payment);
     state.persons[beneficiary].last.payment = Some(payment);
@@ -192,6 +197,7 @@ fn spending(state: &mut State, beneficiary: PersonNo, relation: RelationNo, case
         state: HoldState::Confirmed(payment),
         invoice: None,
         skipped: None,
+        own_skipped: None,
     };
     let hold = state.holds.add(HOLD, hold);
     let reference = |text| Reference::new(text).expect("a reference");
@@ -248,6 +254,27 @@ fn clearing(state: &mut State) {
     state.usages.set((MONTH, province), charged);
 }
 
+/// Bookings with both kinds of names, an application, and a move.
+fn books(state: &mut State, person: PersonNo, relation: RelationNo) {
+    let debit = Booked::Debit(DebitReason::Returned);
+    let booking = BookingRecord { person, booked: debit, amount: fen(11), position: CASE.0, at: AT };
+    state.bookings.add((area(320_500), BookingName::Position(CASE.0)), booking);
+    let name = BookingName::Reference(Reference::new("F-1").expect("a reference"));
+    state.bookings.add((area(320_700), name), BookingRecord { booked: Booked::Funding, ..booking });
+    let application = ApplicationRecord {
+        relation,
+        amount: fen(12),
+        expiry: Expiry::At(Stamp(13)),
+        made: Stamp(14),
+        lapses: AT,
+        state: ApplicationState::Declined(DeclineReason::BelowFloor),
+        agency: Some(Caller::Agency(area(320_500))),
+    };
+    state.applications.add(ApplicationId(HOLD.0), application);
+    let left = Areas { insurance: area(410_100), account: area(410_300) };
+    state.moves.add(REFUND.0, MoveRecord { person, left, previous: None });
+}
+
 /// A remembered answer. It is decoded from bytes, because only the ledger can create one.
 fn request() -> RequestRecord {
     let paid = vec![LegPaid { relation: RELATION, amount: fen(10_000), unused: fen(0) }];
@@ -259,6 +286,7 @@ fn request() -> RequestRecord {
         legs: paid.into(),
         cash: fen(2),
         skipped: vec![Skipped { relation: RELATION, reason: Refusal::AreaClosed }],
+        own_skipped: None,
     };
     let outcome = encode(&Outcome::Done(vec![settled].into()))[1..].to_vec();
     let record = ([0xf0_u8; 16], RELATION.0, AT, Some(REFUND.0), outcome);

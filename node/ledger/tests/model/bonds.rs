@@ -1,12 +1,13 @@
 //! Relations: proposals, answers, priorities, and their end.
 
 use super::terms::kept_in;
+use super::verbs::office;
 use super::{Aid, Bond, Human, Model, Phase, Pocket, Reasons, RuleResult, fen, in_force};
 use ledger::command::{Insurance, Kinship, KinshipScope};
 use ledger::decision::ReleaseCause;
-use ledger::rules::ProposeRelation;
+use ledger::rules::{ImportRelation, ProposeRelation};
 use ledger::stamp::DAY_MS;
-use ledger::state::OfferState;
+use ledger::state::{Counter, OfferState};
 use ledger::{Caller, Event, Person, Position, Refusal, RelationId, Stamp};
 
 /// Relations and proposals that end in one step.
@@ -26,6 +27,17 @@ const MIRROR: [(Kinship, Kinship); 5] = [
 
 fn mirrored(one: Kinship, other: Kinship) -> bool {
     MIRROR.contains(&(one, other)) || MIRROR.contains(&(other, one))
+}
+
+/// The ways in which two persons agree to a relation.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Consent {
+    /// One proposes, and the other accepts.
+    Both,
+    /// The donor binds alone.
+    Donor,
+    /// Both have agreed before, in the books of a province.
+    Earlier,
 }
 
 impl Model {
@@ -50,13 +62,12 @@ impl Model {
         !wide && ![Kinship::Spouse, Kinship::Parent, Kinship::Child].contains(&kin)
     }
 
-    /// Notes all reasons against a relation. `alone` says that the donor binds alone, and `itself` is
-    /// the proposal that is being accepted.
+    /// Notes all reasons against a relation. `itself` is the proposal that is being accepted.
     fn suits(
         &self,
         reasons: &mut Reasons,
         wish: &ProposeRelation,
-        alone: bool,
+        consent: Consent,
         itself: Option<RelationId>,
     ) -> Result<(), Refusal> {
         let ProposeRelation { donor, beneficiary, kinship: kin, direct } = *wish;
@@ -65,7 +76,10 @@ impl Model {
         else {
             return reasons.stop(Refusal::PersonUnknown);
         };
-        if alone {
+        if consent == Consent::Earlier {
+            reasons.insured(donor_record);
+            reasons.insured(beneficiary_record);
+        } else if consent == Consent::Donor {
             // The wallets open by themselves, but the donor must be able to give. Nobody opens what
             // somebody else has closed.
             reasons.when(beneficiary_record.shut, Refusal::WalletInactive);
@@ -98,13 +112,52 @@ impl Model {
     }
 
     pub(super) fn propose(&mut self, at: Position, caller: &Caller, wish: &ProposeRelation) -> RuleResult {
-        let ProposeRelation { donor, beneficiary, kinship: kin, direct } = *wish;
-        let alone = self.policy().donor_binds_alone && *caller == Caller::Person(donor);
+        let ProposeRelation { donor, beneficiary, .. } = *wish;
+        let alone = self.policy().donor_binds_alone && self.speaks_for(caller, donor);
         let mut reasons = Reasons::new();
-        self.suits(&mut reasons, wish, alone, None)?;
+        self.suits(&mut reasons, wish, if alone { Consent::Donor } else { Consent::Both }, None)?;
         let waiting = self.bonds.values().filter(|bond| bond.beneficiary == beneficiary && self.waits(bond));
         reasons.when(!alone && waiting.count() >= PROPOSALS, Refusal::DonorsFull);
         reasons.end()?;
+        let mut events = self.add_bond(at, caller, wish);
+        if alone {
+            self.human_mut(donor).shut = false;
+            events.extend(self.open_wallets([donor, beneficiary]));
+            events.push(self.begin(RelationId(at)));
+        }
+        Ok(events)
+    }
+
+    pub(super) fn import_bond(&mut self, at: Position, caller: &Caller, wish: &ImportRelation) -> RuleResult {
+        let ImportRelation { donor, beneficiary, kinship, since, direct } = *wish;
+        let (wish, relation) = (ProposeRelation { donor, beneficiary, kinship, direct }, RelationId(at));
+        let mut reasons = Reasons::new();
+        reasons.when(since > self.now.day(), Refusal::DateInFuture);
+        self.suits(&mut reasons, &wish, Consent::Earlier, None)?;
+        reasons.end()?;
+        let mut events = self.add_bond(at, caller, &wish);
+        self.bond_mut(relation).counter.since = Some(since);
+        events.extend(self.open_wallets([donor, beneficiary]));
+        events.extend([self.begin(relation), Event::RelationImported { relation, since }]);
+        Ok(events)
+    }
+
+    /// Opens wallets, except those that their owners have closed.
+    fn open_wallets(&mut self, owners: [Person; 2]) -> Vec<Event> {
+        let mut events = vec![];
+        for person in owners {
+            let human = self.human_mut(person);
+            if !human.wallet && !human.shut {
+                human.wallet = true;
+                events.push(Event::WalletActivated { person });
+            }
+        }
+        events
+    }
+
+    /// Adds a proposal in the place of one that has lapsed.
+    fn add_bond(&mut self, at: Position, caller: &Caller, wish: &ProposeRelation) -> Vec<Event> {
+        let ProposeRelation { donor, beneficiary, kinship: kin, direct } = *wish;
         let mut events = vec![];
         for (id, bond) in &mut self.bonds {
             if bond.donor == donor && bond.beneficiary == beneficiary && bond.phase == Phase::Waiting {
@@ -117,7 +170,7 @@ impl Model {
             donor,
             beneficiary,
             kin,
-            by: if *caller == Caller::Person(donor) { donor } else { beneficiary },
+            by: if self.speaks_for(caller, donor) { donor } else { beneficiary },
             lapses: self.now.plus_ms(u64::from(self.policy().proposal_days) * DAY_MS),
             phase: Phase::Waiting,
             number: 0,
@@ -128,30 +181,22 @@ impl Model {
             historic_until: 0,
             used: 0,
             aid: direct.map(|limits| Aid { limits, month: self.now.month() }),
+            counter: Counter { proposed: office(caller), ..Counter::default() },
         };
         self.bonds.insert(relation, bond);
         events.push(Event::RelationProposed { relation, donor, beneficiary });
-        if alone {
-            self.human_mut(donor).shut = false;
-            for person in [donor, beneficiary] {
-                if !self.human(person).wallet {
-                    self.human_mut(person).wallet = true;
-                    events.push(Event::WalletActivated { person });
-                }
-            }
-            events.push(self.begin(relation));
-        }
-        Ok(events)
+        events
     }
 
-    pub(super) fn accept(&mut self, id: RelationId) -> RuleResult {
+    pub(super) fn accept(&mut self, caller: &Caller, id: RelationId) -> RuleResult {
         let mut reasons = Reasons::new();
         let Some(bond) = self.bonds.get(&id) else { return reasons.stop(Refusal::RelationUnknown) };
         reasons.when(!self.waits(bond), Refusal::RelationNotPending);
         let (donor, beneficiary, direct) = (bond.donor, bond.beneficiary, bond.aid.map(|aid| aid.limits));
         let wish = ProposeRelation { donor, beneficiary, kinship: bond.kin, direct };
-        self.suits(&mut reasons, &wish, false, Some(id))?;
+        self.suits(&mut reasons, &wish, Consent::Both, Some(id))?;
         reasons.end()?;
+        self.bond_mut(id).counter.accepted = office(caller);
         Ok(vec![self.begin(id)])
     }
 
@@ -164,12 +209,13 @@ impl Model {
         Event::RelationAccepted { relation: id, sequence: number }
     }
 
-    pub(super) fn decline(&mut self, id: RelationId) -> RuleResult {
+    pub(super) fn decline(&mut self, caller: &Caller, id: RelationId) -> RuleResult {
         let mut reasons = Reasons::new();
         let Some(bond) = self.bonds.get(&id) else { return reasons.stop(Refusal::RelationUnknown) };
         reasons.when(!self.waits(bond), Refusal::RelationNotPending);
         reasons.end()?;
         self.bond_mut(id).phase = Phase::Dropped;
+        self.bond_mut(id).counter.ended = office(caller);
         Ok(vec![Event::RelationDeclined { relation: id }])
     }
 
@@ -193,7 +239,8 @@ impl Model {
         let Some(bond) = self.bonds.get(&id) else { return reasons.stop(Refusal::RelationUnknown) };
         reasons.when(!self.is_alive(bond), Refusal::RelationNotActive);
         reasons.end()?;
-        let by_donor = *caller == Caller::Person(bond.donor);
+        let by_donor = self.speaks_for(caller, bond.donor);
+        self.bond_mut(id).counter.ended = office(caller);
         let cause = if by_donor { ReleaseCause::Donor } else { ReleaseCause::Beneficiary };
         Ok(self.end_bond(id, cause, None))
     }
@@ -224,6 +271,7 @@ impl Model {
         if let Some((returns, amount)) = late.filter(|(_, amount)| *amount > 0) {
             events.push(Event::ReturnDelayed { relation: id, amount: fen(amount), returns });
         }
+        events.extend(self.lapse(|application| application.relation == id));
         events
     }
 
@@ -240,8 +288,8 @@ impl Model {
         events
     }
 
-    /// Ends the first relations and proposals of a person. Those as beneficiary come first.
-    fn release_some(&mut self, person: Person, cause: ReleaseCause) -> (Vec<Event>, bool) {
+    /// The relations and proposals of a person. Those as beneficiary come first.
+    pub(super) fn standing(&self, person: Person) -> Vec<RelationId> {
         let stands = |bond: &Bond| matches!(bond.phase, Phase::Living | Phase::Waiting);
         let standing: Vec<(RelationId, Person)> = self
             .bonds
@@ -251,7 +299,12 @@ impl Model {
             .collect();
         let received = standing.iter().filter(|(_, beneficiary)| *beneficiary == person);
         let given = standing.iter().filter(|(id, _)| self.bonds[id].donor == person);
-        let all: Vec<RelationId> = received.chain(given).map(|(id, _)| *id).collect();
+        received.chain(given).map(|(id, _)| *id).collect()
+    }
+
+    /// Ends the first relations and proposals of a person.
+    fn release_some(&mut self, person: Person, cause: ReleaseCause) -> (Vec<Event>, bool) {
+        let all = self.standing(person);
         let mut events = vec![];
         for id in all.iter().take(RELEASES) {
             if self.bonds[id].phase == Phase::Living {
@@ -277,14 +330,15 @@ impl Model {
 
     /// Continues to release relations, in a tick.
     pub(super) fn sweep_releases(&mut self) -> Vec<Event> {
-        let mut events = vec![];
+        let (mut events, mut ended) = (vec![], 0);
         let people = self.people.iter();
         let under_way: Vec<(Person, ReleaseCause)> =
             people.filter_map(|(id, human)| Some((*id, human.releasing?))).collect();
         for (person, cause) in under_way {
-            if events.len() >= RELEASES {
+            if ended >= RELEASES {
                 break;
             }
+            ended += self.standing(person).len();
             let (some, more) = self.release_some(person, cause);
             self.human_mut(person).releasing = more.then_some(cause);
             events.extend(some);

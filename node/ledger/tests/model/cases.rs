@@ -79,14 +79,16 @@ impl Model {
         Ok(vec![Event::TransferAccepted { case, source_due, due }])
     }
 
-    pub(super) fn send_transfer(&mut self, case: CaseId) -> RuleResult {
+    pub(super) fn send_transfer(&mut self, at: Position, case: CaseId) -> RuleResult {
         let mut reasons = Reasons::new();
         let record = self.case(&mut reasons, case, &[CaseState::Accepted])?;
         reasons.when(self.human(record.person).releasing.is_some(), Refusal::ReleaseUnderWay);
         reasons.end()?;
+        let mut events = self.leave_behind(at, record.person);
         let amount = self.pour(Pocket::Available(record.person), Pocket::Transit(case));
         self.change_case(case, |record| record.state = CaseState::Sent);
-        Ok(vec![Event::TransferSent { case, amount: fen(amount) }])
+        events.push(Event::TransferSent { case, amount: fen(amount) });
+        Ok(events)
     }
 
     pub(super) fn receive_transfer(&mut self, case: CaseId) -> RuleResult {

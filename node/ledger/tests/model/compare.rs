@@ -1,15 +1,18 @@
 //! Compares the model with the real state, record by record.
 
+use super::applications::Application;
+use super::keeping::Booking;
 use super::records::{Destination, HeldLeg, RefundPart};
 use super::{Aid, Bond, HoldState, Human, Leg, Model, PaymentRecord, Phase, Pocket, by_date, fen, owes};
 use ledger::stamp::{Day, Month};
 use ledger::state::{
-    self, Account, AreaRecord, Direct, InvoiceRecord, LedgerRecord, ObligationRecord, OfferState,
-    PersonRecord, ProvinceRecord, RelationRecord, RelationState, Spent, State, TallyRecord, TariffRecord,
-    Use,
+    self, Account, ApplicationRecord, AreaRecord, BookingName, BookingRecord, Counter, Direct, InvoiceRecord,
+    LedgerRecord, MoveRecord, ObligationRecord, OfferState, PersonRecord, ProvinceRecord, RelationRecord,
+    RelationState, Spent, State, TallyRecord, TariffRecord, Use,
 };
 use ledger::{
-    CaseId, HoldId, Institution, OfferId, PaymentId, Person, Position, Reference, RefundId, RelationId, Sum,
+    ApplicationId, Area, CaseId, HoldId, Institution, OfferId, PaymentId, Person, Position, Reference,
+    RefundId, RelationId, Sum,
 };
 use std::collections::BTreeSet;
 use std::fmt::Debug;
@@ -84,7 +87,8 @@ impl Model {
 
         same!(provinces, self.provinces.len(), |province| {
             let terms = self.province_terms.get(&province).map_or(vec![], |terms| by_date(terms));
-            Some(ProvinceRecord { scopes: by_date(self.provinces.get(&province)?), terms })
+            let keeping = self.keepers.get(&province).map(|keepers| by_date(keepers));
+            Some(ProvinceRecord { scopes: by_date(self.provinces.get(&province)?), terms, keeping })
         });
         same!(areas, self.areas.len(), |area| {
             let terms = self.area_terms.get(&area).map_or(vec![], |terms| by_date(terms));
@@ -140,6 +144,13 @@ impl Model {
         same_on_shelf!(lines, self.lines.len(), |line| self.lines.get(&line).cloned());
         same!(funds, self.funds.len(), |province| self.funds.get(&province).copied());
         same!(grants, self.grants.len(), |at| self.grant_in(state, at));
+        same!(bookings, self.bookings.len(), |(area, name)| self.booking_in(state, area, name));
+        same!(applications, self.applications.len(), |id| self.application_in(state, id));
+        same!(moves, self.moves.len(), |at| {
+            let (person, left) = *self.moves.get(&at)?;
+            let previous = self.move_before(at, person).and_then(|at| state.moves.find(at));
+            Some(MoveRecord { person: state.persons.find(person)?, left, previous })
+        });
         same!(days, self.days.len(), |day| self.days.get(&day).copied());
         // The model does not calculate fingerprints.
         let memory = |id| self.memory.get(&id).map(|memo| (memo.first.clone(), memo.at));
@@ -164,7 +175,9 @@ impl Model {
             raised_on,
             raises,
             offers,
+            debited: Some(fen(self.pocket(Pocket::Debited(id)))).filter(|sum| !sum.is_zero()),
         });
+        let moved = self.move_before(Position { index: u64::MAX, offset: 0 }, id);
         PersonRecord {
             insurance: human.insurance,
             area: human.area,
@@ -180,7 +193,24 @@ impl Model {
             account,
             donors: self.donors(id).into_iter().filter_map(|id| state.relations.find(id)).collect(),
             last: self.last_in(state, id),
+            moved: moved.and_then(|at| state.moves.find(at)),
         }
+    }
+
+    fn booking_in(&self, state: &State, area: Area, name: BookingName) -> Option<BookingRecord> {
+        let is_it = |(at, booking): &(&Position, &Booking)| {
+            booking.area == area
+                && name == booking.reference.map_or(BookingName::Position(**at), BookingName::Reference)
+        };
+        let (&position, &Booking { person, booked, amount, at, .. }) = self.bookings.iter().find(is_it)?;
+        Some(BookingRecord { person: state.persons.find(person)?, booked, amount: fen(amount), position, at })
+    }
+
+    fn application_in(&self, state: &State, id: ApplicationId) -> Option<ApplicationRecord> {
+        let Application { relation, amount, expiry, made, lapses, state: standing, agency } =
+            *self.applications.get(&id)?;
+        let (relation, amount) = (state.relations.find(relation)?, fen(amount));
+        Some(ApplicationRecord { relation, amount, expiry, made, lapses, state: standing, agency })
     }
 
     fn relation_in(&self, state: &State, id: RelationId, bond: &Bond) -> Option<RelationRecord> {
@@ -214,6 +244,7 @@ impl Model {
             direct: bond.aid.map(|Aid { limits, month }| {
                 Box::new(Direct { limits, month, spent: fen(self.drawn(id, month)) })
             }),
+            counter: (bond.counter != Counter::default()).then(|| Box::new(bond.counter)),
         })
     }
 
@@ -250,6 +281,7 @@ impl Model {
             },
             invoice: record.invoice.clone(),
             skipped: (!record.skipped.is_empty()).then(|| record.skipped.as_slice().into()),
+            own_skipped: record.own_skipped,
         })
     }
 
@@ -280,6 +312,7 @@ impl Model {
             reversed: record.reversed,
             invoice: record.invoice.clone(),
             skipped: (!record.skipped.is_empty()).then(|| record.skipped.as_slice().into()),
+            own_skipped: record.own_skipped,
             previous: find(self.payment_before(id, |bill| bill.beneficiary == record.beneficiary)),
         })
     }

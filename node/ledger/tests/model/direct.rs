@@ -15,10 +15,11 @@ pub struct Aid {
 }
 
 impl Model {
-    /// True if both persons belong to one province that allows direct aid.
+    /// True if both persons belong to one province that allows direct aid, and the ledger keeps its accounts.
     pub(super) fn may_draw(&self, donor: &Human, beneficiary: &Human) -> bool {
         let province = beneficiary.area.province();
-        kept_in(donor).province() == province && self.terms_of(province).direct_aid
+        let is_inside = donor.account.is_none_or(|area| self.own_book(area).is_none());
+        kept_in(donor).province() == province && self.terms_of(province).direct_aid && is_inside
     }
 
     /// Money that was taken from the donor in a month, or is held. Refunds count in the month of their
@@ -64,6 +65,7 @@ impl Model {
         let (donor, beneficiary) = (self.human(bond.donor), self.human(bond.beneficiary));
         Some(match self.pays(donor, true) {
             Err(reason) => reason,
+            Ok(()) if self.is_outside(bond.donor) => Refusal::AccountOutside,
             Ok(()) if !self.may_draw(donor, beneficiary) => Refusal::DirectNotAllowed,
             Ok(()) if self.available(bond.donor) == 0 => Refusal::BalanceExceeded,
             Ok(()) if self.above_floor(bond.donor) == 0 => Refusal::BelowFloor,

@@ -1,5 +1,6 @@
 //! The beginning, the status and the end of an insurance.
 
+use super::bonds::RELEASES;
 use super::{Human, Model, Reasons, RuleResult};
 use ledger::command::{Insurance, InsuranceStatus};
 use ledger::decision::ReleaseCause;
@@ -13,6 +14,7 @@ impl Model {
 
     pub(super) fn enrol(
         &mut self,
+        at: Position,
         person: Person,
         insurance: Insurance,
         area: Area,
@@ -56,7 +58,10 @@ impl Model {
         // terminated and the new one is 390.
         let elsewhere = money && human.account != Some(area);
         let may_leave_it = insurance == Insurance::Resident && (ended || !moves);
-        reasons.when(elsewhere && !may_leave_it, Refusal::TransferNeeded);
+        let stranded = elsewhere && !may_leave_it;
+        // A province that keeps the account outside keeps the money, too. All of it must be free in this step.
+        let stays_in_its_book = self.is_outside(person) && self.standing(person).len() <= RELEASES;
+        reasons.when(stranded && !stays_in_its_book, Refusal::TransferNeeded);
         reasons.end()?;
 
         let turns_to_resident = human.insurance == Insurance::Employee && insurance == Insurance::Resident;
@@ -64,6 +69,9 @@ impl Model {
         let mut events = self.sweep_holds_of(person);
         if moves || turns_to_resident || turns_to_employee && self.policy().change_releases {
             events.extend(self.release_all(person, ReleaseCause::InsuranceChange));
+        }
+        if stranded {
+            events.extend(self.leave_behind(at, person));
         }
         let human = self.human_mut(person);
         human.insurance = insurance;

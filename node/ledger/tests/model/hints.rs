@@ -7,35 +7,50 @@ use super::{Model, Phase, fen, in_force};
 use ledger::command::{PayoutReason, Spend, Tariff};
 use ledger::decision::Hint;
 use ledger::rules::*;
-use ledger::{Area, Call, Caller, Position, Refusal, RelationId, Stamp};
+use ledger::{Area, Call, Caller, Person, Position, Reference, Refusal, RelationId, Stamp};
 
 fn missing(split: Split) -> Hint {
     Hint::Missing(fen(split.cash), split.skipped)
 }
+
+/// The relations of a donor that the hint of a debit looks at.
+const LOOKED_AT: usize = 256;
 
 impl Model {
     pub(super) fn hint(&self, caller: &Caller, call: &Call, refusal: Refusal) -> Option<Hint> {
         let at_most = |amount| Some(Hint::AtMost(fen(amount)));
         match (call, refusal) {
             (
-                Call::SetQuota(SetQuota { relation, .. }),
+                Call::SetQuota(SetQuota { relation, .. }) | Call::FundQuota(FundQuota { relation, .. }),
                 Refusal::RaiseTooLarge | Refusal::BalanceExceeded | Refusal::BelowFloor,
             ) => {
                 let donor = self.bonds[relation].donor;
                 let most = self.largest_raise(self.human(donor)).unwrap_or(u64::MAX);
-                at_most(most.min(self.above_floor(donor)))
+                at_most(if self.is_outside(donor) { most } else { most.min(self.above_floor(donor)) })
             }
-            (Call::SetQuota(_), Refusal::ClosedHours) => {
+            (Call::DebitAccount(wish), Refusal::BalanceExceeded) => Some(self.frozen(wish.person)),
+            (Call::BookCredit(wish), Refusal::ReferenceUsed) => self.first_use(wish.person, wish.reference),
+            (Call::DebitAccount(wish), Refusal::ReferenceUsed) => self.first_use(wish.person, wish.reference),
+            (Call::FundQuota(wish), Refusal::ReferenceUsed) => {
+                self.first_use(self.bonds[&wish.relation].donor, wish.reference)
+            }
+            (Call::FundApplication(wish), Refusal::ReferenceUsed) => {
+                let relation = self.applications[&wish.application].relation;
+                self.first_use(self.bonds[&relation].donor, wish.reference)
+            }
+            (Call::SetQuota(_) | Call::FundQuota(_), Refusal::ClosedHours) => {
                 Some(Hint::From(next_at(self.now, self.policy().closed_until_minute)))
             }
-            (Call::SetQuota(_), Refusal::RaisesExhausted) => {
+            (Call::SetQuota(_) | Call::FundQuota(_), Refusal::RaisesExhausted) => {
                 let (midnight, policy) = (self.now.day().next().start(), self.policy());
                 let hour = policy.closed_until_minute;
                 let from = if is_closed(&policy, midnight) { next_at(midnight, hour) } else { midnight };
                 Some(Hint::From(from))
             }
             (
-                Call::SetQuota(SetQuota { relation, .. }) | Call::ImportQuota(ImportQuota { relation, .. }),
+                Call::SetQuota(SetQuota { relation, .. })
+                | Call::ImportQuota(ImportQuota { relation, .. })
+                | Call::FundQuota(FundQuota { relation, .. }),
                 Refusal::AreaClosed,
             ) => self.next_passage(*relation).map(Hint::From),
             (Call::AcceptOffer(AcceptOffer { offer, .. }), Refusal::AreaClosed) => {
@@ -47,10 +62,14 @@ impl Model {
             (Call::ReduceQuota(ReduceQuota { relation, .. }), Refusal::QuotaExceeded) => {
                 at_most(self.unused(*relation))
             }
-            (Call::ProposeRelation(wish), Refusal::RelationExists) => {
+            (
+                Call::ProposeRelation(ProposeRelation { donor, beneficiary, .. })
+                | Call::ImportRelation(ImportRelation { donor, beneficiary, .. }),
+                Refusal::RelationExists,
+            ) => {
                 let mut bonds = self.bonds.iter();
                 let standing = bonds.find(|(_, bond)| {
-                    let between = (bond.donor, bond.beneficiary) == (wish.donor, wish.beneficiary);
+                    let between = (bond.donor, bond.beneficiary) == (*donor, *beneficiary);
                     between && (bond.phase == Phase::Living || self.waits(bond))
                 });
                 standing.map(|(id, _)| Hint::Earlier(vec![id.0]))
@@ -116,6 +135,18 @@ impl Model {
             }
             _ => None,
         }
+    }
+
+    fn first_use(&self, person: Person, reference: Reference) -> Option<Hint> {
+        self.booked_as(person, reference).map(|at| Hint::Earlier(vec![at]))
+    }
+
+    /// The available money, and the relations that have not ended and hold more.
+    fn frozen(&self, donor: Person) -> Hint {
+        let given = self.standing(donor).into_iter().filter(|id| self.bonds[id].donor == donor);
+        let holds =
+            |id: &RelationId| self.unused(*id) + self.held(*id) > 0 || !self.open_offers(*id).is_empty();
+        Hint::Frozen(fen(self.available(donor)), given.take(LOOKED_AT).filter(holds).collect())
     }
 
     fn counter_hint(&self, spend: &Spend, refusal: Refusal) -> Option<Hint> {

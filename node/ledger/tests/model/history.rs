@@ -1,8 +1,9 @@
 //! The history of each person: the newest grants and payments, found by looking at all of them.
 
+use super::verbs::office;
 use super::{Model, PaymentRecord};
 use ledger::state::{GrantRecord, Last, State};
-use ledger::{Event, Fen, PaymentId, Person, Position, RelationId, Stamp};
+use ledger::{Caller, Event, Fen, PaymentId, Person, Position, RelationId, Stamp};
 
 /// Money that a donor added to a quota.
 #[derive(Clone, Copy)]
@@ -10,16 +11,18 @@ pub struct Grant {
     relation: RelationId,
     amount: Fen,
     at: Stamp,
+    agency: Option<Caller>,
 }
 
 impl Model {
     /// Notes the grant that an event tells, if it tells one.
-    pub(super) fn note_grant(&mut self, at: Position, event: &Event) {
+    pub(super) fn note_grant(&mut self, at: Position, caller: &Caller, event: &Event) {
         if let Event::QuotaSet { relation, amount, .. }
         | Event::OfferAccepted { relation, amount, .. }
         | Event::QuotaImported { relation, amount, .. } = *event
         {
-            self.grants.insert(at, Grant { relation, amount, at: self.now });
+            let agency = if self.rule_level >= 5 { office(caller) } else { None };
+            self.grants.insert(at, Grant { relation, amount, at: self.now, agency });
         }
     }
 
@@ -53,13 +56,14 @@ impl Model {
     }
 
     pub fn grant_in(&self, state: &State, at: Position) -> Option<GrantRecord> {
-        let Grant { relation, amount, at: moment } = *self.grants.get(&at)?;
+        let Grant { relation, amount, at: moment, agency } = *self.grants.get(&at)?;
         let previous = self.grant_before(at, self.bonds[&relation].donor);
         Some(GrantRecord {
             relation: state.relations.find(relation)?,
             amount,
             at: moment,
             previous: previous.and_then(|at| state.grants.find(at)),
+            agency,
         })
     }
 }

@@ -8,6 +8,7 @@
 //! A verb collects all reasons against it in any order ([`Reasons`]). The published order of precedence
 //! then decides which one is given.
 
+mod applications;
 mod bonds;
 mod books;
 mod cases;
@@ -18,6 +19,7 @@ mod enrolment;
 mod hints;
 mod history;
 mod invoices;
+mod keeping;
 mod people;
 mod pockets;
 mod quotas;
@@ -31,17 +33,19 @@ mod undo;
 mod verbs;
 
 use ledger::command::{
-    AreaTerms, Insurance, InsuranceStatus, Kinship, KinshipScope, Policy, Premium, ProvinceTerms, Tariff,
+    AreaTerms, Insurance, InsuranceStatus, Keeping, Kinship, KinshipScope, Policy, Premium, ProvinceTerms,
+    Tariff,
 };
 use ledger::decision::{First, ReleaseCause};
 use ledger::rules::SetTimeBack;
 use ledger::stamp::{Day, Month};
 use ledger::state::{
-    CalendarRecord, ClearingRecord, InstitutionRecord, PastRecord, PeriodRecord, PrepaymentRecord, Suspension,
+    Areas, CalendarRecord, ClearingRecord, Counter, InstitutionRecord, PastRecord, PeriodRecord,
+    PrepaymentRecord, Suspension,
 };
 use ledger::{
-    Answer, Area, Call, CaseId, Event, Fen, HoldId, Institution, OfferId, Outcome, PaymentId, Person,
-    Position, Province, Reference, RefundId, Refusal, RelationId, Stamp, Transaction,
+    Answer, ApplicationId, Area, Call, CaseId, Event, Fen, HoldId, Institution, OfferId, Outcome, PaymentId,
+    Person, Position, Province, Reference, RefundId, Refusal, RelationId, Stamp, Transaction,
 };
 use ledger::{Caller, RequestId};
 use records::{CaseRecord, OfferRecord, PortabilityRecord, RefundRecord};
@@ -52,6 +56,7 @@ pub use direct::Aid;
 pub use pockets::Pocket;
 pub use reasons::Reasons;
 pub use records::{HoldRecord, HoldState, Leg, PaymentRecord};
+pub use verbs::at_counter;
 
 /// The result of a verb: its events, or the reason for a refusal.
 pub type RuleResult = Result<Vec<Event>, Refusal>;
@@ -119,6 +124,8 @@ pub struct Bond {
     pub used: u64,
     /// Set for direct aid, which has no quota.
     pub aid: Option<Aid>,
+    /// The agencies that have acted for the parties.
+    pub counter: Counter,
 }
 
 /// Openings from and until, in the order in which they were set.
@@ -155,6 +162,11 @@ pub struct Model {
     pub areas: BTreeMap<Area, Openings>,
     pub area_terms: BTreeMap<Area, Vec<(Stamp, AreaTerms)>>,
     pub province_terms: BTreeMap<Province, Vec<(Stamp, ProvinceTerms)>>,
+    pub keepers: BTreeMap<Province, Vec<(Stamp, Keeping)>>,
+    pub bookings: BTreeMap<Position, keeping::Booking>,
+    pub applications: BTreeMap<ApplicationId, applications::Application>,
+    /// Persons whose areas have changed, with the areas that they have left.
+    pub moves: BTreeMap<Position, (Person, Areas)>,
     pub shops: BTreeMap<Institution, InstitutionRecord>,
     pub tariffs: BTreeMap<(Area, Premium, u16), Vec<(Stamp, Tariff)>>,
     pub calendars: BTreeMap<u16, CalendarRecord>,
@@ -200,6 +212,10 @@ impl Model {
             areas: BTreeMap::new(),
             area_terms: BTreeMap::new(),
             province_terms: BTreeMap::new(),
+            keepers: BTreeMap::new(),
+            bookings: BTreeMap::new(),
+            applications: BTreeMap::new(),
+            moves: BTreeMap::new(),
             shops: BTreeMap::new(),
             tariffs: BTreeMap::new(),
             calendars: BTreeMap::new(),
@@ -281,9 +297,11 @@ impl Model {
                 return refused(Refusal::RequestTooEarly);
             }
         }
+        let census = self.census();
         let answer = match self.decide(position, asked) {
             Ok(events) => {
-                events.iter().for_each(|event| self.note_grant(position, event));
+                events.iter().for_each(|event| self.note_grant(position, &asked.caller, event));
+                self.note_moves(position, census);
                 self.requests.insert(position, asked.request);
                 Answer::new(position, Outcome::Done(events.into()))
             }

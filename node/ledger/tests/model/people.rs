@@ -3,7 +3,7 @@
 use super::{Model, Pocket, Reasons, RuleResult, fen};
 use ledger::command::{Insurance, InsuranceStatus, Party, PayoutReason, SuspensionReason};
 use ledger::state::{CaseState, Suspension};
-use ledger::{Area, CaseId, Event, FileNumber, Person, Refusal};
+use ledger::{Area, CaseId, Event, FileNumber, Person, Reference, Refusal};
 
 impl Model {
     /// The person's transfer, if its balance was sent and not received.
@@ -16,11 +16,13 @@ impl Model {
         self.under_way(person).map_or(Pocket::Available(person), Pocket::Transit)
     }
 
-    pub(super) fn credit(&mut self, person: Person, amount: u64) -> RuleResult {
+    pub(super) fn credit(&mut self, person: Person, amount: u64, name: Option<Reference>) -> RuleResult {
         let mut reasons = Reasons::new();
         reasons.when(amount == 0, Refusal::AmountZero);
         let Some(human) = self.people.get(&person) else { return reasons.stop(Refusal::PersonUnknown) };
         reasons.when(human.account.is_none(), Refusal::AccountMissing);
+        reasons.when(name.is_some_and(|name| self.booked_as(person, name).is_some()), Refusal::ReferenceUsed);
+        reasons.when(self.is_outside(person), Refusal::AccountOutside);
         reasons.when(amount > self.pocket(Pocket::Income(person)), Refusal::AmountOverflow);
         reasons.end()?;
         self.shift(amount, Pocket::Income(person), self.inbox(person));
@@ -60,6 +62,7 @@ impl Model {
         if human.account.is_none() {
             return reasons.stop(Refusal::AccountMissing);
         }
+        reasons.when(self.is_outside(person), Refusal::AccountOutside);
         let dead = human.status == InsuranceStatus::Deceased;
         let fits = match reason {
             PayoutReason::Estate => dead,

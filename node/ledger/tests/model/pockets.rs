@@ -26,6 +26,8 @@ pub enum Pocket {
     Transit(CaseId),
     /// Money that was paid out to this person.
     PaidOut(Person),
+    /// Money that was debited from this person.
+    Debited(Person),
 }
 
 impl Model {

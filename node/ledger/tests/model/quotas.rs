@@ -3,9 +3,10 @@
 use super::records::OfferRecord;
 use super::{Bond, Model, Pocket, Reasons, RuleResult, fen};
 use ledger::command::{Expiry, Policy};
+use ledger::rules::SetQuota;
 use ledger::stamp::{DAY_MS, HOUR_MS, MINUTE_MS};
 use ledger::state::OfferState;
-use ledger::{Event, Fen, OfferId, Person, Position, Refusal, RelationId, Stamp};
+use ledger::{Caller, Event, Fen, OfferId, Person, Position, Refusal, RelationId, Stamp};
 
 /// The most open offers of one relation.
 const OFFERS: usize = 16;
@@ -59,18 +60,9 @@ impl Model {
         reasons.when(here >= OFFERS, Refusal::OffersFull);
     }
 
-    pub(super) fn set_quota(
-        &mut self,
-        at: Position,
-        id: RelationId,
-        amount: u64,
-        expiry: Expiry,
-    ) -> RuleResult {
-        let (policy, now) = (self.policy(), self.now);
-        let mut reasons = Reasons::new();
-        reasons.when(amount == 0, Refusal::AmountZero);
-        reasons.when(matches!(expiry, Expiry::At(moment) if moment <= now), Refusal::EffectiveInPast);
-        let Some(bond) = self.bonds.get(&id) else { return reasons.stop(Refusal::RelationUnknown) };
+    /// Notes all reasons against more quota that hold whenever it is frozen, and whoever keeps the account.
+    pub(super) fn against_raise(&self, reasons: &mut Reasons, id: RelationId, amount: u64, expiry: Expiry) {
+        let (policy, now, bond) = (self.policy(), self.now, &self.bonds[&id]);
         let (donor_record, beneficiary_record) = (self.human(bond.donor), self.human(bond.beneficiary));
         reasons.acting(donor_record);
         reasons.giving(donor_record, &policy);
@@ -80,7 +72,6 @@ impl Model {
         reasons.when(!self.is_alive(bond), Refusal::RelationNotActive);
         reasons.when(bond.aid.is_some(), Refusal::RelationKindDiffers);
         reasons.when(!self.passes(donor_record.area, beneficiary_record.area), Refusal::AreaClosed);
-        reasons.when(is_closed(&policy, now), Refusal::ClosedHours);
         let today = donor_record.raises.iter().filter(|day| **day == now.day()).count();
         let province = self.terms_of(donor_record.area.province());
         let times = usize::from(province.raises_per_day.unwrap_or(policy.raises_per_day));
@@ -88,15 +79,46 @@ impl Model {
         let most = self.largest_raise(donor_record);
         reasons.when(most.is_some_and(|most| amount > most), Refusal::RaiseTooLarge);
         if policy.offers {
-            self.room(&mut reasons, bond.donor, id);
+            self.room(reasons, bond.donor, id);
         }
         reasons.when(expiry == Expiry::Keep && self.is_expired(bond), Refusal::QuotaExpired);
         reasons.when(policy.quotas_are_final && expires_sooner(bond, expiry), Refusal::QuotaFinal);
-        reasons.when(amount > self.available(bond.donor), Refusal::BalanceExceeded);
-        reasons.when(amount > self.above_floor(bond.donor), Refusal::BelowFloor);
-        reasons.end()?;
+    }
 
-        let donor = bond.donor;
+    /// All reasons against a new request for quota, except those of the account.
+    pub(super) fn against_request(
+        &self,
+        id: RelationId,
+        amount: u64,
+        expiry: Expiry,
+    ) -> Result<Reasons, Refusal> {
+        let mut reasons = Reasons::new();
+        reasons.when(amount == 0, Refusal::AmountZero);
+        reasons.when(matches!(expiry, Expiry::At(moment) if moment <= self.now), Refusal::EffectiveInPast);
+        if !self.bonds.contains_key(&id) {
+            return reasons.stop(Refusal::RelationUnknown);
+        }
+        reasons.when(is_closed(&self.policy(), self.now), Refusal::ClosedHours);
+        self.against_raise(&mut reasons, id, amount, expiry);
+        Ok(reasons)
+    }
+
+    pub(super) fn set_quota(&mut self, at: Position, caller: &Caller, wish: &SetQuota) -> RuleResult {
+        let (id, amount, expiry) = (wish.relation, wish.amount.get(), wish.expiry);
+        let mut reasons = self.against_request(id, amount, expiry)?;
+        let donor = self.bonds[&id].donor;
+        if self.is_outside(donor) {
+            return self.apply_for(at, caller, reasons, (id, amount, expiry));
+        }
+        reasons.when(amount > self.available(donor), Refusal::BalanceExceeded);
+        reasons.when(amount > self.above_floor(donor), Refusal::BelowFloor);
+        reasons.end()?;
+        Ok(vec![self.freeze(at, id, amount, expiry)])
+    }
+
+    /// Turns available money into quota or into an offer.
+    pub(super) fn freeze(&mut self, at: Position, id: RelationId, amount: u64, expiry: Expiry) -> Event {
+        let (policy, now, donor) = (self.policy(), self.now, self.bonds[&id].donor);
         let account = Pocket::Available(donor);
         self.human_mut(donor).raises.push(now.day());
         if policy.offers {
@@ -106,18 +128,12 @@ impl Model {
             let record = OfferRecord { relation: id, amount: fen(amount), expiry, made: now, returns, state };
             self.offers.insert(offer, record);
             let available = fen(self.available(donor));
-            return Ok(vec![Event::OfferMade {
-                offer,
-                relation: id,
-                amount: fen(amount),
-                returns,
-                available,
-            }]);
+            return Event::OfferMade { offer, relation: id, amount: fen(amount), returns, available };
         }
         self.shift(amount, account, Pocket::Quota(id));
         let expires = self.raise(id, expiry);
         let (unused, available) = (fen(self.unused(id)), fen(self.available(donor)));
-        Ok(vec![Event::QuotaSet { relation: id, amount: fen(amount), unused, available, expires }])
+        Event::QuotaSet { relation: id, amount: fen(amount), unused, available, expires }
     }
 
     /// Adds money to a quota, and sets its expiry.
@@ -148,12 +164,12 @@ impl Model {
         Ok(vec![Event::QuotaReduced { relation: id, amount: fen(amount), unused, available }])
     }
 
-    /// Takes over quota of the first wallet. No limit for new quotas applies.
-    pub(super) fn import_quota(&mut self, id: RelationId, amount: u64) -> RuleResult {
+    /// All reasons against quota of the first wallet, except those of the account. No limit for new quotas applies.
+    pub(super) fn against_import(&self, id: RelationId, amount: u64) -> Result<Reasons, Refusal> {
         let mut reasons = Reasons::new();
         reasons.when(amount == 0, Refusal::AmountZero);
         let Some(bond) = self.bonds.get(&id) else { return reasons.stop(Refusal::RelationUnknown) };
-        let (donor, parties) = (bond.donor, [self.human(bond.donor), self.human(bond.beneficiary)]);
+        let parties = [self.human(bond.donor), self.human(bond.beneficiary)];
         parties.iter().for_each(|party| reasons.insured(party));
         reasons.when(self.overflows(id, amount), Refusal::AmountOverflow);
         reasons.when(!self.is_alive(bond), Refusal::RelationNotActive);
@@ -162,8 +178,21 @@ impl Model {
         reasons.when(is_closed && self.rule_level < 3, Refusal::AreaClosed);
         reasons.when(self.is_expired(bond), Refusal::QuotaExpired);
         reasons.when(bond.imported.is_some(), Refusal::QuotaImported);
+        Ok(reasons)
+    }
+
+    pub(super) fn import_quota(&mut self, id: RelationId, amount: u64) -> RuleResult {
+        let mut reasons = self.against_import(id, amount)?;
+        let donor = self.bonds[&id].donor;
+        reasons.when(self.is_outside(donor), Refusal::AccountOutside);
         reasons.when(amount > self.available(donor), Refusal::BalanceExceeded);
         reasons.end()?;
+        Ok(vec![self.take_over(id, amount)])
+    }
+
+    /// Turns available money into quota of the first wallet.
+    pub(super) fn take_over(&mut self, id: RelationId, amount: u64) -> Event {
+        let donor = self.bonds[&id].donor;
         let until = self.bonds[&id].used + self.held(id) + amount;
         let bond = self.bond_mut(id);
         (bond.imported, bond.historic_until) = (Some(amount), until);
@@ -174,7 +203,7 @@ impl Model {
             self.bond_mut(id).raised = raised;
         }
         let (unused, available) = (fen(self.unused(id)), fen(self.available(donor)));
-        Ok(vec![Event::QuotaImported { relation: id, amount: fen(amount), unused, available }])
+        Event::QuotaImported { relation: id, amount: fen(amount), unused, available }
     }
 
     pub(super) fn accept_offer(&mut self, id: OfferId) -> RuleResult {

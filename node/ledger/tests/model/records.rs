@@ -4,7 +4,9 @@ use ledger::command::{Expiry, Insurance, Invoice};
 use ledger::decision::Skipped;
 use ledger::stamp::Day;
 use ledger::state::{CaseState, OfferState, OwnPart, Payee, Use};
-use ledger::{Area, CaseId, Fen, Institution, MedType, PaymentId, Person, RefundId, RelationId, Stamp};
+use ledger::{
+    Area, CaseId, Fen, Institution, MedType, PaymentId, Person, RefundId, Refusal, RelationId, Stamp,
+};
 
 #[derive(Clone, Copy)]
 pub struct OfferRecord {
@@ -34,6 +36,7 @@ pub struct HoldRecord {
     pub invoice: Option<Box<Invoice>>,
     /// The donors who were passed over, from level 3 on.
     pub skipped: Vec<Skipped>,
+    pub own_skipped: Option<Refusal>,
 }
 
 #[derive(Clone, Copy)]
@@ -72,6 +75,7 @@ pub struct PaymentRecord {
     pub invoice: Option<Box<Invoice>>,
     /// The donors who were passed over, from level 3 on.
     pub skipped: Vec<Skipped>,
+    pub own_skipped: Option<Refusal>,
 }
 
 #[derive(Clone, Copy)]

@@ -52,6 +52,7 @@ pub struct Split {
     legs: Vec<(RelationId, Person, u64)>,
     pub cash: u64,
     pub skipped: Vec<Skipped>,
+    own_skipped: Option<Refusal>,
 }
 
 fn usage(kind: InstitutionKind, med: &MedType) -> Use {
@@ -108,6 +109,7 @@ impl Model {
             false => self.quota_pays(beneficiary.area, area, wish.area),
         };
         let reasons = [
+            (direct && self.is_outside(bond.donor), Refusal::AccountOutside),
             (direct && !self.may_draw(donor, beneficiary), Refusal::DirectNotAllowed),
             (!self.passes(area, wish.area), Refusal::AreaClosed),
             (!direct && !open, Refusal::QuotaClosed),
@@ -121,7 +123,8 @@ impl Model {
         let human = self.human(wish.person);
         let own_first = self.policy().own_account_first && !wish.quota_first;
         let usable = wish.use_own && human.account.is_some() && human.status != InsuranceStatus::Frozen;
-        let reach = if usable { self.available(wish.person) } else { 0 };
+        let is_outside = wish.use_own && self.is_outside(wish.person);
+        let reach = if usable && !is_outside { self.available(wish.person) } else { 0 };
         let mut rest = wish.amount;
         let mut own = 0;
         if own_first {
@@ -152,7 +155,9 @@ impl Model {
             own = reach.min(rest);
             rest -= own;
         }
-        Split { own, own_first, legs, cash: rest, skipped }
+        // The own account had its turn if it comes first, or if the quotas have left something.
+        let own_skipped = (is_outside && (own_first || rest > 0)).then_some(Refusal::AccountOutside);
+        Split { own, own_first, legs, cash: rest, skipped, own_skipped }
     }
 
     /// Checks the conditions of a payment, and finds the money for it.
@@ -199,6 +204,7 @@ impl Model {
             reversed: false,
             invoice: None,
             skipped: vec![],
+            own_skipped: None,
         }
     }
 
@@ -215,6 +221,7 @@ impl Model {
         bill.own.amount = fen(split.own);
         bill.cash = fen(split.cash);
         bill.own_first = split.own_first;
+        bill.own_skipped = split.own_skipped;
         if self.rule_level >= 3 {
             bill.skipped = split.skipped.clone();
         }
@@ -314,6 +321,7 @@ impl Model {
             state: HoldState::Held,
             invoice: spend.invoice.clone(),
             skipped: if self.rule_level >= 3 { split.skipped.clone() } else { vec![] },
+            own_skipped: split.own_skipped,
         };
         self.claim(spend.institution, spend.invoice.as_deref(), at);
         self.holds.insert(hold, record);
@@ -325,6 +333,7 @@ impl Model {
             cash,
             skipped: split.skipped,
             expires,
+            own_skipped: split.own_skipped,
         }])
     }
 
@@ -357,7 +366,8 @@ impl Model {
         own += if record.own_first { 0 } else { keep(record.own.get()) };
         let cash = keep(record.cash.get());
         let skipped = if cash > 0 { record.skipped.clone() } else { vec![] };
-        let split = Split { own, own_first: record.own_first, legs, cash, skipped };
+        let own_skipped = if record.own_first || cash > 0 { record.own_skipped } else { None };
+        let split = Split { own, own_first: record.own_first, legs, cash, skipped, own_skipped };
 
         let payee = Payee::Institution(record.institution, record.med_type);
         let mut bill = self.blank(record.beneficiary, payee, record.area, record.usage, amount);
@@ -450,5 +460,6 @@ fn settled(
     legs: Vec<LegPaid>,
 ) -> Event {
     let (own, cash, skipped) = (fen(split.own), fen(split.cash), split.skipped.clone());
-    Event::Settled { payment: PaymentId(at), hold, premium, own, legs: legs.into(), cash, skipped }
+    let (payment, own_skipped) = (PaymentId(at), split.own_skipped);
+    Event::Settled { payment, hold, premium, own, legs: legs.into(), cash, skipped, own_skipped }
 }

@@ -5,7 +5,7 @@ use ledger::command::{AreaTerms, ProvinceTerms};
 use ledger::{Area, Event, Province, Refusal, Stamp};
 
 /// The most versions of the terms of an area or a province.
-const VERSIONS: usize = 256;
+pub(super) const VERSIONS: usize = 256;
 
 /// The area that keeps the account, or the person's area if there is no account.
 pub(super) fn kept_in(human: &Human) -> Area {

@@ -42,6 +42,7 @@ impl Model {
         }
         events.extend(self.give_late(|at, _| at <= now));
         events.extend(self.sweep_offers());
+        events.extend(self.sweep_applications());
         events.extend(self.sweep_holds());
         events.extend(self.sweep_cases());
         events.extend(self.sweep_releases());

@@ -17,14 +17,20 @@ pub type Line = (Month, Area, Area);
 impl Model {
     /// True if this caller may send the call now.
     pub fn may(&self, caller: &Caller, call: &Call) -> bool {
-        kind_may(caller, call) && self.concerns(Position { index: u64::MAX, offset: 0 }, caller, call)
+        self.admits(caller, call) && self.concerns(Position { index: u64::MAX, offset: 0 }, caller, call)
+    }
+
+    /// True if this kind of caller may send the call under the rules in force (rules 5g.5 and 5g.6).
+    fn admits(&self, caller: &Caller, call: &Call) -> bool {
+        let enrols = *caller == Caller::National && matches!(call, Call::EnrolPerson(_));
+        kind_may(caller, call) || self.rule_level >= 5 && (enrols || is_office(caller) && at_counter(call))
     }
 
     pub(super) fn decide(&mut self, at: Position, asked: &Transaction) -> RuleResult {
         if asked.not_after.is_some_and(|end| self.now > end) {
             return Err(Refusal::DeadlinePassed);
         }
-        if !kind_may(&asked.caller, &asked.call) {
+        if !self.admits(&asked.caller, &asked.call) {
             return Err(Refusal::NotPermitted);
         }
         if self.begun.is_none() && !matches!(asked.call, Call::Genesis(_)) {
@@ -52,9 +58,22 @@ impl Model {
                 self.register_shop(institution, kind, area, wallet_open)
             }
             Call::EnrolPerson(EnrolPerson { person, insurance, area, retired }) => {
-                self.enrol(person, insurance, area, retired)
+                self.enrol(at, person, insurance, area, retired)
             }
-            Call::CreditAccount(CreditAccount { person, amount, .. }) => self.credit(person, amount.get()),
+            Call::CreditAccount(CreditAccount { person, amount, .. }) => {
+                self.credit(person, amount.get(), None)
+            }
+            Call::BookCredit(wish) => self.book_credit(at, &wish),
+            Call::DebitAccount(wish) => self.debit(at, &wish),
+            Call::SetAccountKeeping(wish) => self.set_keeping(&wish),
+            Call::FundApplication(FundApplication { application, reference }) => {
+                self.fund_application(at, application, reference)
+            }
+            Call::DeclineApplication(DeclineApplication { application, reason }) => {
+                self.decline_application(application, reason)
+            }
+            Call::FundQuota(wish) => self.fund_quota(at, &wish),
+            Call::ImportRelation(wish) => self.import_bond(at, caller, &wish),
             Call::SetInsuranceStatus(SetInsuranceStatus { person, status }) => {
                 self.set_status(person, status)
             }
@@ -67,7 +86,7 @@ impl Model {
             Call::MoveWithinProvince(MoveWithinProvince { person, to }) => self.relocate(person, to),
             Call::ApplyTransfer(ApplyTransfer { person, to }) => self.apply_transfer(at, person, to),
             Call::AcceptTransfer(AcceptTransfer { case }) => self.accept_transfer(case),
-            Call::SendTransfer(SendTransfer { case }) => self.send_transfer(case),
+            Call::SendTransfer(SendTransfer { case }) => self.send_transfer(at, case),
             Call::ReceiveTransfer(ReceiveTransfer { case }) => self.receive_transfer(case),
             Call::CompleteTransfer(CompleteTransfer { case }) => self.complete_transfer(at, case),
             Call::AbandonTransfer(AbandonTransfer { case }) => self.abandon_transfer(at, case),
@@ -77,11 +96,9 @@ impl Model {
             Call::ActivateWallet(ActivateWallet { person }) => self.activate(person),
             Call::DeactivateWallet(DeactivateWallet { person }) => self.deactivate(person),
             Call::ProposeRelation(wish) => self.propose(at, caller, &wish),
-            Call::AcceptRelation(AcceptRelation { relation }) => self.accept(relation),
-            Call::DeclineRelation(DeclineRelation { relation }) => self.decline(relation),
-            Call::SetQuota(SetQuota { relation, amount, expiry }) => {
-                self.set_quota(at, relation, amount.get(), expiry)
-            }
+            Call::AcceptRelation(AcceptRelation { relation }) => self.accept(caller, relation),
+            Call::DeclineRelation(DeclineRelation { relation }) => self.decline(caller, relation),
+            Call::SetQuota(wish) => self.set_quota(at, caller, &wish),
             Call::AcceptOffer(AcceptOffer { offer }) => self.accept_offer(offer),
             Call::DeclineOffer(DeclineOffer { offer }) => self.decline_offer(offer),
             Call::ReduceQuota(ReduceQuota { relation, amount }) => self.reduce_quota(relation, amount.get()),
@@ -144,6 +161,30 @@ fn is_office(caller: &Caller) -> bool {
     matches!(caller, Caller::Agency(_) | Caller::Province(_))
 }
 
+/// The caller, if it is an agency or a province.
+pub(super) fn office(caller: &Caller) -> Option<Caller> {
+    is_office(caller).then_some(*caller)
+}
+
+/// True for the requests of persons about wallets, relations and quotas. Agencies take them at their counters.
+pub fn at_counter(call: &Call) -> bool {
+    matches!(
+        call,
+        Call::ActivateWallet(_)
+            | Call::DeactivateWallet(_)
+            | Call::ProposeRelation(_)
+            | Call::AcceptRelation(_)
+            | Call::DeclineRelation(_)
+            | Call::ReleaseRelation(_)
+            | Call::SetPriority(_)
+            | Call::SetQuota(_)
+            | Call::ReduceQuota(_)
+            | Call::SetDirectLimits(_)
+            | Call::AcceptOffer(_)
+            | Call::DeclineOffer(_)
+    )
+}
+
 /// True if this kind of caller may send the call, as far as the call itself shows.
 fn kind_may(caller: &Caller, call: &Call) -> bool {
     let is_person = matches!(caller, Caller::Person(_));
@@ -168,7 +209,8 @@ fn kind_may(caller: &Caller, call: &Call) -> bool {
         Call::SetAreaTerms(SetAreaTerms { area, .. }) => {
             [Caller::National, Caller::Province(area.province())].contains(caller)
         }
-        Call::SetProvinceTerms(SetProvinceTerms { province, .. }) => {
+        Call::SetProvinceTerms(SetProvinceTerms { province, .. })
+        | Call::SetAccountKeeping(SetAccountKeeping { province, .. }) => {
             [Caller::National, Caller::Province(*province)].contains(caller)
         }
         Call::EnrolPerson(EnrolPerson { area, .. }) => acts_for(caller, *area),
@@ -176,6 +218,12 @@ fn kind_may(caller: &Caller, call: &Call) -> bool {
             is_office(caller) && !matches!(status, InsuranceStatus::Terminated | InsuranceStatus::Deceased)
         }
         Call::CreditAccount(_)
+        | Call::BookCredit(_)
+        | Call::DebitAccount(_)
+        | Call::FundApplication(_)
+        | Call::DeclineApplication(_)
+        | Call::FundQuota(_)
+        | Call::ImportRelation(_)
         | Call::ImportQuota(_)
         | Call::SetRetired(_)
         | Call::TerminateInsurance(_)
@@ -229,14 +277,24 @@ impl Model {
     /// has not reached belong to anybody.
     fn concerns(&self, at: Position, caller: &Caller, call: &Call) -> bool {
         match call {
-            Call::CreditAccount(CreditAccount { person, .. }) | Call::Payout(Payout { person, .. }) => {
+            Call::CreditAccount(CreditAccount { person, .. })
+            | Call::BookCredit(BookCredit { person, .. })
+            | Call::DebitAccount(DebitAccount { person, .. })
+            | Call::Payout(Payout { person, .. }) => {
                 self.people.get(person).is_some_and(|human| acts_for(caller, kept_in(human)))
             }
             Call::SetInsuranceStatus(SetInsuranceStatus { person, .. })
             | Call::SetRetired(SetRetired { person, .. })
             | Call::TerminateInsurance(TerminateInsurance { person, .. })
             | Call::RegisterDeath(RegisterDeath { person })
+            | Call::ImportRelation(ImportRelation { donor: person, .. })
             | Call::MoveWithinProvince(MoveWithinProvince { person, .. }) => self.insures(caller, *person),
+            Call::ActivateWallet(ActivateWallet { person })
+            | Call::DeactivateWallet(DeactivateWallet { person })
+            | Call::SetPriority(SetPriority { beneficiary: person, .. }) => self.speaks_for(caller, *person),
+            Call::ProposeRelation(ProposeRelation { donor, beneficiary, .. }) => {
+                self.speaks_for(caller, *donor) || self.speaks_for(caller, *beneficiary)
+            }
             Call::ApplyTransfer(ApplyTransfer { person, .. }) => {
                 matches!(caller, Caller::Person(_)) || self.insures(caller, *person)
             }
@@ -267,10 +325,16 @@ impl Model {
             | Call::ReleaseRelation(ReleaseRelation { relation }) => {
                 self.of_bond(at, *relation, caller, |bond, who| bond.donor == who || bond.beneficiary == who)
             }
-            Call::ImportQuota(ImportQuota { relation, .. }) => match self.bonds.get(relation) {
-                Some(bond) => acts_for(caller, kept_in(self.human(bond.donor))),
-                None => relation.0 >= at,
-            },
+            Call::ImportQuota(ImportQuota { relation, .. }) | Call::FundQuota(FundQuota { relation, .. }) => {
+                self.keeps_donor(at, *relation, caller)
+            }
+            Call::FundApplication(FundApplication { application, .. })
+            | Call::DeclineApplication(DeclineApplication { application, .. }) => {
+                match self.applications.get(application) {
+                    Some(one) => self.keeps_donor(at, one.relation, caller),
+                    None => application.0 >= at,
+                }
+            }
             Call::SetQuota(SetQuota { relation, .. })
             | Call::SetDirectLimits(SetDirectLimits { relation, .. })
             | Call::ReduceQuota(ReduceQuota { relation, .. }) => {
@@ -301,6 +365,15 @@ impl Model {
         self.people.get(&person).is_some_and(|human| acts_for(caller, human.area))
     }
 
+    /// True for the person, and for the agencies that insure the person.
+    pub(super) fn speaks_for(&self, caller: &Caller, person: Person) -> bool {
+        *caller == Caller::Person(person) || self.insures(caller, person)
+    }
+
+    fn keeps_donor(&self, at: Position, id: RelationId, caller: &Caller) -> bool {
+        self.bonds.get(&id).map_or(id.0 >= at, |bond| acts_for(caller, kept_in(self.human(bond.donor))))
+    }
+
     fn of_case(&self, at: Position, id: CaseId, caller: &Caller, old: bool, new: bool, own: bool) -> bool {
         let Some(case) = self.cases.get(&id) else { return id.0 >= at };
         old && acts_for(caller, case.from)
@@ -315,11 +388,8 @@ impl Model {
         caller: &Caller,
         may: impl Fn(&Bond, Person) -> bool,
     ) -> bool {
-        match (self.bonds.get(&id), caller) {
-            (Some(bond), Caller::Person(who)) => may(bond, *who),
-            (Some(_), _) => false,
-            (None, _) => id.0 >= at,
-        }
+        let Some(bond) = self.bonds.get(&id) else { return id.0 >= at };
+        [bond.donor, bond.beneficiary].into_iter().any(|who| self.speaks_for(caller, who) && may(bond, who))
     }
 
     fn of_offer(

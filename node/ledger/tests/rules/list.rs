@@ -257,6 +257,34 @@ pub const RULINGS: &[(&str, &str)] = &[
         "5f.1",
         "A case number is plain or, from level 4 on, official: the office, the year in 〔〕, and a number with 号. Other text could hold a name.",
     ),
+    (
+        "5g.1",
+        "The keeper of an account books credits and debits under references, each of which counts once in its area, and once for a person who moves within the province. A debit takes available money only.",
+    ),
+    (
+        "5g.2",
+        "From a date on, a province keeps its accounts in its own book. Then money comes in only as the funding of a quota, as a refund, or with a transfer.",
+    ),
+    (
+        "5g.3",
+        "Where the account is kept outside, a request for quota is an application. It ends once: the province funds or declines it, or it lapses with its time or its relation.",
+    ),
+    (
+        "5g.4",
+        "An account that is kept outside pays through quotas only. Its available money waits for a debit, and only the undoing of a refund takes it before that.",
+    ),
+    (
+        "5g.5",
+        "The nation may enrol anybody. Money of an account that is kept outside stays in that book when its owner is enrolled elsewhere.",
+    ),
+    (
+        "5g.6",
+        "An agency acts for the persons whom it insures in wallets, relations and quotas, and is named in relations, grants and applications. The donor's agency imports a binding with its date.",
+    ),
+    (
+        "5g.7",
+        "The ledger remembers the areas that a person has left, so that each event belongs to the areas of its moment.",
+    ),
 ];
 
 /// The requests, the queries, and the work of ticks.
@@ -328,6 +356,16 @@ pub const CALLS: &[(&str, &str)] = &[
     ("5.Tick", "What has run out is swept, a bounded number at a time."),
     ("5.SetTimeBack", "Ledger time that ran ahead is set back to the time of day; nothing is done twice."),
     ("5.ActivateRules", "New rules come into force on all nodes at the same entry."),
+    ("5.BookCredit", "A credit of some kind is booked, once for its reference."),
+    ("5.DebitAccount", "Available money is taken out, with a reason and a reference."),
+    (
+        "5.SetAccountKeeping",
+        "A province says from when it keeps its accounts itself, and how long an application waits.",
+    ),
+    ("5.FundApplication", "The province turns an application into quota, with money that it has frozen."),
+    ("5.DeclineApplication", "The province declines an application, with a reason for the donor."),
+    ("5.FundQuota", "The province funds a quota without an application, also one of the first wallet."),
+    ("5.ImportRelation", "A binding of the province's books becomes an active relation."),
 ];
 
 /// Rules that no script can cover, each with the test that does.

@@ -24,6 +24,9 @@ const STAGE: &[&str] = &[
     "set-quota as=O relation=R amount=10",
     "set-insurance-status person=mover status=stopped",
     "apply-transfer as=C person=mover to=jinan",
+    "activate-rules level=5",
+    "set-account-keeping province=32 outside=yes",
+    "set-quota as=A relation=R amount=10",
 ];
 
 /// All callers, by kind.
@@ -41,6 +44,20 @@ const CALLERS: &[(&str, &[&str])] = &[
 type Roles = &'static [(&'static str, &'static str)];
 
 const INSURED: Roles = &[("32", "of the insured"), ("suzhou", "of the insured")];
+const OWNER: Roles = &[("32", "of the insured"), ("suzhou", "of the insured"), ("son", "the insured")];
+const KEEPER: Roles = &[("32", "of the donor"), ("suzhou", "of the donor")];
+const DONOR: Roles = &[("32", "of the donor"), ("suzhou", "of the donor"), ("son", "donor")];
+const BENEFICIARY: Roles =
+    &[("41", "of the beneficiary"), ("zhengzhou", "of the beneficiary"), ("mother", "beneficiary")];
+const PARTY: Roles = &[
+    ("32", "of the donor"),
+    ("suzhou", "of the donor"),
+    ("son", "donor"),
+    ("41", "of the beneficiary"),
+    ("zhengzhou", "of the beneficiary"),
+    ("mother", "beneficiary"),
+    ("father", "beneficiary"),
+];
 const LINE: &str = "month=2026-03 payer=suzhou payee=zhengzhou";
 
 /// The commands to send, with the roles of callers that may send them. Other callers have no role.
@@ -69,10 +86,7 @@ fn rows() -> Vec<(String, Roles)> {
         (of("register-death", ""), INSURED),
         (of("payout", "reason=estate"), INSURED),
         (of("move-within-province", "to=lianyungang"), INSURED),
-        (
-            of("apply-transfer", "to=jinan"),
-            &[("32", "of the insured"), ("suzhou", "of the insured"), ("son", "the insured")],
-        ),
+        (of("apply-transfer", "to=jinan"), OWNER),
         (case("accept-transfer"), &[("37", "new"), ("jinan", "new")]),
         (case("send-transfer"), &[("32", "old"), ("suzhou", "old")]),
         (case("receive-transfer"), &[("37", "new"), ("jinan", "new")]),
@@ -86,20 +100,24 @@ fn rows() -> Vec<(String, Roles)> {
         ("suspend party=hospital reason=impersonation".into(), &[("41", "of the party")]),
         ("lift-suspension party=son".into(), &[("32", "of the party")]),
         ("lift-suspension party=hospital".into(), &[("41", "of the party")]),
-        ("activate-wallet person=son".into(), &[("son", "the insured")]),
-        ("deactivate-wallet person=son".into(), &[("son", "the insured")]),
+        ("activate-wallet person=son".into(), OWNER),
+        ("deactivate-wallet person=son".into(), OWNER),
+        ("propose-relation donor=son beneficiary=mother kinship=parent".into(), PARTY),
         (
-            "propose-relation donor=son beneficiary=mother kinship=parent".into(),
-            &[("son", "donor"), ("mother", "beneficiary")],
+            "accept-relation relation=Q".into(),
+            &[
+                ("41", "of who did not propose"),
+                ("zhengzhou", "of who did not propose"),
+                ("father", "who did not propose"),
+            ],
         ),
-        ("accept-relation relation=Q".into(), &[("father", "who did not propose")]),
-        ("decline-relation relation=Q".into(), &[("son", "donor"), ("father", "beneficiary")]),
-        ("set-quota relation=R amount=1".into(), &[("son", "donor")]),
-        ("accept-offer offer=O".into(), &[("mother", "beneficiary")]),
-        ("decline-offer offer=O".into(), &[("son", "donor"), ("mother", "beneficiary")]),
-        ("reduce-quota relation=R amount=1".into(), &[("son", "donor")]),
-        ("set-priority beneficiary=mother order=R".into(), &[("mother", "beneficiary")]),
-        ("release-relation relation=R".into(), &[("son", "donor"), ("mother", "beneficiary")]),
+        ("decline-relation relation=Q".into(), PARTY),
+        ("set-quota relation=R amount=1".into(), DONOR),
+        ("accept-offer offer=O".into(), BENEFICIARY),
+        ("decline-offer offer=O".into(), PARTY),
+        ("reduce-quota relation=R amount=1".into(), DONOR),
+        ("set-priority beneficiary=mother order=R".into(), BENEFICIARY),
+        ("release-relation relation=R".into(), PARTY),
         ("settle beneficiary=mother institution=hospital amount=1".into(), &[("hospital", "payee")]),
         ("authorise-spend beneficiary=mother institution=hospital amount=1".into(), &[("hospital", "payee")]),
         ("confirm-spend hold=H".into(), &[("hospital", "payee")]),
@@ -116,8 +134,15 @@ fn rows() -> Vec<(String, Roles)> {
         ("fund-prepayment province=32 amount=1".into(), &[("32", "its own")]),
         ("set-area-terms area=suzhou".into(), &[("32", "its own")]),
         ("set-province-terms province=32".into(), &[("32", "its own")]),
-        ("import-quota relation=R amount=1".into(), &[("32", "of the donor"), ("suzhou", "of the donor")]),
-        ("set-direct-limits relation=R".into(), &[("son", "donor")]),
+        ("import-quota relation=R amount=1".into(), KEEPER),
+        ("set-direct-limits relation=R".into(), DONOR),
+        (of("book-credit", "amount=1 kind=interest reference=F"), INSURED),
+        (of("debit-account", "reason=correction reference=F"), INSURED),
+        ("set-account-keeping province=32".into(), &[("32", "its own")]),
+        ("fund-application application=A reference=F".into(), KEEPER),
+        ("decline-application application=A".into(), KEEPER),
+        ("fund-quota relation=R amount=1 reference=F".into(), KEEPER),
+        ("import-relation donor=son beneficiary=father kinship=parent since=2025-01-01".into(), KEEPER),
     ]
 }
 

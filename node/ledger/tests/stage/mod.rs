@@ -24,6 +24,7 @@
 //! premiums                   all premiums that were paid
 //! calendar YEAR              the holidays and extra working days
 //! history NAME               the grants and payments of a person, the newest first
+//! areas NAME RECORD          the areas of a person before the transaction with this name
 //! report MONTH, positions MONTH, usage PROVINCE MONTH, reconcile AREA|INSTITUTION DATE    the queries
 //! again ID                   sends the transaction with this `id=` again
 //! remembered                 the number of remembered answers

@@ -2,9 +2,10 @@
 
 use super::Stage;
 use super::names::{AREAS, INSTITUTIONS};
+use super::read::kebab;
 use ledger::command::{Party, Premium};
 use ledger::decision::{LegPaid, LegRefunded, ReleaseCause, Skipped};
-use ledger::{Area, Day, Event, Fen, Hint, Institution, Month, Person, Position, Refusal, Stamp};
+use ledger::{Area, Caller, Day, Event, Fen, Hint, Institution, Month, Person, Position, Refusal, Stamp};
 use std::fmt::Write;
 
 pub fn name(person: Person) -> String {
@@ -49,6 +50,26 @@ pub fn party(party: Party) -> String {
         Party::Person(person) => name(person),
         Party::Institution(institution) => shop(institution),
     }
+}
+
+/// A variant in words: `OpeningBalance` is `opening balance`.
+pub fn words(what: impl std::fmt::Debug) -> String {
+    kebab(&format!("{what:?}")).replace('-', " ")
+}
+
+/// Describes the agency that has acted for a person, if one has: `, accepted by suzhou`.
+pub fn acted(what: &str, agency: Option<Caller>) -> String {
+    match agency {
+        Some(Caller::Agency(area)) => format!(", {what} by {}", place(area)),
+        Some(Caller::Province(province)) => format!(", {what} by {province}"),
+        Some(other) => panic!("{other:?} is no agency"),
+        None => String::new(),
+    }
+}
+
+/// Describes an own account that did not pay: `, skipped own account (AccountOutside)`.
+pub fn own_passed_over(reason: Option<Refusal>) -> String {
+    reason.map_or(String::new(), |reason| format!(", skipped own account ({})", reason.name()))
 }
 
 pub fn lower(what: impl std::fmt::Debug) -> String {
@@ -113,10 +134,6 @@ fn line(month: Month, payer: Area, payee: Area) -> String {
     format!("{} to {} for {}", place(payer), place(payee), span_of(month))
 }
 
-fn own_passed_over(reason: Option<Refusal>) -> String {
-    reason.map_or(String::new(), |reason| format!(", own account skipped: {}", reason.name()))
-}
-
 /// Describes a refusal: `refused BelowFloor, at most 300`.
 pub fn refusal(stage: &Stage, refusal: Refusal, hint: Option<&Hint>) -> String {
     let hint = match hint {
@@ -126,15 +143,14 @@ pub fn refusal(stage: &Stage, refusal: Refusal, hint: Option<&Hint>) -> String {
         Some(Hint::Missing(amount, skipped)) => {
             format!(", {} missing{}", amount.get(), passed_over(stage, skipped))
         }
-        Some(Hint::Frozen(amount, relations)) => {
-            let relations: String =
-                relations.iter().map(|it| format!(", frozen for {}", made(stage, it.0))).collect();
-            format!(", at most {}{relations}", amount.get())
-        }
         Some(Hint::From(stamp)) => format!(", from {}", clock(*stamp)),
         Some(Hint::Earlier(records)) => {
             let records: Vec<String> = records.iter().map(|position| made(stage, *position)).collect();
             format!(", see {}", records.join(" "))
+        }
+        Some(Hint::Frozen(amount, relations)) => {
+            let frozen = relations.iter().map(|relation| format!(", frozen for {}", made(stage, relation.0)));
+            format!(", at most {}{}", amount.get(), frozen.collect::<String>())
         }
     };
     format!("refused {}{hint}", refusal.name())
@@ -331,6 +347,46 @@ pub fn event(stage: &Stage, event: &Event) -> String {
         Event::RulesActivated { level } => format!("rules of level {level} in force"),
         Event::TimeSetBack { from, requests_from } => {
             format!("time set back from {}, requests from {}", clock(*from), clock(*requests_from))
+        }
+        Event::CreditBooked { area, kind, reference, .. } => {
+            format!("booked in {} as {} ({})", place(*area), reference.as_str(), words(kind))
+        }
+        Event::AccountDebited { person, area, amount, reason, reference, available } => {
+            let named = reference.map_or(String::new(), |reference| format!(" as {}", reference.as_str()));
+            let (who, amount, available) = (name(*person), amount.get(), available.get());
+            format!(
+                "{who} debited {amount} in {}{named} ({}), available {available}",
+                place(*area),
+                words(reason)
+            )
+        }
+        Event::AccountKeepingSet { province, effective, outside } => {
+            let keeper = if *outside { "outside" } else { "in the ledger" };
+            format!("accounts of {province} kept {keeper} from {}", moment(stage, *effective))
+        }
+        Event::ApplicationMade { application, relation, donor, area, amount, lapses } => {
+            let asks = format!("{} asks {} for {}", name(*donor), place(*area), amount.get());
+            format!(
+                "{} applied for {}: {asks}, until {}",
+                made(application.0),
+                made(relation.0),
+                clock(*lapses)
+            )
+        }
+        Event::ApplicationDeclined { application, relation, reason } => {
+            format!("{} for {} declined ({})", made(application.0), made(relation.0), words(reason))
+        }
+        Event::ApplicationLapsed { application, relation } => {
+            format!("{} for {} lapsed", made(application.0), made(relation.0))
+        }
+        Event::QuotaFunded { application, relation, donor, area, amount, reference } => {
+            let asked =
+                application.map_or(String::new(), |application| format!("{} for ", made(application.0)));
+            let money = format!("{} of {} in {}", amount.get(), name(*donor), place(*area));
+            format!("{asked}{} funded as {}: {money}", made(relation.0), reference.as_str())
+        }
+        Event::RelationImported { relation, since } => {
+            format!("{} imported, since {}", made(relation.0), date(*since))
         }
         other => format!("{other:?}"),
     }

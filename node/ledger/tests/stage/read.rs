@@ -9,8 +9,8 @@ use ledger::command::{AreaTerms, Invoice, ProvinceTerms};
 use ledger::rules::{AuthoriseSpend, PayPremium, Settle};
 use ledger::state::Payee;
 use ledger::{
-    At, Call, Caller, CaseId, HoldId, MedType, OfferId, Outcome, PaymentId, Person, Policy, Position,
-    Province, Refusal, RelationId, RequestId, Transaction, forecast,
+    ApplicationId, At, Call, Caller, CaseId, HoldId, MedType, OfferId, Outcome, PaymentId, Person, Policy,
+    Position, Province, Refusal, RelationId, RequestId, Transaction, forecast,
 };
 use std::collections::BTreeMap;
 
@@ -117,10 +117,13 @@ impl Words<'_, '_> {
         let who = |number| Caller::Person(state.persons.key(number));
         let relation = match field {
             "offer" => state.offers.get(OfferId(at)).map(|offer| &state.relations[offer.relation]),
+            "application" => {
+                state.applications.get(ApplicationId(at)).map(|one| &state.relations[one.relation])
+            }
             _ => state.relations.get(RelationId(at)),
         };
         let found = match field {
-            "relation" | "order" => relation.map_or(vec![], |record| {
+            "relation" | "order" | "application" => relation.map_or(vec![], |record| {
                 let agency = Caller::Agency(state.persons[record.donor].paying_area());
                 vec![who(record.donor), who(record.beneficiary), agency]
             }),

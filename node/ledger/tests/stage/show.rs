@@ -2,13 +2,16 @@
 
 use super::Stage;
 use super::names::{Result, person};
-use super::print::{cause, clock, date, lower, made, name, passed_over, place, shop, span_of};
+use super::print::{
+    acted, cause, clock, date, lower, made, name, own_passed_over, passed_over, place, shop, span_of, words,
+};
 use ledger::command::{InsuranceStatus, Invoice};
 use ledger::state::{
-    CaseRecord, Destination, HoldRecord, HoldState, OfferRecord, Payee, PaymentNo, PaymentRecord,
-    PersonRecord, RefundPart, RefundRecord, RelationNo, RelationRecord, RelationState,
+    ApplicationRecord, ApplicationState, CaseRecord, Destination, HoldRecord, HoldState, OfferRecord, Payee,
+    PaymentNo, PaymentRecord, PersonRecord, RefundPart, RefundRecord, RelationNo, RelationRecord,
+    RelationState,
 };
-use ledger::{CaseId, HoldId, OfferId, PaymentId, RefundId, RelationId};
+use ledger::{ApplicationId, CaseId, HoldId, OfferId, PaymentId, RefundId, RelationId};
 use std::fmt::Write;
 
 pub fn show(stage: &Stage, what: &str, out: &mut String) -> Result<()> {
@@ -17,6 +20,7 @@ pub fn show(stage: &Stage, what: &str, out: &mut String) -> Result<()> {
         Ok(at) => None
             .or_else(|| state.relations.get(RelationId(at)).map(|record| relation(stage, record)))
             .or_else(|| state.offers.get(OfferId(at)).map(|record| offer(stage, record)))
+            .or_else(|| state.applications.get(ApplicationId(at)).map(|record| application(stage, record)))
             .or_else(|| state.holds.get(HoldId(at)).map(|record| hold(stage, record)))
             .or_else(|| state.payments.get(PaymentId(at)).map(|record| payment(stage, record)))
             .or_else(|| state.refunds.get(RefundId(at)).map(|record| refund(stage, record)))
@@ -42,7 +46,8 @@ fn insured(stage: &Stage, record: &PersonRecord) -> String {
             add(format!("account in {}", place(account.area)));
         }
         add(format!("available {}, reserved {}", account.available.get(), account.reserved.get()));
-        for (what, amount) in [("held", account.held), ("paid out", account.paid_out)] {
+        let debited = account.debited.unwrap_or_default();
+        for (what, amount) in [("held", account.held), ("paid out", account.paid_out), ("debited", debited)] {
             if !amount.is_zero() {
                 add(format!("{what} {}", amount.get()));
             }
@@ -115,7 +120,28 @@ fn relation(stage: &Stage, record: &RelationRecord) -> String {
         let offers: Vec<String> = offers.collect();
         line += &format!(", offers {}", offers.join(" "));
     }
+    if let Some(counter) = &record.counter {
+        line += &counter.since.map_or(String::new(), |since| format!(", since {}", date(since)));
+        for (what, agency) in
+            [("proposed", counter.proposed), ("accepted", counter.accepted), ("ended", counter.ended)]
+        {
+            line += &acted(what, agency);
+        }
+    }
     line
+}
+
+fn application(stage: &Stage, record: &ApplicationRecord) -> String {
+    let state = match record.state {
+        ApplicationState::Declined(reason) => format!("declined ({})", words(reason)),
+        state => lower(state),
+    };
+    let (amount, relation) = (record.amount.get(), through(stage, record.relation));
+    format!(
+        "{state}, {amount} for {relation}, until {}{}",
+        clock(record.lapses),
+        acted("made", record.agency)
+    )
 }
 
 fn offer(stage: &Stage, record: &OfferRecord) -> String {
@@ -154,6 +180,7 @@ fn payment(stage: &Stage, record: &PaymentRecord) -> String {
     write!(line, ", cash {}-{}", record.cash.get(), record.cash_refunded.get()).expect("text");
     line += &invoice(record.invoice.as_deref());
     line + &passed_over(stage, record.skipped.as_deref().unwrap_or_default())
+        + &own_passed_over(record.own_skipped)
 }
 
 fn refund(stage: &Stage, record: &RefundRecord) -> String {

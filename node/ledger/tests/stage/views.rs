@@ -3,7 +3,7 @@
 
 use super::Stage;
 use super::names::{Result, area, day, institution, month, person, province};
-use super::print::{clock, lower, made, span_of};
+use super::print::{acted, clock, lower, made, place, span_of};
 use ledger::query::clearing::{fund_usage, positions, recommended_fund};
 use ledger::query::history;
 use ledger::query::reconcile::{Parts, Reconciler, reconcile};
@@ -12,11 +12,19 @@ use std::fmt::Write;
 
 /// The commands of this module, with the number of their arguments.
 pub const VIEWS: &[(&str, usize)] =
-    &[("history", 1), ("report", 1), ("reconcile", 2), ("positions", 1), ("usage", 2)];
+    &[("areas", 2), ("history", 1), ("report", 1), ("reconcile", 2), ("positions", 1), ("usage", 2)];
 
 pub fn view(stage: &Stage, words: &[&str], out: &mut String) -> Result<()> {
     match words {
         ["history", who] => history(stage, who, out),
+        ["areas", who, before] => {
+            let person = stage.state.persons.find(person(who)).ok_or("nobody has this name")?;
+            let areas = stage.state.areas_before(person, stage.position(before)?);
+            let (insurance, account) = (place(areas.insurance), place(areas.account));
+            writeln!(out, "{who} before {before}: insured in {insurance}, account in {account}")
+                .expect("text");
+            Ok(())
+        }
         ["report", until] => published(stage, until, out),
         ["reconcile", who, date] => reconciled(stage, who, date, out),
         ["positions", of] => {
@@ -89,7 +97,8 @@ fn history(stage: &Stage, who: &str, out: &mut String) -> Result<()> {
     while let Some(grant) = history::grants(state, person, after).next() {
         let (at, record) = (state.grants.key(grant), &state.grants[grant]);
         let relation = made(stage, state.relations.key(record.relation).0);
-        writeln!(out, "{who} gave {} for {relation}, {}", record.amount.get(), clock(record.at))
+        let agency = acted("added", record.agency);
+        writeln!(out, "{who} gave {} for {relation}, {}{agency}", record.amount.get(), clock(record.at))
             .expect("text");
         after = Some(at);
     }

@@ -1,0 +1,77 @@
+//! The law of accounts that are kept outside (rules 5g.2 and 5g.4). It reads the real state and the real answers, and
+//! asks the model for no decision.
+//!
+//! Such an account grows only by fundings, refunds and transfers that arrive. Its available money falls only by debits
+//! and by undone refunds. So nothing else is spent than what the province has frozen for a quota.
+
+use super::Law;
+use ledger::decision::LegRefunded;
+use ledger::state::Account;
+use ledger::{Answer, CaseId, Event, Outcome, PaymentId, Person, State};
+
+/// The accounts of a state.
+pub fn accounts(state: &State) -> Vec<(Person, Account)> {
+    state.persons.iter().filter_map(|(person, record)| Some((*person, record.account?))).collect()
+}
+
+/// Checks the step of one transaction, which has led from these accounts to the state.
+pub fn check(before: &[(Person, Account)], answer: &Answer, state: &State) -> Law {
+    let events: &[Event] = match &answer.outcome {
+        Outcome::Done(events) if !answer.repeated => events,
+        _ => &[],
+    };
+    let total = |account: &Account| account.available.get() + account.reserved.get() + account.held.get();
+    for (person, before) in before.iter().filter(|(_, account)| state.keeps_outside(account.area, state.now))
+    {
+        let after = state.persons.get(*person).and_then(|record| record.account).expect("accounts stay");
+        let came: u64 = events.iter().map(|event| arrived(state, *person, event)).sum();
+        let went: u64 = events.iter().map(|event| taken(state, *person, event)).sum();
+        if total(&after) > total(before) + came || after.available.get() + went < before.available.get() {
+            return Err(format!(
+                "an account that is kept outside went from {before:?} to {after:?} by {answer:?}"
+            ));
+        }
+    }
+    Ok(())
+}
+
+/// The money that an event may add to the person's account.
+fn arrived(state: &State, person: Person, event: &Event) -> u64 {
+    let moves =
+        |case: &CaseId| state.cases.get(*case).is_some_and(|case| state.persons.key(case.person) == person);
+    match event {
+        Event::QuotaFunded { donor, amount, .. } if *donor == person => amount.get(),
+        Event::Refunded { payment, legs, own, .. } => share(state, person, *payment, own.get(), legs.iter()),
+        Event::TransferReceived { case, amount } | Event::TransferFailed { case, returned: amount }
+            if moves(case) =>
+        {
+            amount.get()
+        }
+        _ => 0,
+    }
+}
+
+/// The money that an event may take from what the person has available.
+fn taken(state: &State, person: Person, event: &Event) -> u64 {
+    match event {
+        Event::AccountDebited { person: owner, amount, .. } if *owner == person => amount.get(),
+        Event::RefundUndone { payment, legs, own, .. } => {
+            share(state, person, *payment, own.get(), legs.iter().filter(|leg| !leg.to_quota))
+        }
+        _ => 0,
+    }
+}
+
+/// The person's share of a refund.
+fn share<'a>(
+    state: &State,
+    person: Person,
+    payment: PaymentId,
+    own: u64,
+    legs: impl Iterator<Item = &'a LegRefunded>,
+) -> u64 {
+    let number = state.persons.find(person);
+    let is_own = state.payments.get(payment).map(|payment| payment.beneficiary) == number;
+    let given = legs.filter(|leg| state.relations.get(leg.relation).map(|relation| relation.donor) == number);
+    given.map(|leg| leg.amount.get()).sum::<u64>() + if is_own { own } else { 0 }
+}

@@ -1,0 +1,150 @@
+//! The keepers of accounts, the entries that have a reference, and the areas in which persons have lived.
+
+use super::terms::{VERSIONS, kept_in};
+use super::{Model, Pocket, Reasons, RuleResult, fen, in_force};
+use ledger::command::{DebitReason, Keeping};
+use ledger::rules::{BookCredit, DebitAccount, SetAccountKeeping};
+use ledger::state::{Areas, Booked};
+use ledger::{Area, Event, Person, Position, Reference, Refusal, Stamp};
+
+/// The last moves of a person through which references are followed.
+const FOLLOWED: usize = 16;
+
+/// A debit, a funding, or a credit with a reference.
+#[derive(Clone, Copy)]
+pub struct Booking {
+    pub person: Person,
+    pub area: Area,
+    pub booked: Booked,
+    pub amount: u64,
+    pub reference: Option<Reference>,
+    pub at: Stamp,
+}
+
+impl Model {
+    pub(super) fn set_keeping(&mut self, wish: &SetAccountKeeping) -> RuleResult {
+        let &SetAccountKeeping { province, effective, outside, application_seconds } = wish;
+        let application_seconds = application_seconds.unwrap_or(10 * 60);
+        let mut reasons = Reasons::new();
+        reasons.when(effective < self.now, Refusal::EffectiveInPast);
+        reasons.when(application_seconds == 0 || application_seconds > 24 * 3_600, Refusal::PolicyOutOfRange);
+        reasons.when(!self.provinces.contains_key(&province), Refusal::ProvinceUnknown);
+        reasons.when(self.keepers.get(&province).map_or(0, Vec::len) >= VERSIONS, Refusal::PoliciesFull);
+        reasons.end()?;
+        self.keepers.entry(province).or_default().push((effective, Keeping { outside, application_seconds }));
+        Ok(vec![Event::AccountKeepingSet { province, effective, outside }])
+    }
+
+    /// The terms of the area's province, if it keeps its accounts outside now.
+    pub fn own_book(&self, area: Area) -> Option<Keeping> {
+        in_force(self.keepers.get(&area.province())?, self.now).copied().filter(|keeping| keeping.outside)
+    }
+
+    /// True if the person has an account that is kept outside now.
+    pub fn is_outside(&self, person: Person) -> bool {
+        let account = self.people.get(&person).and_then(|human| human.account);
+        account.is_some_and(|area| self.own_book(area).is_some())
+    }
+
+    /// The booking that has used a reference: one of the area that keeps the account, or one of this person in an area
+    /// of the same province that the account has left.
+    pub(super) fn booked_as(&self, person: Person, reference: Reference) -> Option<Position> {
+        let here = kept_in(self.human(person));
+        let named = || self.bookings.iter().filter(|(_, booking)| booking.reference == Some(reference));
+        let moves = self.moves.values().rev().filter(|(mover, _)| *mover == person).take(FOLLOWED);
+        let mut left = moves.map(|(_, left)| left.account).filter(|left| left.province() == here.province());
+        let own = |area| named().find(|(_, booking)| booking.area == area && booking.person == person);
+        let found = named().find(|(_, booking)| booking.area == here).or_else(|| left.find_map(own));
+        found.map(|(at, _)| *at)
+    }
+
+    /// Writes an entry into the book of the area that keeps the account, and returns that area.
+    pub(super) fn enter(
+        &mut self,
+        at: Position,
+        person: Person,
+        booked: Booked,
+        amount: u64,
+        reference: Option<Reference>,
+    ) -> Area {
+        let area = kept_in(self.human(person));
+        self.bookings.insert(at, Booking { person, area, booked, amount, reference, at: self.now });
+        area
+    }
+
+    pub(super) fn book_credit(&mut self, at: Position, wish: &BookCredit) -> RuleResult {
+        let &BookCredit { person, amount, kind, reference, .. } = wish;
+        let mut events = self.credit(person, amount.get(), Some(reference))?;
+        let area = self.enter(at, person, Booked::Credit(kind), amount.get(), Some(reference));
+        events.push(Event::CreditBooked { person, area, kind, reference });
+        Ok(events)
+    }
+
+    pub(super) fn debit(&mut self, at: Position, wish: &DebitAccount) -> RuleResult {
+        let &DebitAccount { person, amount: asked, reason, reference } = wish;
+        let available = self.available(person);
+        let amount = asked.map_or(available, |asked| asked.get());
+        let mut reasons = Reasons::new();
+        reasons.when(asked == Some(fen(0)), Refusal::AmountZero);
+        reasons.when(self.human(person).account.is_none(), Refusal::AccountMissing);
+        reasons.when(self.booked_as(person, reference).is_some(), Refusal::ReferenceUsed);
+        reasons.when(available == 0 || amount > available, Refusal::BalanceExceeded);
+        reasons.end()?;
+        Ok(vec![self.take_out(at, person, amount, reason, Some(reference))])
+    }
+
+    /// Leaves the money of an account that is kept outside in its province's book.
+    pub(super) fn leave_behind(&mut self, at: Position, person: Person) -> Vec<Event> {
+        match self.available(person) {
+            amount @ 1.. if self.is_outside(person) => {
+                vec![self.take_out(at, person, amount, DebitReason::Returned, None)]
+            }
+            _ => vec![],
+        }
+    }
+
+    fn take_out(
+        &mut self,
+        at: Position,
+        person: Person,
+        amount: u64,
+        reason: DebitReason,
+        reference: Option<Reference>,
+    ) -> Event {
+        self.shift(amount, Pocket::Available(person), Pocket::Debited(person));
+        let area = self.enter(at, person, Booked::Debit(reason), amount, reference);
+        let (amount, available) = (fen(amount), fen(self.available(person)));
+        Event::AccountDebited { person, area, amount, reason, reference, available }
+    }
+
+    fn areas_of(&self, person: Person) -> Areas {
+        let human = self.human(person);
+        Areas { insurance: human.area, account: kept_in(human) }
+    }
+
+    /// The areas of all persons, if the rules in force remember them.
+    pub(super) fn census(&self) -> Vec<(Person, Areas)> {
+        let people = self.people.keys().filter(|_| self.rule_level >= 5);
+        people.map(|person| (*person, self.areas_of(*person))).collect()
+    }
+
+    /// Notes everybody whose areas differ from those of the census.
+    pub(super) fn note_moves(&mut self, at: Position, census: Vec<(Person, Areas)>) {
+        for (person, left) in census {
+            if self.areas_of(person) != left {
+                self.moves.insert(at, (person, left));
+            }
+        }
+    }
+
+    /// The areas of a person before the transaction at this position.
+    pub fn areas_before(&self, person: Person, at: Position) -> Areas {
+        let next = self.moves.range(at..).find(|(_, (mover, _))| *mover == person);
+        next.map_or(self.areas_of(person), |(_, (_, left))| *left)
+    }
+
+    /// The person's last move before this position.
+    pub(super) fn move_before(&self, at: Position, person: Person) -> Option<Position> {
+        self.moves.range(..at).rev().find(|(_, (mover, _))| *mover == person).map(|(at, _)| *at)
+    }
+}
