@@ -48,12 +48,14 @@
 //! # Many callers, watches and queries
 //!
 //! A [`Submitter`] puts the transactions of many concurrent callers into batches on one stream. A
-//! [`Watch`] follows the decisions of the ledger. Queries have three levels of [`Consistency`].
+//! [`Watch`] follows the decisions about this client's transactions, and a [`Feed`] the events that concern it,
+//! whoever caused them. Queries have three levels of [`Consistency`].
 //!
 //! # Inside
 //!
 //! `connect` keeps the connections to the nodes, and `retry` moves on to another node when one
-//! fails. `submit`, `submitter`, `watch` and `query` build on them. `verbs` has a builder for every
+//! fails. `submit`, `submitter`, `query` and `follow` build on them, and `watch` and `feed` on the last.
+//! `verbs` has a builder for every
 //! transaction. [`trust`] has the certificates, and [`proof`] checks receipts without any node.
 #![deny(missing_docs)]
 
@@ -63,6 +65,8 @@ mod caller;
 mod connect;
 mod connector;
 mod error;
+mod feed;
+mod follow;
 mod operate;
 mod outcome;
 pub mod proof;
@@ -81,15 +85,17 @@ pub use call::{Call, Verb};
 pub use caller::Caller;
 pub use connect::{Client, Consistency};
 pub use error::Error;
-pub use outcome::{NotDone, Outcome, Receipt, Refused};
+pub use feed::{Feed, FeedPage};
+pub use outcome::{NotDone, Outcome, Raise, Receipt, Refused};
 pub use proto::catalogue::{ReasonText, text as explain};
 /// The messages of the API, for methods that this SDK does not wrap.
 pub use proto::v1;
 pub use proto::v1::{
-    CredentialKind, DisputeReason, InstitutionKind, Insurance, InsuranceStatus, Kinship, KinshipScope,
-    PayoutReason, Premium, Reason, Side, SuspensionReason, Termination,
+    CredentialKind, CreditKind, DebitReason, DeclineReason, DisputeReason, InstitutionKind, Insurance,
+    InsuranceStatus, Kinship, KinshipScope, PartyRole, PayoutReason, PostingKind, Premium, Reason, Side,
+    SuspensionReason, Termination,
 };
-pub use query::{PagedQuestion, Pages, Payee, Read, Reconciliation};
+pub use query::{Accounts, Keeper, PagedQuestion, Pages, Payee, Read, Reconciliation};
 pub use request::{Prepared, RequestId, TRANSACTION_BYTES_MAX};
 pub use submit::BATCH_MAX;
 pub use submitter::Submitter;

@@ -100,8 +100,48 @@ pub struct Receipt {
     pub events: Vec<pb::Event>,
 }
 
+/// The effect of a request for quota that was done. Only the first one lets the beneficiary pay.
+#[derive(Clone, Copy, Debug, PartialEq)]
+#[non_exhaustive]
+pub enum Raise<'a> {
+    /// The quota is in force.
+    InForce(&'a pb::QuotaSet),
+    /// The money is frozen, and waits until the beneficiary accepts the offer.
+    Offered(&'a pb::OfferMade),
+    /// Nothing is frozen yet. The donor's province keeps the account in its own book, and funds or declines the
+    /// application. [`Client::application`](crate::Client::application) and the feed have its answer.
+    Applied(&'a pb::ApplicationMade),
+}
+
 impl Receipt {
-    /// The id of the proposed relation.
+    /// The effect of a request for quota or of a funding: a quota, an offer or an application. None for other
+    /// transactions, and for quota of the first wallet.
+    pub fn raise(&self) -> Option<Raise<'_>> {
+        self.kinds().find_map(|kind| match kind {
+            Kind::QuotaSet(event) => Some(Raise::InForce(event)),
+            Kind::OfferMade(event) => Some(Raise::Offered(event)),
+            Kind::ApplicationMade(event) => Some(Raise::Applied(event)),
+            _ => None,
+        })
+    }
+
+    /// The id of the application that was made.
+    pub fn application(&self) -> Option<&str> {
+        match self.raise()? {
+            Raise::Applied(made) => Some(&made.application),
+            Raise::InForce(_) | Raise::Offered(_) => None,
+        }
+    }
+
+    /// The debit: its amount, and the balance afterwards.
+    pub fn debited(&self) -> Option<&pb::AccountDebited> {
+        self.kinds().find_map(|kind| match kind {
+            Kind::AccountDebited(event) => Some(event),
+            _ => None,
+        })
+    }
+
+    /// The id of the proposed or imported relation.
     pub fn relation(&self) -> Option<&str> {
         self.kinds().find_map(|kind| match kind {
             Kind::RelationProposed(event) => Some(event.relation.as_str()),

@@ -3,10 +3,12 @@
 //! The API describes the queries for one record, and for lists that come in pages. Their methods are generated
 //! from it: see `records` and `pages/lists`. The others are written here.
 
+mod accounts;
 mod pages;
 mod reconcile;
 mod records;
 
+pub use accounts::{Accounts, Keeper};
 pub use pages::{PagedQuestion, Pages};
 pub use reconcile::{Payee, Reconciliation};
 
@@ -92,6 +94,17 @@ impl Client {
         let question =
             pb::FindPaymentRequest { institution, reference, consistency: self.consistency.into() };
         Ok(ask!(self.find_payment(question) -> payments))
+    }
+
+    /// The credit, funding or debit that has used a reference in an area. Fails with [`Error::Absent`] if none has.
+    pub async fn booking(
+        &self,
+        area: impl Into<String>,
+        reference: impl Into<String>,
+    ) -> Result<Read<pb::Booking>, Error> {
+        let (area, reference) = (area.into(), reference.into());
+        let question = pb::GetBookingRequest { area, reference, consistency: self.consistency.into() };
+        ask!(self.get_booking(question) -> booking).found("booking")
     }
 
     /// The current policy. A policy is always set as a whole, so change this one and

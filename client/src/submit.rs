@@ -206,9 +206,9 @@ impl Client {
     /// Builds a query with a time limit, and with the person for whom the platform asks.
     pub(crate) fn request<T>(&self, message: T, limit: Duration) -> Request<T> {
         let mut request = timed(message, limit);
-        if let Some(Caller::Person(person)) = &self.caller
-            && let Ok(person) = person.parse()
-        {
+        if let Some(Caller::Person(person)) = &self.caller {
+            // The node must refuse a wrong id. Without one, the app would get the events of all persons.
+            let person = person.parse().unwrap_or(tonic::metadata::MetadataValue::from_static("?"));
             request.metadata_mut().insert(proto::PERSON, person);
         }
         request

@@ -2,6 +2,7 @@
 //! them, and names the field that is wrong.
 
 mod agency;
+mod books;
 mod clearing;
 mod governance;
 mod institution;

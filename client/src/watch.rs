@@ -1,41 +1,28 @@
 //! Follows the decisions of the ledger, without gaps or repetitions, even when nodes fail.
 
 use crate::caller::Caller;
-use crate::connect::{ANSWER_BYTES_MAX, Client};
-use crate::error::{Error, classify};
+use crate::connect::Client;
+use crate::error::Error;
+use crate::follow::Following;
 use crate::outcome::{self, ItemResult, Outcome};
-use crate::retry::Backoff;
 use futures::Stream;
-use proto::status;
-use proto::v1::ledger_client::LedgerClient;
+use proto::v1 as pb;
 use proto::v1::watch_response::Kind;
-use proto::v1::{self as pb, Reason};
-use std::time::{Duration, SystemTime};
-use tokio::time::{sleep, timeout};
-use tonic::{Status, Streaming};
+use std::time::SystemTime;
+use tonic::Status;
+use tonic::metadata::MetadataValue;
 
-/// The longest silence of a server. Then the next node is tried. Servers send a heartbeat every few
-/// seconds.
-const SILENCE_MAX: Duration = Duration::from_secs(15);
-/// The most bytes of one entry, with its answers and its transactions.
-const ENTRY_BYTES_MAX: usize = 2 * ANSWER_BYTES_MAX;
-
-/// Follows the decisions of the ledger. When a node fails, the watch continues at another node from
-/// the next index.
+/// Follows the decisions about the transactions of the callers for which the certificate speaks. The nation and
+/// auditors get all. When a node fails, the watch continues at another node from the next index.
 #[derive(Debug)]
 pub struct Watch {
-    client: Client,
-    /// The next index. None until the first message of a watch that begins "now".
-    next: Option<u64>,
-    committed: u64,
+    following: Following<pb::WatchResponse>,
     /// True if decisions come with their transactions.
     transactions: bool,
     /// True if entries come with the signatures of the senders.
     seals: bool,
-    open: Option<(usize, Streaming<pb::WatchResponse>)>,
-    backoff: Backoff,
-    /// The number of nodes in a row that no longer have the wanted index.
-    compacted: usize,
+    /// True if the decisions of other callers come, too, as far as they concern this client.
+    by_party: bool,
 }
 
 /// A log entry with its decisions.
@@ -59,7 +46,7 @@ pub struct Decision {
     /// Done or refused.
     pub outcome: Outcome,
     /// The transaction as it stands in the journal. Only set in a watch
-    /// [`with_transactions`](Watch::with_transactions).
+    /// [`with_transactions`](Watch::with_transactions), and [`by_party`](Watch::by_party) not always.
     pub transaction: Option<pb::Transaction>,
 }
 
@@ -80,29 +67,31 @@ impl Client {
 
 impl Watch {
     fn new(client: &Client, next: Option<u64>) -> Watch {
-        Watch {
-            client: client.clone(),
-            next,
-            committed: 0,
-            transactions: false,
-            seals: false,
-            open: None,
-            backoff: Backoff::new(),
-            compacted: 0,
-        }
+        Watch { following: Following::new(client, next), transactions: false, seals: false, by_party: false }
+    }
+
+    /// Adds the decisions of other callers that concern this client, such as a donor's payment in another province.
+    /// They have only the events that the [feed](Client::feed) has. If this client may not know their cause, the caller
+    /// is [`Caller::Node`], and there is no transaction.
+    ///
+    /// The watch fails with [`Error::Rejected`] if all nodes are too old for this.
+    pub fn by_party(mut self) -> Watch {
+        self.by_party = true;
+        self.following.close();
+        self
     }
 
     /// Adds each decision's transaction, for auditors and for copies of the journal.
     pub fn with_transactions(mut self) -> Watch {
         self.transactions = true;
-        self.open = None;
+        self.following.close();
         self
     }
 
     /// Adds the signatures of the senders to each entry, for [`proof::check_seal`](crate::proof::check_seal).
     pub fn with_seals(mut self) -> Watch {
         self.seals = true;
-        self.open = None;
+        self.following.close();
         self
     }
 
@@ -122,15 +111,15 @@ impl Watch {
     /// [`next`](Watch::next).
     pub async fn next_until(&mut self, last: u64) -> Result<Option<Entry>, Error> {
         loop {
-            if self.next.is_some_and(|next| next > last) {
+            if self.following.next.is_some_and(|next| next > last) {
                 return Ok(None);
             }
             match self.step().await? {
                 Some(entry) if entry.index <= last => return Ok(Some(entry)),
                 Some(entry) => {
                     // This entry belongs to a later call, so the next connection begins with it.
-                    self.next = Some(entry.index);
-                    self.open = None;
+                    self.following.next = Some(entry.index);
+                    self.following.close();
                 }
                 None => {}
             }
@@ -151,106 +140,57 @@ impl Watch {
     /// The index from which the watch continues, once it is known. All entries before it were
     /// returned or had no decisions for this client.
     pub fn next_index(&self) -> Option<u64> {
-        self.next
+        self.following.next
     }
 
     /// The highest committed index that a server has reported.
     pub fn committed(&self) -> u64 {
-        self.committed
+        self.following.committed
     }
 
     /// Reads one message. Returns an entry if the message has a new one.
     async fn step(&mut self) -> Result<Option<Entry>, Error> {
-        let (slot, received) = match &mut self.open {
-            None => return self.connect().await.map(|()| None),
-            Some((slot, stream)) => (*slot, timeout(SILENCE_MAX, stream.message()).await),
-        };
-        let status = match received {
-            Ok(Ok(Some(message))) => match self.take(message) {
-                Ok(entry) => return Ok(entry),
-                Err(status) => status,
-            },
-            Ok(Ok(None)) => Status::unavailable("the watch ended"),
-            Ok(Err(status)) => status,
-            Err(_) => {
-                self.client.endpoints.reconnect(slot);
-                Status::unavailable("not even a heartbeat")
-            }
-        };
-        self.failed(slot, &status).await.map(|()| None)
-    }
-
-    async fn connect(&mut self) -> Result<(), Error> {
-        let (slot, channel, _) = self.client.endpoints.preferred();
-        let mut ledger = LedgerClient::new(channel).max_decoding_message_size(ENTRY_BYTES_MAX);
-        let question = pb::WatchRequest {
-            from_index: self.next,
-            with_transactions: self.transactions,
-            with_seals: self.seals,
-        };
-        let attempt = self.client.settings.attempt;
-        let mut question = self.client.request(question, attempt);
-        // A watch has no time limit.
-        question.metadata_mut().remove("grpc-timeout");
-        match timeout(attempt, ledger.watch(question)).await {
-            Ok(Ok(stream)) => {
-                self.open = Some((slot, stream.into_inner()));
-                Ok(())
-            }
-            Ok(Err(status)) => self.failed(slot, &status).await,
-            Err(_) => {
-                self.client.endpoints.reconnect(slot);
-                self.failed(slot, &Status::unavailable("no reply in time")).await
-            }
+        if !self.following.is_open() {
+            self.connect().await?;
         }
-    }
-
-    /// Moves on to the next node, unless no node can help.
-    async fn failed(&mut self, slot: usize, status: &Status) -> Result<(), Error> {
-        self.open = None;
-        if status::reason_of(status) == Some(Reason::IndexCompacted) {
-            // Another node may still keep older entries.
-            self.compacted += 1;
-            if self.compacted >= self.client.endpoints.len() {
-                self.compacted = 0;
-                let oldest = status::metadata_of(status, "oldest").and_then(|oldest| oldest.parse().ok());
-                return Err(Error::Compacted {
-                    wanted: self.next.unwrap_or_default(),
-                    oldest: oldest.unwrap_or_default(),
-                });
-            }
-        } else {
-            self.compacted = 0;
-            if !classify(status).again {
-                return Err(Error::of(status));
-            }
-        }
-        self.client.endpoints.prefer_next(slot);
-        let pause = self.backoff.pause();
-        sleep(pause).await;
-        Ok(())
-    }
-
-    /// Processes a message. Entries that were returned before are skipped.
-    fn take(&mut self, message: pb::WatchResponse) -> Result<Option<Entry>, Status> {
-        self.backoff.reset();
-        self.compacted = 0;
-        match message.kind {
-            Some(Kind::Entry(entry)) if entry.index < self.next.unwrap_or_default() => Ok(None),
+        match self.following.message().await?.and_then(|message| message.kind) {
+            // It was returned before.
+            Some(Kind::Entry(entry)) if entry.index < self.following.next.unwrap_or_default() => Ok(None),
             Some(Kind::Entry(entry)) => {
-                let read = Entry::from_proto(entry)
-                    .ok_or_else(|| Status::unimplemented("an entry that this version cannot read"))?;
-                self.next = Some(read.index + 1);
-                self.committed = self.committed.max(read.index);
+                let Some(read) = Entry::from_proto(entry) else {
+                    self.following.close();
+                    return Err(Error::of(&Status::unimplemented("an entry that this version cannot read")));
+                };
+                self.following.reach(read.index + 1, read.index);
                 Ok(Some(read))
             }
             Some(Kind::Heartbeat(heartbeat)) => {
-                self.committed = self.committed.max(heartbeat.committed);
-                self.next = Some(self.next.unwrap_or_default().max(heartbeat.next));
+                self.following.reach(heartbeat.next, heartbeat.committed);
                 Ok(None)
             }
             None => Ok(None),
         }
+    }
+
+    async fn connect(&mut self) -> Result<(), Error> {
+        let question = pb::WatchRequest {
+            from_index: self.following.next,
+            with_transactions: self.transactions,
+            with_seals: self.seals,
+        };
+        let by_party = self.by_party;
+        let opened = self.following.open(question, move |mut ledger, mut question| async move {
+            if by_party {
+                question.metadata_mut().insert(proto::FILTER, MetadataValue::from_static(proto::BY_PARTY));
+            }
+            let response = ledger.watch(question).await?;
+            // An older node would leave out the decisions of others, and not say so.
+            if by_party && !response.metadata().contains_key(proto::FILTER) {
+                return Err(Status::unimplemented("the node cannot select decisions by party: upgrade it"));
+            }
+            Ok(response.into_inner())
+        });
+        opened.await
     }
 }
 

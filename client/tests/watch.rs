@@ -1,7 +1,7 @@
-//! Tests for watches and queries.
+//! Tests for watches, feeds and queries.
 
 use crate::support::{Act, Book, Fake, WatchScript, entry};
-use client::{Caller, Client, Consistency, Error, Outcome, Payee, Reason, Side};
+use client::{Caller, Client, Consistency, Error, Feed, Outcome, Payee, Reason, Side};
 use futures::StreamExt;
 use proto::status;
 use proto::v1::consistency::Level;
@@ -102,6 +102,60 @@ async fn what_one_node_no_longer_keeps_another_may() {
     script(&second, [], 0, 12);
     let error = quick(&[&first, &second]).watch(5).next().await.expect_err("nobody keeps it");
     assert!(matches!(error, Error::Compacted { wanted: 5, oldest: 10 | 12 }), "{error:?}");
+}
+
+#[tokio::test]
+async fn a_feed_has_whole_entries_once_however_its_streams_break() {
+    let indexes: Vec<u64> = (1..=40).filter(|index| index % 7 != 0).collect();
+    let book = book_of(indexes.clone());
+    let (first, second) = (Fake::start(&book, []).await, Fake::start(&book, []).await);
+    // Streams break within entries, between them and at once, and repeat some entries at the start.
+    script(&first, [4, 0, 17], 2, 0);
+    script(&second, [2, 30], 0, 0);
+    let (mut feed, mut seen, mut next) = (quick(&[&first, &second]).feed(Some(1)), Vec::new(), 1);
+    while next <= 40 {
+        let page = timeout(Duration::from_secs(5), feed.next()).await.expect("goes on").expect("no error");
+        assert!(page.events.iter().all(|event| (next..page.next).contains(&event.index)), "{page:?}");
+        seen.extend(page.events.into_iter().map(|event| event.id));
+        next = page.next;
+        assert_eq!(seen.len(), 3 * indexes.iter().filter(|index| **index < next).count());
+    }
+    let ids = indexes.iter().flat_map(|index| (0..3).map(move |number| format!("{index}-0-{number}")));
+    assert_eq!(seen, ids.collect::<Vec<_>>());
+    assert!(first.calls() + second.calls() >= 6, "it did break");
+}
+
+/// The first events of a feed.
+async fn first_events(mut feed: Feed) -> Result<Vec<u64>, Error> {
+    loop {
+        let page = timeout(Duration::from_secs(5), feed.next()).await.expect("goes on")?;
+        if !page.events.is_empty() {
+            return Ok(page.events.iter().map(|event| event.index).collect());
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_feed_leaves_nodes_that_cannot_send_it() {
+    let book = book_of(1..=20);
+    let old = Fake::start(&book, [Act::Say(Status::unimplemented(""))]).await;
+    let alone = Fake::start(&book, [Act::Say(status::status(Reason::NoLeader, ""))]).await;
+    let (short, whole) = (Fake::start(&book, []).await, Fake::start(&book, []).await);
+    script(&short, [], 0, 10);
+    let found = first_events(quick(&[&old, &alone, &short, &whole]).feed(Some(5))).await;
+    assert_eq!((found.expect("the last one can")[0], whole.calls()), (5, 1));
+    script(&whole, [], 0, 12);
+    let error = first_events(quick(&[&short, &whole]).feed(Some(5))).await.expect_err("nobody keeps it");
+    assert!(matches!(error, Error::Compacted { wanted: 5, oldest: 10 | 12 }), "{error:?}");
+}
+
+#[tokio::test]
+async fn a_watch_by_party_takes_nothing_from_nodes_that_ignore_the_filter() {
+    let book = book_of(1..=3);
+    let (first, second) = (Fake::start(&book, []).await, Fake::start(&book, []).await);
+    let error = quick(&[&first, &second]).watch(1).by_party().next().await.expect_err("both are too old");
+    assert!(error.to_string().contains("by party"), "{error}");
+    assert_eq!((first.calls(), second.calls()), (1, 1));
 }
 
 #[tokio::test]

@@ -40,7 +40,7 @@ use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use tokio::net::TcpListener;
-use tokio::sync::{Notify, watch};
+use tokio::sync::{Notify, Semaphore, watch};
 
 /// The longest time for handing over leadership when the leader stops.
 const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(2);
@@ -57,6 +57,8 @@ const UNDECIDED_MAX: usize = 256 << 10;
 const INSTITUTION_RATE: u32 = 200;
 /// The most open watches. A watch whose client does not read keeps a page of the journal in memory.
 const WATCHES_MAX: usize = 256;
+/// The most lists of accounts that are read at once. Each keeps the files of a checkpoint on the disk.
+const ACCOUNT_LISTS_MAX: usize = 4;
 
 /// The settings of a node.
 #[derive(Clone, Debug)]
@@ -228,6 +230,7 @@ impl Node {
             undecided: Budget::new(UNDECIDED_MAX),
             institution_rate: Rate::new(INSTITUTION_RATE),
             watches: Budget::new(WATCHES_MAX),
+            account_lists: Arc::new(Semaphore::new(ACCOUNT_LISTS_MAX)),
             activity: Activity::default(),
             call_times: CallTimes::default(),
             replayed: OnceLock::new(),

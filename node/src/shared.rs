@@ -22,7 +22,7 @@ use std::net::SocketAddr;
 use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
-use tokio::sync::{Notify, watch};
+use tokio::sync::{Notify, Semaphore, watch};
 
 /// The parts of a running node.
 pub(crate) struct Shared {
@@ -47,8 +47,10 @@ pub(crate) struct Shared {
     pub undecided: Budget,
     /// Limits the transactions of each institution.
     pub institution_rate: Rate,
-    /// Limits the open watches.
+    /// Limits the open watches and feeds.
     pub watches: Budget,
+    /// Limits the lists of accounts that are being read.
+    pub account_lists: Arc<Semaphore>,
     /// The payments of the last two minutes, as far as somebody has asked.
     pub activity: Activity,
     /// The durations of calls at the ports for nodes, clients and browsers.
@@ -66,7 +68,7 @@ pub(crate) struct Shared {
     pub audit_findings: AtomicU64,
     /// The browsers that have signed in. None if everybody on this machine may use the console.
     pub sessions: Option<Sessions>,
-    /// Held while a part of the journal is read for a watch.
+    /// Held while a part of the journal is read for a watch or a feed.
     pub journal_lock: tokio::sync::Mutex<()>,
     /// True once the node stops.
     pub stopping: watch::Receiver<bool>,

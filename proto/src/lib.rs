@@ -17,6 +17,10 @@ use v1::hint;
 
 /// The metadata key for the person on whose behalf the platform asks.
 pub const PERSON: &str = "gongji-person";
+/// The metadata key for the filter of a watch, in its request and in its response.
+pub const FILTER: &str = "gongji-filter";
+/// The filter that selects decisions by their parties, too. The default selects them by their callers only.
+pub const BY_PARTY: &str = "party";
 
 /// Messages, services and enums of package `gongji.v1`.
 #[allow(missing_docs, clippy::all)]

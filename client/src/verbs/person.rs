@@ -1,4 +1,5 @@
-//! Transactions of persons, through the platform.
+//! Transactions of persons, through the platform. Agencies may send those about wallets, relations and quotas for
+//! the persons whom they insure.
 
 use crate::amount::Yuan;
 use crate::call::Call;
@@ -56,8 +57,11 @@ impl Client {
         Call::new(self, pb::DeclineRelation { relation: relation.into() })
     }
 
-    /// Freezes more of the donor's account for a relation. Depending on the policy, this takes
-    /// effect at once, or as an offer that the beneficiary must accept.
+    /// Asks to freeze more of the donor's account for a relation.
+    ///
+    /// **Done does not mean that the beneficiary can pay.** The policy may require an offer that the
+    /// beneficiary accepts. If the donor's province keeps its accounts in its own book, this makes an
+    /// application, which the province may decline. [`Receipt::raise`](crate::Receipt::raise) says which it is.
     ///
     /// The expiry of the quota does not change, unless you use [`Call::expires_at`] or
     /// [`Call::never_expires`].
@@ -117,7 +121,7 @@ impl Client {
     }
 }
 
-fn direct_limits(payment_max: Option<Yuan>, month_max: Option<Yuan>) -> pb::DirectLimits {
+pub(super) fn direct_limits(payment_max: Option<Yuan>, month_max: Option<Yuan>) -> pb::DirectLimits {
     let text = |amount: Yuan| amount.to_string();
     pb::DirectLimits { payment_max: payment_max.map(text), month_max: month_max.map(text) }
 }

@@ -1,6 +1,10 @@
 //! Messages of a watch.
 
+use super::{Answers, WatchScript};
 use client::v1 as pb;
+use proto::status;
+use tokio_stream::StreamExt;
+use tonic::Status;
 
 pub fn heartbeat(committed: u64, next: u64) -> pb::WatchResponse {
     let heartbeat = pb::Heartbeat { committed, next };
@@ -34,4 +38,28 @@ pub fn entry(index: u64) -> pb::Entry {
         seals: Vec::new(),
         more: false,
     }
+}
+
+/// A feed with three events for each entry, one in a message. Like a node, it greets before it looks for the index.
+pub fn feed(entries: &[pb::Entry], from: u64, script: &mut WatchScript) -> Answers<pb::FeedResponse> {
+    let committed = entries.last().map_or(0, |last| last.index);
+    let mut messages = vec![Ok(pb::FeedResponse { next: from, committed, ..Default::default() })];
+    if from < script.oldest {
+        let oldest = script.oldest.to_string();
+        messages.push(Err(status::with_metadata(pb::Reason::IndexCompacted, "", &[("oldest", &oldest)])));
+    }
+    let indexes = entries.iter().map(|entry| entry.index);
+    for index in indexes.filter(|index| *index >= from.saturating_sub(script.repeat)) {
+        messages.extend((0..3).map(|number| {
+            let event = pb::FeedEvent { id: format!("{index}-0-{number}"), index, ..Default::default() };
+            let more = number < 2;
+            Ok(pb::FeedResponse { events: vec![event], next: index + u64::from(!more), committed, more })
+        }));
+    }
+    let Some(most) = script.break_after.pop_front() else {
+        return Box::pin(tokio_stream::iter(messages).chain(tokio_stream::pending()));
+    };
+    messages.truncate(most + 1);
+    messages.push(Err(Status::unavailable("the connection broke")));
+    Box::pin(tokio_stream::iter(messages))
 }

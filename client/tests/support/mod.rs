@@ -363,6 +363,17 @@ impl Ledger for Fake {
         Err(status::status(Reason::NotProvedYet, ""))
     }
 
+    type FeedStream = Answers<pb::FeedResponse>;
+
+    async fn feed(&self, request: Request<pb::FeedRequest>) -> Result<Response<Self::FeedStream>, Status> {
+        if let Some(Act::Say(status)) = self.act() {
+            return Err(status);
+        }
+        let script = &mut self.watch.lock().expect("not poisoned");
+        let entries = self.book.entries.lock().expect("not poisoned");
+        Ok(Response::new(messages::feed(&entries, request.into_inner().from_index.unwrap_or(1), script)))
+    }
+
     type WatchStream = Answers<pb::WatchResponse>;
 
     async fn watch(&self, request: Request<pb::WatchRequest>) -> Result<Response<Self::WatchStream>, Status> {

@@ -2,7 +2,8 @@
 //!
 //! [`clearing`] says what areas owe each other for a month, and [`movements`] lists the payments
 //! and refunds behind that. [`reconcile`] lists a day's payments at an institution, [`statistics`]
-//! makes the published report. [`relations`] and [`history`] are about one person.
+//! makes the published report. [`relations`] and [`history`] are about one person. [`accounts`] lists
+//! those of an area, and [`feed`] says whom an event concerns.
 //!
 //! Long lists come in pages, so that a query does not keep the state locked for long. The caller
 //! passes the end of one page to get the next:
@@ -24,7 +25,9 @@
 //! assert_eq!(rows, 0); // nothing has happened yet
 //! ```
 
+pub mod accounts;
 pub mod clearing;
+pub mod feed;
 pub mod history;
 pub mod movements;
 pub mod reconcile;

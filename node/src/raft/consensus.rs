@@ -237,6 +237,11 @@ impl Consensus {
         is_alone || heard.is_none_or(|at| openraft::async_runtime::Instant::elapsed(at) < self.election)
     }
 
+    /// The shortest silence after which a voter stands for election.
+    pub fn election(&self) -> Duration {
+        self.election
+    }
+
     /// The current term.
     pub fn term(&self) -> u64 {
         let watched = self.raft.server_metrics();

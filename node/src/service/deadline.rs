@@ -22,10 +22,11 @@ use tonic::server::NamedService;
 /// the client could end it first.
 const MARGIN_MAX: Duration = Duration::from_millis(5);
 /// Read-only methods. Their callers lose nothing with a late response.
-const QUESTIONS: [&str; 4] = [
+const QUESTIONS: [&str; 5] = [
     "/gongji.v1.Query/",
     "/gongji.v1.Ledger/GetReceipt",
     "/gongji.v1.Ledger/Watch",
+    "/gongji.v1.Ledger/Feed",
     "/gongji.v1.Cluster/Status",
 ];
 

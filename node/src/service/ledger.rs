@@ -81,7 +81,13 @@ impl ledger_server::Ledger for LedgerService {
     type WatchStream = BoxStream<'static, Result<pb::WatchResponse, Status>>;
 
     async fn watch(&self, request: Request<pb::WatchRequest>) -> Reply<Self::WatchStream> {
-        super::watch::watch(&self.shared, request).map(Response::new)
+        super::watch::watch(&self.shared, &request)
+    }
+
+    type FeedStream = BoxStream<'static, Result<pb::FeedResponse, Status>>;
+
+    async fn feed(&self, request: Request<pb::FeedRequest>) -> Reply<Self::FeedStream> {
+        super::feed::feed(&self.shared, &request).map(Response::new)
     }
 
     async fn prove(&self, request: Request<pb::ProveRequest>) -> Reply<pb::ProveResponse> {

@@ -36,7 +36,7 @@
 //!
 //! * [`ledger`], [`query`], [`cluster`] and [`peer`] have one service each. Start with [`ledger`].
 //! * `cluster/members`, `node_status`, `backup` and `audit` do the work of operators' calls.
-//! * `watch` sends the decisions of the ledger to watchers.
+//! * `watch` sends decisions to their callers, and `feed` sends events to their parties. Both `follow` the journal.
 //! * `prove` proves decisions with signatures of the other nodes.
 //! * `serve` puts the services behind the two ports. `rest` also answers HTTP requests with them.
 
@@ -44,6 +44,8 @@ mod audit;
 mod backup;
 pub mod cluster;
 pub mod deadline;
+mod feed;
+mod follow;
 pub mod ledger;
 mod node_status;
 pub mod peer;

@@ -4,6 +4,7 @@
 //! finds the records, and leaves out those that the client may not see. Then it converts the rest to
 //! messages. Long lists come in pages: `pages` has the tokens with which a client gets the next one.
 
+mod accounts;
 mod activity;
 mod clearing;
 mod history;

@@ -187,15 +187,16 @@ async fn read(
         set(&mut message, name, text)?;
     }
     read_query(&mut message, request.uri())?;
-    let is_watch = method.name() == "Watch";
-    if let Some(last) = request.headers().get("last-event-id").filter(|_| is_watch) {
-        let last = last.to_str().ok().and_then(|last| last.parse::<u64>().ok()?.checked_add(1));
-        let last = last.ok_or_else(|| status::bad_field("Last-Event-ID", "is no log index"))?;
-        message.set_field_by_name("from_index", Value::U64(last));
+    let follows = matches!(method.name(), "Watch" | "Feed");
+    let last = request.headers().get("last-event-id").filter(|_| follows);
+    let last = last.map(|last| stream::LastEvent::read(last, method.name() == "Feed")).transpose()?;
+    if let Some(last) = last {
+        message.set_field_by_name("from_index", Value::U64(last.from_index));
     }
     let messages = call::call(services, method, &message, request.into_parts().0).await?;
     match method.is_server_streaming() {
-        true if is_watch => stream::events(form, messages).await,
+        true if method.name() == "Watch" => stream::watch(form, messages).await,
+        true if follows => stream::feed(messages, last).await,
         true => stream::rows(form, messages).await,
         false => {
             let answer = messages.only().await?;

@@ -66,6 +66,22 @@ impl Viewer {
         self.identity.reads_everything() || (own && self.speaks_for(state, caller))
     }
 
+    /// True if the viewer may read what concerns a caller. The app reads for the person for whom it asks, and
+    /// otherwise for all persons.
+    pub(super) fn reads_for(&self, state: &State, caller: &Caller) -> bool {
+        self.identity.reads_everything()
+            || match caller {
+                Caller::Person(person) => self.is_app_for(*person),
+                _ => self.speaks_for(state, caller),
+            }
+    }
+
+    /// True for the app, unless it asks for somebody else.
+    pub(super) fn is_app_for(&self, person: Person) -> bool {
+        self.person.is_none_or(|asking| asking == person)
+            && self.identity.speaks_for(&Caller::Person(person), || None)
+    }
+
     /// True if the viewer may see this record.
     pub(super) fn sees(&self, state: &State, record: impl Visible) -> bool {
         record.parties(state).is_none_or(|parties| self.is_among(state, &parties))

@@ -1,57 +1,118 @@
 //! Sends the decisions of the ledger to watchers, in the order of the log.
 
-use super::fault_status;
+use super::feed::{Decided, each_decision};
+use super::follow::{self, Telling, transactions_of};
 use super::visibility::Viewer;
+use super::{Reply, fault_status};
 use crate::listener::Origin;
 use crate::shared::Shared;
 use crate::trust::seal::seal_to_proto;
-use futures::StreamExt;
+use ::ledger::{Caller, Stamp};
 use futures::stream::BoxStream;
 use prost::Message;
 use proto::status;
-use proto::v1::{self as pb, Reason, watch_response::Kind};
+use proto::v1::{self as pb, watch_response::Kind};
 use state::batch::SealedTransactions;
 use state::{JournalPage, JournalRecord, State};
 use std::sync::Arc;
-use std::time::Duration;
-use tokio::sync::mpsc;
-use tokio_stream::wrappers::ReceiverStream;
-use tonic::{Request, Status};
+use tonic::metadata::MetadataValue;
+use tonic::{Request, Response, Status};
 
-/// The approximate size of the journal pages for watches, in bytes. A watch whose client does not
-/// read keeps one page in memory.
-const WATCH_PAGE_BYTES: usize = 64 << 10;
-/// The longest time between two messages to a watch.
-const WATCH_HEARTBEAT: Duration = Duration::from_secs(2);
 /// The most bytes of one message to a client that may not take a larger one. Most gRPC libraries take 4 MiB.
 const PART_BYTES: usize = 4_000_000;
 
 /// Sends the decisions from an index on to a client.
 pub(super) fn watch(
     shared: &Arc<Shared>,
-    request: Request<pb::WatchRequest>,
-) -> Result<BoxStream<'static, Result<pb::WatchResponse, Status>>, Status> {
-    let applied = *shared.applied.borrow();
-    let share = shared.open_watch(Origin::of(request.extensions()))?;
-    let viewer = Viewer::of(&request)?;
-    let part_bytes = part_bytes(&request);
-    let asked = request.into_inner();
-    let from = asked.from_index.unwrap_or(applied + 1);
-    let (sender, watched) = mpsc::channel(1);
-    let shared = shared.clone();
-    platform::spawn(async move {
-        let _share = share;
-        let followed = tokio::select! {
-            biased;
-            followed = follow(&shared, &viewer, from, &asked, part_bytes, &sender) => followed,
-            status = in_future(&shared, from) => Err(status),
-        };
-        if let Err(status) = followed {
-            // The client may have gone.
-            sender.send(Err(status)).await.ok();
+    request: &Request<pb::WatchRequest>,
+) -> Reply<BoxStream<'static, Result<pb::WatchResponse, Status>>> {
+    let by_party = match request.metadata().get(proto::FILTER) {
+        None => false,
+        Some(filter) if filter == proto::BY_PARTY => true,
+        Some(_) => return Err(status::bad_field(proto::FILTER, "must be party, or be left out")),
+    };
+    let (asked, origin) = (*request.get_ref(), Origin::of(request.extensions()));
+    let watch = Watch { viewer: Viewer::of(request)?, asked, by_party, part_bytes: part_bytes(request) };
+    let mut response = Response::new(follow::open(shared, origin, asked.from_index, watch)?);
+    if by_party {
+        response.metadata_mut().insert(proto::FILTER, MetadataValue::from_static(proto::BY_PARTY));
+    }
+    Ok(response)
+}
+
+/// The watch of one client.
+struct Watch {
+    viewer: Viewer,
+    asked: pb::WatchRequest,
+    /// True if the client also gets the decisions of other callers that concern it.
+    by_party: bool,
+    part_bytes: usize,
+}
+
+impl Telling for Watch {
+    type Message = pb::WatchResponse;
+
+    const TELLS_NEXT: bool = false;
+
+    fn heartbeat(committed: u64, next: u64) -> pb::WatchResponse {
+        pb::WatchResponse { kind: Some(Kind::Heartbeat(pb::Heartbeat { committed, next })) }
+    }
+
+    fn page(&self, state: &State, page: &JournalPage) -> Result<Vec<pb::WatchResponse>, Status> {
+        let entries = page.entries.iter().map(|record| self.entry(state, record));
+        let entries = entries.collect::<Result<Vec<_>, _>>()?;
+        let entries = entries.into_iter().filter(|entry| !entry.decisions.is_empty());
+        let parts = entries.flat_map(|entry| parts(entry, self.part_bytes));
+        Ok(parts.map(|entry| pb::WatchResponse { kind: Some(Kind::Entry(entry)) }).collect())
+    }
+}
+
+impl Watch {
+    /// Converts a journal record.
+    fn entry(&self, state: &State, record: &JournalRecord) -> Result<pb::Entry, Status> {
+        let mut decisions = Vec::new();
+        each_decision(state, record, |ledger, decided| {
+            decisions.extend(self.decision(ledger, &decided)?);
+            Ok(())
+        })?;
+        let mut shown = Vec::new();
+        if self.asked.with_seals {
+            let SealedTransactions { transactions, seals } = transactions_of(record)?;
+            let reader = state.reader().map_err(fault_status)?;
+            let follows = |caller: &Caller| self.viewer.follows(&reader, caller);
+            shown.extend(seals.iter().filter_map(|seal| seal_to_proto(seal, transactions, follows)));
         }
-    });
-    Ok(ReceiverStream::new(watched).boxed())
+        let stamp = Some(wire::stamp_to_proto(Stamp(record.stamp)));
+        Ok(pb::Entry { index: record.index, stamp, decisions, seals: shown, more: false })
+    }
+
+    /// The part of a decision that the client gets.
+    fn decision(
+        &self,
+        state: &::ledger::State,
+        decided: &Decided<'_>,
+    ) -> Result<Option<pb::Decision>, Status> {
+        let Decided { transaction, answer, .. } = *decided;
+        let whole = || pb::Decision {
+            transaction: self.asked.with_transactions.then(|| wire::transaction_to_proto(transaction)),
+            ..wire::decision_to_proto(transaction.caller, transaction.request, answer)
+        };
+        let follows = self.viewer.follows(state, &transaction.caller);
+        if follows || !self.by_party {
+            return Ok(follows.then(whole));
+        }
+        let told = decided.told(state, &self.viewer)?;
+        if told.events.is_empty() {
+            return Ok(None);
+        }
+        let mut decision = match told.with_cause {
+            true => whole(),
+            false => wire::decision_to_proto(Caller::Node, transaction.request, answer),
+        };
+        let events = told.events.into_iter().filter_map(|told| told.event);
+        decision.result.get_or_insert_default().events = events.collect();
+        Ok(Some(decision))
+    }
 }
 
 /// The most bytes of an entry in one message. Rust programs take entries of any size, and those of the first release
@@ -88,120 +149,6 @@ fn parts(mut entry: pb::Entry, most: usize) -> Vec<pb::Entry> {
         last.more = false;
     }
     parts
-}
-
-/// Returns an error if the cluster has not reached an index yet. Never returns if only this node is behind.
-async fn in_future(shared: &Shared, from: u64) -> Status {
-    while *shared.applied.borrow() + 1 < from {
-        // Without a leader, nobody knows the newest index. Each attempt takes seconds then.
-        let Ok(newest) = shared.reads.committed().await else { continue };
-        if newest + 1 >= from {
-            break;
-        }
-        let text = format!("entry {from} does not exist yet: the newest is {newest}");
-        return status::with_metadata(Reason::IndexInFuture, &text, &[("newest", &newest.to_string())]);
-    }
-    std::future::pending().await
-}
-
-type Watcher = mpsc::Sender<Result<pb::WatchResponse, Status>>;
-
-/// Sends every committed entry from `next` on, in order and without gaps.
-async fn follow(
-    shared: &Shared,
-    viewer: &Viewer,
-    mut next: u64,
-    asked: &pb::WatchRequest,
-    part_bytes: usize,
-    watcher: &Watcher,
-) -> Result<(), Status> {
-    let mut applied = shared.applied.clone();
-    // Returns false if the client has gone.
-    let send = async |kind| watcher.send(Ok(pb::WatchResponse { kind: Some(kind) })).await.is_ok();
-    let beat = async |committed, next| send(Kind::Heartbeat(pb::Heartbeat { committed, next })).await;
-    // The first message is a heartbeat, so that the client knows at once that the watch works.
-    let reached = *applied.borrow();
-    if !beat(reached, next).await {
-        return Ok(());
-    }
-    loop {
-        let reached = *applied.borrow_and_update();
-        while next <= reached {
-            let (entries, following) = read_page(shared, viewer, next, asked).await?;
-            let empty = entries.is_empty();
-            for entry in entries.into_iter().flat_map(|entry| parts(entry, part_bytes)) {
-                if !send(Kind::Entry(entry)).await {
-                    return Ok(());
-                }
-            }
-            if following <= next {
-                break;
-            }
-            next = following;
-            if empty && !beat(reached, next).await {
-                return Ok(());
-            }
-        }
-        if !beat(reached, next).await {
-            return Ok(());
-        }
-        let changed = tokio::time::timeout(WATCH_HEARTBEAT, applied.changed()).await;
-        if *shared.consensus.removed.borrow() {
-            return Err(status::status(Reason::NodeRemoved, ""));
-        }
-        if matches!(changed, Ok(Err(_))) || *shared.stopping.borrow() {
-            return Err(status::status(Reason::NodeStopping, ""));
-        }
-    }
-}
-
-/// Converts a journal record for a watch. Answers that only repeat an earlier decision are left out.
-fn entry_to_proto(
-    state: &::ledger::State,
-    viewer: &Viewer,
-    record: &JournalRecord,
-    asked: &pb::WatchRequest,
-) -> Result<pb::Entry, Status> {
-    let damaged =
-        |error: ::ledger::codec::DecodeError| Status::data_loss(format!("entry {}: {error}", record.index));
-    let (_, SealedTransactions { transactions, seals }) = record.batch.sealed().map_err(damaged)?;
-    let time = ::ledger::Stamp(record.stamp);
-    let first = transactions.iter().zip(&record.answers).filter(|(_, answer)| !answer.repeated);
-    let followed = first.filter(|(transaction, _)| viewer.follows(state, &transaction.caller));
-    let decisions = followed.map(|(transaction, answer)| pb::Decision {
-        transaction: asked.with_transactions.then(|| wire::transaction_to_proto(transaction)),
-        ..wire::decision_to_proto(transaction.caller, transaction.request, answer)
-    });
-    let shown = seals.iter().filter(|_| asked.with_seals);
-    let shown =
-        shown.filter_map(|seal| seal_to_proto(seal, transactions, |caller| viewer.follows(state, caller)));
-    Ok(pb::Entry {
-        index: record.index,
-        stamp: Some(wire::stamp_to_proto(time)),
-        decisions: decisions.collect(),
-        seals: shown.collect(),
-        more: false,
-    })
-}
-
-/// Reads a page of the journal for a watch. Returns its entries, and the first index of the next page. Only
-/// one watch reads at a time, so that many that catch up slow down only one another.
-async fn read_page(
-    shared: &Shared,
-    viewer: &Viewer,
-    from: u64,
-    asked: &pb::WatchRequest,
-) -> Result<(Vec<pb::Entry>, u64), Status> {
-    let _turn = shared.journal_lock.lock().await;
-    let (viewer, asked) = (viewer.clone(), *asked);
-    let convert = move |state: &State, page: JournalPage| {
-        let reader = state.reader().map_err(fault_status)?;
-        let entries = page.entries.iter().map(|record| entry_to_proto(&reader, &viewer, record, &asked));
-        let mut entries = entries.collect::<Result<Vec<_>, _>>()?;
-        entries.retain(|entry| !entry.decisions.is_empty());
-        Ok((entries, page.next))
-    };
-    shared.read_journal(from, WATCH_PAGE_BYTES, convert).await
 }
 
 #[cfg(test)]

@@ -48,6 +48,7 @@ const RIGHTS: &[(&str, Holders)] = &[
     ("/gongji.v1.Ledger/SubmitStream", ACTING),
     ("/gongji.v1.Ledger/GetReceipt", ACTING),
     ("/gongji.v1.Ledger/Watch", READING),
+    ("/gongji.v1.Ledger/Feed", READING),
     ("/gongji.v1.Ledger/Prove", READING),
     ("/gongji.v1.Ledger/GetHead", READING),
     ("/gongji.v1.Query/GetActivity", WATCHING),

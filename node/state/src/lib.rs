@@ -52,6 +52,7 @@ mod settings;
 mod sheet;
 mod snapshot;
 mod source;
+mod still;
 mod store;
 #[cfg(test)]
 mod tests;
@@ -63,6 +64,7 @@ pub use parts::Parts;
 pub use reread::Reread;
 pub use settings::{StateSettings, Steps};
 pub use snapshot::Snapshot;
+pub use still::Still;
 
 pub use inner::DIGESTS_KEPT;
 pub use snapshot::newest_whole as newest_snapshot;

@@ -34,7 +34,7 @@
 //! * `text` reads and writes single values: ids, codes, amounts and dates. `enums` has the lists of
 //!   words.
 //! * `calls` converts transactions, in both directions.
-//! * `events` and `answers` convert the results of transactions.
+//! * `events` and `answers` convert the results of transactions, and `feed` the parties of events.
 //! * `records`, `movements` and `policy` convert the records that queries return.
 //! * [`json`] reads and writes messages as JSON.
 //! * `proto/gongji/v1/` defines the messages, and `node/ledger/src/types/` the types.
@@ -43,6 +43,7 @@ mod answers;
 mod calls;
 mod enums;
 mod events;
+mod feed;
 mod invoice;
 pub mod json;
 mod movements;
@@ -57,6 +58,7 @@ mod tests;
 pub use answers::*;
 pub use calls::{CALENDAR_DAYS_MAX, ORDER_MAX};
 pub use events::event_to_proto;
+pub use feed::*;
 pub use movements::*;
 pub use policy::{policy_from_proto, policy_to_proto};
 pub use records::*;

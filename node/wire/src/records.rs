@@ -4,12 +4,14 @@
 //! need. A client gets ids instead of numbers, and only the fields that mean something outside. Each file
 //! has the records of one subject.
 
+mod accounts;
 mod clearing;
 mod persons;
 mod registers;
 mod spending;
 mod statistics;
 
+pub use accounts::*;
 pub use clearing::*;
 pub use persons::*;
 pub use registers::*;

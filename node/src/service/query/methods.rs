@@ -22,6 +22,22 @@ impl pb::query_server::Query for QueryService {
         call.get_balances(asked.into_inner()).await.map(Response::new)
     }
 
+    async fn list_accounts(
+        &self,
+        asked: Request<pb::ListAccountsRequest>,
+    ) -> Answered<Response<BoxStream<pb::ListAccountsResponse>>> {
+        let call = QueryCall { shared: &self.shared, viewer: Viewer::of(&asked)? };
+        call.list_accounts(asked.into_inner()).await.map(Response::new)
+    }
+
+    async fn get_booking(
+        &self,
+        asked: Request<pb::GetBookingRequest>,
+    ) -> Answered<Response<pb::GetBookingResponse>> {
+        let call = QueryCall { shared: &self.shared, viewer: Viewer::of(&asked)? };
+        call.get_booking(asked.into_inner()).await.map(Response::new)
+    }
+
     async fn get_relation(
         &self,
         asked: Request<pb::GetRelationRequest>,

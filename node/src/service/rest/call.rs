@@ -43,8 +43,10 @@ pub(super) async fn call(
     if !method.is_server_streaming() {
         headers.insert("grpc-timeout", http::HeaderValue::from_static(TIMEOUT));
     }
-    if let Some(person) = asked.headers.get(proto::PERSON) {
-        headers.insert(proto::PERSON, person.clone());
+    for name in [proto::PERSON, proto::FILTER] {
+        if let Some(value) = asked.headers.get(name) {
+            headers.insert(name, value.clone());
+        }
     }
 
     std::future::poll_fn(|cx| services.poll_ready(cx)).await.unwrap_or_else(|never| match never {});

@@ -219,9 +219,14 @@ fn operation(schemas: &mut Schemas, path: &str, method: &MethodDescriptor, is_po
                 "type": "string", "description": "Each event has an Entry as data, and its log index as id.",
             }),
         ),
+        "Feed" => content(
+            "text/event-stream",
+            json!({"type": "string", "description": "Each event has a FeedEvent as data, and its id as id."}),
+        ),
         _ => content(OPEN, schemas.value(&Kind::Message(method.output()), Side::Answer)),
     };
-    let id = format!("{}{}", method.name(), if path.contains("/areas/{area}/days") { "OfArea" } else { "" });
+    let is_second = path.contains("/areas/{area}/days") || path.contains("/areas/{area}/accounts");
+    let id = format!("{}{}", method.name(), if is_second { "OfArea" } else { "" });
     let mut operation = json!({
         "operationId": id,
         "description": comment(&method.parent_service().parent_file(), method.path()),
@@ -280,8 +285,10 @@ fn document(routes: &[Route]) -> Value {
         "operationId": "NewRequestId", "description": "Makes a new request id.", "parameters": [], "responses": responses,
     }}));
     // A response is no part of the schemas of others, so this needs them all.
-    let entry = super::json::POOL.get_message_by_name("gongji.v1.Entry").expect("the message");
-    schemas.value(&Kind::Message(entry), Side::Answer);
+    for name in ["gongji.v1.Entry", "gongji.v1.FeedEvent"] {
+        let data = super::json::POOL.get_message_by_name(name).expect("the message");
+        schemas.value(&Kind::Message(data), Side::Answer);
+    }
     let mut all = Map::new();
     for (key, message) in schemas.messages.clone() {
         all.insert(schemas.name(&key), schemas.message(&message, key.1));

@@ -7,15 +7,63 @@ use axum::body::Body;
 use axum::response::{IntoResponse, Response};
 use futures::StreamExt;
 use futures::stream::unfold;
-use prost_reflect::DynamicMessage;
+use prost_reflect::{DynamicMessage, ReflectMessage};
+use proto::status;
 use serde_json::{Value, json};
 use std::io;
 use tonic::Status;
+use tonic::codegen::http::HeaderValue;
 use wire::json;
+
+/// The place at which a client continues, by the id of the last server-sent event that it has got.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct LastEvent {
+    /// The first entry that the client has not got in full.
+    pub from_index: u64,
+    /// The last event of this entry that it has got.
+    within: Option<[u64; 3]>,
+}
+
+impl LastEvent {
+    /// Reads a log index, or for a feed also the id of an event.
+    pub(super) fn read(id: &HeaderValue, is_feed: bool) -> Result<LastEvent, Status> {
+        let id = id.to_str().unwrap_or_default();
+        if let Some(from_index) = id.parse::<u64>().ok().and_then(|index| index.checked_add(1)) {
+            return Ok(LastEvent { from_index, within: None });
+        }
+        let within = event_id(id).filter(|_| is_feed);
+        let problem =
+            if is_feed { "is neither a log index nor the id of an event" } else { "is no log index" };
+        let [from_index, ..] = within.ok_or_else(|| status::bad_field("Last-Event-ID", problem))?;
+        Ok(LastEvent { from_index, within })
+    }
+}
+
+/// The numbers in "INDEX-PLACE-NUMBER". Events come in their order.
+fn event_id(id: &str) -> Option<[u64; 3]> {
+    let numbers: Option<Vec<u64>> = id.split('-').map(|number| number.parse().ok()).collect();
+    numbers?.try_into().ok()
+}
 
 /// Sends the entries of a watch as server-sent events, each with its log index as id. If there is nothing
 /// new, the id alone is sent, so that a client goes on from there after a lost connection.
-pub(super) async fn events(form: Form, mut messages: Messages) -> Result<Response, Status> {
+pub(super) async fn watch(form: Form, messages: Messages) -> Result<Response, Status> {
+    events(form, messages, move |message| entry(form, message)).await
+}
+
+/// Sends each event of a feed as a server-sent event with its own id. The index of the last whole entry follows as an
+/// id alone. The feed is younger than the closed form, so it always has everything.
+pub(super) async fn feed(messages: Messages, last: Option<LastEvent>) -> Result<Response, Status> {
+    let known = last.and_then(|last| last.within);
+    events(Form::Open, messages, move |message| feed_events(message, known)).await
+}
+
+/// Sends a text for each message, and an error as the last event.
+async fn events(
+    form: Form,
+    mut messages: Messages,
+    write: impl Fn(&DynamicMessage) -> String + Copy + Send + Sync + 'static,
+) -> Result<Response, Status> {
     let first = messages.next().await;
     first.as_ref().map_err(Status::clone)?;
     let events = unfold((Some(first), messages), move |(next, mut messages): (_, Messages)| async move {
@@ -24,7 +72,7 @@ pub(super) async fn events(form: Form, mut messages: Messages) -> Result<Respons
             None => messages.next().await,
         };
         match next {
-            Ok(message) => Some((event(form, &message?), (None, messages))),
+            Ok(message) => Some((write(&message?), (None, messages))),
             // The next call ends the response.
             Err(status) => {
                 let mut text = json!({"error": error(&status).1});
@@ -37,10 +85,33 @@ pub(super) async fn events(form: Form, mut messages: Messages) -> Result<Respons
     Ok((headers, Body::from_stream(events.map(Ok::<_, io::Error>))).into_response())
 }
 
-/// Writes a `WatchResponse` as an event.
-fn event(form: Form, message: &DynamicMessage) -> String {
+/// A number of 64 bits, which JSON has as a text.
+fn number(value: &Value) -> u64 {
+    value.as_str().and_then(|text| text.parse().ok()).unwrap_or(0)
+}
+
+/// Writes the events of a `FeedResponse` behind the one that the client knows.
+fn feed_events(message: &DynamicMessage, known: Option<[u64; 3]>) -> String {
     let mut message = json::write(message, false);
-    let number = |value: &Value| value.as_str().and_then(|text| text.parse::<u64>().ok()).unwrap_or(0);
+    explain(&mut message);
+    let mut text = String::new();
+    for event in message["events"].as_array().into_iter().flatten() {
+        let id = event["id"].as_str().unwrap_or_default();
+        if known.is_none() || event_id(id) > known {
+            text += &format!("id: {id}\ndata: {event}\n\n");
+        }
+    }
+    // The id of an earlier entry would take the client back behind events that it has.
+    let next = number(&message["next"]);
+    match message["more"] == true || known.is_some_and(|[index, ..]| next <= index) {
+        true => text + ":\n\n",
+        false => text + &format!("id: {}\n\n", next.saturating_sub(1)),
+    }
+}
+
+/// Writes a `WatchResponse` as an event.
+fn entry(form: Form, message: &DynamicMessage) -> String {
+    let mut message = json::write(message, false);
     if let Some(next) = message["heartbeat"].get("next") {
         return format!("id: {}\n\n", number(next).saturating_sub(1));
     }
@@ -50,20 +121,20 @@ fn event(form: Form, message: &DynamicMessage) -> String {
     format!("id: {}\ndata: {entry}\n\n", number(&entry["index"]))
 }
 
-/// Sends the rows of a reconciliation as one message, while they are read. If it breaks off, the response
+/// Sends the rows of a long list as one message, while they are read. If it breaks off, the response
 /// ends in the middle of its JSON, and not as HTTP wants it.
 pub(super) async fn rows(form: Form, mut messages: Messages) -> Result<Response, Status> {
     let first = messages.next().await?;
     let parts = unfold(Some((Ok(first), messages, "{\"rows\":[")), move |state| async move {
         let (message, mut messages, mut before) = state?;
         let message = message.and_then(|message: Option<DynamicMessage>| {
-            message.ok_or_else(|| Status::internal("a reconciliation without totals"))
+            message.ok_or_else(|| Status::internal("a list without totals"))
         });
-        let mut message = match message {
-            Ok(message) => json::write(&message, false),
+        let (mut message, kind) = match message {
+            Ok(message) => (json::write(&message, false), message.descriptor()),
             Err(status) => return Some((Err(io::Error::other(status)), None)),
         };
-        form.fit("ReconcileResponse", &mut message);
+        form.fit(kind.name(), &mut message);
         let mut text = String::new();
         for row in message["rows"].take().as_array().into_iter().flatten() {
             text += &format!("{before}{row}");

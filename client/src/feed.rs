@@ -1,0 +1,105 @@
+//! Follows the events that concern this client, exactly once, even when nodes fail.
+
+use crate::connect::Client;
+use crate::error::Error;
+use crate::follow::Following;
+use proto::v1 as pb;
+use tonic::{Code, Status};
+
+/// A page takes no further messages once it has so many events.
+const PAGE_EVENTS: usize = 2_000;
+
+/// Follows the events that concern this client, whoever caused them. When a node fails, the feed continues at another
+/// node with the next entry.
+#[derive(Debug)]
+pub struct Feed {
+    following: Following<pb::FeedResponse>,
+    /// The events of an entry that has not arrived in full.
+    begun: Vec<pb::FeedEvent>,
+    /// The end of the stream, if it came behind the last page.
+    ended: Option<Status>,
+}
+
+/// The events of some whole log entries.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct FeedPage {
+    /// The events, in order. There may be none.
+    pub events: Vec<pb::FeedEvent>,
+    /// All events of entries before this index have been returned. Store it in one transaction with the effects of the
+    /// events, and continue from it after a restart.
+    pub next: u64,
+    /// The highest committed index that a server has reported.
+    pub committed: u64,
+}
+
+impl Client {
+    /// Follows the events that concern this client's certificate, from an index on. The ledger begins at 1, and none
+    /// stands for new events only.
+    ///
+    /// The app gets the events of all persons, or those of one if it is [acting as](Client::acting_as) that person.
+    pub fn feed(&self, from_index: Option<u64>) -> Feed {
+        Feed { following: Following::new(self, from_index), begun: Vec::new(), ended: None }
+    }
+}
+
+impl Feed {
+    /// Waits for the next page, for as long as it takes and through any failure of nodes. While a node answers, a page
+    /// comes every few seconds at least, even if it is empty. A slow reader gets larger pages.
+    ///
+    /// Fails only if the feed would have a gap ([`Error::Compacted`]), or if the servers do not allow it. The future
+    /// may be dropped without losing an event.
+    pub async fn next(&mut self) -> Result<FeedPage, Error> {
+        loop {
+            if let Some(status) = self.ended.take() {
+                self.following.ended(&status).await?;
+            }
+            if !self.following.is_open() {
+                // The next node sends the whole entry again.
+                self.begun.clear();
+                self.connect().await?;
+            }
+            let Some(message) = self.following.message().await? else { continue };
+            let (mut events, goes_on) = (Vec::new(), message.more);
+            self.take(message, &mut events);
+            while events.len() < PAGE_EVENTS && self.ended.is_none() {
+                match self.following.arrived() {
+                    Some(Ok(message)) => self.take(message, &mut events),
+                    Some(Err(status)) => self.ended = Some(status),
+                    None => break,
+                }
+            }
+            if !goes_on || !events.is_empty() {
+                let (next, committed) = (self.following.next.unwrap_or_default(), self.following.committed);
+                return Ok(FeedPage { events, next, committed });
+            }
+        }
+    }
+
+    /// The index from which the feed continues, once it is known.
+    pub fn next_index(&self) -> Option<u64> {
+        self.following.next
+    }
+
+    async fn connect(&mut self) -> Result<(), Error> {
+        let question = pb::FeedRequest { from_index: self.following.next };
+        let opened = self.following.open(question, |mut ledger, question| async move {
+            match ledger.feed(question).await {
+                Ok(stream) => Ok(stream.into_inner()),
+                Err(status) if status.code() == Code::Unimplemented => {
+                    Err(Status::unimplemented("the node has no feed: upgrade it"))
+                }
+                Err(status) => Err(status),
+            }
+        });
+        opened.await
+    }
+
+    /// Adds the events of the entries that a message completes. Those that were returned before are skipped.
+    fn take(&mut self, message: pb::FeedResponse, events: &mut Vec<pb::FeedEvent>) {
+        let wanted = self.following.next.unwrap_or_default();
+        self.begun.extend(message.events.into_iter().filter(|event| event.index >= wanted));
+        let whole = self.begun.partition_point(|event| event.index < message.next);
+        events.extend(self.begun.drain(..whole));
+        self.following.reach(message.next, message.committed);
+    }
+}

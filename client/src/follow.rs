@@ -1,0 +1,151 @@
+//! Keeps a stream of the journal open at one node after the other. Watches and feeds build on it.
+
+use crate::connect::{ANSWER_BYTES_MAX, Client};
+use crate::error::{Error, classify};
+use crate::retry::Backoff;
+use futures::FutureExt;
+use proto::status;
+use proto::v1::Reason;
+use proto::v1::ledger_client::LedgerClient;
+use std::time::Duration;
+use tokio::time::{sleep, timeout};
+use tonic::transport::Channel;
+use tonic::{Code, Request, Status, Streaming};
+
+/// The longest silence of a server. Then the next node is tried. Servers send a heartbeat every few
+/// seconds.
+const SILENCE_MAX: Duration = Duration::from_secs(15);
+/// The most bytes of one entry, with its answers and its transactions.
+const ENTRY_BYTES_MAX: usize = 2 * ANSWER_BYTES_MAX;
+
+/// A stream of messages, and the place from which the next one must begin.
+#[derive(Debug)]
+pub(crate) struct Following<M> {
+    client: Client,
+    /// The next index. None until the first message of a stream that begins "now".
+    pub next: Option<u64>,
+    /// The highest committed index that a server has reported.
+    pub committed: u64,
+    open: Option<(usize, Streaming<M>)>,
+    backoff: Backoff,
+    /// The number of nodes in a row that cannot send this stream: they lack the index, or their program is too old.
+    unable: usize,
+}
+
+impl<M> Following<M> {
+    pub(crate) fn new(client: &Client, next: Option<u64>) -> Following<M> {
+        Following {
+            client: client.clone(),
+            next,
+            committed: 0,
+            open: None,
+            backoff: Backoff::new(),
+            unable: 0,
+        }
+    }
+
+    pub(crate) fn is_open(&self) -> bool {
+        self.open.is_some()
+    }
+
+    pub(crate) fn close(&mut self) {
+        self.open = None;
+    }
+
+    /// Notes that everything before an index has arrived.
+    pub(crate) fn reach(&mut self, next: u64, committed: u64) {
+        self.committed = self.committed.max(committed);
+        // A node greets with a heartbeat before it knows if it has the index.
+        if self.next.is_none_or(|before| before < next) {
+            (self.next, self.unable) = (Some(next), 0);
+        }
+    }
+
+    /// Tries to open the stream at one node. Fails only if no node can help.
+    pub(crate) async fn open<Q, F>(
+        &mut self,
+        question: Q,
+        call: impl FnOnce(LedgerClient<Channel>, Request<Q>) -> F,
+    ) -> Result<(), Error>
+    where
+        F: Future<Output = Result<Streaming<M>, Status>>,
+    {
+        let (slot, channel, _) = self.client.endpoints.preferred();
+        let ledger = LedgerClient::new(channel).max_decoding_message_size(ENTRY_BYTES_MAX);
+        let attempt = self.client.settings.attempt;
+        let mut question = self.client.request(question, attempt);
+        // The stream has no time limit.
+        question.metadata_mut().remove("grpc-timeout");
+        match timeout(attempt, call(ledger, question)).await {
+            Ok(Ok(stream)) => {
+                self.open = Some((slot, stream));
+                Ok(())
+            }
+            Ok(Err(status)) => self.failed(slot, &status).await,
+            Err(_) => {
+                self.client.endpoints.reconnect(slot);
+                self.failed(slot, &Status::unavailable("no reply in time")).await
+            }
+        }
+    }
+
+    /// Waits for a message. Returns none if the stream must be opened again.
+    pub(crate) async fn message(&mut self) -> Result<Option<M>, Error> {
+        let Some((slot, stream)) = &mut self.open else { return Ok(None) };
+        let slot = *slot;
+        let status = match timeout(SILENCE_MAX, stream.message()).await {
+            Ok(Ok(Some(message))) => {
+                self.backoff.reset();
+                return Ok(Some(message));
+            }
+            Ok(Ok(None)) => Status::unavailable("the stream ended"),
+            Ok(Err(status)) => status,
+            Err(_) => {
+                self.client.endpoints.reconnect(slot);
+                Status::unavailable("not even a heartbeat")
+            }
+        };
+        self.failed(slot, &status).await.map(|()| None)
+    }
+
+    /// Returns what has arrived already: a message, or the end of the stream. [`Following::ended`] must hear of that.
+    pub(crate) fn arrived(&mut self) -> Option<Result<M, Status>> {
+        let received = self.open.as_mut()?.1.message().now_or_never()?;
+        Some(received.and_then(|message| message.ok_or_else(|| Status::unavailable("the stream ended"))))
+    }
+
+    /// Closes a stream that has ended with this status.
+    pub(crate) async fn ended(&mut self, status: &Status) -> Result<(), Error> {
+        let Some(slot) = self.open.as_ref().map(|(slot, _)| *slot) else { return Ok(()) };
+        self.failed(slot, status).await
+    }
+
+    /// Moves on to the next node, unless no node can help.
+    async fn failed(&mut self, slot: usize, status: &Status) -> Result<(), Error> {
+        self.open = None;
+        let is_compacted = status::reason_of(status) == Some(Reason::IndexCompacted);
+        if is_compacted || status.code() == Code::Unimplemented {
+            // Another node may still keep older entries, or have a newer program.
+            self.unable += 1;
+            if self.unable >= self.client.endpoints.len() {
+                self.unable = 0;
+                let oldest = status::metadata_of(status, "oldest").and_then(|oldest| oldest.parse().ok());
+                let (wanted, oldest) = (self.next.unwrap_or_default(), oldest.unwrap_or_default());
+                return Err(if is_compacted {
+                    Error::Compacted { wanted, oldest }
+                } else {
+                    Error::of(status)
+                });
+            }
+        } else {
+            self.unable = 0;
+            if !classify(status).again {
+                return Err(Error::of(status));
+            }
+        }
+        self.client.endpoints.prefer_next(slot);
+        let pause = self.backoff.pause();
+        sleep(pause).await;
+        Ok(())
+    }
+}

@@ -1,0 +1,105 @@
+//! The accounts of an area or a province, as of one log index.
+
+use super::{Read, querying};
+use crate::connect::Client;
+use crate::error::{Error, classify};
+use crate::retry::{RetryError, describe};
+use proto::v1::{self as pb, list_accounts_request};
+use std::time::Duration;
+use tokio::time::{Instant, timeout};
+use tonic::{Status, Streaming};
+
+/// The longest silence of a node. It writes a checkpoint before the first message, and then sends one every few seconds.
+const SILENCE_MAX: Duration = Duration::from_secs(120);
+
+/// The keeper of some accounts.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Keeper {
+    /// An area, by its six digits.
+    Area(String),
+    /// All areas of a province, by its two digits.
+    Province(String),
+}
+
+/// A list of accounts that is being read. All its rows and its totals are true at one log index.
+#[derive(Debug)]
+pub struct Accounts {
+    header: Option<pb::ReplyHeader>,
+    stream: Streaming<pb::ListAccountsResponse>,
+    /// The rows that were not returned yet.
+    rows: Vec<pb::AccountRow>,
+    totals: Option<pb::AccountTotals>,
+}
+
+impl Client {
+    /// Begins to list the accounts of an area or a province, in the order in which their owners were enrolled.
+    pub async fn accounts(&self, keeper: Keeper) -> Result<Accounts, Error> {
+        self.list_accounts(keeper, false).await
+    }
+
+    /// Returns only the number and the sums of these accounts. The node still reads all of them, so this may take
+    /// longer than the client's deadline.
+    pub async fn account_totals(&self, keeper: Keeper) -> Result<Read<pb::AccountTotals>, Error> {
+        let mut accounts = self.list_accounts(keeper, true).await?;
+        while accounts.next().await?.is_some() {}
+        Read::of(accounts.header, accounts.totals).found("totals")
+    }
+
+    async fn list_accounts(&self, keeper: Keeper, totals_only: bool) -> Result<Accounts, Error> {
+        let keeper = Some(match keeper {
+            Keeper::Area(code) => list_accounts_request::Keeper::Area(code),
+            Keeper::Province(code) => list_accounts_request::Keeper::Province(code),
+        });
+        let question = pb::ListAccountsRequest { keeper, totals_only, consistency: self.consistency.into() };
+        let attempts = self.attempt(Instant::now() + self.settings.deadline, async |channel, limit| {
+            let mut question = self.request(question.clone(), limit);
+            // Only the beginning of the list has a time limit.
+            question.metadata_mut().remove("grpc-timeout");
+            Ok(querying(channel).list_accounts(question).await?.into_inner())
+        });
+        let stream = attempts.await.map_err(RetryError::into_error)?;
+        let mut accounts = Accounts { header: None, stream, rows: Vec::new(), totals: None };
+        accounts.receive().await?;
+        Ok(accounts)
+    }
+}
+
+impl Accounts {
+    /// The log index of the list. It has everything up to this index, and nothing after it.
+    pub fn index(&self) -> u64 {
+        super::reply_index(self.header.as_ref())
+    }
+
+    /// Returns the next rows, or none after the last ones. Ask at least every two minutes, or the node gives up.
+    ///
+    /// Fails with [`Error::NoAnswer`] if the list breaks off. No other node can continue it, because it has another
+    /// index: discard the rows, and begin again.
+    pub async fn next(&mut self) -> Result<Option<Vec<pb::AccountRow>>, Error> {
+        while self.rows.is_empty() && self.totals.is_none() {
+            self.receive().await?;
+        }
+        Ok(Some(std::mem::take(&mut self.rows)).filter(|rows| !rows.is_empty()))
+    }
+
+    /// The number and the sums of all rows. They are known once [`next`](Accounts::next) has returned none.
+    pub fn totals(&self) -> Option<&pb::AccountTotals> {
+        self.totals.as_ref()
+    }
+
+    async fn receive(&mut self) -> Result<(), Error> {
+        let status = match timeout(SILENCE_MAX, self.stream.message()).await {
+            Ok(Ok(Some(message))) => {
+                self.header = self.header.or(message.header);
+                (self.rows, self.totals) = (message.rows, message.totals);
+                return Ok(());
+            }
+            Ok(Ok(None)) => Status::unavailable("the list ended without totals"),
+            Ok(Err(status)) => status,
+            Err(_) => Status::unavailable("the list does not go on"),
+        };
+        Err(match classify(&status).again {
+            true => Error::NoAnswer { cause: describe(&status) },
+            false => Error::of(&status),
+        })
+    }
+}

@@ -1,0 +1,58 @@
+//! The accounts that an area or a province keeps, and their sums.
+
+use crate::id::{Area, Person, Province};
+use crate::money::Sum;
+use crate::state::{Account, State};
+use core::ops::Range;
+
+/// The keeper of some accounts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Keeper {
+    /// One area.
+    Area(Area),
+    /// All areas of a province.
+    Province(Province),
+}
+
+/// The accounts of a keeper among the persons in these places, in the order of their enrolment.
+pub fn accounts(
+    state: &State,
+    keeper: Keeper,
+    places: Range<usize>,
+) -> impl Iterator<Item = (Person, &Account)> {
+    let all = state.persons.within(places);
+    let accounts = all.filter_map(|(_, person, record)| Some((*person, record.account.as_ref()?)));
+    accounts.filter(move |(_, account)| match keeper {
+        Keeper::Area(area) => account.area == area,
+        Keeper::Province(province) => account.area.province() == province,
+    })
+}
+
+/// The number of some accounts, and the sums of their figures.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct AccountSums {
+    /// The number of accounts.
+    pub count: u64,
+    /// Money that owners can spend or freeze.
+    pub available: Sum,
+    /// Money that is frozen for relations.
+    pub reserved: Sum,
+    /// The owners' own money that is held.
+    pub held: Sum,
+    /// All credits.
+    pub credited: Sum,
+    /// All debits.
+    pub debited: Sum,
+}
+
+impl AccountSums {
+    /// Adds an account.
+    pub fn add(&mut self, account: &Account) {
+        self.count += 1;
+        self.available = self.available.plus(account.available);
+        self.reserved = self.reserved.plus(account.reserved);
+        self.held = self.held.plus(account.held);
+        self.credited = self.credited.plus(account.credited);
+        self.debited = self.debited.plus(account.debited.unwrap_or_default());
+    }
+}

@@ -1,0 +1,434 @@
+//! The parties of each event, and its postings to their accounts (rule 5g.7).
+//!
+//! An event names little: a relation, or a payment. The records tell who is behind these. Only facts that never
+//! change are read from them, so the answer is the same on every node, however much later it is asked.
+
+use crate::command::{Caller, Party};
+use crate::decision::{Answer, Event, LegRefunded, Outcome};
+use crate::id::{Area, CaseId, HoldId, Institution, PaymentId, Person, Position, RefundId, RelationId};
+use crate::money::Fen;
+use crate::stamp::Stamp;
+use crate::state::{Areas, Destination, Payee, PaymentRecord, PersonNo, RelationNo, State};
+use alloc::vec::Vec;
+
+/// The part that a person has in an event.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum PartyRole {
+    /// The event is about the person's own insurance, wallet or account.
+    Owner,
+    /// The person gives money.
+    Donor,
+    /// The person is given money, or is paid for.
+    Beneficiary,
+}
+
+/// A person whom an event concerns.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct FeedParty {
+    /// The person.
+    pub person: Person,
+    /// The person's part.
+    pub role: PartyRole,
+    /// The person's areas at that moment.
+    pub areas: Areas,
+    /// The relation in which a donor gives.
+    pub relation: Option<RelationId>,
+}
+
+/// The effect of a posting on an account. Its total is what is available, reserved and held.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum PostingKind {
+    /// A credit raised the total.
+    Credited,
+    /// A province's funding raised the total.
+    Funded,
+    /// A refund raised the total.
+    GivenBack,
+    /// The balance of a transfer arrived or came back, and raised the total.
+    Received,
+    /// A payment or an undone refund lowered the total.
+    Spent,
+    /// A debit lowered the total.
+    Debited,
+    /// A payout lowered the total.
+    PaidOut,
+    /// The balance of a transfer left, and lowered the total.
+    Sent,
+    /// Money became available again. The total stayed.
+    Freed,
+}
+
+/// A movement of money in one account.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Posting {
+    /// The account's owner.
+    pub person: Person,
+    /// The area that kept the account.
+    pub area: Area,
+    /// The effect.
+    pub kind: PostingKind,
+    /// The amount, which is not zero.
+    pub amount: Fen,
+    /// The relation whose money moved.
+    pub relation: Option<RelationId>,
+    /// True if the account was kept outside the ledger.
+    pub outside: bool,
+}
+
+/// Everybody whom an event concerns, and the money that it has moved.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Concerned {
+    /// The persons. Their areas are concerned, too.
+    pub parties: Vec<FeedParty>,
+    /// The institution.
+    pub institution: Option<Institution>,
+    /// Further ones, such as the areas of a transfer, or the provinces of a clearing line.
+    pub others: Vec<Caller>,
+    /// True for settings of the scheme, which concern all provinces and areas.
+    pub is_setting: bool,
+    /// The postings, in the order in which the money moved.
+    pub postings: Vec<Posting>,
+}
+
+/// The circumstances of a transaction that was done.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Occasion {
+    /// Its position in the log.
+    pub position: Position,
+    /// Ledger time.
+    pub at: Stamp,
+    /// Its caller.
+    pub caller: Caller,
+}
+
+/// The ledger time of each transaction in an entry. `end` is the time after the entry: time may be set back within it.
+pub fn times(answers: &[Answer], end: Stamp) -> Vec<Stamp> {
+    let (mut times, mut at) = (alloc::vec![end; answers.len()], end);
+    for (time, answer) in times.iter_mut().zip(answers).rev() {
+        *time = at;
+        if let Outcome::Done(events) = &answer.outcome
+            && let [Event::TimeSetBack { from, .. }] = events[..]
+            && !answer.repeated
+        {
+            at = from;
+        }
+    }
+    times
+}
+
+/// The place of the event that says what the caller asked for. The other events are its consequences, and may concern
+/// persons who must not learn of their cause, such as a relative's death.
+pub fn main_event(events: &[Event]) -> usize {
+    let funded = events.iter().position(|event| matches!(event, Event::QuotaFunded { .. }));
+    let last = || events.iter().rposition(|event| !matches!(event, Event::ApplicationLapsed { .. }));
+    funded.or_else(last).unwrap_or(0)
+}
+
+/// Those whom each event of a transaction concerns. None if the state lacks a record that the events name.
+pub fn concerned(state: &State, occasion: Occasion, events: &[Event]) -> Option<Vec<Concerned>> {
+    let mut all: Vec<Concerned> = Vec::with_capacity(events.len());
+    for event in events {
+        let mut search = Search { state, occasion, found: Concerned::default() };
+        search.event(event, all.last())?;
+        all.push(search.found);
+    }
+    Some(all)
+}
+
+/// The search for those whom one event concerns.
+struct Search<'a> {
+    state: &'a State,
+    occasion: Occasion,
+    found: Concerned,
+}
+
+impl<'a> Search<'a> {
+    fn event(&mut self, event: &Event, before: Option<&Concerned>) -> Option<()> {
+        use PostingKind::{Credited, Debited, Freed, Funded, PaidOut, Received, Sent, Spent};
+        match *event {
+            Event::LedgerBegun { .. }
+            | Event::ProvinceRegistered { .. }
+            | Event::AreaRegistered { .. }
+            | Event::AreaOpeningSet { .. }
+            | Event::PolicySet { .. }
+            | Event::TariffSet { .. }
+            | Event::CalendarSet { .. }
+            | Event::PeriodClosing { .. }
+            | Event::PeriodClosed { .. }
+            | Event::TimeSetBack { .. }
+            | Event::AreaTermsSet { .. }
+            | Event::ProvinceTermsSet { .. }
+            | Event::RulesActivated { .. }
+            | Event::AccountKeepingSet { .. } => self.found.is_setting = true,
+            Event::Ticked { .. } => {}
+            Event::InstitutionRegistered { institution, .. }
+            | Event::Suspended { party: Party::Institution(institution) }
+            | Event::SuspensionLifted { party: Party::Institution(institution) } => {
+                self.found.institution = Some(institution);
+            }
+
+            // Persons and their accounts.
+            Event::WalletActivated { person }
+            | Event::WalletDeactivated { person }
+            | Event::ReleasesUnderWay { person }
+            | Event::InsuranceStatusSet { person, .. }
+            | Event::RetiredSet { person, .. }
+            | Event::InsuranceTerminated { person }
+            | Event::DeathRegistered { person }
+            | Event::CreditBooked { person, .. }
+            | Event::Suspended { party: Party::Person(person) }
+            | Event::SuspensionLifted { party: Party::Person(person) } => {
+                self.person(person, PartyRole::Owner)?;
+            }
+            Event::PrioritySet { beneficiary } => {
+                self.person(beneficiary, PartyRole::Beneficiary)?;
+            }
+            Event::PersonEnrolled { person, area, .. } => self.arrival(person, &[area])?,
+            Event::PersonMoved { person, from, to } => self.arrival(person, &[from, to])?,
+            Event::AccountCredited { person, amount, available } => {
+                let owner = self.person(person, PartyRole::Owner)?;
+                // Otherwise, the account is empty, and the money has joined the balance of a transfer.
+                if available >= amount {
+                    self.post(owner, Credited, amount);
+                }
+            }
+            Event::AccountDebited { person, amount, .. } => {
+                let owner = self.person(person, PartyRole::Owner)?;
+                self.post(owner, Debited, amount);
+            }
+            Event::PaidOut { person, amount, .. } => {
+                let owner = self.person(person, PartyRole::Owner)?;
+                self.post(owner, PaidOut, amount);
+            }
+
+            // Relations and their quotas.
+            Event::RelationProposed { relation, .. }
+            | Event::RelationAccepted { relation, .. }
+            | Event::RelationDeclined { relation }
+            | Event::RelationImported { relation, .. }
+            | Event::ProposalLapsed { relation }
+            | Event::QuotaSet { relation, .. }
+            | Event::QuotaImported { relation, .. }
+            | Event::OfferMade { relation, .. }
+            | Event::OfferAccepted { relation, .. }
+            | Event::ReturnDelayed { relation, .. }
+            | Event::DirectLimitsSet { relation } => {
+                self.relation(relation)?;
+            }
+            Event::OfferDeclined { relation, amount, .. }
+            | Event::OfferReturned { relation, amount, .. }
+            | Event::QuotaReduced { relation, amount, .. }
+            | Event::QuotaExpired { relation, returned: amount }
+            | Event::RelationReleased { relation, returned: amount, .. } => {
+                let donor = self.relation(relation)?;
+                self.post(donor, Freed, amount);
+            }
+            Event::QuotaReturned { donor, amount } => {
+                let donor = self.person(donor, PartyRole::Donor)?;
+                self.post(donor, Freed, amount);
+            }
+
+            // Applications are between the donor and the province.
+            Event::ApplicationMade { relation, .. }
+            | Event::ApplicationDeclined { relation, .. }
+            | Event::ApplicationLapsed { relation, .. } => {
+                self.donor(self.state.relations.find(relation)?);
+            }
+            Event::QuotaFunded { relation, amount, .. } => {
+                let donor = self.donor(self.state.relations.find(relation)?);
+                self.post(donor, Funded, amount);
+            }
+
+            // Holds, payments and refunds.
+            Event::SpendAuthorised { hold, .. } => {
+                self.hold(hold)?;
+            }
+            Event::HoldReleased { hold, own, ref legs, .. } => {
+                let beneficiary = self.hold(hold)?;
+                self.post(beneficiary, Freed, own);
+                for LegRefunded { relation, amount, .. } in legs.iter().filter(|leg| !leg.to_quota) {
+                    let donor = self.found.parties.iter().find(|party| party.relation == Some(*relation));
+                    self.post(*donor?, Freed, *amount);
+                }
+            }
+            Event::Settled { payment, .. } => {
+                let record = self.payment(payment)?;
+                self.post_in(self.found.parties[0], record.own.area, Spent, record.own.amount);
+                for (place, leg) in record.legs.iter().enumerate() {
+                    self.post_in(self.found.parties[1 + place], leg.area, Spent, leg.amount);
+                }
+            }
+            Event::Refunded { refund, payment, .. } | Event::RefundUndone { refund, payment, .. } => {
+                self.refund(refund, payment)?;
+            }
+            Event::PaymentReversed { payment, .. } => {
+                self.payment(payment)?;
+            }
+            // The event before says what was undone. Without one, nothing has happened to anybody else.
+            Event::Reversed { .. } => match (before, self.occasion.caller) {
+                (Some(undone), _) => self.found = Concerned { postings: Vec::new(), ..undone.clone() },
+                (None, Caller::Institution(institution)) => self.found.institution = Some(institution),
+                (None, caller) => self.found.others.push(caller),
+            },
+
+            // Transfers to another province.
+            Event::TransferApplied { case, .. }
+            | Event::TransferAccepted { case, .. }
+            | Event::TransferCompleted { case }
+            | Event::TransferAbandoned { case }
+            | Event::TransferOverdue { case, .. } => {
+                self.case(case, self.occasion.position)?;
+            }
+            Event::TransferSent { case, amount } => {
+                let (owner, from, _) = self.case(case, self.occasion.position)?;
+                self.post_in(owner, from, Sent, amount);
+            }
+            Event::TransferReceived { case, amount } => {
+                let (owner, _, to) = self.case(case, self.occasion.position.following())?;
+                self.post_available(owner, to, Received, amount);
+            }
+            Event::TransferFailed { case, returned } => {
+                let (owner, from, _) = self.case(case, self.occasion.position)?;
+                self.post_available(owner, from, Received, returned);
+            }
+
+            // Money between provinces.
+            Event::ClearingConfirmed { payer, payee, .. }
+            | Event::ClearingDisputed { payer, payee, .. }
+            | Event::ClearingPaid { payer, payee, .. } => {
+                self.found.others.extend([payer, payee].map(|area| Caller::Province(area.province())));
+            }
+            Event::PrepaymentAdvanced { province, .. }
+            | Event::PrepaymentAlarm { province, .. }
+            | Event::PrepaymentFunded { province, .. }
+            | Event::PrepaymentAdjusted { province, .. } => {
+                self.found.others.push(Caller::Province(province))
+            }
+        }
+        Some(())
+    }
+
+    /// Adds a party with the areas that it had before a position.
+    fn party(
+        &mut self,
+        person: PersonNo,
+        role: PartyRole,
+        relation: Option<RelationId>,
+        before: Position,
+    ) -> FeedParty {
+        let areas = self.state.areas_before(person, before);
+        let party = FeedParty { person: self.state.persons.key(person), role, areas, relation };
+        self.found.parties.push(party);
+        party
+    }
+
+    fn person(&mut self, person: Person, role: PartyRole) -> Option<FeedParty> {
+        Some(self.party(self.state.persons.find(person)?, role, None, self.occasion.position))
+    }
+
+    fn donor(&mut self, relation: RelationNo) -> FeedParty {
+        let (donor, id) = (self.state.relations[relation].donor, self.state.relations.key(relation));
+        self.party(donor, PartyRole::Donor, Some(id), self.occasion.position)
+    }
+
+    fn beneficiary(&mut self, person: PersonNo) -> FeedParty {
+        self.party(person, PartyRole::Beneficiary, None, self.occasion.position)
+    }
+
+    /// Adds both parties of a relation, and returns the donor.
+    fn relation(&mut self, relation: RelationId) -> Option<FeedParty> {
+        let relation = self.state.relations.find(relation)?;
+        let donor = self.donor(relation);
+        self.beneficiary(self.state.relations[relation].beneficiary);
+        Some(donor)
+    }
+
+    fn areas(&mut self, areas: impl IntoIterator<Item = Area>) {
+        self.found.others.extend(areas.into_iter().map(Caller::Agency));
+    }
+
+    /// Adds a person whose areas change with this event. The party has the new ones, and the old ones hear of it.
+    fn arrival(&mut self, person: Person, named: &[Area]) -> Option<()> {
+        let (person, position) = (self.state.persons.find(person)?, self.occasion.position);
+        self.party(person, PartyRole::Owner, None, position.following());
+        let left = self.state.areas_before(person, position);
+        self.areas([left.insurance, left.account].iter().chain(named).copied());
+        Some(())
+    }
+
+    /// Adds the parties of a hold, and returns the beneficiary.
+    fn hold(&mut self, hold: HoldId) -> Option<FeedParty> {
+        let record = self.state.holds.get(hold)?;
+        self.found.institution = Some(record.institution);
+        self.areas([record.area]);
+        let beneficiary = self.beneficiary(record.beneficiary);
+        for leg in &record.legs {
+            self.donor(leg.relation);
+        }
+        Some(beneficiary)
+    }
+
+    /// Adds the beneficiary of a payment, and then the donor of each leg. The areas that paid stay concerned when
+    /// their persons have left, because they clear the refunds.
+    fn payment(&mut self, payment: PaymentId) -> Option<&'a PaymentRecord> {
+        let record = self.state.payments.get(payment)?;
+        if let Payee::Institution(institution, _) = record.payee {
+            self.found.institution = Some(institution);
+        }
+        self.areas([record.area, record.home, record.own.area]);
+        self.beneficiary(record.beneficiary);
+        for leg in &record.legs {
+            self.donor(leg.relation);
+            self.areas([leg.area]);
+        }
+        Some(record)
+    }
+
+    /// Adds the parties of a refund or of its undoing, and the postings of its parts.
+    fn refund(&mut self, refund: RefundId, payment: PaymentId) -> Option<()> {
+        self.payment(payment)?;
+        let record = self.state.refunds.get(refund)?;
+        let legs = record.legs.iter().map(|part| (1 + usize::from(part.place), part));
+        for (place, part) in legs.chain(record.own.iter().map(|part| (0, part))) {
+            let party = *self.found.parties.get(place)?;
+            match part.to {
+                Destination::Quota(area) | Destination::Account(area) if record.undoes.is_some() => {
+                    self.post_in(party, area, PostingKind::Spent, part.amount);
+                }
+                Destination::Quota(area) => self.post_in(party, area, PostingKind::GivenBack, part.amount),
+                Destination::Account(area) => {
+                    self.post_available(party, area, PostingKind::GivenBack, part.amount);
+                }
+                // The money reaches an account with the balance of the transfer.
+                Destination::Transit(_) => {}
+            }
+        }
+        Some(())
+    }
+
+    /// Adds the parties of a transfer. Returns the person, the old area and the new one.
+    fn case(&mut self, case: CaseId, before: Position) -> Option<(FeedParty, Area, Area)> {
+        let record = self.state.cases.get(case)?;
+        self.areas([record.from, record.to]);
+        Some((self.party(record.person, PartyRole::Owner, None, before), record.from, record.to))
+    }
+
+    fn post(&mut self, party: FeedParty, kind: PostingKind, amount: Fen) {
+        self.post_in(party, party.areas.account, kind, amount);
+    }
+
+    /// Posts to an account whose area a record has kept.
+    fn post_in(&mut self, party: FeedParty, area: Area, kind: PostingKind, amount: Fen) {
+        if !amount.is_zero() {
+            let FeedParty { person, relation, .. } = party;
+            let outside = self.state.keeps_outside(area, self.occasion.at);
+            self.found.postings.push(Posting { person, area, kind, amount, relation, outside });
+        }
+    }
+
+    /// Posts money that comes back to an account, and is available there.
+    fn post_available(&mut self, party: FeedParty, area: Area, kind: PostingKind, amount: Fen) {
+        self.post_in(party, area, kind, amount);
+        self.post_in(party, area, PostingKind::Freed, amount);
+    }
+}

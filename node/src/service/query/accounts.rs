@@ -1,0 +1,146 @@
+//! Queries for the accounts of an area or a province, and for the entry that has used a reference.
+//!
+//! A list must be true at one log index, and may take minutes. So it is read from a checkpoint, not from the state in
+//! memory, and payments go on meanwhile.
+
+use super::{Answered, QueryCall, absent, bad};
+use crate::service::visibility::Parties;
+use crate::service::{fault_status, task_status};
+use crate::shared::{Shared, until_stop};
+use ::ledger::Caller;
+use ::ledger::query::accounts::{AccountSums, Keeper, accounts};
+use ::ledger::state::BookingName;
+use futures::StreamExt;
+use proto::status;
+use proto::v1::{self as pb, Reason, list_accounts_request};
+use std::time::Duration;
+use tokio::sync::mpsc;
+use tokio::time::{Instant, timeout};
+use tokio_stream::wrappers::ReceiverStream;
+use tonic::Status;
+use tonic::codegen::BoxStream;
+
+/// The persons that are examined in one step. A message has no more rows.
+const STEP: usize = 4_096;
+/// The longest time between two messages, once the first one is sent.
+const BEAT: Duration = Duration::from_secs(2);
+/// The longest time that a client may take for one message. Others wait for its turn.
+const READING_MAX: Duration = Duration::from_secs(120);
+
+type Replies = mpsc::Sender<Answered<pb::ListAccountsResponse>>;
+
+impl QueryCall<'_> {
+    pub async fn get_booking(&self, asked: pb::GetBookingRequest) -> Answered<pb::GetBookingResponse> {
+        let area = wire::area_from_proto("area", &asked.area).map_err(bad)?;
+        let reference = wire::reference_from_proto("reference", &asked.reference).map_err(bad)?;
+        let (state, header) = self.state(asked.consistency).await?;
+        // The reference stays the area's when the person has left.
+        let is_own = self.viewer.is_among(&state, &Parties::area(area));
+        let record = state.bookings.get((area, BookingName::Reference(reference)));
+        let record = record.filter(|record| is_own || self.viewer.sees(&state, record.person));
+        let record = record.ok_or_else(|| absent("the area has not used this reference"))?;
+        let booking = Some(wire::booking_to_proto(&state, area, reference, record));
+        Ok(pb::GetBookingResponse { header, booking })
+    }
+
+    pub async fn list_accounts(
+        &self,
+        asked: pb::ListAccountsRequest,
+    ) -> Answered<BoxStream<pb::ListAccountsResponse>> {
+        let keeper = match &asked.keeper {
+            Some(list_accounts_request::Keeper::Area(code)) => {
+                Keeper::Area(wire::area_from_proto("area", code).map_err(bad)?)
+            }
+            Some(list_accounts_request::Keeper::Province(code)) => {
+                Keeper::Province(wire::province_from_proto("province", code).map_err(bad)?)
+            }
+            None => return Err(status::bad_field("keeper", "is missing: give area or province")),
+        };
+        self.shared.fresh(asked.consistency.as_ref()).await?;
+        self.check_keeper(keeper)?;
+        let turn = self.shared.account_lists.clone().try_acquire_owned();
+        let turn = turn
+            .map_err(|_| status::status(Reason::Overloaded, "too many lists of accounts are being read"))?;
+        let (replies, answers) = mpsc::channel(1);
+        let shared = self.shared.clone();
+        platform::spawn(async move {
+            let sent = tokio::select! {
+                sent = send_accounts(&shared, keeper, asked.totals_only, &replies) => sent,
+                () = until_stop(shared.stopping.clone()) => Err(status::status(Reason::NodeStopping, "")),
+            };
+            drop((turn, shared));
+            if let Err(status) = sent {
+                // The client may have gone.
+                replies.send(Err(status)).await.ok();
+            }
+        });
+        Ok(ReceiverStream::new(answers).boxed())
+    }
+
+    /// Refuses the accounts of others. Refuses unknown codes, too, because an empty list would hide a typing error.
+    fn check_keeper(&self, keeper: Keeper) -> Answered<()> {
+        let state = self.shared.reader()?;
+        let (caller, is_known, text) = match keeper {
+            Keeper::Area(area) => {
+                (Caller::Agency(area), state.areas.get(area).is_some(), "the area is not registered")
+            }
+            Keeper::Province(code) => (
+                Caller::Province(code),
+                state.provinces.get(code).is_some(),
+                "the province is not registered",
+            ),
+        };
+        if !self.viewer.reads_for(&state, &caller) {
+            let text =
+                "accounts are listed for the area that keeps them, its province, the nation and auditors";
+            return Err(status::status(Reason::CallerNotYours, text));
+        }
+        if is_known { Ok(()) } else { Err(absent(text)) }
+    }
+}
+
+/// Sends the index, then the rows step by step, and then the totals.
+async fn send_accounts(
+    shared: &Shared,
+    keeper: Keeper,
+    totals_only: bool,
+    replies: &Replies,
+) -> Answered<()> {
+    let state = shared.state.clone();
+    let mut still =
+        platform::blocking(move || state.still()).await.map_err(task_status)?.map_err(fault_status)?;
+    let header = Some(pb::ReplyHeader {
+        index: still.applied.index(),
+        ledger_time: Some(wire::stamp_to_proto(still.applied.time)),
+        ..shared.reply_header(&shared.reader()?)
+    });
+    let send = async |rows, totals: Option<pb::AccountTotals>| {
+        let message = pb::ListAccountsResponse { header, rows, last: totals.is_some(), totals };
+        match timeout(READING_MAX, replies.send(Ok(message))).await {
+            Ok(sent) => sent.map_err(|_| Status::cancelled("the client has gone")),
+            Err(_) => Err(status::status(Reason::AnswerLate, "the list was not read in time")),
+        }
+    };
+    send(Vec::new(), None).await?;
+    let (persons, mut sums, mut sent) =
+        (still.read(|state| state.persons.len()), AccountSums::default(), Instant::now());
+    for first in (0..persons).step_by(STEP) {
+        let step = platform::blocking(move || {
+            let mut rows = Vec::new();
+            still.read(|state| {
+                for (person, account) in accounts(state, keeper, first..persons.min(first + STEP)) {
+                    sums.add(account);
+                    rows.extend((!totals_only).then(|| wire::account_row_to_proto(person, account)));
+                }
+            });
+            (still, sums, rows)
+        });
+        let rows;
+        (still, sums, rows) = step.await.map_err(task_status)?;
+        if !rows.is_empty() || sent.elapsed() >= BEAT {
+            send(rows, None).await?;
+            sent = Instant::now();
+        }
+    }
+    send(Vec::new(), Some(wire::account_sums_to_proto(&sums))).await
+}
