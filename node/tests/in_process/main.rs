@@ -1,17 +1,20 @@
 //! Nodes in this process over real files and real sockets, asked through the SDK.
 
+mod accounts;
 mod again;
 mod cluster;
 mod console;
 mod doors;
 mod each;
 mod family;
+mod feed;
 mod fuzz;
 mod http;
 mod http_fuzz;
 mod nation;
 mod one;
 mod permissions;
+mod postings;
 mod promises;
 mod proofs;
 mod questions;

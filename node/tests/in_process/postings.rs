@@ -1,0 +1,267 @@
+//! The postings of a random history explain every account after every entry, and never change afterwards.
+
+use crate::family::{HOSPITAL, SUZHOU, ZHENGZHOU, furnish, yuan};
+use crate::feed::{events, kind};
+use crate::one::{NODE, One, settings};
+use client::v1::event::Kind;
+use client::v1::{self as pb, FeedEvent, PostingKind};
+use client::{
+    Caller, CreditKind, DebitReason, DeclineReason, Insurance, InsuranceStatus, Kinship, Outcome,
+    PayoutReason, Premium, Prepared, RequestId, Yuan,
+};
+use ledger::query::feed::{self, Occasion};
+use ledger::{At, Policy, State};
+use node::{Settings, wire};
+use rand::rngs::StdRng;
+use rand::seq::IndexedRandom;
+use rand::{Rng, SeedableRng};
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+const SEED: u64 = 1;
+const ENTRIES: usize = 250;
+const PERSONS: usize = 8;
+const AREAS: [&str; 3] = [SUZHOU, "320100", ZHENGZHOU];
+
+fn person(number: usize) -> String {
+    format!("6f9619ff-8b86-4011-b42d-{number:012}")
+}
+
+/// A random history, and the ids that it has brought forth.
+struct History<'a> {
+    one: &'a One,
+    random: StdRng,
+    /// Each relation with its donor and its beneficiary.
+    relations: Vec<[String; 3]>,
+    /// Offers and applications, with their relations.
+    waiting: Vec<(String, String)>,
+    holds: Vec<String>,
+    payments: Vec<String>,
+    requests: Vec<RequestId>,
+}
+
+/// One of the last few items.
+fn recent<T: Clone>(random: &mut StdRng, items: &[T], few: usize) -> Option<T> {
+    items[items.len().saturating_sub(few)..].choose(random).cloned()
+}
+
+impl History<'_> {
+    /// The record of a person as it is now.
+    fn record(&self, person: &str) -> pb::Person {
+        let state = self.one.node.state().reader().expect("the state");
+        let person = state.persons.find(wire::person_from_proto("person", person).expect("an id"));
+        wire::person_to_proto(&state, person.expect("enrolled"))
+    }
+
+    /// A request that has a fair chance to be done.
+    fn ask(&mut self) -> Option<Prepared> {
+        let (one, random) = (self.one, &mut self.random);
+        let (choice, coin, id) = (random.random_range(0..100), random.random_bool(0.5), one.id());
+        let amount = Yuan::from_fen(random.random_range(1..3_000))?;
+        let [someone, other] = [(); 2].map(|()| person(random.random_range(0..PERSONS)));
+        let (to, reference) = (*AREAS.choose(random)?, random.random::<u64>().to_string());
+        let unbound = || ["1-0".to_owned(), someone.clone(), other.clone()];
+        let [relation, donor, beneficiary] = recent(random, &self.relations, 6).unwrap_or_else(unbound);
+        let (waiting, hold) = (recent(random, &self.waiting, 2), recent(random, &self.holds, 2));
+        let (payment, request) = (recent(random, &self.payments, 12), recent(random, &self.requests, 4));
+        let parties = waiting.as_ref().and_then(|(_, of)| self.relations.iter().find(|it| it[0] == *of));
+        let acting = |person: &str| one.acting_as(Caller::person(person));
+        let keeping = |person: &str| one.acting_as(Caller::agency(self.record(person).area));
+        let (agency, hospital) = (keeping(&someone), one.acting_as(Caller::institution(HOSPITAL)));
+        let soon = one.now() + Duration::from_secs(600);
+        macro_rules! ask {
+            ($call:expr) => {
+                $call.with_request_id(id).prepare()
+            };
+        }
+        Some(match choice {
+            0..8 => ask!(agency.book_credit(someone, yuan("40.00"), CreditKind::Contribution, reference)),
+            8..11 => ask!(agency.debit_account(someone, amount, DebitReason::Correction, reference)),
+            11..19 => ask!(agency.import_relation(someone, other, Kinship::Parent, "2025-03-01")),
+            19..21 => {
+                ask!(agency.import_relation(someone, other, Kinship::Parent, "2025-03-01").direct(None, None))
+            }
+            21..27 => ask!(acting(&donor).set_quota(relation, amount).never_expires()),
+            27..30 => ask!(acting(&donor).set_quota(relation, amount).expires_at(soon)),
+            30..33 => ask!(keeping(&donor).fund_quota(relation, amount, reference).never_expires()),
+            33..37 => ask!(keeping(&parties?[1]).fund_application(waiting?.0, reference)),
+            37 => ask!(keeping(&parties?[1]).decline_application(waiting?.0, DeclineReason::Other)),
+            38..40 => ask!(acting(&parties?[2]).accept_offer(waiting?.0)),
+            40 => ask!(acting(&parties?[2]).decline_offer(waiting?.0)),
+            41..44 => ask!(acting(&donor).reduce_quota(relation, yuan("0.50"))),
+            44..47 => ask!(acting(&beneficiary).release_relation(relation)),
+            47..56 if coin => ask!(hospital.settle(beneficiary, HOSPITAL, amount).quota_first()),
+            47..56 => ask!(hospital.settle(beneficiary, HOSPITAL, amount)),
+            56..60 => {
+                ask!(hospital.authorise_spend(beneficiary, HOSPITAL, amount).with(|it| it.quota_first = coin))
+            }
+            60..63 => ask!(hospital.confirm_spend(hold?).only(yuan("2.00"))),
+            63 => ask!(hospital.void_spend(hold?)),
+            64..72 if coin => ask!(hospital.refund(payment?)),
+            64..72 => ask!(hospital.refund(payment?).only(yuan("1.00"))),
+            72..77 => ask!(hospital.reverse(request?)),
+            77 => ask!(acting(&someone).pay_premium(&someone, Premium::Resident, 2030, amount)),
+            78..80 => ask!(agency.move_within_province(someone, to)),
+            80..82 => ask!(agency.payout(someone, PayoutReason::Resettled).only(yuan("0.30"))),
+            82 => ask!(keeping(&person(0)).payout(person(0), PayoutReason::Resettled).only(yuan("0.30"))),
+            83 => ask!(one.national().enrol_person(someone, Insurance::Employee, to)),
+            84 => ask!(one.national().set_account_keeping("41", one.now() + Duration::from_secs(30), coin)),
+            // Two persons move from province to province.
+            _ => {
+                let mover = self.record(&person(PERSONS - 1 - usize::from(coin)));
+                let agency = keeping(&mover.person);
+                let Ok(case) = wire::case_from_proto("case", &mover.transfer) else {
+                    return Some(match mover.status() {
+                        InsuranceStatus::Stopped => ask!(agency.apply_transfer(mover.person, to)),
+                        _ => ask!(agency.set_insurance_status(mover.person, InsuranceStatus::Stopped)),
+                    });
+                };
+                let record = one.node.state().reader().expect("the state").cases.get(case)?.clone();
+                let (new, case) = (one.acting_as(Caller::agency(record.to.to_string())), mover.transfer);
+                match record.state {
+                    ledger::state::CaseState::Applied => ask!(new.accept_transfer(case)),
+                    ledger::state::CaseState::Accepted => ask!(agency.send_transfer(case)),
+                    ledger::state::CaseState::Sent if choice < 89 => ask!(new.fail_transfer(case)),
+                    ledger::state::CaseState::Sent => ask!(new.receive_transfer(case)),
+                    _ => ask!(new.complete_transfer(case)),
+                }
+            }
+        })
+    }
+
+    /// Sends an entry, and notes the ids in its events.
+    async fn step(&mut self) {
+        let batch: Vec<Prepared> = (0..4).filter_map(|_| self.ask()).collect();
+        for outcome in self.one.client.submit_batch(&batch).await {
+            let Outcome::Done(receipt) = outcome.expect("an outcome") else { continue };
+            for kind in receipt.events.into_iter().filter_map(|event| event.kind) {
+                if matches!(kind, Kind::Settled(_) | Kind::Refunded(_) | Kind::SpendAuthorised(_)) {
+                    self.requests.push(receipt.request_id);
+                }
+                match kind {
+                    Kind::RelationProposed(it) => {
+                        self.relations.push([it.relation, it.donor, it.beneficiary])
+                    }
+                    Kind::OfferMade(it) => self.waiting.push((it.offer, it.relation)),
+                    Kind::ApplicationMade(it) => self.waiting.push((it.application, it.relation)),
+                    Kind::SpendAuthorised(it) => self.holds.push(it.hold),
+                    Kind::Settled(it) => self.payments.push(it.payment),
+                    _ => {}
+                }
+            }
+        }
+        let minutes = *[0, 0, 0, 1, 1, 1, 5, 5, 40].choose(&mut self.random).expect("a time");
+        let days = if self.random.random_bool(0.02) { 35 } else { 0 };
+        self.one.later(Duration::from_secs(60 * minutes + 86_400 * days));
+    }
+}
+
+/// The total and the available part of each account, in fen.
+fn balances(state: &State) -> BTreeMap<String, [i64; 2]> {
+    let balance = |number| {
+        let record = wire::person_to_proto(state, number);
+        let account = record.account?;
+        let [available, reserved, held] =
+            [account.available, account.reserved, account.held].map(|it| fen(&it));
+        Some((record.person, [available + reserved + held, available]))
+    };
+    state.persons.numbers().filter_map(balance).collect()
+}
+
+fn fen(amount: &str) -> i64 {
+    yuan(amount).fen() as i64
+}
+
+/// Compares the postings of an entry with the changes of the accounts.
+fn check(events: &[&FeedEvent], before: &BTreeMap<String, [i64; 2]>, after: &BTreeMap<String, [i64; 2]>) {
+    for (person, [total, available]) in after {
+        let [mut posted, mut freed] = before.get(person).copied().unwrap_or_default();
+        let postings = events.iter().flat_map(|event| &event.postings);
+        for posting in postings.filter(|posting| posting.person == *person) {
+            let [to_total, to_available] = match posting.kind() {
+                PostingKind::Credited => [1, 1],
+                PostingKind::Funded | PostingKind::GivenBack | PostingKind::Received => [1, 0],
+                PostingKind::Spent => [-1, 0],
+                PostingKind::Debited | PostingKind::PaidOut | PostingKind::Sent => [-1, -1],
+                PostingKind::Freed => [0, 1],
+                PostingKind::Unspecified => panic!("{posting:?}"),
+            };
+            posted += to_total * fen(&posting.amount);
+            freed += to_available * fen(&posting.amount);
+        }
+        assert_eq!(posted, *total, "the total of {person} after {events:#?}");
+        // No posting says that available money was frozen, or that spent money had been available.
+        let may_take = events.iter().any(|event| {
+            use Kind::{OfferMade, QuotaSet, RefundUndone, Settled, SpendAuthorised};
+            matches!(
+                kind(event),
+                QuotaSet(_) | OfferMade(_) | SpendAuthorised(_) | Settled(_) | RefundUndone(_)
+            ) && event.parties.iter().any(|party| party.person == *person)
+        });
+        assert!(
+            freed == *available || may_take && freed > *available,
+            "{freed} of {person} after {events:#?}"
+        );
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_postings_of_a_random_history_add_up_to_every_account() {
+    let seed = std::env::var("GONGJI_TEST_SEED").map_or(SEED, |seed| seed.parse().expect("a number"));
+    println!("replay: GONGJI_TEST_SEED={seed} cargo test --workspace --test in_process postings::");
+    let dir = tempfile::tempdir().expect("a folder");
+    let one =
+        One::with(Settings { tick_interval: Duration::from_millis(20), ..settings(NODE, dir.path()) }).await;
+    furnish(&one, yuan("1.00")).await;
+    let (national, soon) = (one.national(), one.now() + Duration::from_secs(60));
+    one.done(national.register_area(AREAS[1])).await;
+    one.done(national.set_area_open(AREAS[1], soon)).await;
+    one.done(national.set_account_keeping("41", soon, true)).await;
+    one.done(national.set_province_terms(
+        "32",
+        soon,
+        pb::ProvinceTerms { direct_aid: true, ..Default::default() },
+    ))
+    .await;
+    let late = pb::AreaTerms { floor: "0.00".into(), returns_late: true, ..Default::default() };
+    one.done(national.set_area_terms(AREAS[1], soon, late)).await;
+    for number in 0..PERSONS {
+        let insurance = if number == 1 { Insurance::Resident } else { Insurance::Employee };
+        let enrol = national.enrol_person(person(number), insurance, AREAS[number % 3]);
+        one.done(enrol.with(|it| it.retired = number < 4)).await;
+    }
+    one.later(Duration::from_secs(61));
+    let (relations, waiting, holds, payments, requests) = Default::default();
+    let random = StdRng::seed_from_u64(seed);
+    let mut history = History { one: &one, random, relations, waiting, holds, payments, requests };
+    for entry in 0..ENTRIES {
+        if entry == ENTRIES * 2 / 3 {
+            let offers = wire::policy_to_proto(&Policy { offers: true, ..Policy::NATIONAL_2026 });
+            one.done(national.set_policy(one.now() + Duration::from_secs(60), offers)).await;
+        }
+        history.step().await;
+    }
+
+    // The log is applied once more, and each entry is compared with what the node says of it now.
+    let last = one.index();
+    let fed = events(&one.client, 1, last).await;
+    let journal = one.node.state().journal_read(1, usize::MAX).expect("the journal");
+    let mut state = State::new();
+    for record in journal.entries.iter().filter(|record| record.index <= last) {
+        let ((stamp, transactions), before) = (record.batch.content().expect("an entry"), balances(&state));
+        let answers = ledger::apply(&mut state, At { index: record.index, stamp }, transactions);
+        let events: Vec<_> = fed.iter().filter(|event| event.index == record.index).collect();
+        check(&events, &before, &balances(&state));
+        let now = one.node.state().reader().expect("the state");
+        for (transaction, answer) in transactions.iter().zip(&answers) {
+            let ledger::Outcome::Done(events) = &answer.outcome else { continue };
+            let occasion = Occasion { position: answer.position, at: state.now, caller: transaction.caller };
+            let then = feed::concerned(&state, occasion, events).expect("all records are there");
+            assert_eq!(feed::concerned(&now, occasion, events), Some(then));
+        }
+    }
+    let kinds: BTreeSet<_> =
+        fed.iter().flat_map(|event| &event.postings).map(|posting| posting.kind()).collect();
+    assert!(kinds.len() == 9 || seed != SEED, "the history has only {kinds:?}");
+    one.node.shutdown().await;
+}
