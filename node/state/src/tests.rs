@@ -1,5 +1,6 @@
 //! Tests of the state as a whole: a random log, a plain ledger that decides the same, and ways to be hurt.
 
+mod books;
 mod copies;
 mod crash;
 mod damage;

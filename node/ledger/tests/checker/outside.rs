@@ -75,3 +75,17 @@ fn share<'a>(
     let given = legs.filter(|leg| state.relations.get(leg.relation).map(|relation| relation.donor) == number);
     given.map(|leg| leg.amount.get()).sum::<u64>() + if is_own { own } else { 0 }
 }
+
+#[test]
+fn a_credit_or_a_payment_from_the_balance_breaks_the_law() {
+    for line in ["credit-account person=A amount=1", "settle beneficiary=A institution=clinic amount=1"] {
+        let mut stage = crate::stage::Stage::new();
+        stage.run(&["world", "activate-rules level=5", "insure A employee suzhou 100"]).expect("it is told");
+        let before = accounts(&stage.state);
+        stage.run(&[line]).expect("it is asked");
+        let answer = Answer::new(stage.state.position, Outcome::Done(Default::default()));
+        assert_eq!(check(&before, &answer, &stage.state), Ok(()), "the ledger keeps the account");
+        stage.run(&["set-account-keeping province=32 outside=yes"]).expect("it is asked");
+        assert!(check(&before, &answer, &stage.state).is_err(), "{line}");
+    }
+}
