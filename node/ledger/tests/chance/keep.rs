@@ -57,10 +57,11 @@ impl Sender {
         (if e < 100 { Caller::Province(place.province()) } else { Caller::Agency(place) }, call)
     }
 
-    /// A province changes over, or back.
+    /// A province changes over, or back. The third one is left alone, so that every month of a long history has debts.
     fn keeping(&self, ask: &Ask) -> (Caller, Call) {
         let [a, b, c, d, e, ..] = ask.pick;
-        let (province, effective) = (province(if a > 245 { 9 } else { a % 8 }), self.moment(b));
+        let number = if a > 245 { 9 } else { [0, 0, 2, 6][usize::from(a) % 4] };
+        let (province, effective) = (province(number), self.moment(b));
         let seconds =
             [None, None, None, Some(1), Some(3_600), Some(86_400), Some(86_400), Some(86_401), Some(0)];
         let application_seconds = seconds[usize::from(d) % seconds.len()];
