@@ -84,6 +84,7 @@ impl Gateway {
     /// Serves hospitals until `stop` ends, and then until the last one has its answer.
     pub async fn serve(self, listener: TcpListener, stop: impl Future<Output = ()>) {
         let gateway = Arc::new(self);
+        let warning = tokio::spawn(gateway.clone().warn());
         let routes = axum::Router::new().fallback(async move |request: axum::extract::Request| {
             let (head, body) = request.into_parts();
             // Load balancers ask like this if the gateway is there.
@@ -120,7 +121,15 @@ impl Gateway {
             // A connection that breaks has nobody who would hear of it.
             tokio::spawn(ending.watch(served));
         }
+        warning.abort();
         ending.shutdown().await;
+    }
+
+    /// Warns of settings in the ledger that do not fit a gateway in front of a platform.
+    async fn warn(self: Arc<Self>) {
+        if let Platform::Front(front) = &self.platform {
+            front.warn_of_double_spending(self.members.keys()).await;
+        }
     }
 
     /// Answers one request. If the returned future is dropped, the outcome is unknown, and the hospital

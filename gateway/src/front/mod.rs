@@ -9,6 +9,7 @@
 //! without it, and the answers get it back (`books`).
 
 mod books;
+mod keeping;
 mod patience;
 mod pay;
 mod unaided;
@@ -28,6 +29,7 @@ use axum::http::HeaderValue;
 use axum::http::request::Parts;
 use bytes::Bytes;
 use client::Client;
+use keeping::Keeping;
 use patience::{LEDGER, Patience};
 use unaided::Unaided;
 
@@ -40,6 +42,7 @@ pub struct Front {
     turns: Turns,
     unaided: Unaided,
     patience: Patience,
+    keeping: Keeping,
 }
 
 /// A request on its way to the platform.
@@ -106,12 +109,19 @@ impl Front {
             turns: Turns::default(),
             unaided: Unaided::default(),
             patience: Patience::default(),
+            keeping: Keeping::default(),
         }
     }
 
     /// The fingerprint of the key for persons.
     pub fn person_key(&self) -> String {
         self.persons.key.fingerprint()
+    }
+
+    /// Warns while the ledger keeps the accounts of the provinces of these institutions, or of others that send. Never ends.
+    pub async fn warn_of_double_spending(&self, institutions: impl Iterator<Item = &String>) {
+        institutions.for_each(|institution| self.keeping.note(institution));
+        self.keeping.warn(&self.client).await;
     }
 
     /// Answers a request.
@@ -122,6 +132,7 @@ impl Front {
         head: &Parts,
         body: Bytes,
     ) -> Result<Answer, Failure> {
+        self.keeping.note(&request.institution);
         let data = request.input(&["data", "druginfo"]).unwrap_or_default();
         let counter = Counter::new(&self.client, &request.institution).about(data.text("psn_no"));
         let counter = counter.with_patience(self.patience.get());
