@@ -35,7 +35,7 @@ export const en = {
     cash: 'When nothing else is left', payments: 'Payments', unpaid: 'No payments yet.', more: 'Earlier ones',
     given: 'Quotas for the family', another: 'Find another person', id: 'Person', insured: 'Insured in',
     insurance: 'Insurance', retired: ', retired', status: 'Status', wallet: 'Wallet', open: 'Open',
-    closed: 'Not open', reserved: 'Kept for relatives', held: 'Held',
+    closed: 'Not open', reserved: 'Kept for relatives', held: 'Held', outside: 'Kept by the province, which knows its balance',
     names: 'The ledger has no names and no ID numbers. Only the agency where the person is insured knows who it is.',
   },
   raw: 'As recorded',
@@ -193,6 +193,7 @@ export const en = {
   },
   // Why a relative did not pay, as in proto/gongji/v1/reason.proto.
   passed: {
+    ACCOUNT_OUTSIDE: 'The province keeps the account itself, so only quotas pay',
     ACCOUNT_FROZEN: 'The account is frozen', AREA_CLOSED: 'An area is not open for aid between provinces',
     BALANCE_EXCEEDED: 'The account is empty', BELOW_FLOOR: 'The account has only what its area requires',
     CASE_OPEN: 'The insurance is being transferred', DIRECT_LIMIT_REACHED: 'The limits of the aid are used up',

@@ -11,6 +11,8 @@ const ROWS = 20;
 
 const isUsable = relation => relation.state === 'RELATION_STATE_ACTIVE' &&
   !(relation.expires_at && Date.parse(relation.expires_at) <= now());
+/** The account, if the ledger pays from it. Of one that its province keeps, it knows only the frozen money. */
+const ownAccount = person => person.account?.outside ? undefined : person.account;
 const link = person => h('a', { href: `#/person/${person}` }, h('code', short(person)));
 
 /** The sources of a payment in the order in which they are used. */
@@ -78,7 +80,7 @@ function sentence(person, steps, total) {
     const values = { since: day(person.suspension.since), file: person.suspension.file };
     return answer(t('person.suspended'), t('person.suspended.more', values));
   }
-  const own = person.account ? money(person.account.available) : '';
+  const own = ownAccount(person) ? money(person.account.available) : '';
   const quotas = steps.filter(step => !step.own && !step.direct);
   const left = yuan(sum(quotas)), values = { own, left, count: quotas.length };
   const key = own && quotas.length ? 'both' : own ? 'own' : quotas.length ? 'quotas' : 'nothing';
@@ -95,7 +97,7 @@ export async function personPage([id]) {
   const relations = received.filter(isUsable);
   const donors = await Promise.all(relations.map(relation => find(`/v1/persons/${relation.donor}`)));
   const areas = donors.map(donor => donor ? area(donor.person.area) : '');
-  const steps = sources(person.account, relations, areas, policy.own_account_first);
+  const steps = sources(ownAccount(person), relations, areas, policy.own_account_first);
   const total = sum(steps, step => step.amount || 0);
   return h('div.person', sentence(person, steps, total), order(steps), history(id, paid),
     h('aside', another(t('person.another')), facts([
@@ -103,6 +105,7 @@ export async function personPage([id]) {
       [t('person.insurance'), word('insurance', person.insurance) + (person.retired ? t('person.retired') : '')],
       [t('person.status'), word('insured', person.status)],
       [t('person.wallet'), t(person.wallet_active ? 'person.open' : 'person.closed')],
+      person.account?.outside && [t('part.own'), t('person.outside')],
       ...['reserved', 'held'].map(key => person.account && fen(person.account[key]) > 0 &&
         [t(`person.${key}`), money(person.account[key])])]),
     given(gives.filter(relation => relation.state === 'RELATION_STATE_ACTIVE')),

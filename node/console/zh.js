@@ -29,7 +29,7 @@ export const zh = {
     'deceased.more': '账户余额只能支付给继承人。', order: '付款时按这个顺序用', cash: '都不够时',
     payments: '付款记录', unpaid: '还没有付款。', more: '更早的', given: '给家人的额度', another: '查另一个人',
     id: '编号', insured: '参保', insurance: '险种', retired: '，退休', status: '状态', wallet: '钱包', open: '已开通',
-    closed: '未开通', reserved: '给家人留出', held: '预授权冻结',
+    closed: '未开通', reserved: '给家人留出', held: '预授权冻结', outside: '由本省记账，余额请向参保地查询',
     names: '账本里没有姓名和证件号。只有参保地的经办机构知道这是谁。',
   },
   raw: '原始记录',
@@ -155,6 +155,7 @@ export const zh = {
   },
   // Why a relative did not pay, as in proto/gongji/v1/reason.proto.
   passed: {
+    ACCOUNT_OUTSIDE: '账户由本省记账，只能使用共济额度',
     ACCOUNT_FROZEN: '账户已冻结', AREA_CLOSED: '统筹区未开通跨省共济', BALANCE_EXCEEDED: '账户没有余额',
     BELOW_FLOOR: '账户只剩安全保障基线', CASE_OPEN: '正在转移接续', DIRECT_LIMIT_REACHED: '设定的限额已用完',
     DIRECT_NOT_ALLOWED: '该省未开通家庭共济', DONOR_NOT_ELIGIBLE: '不是职工医保', FUND_EXCEEDED: '所在省预付金已用完',
