@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
-# Upgrades running clusters node by node, back, and forth again, under load: from 0.1.0 to this version,
+# Upgrades running clusters node by node, back, and forth again, under load: from each release to this version,
 # and from this version to a next one with other rules and new fields.
 #   scripts/upgrade.sh [NODES]    32 nodes by default
 # tests/upgrade.patch turns this version into the next one. Where it adds to the end of a list, it names only the lines
 # on one side, so that it still applies when the list has grown.
 set -eu
 cd "$(dirname "$0")/.."
-released=f664c61 nodes=${1:-32}
+releases=(f664c61 aade7ea) nodes=${1:-32}
 GIT_CEILING_DIRECTORIES=$(dirname "$PWD")
 export GIT_CEILING_DIRECTORIES CARGO_TARGET_DIR=$PWD/target
 root=$PWD programs=$PWD/target/upgrade tree=$PWD/target/upgrade/tree
@@ -33,14 +33,16 @@ check() {
 }
 
 mkdir -p "$programs"
-[ -x "$programs/$released" ] || build "$released" "$released"
+for released in "${releases[@]}"; do [ -x "$programs/$released" ] || build "$released" "$released"; done
 commit=$(git stash create)
 build next "${commit:-HEAD}" "$root/tests/upgrade.patch"
 # All programs share the folder of builds, in which cargo tells a changed file by its time.
 git ls-files -z '*.rs' | xargs -0 touch
 "${cargo[@]}"
 cp target/debug/gongji "$programs/now"
-check "$released" now a_cluster
-# More families: GONGJI_TEST_COUPLES=500000
-check "$released" now a_backup
+for released in "${releases[@]}"; do
+  check "$released" now a_cluster
+  # More families: GONGJI_TEST_COUPLES=500000
+  check "$released" now a_backup
+done
 check now next

@@ -164,6 +164,31 @@ fn an_official_case_number_waits_for_the_end_of_the_upgrade() {
     });
 }
 
+/// Released programs stop at such a request in the log, whoever has sent it.
+#[test]
+fn a_refused_request_for_newer_rules_stays_out_of_the_log() {
+    run(async |_| {
+        let mut cluster = Cluster::create(ALONE);
+        let data = cluster.nodes[0].data.clone();
+        fs::create_dir(&data).expect("a folder");
+        tar(&["--extract", "--exclude=expected", "--file"], &archive_of("0.2.0"), &data);
+        cluster.allow_copies(0);
+        cluster.start_node(0).await;
+        cluster.converged().await;
+        let ask = |caller: &str, deadline: &str| {
+            let line = format!(r#"{{"caller":{caller},{deadline}"activate_rules":{{"level":5}}}}"#);
+            let ran = program::run(["submit", "--addr", &cluster.address(0)], line.as_bytes());
+            serde_json::from_str::<Value>(&ran.stdout).unwrap_or_else(|_| panic!("{ran:?}"))
+        };
+        let (nation, late) = (r#"{"national":{}}"#, r#""not_after":"2020-01-01T00:00:00Z","#);
+        assert_eq!(ask(r#"{"institution":"H41010000001"}"#, "")["reason"], "REASON_NOT_PERMITTED");
+        assert_eq!(ask(nation, late)["reason"], "REASON_DEADLINE_PASSED");
+        assert_eq!(ask(nation, "")["outcome"], "OUTCOME_DONE");
+        let lines = export(&cluster, &cluster.path().join("all.jsonl"));
+        assert_eq!(lines.iter().filter(|line| line.contains(r#""activate_rules":{"level":5}"#)).count(), 1);
+    });
+}
+
 #[test]
 fn the_data_of_every_release_can_be_opened() {
     run(async |_| {

@@ -77,6 +77,15 @@ fn a_cluster_is_upgraded_under_load_forth_and_back() {
         install_under_load(&mut scenario, 0, 0..nodes / 2, &next).await;
         let (code, text) = upgrade(&scenario, "finalize");
         assert!(code == Some(9) && text.contains("still has version"), "{code:?} {text}");
+        // Nobody can bring the new rules into the log now: the older nodes would stop there.
+        let level = scenario.cluster.status(0).await.expect("it runs").known_rule_level;
+        for (caller, answer) in
+            [(r#"{"province":"32"}"#, "NOT_PERMITTED"), (r#"{"national":{}}"#, "upgrade it first")]
+        {
+            let line = format!(r#"{{"caller":{caller},"activate_rules":{{"level":{level}}}}}"#);
+            let asked = ask(&scenario, 0, &["submit"], &line);
+            assert!(asked.stdout.contains(answer), "{asked:?}");
+        }
         install_under_load(&mut scenario, 1, 0..nodes / 2, &now).await;
         install_under_load(&mut scenario, 2, 0..nodes, &next).await;
         let (code, text) = upgrade(&scenario, "status");
@@ -96,6 +105,15 @@ fn a_cluster_is_upgraded_under_load_forth_and_back() {
         let refused = scenario.cluster.try_start_node(last).await.expect_err("the old program is refused");
         assert_eq!(refused.code, Some(9), "{}", refused.stderr);
         assert!(refused.stderr.contains("install the newer gongji"), "{}", refused.stderr);
+        // Nor does it become a member.
+        let joining = scenario.cluster.add_node();
+        scenario.cluster.start_node(joining).await;
+        let member = scenario.cluster.member(joining);
+        let member = format!("{}={},{}", member.node, member.peer_address, member.api_address);
+        let added = ask(&scenario, 0, &["cluster", "add-learner", &member], "");
+        assert!(added.stderr.contains("upgrade its program first"), "{added:?}");
+        scenario.cluster.terminate(joining).await;
+        scenario.cluster.retire(joining);
         scenario.cluster.settings.program = next;
         scenario.cluster.start_node(last).await;
         scenario.stop(more, 500).await;

@@ -40,6 +40,7 @@
 //! * `prove` proves decisions with signatures of the other nodes.
 //! * `serve` puts the services behind the two ports. `rest` also answers HTTP requests with them.
 
+mod activation;
 mod audit;
 mod backup;
 pub mod cluster;

@@ -1,5 +1,6 @@
 //! The way of a client's transactions: they are read, checked and proposed, and each gets its own result.
 
+use super::activation::KeptOut;
 use super::from_client;
 use super::visibility::{check_callers, not_yours};
 use crate::listener::{Origin, Share};
@@ -35,6 +36,8 @@ enum Unanswered {
     NotYours(Identity),
     /// It was not decided, or its outcome is unknown.
     Undecided(RequestId, Reason),
+    /// The rules refuse it, and it must not enter the log.
+    Refused(RequestId, Box<Answer>),
 }
 
 impl Unanswered {
@@ -48,6 +51,21 @@ impl Unanswered {
                 wire::malformed_to_proto(request_id(), wire::BadField::new("caller", problem))
             }
             Unanswered::Undecided(request, reason) => wire::unknown_to_proto(request, reason),
+            Unanswered::Refused(request, answer) => wire::answer_to_proto(request, &answer),
+        }
+    }
+
+    /// The answer to a message with only this transaction.
+    fn into_reply(self) -> Result<pb::Result, Status> {
+        match self {
+            // The seal stands beside the transaction.
+            Unanswered::Malformed(bad) if bad.field == "seal" => Err((*bad).into()),
+            Unanswered::Malformed(bad) => {
+                Err(status::bad_field(&format!("transaction.{}", bad.field), &bad.problem))
+            }
+            Unanswered::NotYours(identity) => Err(not_yours(&identity)),
+            Unanswered::Undecided(_, reason) => Err(status::status(reason, "")),
+            Unanswered::Refused(request, answer) => Ok(wire::answer_to_proto(request, &answer)),
         }
     }
 }
@@ -55,21 +73,6 @@ impl Unanswered {
 impl From<wire::BadField> for Unanswered {
     fn from(bad: wire::BadField) -> Unanswered {
         Unanswered::Malformed(Box::new(bad))
-    }
-}
-
-impl From<Unanswered> for Status {
-    /// The status of a message with only this transaction.
-    fn from(why: Unanswered) -> Status {
-        match why {
-            // The seal stands beside the transaction.
-            Unanswered::Malformed(bad) if bad.field == "seal" => (*bad).into(),
-            Unanswered::Malformed(bad) => {
-                status::bad_field(&format!("transaction.{}", bad.field), &bad.problem)
-            }
-            Unanswered::NotYours(identity) => not_yours(&identity),
-            Unanswered::Undecided(_, reason) => status::status(reason, ""),
-        }
     }
 }
 
@@ -149,8 +152,10 @@ impl Sender {
         let mut submitted = Submitted::new(1, seal);
         submitted.add(message);
         let mut decided = self.decide(submitted).await;
-        let (request, answer) = decided.each().next().expect("one transaction")?;
-        Ok(wire::answer_to_proto(request, answer))
+        match decided.each().next().expect("one transaction") {
+            Ok((request, answer)) => Ok(wire::answer_to_proto(request, answer)),
+            Err(why) => why.into_reply(),
+        }
     }
 
     /// Returns the encoded results of encoded transactions, in their order. Fails, and proposes nothing, if one of them is
@@ -234,9 +239,17 @@ impl Sender {
             sealed.as_ref().map_err(Clone::clone)?;
             Ok(signed.map_or(Ok(()), |message| check_form(message, transaction))?)
         });
-        match submitted.sealed {
-            None if shared.seals_needed().is_some() => Err(Reason::SealMissing),
-            _ => Ok((share, sealed.unwrap_or_default())),
+        if submitted.sealed.is_none() && shared.seals_needed().is_some() {
+            return Err(Reason::SealMissing);
         }
+        let mut kept_out = shared.kept_out(&submitted.transactions).await?.into_iter();
+        if kept_out.len() > 0 {
+            submitted.keep(|transaction, _| match kept_out.next().flatten() {
+                Some(KeptOut::Refused(answer)) => Err(Unanswered::Refused(transaction.request, answer)),
+                Some(KeptOut::TooEarly(bad)) => Err(bad.into()),
+                None => Ok(()),
+            });
+        }
+        Ok((share, sealed.unwrap_or_default()))
     }
 }

@@ -157,14 +157,28 @@ impl ClusterService {
         Ok(Member { instance, ..member })
     }
 
-    /// Contacts a node at its address for other nodes. If it has no cluster yet, it joins this one.
+    /// Contacts a node at its address for other nodes. If it has no cluster yet, it joins this one. Its program must know
+    /// the rules in force, or it would stop at its first snapshot.
     pub(super) async fn contact(&self, node: NodeId, member: &Member) -> Result<(), Status> {
         let absent = |why: Status| {
             let text =
                 format!("node {node} at {}, its address for other nodes: {}", member.peer, why.message());
             status::status(Reason::MemberAbsent, &text)
         };
-        self.shared.ask_status_at(node, member, 0, true).await.map(drop).map_err(absent)
+        let answer = self.shared.ask_status_at(node, member, 0, false).await.map_err(absent)?;
+        let in_force = u32::from(match self.shared.reader()?.rule_level() {
+            0 => ledger::rules::ActivateRules::KNOWN, // a new ledger begins with the newest rules
+            level => level,
+        });
+        match answer.status.filter(|status| status.known_rule_level < in_force) {
+            None => Ok(()),
+            Some(pb::NodeStatus { known_rule_level: known, .. }) => {
+                let text = format!(
+                    "node {node} knows the rules up to level {known}, and the ledger needs level {in_force}: upgrade its program first"
+                );
+                Err(status::status(Reason::MemberAbsent, &text))
+            }
+        }
     }
 
     pub(super) async fn handle_move(
