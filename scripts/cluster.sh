@@ -29,7 +29,7 @@ start_node() {
     [ -d "$DIR/$1" ] || new=--new
     : >"$DIR/$1.out"
     "$GONGJI" start $new --node "$(node "$1")" --data-dir "$DIR/$1" --listen-peer "$(peer "$1")" --listen-api "$(api "$1")" \
-        --listen-console "$(console "$1")" --certs "$DIR/certs/$(node "$1")" --raft-heartbeat 250ms --raft-election 1s >"$DIR/$1.out" 2>>"$DIR/$1.log" </dev/null &
+        --listen-console "$(console "$1")" --certs "$DIR/certs/$(node "$1")" >"$DIR/$1.out" 2>>"$DIR/$1.log" </dev/null &
     echo $! >"$DIR/$1.pid"
     for _ in $(seq 100); do
         grep -qs '^ready' "$DIR/$1.out" && { cat "$DIR/$1.out"; return; }

@@ -122,7 +122,12 @@ impl Rounds {
                     let reply = client.read_index(request).await.ok()?.into_inner();
                     Some(reply.index).filter(|index| *index > 0)
                 };
-                if let Ok(Some(index)) = tokio::time::timeout(ROUND, asked).await {
+                let answer = tokio::select! {
+                    biased;
+                    answer = tokio::time::timeout(ROUND, asked) => answer.ok().flatten(),
+                    _ = self.consensus.led_by_another(leader) => None,
+                };
+                if let Some(index) = answer {
                     return Ok(index);
                 }
             }

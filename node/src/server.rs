@@ -254,6 +254,10 @@ impl Node {
         fatal.guard("the notary", heads::run(shared.clone()));
         let keep_entries = settings.raft.keep_entries;
         fatal.guard("the watchdog", watch_for_faults(shared.clone(), promises_sender, keep_entries));
+        fatal.guard(
+            "the succession",
+            shared.consensus.clone().keep_a_leader(until_stop(shared.stopping.clone())),
+        );
         Ok(Node { shared, stop, servers: Vec::new(), fatal })
     }
 

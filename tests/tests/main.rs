@@ -27,4 +27,5 @@ mod restart;
 mod simulation;
 mod storage;
 mod upgrade;
+mod useless_leader;
 mod year;

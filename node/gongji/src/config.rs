@@ -124,7 +124,7 @@ impl Config {
                 fits(key, &given.text).map_err(|what| self.wrong(key.name, &what))?;
             }
         }
-        let (heartbeat, election) = (self.duration("raft.heartbeat"), self.duration("raft.election"));
+        let (heartbeat, election) = (self.duration("raft.heartbeat"), self.election());
         let least = |name, least| (name, self.count(name) >= least, tr!("must be at least {least}", least));
         let checks = [
             ("raft.heartbeat", !heartbeat.is_zero(), tr!("must be longer than 0")),
@@ -208,6 +208,13 @@ impl Config {
     /// A duration with a default. Its format was checked before.
     pub fn duration(&self, name: &str) -> Duration {
         value::duration(self.text(name)).unwrap_or_default()
+    }
+
+    /// The election timeout. Its default grows with the heartbeat, so that settings with only a long heartbeat stay valid.
+    pub fn election(&self) -> Duration {
+        let is_set = self.given("raft.election").is_some_and(|given| given.origin != ValueOrigin::Default);
+        let least = if is_set { Duration::ZERO } else { self.duration("raft.heartbeat").saturating_mul(3) };
+        self.duration("raft.election").max(least)
     }
 
     /// A size with a default. Its format was checked before.

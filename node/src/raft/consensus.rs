@@ -6,13 +6,15 @@
 
 pub mod clocks;
 mod copy;
+mod succession;
 mod upkeep;
+mod usefulness;
 
 use super::cluster_events::ClusterEvents;
 use super::log::LogStore;
 use super::promises::Promise;
 use super::state_machine::{Raft, StateMachine};
-use super::transport::ConnectionPool;
+use super::transport::{ConnectionPool, TrafficClass};
 use super::types::{self, Member, NodeId, TypeConfig, VoteBytes};
 use clocks::Clocks;
 use copy::Floor;
@@ -29,8 +31,9 @@ use state::State;
 use state::batch::{Answers, Batch};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 use upkeep::Pace;
 
 /// The settings of consensus.
@@ -38,7 +41,7 @@ use upkeep::Pace;
 pub struct RaftSettings {
     /// The interval of the leader's heartbeats.
     pub heartbeat: Duration,
-    /// The shortest silence after which a voter stands for election. The longest is twice that.
+    /// The election timeout. A voter stands for election after twice as long a silence of its leader.
     pub election: Duration,
     /// A snapshot is taken after this many entries.
     pub snapshot_entries: u64,
@@ -86,7 +89,7 @@ pub struct RaftStatus {
     pub members: BTreeMap<NodeId, Member>,
     /// On the leader: the last entry that each member is known to have.
     pub matched: BTreeMap<NodeId, u64>,
-    /// On the leader: the members that have answered within an election timeout.
+    /// On the leader: the members that have answered within the lease.
     pub heard: BTreeSet<NodeId>,
 }
 
@@ -102,6 +105,12 @@ pub struct Consensus {
     pub(super) election: Duration,
     floor: Arc<Mutex<Floor>>,
     pace: Arc<Mutex<Pace>>,
+    /// True while this node may stand for election.
+    elects: Arc<AtomicBool>,
+    /// Notified when a leader's stream of entries has ended.
+    pub(super) stream_ended: Arc<Notify>,
+    /// The last call of each other node.
+    calls: Arc<Mutex<BTreeMap<NodeId, tokio::time::Instant>>>,
     /// True once this node knows that it was removed from the cluster.
     pub removed: watch::Sender<bool>,
 }
@@ -155,8 +164,35 @@ impl Consensus {
         pool.watch_membership(raft.server_metrics());
         let clocks = Arc::new(Clocks::new(clock));
         let (election, removed) = (settings.election, watch::Sender::new(false));
-        let (floor, pace) = (Arc::default(), Arc::default());
-        Ok(Consensus { node, raft, log, pool, state, clocks, election, floor, pace, removed })
+        let (floor, pace, elects, stream_ended, calls) = Default::default();
+        Ok(Consensus {
+            node,
+            raft,
+            log,
+            pool,
+            state,
+            clocks,
+            election,
+            floor,
+            pace,
+            elects,
+            stream_ended,
+            calls,
+            removed,
+        })
+    }
+
+    /// The time after a leader's message in which a voter elects no other.
+    fn lease(&self) -> Duration {
+        self.election * 2
+    }
+
+    /// Asks another node for its term and its last applied entry. Returns none if the call fails.
+    async fn ask_briefly(&self, node: NodeId, member: &Member) -> Option<proto::v1::NodeStatusResponse> {
+        let mut client = self.pool.client(node, member, TrafficClass::Control).ok()?;
+        let header = Some(self.pool.header(node, member));
+        let asked = proto::v1::NodeStatusRequest { header, digest_index: 0, digest_only: true };
+        Some(client.node_status(asked).await.ok()?.into_inner())
     }
 
     /// The state of consensus, as this node sees it.
@@ -167,7 +203,7 @@ impl Consensus {
         let configs = membership.membership().get_joint_config();
         let index = |id: &Option<types::RaftLogId>| id.as_ref().map_or(0, |id| id.index);
         let lately = |at: &openraft::metrics::SerdeInstant<_>| {
-            openraft::async_runtime::Instant::elapsed(&**at) < self.election
+            openraft::async_runtime::Instant::elapsed(&**at) < self.lease()
         };
         let heard = metrics.heartbeat.iter().flatten().filter(|(_, at)| at.as_ref().is_some_and(lately));
         let matched = metrics.replication.iter().flatten();
@@ -217,7 +253,9 @@ impl Consensus {
 
     /// Sets if this node may stand for election. A node below its floor never does.
     pub fn allow_elections(&self, allowed: bool) {
-        self.raft.runtime_config().elect(allowed && !self.is_below_floor());
+        let allowed = allowed && !self.is_below_floor();
+        self.elects.store(allowed, Ordering::Relaxed);
+        self.raft.runtime_config().elect(allowed);
     }
 
     /// True if this node leads, and a quorum has heard it lately. A leader without a quorum would put
@@ -234,7 +272,7 @@ impl Consensus {
         let configs = metrics.membership_config.membership().get_joint_config();
         let is_alone = configs.iter().all(|voters| voters.iter().all(|voter| *voter == self.node));
         let heard = metrics.last_quorum_acked.as_deref();
-        is_alone || heard.is_none_or(|at| openraft::async_runtime::Instant::elapsed(at) < self.election)
+        is_alone || heard.is_none_or(|at| openraft::async_runtime::Instant::elapsed(at) < self.lease())
     }
 
     /// The shortest silence after which a voter stands for election.
@@ -320,6 +358,16 @@ impl Consensus {
             if WatchReceiver::changed(&mut watched).await.is_err() {
                 return stopped(&Fatal::Stopped);
             }
+        }
+    }
+
+    /// Sees to it that a useful leader leads, until `stop`. It needs a task of its own, which never waits for the state.
+    pub(crate) async fn keep_a_leader(self, stop: impl Future<Output = ()>) {
+        tokio::select! {
+            biased;
+            () = stop => {}
+            never = self.stand_when_needed() => match never {},
+            never = self.lead_only_if_useful() => match never {},
         }
     }
 

@@ -30,6 +30,8 @@
 //! * `read_index`: confirms that this node still leads, for linearizable reads.
 //! * `members`: adds, removes and promotes members, and hands over leadership.
 //! * [`clocks`]: compares the clocks of the voters, and refuses entries with wrong timestamps.
+//! * `consensus/succession.rs` starts an election as soon as the leader is gone. `consensus/usefulness.rs` makes a leader
+//!   go that sends heartbeats, but gets nothing done.
 //! * `promises`: detects a voter that has forgotten its vote or its log. `consensus/copy.rs` lets a node whose disk came
 //!   back from a copy vote only after it has caught up.
 //! * `window` fits messages to the speed of a line. `delivery` knows what other nodes are receiving, and

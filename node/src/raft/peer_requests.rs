@@ -28,6 +28,15 @@ fn stopped(error: impl ToString) -> Status {
     status::status(Reason::NodeStopping, &error.to_string())
 }
 
+/// Tells when a leader's stream has ended, for whatever reason.
+struct EndNotice(Arc<tokio::sync::Notify>);
+
+impl Drop for EndNotice {
+    fn drop(&mut self) {
+        self.0.notify_one();
+    }
+}
+
 impl Consensus {
     /// Answers a stream of append requests in order. The stream ends after a refused request.
     pub fn on_append_stream(
@@ -36,7 +45,7 @@ impl Consensus {
     ) -> impl Stream<Item = Result<Vec<u8>, Status>> + Send + 'static {
         let refused = Arc::new(parking_lot::Mutex::new(None));
         let (consensus, refuse) = (self.clone(), refused.clone());
-        let requests = requests.scan((), move |(), bytes| {
+        let requests = requests.scan(EndNotice(self.stream_ended.clone()), move |_, bytes| {
             let (consensus, refuse) = (consensus.clone(), refuse.clone());
             async move {
                 let request = consensus.read_append(&bytes).await;

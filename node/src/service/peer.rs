@@ -75,6 +75,7 @@ impl PeerService {
             shared.recheck_promises.notify_one();
             return Err(status::status(Reason::WrongInstance, "this node has forgotten a promise"));
         }
+        shared.consensus.called_by(header.from);
         Ok(shared.pool.reply_header(header.from))
     }
 

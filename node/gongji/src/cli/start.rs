@@ -162,7 +162,7 @@ pub fn settings(config: &Config) -> Result<Settings, CliError> {
         },
         raft: node::raft::consensus::RaftSettings {
             heartbeat: config.duration("raft.heartbeat"),
-            election: config.duration("raft.election"),
+            election: config.election(),
             snapshot_entries: config.count("raft.snapshot_entries"),
             keep_entries: config.count("raft.keep_entries"),
         },

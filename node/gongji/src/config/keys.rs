@@ -87,9 +87,9 @@ pub const KEYS: &[Key] = keys! {
     /// Log index from which on every transaction must be signed by its sender; not needed if not set
     "seals.from": ValueKind::Count, None;
     /// Interval of the leader's heartbeats
-    "raft.heartbeat": ValueKind::Duration, Some("500ms");
-    /// Shortest silence after which a voter stands for election; the longest is twice that
-    "raft.election": ValueKind::Duration, Some("2s");
+    "raft.heartbeat": ValueKind::Duration, Some("250ms");
+    /// Election timeout: a voter stands for election after twice as long a silence; if not set, at least three heartbeats
+    "raft.election": ValueKind::Duration, Some("750ms");
     /// Number of log entries after which a snapshot is taken
     "raft.snapshot_entries": ValueKind::Count, Some("100000");
     /// Log entries kept behind a snapshot, for nodes that lag a little

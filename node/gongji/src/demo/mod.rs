@@ -127,9 +127,10 @@ async fn show(args: DemoArgs) -> Result<Exit> {
     let provinces = chosen(count);
     let began = Instant::now();
     let mut settings = bench::settings(scratch.path(), &provinces, voters)?;
-    let (heartbeat, election) = if count < MANY { ("200ms", "600ms") } else { ("500ms", "2s") };
-    let pace = ["--raft-heartbeat", heartbeat, "--raft-election", election];
-    settings.flags.extend(SMALL.iter().chain(&pace).map(|flag| (*flag).to_owned()));
+    // So many nodes on one machine wait for its processors for longer than the default allows.
+    let pace: &[&str] =
+        if count < MANY { &[] } else { &["--raft-heartbeat", "500ms", "--raft-election", "2s"] };
+    settings.flags.extend(SMALL.iter().chain(pace).map(|flag| (*flag).to_owned()));
     let drill = scratch.path().join("drill");
     settings.flags.extend(["--drill".to_owned(), drill.display().to_string()]);
     let history = History::new();

@@ -8,7 +8,6 @@
 
 use super::Consensus;
 use crate::raft::promises::Promise;
-use crate::raft::transport::TrafficClass;
 use crate::raft::types::{self, BadBytes, Member, MembershipBytes, NodeId, StoredMembership, VoteBytes};
 use openraft::async_runtime::WatchReceiver;
 use openraft::raft::VoteRequest;
@@ -136,10 +135,7 @@ impl Consensus {
     }
 
     async fn ask_log(&self, node: NodeId, member: &Member) -> Option<Told> {
-        let mut client = self.pool.client(node, member, TrafficClass::Control).ok()?;
-        let header = Some(self.pool.header(node, member));
-        let asked = proto::v1::NodeStatusRequest { header, digest_index: 0, digest_only: true };
-        let told = tokio::time::timeout(TIMEOUT, client.node_status(asked)).await.ok()?.ok()?.into_inner();
+        let told = tokio::time::timeout(TIMEOUT, self.ask_briefly(node, member)).await.ok()??;
         let membership: MembershipBytes = types::decode("a membership", &told.membership).ok()?;
         Some(Told { log: Promise::from(&told.log?), membership: membership.into_stored().ok()? })
     }

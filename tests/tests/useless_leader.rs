@@ -1,0 +1,109 @@
+//! A leader that is of no use is replaced, although no election timeout has passed. The timeout is longer here than any
+//! test, or the leader's heartbeats go on.
+
+use std::fs;
+use std::process::Stdio;
+use testbed::cluster::CONVERGE_MAX;
+use testbed::server;
+use tests::cluster::{Cluster, Options};
+use tests::harness::{has, run, wait_for};
+use tests::scenario::Scenario;
+use tests::traffic::LoadConfig;
+use tokio::net::{TcpListener, TcpStream};
+use tokio::task::JoinSet;
+
+/// Waits until another node says that it leads.
+async fn replaced(cluster: &Cluster, old: usize) {
+    wait_for(CONVERGE_MAX, "another leader".to_owned(), async || {
+        for place in cluster.others(old) {
+            if cluster.status(place).await.is_some_and(|status| status.leader == status.node) {
+                return Some(());
+            }
+        }
+        None
+    })
+    .await;
+}
+
+/// Three voters that would wait for an hour for a silent leader.
+fn patient() -> Options {
+    Options { flags: ["--raft-election", "30m"].map(str::to_owned).to_vec(), ..Options::default() }
+}
+
+#[test]
+fn a_killed_leader_is_replaced_without_waiting_for_the_timeout() {
+    run(async |seed| {
+        let mut scenario = Scenario::start(seed, patient()).await;
+        scenario.cluster.converged().await;
+        let leader = scenario.cluster.leader().await;
+        scenario.cluster.kill(leader);
+        replaced(&scenario.cluster, leader).await;
+        scenario.cluster.start_node(leader).await;
+        let load = scenario.load(0, &LoadConfig::default());
+        scenario.stop(load, 50).await;
+        scenario.check(50).await.assert_clean("the leader was killed");
+    });
+}
+
+#[test]
+fn a_leader_whose_journal_hangs_hands_over() {
+    if !has("strace") {
+        return;
+    }
+    run(async |seed| {
+        let mut scenario = Scenario::start(seed, Options::default()).await;
+        let leader = scenario.cluster.leader().await;
+        let threads =
+            fs::read_dir(format!("/proc/{}/task", scenario.cluster.process(leader))).expect("its threads");
+        let mut threads = threads.map(|thread| thread.expect("a thread").path());
+        let journal = threads
+            .find(|thread| fs::read_to_string(thread.join("comm")).is_ok_and(|name| name == "journal\n"));
+        let journal = journal.expect("the thread of the journal");
+        // Every call of that thread to the kernel takes ten minutes, as on a disk that hangs.
+        let mut strace = server::command("strace");
+        strace
+            .args(["-e", "inject=all:delay_enter=600s", "-p"])
+            .arg(journal.file_name().expect("its number"));
+        let mut strace = strace.stderr(Stdio::null()).spawn().expect("strace starts");
+
+        let load = scenario.load(0, &LoadConfig { timeout: CONVERGE_MAX, ..LoadConfig::default() });
+        replaced(&scenario.cluster, leader).await;
+        strace.kill().and_then(|()| strace.wait()).expect("strace ends");
+        scenario.stop(load, 50).await;
+        scenario.check(50).await.assert_clean("the leader's journal hung");
+    });
+}
+
+#[test]
+fn a_leader_that_nobody_can_call_hands_over() {
+    run(async |_| {
+        let mut cluster = Cluster::create(Options::default());
+        cluster.start_all().await.expect("they start");
+        // The others reach the first node through a relay. It calls them directly.
+        let relay = TcpListener::bind("127.0.0.1:0").await.expect("a port");
+        let port = std::mem::replace(
+            &mut cluster.nodes[0].peers,
+            relay.local_addr().expect("an address").to_string(),
+        );
+        let relay = tokio::spawn(async move {
+            let mut connections = JoinSet::new();
+            while let (Ok((mut from, _)), Ok(mut to)) =
+                (relay.accept().await, TcpStream::connect(&port).await)
+            {
+                connections.spawn(async move { tokio::io::copy_bidirectional(&mut from, &mut to).await });
+            }
+        });
+        cluster.form().await;
+        wait_for(CONVERGE_MAX, "the first node to lead".to_owned(), async || {
+            let asked = proto::v1::HandOverRequest { node: cluster.nodes[0].id };
+            cluster.stub(cluster.leader().await).hand_over(asked).await.ok()
+        })
+        .await;
+
+        relay.abort();
+        replaced(&cluster, 0).await;
+        let nation = cluster.client_of(1).acting_as(client::Caller::National);
+        let outcome = nation.register_area("320900").send().await.expect("it is sent");
+        assert!(matches!(outcome, client::Outcome::Done(_)), "{outcome:?}");
+    });
+}
