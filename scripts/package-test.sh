@@ -37,7 +37,8 @@ operate() {
   export GONGJI_CERTS=/srv/operator
   step "install"
   follow 'apt install ./gongji_0.3.0'
-  systemd-analyze verify --man=no gongji.service
+  systemd-analyze verify --man=no gongji.service gongji-bridge.service
+  sudo -u gongji-bridge gongji-bridge --version
 
   step "the demo, which needs no other files"
   gongji demo --exit >demo || fail "$(tail demo)"
@@ -123,7 +124,7 @@ operate() {
   rm -r /var/lib/gongji /etc/gongji
   follow 'apt install ./gongji_0.4.0'
   apt purge gongji
-  [ -z "$(ours)$(getent passwd gongji)" ] || fail "purging has left $(ours)"
+  [ -z "$(ours)$(getent passwd gongji gongji-bridge)" ] || fail "purging has left $(ours)"
 }
 
 folder=$(mktemp -d)

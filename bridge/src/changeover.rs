@@ -1,0 +1,284 @@
+//! Takes the accounts over from the ledger, and gives them back. Each command may be killed, and run again.
+
+use crate::database::{Connection, Parameter};
+use crate::failure::{Exit, Failure, Result};
+use crate::follow::{Bridge, fits};
+use crate::ledger::{Sight, failure};
+use crate::monitor::Progress;
+use crate::outbox::DEBIT_WINDOW;
+use crate::plan::{Phase, fen};
+use crate::store::{self, Cursor, Work};
+use client::v1::RelationState;
+use client::{Keeper, Outcome, Reason, Side};
+use futures::{StreamExt, TryStreamExt, stream};
+use std::pin::pin;
+use std::time::Duration;
+use tokio::time::{sleep, timeout};
+
+/// The beat of a command. It is shorter than that of the service, because somebody waits.
+const BEAT: Duration = Duration::from_millis(100);
+/// The interval of signs of life to the database while the ledger works.
+const KEEP_ALIVE: Duration = Duration::from_millis(500);
+/// The persons whose relations are ended at the same time.
+const RELEASES_AT_ONCE: usize = 64;
+/// A page of the persons of whom the ledger holds money.
+const HOLDERS: &str =
+    "SELECT person FROM gongji_accounts WHERE person > ? AND amount > 0 ORDER BY person LIMIT 1000";
+
+/// The index from which a take-over books the ledger's payments.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Beginning {
+    /// The moment at which the accounts went outside.
+    Changeover,
+    /// The book has everything up to this index.
+    Behind(u64),
+    /// The index of the list, although the tables are in use.
+    Again,
+}
+
+fn yuan(fen: i64) -> String {
+    format!("{}.{:02}", fen / 100, fen % 100)
+}
+
+/// Waits until the accounts have a keeper, if they are to get it.
+async fn wait_for_keeper(bridge: &Bridge, outside: bool) -> Result<Sight> {
+    let (wanted, mut told) = (if outside { "outside" } else { "inside" }, false);
+    loop {
+        let sight = bridge.ledger.look().await?;
+        if sight.is_outside() == outside {
+            return Ok(sight);
+        }
+        let Some(until) = sight.until() else {
+            let problem =
+                format!("the accounts of province {} are not {wanted} the ledger", bridge.ledger.province);
+            let next = format!("send set_account_keeping with outside = {outside}, as docs/bridge.md shows");
+            return Err(Failure::new(Exit::WrongState, problem).next(next));
+        };
+        let left = until.duration_since(sight.time).unwrap_or_default();
+        if !std::mem::replace(&mut told, true) {
+            tracing::info!("the accounts will be {wanted} in {} s; waiting", left.as_secs() + 1);
+        }
+        sleep(left.clamp(BEAT, 100 * BEAT)).await;
+    }
+}
+
+/// Waits for the ledger, without losing a transaction for being idle.
+async fn keeping_alive<T>(database: &mut Connection, work: impl Future<Output = Result<T>>) -> Result<T> {
+    let mut work = pin!(work);
+    loop {
+        match timeout(KEEP_ALIVE, &mut work).await {
+            Ok(done) => return done,
+            Err(_) => database.script("SELECT 1").await?,
+        }
+    }
+}
+
+/// Fails if the book has refused calls.
+fn all_done(refused: i64) -> Result<()> {
+    if refused == 0 {
+        return Ok(());
+    }
+    let problem = Failure::new(Exit::Differs, format!("the book has refused calls for {refused} accounts"));
+    Err(problem.next("SELECT * FROM gongji_waiting; docs/bridge.md says what to do, under \"Refused calls\""))
+}
+
+/// The number of accounts of which the ledger holds money, and its sum.
+async fn held(bridge: &Bridge) -> Result<(i64, String)> {
+    let sql = "SELECT COUNT(*), CONCAT(COALESCE(SUM(amount), 0)) FROM gongji_accounts WHERE amount > 0";
+    let row = bridge.database().await?.row(sql, &[]).await?;
+    Ok((row.number(0)?, yuan(row.number(1)?)))
+}
+
+/// Follows the feed until everything up to an index is booked and debited.
+async fn settle(bridge: &Bridge, index: i64, also: impl Fn(&Progress) -> bool) -> Result<Progress> {
+    let is_done = |progress: &Progress| {
+        let is_debited = progress.oldest_debit.is_none_or(|oldest| oldest > index);
+        progress.next_index > index && is_debited && progress.has_tried_all && also(progress)
+    };
+    bridge.follow(BEAT, is_done).await
+}
+
+/// Freezes the quotas in force in the book, and debits what is available in the ledger.
+pub async fn take_over(bridge: &Bridge, beginning: Beginning) -> Result<String> {
+    Cursor::read(&mut bridge.database().await?, &bridge.ledger.province).await?;
+    let sight = wait_for_keeper(bridge, true).await?;
+    let mut database = bridge.database().await?;
+    let mut cursor = Cursor::lock(&mut database, &bridge.ledger.province).await?;
+    if beginning == Beginning::Again || matches!(cursor.phase, Phase::New | Phase::HandedBack) {
+        cursor = list(bridge, &mut database, &sight, beginning).await?;
+    } else if cursor.phase == Phase::Leaving {
+        cursor.phase = Phase::Following;
+    } else if cursor.phase == Phase::Inside {
+        let problem =
+            Failure::new(Exit::WrongState, "the accounts were inside for a while, without a hand-back");
+        return Err(problem.next("see \"Recover\" in docs/bridge.md, then gongji-bridge take-over --again"));
+    }
+    cursor.fits(&sight.cluster)?;
+    cursor.commit(&mut database).await?;
+    drop(database);
+    tracing::info!(index = cursor.taken_index, "the accounts are listed; freezing and debiting");
+    all_done(settle(bridge, cursor.taken_index, |_| true).await?.refused)?;
+    let (accounts, sum) = held(bridge).await?;
+    Ok(format!(
+        "taken over at index {}: {sum} yuan of {accounts} accounts are frozen for the ledger",
+        cursor.taken_index
+    ))
+}
+
+/// Writes the ledger's accounts into the tables, with the freezes as waiting calls. It locks nothing of the book.
+async fn list(
+    bridge: &Bridge,
+    database: &mut Connection,
+    sight: &Sight,
+    beginning: Beginning,
+) -> Result<Cursor> {
+    let ledger = &bridge.ledger;
+    let opened =
+        async { ledger.client.accounts(Keeper::Province(ledger.province.clone())).await.map_err(failure) };
+    let mut accounts = keeping_alive(database, opened).await?;
+    let (last, index) = (accounts.index(), accounts.index().cast_signed());
+    while let Some(rows) = keeping_alive(database, async { accounts.next().await.map_err(failure) }).await? {
+        let mut with_money = Vec::new();
+        for row in &rows {
+            let (available, in_force) = (fen(&row.available)?, fen(&row.reserved)? + fen(&row.held)?);
+            if available + in_force > 0 {
+                with_money.push((row.person.as_str(), available, in_force));
+            }
+        }
+        let persons: Vec<&str> = with_money.iter().map(|(person, ..)| *person).collect();
+        let mut work = Work::load(database, &[], &persons).await?;
+        for (person, available, in_force) in with_money {
+            work.plan.account(person).listed(index, available, in_force);
+        }
+        work.save(database).await?;
+        database.script("SELECT 1").await?;
+    }
+    if beginning == Beginning::Again {
+        // Money that the ledger no longer holds stays frozen, and so do the freezes of open applications.
+        let sql = "UPDATE gongji_accounts SET amount = 0, not_frozen = 0, pending = 0, debit_index = 0 \
+             WHERE listed_index <> ? AND amount + pending + debit_index > 0";
+        database.query(sql, &[Parameter::Number(index)]).await?;
+        database
+            .script("UPDATE gongji_applications SET state = 'lost' WHERE state IN ('frozen', 'declining')")
+            .await?;
+    }
+    let next = match beginning {
+        Beginning::Changeover => keeping_alive(database, ledger.index_at(sight.since(), last)).await?,
+        Beginning::Behind(booked) if booked <= last => booked + 1,
+        Beginning::Behind(_) => {
+            return Err(Failure::new(Exit::Usage, format!("--booked-until: the ledger ends at {last}")));
+        }
+        Beginning::Again => last + 1,
+    };
+    let sql = "SELECT log_index FROM gongji_events WHERE log_index >= ? LIMIT 1";
+    if !database.query(sql, &[Parameter::Number(next.cast_signed())]).await?.is_empty() {
+        let problem =
+            Failure::new(Exit::WrongState, format!("gongji_events has events from index {next} on already"));
+        return Err(problem
+            .next("if the ledger has lost them, move these rows out of gongji_events and gongji_postings"));
+    }
+    Ok(Cursor {
+        cluster: sight.cluster.clone(),
+        phase: Phase::Following,
+        taken_index: index,
+        next_index: next.cast_signed(),
+    })
+}
+
+/// Takes the frozen money out of the book, once the ledger keeps the accounts again. The ledger has it already.
+pub async fn hand_back(bridge: &Bridge) -> Result<String> {
+    let (province, done) =
+        (&bridge.ledger.province, "handed back: nothing is frozen for the ledger".to_owned());
+    if Cursor::read(&mut bridge.database().await?, province).await?.phase == Phase::HandedBack {
+        return Ok(done);
+    }
+    let mut sight = wait_for_keeper(bridge, false).await?;
+    while sight.time <= sight.since() + DEBIT_WINDOW {
+        sleep(5 * BEAT).await;
+        sight = wait_for_keeper(bridge, false).await?;
+    }
+    let is_done = |progress: &Progress| {
+        progress.next_index > sight.index && progress.applications == 0 && progress.has_tried_all
+    };
+    bridge.follow(BEAT, is_done).await?;
+    let (mut database, mut after) = (bridge.database().await?, String::new());
+    loop {
+        let mut cursor = Cursor::lock(&mut database, province).await?;
+        let persons = store::persons(&mut database, HOLDERS, &after).await?;
+        let mut work =
+            Work::load(&mut database, &[], &Vec::from_iter(persons.iter().map(String::as_str))).await?;
+        for account in work.plan.accounts.values_mut() {
+            account.spend(account.amount, &format!("gongji:H:{}", cursor.as_of()));
+            account.debit_index = 0;
+        }
+        work.call_book(&mut database).await?;
+        work.save(&mut database).await?;
+        let refused = store::refused(&mut database).await?;
+        let is_over = cursor.phase == Phase::HandedBack || (persons.is_empty() && refused == 0);
+        cursor.phase = if is_over { Phase::HandedBack } else { Phase::Inside };
+        cursor.commit(&mut database).await?;
+        match persons.last() {
+            Some(last) => after.clone_from(last),
+            None => return all_done(refused).map(|()| done),
+        }
+    }
+}
+
+/// Declines all applications from now on, and ends the relations of all donors of whom the ledger holds money.
+pub async fn leave(bridge: &Bridge) -> Result<String> {
+    let (ledger, mut database) = (&bridge.ledger, bridge.database().await?);
+    let mut cursor = Cursor::lock(&mut database, &ledger.province).await?;
+    let sight = keeping_alive(&mut database, ledger.look()).await?;
+    fits(&cursor, &sight)?;
+    if !sight.is_outside() || cursor.phase == Phase::Inside {
+        return Err(
+            Failure::new(Exit::WrongState, "the ledger keeps the accounts").next("gongji-bridge hand-back")
+        );
+    }
+    cursor.phase = Phase::Leaving;
+    cursor.commit(&mut database).await?;
+    settle(bridge, sight.index, |progress| progress.applications == 0).await?;
+
+    let (mut database, mut after, mut released) = (bridge.database().await?, String::new(), 0);
+    loop {
+        let persons = store::persons(&mut database, HOLDERS, &after).await?;
+        let Some(last) = persons.last() else { break };
+        after.clone_from(last);
+        let each =
+            stream::iter(&persons).map(|person| release(bridge, person)).buffer_unordered(RELEASES_AT_ONCE);
+        released +=
+            keeping_alive(&mut database, each.try_collect::<Vec<usize>>()).await?.iter().sum::<usize>();
+    }
+    all_done(settle(bridge, ledger.look().await?.index, |_| true).await?.refused)?;
+    match held(bridge).await? {
+        (0, _) => Ok(format!("left: {released} relations have ended, and nothing is frozen for the ledger")),
+        (accounts, sum) => {
+            let problem = format!(
+                "{released} relations have ended, but the ledger still holds {sum} yuan of {accounts} accounts"
+            );
+            let next = "keep the bridge running until open holds and delayed returns have ended, then run this again";
+            Err(Failure::new(Exit::Differs, problem).next(next))
+        }
+    }
+}
+
+/// Ends the relations in which a person gives quota. Returns their number.
+async fn release(bridge: &Bridge, donor: &str) -> Result<usize> {
+    let (client, mut released) = (&bridge.ledger.client, 0);
+    let relations = client.relations(donor, Side::Donor).all().await.map_err(failure)?;
+    for relation in
+        relations.iter().filter(|one| one.state() == RelationState::Active && one.direct.is_none())
+    {
+        match client.release_relation(&relation.relation).send().await.map_err(failure)? {
+            Outcome::Done(_) => released += 1,
+            Outcome::Refused(refused) if refused.reason == Reason::RelationNotActive => {}
+            // Its money stays in the tables, so the command says that it has not finished.
+            other => tracing::warn!(
+                relation = relation.relation,
+                "not ended: {:?}",
+                other.done().err().map(|why| why.to_string())
+            ),
+        }
+    }
+    Ok(released)
+}

@@ -1,0 +1,126 @@
+//! A connection to PostgreSQL or MySQL. Everything that it does has a time limit.
+
+mod mysql;
+mod postgresql;
+mod table;
+
+pub use table::{Column, Table};
+
+use crate::failure::{Exit, Failure, Result};
+use crate::settings::{DatabaseSettings, Dialect, read_text, wrong};
+use rustls::RootCertStore;
+use rustls::pki_types::CertificateDer;
+use rustls::pki_types::pem::PemObject;
+use std::fmt::Display;
+use std::time::Duration;
+
+/// The value for a `?` of a statement.
+#[derive(Clone, Copy, Debug)]
+pub enum Parameter<'a> {
+    Text(&'a str),
+    Number(i64),
+}
+
+/// A row of an answer, with all values as texts. NULL is an empty text.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Row(pub Vec<String>);
+
+impl Row {
+    pub fn text(&self, column: usize) -> String {
+        self.0.get(column).cloned().unwrap_or_default()
+    }
+
+    pub fn number(&self, column: usize) -> Result<i64> {
+        let number = self.0.get(column).and_then(|text| text.parse().ok());
+        number.ok_or_else(|| failed(format!("column {} of an answer is not a number", column + 1)))
+    }
+}
+
+enum Driver {
+    Postgresql(Box<postgresql::PostgresqlDriver>),
+    Mysql(mysql::MysqlDriver),
+}
+
+/// A connection. Drop it after an error, which rolls its transaction back.
+pub struct Connection {
+    driver: Driver,
+    timeout: Duration,
+}
+
+/// The error of a database.
+fn failed(problem: impl Display) -> Failure {
+    Failure::new(Exit::InputOutput, format!("database: {problem}"))
+}
+
+/// The error of a database without the bridge's tables.
+pub fn no_tables() -> Failure {
+    Failure::new(Exit::WrongState, "the database lacks a table or a view").next("gongji-bridge init")
+}
+
+async fn within<T>(limit: Duration, work: impl Future<Output = Result<T>>) -> Result<T> {
+    let late = |_| Err(failed(format!("no answer within {} s", limit.as_secs())));
+    tokio::time::timeout(limit, work).await.unwrap_or_else(late)
+}
+
+/// Reads the authorities of the settings. Returns none for a plain connection.
+fn authorities(settings: &DatabaseSettings) -> Result<Option<(Vec<CertificateDer<'static>>, RootCertStore)>> {
+    let Some(path) = &settings.ca_file else { return Ok(None) };
+    let text = read_text(path)?;
+    let certificates: Vec<_> =
+        CertificateDer::pem_slice_iter(text.as_bytes()).map_while(|one| one.ok()).collect();
+    let mut store = RootCertStore::empty();
+    match store.add_parsable_certificates(certificates.clone()) {
+        (1.., 0) => Ok(Some((certificates, store))),
+        _ => Err(wrong(format!("{} is not a list of certificates in PEM", path.display()))),
+    }
+}
+
+impl Connection {
+    pub async fn open(settings: &DatabaseSettings) -> Result<Connection> {
+        let (password, timeout) = (settings.password()?, settings.timeout());
+        let (certificates, store) = authorities(settings)?.unzip();
+        let open = async {
+            Ok(match settings.kind {
+                Dialect::Postgresql => Driver::Postgresql(
+                    postgresql::PostgresqlDriver::open(settings, password, store).await?.into(),
+                ),
+                Dialect::Mysql => {
+                    Driver::Mysql(mysql::MysqlDriver::open(settings, password, certificates).await?)
+                }
+            })
+        };
+        let driver = within(timeout, open).await.map_err(|problem| {
+            let place = format!("{}:{}", settings.host, settings.port());
+            Failure { what: format!("cannot connect to {place}: {}", problem.what), ..problem }
+        })?;
+        Ok(Connection { driver, timeout })
+    }
+
+    pub fn dialect(&self) -> Dialect {
+        match self.driver {
+            Driver::Postgresql(_) => Dialect::Postgresql,
+            Driver::Mysql(_) => Dialect::Mysql,
+        }
+    }
+
+    /// Runs a prepared statement, with a parameter for each `?`.
+    pub async fn query(&mut self, sql: &str, parameters: &[Parameter<'_>]) -> Result<Vec<Row>> {
+        match &mut self.driver {
+            Driver::Postgresql(driver) => within(self.timeout, driver.query(sql, parameters)).await,
+            Driver::Mysql(driver) => within(self.timeout, driver.query(sql, parameters)).await,
+        }
+    }
+
+    /// Runs a statement that returns one row.
+    pub async fn row(&mut self, sql: &str, parameters: &[Parameter<'_>]) -> Result<Row> {
+        self.query(sql, parameters).await?.pop().ok_or_else(|| failed("an answer has no row"))
+    }
+
+    /// Runs a statement without parameters, or a whole file as the database's own client would.
+    pub async fn script(&mut self, sql: &str) -> Result<()> {
+        match &mut self.driver {
+            Driver::Postgresql(driver) => within(self.timeout, driver.script(sql)).await,
+            Driver::Mysql(driver) => within(self.timeout, driver.script(sql)).await,
+        }
+    }
+}

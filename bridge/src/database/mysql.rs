@@ -1,0 +1,82 @@
+//! The driver for MariaDB and MySQL.
+
+use super::{Parameter, Row, failed, no_tables};
+use crate::failure::{Exit, Failure, Result, with_causes};
+use crate::settings::DatabaseSettings;
+use mysql_async::prelude::Queryable;
+use mysql_async::{Conn, Error, OptsBuilder, Params, SslOpts, Value};
+use rustls::pki_types::CertificateDer;
+
+/// The number of the error for a table that does not exist.
+const NO_SUCH_TABLE: u16 = 1146;
+
+pub(super) struct MysqlDriver(Conn);
+
+fn failure(error: Error) -> Failure {
+    match error {
+        // `gongji_call` says so. The calls may have been committed without the cursor, so they must not be repeated.
+        Error::Server(error) if error.message == "a procedure has ended the transaction" => {
+            Failure::new(Exit::Usage, error.message)
+                .next("remove COMMIT, ROLLBACK and DDL from the procedures")
+        }
+        Error::Server(error) if error.code == NO_SUCH_TABLE && error.message.starts_with("Table") => {
+            no_tables()
+        }
+        Error::Server(error) => failed(format!("{} (error {})", error.message, error.code)),
+        error => failed(with_causes(&error)),
+    }
+}
+
+impl MysqlDriver {
+    pub(super) async fn open(
+        settings: &DatabaseSettings,
+        password: Option<String>,
+        authorities: Option<Vec<CertificateDer<'static>>>,
+    ) -> Result<MysqlDriver> {
+        let tls = authorities.map(|authorities| {
+            let authorities = authorities.iter().map(|authority| authority.to_vec().into()).collect();
+            SslOpts::default().with_disable_built_in_roots(true).with_root_certs(authorities)
+        });
+        let options = OptsBuilder::default()
+            .ip_or_hostname(&settings.host)
+            .tcp_port(settings.port())
+            .db_name(Some(&settings.name))
+            .user(Some(&settings.user))
+            .pass(password)
+            .ssl_opts(tls)
+            .prefer_socket(false);
+        let mut driver = MysqlDriver(Conn::new(options).await.map_err(failure)?);
+        driver.script("SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED").await?;
+        // The server ends the transaction of a bridge that hangs. A bridge that runs is never idle for so long.
+        let session = "SET SESSION innodb_lock_wait_timeout = ?, wait_timeout = ?";
+        let limit = settings.timeout_seconds.cast_signed();
+        driver.query(session, &[Parameter::Number(limit), Parameter::Number(limit + 2)]).await?;
+        Ok(driver)
+    }
+
+    pub(super) async fn query(&mut self, sql: &str, parameters: &[Parameter<'_>]) -> Result<Vec<Row>> {
+        let values = parameters.iter().map(|parameter| match *parameter {
+            Parameter::Text(text) => Value::from(text),
+            Parameter::Number(number) => Value::Int(number),
+        });
+        let values = if parameters.is_empty() { Params::Empty } else { Params::Positional(values.collect()) };
+        let rows: Vec<mysql_async::Row> = self.0.exec(sql, values).await.map_err(failure)?;
+        Ok(rows.into_iter().map(|row| Row(row.unwrap().into_iter().map(text).collect())).collect())
+    }
+
+    pub(super) async fn script(&mut self, sql: &str) -> Result<()> {
+        let statements = sql.split_once("DELIMITER //\n").map_or(sql, |(_, statements)| statements);
+        for statement in statements.split(" //\n").filter(|statement| !statement.trim().is_empty()) {
+            self.0.query_drop(statement).await.map_err(failure)?;
+        }
+        Ok(())
+    }
+}
+
+fn text(value: Value) -> String {
+    match value {
+        Value::NULL => String::new(),
+        Value::Bytes(bytes) => String::from_utf8_lossy(&bytes).into_owned(),
+        other => other.as_sql(true),
+    }
+}

@@ -1,0 +1,354 @@
+//! Follows the feed into the database, and goes on by itself after failures.
+//!
+//! Each transaction books the events that have arrived. Once a beat, it also reads what still waits in the tables: the
+//! errands of a bridge that has died, and calls that the book has refused.
+
+use crate::database::{Connection, Parameter};
+use crate::failure::{Exit, Failure, Result};
+use crate::ledger::{self, Ledger, Sight, time_of};
+use crate::monitor::{Monitor, Progress};
+use crate::outbox::{ERRANDS_MAX, Errand, Outbox};
+use crate::plan::{self, Context, Stage, taking};
+use crate::settings::Settings;
+use crate::store::{self, Cursor, Work};
+use client::v1::{DeclineReason, FeedEvent};
+use client::{Client, FeedPage};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+use tokio::sync::mpsc;
+use tokio::task::JoinSet;
+use tokio::time::{sleep, timeout};
+
+/// The events of one transaction, unless one log entry has more. The book's rows stay locked until its end.
+const EVENTS_MAX: usize = 1_000;
+/// The pages that wait for the database.
+const PAGES_MAX: usize = 16;
+/// The accounts whose waiting calls one transaction tries.
+const RETRIES_MAX: usize = 1_000;
+/// The beats between two rounds over all waiting calls.
+const RETRY_BEATS: u32 = 5;
+/// The shortest and the longest pause after a failure.
+const PAUSES: (Duration, Duration) = (Duration::from_millis(20), Duration::from_secs(1));
+
+/// The settings, with the connection to the ledger.
+pub struct Bridge {
+    pub settings: Settings,
+    pub ledger: Ledger,
+    pub monitor: Arc<Monitor>,
+}
+
+impl Bridge {
+    pub fn new(settings: Settings) -> Result<Bridge> {
+        let ledger = Ledger::open(&settings)?;
+        let monitor =
+            Arc::new(Monitor::new(&ledger.province, Duration::from_secs(settings.monitor.lag_seconds)));
+        Ok(Bridge { settings, ledger, monitor })
+    }
+
+    pub async fn database(&self) -> Result<Connection> {
+        Connection::open(&self.settings.database).await
+    }
+
+    /// Follows the feed until `is_done` says so. Fails only if the operator must act.
+    pub async fn follow(&self, beat: Duration, is_done: impl Fn(&Progress) -> bool) -> Result<Progress> {
+        let mut probe = JoinSet::new();
+        probe.spawn(watch_ledger(self.ledger.clone(), self.monitor.clone(), beat));
+        let mut follower = Follower {
+            bridge: self,
+            beat,
+            outbox: Outbox::new(&self.ledger, &self.monitor),
+            progress: Progress::default(),
+            retry_after: Some(String::new()),
+            retried_at: Instant::now(),
+            failures: 0,
+        };
+        loop {
+            match follower.session(&is_done).await {
+                Ok(()) => return Ok(follower.progress),
+                Err(failure) if failure.exit == Exit::Unreachable => {
+                    self.monitor.trouble("ledger", &failure.what)
+                }
+                Err(failure) if failure.may_pass() => {
+                    self.monitor.news.lock().database_up = false;
+                    self.monitor.trouble("database", &failure.what);
+                }
+                Err(failure) => return Err(failure),
+            }
+            sleep((PAUSES.0 * (1 << follower.failures.min(8))).min(PAUSES.1)).await;
+            follower.failures = follower.failures.saturating_add(1);
+        }
+    }
+}
+
+/// Looks at the ledger once a beat.
+async fn watch_ledger(ledger: Ledger, monitor: Arc<Monitor>, beat: Duration) {
+    loop {
+        match ledger.look().await {
+            Ok(sight) => {
+                monitor.recovered("ledger");
+                let mut news = monitor.news.lock();
+                if news.target.is_none_or(|(index, _)| index < news.progress.next_index) {
+                    news.target = Some((sight.index, sight.at));
+                }
+                news.sight = Some(sight);
+            }
+            Err(failure) if failure.may_pass() => monitor.trouble("ledger", &failure.what),
+            Err(failure) => monitor.news.lock().fatal = Some(failure),
+        }
+        sleep(beat).await;
+    }
+}
+
+/// The part of the feed that has arrived, and is not booked. A task of its own reads on while the database works.
+struct Inbox {
+    pages: mpsc::Receiver<Result<FeedPage>>,
+    _reader: JoinSet<()>,
+    /// The events of the entries from `from` on, and before `next`.
+    events: Vec<FeedEvent>,
+    from: i64,
+    next: i64,
+}
+
+impl Inbox {
+    fn open(client: &Client, from: i64) -> Inbox {
+        let (sender, pages) = mpsc::channel(PAGES_MAX);
+        let (mut feed, mut reader) = (client.feed(Some(from.cast_unsigned())), JoinSet::new());
+        reader.spawn(async move {
+            loop {
+                let page = feed.next().await.map_err(ledger::failure);
+                let has_failed = page.is_err();
+                if sender.send(page).await.is_err() || has_failed {
+                    return;
+                }
+            }
+        });
+        Inbox { pages, _reader: reader, events: Vec::new(), from, next: from }
+    }
+
+    /// Takes the pages that have arrived. Without events, it waits for some until a deadline.
+    async fn fill(&mut self, deadline: Instant) -> Result<()> {
+        while self.events.len() < EVENTS_MAX {
+            let page = match self.pages.try_recv() {
+                Ok(page) => Some(page),
+                Err(_) if !self.events.is_empty() => None,
+                Err(_) => timeout(deadline.saturating_duration_since(Instant::now()), self.pages.recv())
+                    .await
+                    .ok()
+                    .flatten(),
+            };
+            let Some(page) = page.transpose()? else { break };
+            self.events.extend(page.events);
+            self.next = self.next.max(page.next.cast_signed());
+            if Instant::now() >= deadline {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// Takes the events of whole entries from the cursor on. Returns them, and the index behind them.
+    fn take(&mut self, cursor: i64, most: usize) -> (Vec<FeedEvent>, i64) {
+        self.events.retain(|event| event.index.cast_signed() >= cursor);
+        let last = self.events.get(most - 1).map_or(u64::MAX, |event| event.index);
+        let rest = self.events.split_off(self.events.partition_point(|event| event.index <= last));
+        self.from = rest.first().map_or(self.next, |event| event.index.cast_signed()).max(cursor);
+        (std::mem::replace(&mut self.events, rest), self.from)
+    }
+}
+
+struct Follower<'a> {
+    bridge: &'a Bridge,
+    beat: Duration,
+    outbox: Outbox,
+    progress: Progress,
+    /// The last person of the round over the waiting calls. None between two rounds.
+    retry_after: Option<String>,
+    retried_at: Instant,
+    /// The failures in a row. Each halves the next transaction, which gets past deadlocks and time limits.
+    failures: u32,
+}
+
+impl Follower<'_> {
+    /// Works on one connection to the database, until the first failure.
+    async fn session(&mut self, is_done: &impl Fn(&Progress) -> bool) -> Result<()> {
+        let Bridge { ledger, monitor, .. } = self.bridge;
+        let mut database = self.bridge.database().await?;
+        let cursor = Cursor::read(&mut database, &ledger.province).await?;
+        monitor.news.lock().database_up |= self.failures == 0;
+        let sight = ledger.look().await.inspect_err(|_| monitor.news.lock().database_up = true)?;
+        fits(&cursor, &sight)?;
+        monitor.news.lock().sight = Some(sight.clone());
+        let mut inbox = Inbox::open(&ledger.client, cursor.next_index);
+        let mut next_beat = Instant::now();
+        loop {
+            inbox.fill(next_beat).await?;
+            let mut sight = {
+                let news = monitor.news.lock();
+                news.fatal
+                    .clone()
+                    .map_or_else(|| Ok(news.sight.clone().unwrap_or_else(|| sight.clone())), Err)?
+            };
+            if inbox.next > inbox.from {
+                // The feed may have moved to a node of another cluster since the last look.
+                sight.cluster = ledger.identify().await?.0;
+            }
+            let is_beat = Instant::now() >= next_beat;
+            self.transact(&mut database, &mut inbox, &sight, is_beat).await?;
+            self.failures = 0;
+            monitor.recovered("database");
+            if is_beat {
+                next_beat = Instant::now() + self.beat;
+                if is_done(&self.progress) {
+                    return Ok(());
+                }
+            }
+        }
+    }
+
+    async fn transact(
+        &mut self,
+        database: &mut Connection,
+        inbox: &mut Inbox,
+        sight: &Sight,
+        is_beat: bool,
+    ) -> Result<()> {
+        let (Bridge { ledger, monitor, .. }, begun) = (self.bridge, Instant::now());
+        let mut cursor = Cursor::lock(database, &ledger.province).await?;
+        cursor.fits(&sight.cluster)?;
+        if cursor.next_index < inbox.from {
+            return Err(Failure::new(Exit::InputOutput, "database: the cursor has gone back"));
+        }
+        // Another bridge may have booked some of the events.
+        let (events, next) = inbox.take(cursor.next_index, (EVENTS_MAX >> self.failures.min(9)).max(1));
+        self.outbox.collect();
+        let emptied: Vec<(String, i64)> =
+            self.outbox.emptied.iter().filter(|(_, at)| *at < next).cloned().collect();
+        let retried = if is_beat { self.next_retries(database).await? } else { None };
+
+        let mut persons: Vec<&str> =
+            events.iter().flat_map(|event| plan::owners(event, &ledger.province)).collect();
+        persons.extend(
+            emptied.iter().map(|(person, _)| person).chain(retried.iter().flatten()).map(String::as_str),
+        );
+        let ended: Vec<&str> = events.iter().filter_map(plan::ended).collect();
+        let mut work = Work::load(database, &ended, &persons).await?;
+        let (province, taken_index, phase) = (ledger.province.as_str(), cursor.taken_index, cursor.phase);
+        let mut context = Context { province, taken_index, phase, now: sight.now() };
+        for event in &events {
+            work.plan.read(event, &mut context)?;
+        }
+        for (person, index) in &emptied {
+            let account = work.plan.account(person);
+            if (1..*index).contains(&account.debit_index) {
+                account.emptied(&taking(*index));
+            }
+        }
+        store::record(database, &events).await?;
+        work.call_book(database).await?;
+        work.save(database).await?;
+        let open = if is_beat { Some(self.read_errands(database).await?) } else { None };
+        (cursor.next_index, cursor.phase) = (next, context.phase);
+        cursor.commit(database).await?;
+
+        // Only now may the ledger hear of a freeze.
+        self.outbox.send(errands(&work), sight);
+        if let Some(open) = open {
+            self.outbox.keep_only(&open);
+            self.outbox.send(open, sight);
+        }
+        self.outbox.emptied.retain(|(_, at)| *at >= next);
+        if let Some(retried) = retried {
+            self.retry_after = retried.get(RETRIES_MAX - 1).cloned();
+            self.retried_at = Instant::now();
+            self.progress.has_tried_all |= self.retry_after.is_none();
+        }
+        self.progress.next_index = next;
+        report(monitor, &work, events.len(), begun);
+        let mut news = monitor.news.lock();
+        (news.database_up, news.progress) = (true, self.progress.clone());
+        let has_more = !inbox.events.is_empty() || !inbox.pages.is_empty();
+        news.booked_until = events.last().filter(|_| has_more).map(|event| time_of(event.at));
+        Ok(())
+    }
+
+    /// The next persons with waiting calls, unless the next round is not due.
+    async fn next_retries(&mut self, database: &mut Connection) -> Result<Option<Vec<String>>> {
+        let is_due = self.retried_at.elapsed() >= RETRY_BEATS * self.beat;
+        let Some(after) = self.retry_after.as_deref().or(is_due.then_some("")) else { return Ok(None) };
+        let sql = format!(
+            "SELECT person FROM gongji_waiting WHERE person > ? AND place = 0 ORDER BY person LIMIT {RETRIES_MAX}"
+        );
+        store::persons(database, &sql, after).await.map(Some)
+    }
+
+    /// Reads the oldest errands, and notes how much waits.
+    async fn read_errands(&mut self, database: &mut Connection) -> Result<Vec<Errand>> {
+        let most = [Parameter::Number(ERRANDS_MAX as i64)];
+        let sql = "SELECT application, state, reason FROM gongji_applications WHERE state IN ('frozen', 'declining') \
+             ORDER BY log_index LIMIT ?";
+        let mut open = Vec::new();
+        for row in database.query(sql, &most).await? {
+            open.extend(answer(&row.text(0), Stage::of(&row.text(1))?, store::reason_of(&row.text(2))));
+        }
+        self.progress.applications = open.len();
+        let sql = "SELECT person, debit_index FROM gongji_accounts WHERE debit_index > 0 ORDER BY debit_index LIMIT ?";
+        let debits = database.query(sql, &most).await?;
+        self.progress.debits = debits.len();
+        self.progress.oldest_debit = debits.first().map(|row| row.number(1)).transpose()?;
+        for row in debits {
+            open.push(Errand::Debit(row.text(0), row.number(1)?));
+        }
+        self.progress.refused = store::refused(database).await?;
+        Ok(open)
+    }
+}
+
+/// Fails unless the feed of this ledger can go on at the cursor. The cursor must have been read first.
+pub fn fits(cursor: &Cursor, sight: &Sight) -> Result<()> {
+    cursor.fits(&sight.cluster)?;
+    if cursor.as_of() > sight.index {
+        let problem =
+            format!("the tables are at index {}, but the ledger ends at {}", cursor.as_of(), sight.index);
+        return Err(Failure::new(Exit::WrongState, problem).next("see \"Recover\" in docs/bridge.md"));
+    }
+    Ok(())
+}
+
+fn answer(application: &str, stage: Stage, reason: Option<DeclineReason>) -> Option<Errand> {
+    match stage {
+        Stage::Frozen => Some(Errand::Fund(application.into())),
+        Stage::Declining => Some(Errand::Decline(application.into(), reason.unwrap_or(DeclineReason::Other))),
+        _ => None,
+    }
+}
+
+/// The errands that a transaction has made, applications first and in their order.
+fn errands(work: &Work) -> Vec<Errand> {
+    let mut applications: Vec<_> = work.plan.applications.iter().collect();
+    applications.sort_by_key(|(_, application)| application.index);
+    let answers = applications.into_iter().filter_map(|(id, one)| answer(id, one.stage, one.reason));
+    let freed = work.changed().filter(|(_, now, before)| now.debit_index > before.debit_index);
+    answers.chain(freed.map(|(person, now, _)| Errand::Debit(person.clone(), now.debit_index))).collect()
+}
+
+/// Counts and logs what a transaction has done.
+fn report(monitor: &Monitor, work: &Work, events: usize, begun: Instant) {
+    if events > 0 {
+        monitor.events.inc_by(events as u64);
+        monitor.transactions.observe(begun.elapsed().as_secs_f64());
+    }
+    for action in &work.done {
+        monitor.calls.get_or_create(&[("procedure", action.word())]).inc();
+    }
+    for application in work.plan.applications.values() {
+        if matches!(application.stage, Stage::Funded | Stage::Declined | Stage::Lapsed) {
+            monitor.applications.get_or_create(&[("end", application.stage.word())]).inc();
+        }
+    }
+    let is_refused =
+        |account: &plan::Account| account.calls.first().is_some_and(|call| call.refusal.is_some());
+    let accounts = work.changed().filter(|(_, now, before)| is_refused(now) && !is_refused(before)).count();
+    if accounts > 0 {
+        tracing::warn!(accounts, "the book has refused calls, which now wait: see the table gongji_waiting");
+    }
+}

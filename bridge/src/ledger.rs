@@ -1,0 +1,193 @@
+//! The connection to the nodes, as the province.
+
+use crate::failure::{Exit, Failure, Result};
+use crate::settings::Settings;
+use client::trust::{Name, Purpose};
+use client::v1::cluster_client::ClusterClient;
+use client::v1::{AccountKeepingVersion, FeedEvent, ServerInfoRequest};
+use client::{Caller, Client, Consistency, Error, Keyring};
+use std::time::{Duration, Instant, SystemTime};
+use tokio::time::timeout;
+use tonic::Code;
+
+/// The time limit of one node's answer.
+const ASK_MAX: Duration = Duration::from_secs(2);
+
+/// The nodes of the settings.
+#[derive(Clone, Debug)]
+pub struct Ledger {
+    pub client: Client,
+    /// The province, by its two digits.
+    pub province: String,
+    nodes: usize,
+}
+
+/// The ledger at one moment.
+#[derive(Clone, Debug)]
+pub struct Sight {
+    pub cluster: String,
+    /// Everything that was decided before this moment has at most this index.
+    pub index: i64,
+    /// The time by the leader's clock.
+    pub time: SystemTime,
+    /// The same moment by this machine's clock.
+    pub at: Instant,
+    /// The times at which the keeper of the accounts changes, past and future. True stands for outside.
+    changes: Vec<(SystemTime, bool)>,
+}
+
+impl Sight {
+    /// The time now, by the leader's clock.
+    pub fn now(&self) -> SystemTime {
+        self.time + self.at.elapsed()
+    }
+
+    /// The last change of the keeper.
+    fn last_change(&self) -> (SystemTime, bool) {
+        self.changes
+            .iter()
+            .rfind(|(from, _)| *from <= self.time)
+            .copied()
+            .unwrap_or((SystemTime::UNIX_EPOCH, false))
+    }
+
+    pub fn is_outside(&self) -> bool {
+        self.last_change().1
+    }
+
+    /// The time since which the accounts have their keeper.
+    pub fn since(&self) -> SystemTime {
+        self.last_change().0
+    }
+
+    /// The time at which they will get the other one.
+    pub fn until(&self) -> Option<SystemTime> {
+        self.changes.iter().map(|(from, _)| *from).find(|from| *from > self.time)
+    }
+}
+
+/// Keeps only the versions that change the keeper. Of two with the same date, the later one counts.
+fn changes(versions: &[AccountKeepingVersion]) -> Vec<(SystemTime, bool)> {
+    let mut changes: Vec<(SystemTime, bool)> = Vec::new();
+    for same_date in versions.chunk_by(|one, other| one.effective == other.effective) {
+        let version = &same_date[same_date.len() - 1];
+        if version.outside != changes.last().is_some_and(|(_, outside)| *outside) {
+            changes.push((time_of(version.effective), version.outside));
+        }
+    }
+    changes
+}
+
+pub fn time_of(stamp: Option<prost_types::Timestamp>) -> SystemTime {
+    stamp.and_then(|stamp| stamp.try_into().ok()).unwrap_or(SystemTime::UNIX_EPOCH)
+}
+
+/// Explains an error of the SDK.
+pub fn failure(error: Error) -> Failure {
+    let recover =
+        "add a node that has the cursor's index to ledger.nodes, or see \"Recover\" in docs/bridge.md";
+    let (exit, next) = match &error {
+        Error::Compacted { .. } | Error::Rejected { code: Code::OutOfRange, .. } => {
+            (Exit::WrongState, recover)
+        }
+        Error::Rejected { code: Code::PermissionDenied | Code::Unauthenticated, .. }
+        | Error::Certificates { .. } => {
+            (Exit::NotAllowed, "gongji cert show FOLDER, with the folder of ledger.certs")
+        }
+        Error::Address { .. } => (Exit::Usage, "correct ledger.nodes"),
+        Error::Absent { .. } | Error::Malformed { .. } => (Exit::Usage, "check `province` in the settings"),
+        _ => (Exit::Unreachable, ""),
+    };
+    Failure::new(exit, format!("ledger: {error}")).next(next)
+}
+
+impl Ledger {
+    /// Reads the certificate. Connections are made when they are needed.
+    pub fn open(settings: &Settings) -> Result<Ledger> {
+        let (province, nodes) = (settings.province.to_string(), &settings.ledger.nodes);
+        let caller = Caller::province(&province);
+        let client = match &settings.ledger.certs {
+            Some(folder) => {
+                let keyring = Keyring::open(folder).map_err(failure)?;
+                let keys = keyring.keys();
+                let pair = keys.pair(&Purpose::Caller(caller.clone()));
+                let problem = match keys.authorities().own(pair) {
+                    Err(refused) => Some(format!("{}.crt is refused: {refused}", pair.file)),
+                    Ok(_) if pair.names.contains(&Name::Province(settings.province)) => None,
+                    Ok(_) => Some(format!("none has the name province/{province}")),
+                };
+                if let Some(problem) = problem {
+                    return Err(failure(Error::Certificates { folder: folder.clone(), problem }));
+                }
+                Client::connect_lazy_with(&keyring, nodes)
+            }
+            None => Client::connect_lazy(nodes),
+        };
+        Ok(Ledger { client: client.map_err(failure)?.acting_as(caller), province, nodes: nodes.len() })
+    }
+
+    /// The cluster of the node that the client uses now, and the time by the leader's clock.
+    pub async fn identify(&self) -> Result<(String, SystemTime)> {
+        for _ in 0..=self.nodes {
+            let mut node = ClusterClient::new(self.client.channel());
+            if let Ok(Ok(info)) = timeout(ASK_MAX, node.server_info(ServerInfoRequest {})).await
+                && !info.get_ref().cluster.is_empty()
+            {
+                let info = info.into_inner();
+                return Ok((info.cluster, time_of(info.time)));
+            }
+            // A query moves on to a node that answers.
+            let asking = self.client.reading(Consistency::Local).attempting(ASK_MAX).within(3 * ASK_MAX);
+            asking.province(&self.province).await.map_err(failure)?;
+        }
+        Err(Failure::new(Exit::Unreachable, "ledger: no node names its cluster"))
+    }
+
+    /// Asks the ledger how far it is, and who keeps the accounts.
+    pub async fn look(&self) -> Result<Sight> {
+        // The time is read first, so the answer has every version that was in force then.
+        let (cluster, time) = self.identify().await?;
+        let at = Instant::now();
+        let read = self.client.within(3 * ASK_MAX).province(&self.province).await.map_err(failure)?;
+        Ok(Sight {
+            cluster,
+            index: read.index.cast_signed(),
+            time,
+            at,
+            changes: changes(&read.value.keeping_versions),
+        })
+    }
+
+    /// The first event from an index on, unless there is none up to `last`.
+    async fn first_event(&self, from: u64, last: u64) -> std::result::Result<Option<FeedEvent>, Error> {
+        let mut feed = self.client.feed(Some(from));
+        loop {
+            let page = feed.next().await?;
+            if !page.events.is_empty() || page.next > last {
+                return Ok(page.events.into_iter().next().filter(|event| event.index <= last));
+            }
+        }
+    }
+
+    /// Finds the index from which the feed has only events at or after a time. It is at most `last + 1`.
+    pub async fn index_at(&self, time: SystemTime, last: u64) -> Result<u64> {
+        let (mut low, mut high, mut has_gap) = (1, last + 1, false);
+        while low < high {
+            let middle = low + (high - low) / 2;
+            match self.first_event(middle, last).await {
+                Ok(Some(event)) if time_of(event.at) < time => (low, has_gap) = (event.index + 1, false),
+                Ok(_) => high = middle,
+                Err(Error::Compacted { .. }) => (low, has_gap) = (middle + 1, true),
+                Err(error) => return Err(failure(error)),
+            }
+        }
+        if has_gap {
+            let problem =
+                format!("the nodes no longer have the feed since the changeover: it begins at {low}");
+            return Err(
+                Failure::new(Exit::WrongState, problem).next("gongji-bridge take-over --booked-until INDEX")
+            );
+        }
+        Ok(low)
+    }
+}

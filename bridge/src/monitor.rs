@@ -1,0 +1,203 @@
+//! Metrics and the health check. They name no person, and show no money.
+
+use crate::failure::Failure;
+use crate::ledger::Sight;
+use crate::plan::Action;
+use axum::Router;
+use axum::http::StatusCode;
+use axum::http::header::CONTENT_TYPE;
+use axum::routing::get;
+use parking_lot::Mutex;
+use prometheus_client::encoding::text::encode;
+use prometheus_client::metrics::counter::Counter;
+use prometheus_client::metrics::family::Family;
+use prometheus_client::metrics::gauge::ConstGauge;
+use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
+use prometheus_client::metrics::info::Info;
+use prometheus_client::registry::Registry;
+use std::sync::Arc;
+use std::time::{Duration, Instant, SystemTime};
+use tokio::net::TcpListener;
+
+/// The longest time without an answer of the ledger in which it counts as reached.
+const SIGHT_MAX: Duration = Duration::from_secs(10);
+/// The interval at which the same trouble is logged again.
+const REPEAT: Duration = Duration::from_secs(60);
+
+/// Counters by one label.
+pub type Counters = Family<[(&'static str, &'static str); 1], Counter>;
+
+/// The state of the tables after a transaction.
+#[derive(Clone, Debug, Default)]
+pub struct Progress {
+    pub next_index: i64,
+    /// The applications that wait for the ledger, as far as they were read.
+    pub applications: usize,
+    /// The accounts that wait for a debit, as far as they were read.
+    pub debits: usize,
+    /// The index since which the first of them waits.
+    pub oldest_debit: Option<i64>,
+    /// The accounts for which the book has refused a call.
+    pub refused: i64,
+    /// True once this process has tried every call that was waiting.
+    pub has_tried_all: bool,
+}
+
+/// The last news of the bridge's tasks.
+#[derive(Debug, Default)]
+pub struct News {
+    pub sight: Option<Sight>,
+    /// An error of the ledger that ends the bridge.
+    pub fatal: Option<Failure>,
+    /// True unless the database has failed since its last good answer.
+    pub database_up: bool,
+    pub progress: Progress,
+    /// An index of the ledger that the cursor has not passed, and the time at which it was seen.
+    pub target: Option<(i64, Instant)>,
+    /// The time of the last event that was booked, while further ones wait.
+    pub booked_until: Option<SystemTime>,
+}
+
+impl News {
+    fn ledger_up(&self) -> bool {
+        self.sight.as_ref().is_some_and(|sight| sight.at.elapsed() < SIGHT_MAX)
+    }
+
+    /// The age of the oldest entry that is not booked, as far as it is known.
+    fn lag(&self) -> Duration {
+        let unreached = self.target.filter(|(index, _)| *index >= self.progress.next_index);
+        let behind = self
+            .sight
+            .as_ref()
+            .zip(self.booked_until)
+            .and_then(|(sight, at)| sight.now().duration_since(at).ok());
+        unreached.map(|(_, seen)| seen.elapsed()).max(behind).unwrap_or_default()
+    }
+}
+
+/// Everything that the bridge tells about itself.
+#[derive(Debug)]
+pub struct Monitor {
+    pub news: Mutex<News>,
+    pub events: Counter,
+    pub calls: Counters,
+    pub applications: Counters,
+    pub errors: Counters,
+    pub transactions: Histogram,
+    province: String,
+    lag_max: Duration,
+    /// The last trouble of each source, and the time at which it was logged.
+    logged: Mutex<Vec<(&'static str, String, Instant)>>,
+}
+
+fn counters(label: &'static str, values: &[&'static str]) -> Counters {
+    let family = Counters::default();
+    for value in values {
+        drop(family.get_or_create(&[(label, *value)]));
+    }
+    family
+}
+
+impl Monitor {
+    pub fn new(province: &str, lag_max: Duration) -> Monitor {
+        let actions = [Action::Freeze, Action::Spend, Action::GiveBack, Action::Unfreeze];
+        Monitor {
+            news: Mutex::default(),
+            events: Counter::default(),
+            calls: counters("procedure", &actions.map(Action::word)),
+            applications: counters("end", &["funded", "declined", "lapsed"]),
+            errors: counters("source", &["database", "ledger", "outbox"]),
+            transactions: Histogram::new(exponential_buckets(0.001, 2.0, 14)),
+            province: province.into(),
+            lag_max,
+            logged: Mutex::default(),
+        }
+    }
+
+    /// Counts an error after which the bridge goes on. The same one is logged once a minute.
+    pub fn trouble(&self, source: &'static str, what: &str) {
+        self.errors.get_or_create(&[("source", source)]).inc();
+        let mut logged = self.logged.lock();
+        if !logged.iter().any(|(known, text, at)| *known == source && text == what && at.elapsed() < REPEAT) {
+            logged.retain(|(known, ..)| *known != source);
+            logged.push((source, what.into(), Instant::now()));
+            tracing::warn!(source, "{what}; trying again");
+        }
+    }
+
+    /// Logs the end of a source's trouble.
+    pub fn recovered(&self, source: &'static str) {
+        let mut logged = self.logged.lock();
+        if let Some(place) = logged.iter().position(|(known, ..)| *known == source) {
+            logged.remove(place);
+            tracing::info!(source, "it works again");
+        }
+    }
+
+    /// The reasons why applications are not answered now.
+    fn problems(&self) -> Vec<String> {
+        let news = self.news.lock();
+        let is_inside = news.sight.as_ref().is_some_and(|sight| !sight.is_outside());
+        let all = [
+            (!news.database_up).then(|| "the database does not work".into()),
+            (!news.ledger_up()).then(|| "the ledger does not answer".into()),
+            (news.lag() > self.lag_max)
+                .then(|| format!("the bridge is {} s behind the ledger", news.lag().as_secs())),
+            is_inside.then(|| "the ledger keeps the accounts: run gongji-bridge hand-back".into()),
+        ];
+        all.into_iter().flatten().collect()
+    }
+
+    fn metrics(&self) -> String {
+        let mut registry = Registry::with_prefix("gongji_bridge");
+        let labels = [("version", env!("CARGO_PKG_VERSION").to_owned()), ("province", self.province.clone())];
+        registry.register("build", "The program and its province", Info::new(labels));
+        let is_healthy = self.problems().is_empty();
+        let news = self.news.lock();
+        let progress = &news.progress;
+        let gauges = [
+            ("healthy", "1 while the health check passes", f64::from(is_healthy)),
+            ("database_up", "1 while the database works", news.database_up.into()),
+            ("ledger_up", "1 while the ledger answers", news.ledger_up().into()),
+            ("next_index", "All entries before this index are booked", progress.next_index as f64),
+            ("lag_seconds", "The age of the oldest entry that is not booked", news.lag().as_secs_f64()),
+            ("open_applications", "Applications that wait for the ledger", progress.applications as f64),
+            ("open_debits", "Accounts that wait for a debit", progress.debits as f64),
+            ("refused_accounts", "Accounts for which the book has refused a call", progress.refused as f64),
+        ];
+        for (name, help, value) in gauges {
+            registry.register(name, help, ConstGauge::new(value));
+        }
+        drop(news);
+        registry.register("events", "Events that this process has booked", self.events.clone());
+        registry.register("calls", "Calls that the book has done", self.calls.clone());
+        registry.register("applications", "Applications that have ended", self.applications.clone());
+        registry.register("errors", "Errors after which the bridge has tried again", self.errors.clone());
+        let help = "The time of a transaction with events";
+        registry.register("transaction_duration_seconds", help, self.transactions.clone());
+        let mut text = String::new();
+        encode(&mut text, &registry).expect("writing to a String cannot fail");
+        text
+    }
+
+    /// Serves `/metrics` and `/healthz` for ever.
+    pub async fn serve(self: Arc<Monitor>, listener: TcpListener) {
+        let monitor = self.clone();
+        let metrics = move || {
+            let kind = "application/openmetrics-text; version=1.0.0; charset=utf-8";
+            std::future::ready(([(CONTENT_TYPE, kind)], monitor.metrics()))
+        };
+        let health = move || {
+            std::future::ready(match self.problems().join("\n") {
+                problems if problems.is_empty() => (StatusCode::OK, "ok\n".to_owned()),
+                problems => (StatusCode::SERVICE_UNAVAILABLE, problems + "\n"),
+            })
+        };
+        // The server tries again after every error.
+        _ = axum::serve(
+            listener,
+            Router::new().route("/metrics", get(metrics)).route("/healthz", get(health)),
+        )
+        .await;
+    }
+}

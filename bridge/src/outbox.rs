@@ -1,0 +1,169 @@
+//! Sends what the tables ask of the ledger: fundings, declines and debits.
+//!
+//! No request id is remembered. An application ends once, whatever is sent, and a debit takes only what is available.
+//! The feed then says what has happened, and removes the errand from the tables.
+
+use crate::ledger::{Ledger, Sight};
+use crate::monitor::Monitor;
+use crate::plan::{DEBIT, funding};
+use client::v1::{DebitAccount, DebitReason, DeclineApplication, DeclineReason, FundApplication};
+use client::{Outcome, Prepared, Reason, RequestId, Submitter};
+use std::collections::HashSet;
+use std::sync::Arc;
+use std::time::{Duration, SystemTime};
+use tokio::task::JoinSet;
+
+/// The most errands of each kind that are read at once. Twice as many may be on their way.
+pub const ERRANDS_MAX: usize = 2_000;
+
+/// The ledger refuses a debit this long after the accounts were last seen outside. A debit takes all that is available,
+/// so none may arrive after the hand-back.
+pub const DEBIT_WINDOW: Duration = Duration::from_secs(5);
+
+/// Something that a committed transaction asks of the ledger.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub enum Errand {
+    Fund(String),
+    Decline(String, DeclineReason),
+    /// The person, and the index at which the money became available.
+    Debit(String, i64),
+}
+
+/// The end of an errand.
+enum Ending {
+    /// The feed will tell the rest.
+    Answered,
+    /// Nothing was available at this index. The feed does not tell that.
+    Empty(i64),
+    /// It must be sent again.
+    Failed(String),
+}
+
+pub struct Outbox {
+    ledger: Ledger,
+    submitter: Submitter,
+    monitor: Arc<Monitor>,
+    tasks: JoinSet<(Errand, Ending)>,
+    on_their_way: HashSet<Errand>,
+    /// Errands that the tables still have, because the feed is behind.
+    answered: HashSet<Errand>,
+    /// Persons who had nothing available, with the index of that answer.
+    pub emptied: Vec<(String, i64)>,
+}
+
+impl Outbox {
+    pub fn new(ledger: &Ledger, monitor: &Arc<Monitor>) -> Outbox {
+        Outbox {
+            ledger: ledger.clone(),
+            submitter: ledger.client.submitter(),
+            monitor: monitor.clone(),
+            tasks: JoinSet::new(),
+            on_their_way: HashSet::new(),
+            answered: HashSet::new(),
+            emptied: Vec::new(),
+        }
+    }
+
+    /// Takes the endings that have arrived.
+    pub fn collect(&mut self) {
+        while let Some(ended) = self.tasks.try_join_next() {
+            let (errand, ending) =
+                ended.unwrap_or_else(|problem| std::panic::resume_unwind(problem.into_panic()));
+            self.on_their_way.remove(&errand);
+            match (&ending, &errand) {
+                (Ending::Failed(why), _) => {
+                    self.monitor.trouble("outbox", why);
+                    continue;
+                }
+                (Ending::Empty(index), Errand::Debit(person, _)) => {
+                    self.emptied.push((person.clone(), *index))
+                }
+                _ => {}
+            }
+            self.answered.insert(errand);
+        }
+    }
+
+    /// Forgets the answers for errands that the tables no longer have.
+    pub fn keep_only(&mut self, open: &[Errand]) {
+        let open: HashSet<&Errand> = open.iter().collect();
+        self.answered.retain(|errand| open.contains(errand));
+    }
+
+    /// Sends errands, unless they were sent already. Those that find no room are read from the tables later.
+    pub fn send(&mut self, errands: Vec<Errand>, sight: &Sight) {
+        let debit_until = (sight.time + DEBIT_WINDOW).min(sight.until().unwrap_or(sight.time + DEBIT_WINDOW));
+        let may_debit = sight.is_outside() && sight.now() < debit_until;
+        for errand in errands {
+            // Debits leave room for applications.
+            let has_room = match errand {
+                Errand::Debit(..) => may_debit && self.on_their_way.len() < ERRANDS_MAX,
+                _ => self.on_their_way.len() < 2 * ERRANDS_MAX,
+            };
+            if has_room && !self.answered.contains(&errand) && self.on_their_way.insert(errand.clone()) {
+                let (ledger, submitter) = (self.ledger.clone(), self.submitter.clone());
+                self.tasks.spawn(async move {
+                    let ending = carry(&errand, &ledger, &submitter, debit_until).await;
+                    (errand, ending.unwrap_or_else(Ending::Failed))
+                });
+            }
+        }
+    }
+}
+
+/// Returns the reason and the index of a final refusal, or none if the transaction was done.
+async fn submit(submitter: &Submitter, call: impl Into<Prepared>) -> Result<Option<(Reason, u64)>, String> {
+    match submitter.submit(call).await {
+        Ok(Outcome::Done(_) | Outcome::Reversed { .. }) => Ok(None),
+        Ok(Outcome::Refused(refused)) if refused.is_final() => Ok(Some((refused.reason, refused.index))),
+        Ok(Outcome::Refused(refused)) => Err(refusal("a request", refused.reason)),
+        Ok(Outcome::Unknown(_)) => Err("the outcome of a request is unknown".into()),
+        Err(error) => Err(error.to_string()),
+    }
+}
+
+fn refusal(what: &str, reason: Reason) -> String {
+    let text = client::explain(reason);
+    format!("the ledger has refused {what} ({}): {}", text.name, text.en)
+}
+
+async fn carry(
+    errand: &Errand,
+    ledger: &Ledger,
+    submitter: &Submitter,
+    debit_until: SystemTime,
+) -> Result<Ending, String> {
+    let (application, reason) = match errand {
+        Errand::Debit(person, _) => {
+            let reference = format!("{DEBIT}{}", RequestId::fresh());
+            let debit = DebitAccount {
+                person: person.clone(),
+                amount: None,
+                reason: DebitReason::Returned.into(),
+                reference,
+            };
+            return match submit(submitter, ledger.client.call(debit).not_after(debit_until)).await? {
+                None => Ok(Ending::Answered),
+                Some((Reason::BalanceExceeded, index)) => Ok(Ending::Empty(index.cast_signed())),
+                Some((reason, _)) => Err(refusal("a debit", reason)),
+            };
+        }
+        Errand::Fund(application) => {
+            let fund = FundApplication { application: application.clone(), reference: funding(application) };
+            match submit(submitter, ledger.client.call(fund)).await? {
+                None | Some((Reason::ApplicationNotOpen, _)) => return Ok(Ending::Answered),
+                // Also after `ReferenceUsed`: if an earlier copy has funded it, the decline is refused.
+                Some((reason, _)) => {
+                    tracing::debug!(application, "{}", refusal("a funding", reason));
+                    (application, DeclineReason::Other)
+                }
+            }
+        }
+        Errand::Decline(application, reason) => (application, *reason),
+    };
+    let decline = DeclineApplication { application: application.clone(), reason: reason.into() };
+    match submit(submitter, ledger.client.call(decline)).await? {
+        None | Some((Reason::ApplicationNotOpen, _)) => Ok(Ending::Answered),
+        Some((reason, _)) => Err(refusal("a decline", reason)),
+    }
+}

@@ -1,0 +1,389 @@
+//! Decides what the book must do for events of the feed. Nothing is read or written here.
+
+use crate::failure::{Exit, Failure, Result};
+use client::Yuan;
+use client::v1::event::Kind;
+use client::v1::{DeclineReason, FeedEvent, Posting, PostingKind};
+use std::collections::BTreeMap;
+use std::time::SystemTime;
+
+/// The beginning of the references of the bridge's debits.
+pub const DEBIT: &str = "gongji:D:";
+
+/// The reference of the freeze for an application, in the book and in the ledger.
+pub fn funding(application: &str) -> String {
+    format!("gongji:A:{application}")
+}
+
+/// The reference of a freeze for money that the ledger held at an index.
+pub fn taking(index: i64) -> String {
+    format!("gongji:T:{index}")
+}
+
+/// Defines an enumeration that the tables store as words.
+macro_rules! words {
+    ($(#[$about:meta])* $name:ident { $($(#[$doc:meta])* $variant:ident = $word:literal,)* }) => {
+        $(#[$about])*
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+        pub enum $name { $($(#[$doc])* $variant,)* }
+
+        impl $name {
+            pub fn word(self) -> &'static str {
+                match self { $($name::$variant => $word,)* }
+            }
+
+            pub fn of(word: &str) -> Result<$name> {
+                match word {
+                    $($word => Ok($name::$variant),)*
+                    _ => Err(unknown("a value in the bridge's tables")),
+                }
+            }
+        }
+    };
+}
+
+words! {
+    /// A procedure of the province.
+    Action {
+        Freeze = "freeze",
+        Spend = "spend",
+        GiveBack = "give_back",
+        Unfreeze = "unfreeze",
+    }
+}
+
+words! {
+    /// The state of an application.
+    Stage {
+        /// It needs a freeze. This is never stored.
+        New = "new",
+        /// The book has frozen the amount, and the ledger must fund it.
+        Frozen = "frozen",
+        /// The book has refused, and the ledger must decline it.
+        Declining = "declining",
+        /// Its time had passed when it was read.
+        Late = "late",
+        Funded = "funded",
+        Declined = "declined",
+        Lapsed = "lapsed",
+        /// Its end was in a part of the feed that is gone.
+        Lost = "lost",
+    }
+}
+
+words! {
+    /// The state of the tables.
+    Phase {
+        /// Nothing was taken over yet.
+        New = "new",
+        Following = "following",
+        /// All applications are declined.
+        Leaving = "leaving",
+        /// The feed has shown that the ledger keeps the accounts again.
+        Inside = "inside",
+        HandedBack = "handed_back",
+    }
+}
+
+/// The error of something that only a later version writes.
+pub fn unknown(what: &str) -> Failure {
+    Failure::new(Exit::WrongState, format!("this version cannot read {what}")).next("upgrade gongji-bridge")
+}
+
+/// Reads an amount of the API.
+pub fn fen(yuan: &str) -> Result<i64> {
+    yuan.parse::<Yuan>().map(|yuan| yuan.fen().cast_signed()).map_err(|_| unknown("an amount"))
+}
+
+/// A call that the book must do, because the ledger has done its part already.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Call {
+    pub action: Action,
+    pub amount: i64,
+    pub reference: String,
+    /// The book's last refusal.
+    pub refusal: Option<DeclineReason>,
+}
+
+/// The money of a person between book and ledger. Once all `calls` are done, the book has frozen
+/// `amount - not_frozen + pending`.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Account {
+    /// The money that the ledger holds.
+    pub amount: i64,
+    /// The part that was available at the take-over. It is debited without being unfrozen.
+    pub not_frozen: i64,
+    /// The freezes of applications that have not ended.
+    pub pending: i64,
+    /// The index at which money last became available. 0 once nothing is left to debit.
+    pub debit_index: i64,
+    /// The index of the last take-over that listed the account.
+    pub listed_index: i64,
+    /// The calls that are not done yet, in their order.
+    pub calls: Vec<Call>,
+}
+
+impl Account {
+    fn call(&mut self, action: Action, amount: i64, reference: &str) {
+        if amount > 0 {
+            self.calls.push(Call { action, amount, reference: reference.into(), refusal: None });
+        }
+    }
+
+    fn frozen(&self) -> i64 {
+        self.amount - self.not_frozen
+    }
+
+    /// Takes money out of both books. A part that is not frozen is frozen first.
+    pub fn spend(&mut self, amount: i64, reference: &str) {
+        let missing = (amount - self.frozen()).max(0);
+        self.call(Action::Freeze, missing, reference);
+        self.call(Action::Spend, amount, reference);
+        self.not_frozen = (self.not_frozen - missing).max(0);
+        self.amount = (self.amount - amount).max(0);
+    }
+
+    /// Unfreezes money that the ledger has debited. Returns the part that the ledger was not known to hold.
+    fn debited(&mut self, amount: i64, reference: &str) -> i64 {
+        let known = amount.min(self.amount);
+        let not_frozen = known.min(self.not_frozen);
+        self.call(Action::Unfreeze, known - not_frozen, reference);
+        self.not_frozen -= not_frozen;
+        self.amount -= known;
+        amount - known
+    }
+
+    /// Notes that nothing is available. Money that is still not frozen has changed places with frozen money: an undone
+    /// refund took available money, and the book spent it from the frozen part.
+    pub fn emptied(&mut self, reference: &str) {
+        self.call(Action::Freeze, self.not_frozen, reference);
+        (self.not_frozen, self.debit_index) = (0, 0);
+    }
+
+    /// Takes the ledger's amounts at an index as they are. Nothing is unfrozen: missing money may have been spent.
+    pub fn listed(&mut self, index: i64, available: i64, in_force: i64) {
+        let frozen = self.frozen();
+        self.call(Action::Freeze, in_force - frozen, &taking(index));
+        self.amount = available + in_force;
+        self.not_frozen = (self.amount - frozen).clamp(0, available);
+        self.debit_index = if available > 0 { index } else { 0 };
+        (self.pending, self.listed_index) = (0, index);
+    }
+
+    /// Lessens a freeze that the book has refused by the money that the ledger has returned since. So a quota that the
+    /// book cannot cover is put right by ending it. No call in between may lose its cover.
+    pub fn offset(&mut self) {
+        let Some((first, rest)) = self.calls.split_first_mut() else { return };
+        if first.action != Action::Freeze || first.refusal.is_none() {
+            return;
+        }
+        let (mut frozen, mut spare) = (first.amount, first.amount);
+        for call in rest {
+            if call.action == Action::Unfreeze {
+                let both = call.amount.min(spare).max(0);
+                (first.amount, call.amount) = (first.amount - both, call.amount - both);
+                (frozen, spare) = (frozen - both, spare - both);
+            }
+            frozen += if matches!(call.action, Action::Freeze | Action::GiveBack) {
+                call.amount
+            } else {
+                -call.amount
+            };
+            spare = spare.min(frozen);
+        }
+        self.calls.retain(|call| call.amount > 0);
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Application {
+    pub person: String,
+    pub relation: String,
+    pub amount: i64,
+    /// The index at which it was made.
+    pub index: i64,
+    pub stage: Stage,
+    /// The reason for which it is declined.
+    pub reason: Option<DeclineReason>,
+}
+
+/// The accounts and applications that one transaction works on.
+#[derive(Debug, Default)]
+pub struct Plan {
+    pub accounts: BTreeMap<String, Account>,
+    pub applications: BTreeMap<String, Application>,
+}
+
+/// The facts that hold for all events of a transaction.
+#[derive(Debug)]
+pub struct Context<'a> {
+    pub province: &'a str,
+    /// The index of the take-over. Its amounts include all events up to it.
+    pub taken_index: i64,
+    pub phase: Phase,
+    /// The time by the ledger's clock.
+    pub now: SystemTime,
+}
+
+fn kind(event: &FeedEvent) -> Option<&Kind> {
+    event.event.as_ref()?.kind.as_ref()
+}
+
+/// The application that an event ends.
+pub fn ended(event: &FeedEvent) -> Option<&str> {
+    match kind(event)? {
+        Kind::QuotaFunded(funded) if !funded.application.is_empty() => Some(&funded.application),
+        Kind::ApplicationDeclined(declined) => Some(&declined.application),
+        Kind::ApplicationLapsed(lapsed) => Some(&lapsed.application),
+        _ => None,
+    }
+}
+
+/// The persons whose accounts an event may change, apart from the donor of an application that it ends.
+pub fn owners<'a>(event: &'a FeedEvent, province: &'a str) -> impl Iterator<Item = &'a str> {
+    let donor = match kind(event) {
+        Some(Kind::ApplicationMade(made)) => Some((&made.donor, &made.area)),
+        Some(Kind::QuotaFunded(funded)) => Some((&funded.donor, &funded.area)),
+        _ => None,
+    };
+    let all = event.postings.iter().map(|posting| (&posting.person, &posting.area)).chain(donor);
+    all.filter(move |(_, area)| area.starts_with(province)).map(|(person, _)| person.as_str())
+}
+
+impl Plan {
+    pub fn account(&mut self, person: &str) -> &mut Account {
+        self.accounts.entry(person.to_owned()).or_default()
+    }
+
+    /// Takes the next event of the feed.
+    pub fn read(&mut self, event: &FeedEvent, context: &mut Context<'_>) -> Result<()> {
+        let index = event.index.cast_signed();
+        match kind(event) {
+            Some(Kind::ApplicationMade(made)) if made.area.starts_with(context.province) => {
+                let lapses = made.lapses_at.and_then(|at| SystemTime::try_from(at).ok());
+                let (stage, reason) = match context.phase {
+                    _ if lapses.is_some_and(|lapses| lapses <= context.now) => (Stage::Late, None),
+                    Phase::Following => (Stage::New, None),
+                    _ => (Stage::Declining, Some(DeclineReason::Other)),
+                };
+                let (person, relation, amount) =
+                    (made.donor.clone(), made.relation.clone(), fen(&made.amount)?);
+                let application = Application { person, relation, amount, index, stage, reason };
+                self.applications.insert(made.application.clone(), application);
+            }
+            Some(Kind::ApplicationDeclined(declined)) => {
+                self.end(&declined.application, Stage::Declined, Some(declined.reason()), false);
+            }
+            Some(Kind::ApplicationLapsed(lapsed)) => {
+                _ = self.end(&lapsed.application, Stage::Lapsed, None, false)
+            }
+            Some(Kind::QuotaFunded(funded)) if funded.area.starts_with(context.province) => {
+                let is_ours = funded.reference == funding(&funded.application);
+                // A database that came back from a copy has lost the freeze.
+                if !self.end(&funded.application, Stage::Funded, None, is_ours) && is_ours {
+                    let reference = format!("gongji:P:{}", event.id);
+                    self.account(&funded.donor).call(Action::Freeze, fen(&funded.amount)?, &reference);
+                }
+            }
+            _ => {}
+        }
+        for (line, posting) in event.postings.iter().enumerate() {
+            if posting.area.starts_with(context.province) {
+                let reference = format!("gongji:P:{}:{line}", event.id);
+                match index <= context.taken_index {
+                    true => self.post_earlier(posting, &reference)?,
+                    false => self.post(event, posting, &reference, &mut context.phase)?,
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Ends an application. Its freeze is undone unless it has funded it. Returns true if there was a freeze.
+    fn end(&mut self, id: &str, stage: Stage, reason: Option<DeclineReason>, keeps_freeze: bool) -> bool {
+        let Some(application) = self.applications.get_mut(id) else { return false };
+        let was_frozen = application.stage == Stage::Frozen;
+        (application.stage, application.reason) = (stage, reason);
+        if was_frozen {
+            let account = self.accounts.entry(application.person.clone()).or_default();
+            account.pending -= application.amount;
+            account.call(Action::Unfreeze, if keeps_freeze { 0 } else { application.amount }, &funding(id));
+        }
+        was_frozen
+    }
+
+    /// Books a posting from between the changeover and the take-over. The take-over has frozen what was left after it.
+    fn post_earlier(&mut self, posting: &Posting, reference: &str) -> Result<()> {
+        let actions: &[Action] = match posting.kind() {
+            _ if !posting.outside => return Ok(()),
+            PostingKind::Spent | PostingKind::PaidOut | PostingKind::Sent => &[Action::Freeze, Action::Spend],
+            PostingKind::GivenBack | PostingKind::Received | PostingKind::Credited => {
+                &[Action::GiveBack, Action::Unfreeze]
+            }
+            // The province has frozen this itself.
+            PostingKind::Funded => &[Action::Unfreeze],
+            PostingKind::Debited | PostingKind::Freed => &[],
+            PostingKind::Unspecified => return Err(unknown("a kind of posting")),
+        };
+        for action in actions {
+            self.account(&posting.person).call(*action, fen(&posting.amount)?, reference);
+        }
+        Ok(())
+    }
+
+    fn post(
+        &mut self,
+        event: &FeedEvent,
+        posting: &Posting,
+        reference: &str,
+        phase: &mut Phase,
+    ) -> Result<()> {
+        let amount = fen(&posting.amount)?;
+        let debit = match kind(event) {
+            Some(Kind::AccountDebited(debit)) if posting.kind() == PostingKind::Debited => Some(debit),
+            _ => None,
+        };
+        if !posting.outside {
+            *phase = Phase::Inside;
+            // A debit was on its way at the changeover. All that it took goes to the book.
+            if debit.is_some_and(|debit| debit.reference.starts_with(DEBIT)) {
+                let account = self.account(&posting.person);
+                let more = account.debited(amount, reference);
+                let reference = format!("{reference}:more");
+                account.call(Action::GiveBack, more, &reference);
+                account.call(Action::Unfreeze, more, &reference);
+            }
+            return Ok(());
+        }
+        if *phase == Phase::Inside {
+            let problem =
+                Failure::new(Exit::WrongState, "the accounts were inside for a while, without a hand-back");
+            return Err(
+                problem.next("see \"Recover\" in docs/bridge.md, then gongji-bridge take-over --again")
+            );
+        }
+        let account = self.account(&posting.person);
+        match posting.kind() {
+            PostingKind::Funded => account.amount += amount,
+            PostingKind::Spent | PostingKind::PaidOut | PostingKind::Sent => account.spend(amount, reference),
+            PostingKind::GivenBack | PostingKind::Received | PostingKind::Credited => {
+                account.call(Action::GiveBack, amount, reference);
+                account.amount += amount;
+            }
+            PostingKind::Freed => account.debit_index = event.index.cast_signed(),
+            PostingKind::Debited => {
+                if account.debited(amount, reference) > 0 {
+                    tracing::warn!(
+                        event = event.id,
+                        "the ledger has debited more than was frozen: compare the books"
+                    );
+                }
+                if debit.is_some_and(|debit| fen(&debit.available) == Ok(0)) {
+                    account.emptied(reference);
+                }
+            }
+            PostingKind::Unspecified => return Err(unknown("a kind of posting")),
+        }
+        Ok(())
+    }
+}

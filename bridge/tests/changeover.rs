@@ -1,0 +1,212 @@
+//! A province takes its accounts over with quotas in force, works, loses things, and goes back.
+
+use crate::nation::{Nation, refund};
+use crate::province::{Province, accounts, book};
+use crate::{WAIT_MAX, mistakes, run, until};
+use client::Caller;
+use client::v1::transaction::Call;
+use client::v1::{self, ApplicationState, DeclineReason};
+use country::Family;
+use rustix::process::Signal;
+use std::collections::BTreeSet;
+
+/// The three families of a province. Each donor has 1000.00 in the ledger, and a quota of 400.00.
+struct Story<'a> {
+    nation: &'a Nation,
+    province: &'a Province,
+    /// Her book has 1000.00, too.
+    rich: &'a Family,
+    /// Her book has only 100.00.
+    poor: &'a Family,
+    /// Her book does not know her.
+    unknown: &'a Family,
+}
+
+impl Story<'_> {
+    async fn sql(&self, sql: &str) {
+        self.province.database.connect().await.script(sql).await.expect(sql);
+    }
+
+    async fn is_declined(&self, family: &Family, fen: u64, reason: DeclineReason) {
+        let everybody = &self.nation.everybody;
+        let application = everybody.ending(&everybody.apply(family, fen).await).await;
+        assert_eq!((application.state(), application.reason()), (ApplicationState::Declined, reason));
+    }
+
+    async fn take_over(&self) {
+        let Story { nation, province, rich, poor, unknown } = *self;
+        province.open([&rich.donor], 100_000).await;
+        province.open([&poor.donor], 10_000).await;
+        province.fails("run", 9, "gongji-bridge take-over").await;
+        province.fails("take-over", 9, "are not outside").await;
+        nation.everybody.keep(province.code, true, 600).await;
+        // The book hears of this payment and its refund from the bridge, although they come before the take-over.
+        let paid = nation.everybody.pay(rich, 7_000).await;
+        nation.everybody.done(refund(rich, &paid, 2_000)).await;
+
+        // The first attempt is killed behind its list, while it waits for an account that somebody has locked.
+        let mut other = province.database.connect().await;
+        other.script("START TRANSACTION").await.expect("a transaction");
+        other.script("UPDATE book_accounts SET minimum = 1").await.expect("locks");
+        let mut first = province.spawn("take-over");
+        until("the list", async || {
+            first.stderr().contains("the accounts are listed") || first.ended().is_some()
+        })
+        .await;
+        first.kill();
+        other.script("ROLLBACK").await.expect("the end");
+
+        let said = province.fails("take-over", 8, "refused calls for 2 accounts").await;
+        assert!(!said.contains(&poor.donor) && !said.contains(&unknown.donor), "{said}");
+        let rows = other
+            .query("SELECT person, action, amount, answer FROM gongji_waiting ORDER BY answer", &[])
+            .await;
+        let rows: Vec<String> = rows.expect("the calls").iter().map(|row| row.0.join(" ")).collect();
+        let wanted = [(unknown, "ACCOUNT_UNKNOWN"), (poor, "BALANCE_EXCEEDED")];
+        assert_eq!(rows, wanted.map(|(family, answer)| format!("{} freeze 40000 {answer}", family.donor)));
+        province.reaches(&rich.donor, 95_000, 35_000).await;
+        let ledger = accounts(&nation.everybody.client, province.code).await;
+        assert!(ledger.values().all(|row| row.available == "0.00" && row.debited == "600.00"), "{ledger:?}");
+    }
+
+    async fn work(&self) {
+        let Story { nation, province, rich, poor, unknown } = *self;
+        let (everybody, mut bridge) = (&nation.everybody, province.run().await);
+        // The refused freezes are put right: one quota ends after a payment, and the other account is opened.
+        self.is_declined(poor, 100, DeclineReason::AccountBlocked).await;
+        everybody.pay(poor, 3_000).await;
+        everybody.done(country::release(&poor.donor, &poor.relation)).await;
+        province.reaches(&poor.donor, 7_000, 0).await;
+        province.open([&unknown.donor], 50_000).await;
+        assert!(province.succeeds("take-over").await.contains("750.00 yuan of 2 accounts"));
+        province.reaches(&unknown.donor, 50_000, 40_000).await;
+
+        // The owner spends all that is not frozen, and not a fen more.
+        let mut database = province.database.connect().await;
+        assert_eq!(book(&mut database, "book_pay", &unknown.donor, 10_001).await, Ok(false));
+        assert_eq!(book(&mut database, "book_pay", &unknown.donor, 10_000).await, Ok(true));
+        self.is_declined(unknown, 1, DeclineReason::BalanceExceeded).await;
+        self.sql("UPDATE book_accounts SET minimum = 40000").await;
+        self.is_declined(rich, 20_001, DeclineReason::BelowFloor).await;
+        assert_eq!(
+            everybody.ending(&everybody.apply(rich, 5_000).await).await.state(),
+            ApplicationState::Funded
+        );
+        province.reaches(&rich.donor, 95_000, 40_000).await;
+
+        until("a good health check", async || bridge.get("/healthz").await.contains("200 OK")).await;
+        let (metrics, page) = (bridge.get("/metrics").await, include_str!("../../docs/bridge.md"));
+        let words = include_str!("../../docs/monitoring/bridge-alerts.yml").split([' ', '(', '[', '{', '\n']);
+        assert!(
+            words.filter(|word| word.starts_with("gongji_bridge_")).all(|name| metrics.contains(name)),
+            "{metrics}"
+        );
+        let names: BTreeSet<&str> =
+            metrics.lines().filter_map(|line| line.strip_prefix("# TYPE ")?.split(' ').next()).collect();
+        assert!(
+            names.len() > 10 && names.iter().all(|name| page.contains(name)),
+            "docs/bridge.md lacks one of {names:?}"
+        );
+        bridge.server.signal(Signal::TERM);
+        let exit = bridge.server.wait(WAIT_MAX).await;
+        assert!(exit.code == Some(0) && !exit.stderr.contains(&poor.donor), "{exit}");
+    }
+
+    /// The province's own counter funds an application while the bridge is down, and one quota without any.
+    async fn fund_at_the_counter(&self) {
+        let Story { nation, province, rich, .. } = *self;
+        let (everybody, agency) = (&nation.everybody, Caller::province(province.code));
+        let application = everybody.apply(rich, 1_000).await;
+        self.sql(&format!("UPDATE book_accounts SET frozen = frozen + 3000 WHERE person = '{}'", rich.donor))
+            .await;
+        let fund = v1::FundApplication { application, reference: "counter-1".into() };
+        everybody.done((agency.clone(), Call::FundApplication(fund))).await;
+        let (relation, amount, reference) = (rich.relation.clone(), "20.00".into(), "counter-2".into());
+        everybody
+            .done((
+                agency.clone(),
+                Call::FundQuota(v1::FundQuota { relation, amount, reference, ..Default::default() }),
+            ))
+            .await;
+        // This funding stands for one whose freeze the database has lost.
+        let application = everybody.apply(rich, 2_000).await;
+        let fund = v1::FundApplication { reference: bridge::plan::funding(&application), application };
+        everybody.done((agency, Call::FundApplication(fund))).await;
+        let _bridge = province.run().await;
+        province.quiet(&everybody.client).await;
+        province.reaches(&rich.donor, 95_000, 45_000).await;
+        assert_eq!(province.agrees(nation).await, 85_000);
+        let sql = "SELECT CONCAT(body) FROM gongji_events WHERE kind = 'quota_funded' ORDER BY log_index DESC LIMIT 1";
+        let row = province.database.connect().await.row(sql, &[]).await.expect("an event");
+        let body: serde_json::Value = serde_json::from_str(&row.text(0)).expect("JSON");
+        assert_eq!(body["event"]["quota_funded"]["amount"], "20.00");
+    }
+
+    /// The feed cannot go on, and a payment is lost with it.
+    async fn recover(&self) {
+        let Story { nation, province, rich, .. } = *self;
+        nation.everybody.pay(rich, 5_000).await;
+        self.sql("UPDATE gongji_cursor SET next_index = next_index + 1000000").await;
+        province.fails("run", 9, "but the ledger ends at").await;
+        self.sql("UPDATE gongji_cursor SET cluster = 'another'").await;
+        province.fails("run", 9, "another cluster").await;
+        province.fails("take-over", 9, "another cluster").await;
+        province.succeeds("take-over --again").await;
+        // The money that has left the ledger stays frozen until the province books it.
+        province.reaches(&rich.donor, 95_000, 45_000).await;
+        let sql = "UPDATE book_accounts SET balance = balance - 5000, frozen = frozen - 5000";
+        self.sql(&format!("{sql} WHERE person = '{}'", rich.donor)).await;
+        assert_eq!(province.agrees(nation).await, 80_000);
+    }
+
+    /// The province leaves, comes back with one quota, and then lets the ledger keep its accounts.
+    async fn go_back(&self) {
+        let Story { nation, province, rich, unknown, .. } = *self;
+        let everybody = &nation.everybody;
+        province.fails("hand-back", 9, "are not inside").await;
+        assert!(province.succeeds("leave --end-relations").await.contains("2 relations have ended"));
+        province.reaches(&rich.donor, 90_000, 0).await;
+        province.reaches(&unknown.donor, 40_000, 0).await;
+
+        let (mut bridge, mut rich) = (province.run().await, rich.clone());
+        rich.relation = everybody.done(rich.propose()).await.relation().expect("a relation").into();
+        everybody.done(country::accept(&rich.beneficiary, &rich.relation)).await;
+        self.is_declined(&rich, 100, DeclineReason::Other).await;
+        province.succeeds("take-over").await;
+        assert_eq!(
+            everybody.ending(&everybody.apply(&rich, 30_000).await).await.state(),
+            ApplicationState::Funded
+        );
+
+        everybody.keep(province.code, false, 600).await;
+        // The ledger keeps the account now, so the book does not get this payment.
+        everybody.pay(&rich, 1_000).await;
+        for _ in 0..2 {
+            province.succeeds("hand-back").await;
+            province.reaches(&rich.donor, 60_000, 0).await;
+        }
+        assert_eq!(accounts(&everybody.client, province.code).await[&rich.donor].reserved, "290.00");
+        let exit = bridge.server.wait(WAIT_MAX).await;
+        assert!(exit.code == Some(9) && exit.stderr.contains("handed back"), "{exit}");
+    }
+}
+
+#[test]
+fn a_province_takes_its_accounts_over_and_goes_back() {
+    run(async |seed| {
+        let (nation, provinces) = Province::start_both(1).await;
+        let (nation, families) = (&nation, &nation.families(seed, 6, 100_000, 40_000).await);
+        let stories = provinces.iter().enumerate().map(async |(place, province)| {
+            let [rich, poor, unknown] = [0, 2, 4].map(|number| &families[number + place]);
+            let story = Story { nation, province, rich, poor, unknown };
+            mistakes::are_found_by_the_check(nation, province).await;
+            story.take_over().await;
+            story.work().await;
+            story.fund_at_the_counter().await;
+            story.recover().await;
+            story.go_back().await;
+        });
+        futures::future::join_all(stories).await;
+        nation.audit();
+    });
+}

@@ -1,0 +1,400 @@
+//! Two provinces spend from their accounts while relatives spend from quotas, and everything is killed in turn.
+//!
+//! `GONGJI_TEST_APPLICATIONS` sets the least number of applications.
+
+use crate::nation::{Everybody, Nation, refund};
+use crate::province::{Province, Running, accounts, book, in_fen};
+use crate::{run, until};
+use bridge::database::{Connection, Parameter};
+use bridge::settings::DatabaseSettings;
+use client::Caller;
+use client::v1::transaction::Call;
+use client::v1::{self, set_quota::Expiry};
+use country::Family;
+use rand::Rng;
+use rand::rngs::StdRng;
+use rand::seq::{IndexedRandom, SliceRandom};
+use rustix::process::Signal;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
+use std::time::{Duration, Instant, SystemTime};
+use tests::harness::{number_from_env, rng};
+use tokio::task::JoinSet;
+use tokio::time::sleep;
+
+/// The balance of each account at the beginning, and its quota, in fen.
+const OPENING: (u64, u64) = (30_000, 5_000);
+/// The largest amount of an application or a payment. Accounts often have less.
+const AMOUNT_MAX: u64 = 8_000;
+/// The time limit of the bridges' statements, in seconds. Applications lapse after the same time.
+const TIMEOUT: u32 = 2;
+
+#[derive(Default)]
+struct Shared {
+    applications: AtomicU64,
+    /// The checks of rule 5g.2 during the run.
+    samples: AtomicU64,
+    is_over: AtomicBool,
+}
+
+/// Lets a family use everything that moves a quota's money. Refusals are fine: the books are checked in any case.
+async fn live(everybody: Everybody, mut family: Family, mut rng: StdRng, shared: Arc<Shared>) -> Family {
+    let hospital = country::hospital(family.area);
+    let at_counter = |call| (Caller::institution(&hospital), call);
+    while !shared.is_over.load(Relaxed) {
+        let soon = SystemTime::now() + Duration::from_millis(700);
+        let expiry =
+            if rng.random_bool(0.15) { Expiry::ExpiresAt(soon.into()) } else { Expiry::Never(v1::Never {}) };
+        let apply = country::set_quota(
+            &family.donor,
+            &family.relation,
+            rng.random_range(1..AMOUNT_MAX),
+            Some(expiry),
+        );
+        if everybody.ask(apply).await.is_ok() {
+            shared.applications.fetch_add(1, Relaxed);
+        }
+        sleep(Duration::from_millis(rng.random_range(0..400))).await;
+        let fen = rng.random_range(2..AMOUNT_MAX);
+        let settle = country::settle(&family.beneficiary, &hospital, fen);
+        match rng.random_range(0..10) {
+            0..3 => _ = everybody.ask(settle).await,
+            3..6 => {
+                let paid = everybody.done(settle).await;
+                // A refund after a release goes to the account, not to the quota.
+                if rng.random_bool(0.2) {
+                    bind_again(&everybody, &mut family).await;
+                }
+                let refunded = everybody.done(refund(&family, &paid, rng.random_range(1..=fen))).await;
+                if rng.random_bool(0.3) {
+                    let original = refunded.request_id.to_string();
+                    _ = everybody.ask(at_counter(Call::Reverse(v1::Reverse { original }))).await;
+                }
+            }
+            6..8 => {
+                let (beneficiary, institution) = (family.beneficiary.clone(), hospital.clone());
+                let hold = v1::AuthoriseSpend {
+                    beneficiary,
+                    institution,
+                    amount: country::yuan(fen).to_string(),
+                    ..Default::default()
+                };
+                let Ok(held) = everybody.ask(at_counter(Call::AuthoriseSpend(hold))).await else { continue };
+                let (hold, amount) = (
+                    held.authorised().expect("a hold").hold.clone(),
+                    Some(country::yuan(fen / 2).to_string()),
+                );
+                match rng.random_range(0..3) {
+                    0 => {
+                        _ = everybody
+                            .ask(at_counter(Call::ConfirmSpend(v1::ConfirmSpend { hold, amount })))
+                            .await
+                    }
+                    1 => _ = everybody.ask(at_counter(Call::VoidSpend(v1::VoidSpend { hold }))).await,
+                    // The hold times out.
+                    _ => {}
+                }
+            }
+            8 => _ = everybody.ask(country::reduce_quota(&family.donor, &family.relation, fen / 2)).await,
+            _ => bind_again(&everybody, &mut family).await,
+        }
+    }
+    family
+}
+
+async fn bind_again(everybody: &Everybody, family: &mut Family) {
+    everybody.done(country::release(&family.donor, &family.relation)).await;
+    family.relation = everybody.done(family.propose()).await.relation().expect("a relation").into();
+    everybody.done(country::accept(&family.beneficiary, &family.relation)).await;
+}
+
+/// Connects again and again, until the database is back.
+async fn reconnect(settings: &DatabaseSettings) -> Connection {
+    loop {
+        match Connection::open(settings).await {
+            Ok(database) => return database,
+            Err(_) => sleep(Duration::from_millis(200)).await,
+        }
+    }
+}
+
+/// The province's own program. It credits random accounts, and pays from them unless they have too little.
+async fn spend_at_home(
+    settings: DatabaseSettings,
+    donors: Vec<String>,
+    mut rng: StdRng,
+    shared: Arc<Shared>,
+) {
+    let mut database = reconnect(&settings).await;
+    while !shared.is_over.load(Relaxed) {
+        let (donor, fen) =
+            (donors.choose(&mut rng).expect("donors"), rng.random_range(1..2 * AMOUNT_MAX).cast_signed());
+        let procedure = if rng.random_bool(0.6) { "book_pay" } else { "book_credit" };
+        if book(&mut database, procedure, donor, fen).await.is_err() {
+            database = reconnect(&settings).await;
+        }
+        sleep(Duration::from_millis(150) / donors.len() as u32).await;
+    }
+}
+
+/// Checks rule 5g.2 while everything runs. The money that the ledger holds or has spent is credited - debited. The book
+/// must have frozen or spent as much. Both sums of the ledger only grow, so they are read before and after the book.
+async fn watch(everybody: Everybody, settings: DatabaseSettings, donors: Vec<String>, shared: Arc<Shared>) {
+    let sql = "SELECT CONCAT(frozen + COALESCE((SELECT SUM(CASE action WHEN 'spend' THEN amount ELSE -amount END) \
+         FROM book_entries e WHERE e.person = b.person AND action IN ('spend', 'give_back')), 0)) \
+         FROM book_accounts b WHERE person = ?";
+    let mut database = reconnect(&settings).await;
+    for donor in donors.iter().cycle() {
+        if shared.is_over.load(Relaxed) {
+            return;
+        }
+        let credited = account(&everybody, donor).await.credited;
+        let Ok(row) = database.row(sql, &[Parameter::Text(donor)]).await else {
+            database = reconnect(&settings).await;
+            continue;
+        };
+        let given = in_fen(&credited) - in_fen(&account(&everybody, donor).await.debited);
+        let covered = row.number(0).expect("fen");
+        assert!(
+            given <= covered,
+            "the ledger has {given} fen of {donor}, but the book covers only {covered}"
+        );
+        shared.samples.fetch_add(1, Relaxed);
+        sleep(Duration::from_millis(50)).await;
+    }
+}
+
+async fn account(everybody: &Everybody, donor: &str) -> v1::Account {
+    everybody.client.person(donor).await.expect("a donor").value.account.expect("an account")
+}
+
+#[derive(Clone, Copy, Debug)]
+enum Fault {
+    /// Kills one bridge of a province, or both.
+    KillBridges(usize),
+    /// Stops a bridge for longer than its database waits, maybe inside a transaction.
+    PauseBridge(usize),
+    KillDatabase(usize),
+    /// Stops a database for longer than its bridges wait.
+    PauseDatabase(usize),
+    KillLeader,
+    KillNode,
+}
+
+struct World {
+    /// Two for each province.
+    bridges: [[Running; 2]; 2],
+    provinces: [Province; 2],
+    nation: Nation,
+}
+
+impl World {
+    async fn harm(&mut self, fault: Fault, rng: &mut StdRng) {
+        let (moment, long) = (
+            Duration::from_millis(rng.random_range(0..500)),
+            Duration::from_secs_f64(f64::from(TIMEOUT) + 0.5),
+        );
+        match fault {
+            Fault::KillBridges(place) => {
+                let killed = rng.random_range(1..=2);
+                self.bridges[place].iter_mut().take(killed).for_each(|bridge| bridge.server.kill());
+                sleep(moment).await;
+                for bridge in self.bridges[place].iter_mut().take(killed) {
+                    *bridge = self.provinces[place].run().await;
+                }
+            }
+            Fault::PauseBridge(place) => {
+                self.bridges[place][1].server.signal(Signal::STOP);
+                sleep(long).await;
+                self.bridges[place][1].server.signal(Signal::CONT);
+            }
+            Fault::KillDatabase(place) => {
+                self.provinces[place].database.kill();
+                sleep(moment).await;
+                self.provinces[place].database.restart().await;
+            }
+            Fault::PauseDatabase(place) => {
+                self.provinces[place].database.signal(Signal::STOP);
+                sleep(long).await;
+                self.provinces[place].database.signal(Signal::CONT);
+            }
+            Fault::KillLeader | Fault::KillNode => {
+                let (cluster, any) = (&mut self.nation.cluster, rng.random_range(0..3));
+                let place = if matches!(fault, Fault::KillNode) {
+                    any
+                } else {
+                    cluster.leader().await.expect("a leader")
+                };
+                cluster.kill(place);
+                sleep(moment).await;
+                cluster.restart(place).await.expect("the node starts again");
+            }
+        }
+    }
+
+    /// Waits until both provinces have funded further applications. No bridge may have ended by itself.
+    async fn goes_on(&mut self, applications: f64) {
+        for bridges in &mut self.bridges {
+            let mut funded = async || {
+                let mut sum = 0.0;
+                for bridge in bridges.iter_mut() {
+                    assert!(
+                        bridge.server.ended().is_none(),
+                        "a bridge has ended: {}",
+                        bridge.server.stderr()
+                    );
+                    sum += bridge.metric("applications_total{end=\"funded\"}").await;
+                }
+                sum
+            };
+            let before = funded().await;
+            until("applications to be funded again", async || funded().await >= before + applications).await;
+        }
+    }
+
+    /// Checks each account against the ledger's own sums, once all is quiet. Returns the frozen money.
+    async fn check(&self) -> i64 {
+        let (client, mut frozen) = (&self.nation.everybody.client, 0);
+        let sql = "SELECT b.person, balance, CONCAT(COALESCE(own, 0)) FROM book_accounts b LEFT JOIN (SELECT person, \
+             SUM(CASE action WHEN 'credit' THEN amount ELSE -amount END) AS own FROM book_entries \
+             WHERE action IN ('credit', 'pay') GROUP BY person) e ON e.person = b.person";
+        for province in &self.provinces {
+            province.quiet(client).await;
+            frozen += province.agrees(&self.nation).await;
+            let ledger = accounts(client, province.code).await;
+            for row in province.database.connect().await.query(sql, &[]).await.expect("the book") {
+                let account = &ledger[&row.text(0)];
+                let spent = in_fen(&account.credited) - in_fen(&account.debited) - in_fen(&account.reserved);
+                let left = OPENING.0.cast_signed() + row.number(2).expect("fen") - spent;
+                assert!(
+                    left >= in_fen(&account.reserved),
+                    "more was spent or promised than there was: {row:?} {account:?}"
+                );
+                assert_eq!(row.number(1), Ok(left), "the balance of {account:?}");
+            }
+        }
+        frozen
+    }
+}
+
+/// Waits until the ledger has nothing left that ends by itself.
+async fn run_out(everybody: &Everybody, families: &[Family]) {
+    for family in families {
+        until("holds and expiries", async || {
+            let relation = everybody.client.relation(&family.relation).await.expect("a relation").value;
+            let expires = relation.expires_at.is_some() && relation.unused != "0.00";
+            !expires
+                && relation.applications.is_empty()
+                && account(everybody, &family.donor).await.reserved == relation.unused
+        })
+        .await;
+    }
+}
+
+#[test]
+fn no_money_is_spent_twice_or_left_frozen_while_everything_is_killed() {
+    run(async |seed| {
+        let (wanted, shared) =
+            (number_from_env("GONGJI_TEST_APPLICATIONS", 100), Arc::new(Shared::default()));
+        let (nation, provinces) = Province::start_both(3).await;
+        let everybody = nation.everybody.clone();
+        let families =
+            nation.families(seed, (wanted / 400).clamp(8, 256) as usize, OPENING.0, OPENING.1).await;
+        let policy =
+            Some(v1::Policy { hold_ms: 1_000, ..everybody.client.policy().await.expect("a policy").value });
+        let setting = |from: SystemTime| {
+            Call::SetPolicy(v1::SetPolicy { effective: Some(from.into()), policy: policy.clone() })
+        };
+        everybody.set_soon(Caller::National, setting).await;
+        let (mut programs, mut lives) = (JoinSet::new(), JoinSet::new());
+        for (part, province) in (1..).zip(&provinces) {
+            let own = families.iter().filter(|family| family.donor_area.starts_with(province.code));
+            let (donors, settings) =
+                (own.map(|family| family.donor.clone()).collect::<Vec<_>>(), &province.database.settings);
+            province.open(&donors, OPENING.0.cast_signed()).await;
+            everybody.keep(province.code, true, TIMEOUT).await;
+            province.succeeds("take-over").await;
+            province.set("[database]", &format!("[database]\ntimeout_seconds = {TIMEOUT}"));
+            province
+                .database
+                .connect()
+                .await
+                .script("CREATE INDEX by_person ON book_entries (person)")
+                .await
+                .expect("an index");
+            programs.spawn(spend_at_home(settings.clone(), donors.clone(), rng(seed, part), shared.clone()));
+            programs.spawn(watch(everybody.clone(), settings.clone(), donors, shared.clone()));
+        }
+        let [one, other] = &provinces;
+        let bridges = [[one.run().await, one.run().await], [other.run().await, other.run().await]];
+        for (part, family) in (10..).zip(families) {
+            lives.spawn(live(everybody.clone(), family, rng(seed, part), shared.clone()));
+        }
+        let (mut world, mut rng, begun) =
+            (World { bridges, provinces, nation }, rng(seed, 0), Instant::now());
+
+        // Long runs have more applications between two faults.
+        let (mut faults, between) = (0, (wanted / 500).clamp(2, 200) as f64);
+        while faults == 0 || shared.applications.load(Relaxed) < wanted {
+            let paused = rng.random_range(0..2);
+            let mut round = vec![
+                Fault::KillLeader,
+                Fault::KillNode,
+                Fault::PauseBridge(paused),
+                Fault::PauseDatabase(1 - paused),
+            ];
+            round.extend((0..2).flat_map(|place| [Fault::KillBridges(place), Fault::KillDatabase(place)]));
+            round.shuffle(&mut rng);
+            for fault in round {
+                eprintln!(
+                    "{:6.1} s, {} applications: {fault:?}",
+                    begun.elapsed().as_secs_f64(),
+                    shared.applications.load(Relaxed)
+                );
+                world.harm(fault, &mut rng).await;
+                world.goes_on(between).await;
+                faults += 1;
+                if let Some(Err(problem)) = programs.try_join_next() {
+                    std::panic::resume_unwind(problem.into_panic());
+                }
+                assert!(lives.try_join_next().is_none(), "a family has got an answer that it did not expect");
+            }
+        }
+        shared.is_over.store(true, Relaxed);
+        let (families, took) = (lives.join_all().await, begun.elapsed());
+        programs.join_all().await;
+
+        run_out(&everybody, &families).await;
+        let in_force = world.check().await;
+        for family in &families {
+            everybody.done(country::release(&family.donor, &family.relation)).await;
+        }
+        assert_eq!(world.check().await, 0, "money is frozen without a quota");
+        world.nation.audit();
+        let (made, samples, mut ended) = (shared.applications.load(Relaxed), shared.samples.load(Relaxed), 0);
+        for province in &world.provinces {
+            let mut database = province.database.connect().await;
+            let sql = "SELECT state, COUNT(*) FROM gongji_applications GROUP BY state \
+                 UNION ALL SELECT action, COUNT(*) FROM book_entries GROUP BY action";
+            let rows = database.query(sql, &[]).await.expect("counts");
+            let count = |name: &str| {
+                rows.iter().find(|row| row.0[0] == name).map_or(0, |row| row.number(1).expect("a count"))
+            };
+            eprintln!(
+                "{}: {}",
+                province.code,
+                rows.iter().map(|row| row.0.join(" ")).collect::<Vec<_>>().join(", ")
+            );
+            assert!(
+                ["funded", "pay", "spend", "unfreeze"].iter().all(|name| count(name) > 0),
+                "the run has missed something"
+            );
+            ended += count("funded") + count("declined") + count("lapsed");
+        }
+        assert_eq!(ended.cast_unsigned(), made, "each application ends once");
+        assert!(samples > 0);
+        eprintln!(
+            "{made} applications, {faults} faults and {samples} samples in {took:.0?}; {in_force} fen were in force at the end"
+        );
+    });
+}

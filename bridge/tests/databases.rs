@@ -1,0 +1,216 @@
+//! Starts PostgreSQL and MariaDB in temporary folders, with TLS. Each has a loopback address of its own, so nobody
+//! takes its port while it is down. Started by root, they run as `nobody`.
+
+use crate::WAIT_MAX;
+use bridge::database::Connection;
+use bridge::settings::{DatabaseSettings, Dialect};
+use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair};
+use rustix::process::Signal;
+use std::fs::{self, File, Permissions};
+use std::net::TcpListener;
+use std::os::unix::fs::{PermissionsExt, chown};
+use std::os::unix::process::CommandExt;
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Stdio};
+use std::sync::atomic::{AtomicU8, Ordering};
+use std::time::{Duration, Instant};
+use tempfile::TempDir;
+use testbed::server::send;
+
+pub const PASSWORD: &str = "made-up-password";
+const NOBODY: u32 = 65_534;
+
+/// Finds a program where Debian installs it, or in the path.
+pub fn program(name: &str) -> Option<PathBuf> {
+    let versions = fs::read_dir("/usr/lib/postgresql").into_iter().flatten().flatten();
+    let mut folders: Vec<PathBuf> = versions.map(|version| version.path().join("bin")).collect();
+    folders.sort_by(|one, other| other.cmp(one));
+    folders.extend(["/usr/sbin", "/usr/bin"].map(PathBuf::from));
+    folders.extend(std::env::split_paths(&std::env::var_os("PATH").unwrap_or_default()));
+    folders.into_iter().map(|folder| folder.join(name)).find(|path| path.exists())
+}
+
+/// The first program that is needed and not installed.
+pub fn missing() -> Option<&'static str> {
+    ["postgres", "initdb", "mariadbd", "mariadb-install-db"].into_iter().find(|name| program(name).is_none())
+}
+
+/// Returns the certificate of a new authority, and one that it has signed for a host, with its key.
+pub fn certificates(host: &str) -> (String, String, String) {
+    let (mut authority, key) = (CertificateParams::default(), KeyPair::generate().expect("a key"));
+    authority.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+    authority.distinguished_name.push(DnType::CommonName, format!("authority of {host}"));
+    let own = authority.self_signed(&key).expect("a certificate").pem();
+    let (server, server_key) =
+        (CertificateParams::new([host.to_owned()]), KeyPair::generate().expect("a key"));
+    let signed = server.expect("a name").signed_by(&server_key, &Issuer::new(authority, key));
+    (own, signed.expect("a certificate").pem(), server_key.serialize_pem())
+}
+
+/// A database server. Dropping it ends the server and deletes its folder.
+pub struct Database {
+    /// The settings with which a client connects.
+    pub settings: DatabaseSettings,
+    server: Option<Child>,
+    folder: TempDir,
+}
+
+fn give_away(path: &Path) {
+    if rustix::process::geteuid().is_root() {
+        chown(path, Some(NOBODY), Some(NOBODY)).expect("root may");
+    }
+}
+
+impl Database {
+    /// Creates an empty database, and waits until it answers.
+    pub async fn start(kind: Dialect) -> Database {
+        static STARTED: AtomicU8 = AtomicU8::new(1);
+        let process = std::process::id().to_le_bytes();
+        let host = format!(
+            "127.{}.{}.{}",
+            220 + process[1] % 30,
+            process[0],
+            STARTED.fetch_add(1, Ordering::Relaxed)
+        );
+        let port =
+            TcpListener::bind((host.as_str(), 0)).and_then(|free| free.local_addr()).expect("a port").port();
+        let folder =
+            tempfile::Builder::new().prefix("gongji-database-").tempdir().expect("a temporary folder");
+        give_away(folder.path());
+        let (authority, certificate, key) = certificates(&host);
+        let grants = format!(
+            "CREATE DATABASE IF NOT EXISTS book;\nCREATE USER IF NOT EXISTS bridge IDENTIFIED BY '{PASSWORD}';\n\
+             GRANT ALL ON book.* TO bridge;\n"
+        );
+        let files = [
+            ("ca.crt", &*authority),
+            ("server.crt", &certificate),
+            ("server.key", &key),
+            ("password", PASSWORD),
+            ("grants.sql", &grants),
+        ];
+        for (name, text) in files {
+            let path = folder.path().join(name);
+            fs::write(&path, text)
+                .and_then(|()| fs::set_permissions(&path, Permissions::from_mode(0o600)))
+                .expect("written");
+            give_away(&path);
+        }
+        let settings = DatabaseSettings {
+            kind,
+            host,
+            port: Some(port),
+            name: if kind == Dialect::Postgresql { "postgres" } else { "book" }.into(),
+            user: "bridge".into(),
+            password_file: Some(folder.path().join("password")),
+            ca_file: Some(folder.path().join("ca.crt")),
+            plain: false,
+            timeout_seconds: 60,
+        };
+        let mut database = Database { settings, server: None, folder };
+        let mut install = match kind {
+            Dialect::Postgresql => {
+                database.command("initdb", "-D data -U bridge --pwfile password -A scram-sha-256 -E UTF8 --no-locale --no-sync")
+            }
+            Dialect::Mysql => database.command(
+                "mariadb-install-db",
+                "--no-defaults --datadir=HERE/data --skip-test-db --skip-name-resolve --innodb-log-file-size=32M \
+                 --innodb-flush-log-at-trx-commit=0",
+            ),
+        };
+        let installed = tokio::task::spawn_blocking(move || install.status()).await.expect("no panic");
+        assert!(installed.expect("it is installed").success(), "{}", database.log());
+        database.restart().await;
+        database
+    }
+
+    /// A program that works in the folder. `HERE` in its arguments stands for the folder.
+    fn command(&self, name: &str, arguments: &str) -> Command {
+        let (mut command, folder) =
+            (Command::new(program(name).expect("it is installed")), self.folder.path());
+        command
+            .args(arguments.split(' ').map(|argument| argument.replace("HERE", &folder.to_string_lossy())));
+        let log = || File::options().create(true).append(true).open(folder.join("log")).expect("a log");
+        command
+            .current_dir(folder)
+            .env_clear()
+            .env("PATH", "/usr/sbin:/usr/bin:/sbin:/bin")
+            .env("TMPDIR", folder);
+        command.stdin(Stdio::null()).stdout(log()).stderr(log());
+        if rustix::process::geteuid().is_root() {
+            command.uid(NOBODY).gid(NOBODY);
+        }
+        command
+    }
+
+    fn log(&self) -> String {
+        fs::read_to_string(self.folder.path().join("log")).unwrap_or_default()
+    }
+
+    /// Starts the server, and waits until it answers.
+    pub async fn restart(&mut self) {
+        let (host, port, begun) = (self.settings.host.clone(), self.settings.port(), Instant::now());
+        let (name, arguments) = match self.settings.kind {
+            Dialect::Postgresql => (
+                "postgres",
+                format!(
+                    "-D data -h {host} -p {port} -k HERE --ssl=on --ssl_cert_file=HERE/server.crt \
+                     --ssl_key_file=HERE/server.key --dynamic_shared_memory_type=mmap"
+                ),
+            ),
+            Dialect::Mysql => (
+                "mariadbd",
+                format!(
+                    "--no-defaults --datadir=HERE/data --socket=HERE/socket --bind-address={host} --port={port} \
+                     --skip-name-resolve --init-file=HERE/grants.sql --ssl-cert=HERE/server.crt --ssl-key=HERE/server.key \
+                     --innodb-log-file-size=32M --character-set-server=utf8mb4"
+                ),
+            ),
+        };
+        loop {
+            // PostgreSQL ends at once while processes of a killed server are still there.
+            if self.server.as_mut().is_none_or(|server| server.try_wait().is_ok_and(|exit| exit.is_some())) {
+                self.server = Some(self.command(name, &arguments).spawn().expect("it is installed"));
+            }
+            match Connection::open(&self.settings).await {
+                Ok(_) => return,
+                Err(problem) => assert!(begun.elapsed() < WAIT_MAX, "{problem}\n{}", self.log()),
+            }
+            tokio::time::sleep(Duration::from_millis(100)).await;
+        }
+    }
+
+    pub async fn connect(&self) -> Connection {
+        Connection::open(&self.settings).await.unwrap_or_else(|problem| panic!("{problem}\n{}", self.log()))
+    }
+
+    /// Sends a signal to the server and its children. It is stopped first, so that it starts no further ones.
+    pub fn signal(&self, signal: Signal) {
+        let Some(id) = self.server.as_ref().map(Child::id) else { return };
+        send(id, Signal::STOP);
+        let children = fs::read_to_string(format!("/proc/{id}/task/{id}/children")).unwrap_or_default();
+        children
+            .split_whitespace()
+            .flat_map(str::parse)
+            .chain([id])
+            .for_each(|process| send(process, signal));
+    }
+
+    /// Kills the server (SIGKILL).
+    pub fn kill(&mut self) {
+        self.signal(Signal::KILL);
+        _ = self.server.take().map(|mut server| server.wait());
+    }
+}
+
+impl Drop for Database {
+    fn drop(&mut self) {
+        // PostgreSQL frees its shared memory after SIGQUIT, and writes nothing more.
+        if let (Dialect::Postgresql, Some(id)) = (self.settings.kind, self.server.as_ref().map(Child::id)) {
+            self.signal(Signal::CONT);
+            send(id, Signal::QUIT);
+            _ = self.server.take().map(|mut server| server.wait());
+        }
+        self.kill();
+    }
+}

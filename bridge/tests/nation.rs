@@ -1,0 +1,198 @@
+//! A cluster with certificates, in which the people of two provinces help each other.
+
+use crate::WAIT_MAX;
+use client::trust::Name;
+use client::v1::transaction::Call;
+use client::v1::{ApplicationState, SetAccountKeeping, event};
+use client::{Caller, Client, Keyring, Outcome, Prepared, Reason, Receipt, Submitter};
+use country::{Ask, Family, Plan};
+use node::trust::issue::{self, Authority};
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, SystemTime};
+use tempfile::TempDir;
+use testbed::cluster::{Cluster, READY_MAX, Settings};
+use testbed::setup;
+use tests::program;
+
+/// An area of each province.
+pub const AREAS: [&str; 2] = ["320500", "410100"];
+
+/// The nodes. After a panic, their folder stays.
+pub struct Nation {
+    pub cluster: Cluster,
+    pub everybody: Everybody,
+    folder: TempDir,
+}
+
+/// A client with a certificate for all roles.
+#[derive(Clone)]
+pub struct Everybody {
+    pub client: Client,
+    submitter: Submitter,
+}
+
+fn give(authority: &Authority, root: &Path, folder: &str, file: &str, names: &[Name]) {
+    let folder = root.join(folder);
+    issue::request(&folder, file, &names[0]).expect("a key");
+    let key = issue::requested(&folder.join(file).with_extension("csr")).expect("a request");
+    let certificate = authority.issue(names, &[], &key, issue::from_now(Duration::from_secs(90 * 86_400)));
+    fs::write(folder.join(file).with_extension("crt"), certificate.expect("a certificate")).expect("written");
+    fs::copy(root.join("authority/ca.crt"), folder.join("ca.crt")).expect("copied");
+}
+
+impl Nation {
+    /// Starts voters, and opens the areas.
+    pub async fn start(voters: usize) -> Nation {
+        let folder = tempfile::Builder::new().prefix("gongji-bridge-").tempdir().expect("a temporary folder");
+        let (root, nodes) = (folder.path(), [32_000_001, 41_000_001, 11_000_001][..voters].to_vec());
+        let valid = issue::from_now(Duration::from_secs(365 * 86_400));
+        let authority = Authority::create(&root.join("authority"), "gongji", valid).expect("an authority");
+        let operator = Name::Operator { province: None, person: None };
+        let all = [Name::National, Name::Platform, operator, Name::Province(32), Name::Province(41)];
+        give(&authority, root, "certs", "client", &all);
+        for node in &nodes {
+            give(&authority, root, &format!("certs/{node}"), "node", &[Name::Node(*node)]);
+        }
+        for province in [32, 41] {
+            give(&authority, root, &format!("certs-{province}"), "province", &[Name::Province(province)]);
+        }
+        let settings = Settings {
+            program: program::gongji().to_path_buf(),
+            folder: root.to_path_buf(),
+            nodes,
+            voters,
+            flags: ["--raft-heartbeat", "100ms", "--raft-election", "600ms"].map(str::to_owned).to_vec(),
+            insecure: false,
+            ready_max: READY_MAX,
+        };
+        let cluster = Cluster::start(settings).await.expect("a cluster");
+        let client = cluster.client(0).within(WAIT_MAX);
+        setup::register(&client, None, &AREAS).await.expect("areas");
+        Nation { cluster, everybody: Everybody { submitter: client.submitter(), client }, folder }
+    }
+
+    pub fn path(&self) -> &Path {
+        self.folder.path()
+    }
+
+    /// The folder with the certificate of a province alone.
+    pub fn certs(&self, province: &str) -> PathBuf {
+        self.path().join(format!("certs-{province}"))
+    }
+
+    pub fn addresses(&self) -> Vec<String> {
+        (0..self.cluster.nodes.len()).map(|place| self.cluster.address(place)).collect()
+    }
+
+    /// Creates families while the accounts are inside. Donors take turns between the areas.
+    pub async fn families(&self, seed: u64, families: usize, credit: u64, quota: u64) -> Vec<Family> {
+        let plan = Plan { areas: AREAS.to_vec(), families, credit, quota, with_account: 0.0, seed };
+        setup::settle_families(&self.everybody.client, None, &plan).await.expect("families").to_vec()
+    }
+
+    /// Runs `gongji` with a folder of certificates. Returns its output, and panics if it fails.
+    pub fn gongji(&self, certs: &Path, arguments: &[&str]) -> String {
+        let mut command = program::command(arguments);
+        command.args(["--addr", &self.cluster.address(0)]).env("GONGJI_CERTS", certs);
+        let output = program::finish(command, b"");
+        assert_eq!(output.code, Some(0), "gongji {arguments:?}: {}{}", output.stdout, output.stderr);
+        output.stdout
+    }
+
+    pub fn audit(&self) {
+        self.gongji(self.cluster.keyring().map(Keyring::folder).expect("certificates"), &["audit"]);
+    }
+}
+
+impl Drop for Nation {
+    fn drop(&mut self) {
+        self.cluster.kill_all();
+        if std::thread::panicking() {
+            self.folder.disable_cleanup(true);
+            eprintln!("the data and the logs of nodes and bridges are kept in {}", self.path().display());
+        }
+    }
+}
+
+/// The id of the application that a transaction has made.
+pub fn application(receipt: &Receipt) -> String {
+    let made = receipt.events.iter().find_map(|event| match &event.kind {
+        Some(event::Kind::ApplicationMade(made)) => Some(made.application.clone()),
+        _ => None,
+    });
+    made.expect("the accounts are outside")
+}
+
+impl Everybody {
+    /// Sends a request until it is decided.
+    pub async fn ask(&self, ask: Ask) -> Result<Receipt, Reason> {
+        let prepared = Prepared::new(&country::transaction(ask)).expect("a fresh id");
+        match self.submitter.submit(prepared).await {
+            Ok(Outcome::Done(receipt) | Outcome::Reversed { receipt, .. }) => Ok(receipt),
+            Ok(Outcome::Refused(refused)) => Err(refused.reason),
+            other => panic!("no decision: {other:?}"),
+        }
+    }
+
+    pub async fn done(&self, ask: Ask) -> Receipt {
+        self.ask(ask.clone()).await.unwrap_or_else(|reason| panic!("{reason:?}: {ask:?}"))
+    }
+
+    /// Sends a setting with the nearest date that has not passed on arrival, and waits for that date.
+    pub async fn set_soon(&self, caller: Caller, setting: impl Fn(SystemTime) -> Call) {
+        for doubled in 0..16 {
+            let from = SystemTime::now() + Duration::from_millis(100 << doubled);
+            match self.ask((caller.clone(), setting(from))).await {
+                Err(Reason::EffectiveInPast) => {}
+                Err(reason) => panic!("{reason:?}"),
+                Ok(_) => {
+                    return crate::until("the date", async || {
+                        SystemTime::now() > from + Duration::from_millis(50)
+                    })
+                    .await;
+                }
+            }
+        }
+        panic!("every date has passed on arrival");
+    }
+
+    /// Changes the keeper of a province's accounts.
+    pub async fn keep(&self, province: &str, outside: bool, application_seconds: u32) {
+        let setting = |from: SystemTime| {
+            let (effective, application_seconds) = (Some(from.into()), Some(application_seconds));
+            Call::SetAccountKeeping(SetAccountKeeping {
+                province: province.into(),
+                effective,
+                outside,
+                application_seconds,
+            })
+        };
+        self.set_soon(Caller::province(province), setting).await;
+    }
+
+    /// The donor applies for quota. Returns the application's id.
+    pub async fn apply(&self, family: &Family, fen: u64) -> String {
+        application(&self.done(country::set_quota(&family.donor, &family.relation, fen, None)).await)
+    }
+
+    /// Waits for the end of an application.
+    pub async fn ending(&self, id: &str) -> client::v1::Application {
+        let read = async || self.client.application(id).await.expect("it exists").value;
+        crate::until("the end of an application", async || read().await.state() != ApplicationState::Open)
+            .await;
+        read().await
+    }
+
+    /// The beneficiary pays at the hospital of the own area.
+    pub async fn pay(&self, family: &Family, fen: u64) -> Receipt {
+        self.done(country::settle(&family.beneficiary, &country::hospital(family.area), fen)).await
+    }
+}
+
+/// The hospital gives a part of a payment back.
+pub fn refund(family: &Family, paid: &Receipt, fen: u64) -> Ask {
+    let payment = paid.settled().expect("a payment").payment.clone();
+    let refund = client::v1::Refund { payment, amount: Some(country::yuan(fen).to_string()) };
+    (Caller::institution(country::hospital(family.area)), Call::Refund(refund))
+}

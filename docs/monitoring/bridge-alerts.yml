@@ -1,0 +1,46 @@
+# Alerts for gongji-bridge. README.md beside this file shows how to scrape it.
+groups:
+  - name: gongji-bridge
+    rules:
+      - alert: GongjiBridgeDown
+        expr: up{job="gongji-bridge"} == 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "The bridge {{ $labels.instance }} does not answer"
+          next: "systemctl status gongji-bridge. Applications wait, and payments from quotas go on."
+      - alert: GongjiBridgeDatabaseDown
+        expr: gongji_bridge_database_up == 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "The database of {{ $labels.instance }} does not answer, or a procedure fails"
+          next: "See the bridge's log, then gongji-bridge check"
+      - alert: GongjiBridgeLedgerDown
+        expr: gongji_bridge_ledger_up == 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} does not reach the ledger"
+          next: "gongji-bridge check, then gongji status"
+      - alert: GongjiBridgeBehind
+        expr: gongji_bridge_lag_seconds > 60
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} is {{ $value }} s behind the ledger"
+          next: "Look for slow procedures and long locks in the database. Applications lapse if they wait too long."
+      - alert: GongjiBridgeCallsRefused
+        expr: gongji_bridge_refused_accounts > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "The book has refused calls for {{ $value }} accounts, so their quotas may not be covered"
+          next: "SELECT * FROM gongji_waiting, then see Refused calls in docs/bridge.md"
+      - alert: GongjiBridgeRequestsFail
+        expr: increase(gongji_bridge_errors_total{source="outbox"}[5m]) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The ledger does not take fundings, declines or debits of {{ $labels.instance }}"
+          next: "See the bridge's log, and check its clock. Money stays frozen meanwhile."

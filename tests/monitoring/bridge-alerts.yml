@@ -1,0 +1,36 @@
+# Tests the alerts in docs/monitoring/bridge-alerts.yml with made-up series.
+rule_files: [../../docs/monitoring/bridge-alerts.yml]
+evaluation_interval: 1m
+tests:
+  - name: every alert fires
+    interval: 1m
+    input_series:
+      - { series: 'up{job="gongji-bridge",instance="a"}', values: '0x30' }
+      - { series: 'gongji_bridge_database_up{instance="a"}', values: '0x30' }
+      - { series: 'gongji_bridge_ledger_up{instance="a"}', values: '0x30' }
+      - { series: 'gongji_bridge_lag_seconds{instance="a"}', values: '200x30' }
+      - { series: 'gongji_bridge_refused_accounts{instance="a"}', values: '2x30' }
+      - { series: 'gongji_bridge_errors_total{instance="a",source="outbox"}', values: '0+5x30' }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="GongjiBridgeDown"}', value: 1 }
+          - { labels: '{alertname="GongjiBridgeDatabaseDown"}', value: 1 }
+          - { labels: '{alertname="GongjiBridgeLedgerDown"}', value: 1 }
+          - { labels: '{alertname="GongjiBridgeBehind"}', value: 1 }
+          - { labels: '{alertname="GongjiBridgeCallsRefused"}', value: 1 }
+          - { labels: '{alertname="GongjiBridgeRequestsFail"}', value: 1 }
+  - name: no alert fires while all is well
+    interval: 1m
+    input_series:
+      - { series: 'up{job="gongji-bridge",instance="a"}', values: '1x30' }
+      - { series: 'gongji_bridge_database_up{instance="a"}', values: '1x30' }
+      - { series: 'gongji_bridge_ledger_up{instance="a"}', values: '1x30' }
+      - { series: 'gongji_bridge_lag_seconds{instance="a"}', values: '1x30' }
+      - { series: 'gongji_bridge_refused_accounts{instance="a"}', values: '0x30' }
+      - { series: 'gongji_bridge_errors_total{instance="a",source="outbox"}', values: '3x30' }
+    promql_expr_test:
+      - expr: ALERTS
+        eval_time: 20m
+        exp_samples: []
