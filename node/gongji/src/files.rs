@@ -8,7 +8,7 @@ use rustix::fs::{CWD, RenameFlags, renameat_with};
 use rustix::io::Errno;
 use std::fs::{self, File, TryLockError};
 use std::io::{self, BufWriter, Write};
-use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
+use std::os::unix::fs::{FileExt, MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
 /// A file with a temporary name. If it is dropped before it is renamed, it is deleted.
@@ -60,6 +60,21 @@ impl Part {
     pub fn keep(mut self) -> PathBuf {
         self.keep = true;
         self.path.clone()
+    }
+
+    /// Syncs the file, and gives it the first of these names that is free or has the same bytes. None if there is none.
+    pub fn place(mut self, names: impl IntoIterator<Item = PathBuf>) -> Result<Option<PathBuf>, CliError> {
+        self.sync()?;
+        let hash = |path: &Path| File::open(path).and_then(|file| hash(&file)).ok();
+        for name in names {
+            if fs::symlink_metadata(&name).is_err() {
+                return self.rename(&name).map(|()| Some(name));
+            }
+            if name.is_file() && hash(&name).is_some_and(|there| Some(there) == hash(&self.path)) {
+                return Ok(Some(name));
+            }
+        }
+        Ok(None)
     }
 
     /// Gives the file its final name. Fails if another file has that name.
@@ -153,6 +168,27 @@ pub fn publish(dir: &Path, drafts: Vec<Draft>) -> Result<(), CliError> {
         part.keep = true;
     }
     sync_folder(dir).map_err(|why| failed("sync", dir, &why))
+}
+
+/// Writes a small file in place of an older one. Only the owner may read it.
+pub fn replace(path: &Path, text: &str) -> Result<(), CliError> {
+    let mut part = Part::begin(with_ending(path, ".part"))?;
+    part.write(text.as_bytes())?;
+    part.sync()?;
+    fs::rename(&part.path, path).map_err(|why| unwritten(path, &why))?;
+    part.keep = true;
+    sync_folder(folder_of(path)).map_err(|why| unwritten(path, &why))
+}
+
+/// The hash of a file's bytes.
+pub fn hash(file: &File) -> io::Result<blake3::Hash> {
+    let (mut hasher, mut buffer) = (blake3::Hasher::new(), vec![0; 1 << 18]);
+    loop {
+        match file.read_at(&mut buffer, hasher.count())? {
+            0 => return Ok(hasher.finalize()),
+            read => _ = hasher.update(&buffer[..read]),
+        }
+    }
 }
 
 /// Makes the names in a folder durable. Some network file systems cannot do this and report an

@@ -12,6 +12,7 @@ macro_rules! eprintln {
 mod language;
 
 mod bench;
+mod book;
 mod cli;
 mod cli_error;
 mod config;

@@ -13,12 +13,20 @@ use prost::Name;
 use serde_json::Value;
 use std::fmt;
 use std::io::{self, IsTerminal};
+use std::time::{Duration, Instant};
 use textwrap::core::display_width;
 
 /// The output format. JSON is proto3 JSON with the original field names, and numbers of 64 bits are strings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Output {
     Table,
+    Json,
+}
+
+/// The format of many rows, for programs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub enum RowFormat {
+    Csv,
     Json,
 }
 
@@ -59,6 +67,48 @@ pub fn bar(template: &str) -> ProgressBar {
     }
     ProgressBar::no_length()
         .with_style(ProgressStyle::with_template(template).expect("the template is well-formed"))
+}
+
+/// The progress of a pass over many rows: a bar on a terminal, and otherwise a line every ten seconds.
+pub struct RowMeter {
+    bar: ProgressBar,
+    step: String,
+    count: Option<u64>,
+    told: Instant,
+}
+
+impl RowMeter {
+    pub fn new(step: String, count: Option<u64>) -> RowMeter {
+        let template = count.map_or("{spinner} {msg} {pos}", |_| "{msg} {wide_bar} {pos}/{len}  {eta}");
+        let bar = bar(template).with_message(step.clone());
+        count.into_iter().for_each(|count| bar.set_length(count));
+        RowMeter { bar, step, count, told: Instant::now() }
+    }
+
+    /// Passes over rows that take no time.
+    pub fn begin_at(&self, rows: u64) {
+        self.bar.set_position(rows);
+        self.bar.reset_eta();
+    }
+
+    pub fn set(&mut self, rows: u64) {
+        self.bar.set_position(rows);
+        if self.told.elapsed() >= Duration::from_secs(10) && self.bar.is_hidden() {
+            self.told = Instant::now();
+            let step = &self.step;
+            let text = match self.count {
+                Some(count) => tr!("{step}: {rows} of {count} rows", step, rows, count),
+                None => tr!("{step}: {rows} rows", step, rows),
+            };
+            eprintln!("{text}");
+        }
+    }
+}
+
+impl Drop for RowMeter {
+    fn drop(&mut self) {
+        self.bar.finish_and_clear();
+    }
 }
 
 /// An empty table without borders and headings.
@@ -169,7 +219,12 @@ fn word(name: &str, text: &str) -> String {
         return chinese.to_owned();
     }
     // Longer prefixes come first, because one may begin with another.
-    const PREFIXES: [&str; 14] = [
+    const PREFIXES: [&str; 19] = [
+        "BOOKING_KIND_",
+        "APPLICATION_STATE_",
+        "CREDIT_KIND_",
+        "DEBIT_REASON_",
+        "DECLINE_REASON_",
         "RELATION_STATE_",
         "OFFER_STATE_",
         "HOLD_STATE_",

@@ -62,6 +62,12 @@ impl<R: Read> Read for SavedText<R> {
     }
 }
 
+/// The encoding of a file that begins like this, if it is UTF-16.
+pub fn utf16_of(head: &[u8]) -> Option<&'static Encoding> {
+    let encoding = Encoding::for_bom(head).map(|(encoding, _)| encoding).or_else(|| utf16(head));
+    encoding.filter(|encoding| [UTF_16LE, UTF_16BE].contains(encoding))
+}
+
 /// The encoding of UTF-16 without a mark. Its letters, commas and line ends have a zero byte.
 fn utf16(head: &[u8]) -> Option<&'static Encoding> {
     let zeros = |first: usize| head.iter().skip(first).step_by(2).filter(|byte| **byte == 0).count();

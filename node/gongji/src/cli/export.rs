@@ -8,22 +8,20 @@ pub mod verify;
 
 use super::restore::First;
 use super::{block_on, interrupted};
-use crate::cli_error::{CliError, Exit, told};
+use crate::cli_error::{CliError, Exit};
 use crate::remote::connect::{Nodes, Reached, plain, reach};
+use crate::remote::events::{SILENCE, silent, unreadable};
 use crate::show;
 use anyhow::Result;
 use client::trust::Purpose;
-use client::{Error, Keyring, Watch};
+use client::{Keyring, Watch};
 use file::{Export, Target};
 use indicatif::ProgressBar;
-use line::CheckLine;
+use line::{CheckLine, Selection};
 use proto::v1;
+use proto::v1::query_client::QueryClient;
 use std::path::PathBuf;
-use std::time::Duration;
 use tokio::time::timeout;
-
-/// The longest silence of the journal while entries are still missing.
-const SILENCE: Duration = Duration::from_secs(30);
 
 /// The commands of `gongji ledger`.
 #[derive(Debug, clap::Subcommand)]
@@ -64,6 +62,9 @@ pub struct ExportArgs {
     /// Adds the signatures of the senders, for `gongji ledger verify`
     #[arg(long)]
     seals: bool,
+    /// The transactions: those of your own callers, or also those of others about your persons, institutions and money
+    #[arg(long, value_enum, default_value = "caller")]
+    by: Selection,
 }
 
 /// The range of an export, as the node reported it at the start.
@@ -90,14 +91,18 @@ async fn export(args: ExportArgs) -> Result<Exit, CliError> {
         let what = tr!("--from {} is after --until {until}", args.from, until);
         return Err(CliError::usage(what).next(format!("--from 1 --until {until}")));
     }
+    let by_party = args.by == Selection::Party;
+    if by_party && args.seals {
+        let what = tr!("an export by party has no signatures of other senders");
+        return Err(CliError::usage(what).next("gongji ledger export --seals --by caller"));
+    }
     let target = Target::new(&args.out)?;
-    let node = reach(&args.nodes, Purpose::Read).await?;
-    let plan = plan(&args, &node).await?;
+    let (node, plan) = current(&args).await?;
     if plan.from > plan.until {
         eprintln!("{}", tr!("nothing new: {} has decided up to index {}", node.address, plan.until));
         return Ok(Exit::Done);
     }
-    let mut export = Export::begin(&target, plan.from, plan.until)?;
+    let mut export = Export::begin(&target, args.by, plan.from, plan.until)?;
     let others = args.nodes.addresses.iter().filter(|other| plain(other) != plain(&node.address));
     let addresses = std::iter::once(&node.address).chain(others).cloned().collect();
     let mut watch =
@@ -105,22 +110,27 @@ async fn export(args: ExportArgs) -> Result<Exit, CliError> {
     if args.seals {
         watch = watch.with_seals();
     }
+    if by_party {
+        watch = watch.by_party();
+    }
+    let again = format!("{}{}", target.next_out(), if by_party { " --by party" } else { "" });
     let bar = show::bar("{wide_bar} {percent}%  {msg}  {eta}");
     bar.set_length(plan.until + 1 - plan.from);
     let copied = tokio::select! {
-        copied = copy(&mut watch, &plan, &mut export, &bar) => copied,
+        copied = copy(&mut watch, &plan, args.by, &mut export, &bar) => copied,
         () = interrupted() => Err(ExportError::Interrupted(CliError::new(Exit::Interrupted, tr!("the export was interrupted")))),
     };
     bar.finish_and_clear();
     let check = |until: u64, digest: &str| {
         let (cluster, from) = (plan.cluster.clone(), plan.from.to_string());
-        CheckLine { cluster, from, until: until.to_string(), digest: digest.into(), ..CheckLine::default() }
+        let (until, digest) = (until.to_string(), digest.into());
+        CheckLine { cluster, from, until, digest, by: args.by, ..CheckLine::default() }
     };
     match copied {
         Ok(()) => {
             let lines = export.lines;
             let path = export.finish(check(plan.until, &plan.digest), None)?;
-            let (next, again) = (plan.until + 1, target.next_out());
+            let next = plan.until + 1;
             show::line(tr!(
                 "{lines} transactions, indexes {} to {}: {}",
                 lines,
@@ -141,17 +151,57 @@ async fn export(args: ExportArgs) -> Result<Exit, CliError> {
             }
             let path = export.finish(check(reached, ""), Some(reached))?;
             let so_far = tr!("indexes {} to {reached} are in {}", plan.from, reached, path.display());
-            let (from, until, again) = (reached + 1, plan.until, target.next_out());
+            let (from, until) = (reached + 1, plan.until);
             let next = format!("gongji ledger export --from {from} --until {until} --out {again}");
             Err(problem.because(so_far).next(next))
         }
     }
 }
 
-/// Asks the node for the range of the export.
+/// Finds the first node that can say up to which index the export goes.
+async fn current(args: &ExportArgs) -> Result<(Reached, ExportRange), CliError> {
+    let (mut nodes, mut cut_off) = (args.nodes.clone(), None::<CliError>);
+    loop {
+        let node = match (reach(&nodes, Purpose::Read).await, &cut_off) {
+            (Err(_), Some(cut_off)) => return Err(cut_off.clone()),
+            (node, _) => node?,
+        };
+        match plan(args, &node).await {
+            Err(problem) if problem.exit == Exit::Unreachable.code() => cut_off = cut_off.or(Some(problem)),
+            plan => return Ok((node, plan?)),
+        }
+        let asked = nodes.addresses.iter().position(|address| plain(address) == plain(&node.address));
+        nodes.addresses.drain(..asked.map_or(nodes.addresses.len(), |asked| asked + 1));
+    }
+}
+
+/// Asks a node for the range of the export. Only a leader knows the last index, so a node without one may be far behind.
 async fn plan(args: &ExportArgs, node: &Reached) -> Result<ExportRange, CliError> {
+    let reply = status(args, node).await?;
+    let applied = reply.nodes.first().map_or(0, |status| status.applied_index);
+    if reply.cluster.is_empty() || args.until.is_some_and(|until| until <= applied) {
+        return range(args, node, &reply);
+    }
+    // Any query waits until the node has everything that the leader has committed.
+    let asked = QueryClient::new(node.channel.clone()).get_policy(v1::GetPolicyRequest::default()).await;
+    match asked.map_err(node.refused("export")) {
+        Err(problem) if [Exit::Unreachable.code(), Exit::Unknown.code()].contains(&problem.exit) => {
+            let what = tr!("the node at {} reaches no leader, so its journal may be old", node.address);
+            let next =
+                tr!("--addr with other nodes; or --until {applied}, to export what this one has", applied);
+            Err(CliError::new(Exit::Unreachable, what).because(problem.what).next(next))
+        }
+        _ => range(args, node, &status(args, node).await?),
+    }
+}
+
+async fn status(args: &ExportArgs, node: &Reached) -> Result<v1::StatusResponse, CliError> {
     let asked = v1::StatusRequest { local: true, digest_index: args.until.unwrap_or(0) };
-    let reply = node.cluster().status(asked).await.map_err(node.refused("export"))?.into_inner();
+    Ok(node.cluster().status(asked).await.map_err(node.refused("export"))?.into_inner())
+}
+
+/// The range of the export, by the status of a node.
+fn range(args: &ExportArgs, node: &Reached, reply: &v1::StatusResponse) -> Result<ExportRange, CliError> {
     let Some(status) = reply.nodes.first().filter(|_| !reply.cluster.is_empty()) else {
         let what = tr!("the node at {} belongs to no cluster yet", node.address);
         return Err(CliError::new(Exit::WrongCluster, what).next("gongji cluster init"));
@@ -189,6 +239,7 @@ enum ExportError {
 async fn copy(
     watch: &mut Watch,
     plan: &ExportRange,
+    by: Selection,
     export: &mut Export<'_>,
     bar: &ProgressBar,
 ) -> Result<(), ExportError> {
@@ -199,32 +250,11 @@ async fn copy(
             Err(_) => return Err(ExportError::Interrupted(silent(next))),
         };
         let Some(entry) = entry else { return Ok(()) };
-        let written = line::lines(&entry).map_err(ExportError::Interrupted)?;
+        let written = line::lines(&entry, by).map_err(ExportError::Interrupted)?;
         export.write(entry.index, &written).map_err(ExportError::NotWritten)?;
         // The journal may come faster than it is written. Ctrl-C is heard here.
         tokio::task::yield_now().await;
         bar.set_position(entry.index + 1 - plan.from);
         bar.set_message(tr!("{} transactions", export.lines));
-    }
-}
-
-fn silent(next: u64) -> CliError {
-    let what = tr!("no node sends the transactions from index {next} on", next);
-    CliError::new(Exit::Unreachable, what)
-        .because(tr!("nothing came for {} s", SILENCE.as_secs()))
-        .next("gongji status")
-}
-
-fn unreadable(error: &Error) -> CliError {
-    match error {
-        Error::Compacted { wanted, oldest } => {
-            let what = tr!("none of these nodes still has the transactions from index {wanted} on", wanted);
-            CliError::new(Exit::NotFound, what)
-                .because(tr!("the oldest index that they have is {oldest}", oldest))
-                .next(tr!("use a node that has been there from the beginning, or --from {oldest}", oldest))
-        }
-        error => CliError::new(Exit::Unreachable, tr!("the journal cannot be read any further"))
-            .because(told(error))
-            .next("gongji status"),
     }
 }

@@ -4,6 +4,7 @@
 //! doc comments of the arguments. [`crate::remote`] finds a node that answers, [`crate::show`] prints tables,
 //! and [`crate::json`] prints and reads JSON. Every error is a [`crate::cli_error::CliError`] with an exit code.
 
+pub mod accounts;
 pub mod audit;
 pub mod backup;
 pub mod cert;
@@ -12,8 +13,10 @@ pub mod completion;
 pub mod config;
 pub mod console;
 pub mod export;
+pub mod feed;
 pub mod gateway;
 mod help;
+pub mod load;
 pub mod proof;
 pub mod query;
 pub mod reconcile;
@@ -120,6 +123,14 @@ enum Command {
     Recover(restore::Recover),
     /// Submits transactions: one JSON object per line
     Submit(submit::SubmitArgs),
+    /// Loads the persons, balances and bindings of a province's book, from csv or a workbook
+    #[command(subcommand)]
+    Load(load::LoadCommand),
+    /// Lists and sums the accounts of a province or an area, and compares them with its book
+    #[command(subcommand)]
+    Accounts(accounts::AccountsCommand),
+    /// Prints every event about your persons, institutions and money, whoever has caused it
+    Feed(feed::FeedArgs),
     /// Writes a province's monthly statement, and compares two statements
     #[command(subcommand)]
     Statement(statement::StatementCommand),
@@ -170,6 +181,9 @@ pub fn run() -> anyhow::Result<Exit> {
         Command::Restore(args) => Ok(restore::run(&args)?),
         Command::Recover(args) => Ok(restore::recover(&args)?),
         Command::Submit(args) => block_on(submit::run(args)),
+        Command::Load(command) => block_on(load::run(command)),
+        Command::Accounts(command) => block_on(accounts::run(command)),
+        Command::Feed(args) => block_on(feed::run(args)),
         Command::Statement(command) => block_on(statement::run(command)),
         Command::Reconcile(args) => block_on(reconcile::run(args)),
         Command::Statistics(args) => block_on(statistics::run(args)),

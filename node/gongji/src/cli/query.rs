@@ -100,6 +100,13 @@ enum What {
         /// The donor's UUID
         person: String,
     },
+    /// The credit, funding or debit that has used a reference in an area
+    Booking {
+        /// The area: 320500
+        area: String,
+        /// The agency's reference for the entry
+        reference: String,
+    },
     /// The obligations between areas for a month
     Obligations {
         /// The month, such as 2026-10
@@ -276,6 +283,10 @@ impl QueryRunner {
                 let question = v1::GetCalendarRequest { year: year.into(), consistency };
                 record(ask!(self.get_calendar(question)), "calendar")
             }
+            What::Booking { area, reference } => record(
+                ask!(self.get_booking(v1::GetBookingRequest { area, reference, consistency })),
+                "booking",
+            ),
             What::Fund { province, month } => {
                 let question = v1::GetFundRequest { province, month: month.unwrap_or_default(), consistency };
                 record(ask!(self.get_fund(question)), "fund")

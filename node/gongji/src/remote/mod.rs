@@ -4,6 +4,8 @@
 
 pub mod audit;
 pub mod connect;
+pub mod events;
+pub mod scope;
 pub mod statement;
 pub mod status;
 pub mod witnesses;

@@ -58,6 +58,21 @@ pub enum SchemeCommand {
         #[arg(long, value_name = "YYYY-MM-DD", value_parser = date)]
         from: String,
     },
+    /// Says from a date on who keeps the accounts of a province
+    Keeping {
+        /// The keeper: outside for the province's own book, or ledger
+        #[arg(value_enum)]
+        keeper: AccountKeeper,
+        /// The province, by its two digits
+        #[arg(long, value_name = "NN", value_parser = crate::remote::scope::province)]
+        province: String,
+        /// The date from which this is in force (+08:00): tomorrow or later; or soon, which is in one minute
+        #[arg(long, value_name = "YYYY-MM-DD", value_parser = date_or_soon)]
+        from: String,
+        /// The seconds after which an application for quota lapses [default: 600]
+        #[arg(long, value_name = "SECONDS", value_parser = clap::value_parser!(u32).range(1..=86_400))]
+        application_seconds: Option<u32>,
+    },
     /// Sets the terms for quotas in areas, from a csv file
     #[command(after_help = TERMS_HELP)]
     Terms {
@@ -96,6 +111,13 @@ impl Provinces {
         let wanted = |area: &&str| self.provinces.is_empty() || self.provinces.contains(&province_of(area));
         Ok(areas().map(|(area, _)| area).filter(wanted))
     }
+}
+
+/// The keeper of a province's accounts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub enum AccountKeeper {
+    Outside,
+    Ledger,
 }
 
 /// A stage of the rollout.
@@ -147,6 +169,12 @@ pub fn run(command: SchemeCommand) -> Result<Exit> {
             }));
             vec![national("set_policy", &json!({ "effective": start_of(&from), "policy": policy }))]
         }
+        SchemeCommand::Keeping { keeper, province, from, application_seconds } => {
+            let outside = keeper == AccountKeeper::Outside;
+            let mut body = json!({ "province": province, "effective": from, "outside": outside });
+            application_seconds.into_iter().for_each(|seconds| body["application_seconds"] = json!(seconds));
+            vec![json!({ "caller": { "province": province }, "set_account_keeping": body })]
+        }
         SchemeCommand::Terms { file } => read_file(&file, terms::transactions)?,
     };
     let mut out = io::stdout().lock();
@@ -183,6 +211,14 @@ fn start_of(date: &str) -> String {
 
 fn date(text: &str) -> Result<String, String> {
     day(text).ok_or_else(|| tr!("is not a date like 2026-12-01"))
+}
+
+/// The beginning of a day, or a moment that leaves the time to submit a line.
+fn date_or_soon(text: &str) -> Result<String, String> {
+    match text {
+        "soon" => Ok(node::wire::stamp_to_proto(node::platform::clock::now().plus_ms(60_000)).to_string()),
+        text => date(text).map(|date| start_of(&date)),
+    }
 }
 
 #[cfg(test)]

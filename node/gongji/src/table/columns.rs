@@ -22,6 +22,40 @@ pub const HEADINGS: &[(&str, &[&str])] = &[
     ("late", &["次月退回"]),
 ];
 
+/// The columns of a province's book, with their other headings. The first of these is the usual Chinese one.
+pub const BOOK: &[(&str, &[&str])] = &[
+    ("person", &["参保人id", "人员id", "person id"]),
+    ("cert_type", &["证件类型", "证件类别", "psn_cert_type", "certificate type"]),
+    ("certno", &["证件号码", "certificate number", "id number"]),
+    ("psn_no", &["人员编号", "个人编号"]),
+    ("insurance", &["险种", "险种类型", "险种代码", "参保险种", "insutype"]),
+    (
+        "area",
+        &["统筹区", "统筹区代码", "统筹区编码", "参保地", "参保地医保区划", "医保区划", "insuplc_admdvs"],
+    ),
+    ("status", &["参保状态", "人员参保状态", "状态", "psn_insu_stas"]),
+    ("retired", &["是否退休", "退休", "退休标志"]),
+    ("psn_type", &["人员类别", "人员类型"]),
+    ("balance", &["余额", "账户余额", "个人账户余额", "个账余额", "期初余额", "balc"]),
+    ("amount", &["金额"]),
+    ("frozen", &["冻结金额", "冻结余额"]),
+    ("donor", &["共济人id", "donor id"]),
+    ("donor_cert_type", &["共济人证件类型"]),
+    ("donor_certno", &["共济人证件号码"]),
+    ("beneficiary", &["被共济人id", "beneficiary id"]),
+    ("beneficiary_cert_type", &["被共济人证件类型"]),
+    ("beneficiary_certno", &["被共济人证件号码"]),
+    ("kinship", &["亲属关系", "关系", "与共济人关系", "与授权人关系"]),
+    ("since", &["建立日期", "绑定日期", "绑定时间", "建立时间", "开始日期", "生效日期"]),
+    ("quota", &["额度", "共济额度", "剩余额度", "可用额度", "历史额度"]),
+    ("freeze", &["冻结流水号", "冻结编号", "冻结单号", "reference"]),
+    ("direct", &["家庭共济", "是否家庭共济"]),
+    ("payment_max", &["每笔上限"]),
+    ("month_max", &["每月上限"]),
+    ("source_line", &["原行号"]),
+    ("reject_reason", &["未导入原因"]),
+];
+
 /// The headings of a statement's page of details.
 pub const DETAILS: &[Column] = &[
     column("月份", "month", ColumnType::Id, 9),

@@ -1,6 +1,6 @@
 //! Finds the headings of a table by their names, in English or Chinese, in any order.
 
-use super::columns::{DETAILS, HEADINGS, LINES, SUMMARY};
+use super::columns::{BOOK, DETAILS, HEADINGS, LINES, SUMMARY};
 use crate::language::is_chinese;
 use crate::text::{decoded, english, is_blank, narrow};
 use std::collections::HashMap;
@@ -22,7 +22,10 @@ static OURS: LazyLock<HashMap<String, &str>> = LazyLock::new(|| {
 /// The position of each column by its English name. None if its heading appears twice.
 pub type Headings = HashMap<String, Option<usize>>;
 /// Finds the English name of a heading. The names of the tables count first.
-type Naming = fn(&[u8], &[&[&str]]) -> String;
+pub type Naming = fn(&[u8], &[&[&str]]) -> String;
+/// Workbooks of earlier versions have an English line of headings below the Chinese one, so the English ones are
+/// looked for first.
+pub const USUAL: &[Naming] = &[|heading, _| english(heading), named];
 
 /// The best match for the headings: the number of columns that were found, and the missing ones.
 pub struct Missing {
@@ -42,16 +45,11 @@ pub struct HeadingsPlace {
 
 impl HeadingsPlace {
     /// Finds the headings at the beginning of a text.
-    pub fn find(head: &[u8], tables: &[&[&str]]) -> Result<HeadingsPlace, Missing> {
+    pub fn find(head: &[u8], tables: &[&[&str]], names: &[Naming]) -> Result<HeadingsPlace, Missing> {
         let head = &head[..head.len().min(HEAD_BYTES as usize)];
         let columns = listed(tables[0]);
         let mut nearest = Missing { found: 0, why: tr!("no line has the columns {columns}", columns) };
-        // Workbooks of earlier versions have an English line of headings below the Chinese one, so the
-        // English ones are looked for first.
-        let names: [Naming; 2] = [|heading, _| english(heading), named];
-        for (name, delimiter) in
-            names.into_iter().flat_map(|name| DELIMITERS.map(|delimiter| (name, delimiter)))
-        {
+        for (name, delimiter) in names.iter().flat_map(|name| DELIMITERS.map(|delimiter| (name, delimiter))) {
             match headings(head, delimiter, tables, |heading| name(heading, tables)) {
                 Ok((records, columns, width)) => {
                     return Ok(HeadingsPlace { delimiter, records, columns, width });
@@ -67,7 +65,8 @@ impl HeadingsPlace {
 /// Names columns for people. Those who read Chinese may have seen only the Chinese headings.
 fn listed(names: &[&str]) -> String {
     let named = |name: &&str| {
-        let usual = HEADINGS.iter().find(|(known, _)| known == name).map(|(_, headings)| headings[0]);
+        let usual =
+            HEADINGS.iter().chain(BOOK).find(|(known, _)| known == name).map(|(_, headings)| headings[0]);
         let ours = || [DETAILS, SUMMARY, LINES].into_iter().flatten().find(|column| column.en == *name);
         match usual.or_else(|| ours().map(|column| column.zh)).filter(|_| is_chinese()) {
             Some(heading) => format!("{}（{name}）", heading.to_uppercase()),
@@ -78,11 +77,15 @@ fn listed(names: &[&str]) -> String {
 }
 
 /// Finds the sheet with the headings. Its rows are lines of a csv file.
-pub fn sheet(pages: Vec<(String, Vec<u8>)>, tables: &[&[&str]]) -> Result<(Vec<u8>, HeadingsPlace), String> {
+pub fn sheet(
+    pages: Vec<(String, Vec<u8>)>,
+    tables: &[&[&str]],
+    names: &[Naming],
+) -> Result<(Vec<u8>, HeadingsPlace), String> {
     let mut nearest = Missing { found: 0, why: tr!("it is empty") };
     let mut found: Option<(String, Vec<u8>, HeadingsPlace)> = None;
     for (name, page) in pages {
-        match (HeadingsPlace::find(&page, tables), &found) {
+        match (HeadingsPlace::find(&page, tables, names), &found) {
             (Ok(_), Some((other, ..))) => {
                 return Err(tr!(
                     "the sheets {other:?} and {name:?} have the same columns: delete one of them",

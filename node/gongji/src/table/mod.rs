@@ -9,11 +9,13 @@ mod headings;
 pub mod sheet;
 pub mod workbook;
 
+pub use headings::plain;
+
 use crate::cli_error::CliError;
 use crate::text::{SavedText, decoded, english, is_blank, narrow};
 use crate::yuan;
 use csv::ByteRecord;
-use headings::{HEAD_BYTES, Headings, HeadingsPlace, plain, reader, sheet};
+use headings::{HEAD_BYTES, Headings, HeadingsPlace, Naming, USUAL, reader, sheet};
 use sheet::{Cell, Column, ColumnType, text};
 use std::borrow::Cow;
 use std::fs::File;
@@ -22,7 +24,7 @@ use std::path::Path;
 use workbook::is_workbook;
 
 /// The most digits that a spreadsheet keeps of a number.
-const DIGITS_MAX: usize = 15;
+pub const DIGITS_MAX: usize = 15;
 
 /// The beginning of the text, and the rest of the file.
 type Text<R> = Chain<Cursor<Vec<u8>>, SavedText<Chain<Cursor<Vec<u8>>, R>>>;
@@ -35,6 +37,8 @@ pub struct Records<R: Read> {
     columns: Headings,
     /// The number of cells up to the last column that is needed.
     width: usize,
+    /// The cells above the headings.
+    titles: Vec<String>,
     headings: ByteRecord,
     record: ByteRecord,
 }
@@ -42,20 +46,25 @@ pub struct Records<R: Read> {
 impl<R: Read> Records<R> {
     /// Finds the headings: the first line with all columns of one of these tables. In a workbook, one sheet
     /// has such a line.
-    pub fn begin(mut file: R, tables: &[&[&str]]) -> Result<Records<R>, String> {
+    pub fn begin(file: R, tables: &[&[&str]]) -> Result<Records<R>, String> {
+        Records::named(file, tables, USUAL)
+    }
+
+    /// Finds the headings, with other ways to name them.
+    pub fn named(mut file: R, tables: &[&[&str]], names: &[Naming]) -> Result<Records<R>, String> {
         let said = |problem: std::io::Error| problem.to_string();
         let mut start = Vec::new();
         (&mut file).take(HEAD_BYTES).read_to_end(&mut start).map_err(said)?;
         if is_workbook(&start) {
             file.read_to_end(&mut start).map_err(said)?;
-            let (page, place) = sheet(workbook::pages(&start)?, tables)?;
+            let (page, place) = sheet(workbook::pages(&start)?, tables, names)?;
             let rest = SavedText::new(Cursor::new(Vec::new()).chain(file)).map_err(said)?;
             return Records::below(place, Cursor::new(page).chain(rest));
         }
         let mut text = SavedText::new(Cursor::new(start).chain(file)).map_err(said)?;
         let mut head = Vec::new();
         (&mut text).take(HEAD_BYTES).read_to_end(&mut head).map_err(said)?;
-        let place = HeadingsPlace::find(&head, tables).map_err(|missing| {
+        let place = HeadingsPlace::find(&head, tables, names).map_err(|missing| {
             match decoded(&head).trim_start_matches(is_blank).chars().next() {
                 None => tr!("it is empty"),
                 Some('<') => {
@@ -71,10 +80,29 @@ impl<R: Read> Records<R> {
     fn below(place: HeadingsPlace, text: Text<R>) -> Result<Records<R>, String> {
         let HeadingsPlace { delimiter, records, columns, width } = place;
         let (mut rows, mut record) = (reader(text.chain(&b"\n"[..]), delimiter), ByteRecord::new());
+        let mut titles = Vec::new();
         for _ in 0..records {
+            titles.extend(record.iter().map(|cell| decoded(cell).into_owned()));
             rows.read_byte_record(&mut record).map_err(|problem| problem.to_string())?;
         }
-        Ok(Records { rows, delimiter, columns, width, headings: record.clone(), record })
+        Ok(Records { rows, delimiter, columns, width, titles, headings: record.clone(), record })
+    }
+
+    pub fn titles(&self) -> &[String] {
+        &self.titles
+    }
+
+    pub fn headings(&self) -> &ByteRecord {
+        &self.headings
+    }
+
+    /// The cells of the current row, as they were read.
+    pub fn row(&self) -> &ByteRecord {
+        &self.record
+    }
+
+    pub fn delimiter(&self) -> u8 {
+        self.delimiter
     }
 
     /// True if there is a column with this name.
@@ -266,15 +294,24 @@ pub fn unread(path: &Path, why: String) -> CliError {
     CliError::usage(tr!("cannot read {}", path.display())).because(why).next(next)
 }
 
+/// A line of csv for programs: without a mark or tabs, and with quotes only where they are needed.
+pub fn csv_line(cells: &[&str]) -> String {
+    let cell = |cell: &&str| match cell.contains([',', '"', '\n', '\r']) {
+        true => format!("\"{}\"", cell.replace('"', "\"\"")),
+        false => (*cell).to_owned(),
+    };
+    cells.iter().map(cell).collect::<Vec<_>>().join(",") + "\n"
+}
+
 /// True for `4.1E+10`, which a spreadsheet shows in place of a long number.
-fn is_shortened(cell: &str) -> bool {
+pub fn is_shortened(cell: &str) -> bool {
     let number =
         |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.');
     cell.split_once("E+").is_some_and(|(digits, power)| number(digits) && number(power))
 }
 
 /// True if a cell marks its row as a total.
-fn is_total(cell: &str) -> bool {
+pub fn is_total(cell: &str) -> bool {
     let cell = plain(cell).to_ascii_lowercase();
     ["合计", "总计", "小计", "共计"].iter().any(|word| cell.contains(word)) || cell.starts_with("total")
 }

@@ -1,7 +1,8 @@
 //! `gongji ledger export`, from a real node to real files.
 
-use crate::one::{NODE, sent, settings};
-use crate::program::{HANG, gongji, one, text};
+use crate::family::{FATHER, HOSPITAL, bind, furnish, yuan};
+use crate::one::{NODE, address, form, sent, settings};
+use crate::program::{HANG, Secured, gongji, one, shutdown, text};
 use client::trust::Keyring;
 use client::v1;
 use node::{Node, Settings};
@@ -203,7 +204,7 @@ async fn a_full_disk_ends_an_export_and_leaves_nothing_behind() {
 }
 
 /// Stands before a node; each connection hangs once it has let through so many bytes, and says so.
-async fn hanging(node: String, most: usize) -> (String, mpsc::Receiver<()>) {
+pub async fn hanging(node: String, most: usize) -> (String, mpsc::Receiver<()>) {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
     let address = format!("http://{}", listener.local_addr().expect("an address"));
     let (told, hangs) = mpsc::channel(8);
@@ -279,4 +280,50 @@ async fn an_interrupted_export_keeps_what_it_has_and_says_how_to_go_on() {
     let next = format!("try: gongji ledger export --from {} --until {}", reached + 1, one.index());
     assert!(complaint.contains(&next), "{complaint}");
     one.node.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_export_by_party_has_what_others_did_with_our_money_and_says_so() {
+    let desk = Secured::new().await;
+    furnish(&desk.one, yuan("500.00")).await;
+    bind(&desk.one, yuan("200.00")).await;
+    let hospital = desk.one.acting_as(client::Caller::institution(HOSPITAL));
+    desk.one.done(hospital.settle(FATHER, HOSPITAL, yuan("98.60"))).await;
+    let (own, party) = (desk.path("own.jsonl"), desk.path("party.jsonl"));
+    desk.run("32", &["ledger", "export", "--out", &own]).await.done("");
+    desk.run("32", &["ledger", "export", "--by", "party", "--out", &party]).await.done("--by party");
+    for (file, by, payments) in [(&own, "caller", 0), (&party, "party", 1)] {
+        let (lines, check) = read(Path::new(file));
+        let paid = lines.iter().filter(|line| line["events"][0]["settled"].is_object()).count();
+        assert_eq!((check["by"].as_str(), paid), (Some(by), payments), "{lines:?}");
+    }
+    gongji(["ledger", "verify", &party, "--certs", &desk.path("32")]).await.failed(2, "an export by party");
+    let new = ["--data-dir", &desk.path("new"), "--node", "11000009=127.0.0.1:7700,127.0.0.1:7701"];
+    gongji([&["ledger", "import", &party][..], &new].concat()).await.failed(2, "an export by party");
+    desk.one.node.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_without_a_leader_does_not_pass_for_current() {
+    let (dir, well) = one().await;
+    let start =
+        async |id: u64| Node::start(settings(id, &dir.path().join(id.to_string()))).await.expect("it starts");
+    let nodes = [start(11_000_001).await, start(12_000_001).await];
+    form(&nodes).await;
+    let [cut_off, gone] = nodes;
+    gone.shutdown().await;
+    let (alone, both) = (address(&cut_off), format!("{},{}", address(&cut_off), well.address()));
+    let export = async |name: &str, addresses: &str, more: &[&str]| {
+        let out = dir.path().join(name);
+        gongji([&["ledger", "export", "--out", text(&out), "--addr", addresses], more].concat()).await
+    };
+    well.register_areas(3).await;
+    let (refused, went_on) = tokio::join!(export("a.jsonl", &alone, &[]), export("b.jsonl", &both, &[]));
+    refused.failed(5, "reaches no leader");
+    went_on.done("");
+    assert!(!dir.path().join("a.jsonl").exists());
+    assert!(fs::read_to_string(dir.path().join("b.jsonl")).expect("an export").contains("320102"));
+    let has = cut_off.state().applied().index().to_string();
+    export("c.jsonl", &alone, &["--until", &has]).await.done("");
+    shutdown([cut_off, well.node]).await;
 }

@@ -1,5 +1,6 @@
 //! Runs the program's commands against nodes in this process.
 
+mod accounts;
 mod audit;
 mod backup;
 mod bench;
@@ -11,6 +12,8 @@ mod export;
 #[path = "../../../tests/in_process/family.rs"]
 #[allow(dead_code, reason = "the tests of the node use the rest")]
 mod family;
+mod feed;
+mod load;
 mod members;
 #[path = "../../../tests/in_process/one.rs"]
 mod one;

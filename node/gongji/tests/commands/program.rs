@@ -1,7 +1,10 @@
 //! Runs the program, and checks its output.
 
-use crate::one::{One, address};
-use node::Node;
+use crate::one::{NODE, One, address, settings};
+use client::trust::Name;
+use client::{Client, Keyring};
+use node::trust::issue::{self, Authority};
+use node::{Node, Settings};
 use serde_json::Value;
 use std::ffi::OsStr;
 use std::path::Path;
@@ -99,4 +102,64 @@ pub async fn shutdown(nodes: impl IntoIterator<Item = Node>) {
     for node in nodes {
         node.shutdown().await;
     }
+}
+
+/// A cluster of one node with certificates, and a folder of certificates for each province.
+pub struct Secured {
+    pub dir: tempfile::TempDir,
+    /// Its client may do everything.
+    pub one: One,
+}
+
+impl Secured {
+    pub async fn new() -> Secured {
+        let dir = tempfile::tempdir().expect("a folder");
+        let path = |name: &str| dir.path().join(name).display().to_string();
+        let valid = || issue::from_now(Duration::from_secs(86_400));
+        let authority = Authority::create(Path::new(&path("ca")), "gongji", valid()).expect("an authority");
+        let own = format!("node/{NODE}");
+        for (folder, names) in [
+            ("own", own.as_str()),
+            ("certs", "national platform operator province/32 province/41"),
+            ("32", "province/32"),
+            ("41", "province/41"),
+            ("320500", "agency/320500"),
+        ] {
+            let names: Vec<Name> = names.split(' ').map(|name| name.parse().expect("a name")).collect();
+            let folder = dir.path().join(folder);
+            issue::request(&folder, "own", &names[0]).expect("a key");
+            let key = issue::requested(&folder.join("own.csr")).expect("its request");
+            let certificate = authority.issue(&names, &[], &key, valid()).expect("a certificate");
+            std::fs::write(folder.join("own.crt"), certificate).expect("written");
+            std::fs::copy(path("ca/ca.crt"), folder.join("ca.crt")).expect("copied");
+        }
+        let keyring = Some(Keyring::open(path("own")).expect("a keyring"));
+        let settings = Settings { keyring, ..settings(NODE, Path::new(&path("node"))) };
+        let (clock, node) = (settings.clock.clone(), Node::start(settings).await.expect("it starts"));
+        let address = node.api_address().to_string();
+        let voter = format!("{NODE}={},{address}", node.peer_address());
+        gongji(["cluster", "init", "--voter", &voter, "--addr", &address, "--certs", &path("certs")])
+            .await
+            .done("");
+        let client = Client::connect_with(&Keyring::open(path("certs")).expect("a keyring"), [address]).await;
+        Secured { one: One { node, clock, client: client.expect("a client") }, dir }
+    }
+
+    /// The path of a file in the folder.
+    pub fn path(&self, name: &str) -> String {
+        self.dir.path().join(name).display().to_string()
+    }
+
+    /// Runs the program with the certificate of a province or an area.
+    pub async fn run(&self, who: &str, arguments: &[&str]) -> Ran {
+        let (address, certs) = (self.one.node.api_address().to_string(), self.path(who));
+        gongji([arguments, &["--addr", &address, "--certs", &certs]].concat()).await
+    }
+}
+
+/// Starts the program, which is killed when the result is dropped.
+pub fn started(arguments: &[&str]) -> tokio::process::Child {
+    let mut command = tokio::process::Command::new(env!("CARGO_BIN_EXE_gongji"));
+    command.args(arguments).env("GONGJI_LANG", "en").stdout(std::process::Stdio::null()).kill_on_drop(true);
+    command.stderr(std::process::Stdio::null()).spawn().expect("the program runs")
 }

@@ -4,7 +4,7 @@
 use crate::family::{DAUGHTER, FATHER, HOSPITAL, ZHENGZHOU, bind, furnish, yuan};
 use crate::one::{NODE, One, set, settings};
 use crate::program::{Ran, gongji, text};
-use client::Caller;
+use client::{Caller, DebitReason, Kinship};
 use node::Settings;
 use proto::v1 as pb;
 use serde_json::Value;
@@ -161,5 +161,52 @@ async fn a_day_is_reconciled_and_the_report_is_printed() {
     let told = gongji_json(&one, &["statistics", "--until", "2026-10"], 0).await;
     assert_eq!(told["statistics"]["total"]["sum"]["amount"], "140.00", "{told}");
     assert_eq!(told["scale"], 1);
+    one.node.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_month_of_a_province_with_its_own_book_adds_up() {
+    let dir = tempfile::tempdir().expect("a folder");
+    let one = open(&dir.path().join("node")).await;
+    furnish(&one, yuan("50.00")).await;
+    let (jiangsu, hers) = (one.acting_as(Caller::province("32")), one.acting_as(Caller::person(DAUGHTER)));
+    one.done(jiangsu.set_account_keeping("32", one.now() + Duration::from_secs(30), true)).await;
+    one.later(Duration::from_secs(60));
+    one.done(jiangsu.debit_available(DAUGHTER, DebitReason::Returned, "TH-1")).await;
+    let bound = one.done(jiangsu.import_relation(DAUGHTER, FATHER, Kinship::Parent, "2025-03-01")).await;
+    let relation = bound.relation().expect("a relation");
+    let applied = one.done(hers.set_quota(relation, yuan("300.00"))).await;
+    let application = applied.application().expect("an application");
+    one.gongji(["query", "application", application, "--lang", "zh"]).await.done("待本省落实");
+    one.done(jiangsu.fund_application(application, "DJ-1")).await;
+    one.gongji(["query", "application", application]).await.done("  funded");
+    one.done(jiangsu.fund_quota(relation, yuan("100.00"), "DJ-2")).await;
+
+    // Frozen money is not debited, and the refusal says which relation holds it.
+    let (file, debit) =
+        (dir.path().join("debit.jsonl"), one.gongji(["submit", "--example", "debit_account"]).await);
+    fs::write(&file, debit.out).expect("written");
+    let refused = one.gongji(["submit", "--file", text(&file)]).await.json(3);
+    assert_eq!(refused["possible"], serde_json::json!({"at_most": "0.00", "frozen_for": [relation]}));
+
+    let hospital = one.acting_as(Caller::institution(HOSPITAL));
+    let paid = one.done(hospital.settle(FATHER, HOSPITAL, yuan("350.00"))).await;
+    one.done(hers.release_relation(relation)).await;
+    one.done(jiangsu.debit_available(DAUGHTER, DebitReason::Returned, "TH-2")).await;
+    one.done(hospital.refund(&paid.settled().expect("a payment").payment).only(yuan("30.00"))).await;
+    one.done(jiangsu.debit_account(DAUGHTER, yuan("30.00"), DebitReason::Returned, "TH-3")).await;
+    set(&one.clock, NOVEMBER);
+    one.done(one.national().close_period("2026-10")).await;
+
+    let folder = |name: &str| dir.path().join(name).display().to_string();
+    for (province, payable) in [("32", "320.00"), ("41", "0.00")] {
+        let build = ["statement", "build", "2026-10", "--province", province, "--out", &folder(province)];
+        let told = gongji_json(&one, &build, 0).await;
+        assert!(told["agrees"] == true && told["movements"] == "2" && told["payable"] == payable, "{told}");
+    }
+    gongji(["statement", "diff", &folder("32"), &folder("41")]).await.done("equal");
+    // The province owes what it has put in and not got back.
+    let sums = gongji_json(&one, &["accounts", "sum", "--province", "32"], 0).await;
+    assert!(sums["credited"] == "450.00" && sums["debited"] == "130.00" && sums["total"] == "0.00", "{sums}");
     one.node.shutdown().await;
 }

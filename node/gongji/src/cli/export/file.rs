@@ -1,6 +1,6 @@
 //! Writes the file of an export. It gets its final name only when it is complete and synced.
 
-use super::line::CheckLine;
+use super::line::{CheckLine, Selection};
 use crate::cli_error::CliError;
 use crate::files::{Part, exists, folder_of, unwritten, with_ending};
 use node::platform::fault::hex;
@@ -43,10 +43,11 @@ impl Target {
     }
 
     /// The path for an export of a range. File names sort by log index.
-    fn path(&self, from: u64, until: u64) -> PathBuf {
+    fn path(&self, by: Selection, from: u64, until: u64) -> PathBuf {
+        let name = if by == Selection::Party { "party" } else { "journal" };
         match self {
             Target::File(path) => path.clone(),
-            Target::Folder(folder) => folder.join(format!("journal-{from:012}-{until:012}.jsonl")),
+            Target::Folder(folder) => folder.join(format!("{name}-{from:012}-{until:012}.jsonl")),
         }
     }
 }
@@ -66,11 +67,11 @@ pub struct Export<'a> {
 
 impl<'a> Export<'a> {
     /// Creates the file and its folder. Fails if the file exists.
-    pub fn begin(target: &'a Target, from: u64, until: u64) -> Result<Export<'a>, CliError> {
+    pub fn begin(target: &'a Target, by: Selection, from: u64, until: u64) -> Result<Export<'a>, CliError> {
         if let Target::Folder(folder) = target {
             fs::create_dir_all(folder).map_err(|why| unwritten(folder, &why))?;
         }
-        let path = target.path(from, until);
+        let path = target.path(by, from, until);
         if fs::symlink_metadata(&path).is_ok() {
             return Err(exists(&path));
         }
@@ -97,7 +98,7 @@ impl<'a> Export<'a> {
         self.part.sync()?;
         let path = match (self.target, only_until) {
             (Target::File(_), Some(_)) => return Ok(self.part.keep()),
-            (Target::Folder(_), Some(until)) => self.target.path(self.from, until),
+            (Target::Folder(_), Some(until)) => self.target.path(check.by, self.from, until),
             (_, None) => self.path,
         };
         self.part.rename(&path)?;
@@ -134,11 +135,11 @@ mod tests {
         let folder = tempfile::tempdir().expect("a folder");
         let path = folder.path().join("a.jsonl");
         let target = Target::new(&path).expect("a file");
-        let mut export = Export::begin(&target, 3, 9).expect("made");
+        let mut export = Export::begin(&target, Selection::Caller, 3, 9).expect("made");
         export.write(3, "one\ntwo\n").expect("written");
         assert_eq!((export.lines, export.reached), (2, 3));
         assert_eq!(names(folder.path()), ["a.jsonl.part"]);
-        let other = Export::begin(&target, 3, 9).map(drop).expect_err("taken");
+        let other = Export::begin(&target, Selection::Caller, 3, 9).map(drop).expect_err("taken");
         assert!(other.what.contains("another export"), "{other}");
         assert_eq!(export.finish(check(9), None).expect("finished"), path);
         assert_eq!(names(folder.path()), ["a.jsonl"]);
@@ -148,7 +149,7 @@ mod tests {
         // printf 'one\ntwo\n' | sha256sum
         let sha256 = "c3f9c8c283a2b1f2f1896f27a01cbe3cddc0c9d93f752e4639035a0f5b36f6e8".into();
         assert_eq!(text, format!("one\ntwo\n{}", CheckLine { lines: "2".into(), sha256, ..check(9) }));
-        let again = Export::begin(&target, 3, 9).map(drop).expect_err("there already");
+        let again = Export::begin(&target, Selection::Caller, 3, 9).map(drop).expect_err("there already");
         assert!(again.exit == 2 && again.what.contains("already exists"), "{again}");
     }
 
@@ -156,11 +157,11 @@ mod tests {
     fn in_a_folder_the_name_tells_how_far_it_goes() {
         let folder = tempfile::tempdir().expect("a folder");
         let target = Target::new(folder.path()).expect("a folder");
-        let mut export = Export::begin(&target, 3, 9).expect("made");
+        let mut export = Export::begin(&target, Selection::Caller, 3, 9).expect("made");
         export.write(5, "one\n").expect("written");
         export.finish(check(5), Some(5)).expect("finished");
         assert_eq!(names(folder.path()), ["journal-000000000003-000000000005.jsonl"]);
-        drop(Export::begin(&target, 6, 9).expect("made"));
+        drop(Export::begin(&target, Selection::Caller, 6, 9).expect("made"));
         assert_eq!(names(folder.path()).len(), 1, "nothing is left of one that was not finished");
     }
 
@@ -168,12 +169,12 @@ mod tests {
     fn a_file_that_ends_early_keeps_its_temporary_name() {
         let folder = tempfile::tempdir().expect("a folder");
         let target = Target::new(&folder.path().join("a.jsonl")).expect("a file");
-        let mut export = Export::begin(&target, 3, 9).expect("made");
+        let mut export = Export::begin(&target, Selection::Caller, 3, 9).expect("made");
         export.write(5, "one\n").expect("written");
         export.finish(check(5), Some(5)).expect("finished");
         assert_eq!(names(folder.path()), ["a.jsonl.part"]);
         let target = Target::new(&folder.path().join("a.jsonl")).expect("a file");
-        let export = Export::begin(&target, 3, 9).expect("begun anew");
+        let export = Export::begin(&target, Selection::Caller, 3, 9).expect("begun anew");
         assert_eq!(fs::metadata(folder.path().join("a.jsonl.part")).expect("a file").len(), 0);
         drop(export);
         assert!(names(folder.path()).is_empty());
@@ -185,7 +186,7 @@ mod tests {
         let out = folder.path().join("not/there/");
         let target = Target::new(&out).expect("a folder to be");
         assert!(!out.exists());
-        drop(Export::begin(&target, 3, 9).expect("made"));
+        drop(Export::begin(&target, Selection::Caller, 3, 9).expect("made"));
         assert!(out.is_dir());
         let problem = Target::new(&folder.path().join("no/file")).expect_err("refused");
         assert!(problem.next.starts_with("mkdir -p ") && problem.next.ends_with("/no"), "{problem}");

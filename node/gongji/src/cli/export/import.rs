@@ -3,7 +3,7 @@
 //! Every transaction is decided again, at its old place in the log and at its old time. So all ids stay the
 //! same. Each answer must be the one in the export.
 
-use super::line::{CheckLine, Line, LineError, malformed, read};
+use super::line::{CheckLine, Line, LineError, check_by_caller, malformed, read};
 use crate::cli::restore::{First, check_owner};
 use crate::cli_error::{CliError, Exit};
 use crate::json;
@@ -43,7 +43,7 @@ pub fn run(files: &[PathBuf], first: &First) -> Result<Exit, CliError> {
 fn check(files: &[PathBuf]) -> Result<CheckLine, CliError> {
     let mut last: Option<CheckLine> = None;
     for file in files {
-        let next = read(file, |_| Ok::<_, Malformed>(()))?;
+        let next = check_by_caller(file)?;
         let begins = last.as_ref().map_or(Ok(0), |last| last.until.parse::<u64>()).unwrap_or(0) + 1;
         if next.from != begins.to_string() || last.is_some_and(|last| last.cluster != next.cluster) {
             let what = tr!("{} begins at log index {}, not at {begins}", file.display(), next.from, begins);

@@ -26,6 +26,8 @@ pub struct Line {
     pub stamp: String,
     /// In the form that `gongji query receipt --caller` accepts.
     pub caller: String,
+    /// Absent in an export by party, if the reader may know only the events.
+    #[serde(skip_serializing_if = "Value::is_null")]
     pub transaction: Value,
     pub outcome: String,
     /// Only for a transaction that was done.
@@ -42,6 +44,15 @@ pub struct Line {
     pub check: Option<CheckLine>,
 }
 
+/// The transactions that an export has.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize, clap::ValueEnum)]
+#[serde(rename_all = "lowercase")]
+pub enum Selection {
+    #[default]
+    Caller,
+    Party,
+}
+
 /// The check line, which describes the lines above it.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 pub struct CheckLine {
@@ -49,6 +60,9 @@ pub struct CheckLine {
     pub from: String,
     pub until: String,
     pub lines: String,
+    /// Exports without this field are by caller.
+    #[serde(default)]
+    pub by: Selection,
     /// The digest of the state at `until`. Empty if it is not known.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub digest: String,
@@ -63,12 +77,12 @@ impl fmt::Display for CheckLine {
 }
 
 /// Formats the decisions of an entry, one per line.
-pub fn lines(entry: &Entry) -> Result<String, CliError> {
+pub fn lines(entry: &Entry, by: Selection) -> Result<String, CliError> {
     let ms = entry.time.duration_since(UNIX_EPOCH).map_or(0, |time| time.as_millis());
     let stamp = moment(Stamp(u64::try_from(ms).unwrap_or(u64::MAX)));
     let mut text = String::new();
     for (place, decision) in entry.decisions.iter().enumerate() {
-        let line = line(decision).ok_or_else(|| incomplete(entry.index, place))?;
+        let line = line(decision, by).ok_or_else(|| incomplete(entry.index, place))?;
         let seals = if place == 0 { entry.seals.iter().map(json::short).collect() } else { Vec::new() };
         text += &format!("{}\n", json!(Line { stamp: stamp.clone(), seals, ..line }));
     }
@@ -76,8 +90,9 @@ pub fn lines(entry: &Entry) -> Result<String, CliError> {
 }
 
 /// Describes a decision. Returns none if the node has left out a part of it.
-fn line(decision: &Decision) -> Option<Line> {
-    let transaction = json::short(decision.transaction.as_ref()?);
+fn line(decision: &Decision, by: Selection) -> Option<Line> {
+    let hidden = (by == Selection::Party && decision.caller == Caller::Node).then_some(Value::Null);
+    let transaction = decision.transaction.as_ref().map(json::short).or(hidden)?;
     let line = Line { caller: caller(&decision.caller), transaction, ..Line::default() };
     Some(match &decision.outcome {
         Outcome::Done(receipt) | Outcome::Reversed { receipt, .. } => Line {
@@ -114,7 +129,7 @@ fn reason(refused: &Refused) -> Value {
     }
 }
 
-fn caller(caller: &Caller) -> String {
+pub fn caller(caller: &Caller) -> String {
     match caller {
         Caller::National => "national".into(),
         Caller::Province(code) => format!("province:{code}"),
@@ -155,6 +170,17 @@ impl From<CliError> for LineError {
 /// A field that is missing or malformed.
 pub fn malformed(field: &str) -> Malformed {
     Malformed { field: field.into(), problem: tr!("is missing or malformed") }
+}
+
+/// Returns the check line of an export that has whole transactions, as they were sent.
+pub fn check_by_caller(path: &Path) -> Result<CheckLine, CliError> {
+    let check = read(path, |_| Ok::<_, Malformed>(()))?;
+    if check.by == Selection::Party {
+        return Err(CliError::usage(tr!("{} is an export by party", path.display()))
+            .because(tr!("it has only parts of the transactions of others, and not their signatures"))
+            .next("gongji ledger export --by caller"));
+    }
+    Ok(check)
 }
 
 /// Passes on every decided transaction of a file, in order. Returns the check line, which fits.
@@ -226,7 +252,7 @@ mod tests {
             decisions: vec![decision(done, Some(transaction.clone())), decision(refused, Some(transaction))],
             seals: Vec::new(),
         };
-        let text = lines(&entry).expect("whole");
+        let text = lines(&entry, Selection::Caller).expect("whole");
         let read: Vec<Value> = text.lines().map(|line| serde_json::from_str(line).expect("JSON")).collect();
         let [first, second] = &read[..] else { panic!("{text}") };
         assert_eq!(first["index"], "7");
@@ -241,18 +267,23 @@ mod tests {
 
         entry.seals.push(v1::Seal::default());
         let check = CheckLine { digest: "d1".into(), ..CheckLine::default() };
-        let text = lines(&entry).expect("whole") + &check.to_string();
+        let text = lines(&entry, Selection::Caller).expect("whole") + &check.to_string();
         let read = text.lines().map(|line| serde_json::from_str(line).expect("JSON"));
         published::check("export", crate::names::fields(read));
 
         entry.decisions[1].transaction = None;
-        assert!(lines(&entry).expect_err("not whole").what.contains("7-1"));
+        assert!(lines(&entry, Selection::Caller).expect_err("not whole").what.contains("7-1"));
     }
 
     #[test]
     fn the_check_line_has_no_digest_that_is_not_known() {
         let text = r#"{"check":{"cluster":"c","from":"1","until":"9","lines":"12","sha256":"ab"}}"#;
         let line: Line = serde_json::from_str(text).expect("a check line");
-        assert_eq!(line.check.expect("it is one").to_string().trim_end(), text);
+        let named = text.replace(r#","sha256""#, r#","by":"caller","sha256""#);
+        assert_eq!(
+            line.check.expect("it is one").to_string().trim_end(),
+            named,
+            "older exports are by caller"
+        );
     }
 }

@@ -1,6 +1,6 @@
 //! `gongji ledger verify`: checks the signatures of the senders in an export, without any network.
 
-use super::line::{Line, malformed, read};
+use super::line::{Line, check_by_caller, malformed, read};
 use crate::cli_error::{CliError, Exit};
 use crate::json;
 use crate::language::relayed::CONNECTION;
@@ -111,6 +111,7 @@ impl Verifier {
 
 pub fn run(file: &Path, certs: &Path) -> Result<Exit, CliError> {
     let mut verifier = Verifier::open(certs)?;
+    check_by_caller(file)?;
     read(file, |line| verifier.check(line))?;
     let Report { transactions, by_signer, problems, unsigned } = verifier.report;
     for (signer, count) in &by_signer {

@@ -1,0 +1,295 @@
+//! Reads a table of a province's book, with millions of persons, in bounded memory.
+//!
+//! [`crate::table`] finds the headings and the cells. Its errors repeat a cell, which here may be a name or a
+//! certificate number. So [`cells`] reads the values, and names only the column.
+
+pub mod cells;
+mod headings;
+pub mod rejects;
+pub mod sorter;
+
+use crate::cli_error::{CliError, Exit};
+use crate::table::workbook::is_workbook;
+use crate::table::{Records, plain, unread};
+use crate::text::{decoded, utf16_of};
+use cells::Zeros;
+use encoding_rs::Encoding;
+use gateway::PersonKey;
+use std::cell::Cell;
+use std::fs::{File, TryLockError};
+use std::io::{self, Read};
+use std::os::unix::fs::FileExt;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::SystemTime;
+
+/// The largest workbook. It is read into memory as a whole, where it takes many times its size.
+const WORKBOOK_BYTES_MAX: u64 = 10 << 20;
+/// The most bytes that are read for one row.
+const ROW_BYTES_MAX: u64 = 4 << 20;
+
+/// The key from which the ids of persons follow.
+#[derive(Debug, clap::Args)]
+pub struct KeyArgs {
+    /// The file with the national key for persons, as the gateway has it; needed for certificate numbers
+    #[arg(long, value_name = "FILE")]
+    person_key: Option<PathBuf>,
+}
+
+impl KeyArgs {
+    pub fn read(&self) -> Result<Option<PersonKey>, CliError> {
+        let Some(path) = &self.person_key else { return Ok(None) };
+        let text = std::fs::read_to_string(path).map_err(|why| unread(path, why.to_string()))?;
+        let key = match text.trim_start_matches('\u{feff}').trim() {
+            "" => return Err(unread(path, tr!("it is empty"))),
+            text => PersonKey::new(text),
+        };
+        let print = key.fingerprint();
+        let text =
+            tr!("the key for persons has the fingerprint {print}, as it must have at the gateways", print);
+        eprintln!("{text}");
+        Ok(Some(key))
+    }
+}
+
+/// The way in which a file was saved.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum SavedAs {
+    Workbook,
+    Utf16(&'static Encoding),
+    /// UTF-8 or GB18030.
+    Bytes,
+}
+
+/// An open file, which can be read several times.
+#[derive(Clone)]
+pub struct Book {
+    pub path: PathBuf,
+    pub saved: SavedAs,
+    file: Arc<File>,
+    /// The length and the time of the last change, when it was opened.
+    opened: (u64, Option<SystemTime>),
+    key: Option<PersonKey>,
+    /// The sets of columns of which the file must have one.
+    tables: &'static [&'static [&'static str]],
+    /// True if a spreadsheet has rounded certificate numbers, so that none with zeros at its end is trusted.
+    pub is_rounded: bool,
+}
+
+impl Book {
+    pub fn open(
+        path: &Path,
+        key: Option<PersonKey>,
+        tables: &'static [&'static [&'static str]],
+    ) -> Result<Book, CliError> {
+        let failed = |why: io::Error| unread(path, why.to_string());
+        // A pipe without a writer could not even be opened.
+        if !path.metadata().map_err(failed)?.is_file() {
+            return Err(unread(path, tr!("it is a folder or a pipe, not a file")));
+        }
+        let file = File::open(path).map_err(failed)?;
+        let found = file.metadata().map_err(failed)?;
+        let mut head = Vec::new();
+        (&file).take(4 << 10).read_to_end(&mut head).map_err(failed)?;
+        let saved = match is_workbook(&head) {
+            true => SavedAs::Workbook,
+            false => utf16_of(&head).map_or(SavedAs::Bytes, SavedAs::Utf16),
+        };
+        if saved == SavedAs::Workbook && found.len() > WORKBOOK_BYTES_MAX {
+            let why = tr!(
+                "a workbook may have {} MiB: save it as csv, which has no limit",
+                WORKBOOK_BYTES_MAX >> 20
+            );
+            return Err(unread(path, why));
+        }
+        let (file, opened) = (Arc::new(file), (found.len(), found.modified().ok()));
+        Ok(Book { path: path.to_owned(), saved, file, opened, key, tables, is_rounded: false })
+    }
+
+    /// Keeps other loads away from the file, until the process ends.
+    pub fn lock(&self) -> Result<(), CliError> {
+        // Some network file systems have no locks. Nothing is booked twice without one either.
+        if matches!(self.file.try_lock(), Err(TryLockError::WouldBlock)) {
+            let place = self.path.display();
+            return Err(CliError::usage(tr!("{place} is being loaded by another gongji load", place))
+                .next(tr!("wait for it: fuser -v {place}", place)));
+        }
+        Ok(())
+    }
+
+    /// A text that changes with the bytes of the file, and with the key for persons.
+    pub fn fingerprint(&self) -> Result<String, CliError> {
+        let hash = crate::files::hash(&self.file).map_err(|why| self.unread(why.to_string()))?;
+        Ok(format!("{hash} {}", self.key.as_ref().map(PersonKey::fingerprint).unwrap_or_default()))
+    }
+
+    /// Fails if somebody has written to the file since it was opened.
+    pub fn check_unchanged(&self) -> Result<(), CliError> {
+        let found = self.file.metadata().map_err(|why| self.unread(why.to_string()))?;
+        if (found.len(), found.modified().ok()) == self.opened {
+            return Ok(());
+        }
+        Err(CliError::new(Exit::Differs, tr!("{} was changed while it was read", self.path.display()))
+            .next(tr!("wait until the file is complete, and try again")))
+    }
+
+    /// The error for a file that is not understood.
+    pub fn unread(&self, why: String) -> CliError {
+        unread(&self.path, why)
+    }
+
+    /// Begins to read at the first row.
+    pub fn rows(&self) -> Result<BookRows, CliError> {
+        let left = Arc::new(AtomicU64::new(WORKBOOK_BYTES_MAX + ROW_BYTES_MAX));
+        let bytes = RowBytes { file: self.file.clone(), at: 0, left: left.clone() };
+        let records =
+            Records::named(bytes, self.tables, &[headings::name]).map_err(|why| self.unread(why))?;
+        let names = records.headings().iter().map(|heading| headings::known(heading).unwrap_or_default());
+        let names: Vec<&str> = names.collect();
+        let rows = BookRows { book: self.clone(), records, left, names, zeros: Cell::default() };
+        rows.check_head().map_err(|why| self.unread(why))?;
+        Ok(rows)
+    }
+}
+
+/// The bytes of a file. A row whose quotation mark has no end would take all of them.
+struct RowBytes {
+    file: Arc<File>,
+    at: u64,
+    /// The number of bytes that may still be read for the current row.
+    left: Arc<AtomicU64>,
+}
+
+impl Read for RowBytes {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let read = self.file.read_at(buffer, self.at)?;
+        self.at += read as u64;
+        let left = self.left.load(Ordering::Relaxed).checked_sub(read as u64);
+        self.left.store(left.ok_or(io::ErrorKind::FileTooLarge)?, Ordering::Relaxed);
+        Ok(read)
+    }
+}
+
+/// One reading of a file, at its current row.
+pub struct BookRows {
+    book: Book,
+    records: Records<RowBytes>,
+    left: Arc<AtomicU64>,
+    /// The name of each column. Empty for one that is not known.
+    names: Vec<&'static str>,
+    /// The numbers with zeros at their end that were read so far.
+    pub zeros: Cell<Zeros>,
+}
+
+impl BookRows {
+    /// Refuses a table whose amounts are not yuan, or whose columns can be read in two ways.
+    fn check_head(&self) -> Result<(), String> {
+        let headings = self.records.headings().iter().map(decoded);
+        let titles = self.records.titles().iter().map(|title| title.as_str().into());
+        if let Some(unit) = headings.chain(titles).find_map(|text| headings::other_unit(&text)) {
+            return Err(other_unit(unit));
+        }
+        for (place, name) in self.names.iter().enumerate() {
+            if !name.is_empty() && self.names[..place].contains(name) {
+                let heading = self.heading(name);
+                return Err(tr!("there are two columns {heading:?}", heading));
+            }
+        }
+        let lacks_key = |role: &cells::Role| self.has(role.number) && !self.has(role.id);
+        if self.book.key.is_none() && cells::ROLES.iter().any(lacks_key) {
+            return Err(tr!("it has certificate numbers, whose ids need --person-key"));
+        }
+        Ok(())
+    }
+
+    /// Moves to the next row that is neither empty nor a total. Returns false after the last one.
+    pub fn advance(&mut self) -> Result<bool, CliError> {
+        loop {
+            let above = self.line();
+            self.left.store(ROW_BYTES_MAX, Ordering::Relaxed);
+            match self.records.advance() {
+                Ok(true) => {}
+                Ok(false) => return Ok(false),
+                Err(why) if why == io::Error::from(io::ErrorKind::FileTooLarge).to_string() => {
+                    let why =
+                        tr!("the row below line {above} has no end: is a quotation mark missing?", above);
+                    return Err(self.book.unread(why));
+                }
+                Err(why) => return Err(self.book.unread(why)),
+            }
+            // A note below the table, or a column of its own, may name the unit.
+            let mut words = self.records.row().iter().filter(|cell| !cell.is_ascii());
+            if let Some(unit) = words.find_map(|cell| headings::named_unit(&decoded(cell))) {
+                return Err(self.book.unread(other_unit(unit)));
+            }
+            if !self.is_total() {
+                return Ok(true);
+            }
+        }
+    }
+
+    /// True if the row has the word "total", and no person. A total may have a count in place of the person.
+    fn is_total(&self) -> bool {
+        let (row, is_total) = (self.records.row(), |cell: &[u8]| crate::table::is_total(&decoded(cell)));
+        let is_no_person = |cell: &[u8]| match plain(&decoded(cell)).trim_end_matches(['人', '条']) {
+            "" => true,
+            count if count.parse::<u32>().is_ok() => row.get(0).is_some_and(is_total),
+            _ => is_total(cell),
+        };
+        let keys = cells::ROLES.iter().flat_map(|role| [role.id, role.number]);
+        keys.filter_map(|name| self.raw(name)).all(is_no_person) && row.iter().any(is_total)
+    }
+
+    /// The line of the current row, from 1.
+    pub fn line(&self) -> u64 {
+        self.records.line()
+    }
+
+    /// True if there is a column with this name.
+    pub fn has(&self, name: &str) -> bool {
+        self.names.contains(&name)
+    }
+
+    /// The first of these columns that the file has.
+    pub fn first_of(&self, names: &[&'static str]) -> Option<&'static str> {
+        names.iter().copied().find(|name| self.has(name))
+    }
+
+    /// The heading of a column, as the file has it.
+    pub fn heading(&self, name: &str) -> String {
+        let place = self.names.iter().position(|known| *known == name);
+        let heading = place.and_then(|place| self.records.headings().get(place));
+        heading.map_or_else(|| name.to_owned(), |heading| plain(&decoded(heading)).to_owned())
+    }
+
+    /// The headings of the columns that are not known.
+    pub fn unknown_headings(&self) -> Vec<String> {
+        let all = self.records.headings().iter().zip(&self.names);
+        let unknown =
+            all.filter(|(_, name)| name.is_empty()).map(|(heading, _)| plain(&decoded(heading)).to_owned());
+        unknown.filter(|heading| !heading.is_empty()).collect()
+    }
+
+    /// A cell of the current row. None without such a column. Programs leave out empty cells at the end of a row.
+    fn raw(&self, name: &str) -> Option<&[u8]> {
+        let place = self.names.iter().position(|known| *known == name)?;
+        Some(self.records.row().get(place).unwrap_or_default())
+    }
+
+    /// True if the row is GB18030, false if it is UTF-8, and none if it is both.
+    pub fn is_gbk(&self) -> Option<bool> {
+        is_gbk(self.records.row())
+    }
+}
+
+fn is_gbk(row: &csv::ByteRecord) -> Option<bool> {
+    (!row.as_slice().is_ascii()).then(|| str::from_utf8(row.as_slice()).is_err())
+}
+
+fn other_unit(unit: &str) -> String {
+    tr!("its amounts are in {unit}: export them in yuan, with two decimals", unit)
+}
+
+#[cfg(test)]
+mod tests;

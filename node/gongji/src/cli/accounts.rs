@@ -1,0 +1,148 @@
+//! `gongji accounts`: lists and sums the accounts of a province or an area at one log index, and compares them with
+//! its own book.
+
+mod compare;
+
+use crate::cli_error::{CliError, Exit};
+use crate::remote::connect::{Nodes, reach};
+use crate::remote::scope::{Scope, ScopeArgs};
+use crate::show::{self, Output, RowFormat};
+use crate::table::csv_line;
+use crate::{json, yuan};
+use anyhow::Result;
+use client::trust::Purpose;
+use client::{Client, v1};
+use comfy_table::Cell;
+use serde_json::json;
+use std::io::{self, Write};
+
+/// The columns of a list.
+const COLUMNS: [&str; 8] =
+    ["person", "area", "available", "reserved", "held", "total", "credited", "debited"];
+
+/// The commands of `gongji accounts`.
+#[derive(Debug, clap::Subcommand)]
+pub enum AccountsCommand {
+    /// Prints every account, as of one log index
+    List {
+        #[command(flatten)]
+        whose: Whose,
+        /// The format: csv, or json with one object per line
+        #[arg(short, long, value_enum, default_value = "csv")]
+        output: RowFormat,
+    },
+    /// Prints the number and the sums of the accounts, as of one log index
+    Sum {
+        #[command(flatten)]
+        whose: Whose,
+        /// The format: table for people, json for programs
+        #[arg(short, long, value_enum, default_value = "table")]
+        output: Output,
+    },
+    /// Compares the accounts with your own book, and names every difference
+    Compare {
+        #[command(flatten)]
+        whose: Whose,
+        #[command(flatten)]
+        args: compare::CompareArgs,
+    },
+}
+
+#[derive(Debug, clap::Args)]
+pub struct Whose {
+    #[command(flatten)]
+    scope: ScopeArgs,
+    #[command(flatten)]
+    nodes: Nodes,
+}
+
+impl Whose {
+    async fn connect(&self) -> Result<(Client, Scope), CliError> {
+        let scope = self.scope.scope(&self.nodes)?;
+        reach(&self.nodes, Purpose::Read).await?;
+        Ok((self.nodes.client()?, scope))
+    }
+}
+
+pub async fn run(command: AccountsCommand) -> Result<Exit> {
+    match command {
+        AccountsCommand::List { whose, output } => list(&whose, output).await,
+        AccountsCommand::Sum { whose, output } => Ok(sum(&whose, output).await?),
+        AccountsCommand::Compare { whose, args } => Ok(compare::run(&whose, &args).await?),
+    }
+}
+
+/// An amount in a node's answer, in fen.
+fn fen(amount: &str) -> Result<i128, CliError> {
+    yuan::parse(amount).ok_or_else(not_understood)
+}
+
+fn not_understood() -> CliError {
+    CliError::new(Exit::WrongCluster, tr!("the answer of the node is not understood"))
+        .next(tr!("gongji status shows the versions of the nodes; use the same for this program"))
+}
+
+/// The money in an account: available, reserved and held.
+fn total(row: &v1::AccountRow) -> Result<i128, CliError> {
+    Ok(fen(&row.available)? + fen(&row.reserved)? + fen(&row.held)?)
+}
+
+async fn list(whose: &Whose, format: RowFormat) -> Result<Exit> {
+    let (client, scope) = whose.connect().await?;
+    let mut accounts = client.accounts(scope.keeper()).await.map_err(CliError::from)?;
+    let (mut out, mut count, mut sum) = (io::BufWriter::new(io::stdout()), 0_u64, 0);
+    if format == RowFormat::Csv {
+        out.write_all(csv_line(&COLUMNS).as_bytes())?;
+    }
+    let broken = |error| CliError::from(error).because(tr!("the list is not complete: do not use it"));
+    while let Some(rows) = accounts.next().await.map_err(broken)? {
+        for row in &rows {
+            let fen = total(row)?;
+            (count, sum) = (count + 1, sum + fen);
+            let v1::AccountRow { person, area, available, reserved, held, credited, debited } = row;
+            let total = yuan::text(fen);
+            let cells =
+                [person, area, available, reserved, held, &total, credited, debited].map(String::as_str);
+            match format {
+                RowFormat::Csv => out.write_all(csv_line(&cells).as_bytes())?,
+                RowFormat::Json => {
+                    let fields =
+                        COLUMNS.into_iter().zip(cells).map(|(name, cell)| (name.to_owned(), json!(cell)));
+                    writeln!(out, "{}", serde_json::Value::Object(fields.collect()))?;
+                }
+            }
+        }
+    }
+    out.flush()?;
+    let (sum, index) = (yuan::grouped(sum), accounts.index());
+    eprintln!("{}", tr!("{count} accounts with {sum} yuan, as of index {index}", count, sum, index));
+    Ok(Exit::Done)
+}
+
+async fn sum(whose: &Whose, output: Output) -> Result<Exit, CliError> {
+    let (client, scope) = whose.connect().await?;
+    let read = client.account_totals(scope.keeper()).await?;
+    let v1::AccountTotals { count, available, reserved, held, credited, debited } = &read.value;
+    let total = fen(available)? + fen(reserved)? + fen(held)?;
+    if output == Output::Json {
+        let mut sums = json::whole(&read.value);
+        sums["total"] = json!(yuan::text(total));
+        sums["index"] = json!(read.index.to_string());
+        show::line(sums);
+        return Ok(Exit::Done);
+    }
+    let mut table = show::bare_table();
+    table.add_row([Cell::new(tr!("number of accounts")), show::number(count)]);
+    for (name, fen) in [
+        (tr!("available"), fen(available)?),
+        (tr!("reserved"), fen(reserved)?),
+        (tr!("held"), fen(held)?),
+        (tr!("in all"), total),
+        (tr!("credited"), fen(credited)?),
+        (tr!("debited"), fen(debited)?),
+    ] {
+        table.add_row([Cell::new(name), show::number(yuan::grouped(fen))]);
+    }
+    show::line(format!("{}\n{}", show::text(&table), show::origin(read.index, read.node)));
+    Ok(Exit::Done)
+}

@@ -1,0 +1,274 @@
+//! A row of bindings: a relation, and then its quota if it has one.
+
+use super::agency::{Agency, each, explained, found};
+use super::row::{LoadRow, Verdict};
+use crate::book::BookRows;
+use crate::book::cells::{BENEFICIARY, DONOR, YES_OR_NO};
+use crate::cli_error::CliError;
+use crate::{text, yuan};
+use client::v1::hint::Kind;
+use client::v1::transaction::Call;
+use client::{Kinship, Reason, Refused, v1};
+use uuid::Uuid;
+
+const KINSHIPS: &[(Kinship, &[&str])] = &[
+    (Kinship::Spouse, &["spouse", "配偶", "夫妻", "丈夫", "妻子"]),
+    (Kinship::Parent, &["parent", "父母", "父亲", "母亲"]),
+    (Kinship::Child, &["child", "子女", "儿子", "女儿"]),
+    (Kinship::Sibling, &["sibling", "兄弟姐妹", "兄弟", "姐妹", "哥哥", "弟弟", "姐姐", "妹妹"]),
+    (
+        Kinship::PaternalGrandparent,
+        &["paternal_grandparent", "paternal grandparent", "祖父母", "祖父", "祖母"],
+    ),
+    (
+        Kinship::MaternalGrandparent,
+        &["maternal_grandparent", "maternal grandparent", "外祖父母", "外祖父", "外祖母"],
+    ),
+    (Kinship::SonsChild, &["sons_child", "sons child", "孙子女", "孙子", "孙女"]),
+    (
+        Kinship::DaughtersChild,
+        &["daughters_child", "daughters child", "外孙子女", "外孙", "外孙子", "外孙女"],
+    ),
+];
+
+pub struct BindingRow {
+    donor: Uuid,
+    beneficiary: Uuid,
+    kinship: Kinship,
+    since: String,
+    direct: Option<v1::DirectLimits>,
+    /// The quota in fen. Zero if there is none.
+    quota: i64,
+    /// The reference of the quota's freeze in the province's book. May be empty.
+    freeze: String,
+}
+
+/// A relation that the ledger has.
+struct Bound {
+    relation: String,
+    /// True if it was imported just now.
+    is_new: bool,
+}
+
+impl LoadRow for BindingRow {
+    const NAME: &str = "bindings";
+    const TABLES: &[&[&str]] = &[
+        &["donor_certno", "beneficiary_certno", "kinship", "since"],
+        &["donor", "beneficiary", "kinship", "since"],
+        &["donor", "beneficiary_certno", "kinship", "since"],
+        &["donor_certno", "beneficiary", "kinship", "since"],
+    ];
+    const AMOUNTS: &[&str] = &["quota", "frozen", "amount"];
+    // The order of a beneficiary's relations is the order in which they pay.
+    const IN_FLIGHT: usize = 1;
+
+    fn read(rows: &BookRows) -> Result<BindingRow, String> {
+        let (donor, beneficiary) = (rows.person(DONOR)?, rows.person(BENEFICIARY)?);
+        let kinship =
+            rows.word("kinship", || tr!("the kinship in words, such as spouse, parent or child"), KINSHIPS)?;
+        let since = rows.value("since", || tr!("a day with the year first, such as 2025-03-01"), day)?;
+        let given = |name: Option<&str>| {
+            name.filter(|name| !rows.text(name).is_empty()).map(|name| rows.money(name)).transpose()
+        };
+        let quota = given(rows.first_of(Self::AMOUNTS))?.unwrap_or_default();
+        let limit = |name| Ok::<_, String>(given(Some(name))?.map(|fen| yuan::text(fen.into())));
+        let limits = v1::DirectLimits { payment_max: limit("payment_max")?, month_max: limit("month_max")? };
+        let direct = rows.word("direct", || tr!("yes or no"), YES_OR_NO)?;
+        if direct && quota > 0 || !direct && limits != v1::DirectLimits::default() {
+            return Err(tr!("direct aid has no quota, and only direct aid has limits"));
+        }
+        let freeze = if quota > 0 { rows.text("freeze") } else { String::new() };
+        if !freeze.is_empty() {
+            let forms = || tr!("a text of 1 to 64 letters, digits and -_./: that is no certificate number");
+            let is_whole = rows.is_whole("freeze");
+            rows.value("freeze", forms, |text| {
+                node::wire::reference_from_proto("", text).ok().filter(|_| is_whole)
+            })?;
+        }
+        Ok(BindingRow { donor, beneficiary, kinship, since, direct: direct.then_some(limits), quota, freeze })
+    }
+
+    fn key(&self) -> u128 {
+        let hash = blake3::hash(&[*self.donor.as_bytes(), *self.beneficiary.as_bytes()].concat());
+        u128::from_le_bytes(*hash.as_bytes().first_chunk().expect("a hash is longer"))
+    }
+
+    async fn prepare(_agency: &mut Agency, _rows: u64) -> Result<(), CliError> {
+        Ok(())
+    }
+
+    async fn load(agency: &Agency, rows: &[BindingRow]) -> Result<Vec<Verdict>, CliError> {
+        let mut verdicts = each(rows.iter().map(|row| row.barred(agency))).await?;
+        let open = rows.iter().enumerate().filter(|(place, _)| verdicts[*place].is_none());
+        let answers = agency.submit(open.map(|(place, row)| (place, row.import())).collect()).await?;
+        let relations = answers.into_iter().map(|(place, answer)| async move {
+            let bound = match answer {
+                Ok(receipt) => {
+                    Ok(Bound { relation: receipt.relation().unwrap_or_default().to_owned(), is_new: true })
+                }
+                Err(refused) => rows[place].standing(agency, &refused).await?,
+            };
+            Ok((place, bound))
+        });
+        let (mut quotas, mut waiting) = (Vec::new(), Vec::new());
+        for (place, bound) in each(relations).await? {
+            match bound {
+                Ok(bound) if rows[place].quota > 0 => {
+                    quotas.push((place, rows[place].funding(&bound.relation)));
+                    waiting.push(bound.relation);
+                }
+                Ok(Bound { is_new: true, .. }) => verdicts[place] = Some(Verdict::Loaded),
+                Ok(Bound { relation, .. }) => verdicts[place] = Some(Verdict::There(relation)),
+                Err(reason) => verdicts[place] = Some(Verdict::Rejected(reason)),
+            }
+        }
+        let answers = agency.submit(quotas).await?.into_iter().zip(waiting);
+        let ended = answers.map(|((place, answer), relation)| async move {
+            let verdict = match answer {
+                Ok(_) => Verdict::Loaded,
+                Err(refused) => rows[place].unfunded(agency, relation, &refused).await?,
+            };
+            Ok((place, verdict))
+        });
+        for (place, verdict) in each(ended).await? {
+            verdicts[place] = Some(verdict);
+        }
+        Ok(verdicts.into_iter().map(|verdict| verdict.expect("it was answered")).collect())
+    }
+}
+
+impl BindingRow {
+    /// The verdict on a row whose quota cannot be loaded. Its relation is not sent either.
+    async fn barred(&self, agency: &Agency) -> Result<Option<Verdict>, CliError> {
+        let is_released = |grant: &v1::Grant| grant.state() == v1::RelationState::Released;
+        let reason = match (agency.is_outside, self.freeze.is_empty()) {
+            _ if self.quota == 0 => return Ok(None),
+            (true, true) => {
+                tr!(
+                    "the province keeps the account: freeze the quota there, and name the freeze in the column freeze"
+                )
+            }
+            (false, false) => {
+                tr!("the row names a freeze, but the ledger keeps the accounts of this province")
+            }
+            _ if self.grants(agency).await?.iter().any(is_released) => {
+                tr!("the ledger had this relation with a quota, and it has ended since")
+            }
+            _ => return Ok(None),
+        };
+        Ok(Some(Verdict::Rejected(reason)))
+    }
+
+    /// The money that the donor has added to quotas of this beneficiary.
+    async fn grants(&self, agency: &Agency) -> Result<Vec<v1::Grant>, CliError> {
+        let mut grants = match agency.reader().grants(self.donor).all().await {
+            Err(client::Error::Absent { .. }) => Vec::new(),
+            grants => grants?,
+        };
+        grants.retain(|grant| grant.beneficiary == self.beneficiary.to_string());
+        Ok(grants)
+    }
+
+    fn import(&self) -> Call {
+        Call::ImportRelation(v1::ImportRelation {
+            donor: self.donor.to_string(),
+            beneficiary: self.beneficiary.to_string(),
+            kinship: self.kinship.into(),
+            since: self.since.clone(),
+            direct: self.direct.clone(),
+        })
+    }
+
+    fn funding(&self, relation: &str) -> Call {
+        let (relation, amount, reference) =
+            (relation.to_owned(), yuan::text(self.quota.into()), self.freeze.clone());
+        match reference.is_empty() {
+            true => Call::ImportQuota(v1::ImportQuota { relation, amount }),
+            false => {
+                Call::FundQuota(v1::FundQuota { relation, amount, reference, expiry: None, imported: true })
+            }
+        }
+    }
+
+    /// The relation for which the import was refused, if it is that of the row. Otherwise, the reason of the reject.
+    async fn standing(&self, agency: &Agency, refused: &Refused) -> Result<Result<Bound, String>, CliError> {
+        let standing = match (refused.reason, refused.hint.as_ref().and_then(|hint| hint.kind.as_ref())) {
+            (Reason::RelationExists, Some(Kind::Earlier(earlier))) if !earlier.ids.is_empty() => {
+                found(agency.reader().relation(&earlier.ids[0]).await)?
+            }
+            (Reason::NotPermitted, _) => {
+                let scope = &agency.scope.0;
+                return Ok(Err(tr!(
+                    "the ledger has no such donor in {}: load the persons first, with the same key",
+                    scope
+                )));
+            }
+            (Reason::PersonUnknown, _) => {
+                return Ok(Err(tr!(
+                    "the ledger has no such beneficiary: the agency that insures them enrols them first"
+                )));
+            }
+            _ => None,
+        };
+        let Some(standing) = standing else { return Ok(Err(explained(refused))) };
+        // A relation that the parties have made in the ledger has no such day.
+        let is_same = standing.state() == v1::RelationState::Active
+            && standing.kinship() == self.kinship
+            && (standing.since.is_empty() || standing.since == self.since)
+            && standing.direct.map(|direct| direct.limits.unwrap_or_default()) == self.direct;
+        Ok(match is_same {
+            true => Ok(Bound { relation: standing.relation, is_new: false }),
+            false => {
+                Err(tr!("the two have a relation in the ledger with another kinship, day, kind or state"))
+            }
+        })
+    }
+
+    /// The verdict on a row whose quota was refused.
+    async fn unfunded(
+        &self,
+        agency: &Agency,
+        relation: String,
+        refused: &Refused,
+    ) -> Result<Verdict, CliError> {
+        // An earlier copy of the row is refused for its reference, if it has one.
+        let repeated = if self.freeze.is_empty() { Reason::QuotaImported } else { Reason::ReferenceUsed };
+        if refused.reason == repeated {
+            let is_it = |grant: &v1::Grant| {
+                grant.relation == relation && yuan::parse(&grant.amount) == Some(self.quota.into())
+            };
+            if self.grants(agency).await?.iter().any(is_it) && self.owns_freeze(agency).await? {
+                return Ok(Verdict::There(relation));
+            }
+        }
+        let why = match refused.reason {
+            Reason::QuotaImported => tr!("its quota was imported before, with another amount or freeze"),
+            _ => explained(refused),
+        };
+        Ok(Verdict::Partly(tr!("the relation is in the ledger, but not this quota: {}", why)))
+    }
+
+    /// True unless the row's freeze has funded something else.
+    async fn owns_freeze(&self, agency: &Agency) -> Result<bool, CliError> {
+        if self.freeze.is_empty() {
+            return Ok(true);
+        }
+        let account = agency.person(self.donor).await?.and_then(|donor| donor.account);
+        let Some(account) = account else { return Ok(false) };
+        // A used reference that the area lacks is the donor's own, from before a move.
+        Ok(agency.booking(&account.area, &self.freeze).await?.is_none_or(|booking| {
+            booking.person == self.donor.to_string()
+                && yuan::parse(&booking.amount) == Some(self.quota.into())
+        }))
+    }
+}
+
+/// A day, also as databases write it: with a time, or as eight digits.
+fn day(cell: &str) -> Option<String> {
+    let date = cell.split([' ', 'T']).next().unwrap_or_default();
+    let is_digits = matches!(date.len(), 8 | 14) && date.bytes().all(|byte| byte.is_ascii_digit());
+    match is_digits {
+        true => text::day(&format!("{}-{}-{}", &date[..4], &date[4..6], &date[6..8])),
+        false => text::day(cell).or_else(|| text::day(date)),
+    }
+}

@@ -1,0 +1,108 @@
+//! The first pass: reads every row, adds them up, and finds those that stand twice.
+
+use super::row::{LoadRow, fen};
+use crate::book::sorter::{Keyed, Sorter};
+use crate::book::{Book, BookRows};
+use crate::cli_error::{CliError, Exit};
+use crate::show::{self, RowMeter};
+use crate::yuan;
+use std::sync::Arc;
+
+/// The findings of the first pass.
+#[derive(Clone, Default)]
+pub struct Checked {
+    pub count: u64,
+    fen: i128,
+    /// The number of amounts that cannot be read, and the line of the first one.
+    unread: Option<(u64, u64)>,
+    /// The lines that repeat an earlier one, in order, each with that one.
+    twice: Arc<Vec<(u64, u64)>>,
+    /// True if most rows with Chinese are GB18030.
+    pub has_gbk: bool,
+}
+
+impl Checked {
+    pub fn read<R: LoadRow>(book: &mut Book) -> Result<Checked, CliError> {
+        let (mut rows, mut checked, mut gbk) = (book.rows()?, Checked::default(), 0_i64);
+        let unknown = rows.unknown_headings();
+        if !unknown.is_empty() {
+            eprintln!("{}", tr!("these columns are not read: {}", unknown.join(&tr!(", "))));
+        }
+        let (mut sorter, mut meter) = (Sorter::beside(&book.path), RowMeter::new(tr!("checking"), None));
+        while rows.advance()? {
+            checked.count += 1;
+            meter.set(checked.count);
+            gbk += rows.is_gbk().map_or(0, |is_gbk| if is_gbk { 1 } else { -1 });
+            match fen::<R>(&rows) {
+                Some(fen) => checked.fen += i128::from(fen),
+                None => checked.unread.get_or_insert((0, rows.line())).0 += 1,
+            }
+            if let Ok(row) = R::read(&rows) {
+                sorter.add(Keyed { key: row.key(), line: rows.line(), fen: 0 })?;
+            }
+        }
+        if checked.count == 0 {
+            return Err(book.unread(tr!("it has the headings, but no row below them")));
+        }
+        let (mut twice, mut first) = (Vec::new(), None::<Keyed>);
+        sorter.each(|row| {
+            match first.filter(|first| first.key == row.key) {
+                Some(first) => twice.push((row.line, first.line)),
+                None => first = Some(row),
+            }
+            Ok(())
+        })?;
+        twice.sort_unstable();
+        drop(meter);
+        book.check_unchanged()?;
+        book.is_rounded = rows.zeros.get().are_rounded();
+        if book.is_rounded {
+            show::warning(tr!(
+                "a spreadsheet has rounded numbers in this file, so all that end with 000 are rejected"
+            ));
+        }
+        Ok(Checked { twice: Arc::new(twice), has_gbk: gbk > 0, ..checked })
+    }
+
+    /// Fails if the file differs from its control totals.
+    pub fn compare(&self, book: &Book, count: Option<u64>, sum: Option<i128>) -> Result<(), CliError> {
+        let mut why = Vec::new();
+        if let Some(count) = count.filter(|count| *count != self.count) {
+            why.push(tr!("it has {} rows, and --count is {count}", self.count, count));
+        }
+        if let Some(sum) = sum.filter(|sum| *sum != self.fen) {
+            let [found, sum, more] = [self.fen, sum, self.fen - sum].map(yuan::grouped);
+            why.push(tr!(
+                "its sum is {found} yuan, and --sum is {sum}: the difference is {more}",
+                found,
+                sum,
+                more
+            ));
+            why.extend(self.unread.map(|(count, line)| {
+                tr!(
+                    "{count} amounts cannot be read and are not in the sum, the first in line {line}",
+                    count,
+                    line
+                )
+            }));
+        }
+        if why.is_empty() {
+            return Ok(());
+        }
+        let what = tr!("{} differs from the control totals; nothing was sent", book.path.display());
+        Err(CliError::new(Exit::Differs, what)
+            .because(why.join("\n"))
+            .next(tr!("export the file and its totals again")))
+    }
+
+    /// The current row, or the reason for which it is not sent.
+    pub fn row<R: LoadRow>(&self, rows: &BookRows) -> Result<R, String> {
+        let (row, line) = (R::read(rows)?, rows.line());
+        match self.twice.binary_search_by_key(&line, |(line, _)| *line) {
+            Ok(place) => {
+                Err(tr!("twice in the file: line {} has the same person or pair", self.twice[place].1))
+            }
+            Err(_) => Ok(row),
+        }
+    }
+}

@@ -1,0 +1,71 @@
+//! The feed between two log indexes, and the errors of reading the journal.
+
+use crate::cli_error::{CliError, Exit, told};
+use client::{Client, Error, Feed, FeedPage};
+use std::time::Duration;
+use tokio::time::timeout;
+
+/// The longest silence of the journal while entries are still missing.
+pub const SILENCE: Duration = Duration::from_secs(30);
+
+pub struct Events {
+    feed: Feed,
+    /// All events before this index were returned.
+    next: u64,
+    /// The last index. Without one, the feed goes on for ever, and waits for nodes that are down.
+    until: Option<u64>,
+}
+
+impl Events {
+    pub fn new(client: &Client, from: u64, until: Option<u64>) -> Events {
+        Events { feed: client.feed(Some(from)), next: from, until }
+    }
+
+    /// The next page, or none after the last one.
+    pub async fn next(&mut self) -> Result<Option<FeedPage>, CliError> {
+        let next = self.next;
+        let Some(until) = self.until else {
+            return self.feed.next().await.map(Some).map_err(|error| unreadable(&error));
+        };
+        if next > until {
+            return Ok(None);
+        }
+        // A node that is cut off sends heartbeats, which bring nothing.
+        let further = async {
+            loop {
+                let page = self.feed.next().await?;
+                if page.next > next {
+                    return Ok::<_, Error>(page);
+                }
+            }
+        };
+        let mut page =
+            timeout(SILENCE, further).await.map_err(|_| silent(next))?.map_err(|error| unreadable(&error))?;
+        page.events.retain(|event| event.index <= until);
+        page.next = page.next.min(until + 1);
+        self.next = page.next;
+        Ok(Some(page))
+    }
+}
+
+pub fn silent(next: u64) -> CliError {
+    let what = tr!("no node sends the transactions from index {next} on", next);
+    CliError::new(Exit::Unreachable, what)
+        .because(tr!("nothing came for {} s", SILENCE.as_secs()))
+        .next("gongji status")
+}
+
+pub fn unreadable(error: &Error) -> CliError {
+    match error {
+        Error::Compacted { wanted, oldest } => {
+            let what = tr!("none of these nodes still has the transactions from index {wanted} on", wanted);
+            CliError::new(Exit::NotFound, what)
+                .because(tr!("the oldest index that they have is {oldest}", oldest))
+                .next(tr!("use a node that has been there from the beginning, or --from {oldest}", oldest))
+        }
+        Error::Rejected { .. } | Error::Malformed { .. } => error.clone().into(),
+        error => CliError::new(Exit::Unreachable, tr!("the journal cannot be read any further"))
+            .because(told(error))
+            .next("gongji status"),
+    }
+}

@@ -1,0 +1,84 @@
+//! The province or the area for which a command works, and the present of the ledger.
+
+use super::connect::Nodes;
+use crate::cli_error::CliError;
+use client::trust::Name;
+use client::{Caller, Client, Keeper};
+use std::collections::BTreeSet;
+
+#[derive(Debug, clap::Args)]
+pub struct ScopeArgs {
+    /// The province, by its two digits [default: that of your certificate]
+    #[arg(long, value_name = "NN", conflicts_with = "area", value_parser = province)]
+    province: Option<String>,
+    /// The pooling area, by its six digits [default: that of your certificate]
+    #[arg(long, value_name = "AREA", value_parser = area)]
+    area: Option<String>,
+}
+
+pub fn province(text: &str) -> Result<String, String> {
+    let read = node::wire::province_from_proto("", text);
+    read.map(|_| text.to_owned()).map_err(|_| tr!("write {}", tr!("province such as 44")))
+}
+
+fn area(text: &str) -> Result<String, String> {
+    let read = node::wire::area_from_proto("", text);
+    read.map(|_| text.to_owned()).map_err(|_| tr!("write {}", tr!("area such as 320500")))
+}
+
+/// A province by its two digits, or an area by its six.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Scope(pub String);
+
+impl ScopeArgs {
+    /// The scope that was given, or else the only one of the certificates.
+    pub fn scope(&self, nodes: &Nodes) -> Result<Scope, CliError> {
+        if let Some(given) = self.province.as_ref().or(self.area.as_ref()) {
+            return Ok(Scope(given.clone()));
+        }
+        let keys = nodes.keyring()?.map(|keyring| keyring.keys());
+        let names = keys.iter().flat_map(|keys| keys.pairs()).flat_map(|pair| &pair.names);
+        let code = |name: &Name| match name {
+            Name::Province(code) => Some(code.to_string()),
+            Name::Agency(code) => Some(code.to_string()),
+            _ => None,
+        };
+        let codes: BTreeSet<String> = names.filter_map(code).collect();
+        // A province's code comes before those of its areas.
+        let widest = codes.first().filter(|first| codes.iter().all(|code| code.starts_with(*first)));
+        widest.cloned().map(Scope).ok_or_else(|| {
+            CliError::usage(tr!("your certificates do not name one province or one area"))
+                .next(tr!("--province 32, or --area 320500"))
+        })
+    }
+}
+
+impl Scope {
+    pub fn province(&self) -> &str {
+        &self.0[..2]
+    }
+
+    fn is_province(&self) -> bool {
+        self.0.len() == 2
+    }
+
+    /// True if an area belongs to it.
+    pub fn has(&self, area: &str) -> bool {
+        area.starts_with(&self.0)
+    }
+
+    pub fn keeper(&self) -> Keeper {
+        if self.is_province() { Keeper::Province(self.0.clone()) } else { Keeper::Area(self.0.clone()) }
+    }
+
+    /// Its agency.
+    pub fn caller(&self) -> Caller {
+        if self.is_province() { Caller::province(&self.0) } else { Caller::agency(&self.0) }
+    }
+}
+
+/// A log index up to which everything is decided that was acknowledged before this call. A node that is cut off
+/// cannot answer.
+pub async fn present(client: &Client) -> Result<u64, CliError> {
+    Ok(client.reading(client::Consistency::Linearizable).policy().await?.index)
+}
