@@ -15,8 +15,10 @@ fn book(file: &Path) -> Result<Book, CliError> {
     Book::open(file, Some(PersonKey::new("made-up-key")), TABLES)
 }
 
-/// The person and the balance of each row, or its problem.
-fn read(bytes: impl AsRef<[u8]>) -> Result<Vec<Result<(String, i64), String>>, String> {
+/// The person and the balance of a row, or its problem.
+type Row = Result<(String, i64), String>;
+
+fn read(bytes: impl AsRef<[u8]>) -> Result<Vec<Row>, String> {
     let file = tempfile::NamedTempFile::new().expect("a file");
     fs::write(file.path(), bytes).expect("written");
     let all = || {

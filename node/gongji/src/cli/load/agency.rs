@@ -24,6 +24,9 @@ const LOOKED_UP_MAX: u64 = 10_000;
 /// The size of the filter of known persons, in bits: 32 MiB. With ten million, it errs for one person in 190.
 const FILTER_BITS: u64 = 1 << 28;
 
+/// The place of a row in its batch, and the answer to its call.
+pub type PlacedAnswer = (usize, Result<Receipt, Refused>);
+
 pub struct Agency {
     client: Client,
     pub scope: Scope,
@@ -127,10 +130,7 @@ impl Agency {
     }
 
     /// Sends the calls of some rows in their order. Returns the answer for each of these places.
-    pub async fn submit(
-        &self,
-        calls: Vec<(usize, Call)>,
-    ) -> Result<Vec<(usize, Result<Receipt, Refused>)>, CliError> {
+    pub async fn submit(&self, calls: Vec<(usize, Call)>) -> Result<Vec<PlacedAnswer>, CliError> {
         let prepare = |(place, call)| (place, self.prepare(call));
         let (places, batch): (Vec<usize>, Vec<Prepared>) = calls.into_iter().map(prepare).unzip();
         let answers = self.client.submit_batch(&batch).await.into_iter().map(|outcome| {
