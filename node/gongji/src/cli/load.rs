@@ -25,7 +25,7 @@ use crate::show::{self, Output};
 use crate::yuan;
 use agency::Agency;
 use check::Checked;
-use progress::{Beginning, Progress};
+use progress::{Beginning, LoadProgress};
 use row::{LoadRow, LoadTally, Verdict};
 use std::path::PathBuf;
 use std::time::Duration;
@@ -169,7 +169,7 @@ async fn load<R: LoadRow>(args: &LoadArgs, options: Options) -> Result<Exit, Cli
     let (file, cluster, scope) = (book.fingerprint()?, agency.cluster.clone(), agency.scope.0.clone());
     let beginning = Beginning::new(file, cluster, scope, agency.seen());
     let taken = args.rejects.as_deref().filter(|path| path.exists()).map(output::taken);
-    let mut progress = Progress::open(&args.file, R::NAME, beginning, args.restart, taken)?;
+    let mut progress = LoadProgress::open(&args.file, R::NAME, beginning, args.restart, taken)?;
     let sent = tokio::select! {
         sent = send::all::<R>(&book, &checked, &agency, &mut progress) => sent,
         () = interrupted() => Err(CliError::new(Exit::Interrupted, tr!("the load was interrupted"))),

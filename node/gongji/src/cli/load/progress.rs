@@ -57,7 +57,7 @@ pub struct FinishedBatch {
     pub rejects: Vec<(u64, String)>,
 }
 
-pub struct Progress {
+pub struct LoadProgress {
     path: PathBuf,
     file: File,
     pub beginning: Beginning,
@@ -68,7 +68,7 @@ pub struct Progress {
     pub is_resumed: bool,
 }
 
-impl Progress {
+impl LoadProgress {
     /// Goes on with an unfinished load of a table, or begins a new one. `obstacle` prevents only a new one.
     pub fn open(
         table: &Path,
@@ -76,7 +76,7 @@ impl Progress {
         mut now: Beginning,
         restart: bool,
         obstacle: Option<CliError>,
-    ) -> Result<Progress, CliError> {
+    ) -> Result<LoadProgress, CliError> {
         let path = with_ending(table, &format!(".{kind}.load"));
         if !restart && path.exists() {
             let (mut record, earlier) = LoadRecord::open(&path)?;
@@ -99,7 +99,7 @@ impl Progress {
                 (Some(_), true) => {}
                 (None, false) => {
                     eprintln!("{}", tr!("going on with an earlier load, after {} rows", last.tally.rows()));
-                    return Progress::at(path, record.bytes, earlier, &last, true);
+                    return LoadProgress::at(path, record.bytes, earlier, &last, true);
                 }
                 (Some(why), false) => {
                     let what =
@@ -112,7 +112,7 @@ impl Progress {
         let line = line(&now);
         replace(&path, &line)?;
         let last = FinishedBatch { index: now.index, ..Default::default() };
-        Progress::at(path, line.len() as u64, now, &last, false)
+        LoadProgress::at(path, line.len() as u64, now, &last, false)
     }
 
     /// Opens the file behind its last whole line.
@@ -122,11 +122,11 @@ impl Progress {
         beginning: Beginning,
         last: &FinishedBatch,
         is_resumed: bool,
-    ) -> Result<Progress, CliError> {
+    ) -> Result<LoadProgress, CliError> {
         let file =
             File::options().append(true).open(&path).and_then(|file| file.set_len(bytes).map(|()| file));
         let file = file.map_err(|why| failed("write", &path, &why))?;
-        Ok(Progress { path, file, beginning, tally: last.tally, index: last.index, is_resumed })
+        Ok(LoadProgress { path, file, beginning, tally: last.tally, index: last.index, is_resumed })
     }
 
     pub fn add(&mut self, batch: &FinishedBatch) -> Result<(), CliError> {

@@ -2,7 +2,7 @@
 
 use super::agency::Agency;
 use super::check::Checked;
-use super::progress::{FinishedBatch, Progress};
+use super::progress::{FinishedBatch, LoadProgress};
 use super::row::{LoadRow, Verdict, fen};
 use crate::book::Book;
 use crate::cli_error::CliError;
@@ -33,7 +33,7 @@ pub async fn all<R: LoadRow>(
     book: &Book,
     checked: &Checked,
     agency: &Agency,
-    progress: &mut Progress,
+    progress: &mut LoadProgress,
 ) -> Result<(), CliError> {
     let (sender, mut batches) = mpsc::channel(2);
     let reader = {
