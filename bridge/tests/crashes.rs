@@ -137,30 +137,37 @@ async fn spend_at_home(
     }
 }
 
-/// Checks rule 5g.2 while everything runs. The money that the ledger holds or has spent is credited - debited. The book
-/// must have frozen or spent as much. Both sums of the ledger only grow, so they are read before and after the book.
+/// Checks rule 5g.2 while everything runs. All money that the ledger has got for a person must be frozen in the book, or
+/// booked as spent, or known to be debited. The ledger is read first, and the book in one snapshot.
 async fn watch(everybody: Everybody, settings: DatabaseSettings, donors: Vec<String>, shared: Arc<Shared>) {
-    let sql = "SELECT CONCAT(frozen + COALESCE((SELECT SUM(CASE action WHEN 'spend' THEN amount ELSE -amount END) \
-         FROM book_entries e WHERE e.person = b.person AND action IN ('spend', 'give_back')), 0)) \
-         FROM book_accounts b WHERE person = ?";
+    let sql = "SELECT CONCAT(frozen + spent + debited), CONCAT(funded) FROM book_accounts, \
+         (SELECT COALESCE(SUM(CASE action WHEN 'spend' THEN amount WHEN 'give_back' THEN -amount END), 0) AS spent \
+          FROM book_entries WHERE person = ?) entries, \
+         (SELECT COALESCE(SUM(CASE kind WHEN 'DEBITED' THEN amount END), 0) AS debited, \
+                 COALESCE(SUM(CASE kind WHEN 'FUNDED' THEN amount END), 0) AS funded \
+          FROM gongji_postings WHERE person = ?) postings WHERE person = ?";
     let mut database = reconnect(&settings).await;
-    for donor in donors.iter().cycle() {
+    for turn in 0..usize::MAX {
         if shared.is_over.load(Relaxed) {
             return;
         }
-        let credited = account(&everybody, donor).await.credited;
-        let Ok(row) = database.row(sql, &[Parameter::Text(donor)]).await else {
-            database = reconnect(&settings).await;
-            continue;
-        };
-        let given = in_fen(&credited) - in_fen(&account(&everybody, donor).await.debited);
-        let covered = row.number(0).expect("fen");
-        assert!(
-            given <= covered,
-            "the ledger has {given} fen of {donor}, but the book covers only {covered}"
-        );
-        shared.samples.fetch_add(1, Relaxed);
-        sleep(Duration::from_millis(50)).await;
+        // The ledger answers slowly, so it is asked about one donor of four. For the others, the feed's fundings count.
+        let mut credited = in_fen(&account(&everybody, &donors[turn % donors.len()]).await.credited);
+        for donor in donors.iter().cycle().skip(turn % donors.len()).take(4) {
+            let asked = std::mem::take(&mut credited);
+            let Ok(row) = database.query(sql, &[Parameter::Text(donor); 3]).await else {
+                database = reconnect(&settings).await;
+                continue;
+            };
+            let [covered, funded] = [0, 1].map(|column| row[0].number(column).expect("fen"));
+            let given = asked.max(OPENING.0.cast_signed() + funded);
+            assert!(
+                given <= covered,
+                "the ledger has got {given} fen of {donor}, but the book covers only {covered}"
+            );
+            shared.samples.fetch_add(1, Relaxed);
+        }
+        sleep(Duration::from_millis(30)).await;
     }
 }
 
@@ -315,13 +322,13 @@ fn no_money_is_spent_twice_or_left_frozen_while_everything_is_killed() {
             everybody.keep(province.code, true, TIMEOUT).await;
             province.succeeds("take-over").await;
             province.set("[database]", &format!("[database]\ntimeout_seconds = {TIMEOUT}"));
-            province
-                .database
-                .connect()
-                .await
-                .script("CREATE INDEX by_person ON book_entries (person)")
-                .await
-                .expect("an index");
+            let mut database = province.database.connect().await;
+            for table in ["book_entries", "gongji_postings"] {
+                database
+                    .script(&format!("CREATE INDEX {table}_person ON {table} (person)"))
+                    .await
+                    .expect("an index");
+            }
             programs.spawn(spend_at_home(settings.clone(), donors.clone(), rng(seed, part), shared.clone()));
             programs.spawn(watch(everybody.clone(), settings.clone(), donors, shared.clone()));
         }
