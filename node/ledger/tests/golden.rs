@@ -118,7 +118,7 @@ fn later() -> Vec<(String, Vec<u8>)> {
     let account = person.account.map(|account| Account { debited: Some(fen(8)), ..account });
     let ended = Some(Caller::Province(province(41)));
     let counter = Some(Box::new(Counter { since: Some(Day(9)), proposed: agency, accepted: None, ended }));
-    let keeping = Some(vec![(AT, Keeping { outside: true, application_seconds: 600 })]);
+    let keeping = Some(vec![(AT, Keeping { outside: true, application_seconds: 600, set: RELATION.0 })]);
     vec![
         ("payment".into(), encode(&PaymentRecord { skipped: skipped.clone(), ..payment.clone() })),
         ("hold".into(), encode(&HoldRecord { skipped, ..hold.clone() })),

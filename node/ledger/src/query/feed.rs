@@ -421,7 +421,7 @@ impl<'a> Search<'a> {
     fn post_in(&mut self, party: FeedParty, area: Area, kind: PostingKind, amount: Fen) {
         if !amount.is_zero() {
             let FeedParty { person, relation, .. } = party;
-            let outside = self.state.keeps_outside(area, self.occasion.at);
+            let outside = self.state.kept_outside(area, self.occasion.at, self.occasion.position);
             self.found.postings.push(Posting { person, area, kind, amount, relation, outside });
         }
     }

@@ -42,8 +42,9 @@ impl Verb for SetAccountKeeping {
         ensure(record.keeping.iter().flatten().count() < POLICIES_MAX, Refusal::PoliciesFull)?;
 
         // From here on the setting must succeed.
+        let keeping = Keeping { outside, application_seconds, set: state.position };
         let versions = state.provinces.at(province).keeping.get_or_insert_default();
-        add_version(versions, effective, Keeping { outside, application_seconds });
+        add_version(versions, effective, keeping);
         done(Event::AccountKeepingSet { province, effective, outside })
     }
 }

@@ -6,7 +6,7 @@ use crate::codec;
 use crate::command::{
     AreaTerms, InstitutionKind, Keeping, KinshipScope, ProvinceTerms, SuspensionReason, Tariff,
 };
-use crate::id::{Area, FileNumber, Province};
+use crate::id::{Area, FileNumber, Position, Province};
 use crate::stamp::{Day, Month, Stamp};
 use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
@@ -43,6 +43,17 @@ impl State {
     /// True if the accounts of an area are kept outside the ledger at this moment (rule 5g.2).
     pub fn keeps_outside(&self, area: Area, at: Stamp) -> bool {
         self.provinces.get(area.province()).is_some_and(|record| record.keeping_at(at).outside)
+    }
+
+    /// The same for the transaction at a position, which had this time. Later transactions never change the answer, even
+    /// if they have the same time or, after time was set back, an earlier one.
+    pub(crate) fn kept_outside(&self, area: Area, at: Stamp, position: Position) -> bool {
+        let versions = self.provinces.get(area.province()).and_then(|record| record.keeping.as_deref());
+        let known = versions
+            .unwrap_or_default()
+            .iter()
+            .rfind(|(from, keeping)| *from <= at && keeping.set < position);
+        known.is_some_and(|(_, keeping)| keeping.outside)
     }
 
     /// True if the person's account is kept outside the ledger now.

@@ -1,5 +1,6 @@
 //! The parameters of the scheme.
 
+use crate::id::Position;
 use crate::limits::{
     DONORS_MAX, HOLD_MS_MAX, MINUTES_PER_DAY, PREPAYMENT_MONTHS_MAX, PREPAYMENT_PERCENT_MAX,
     PROPOSAL_DAYS_MAX, REQUEST_AHEAD_MS_MAX, REQUEST_WINDOW_MS_MAX, REQUEST_WINDOW_MS_MIN, TRANSFER_DAYS_MAX,
@@ -210,11 +211,13 @@ pub struct Keeping {
     pub outside: bool,
     /// Seconds after which an application lapses. Default: 600.
     pub application_seconds: u32,
+    /// The position of the transaction that set it. It does not apply to earlier ones, whatever their time is.
+    pub set: Position,
 }
 
 impl Default for Keeping {
     fn default() -> Keeping {
-        Keeping { outside: false, application_seconds: 600 }
+        Keeping { outside: false, application_seconds: 600, set: Position::default() }
     }
 }
 

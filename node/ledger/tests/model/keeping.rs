@@ -22,7 +22,7 @@ pub struct Booking {
 }
 
 impl Model {
-    pub(super) fn set_keeping(&mut self, wish: &SetAccountKeeping) -> RuleResult {
+    pub(super) fn set_keeping(&mut self, set: Position, wish: &SetAccountKeeping) -> RuleResult {
         let &SetAccountKeeping { province, effective, outside, application_seconds } = wish;
         let application_seconds = application_seconds.unwrap_or(10 * 60);
         let mut reasons = Reasons::new();
@@ -31,7 +31,10 @@ impl Model {
         reasons.when(!self.provinces.contains_key(&province), Refusal::ProvinceUnknown);
         reasons.when(self.keepers.get(&province).map_or(0, Vec::len) >= VERSIONS, Refusal::PoliciesFull);
         reasons.end()?;
-        self.keepers.entry(province).or_default().push((effective, Keeping { outside, application_seconds }));
+        self.keepers
+            .entry(province)
+            .or_default()
+            .push((effective, Keeping { outside, application_seconds, set }));
         Ok(vec![Event::AccountKeepingSet { province, effective, outside }])
     }
 

@@ -65,7 +65,7 @@ impl Model {
             }
             Call::BookCredit(wish) => self.book_credit(at, &wish),
             Call::DebitAccount(wish) => self.debit(at, &wish),
-            Call::SetAccountKeeping(wish) => self.set_keeping(&wish),
+            Call::SetAccountKeeping(wish) => self.set_keeping(at, &wish),
             Call::FundApplication(FundApplication { application, reference }) => {
                 self.fund_application(at, application, reference)
             }

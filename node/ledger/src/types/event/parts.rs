@@ -1,8 +1,8 @@
 //! The values that only events have.
 
-use crate::decision::Refusal;
 use crate::id::RelationId;
 use crate::money::Fen;
+use crate::types::refusal::Refusal;
 use serde::{Deserialize, Serialize};
 
 /// The reason for which a relation ended.
