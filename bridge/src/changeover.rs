@@ -276,7 +276,7 @@ async fn release(bridge: &Bridge, donor: &str) -> Result<usize> {
             other => tracing::warn!(
                 relation = relation.relation,
                 "not ended: {:?}",
-                other.done().err().map(|why| why.to_string())
+                other.done().err().map(|why| Failure::new(Exit::Differs, why.to_string()).what)
             ),
         }
     }

@@ -19,12 +19,11 @@ use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
-/// The events of one transaction, unless one log entry has more. The book's rows stay locked until its end.
+/// The events of one transaction, unless one log entry has more, and the accounts whose waiting calls it tries. The book's
+/// rows stay locked until its end.
 const EVENTS_MAX: usize = 1_000;
 /// The pages that wait for the database.
 const PAGES_MAX: usize = 16;
-/// The accounts whose waiting calls one transaction tries.
-const RETRIES_MAX: usize = 1_000;
 /// The beats between two rounds over all waiting calls.
 const RETRY_BEATS: u32 = 5;
 /// The shortest and the longest pause after a failure.
@@ -61,6 +60,8 @@ impl Bridge {
             retry_after: Some(String::new()),
             retried_at: Instant::now(),
             failures: 0,
+            most: EVENTS_MAX,
+            tried: EVENTS_MAX,
         };
         loop {
             match follower.session(&is_done).await {
@@ -69,6 +70,7 @@ impl Bridge {
                     self.monitor.trouble("ledger", &failure.what)
                 }
                 Err(failure) if failure.may_pass() => {
+                    follower.most = follower.tried.clamp(1, follower.most).div_ceil(2);
                     self.monitor.news.lock().database_up = false;
                     self.monitor.trouble("database", &failure.what);
                 }
@@ -164,8 +166,13 @@ struct Follower<'a> {
     /// The last person of the round over the waiting calls. None between two rounds.
     retry_after: Option<String>,
     retried_at: Instant,
-    /// The failures in a row. Each halves the next transaction, which gets past deadlocks and time limits.
+    /// The failures in a row.
     failures: u32,
+    /// The size of the next transaction. A failure halves it, which gets past deadlocks and time limits. Quick work
+    /// doubles it.
+    most: usize,
+    /// The size of the last transaction.
+    tried: usize,
 }
 
 impl Follower<'_> {
@@ -179,6 +186,8 @@ impl Follower<'_> {
         fits(&cursor, &sight)?;
         monitor.news.lock().sight = Some(sight.clone());
         let mut inbox = Inbox::open(&ledger.client, cursor.next_index);
+        // After a failure, an empty transaction before the feed's first page would pass for a recovery.
+        inbox.fill(Instant::now() + self.beat * u32::from(self.failures > 0)).await?;
         let mut next_beat = Instant::now();
         loop {
             inbox.fill(next_beat).await?;
@@ -219,7 +228,7 @@ impl Follower<'_> {
             return Err(Failure::new(Exit::InputOutput, "database: the cursor has gone back"));
         }
         // Another bridge may have booked some of the events.
-        let (events, next) = inbox.take(cursor.next_index, (EVENTS_MAX >> self.failures.min(9)).max(1));
+        let (events, next) = inbox.take(cursor.next_index, self.most);
         self.outbox.collect();
         let emptied: Vec<(String, i64)> =
             self.outbox.emptied.iter().filter(|(_, at)| *at < next).cloned().collect();
@@ -230,6 +239,8 @@ impl Follower<'_> {
         persons.extend(
             emptied.iter().map(|(person, _)| person).chain(retried.iter().flatten()).map(String::as_str),
         );
+        self.tried = events.len().max(retried.as_ref().map_or(0, Vec::len));
+        let has_worked = !persons.is_empty();
         let ended: Vec<&str> = events.iter().filter_map(plan::ended).collect();
         let mut work = Work::load(database, &ended, &persons).await?;
         let (province, taken_index, phase) = (ledger.province.as_str(), cursor.taken_index, cursor.phase);
@@ -258,9 +269,12 @@ impl Follower<'_> {
         }
         self.outbox.emptied.retain(|(_, at)| *at >= next);
         if let Some(retried) = retried {
-            self.retry_after = retried.get(RETRIES_MAX - 1).cloned();
+            self.retry_after = retried.get(self.most - 1).cloned();
             self.retried_at = Instant::now();
             self.progress.has_tried_all |= self.retry_after.is_none();
+        }
+        if has_worked && begun.elapsed() < self.bridge.settings.database.timeout() / 4 {
+            self.most = (2 * self.most).min(EVENTS_MAX);
         }
         self.progress.next_index = next;
         report(monitor, &work, events.len(), begun);
@@ -276,7 +290,8 @@ impl Follower<'_> {
         let is_due = self.retried_at.elapsed() >= RETRY_BEATS * self.beat;
         let Some(after) = self.retry_after.as_deref().or(is_due.then_some("")) else { return Ok(None) };
         let sql = format!(
-            "SELECT person FROM gongji_waiting WHERE person > ? AND place = 0 ORDER BY person LIMIT {RETRIES_MAX}"
+            "SELECT person FROM gongji_waiting WHERE person > ? AND place = 0 ORDER BY person LIMIT {}",
+            self.most
         );
         store::persons(database, &sql, after).await.map(Some)
     }

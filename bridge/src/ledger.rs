@@ -5,7 +5,7 @@ use crate::settings::Settings;
 use client::trust::{Name, Purpose};
 use client::v1::cluster_client::ClusterClient;
 use client::v1::{AccountKeepingVersion, FeedEvent, ServerInfoRequest};
-use client::{Caller, Client, Consistency, Error, Keyring};
+use client::{Caller, Client, Error, Keyring};
 use std::time::{Duration, Instant, SystemTime};
 use tokio::time::timeout;
 use tonic::Code;
@@ -136,8 +136,8 @@ impl Ledger {
                 let info = info.into_inner();
                 return Ok((info.cluster, time_of(info.time)));
             }
-            // A query moves on to a node that answers.
-            let asking = self.client.reading(Consistency::Local).attempting(ASK_MAX).within(3 * ASK_MAX);
+            // A query moves on to a node that answers, and passes over one that has not joined yet.
+            let asking = self.client.attempting(ASK_MAX).within(3 * ASK_MAX);
             asking.province(&self.province).await.map_err(failure)?;
         }
         Err(Failure::new(Exit::Unreachable, "ledger: no node names its cluster"))

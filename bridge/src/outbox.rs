@@ -118,7 +118,7 @@ async fn submit(submitter: &Submitter, call: impl Into<Prepared>) -> Result<Opti
         Ok(Outcome::Refused(refused)) if refused.is_final() => Ok(Some((refused.reason, refused.index))),
         Ok(Outcome::Refused(refused)) => Err(refusal("a request", refused.reason)),
         Ok(Outcome::Unknown(_)) => Err("the outcome of a request is unknown".into()),
-        Err(error) => Err(error.to_string()),
+        Err(error) => Err(crate::ledger::failure(error).what),
     }
 }
 

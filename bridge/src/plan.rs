@@ -141,6 +141,10 @@ impl Account {
         self.call(Action::Spend, amount, reference);
         self.not_frozen = (self.not_frozen - missing).max(0);
         self.amount = (self.amount - amount).max(0);
+        if self.amount == 0 {
+            // An undone refund has taken what waited for a debit. The person may leave now, and no debit would be answered.
+            self.debit_index = 0;
+        }
     }
 
     /// Unfreezes money that the ledger has debited. Returns the part that the ledger was not known to hold.

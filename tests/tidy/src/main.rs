@@ -307,7 +307,7 @@ fn every_file_named_in_the_documents_exists() {
 #[test]
 fn files_are_short() {
     let mut long = Vec::new();
-    for folder in ["node", "client", "gateway", "proto", "tests"] {
+    for folder in ["node", "client", "gateway", "bridge", "proto", "tests"] {
         for path in files(folder, "rs") {
             let lines = read(&path).lines().count();
             if lines > 500 && !read(&path).starts_with("// Generated") {
@@ -335,7 +335,7 @@ fn comments(text: &str) -> Vec<(usize, &str)> {
 #[test]
 fn comments_name_the_thing_instead_of_asking() {
     let mut asking = Vec::new();
-    let rust = ["node", "client", "gateway", "proto", "tests"].map(|folder| (folder, "rs"));
+    let rust = ["node", "client", "gateway", "bridge", "proto", "tests"].map(|folder| (folder, "rs"));
     let others = [("proto", "proto"), ("node/console", "js"), ("tests/console", "mjs")];
     for (folder, ending) in rust.into_iter().chain(others) {
         for path in files(folder, ending) {
