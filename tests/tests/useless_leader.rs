@@ -1,5 +1,5 @@
 //! A leader that is of no use is replaced, although no election timeout has passed. The timeout is longer here than any
-//! test, or the leader's heartbeats go on.
+//! test, or the leader's heartbeats go on. A node without a leader does not pass for current.
 
 use std::fs;
 use std::process::Stdio;
@@ -7,6 +7,7 @@ use testbed::cluster::CONVERGE_MAX;
 use testbed::server;
 use tests::cluster::{Cluster, Options};
 use tests::harness::{has, run, wait_for};
+use tests::program;
 use tests::scenario::Scenario;
 use tests::traffic::LoadConfig;
 use tokio::net::{TcpListener, TcpStream};
@@ -105,5 +106,23 @@ fn a_leader_that_nobody_can_call_hands_over() {
         let nation = cluster.client_of(1).acting_as(client::Caller::National);
         let outcome = nation.register_area("320900").send().await.expect("it is sent");
         assert!(matches!(outcome, client::Outcome::Done(_)), "{outcome:?}");
+    });
+}
+
+#[test]
+fn a_backup_without_a_leader_is_saved_and_fails() {
+    run(async |_| {
+        let mut cluster = Cluster::start(Options::default()).await;
+        cluster.converged().await;
+        let (folder, address) = (tempfile::tempdir().expect("a folder"), cluster.address(0));
+        let out = folder.path().to_str().expect("UTF-8");
+        cluster.kill(1);
+        cluster.kill(2);
+        for command in ["save", "log"] {
+            let ran = program::run(["backup", command, "--out", out, "--addr", &address], b"");
+            assert!(ran.code == Some(5) && ran.stderr.contains("no node reaches a leader"), "{ran:?}");
+        }
+        let verified = program::run(["backup", "verify", "--from", out], b"");
+        assert_eq!(verified.code, Some(0), "{verified:?}");
     });
 }

@@ -1,5 +1,7 @@
 //! `gongji backup`: takes backups of the ledger, and checks them.
 
+mod nodes;
+
 use super::block_on;
 use super::export::file::Target;
 use super::export::line::moment;
@@ -7,11 +9,10 @@ use crate::cli_error::{CliError, Exit};
 use crate::files::{Part, folder_of, with_ending};
 use crate::provinces;
 use crate::remote::audit;
-use crate::remote::connect::{Nodes, Reached, plain, reach, reach_one, refused};
+use crate::remote::connect::{Nodes, Reached, refused};
 use crate::show::{self, Output};
 use crate::temp_dir::TempDir;
 use anyhow::Result;
-use client::trust::Purpose;
 use futures::stream::BoxStream;
 use futures::{Stream, StreamExt, TryStreamExt};
 use ledger::Stamp;
@@ -20,7 +21,8 @@ use node::offline::backup::{BACKUP, CHANGES, Folder, Source, archive_name, rebui
 use node::platform::clock;
 use node::platform::fault::Fault;
 use node::state::backup::{self, ArchiveHead, ArchiveWriter, BackupHead};
-use proto::v1::{self, Reason, Role};
+use nodes::from_any;
+use proto::v1::{self, Reason};
 use serde_json::json;
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -31,8 +33,6 @@ use tonic::{Code, Status};
 /// The longest silence of a node that is asked for a backup. While it writes a snapshot, it sends a
 /// message every second.
 const SILENCE: Duration = Duration::from_secs(60);
-/// The most log entries that a node may lack to be asked first.
-const BEHIND_MAX: u64 = 1_000;
 
 /// The commands of `gongji backup`.
 #[derive(Debug, clap::Subcommand)]
@@ -153,56 +153,6 @@ impl Choice {
     }
 }
 
-/// Asks one node after the other until one succeeds. Nodes that are least important for payments come first.
-async fn from_any<T>(
-    nodes: &Nodes,
-    mut ask: impl AsyncFnMut(&Reached) -> Result<T, CliError>,
-) -> Result<T, CliError> {
-    let node = reach(nodes, Purpose::Operate).await?;
-    let mut last = None;
-    for address in in_order(&node.status().await?, plain(&node.address)) {
-        let asked = async {
-            ask(&reach_one(&node.other(&address), node.keyring.as_ref(), &Purpose::Operate).await?).await
-        };
-        let others = [Exit::Unreachable, Exit::NotFound, Exit::NotAllowed].map(Exit::code);
-        match asked.await {
-            Err(problem) if others.contains(&problem.exit) => {
-                show::warning(&problem.what);
-                last = Some(problem);
-            }
-            // The other nodes would return the same error.
-            ended => return ended,
-        }
-    }
-    Err(last.unwrap_or_else(|| {
-        CliError::new(Exit::Unreachable, tr!("no node can be asked")).next("gongji status")
-    }))
-}
-
-/// The addresses to ask, in order: learners that are up to date, followers, the leader, and last
-/// the node that returned this list.
-fn in_order(status: &v1::StatusResponse, asked: &str) -> Vec<String> {
-    let mut nodes: Vec<_> = status
-        .nodes
-        .iter()
-        .filter_map(|node| {
-            let rank = match node.role() {
-                _ if node.lag > BEHIND_MAX => 3,
-                Role::Learner => 0,
-                Role::Follower | Role::Candidate => 1,
-                Role::Leader => 2,
-                Role::Unspecified | Role::Down | Role::Unreachable => return None,
-            };
-            let address = node.member.as_ref().map(|member| member.api_address.clone())?;
-            (!address.is_empty()).then_some((rank, node.node, address))
-        })
-        .collect();
-    nodes.sort();
-    let is_listed = nodes.iter().any(|(_, _, address)| address == asked);
-    let last = (!is_listed).then(|| asked.to_owned());
-    nodes.into_iter().map(|(_, _, address)| address).chain(last).collect()
-}
-
 /// The target of a backup. A name without the usual extension must be an existing folder.
 fn target(out: &Path) -> Result<Target, CliError> {
     let target = Target::new(out)?;
@@ -228,7 +178,7 @@ async fn save(nodes: &Nodes, out: &Path, changes: bool) -> Result<Exit, CliError
         let base = if changes { newest_whole(node, out).await? } else { None };
         save_from(node, &target, base).await
     };
-    let (path, head, new) = from_any(nodes, save).await?;
+    let ((path, head, new), currency) = from_any(nodes, save).await?;
     let path = path.display();
     show::line(if new {
         tr!("saved {path}", path)
@@ -237,7 +187,7 @@ async fn save(nodes: &Nodes, out: &Path, changes: bool) -> Result<Exit, CliError
     });
     show::line(about(&head));
     show::next(format!("gongji backup verify --from {path}"));
-    Ok(Exit::Done)
+    currency
 }
 
 /// The file and the log index of the newest whole backup of a node's cluster in a folder.
@@ -331,11 +281,12 @@ async fn log(nodes: &Nodes, out: &Path) -> Result<Exit, CliError> {
             place
         )));
     }
-    show::line(match from_any(nodes, async |node| log_from(node, out).await).await? {
+    let (archived, currency) = from_any(nodes, async |node| log_from(node, out).await).await?;
+    show::line(match archived {
         Some((path, head)) => tr!("log entries {} to {}: {}", head.from, head.until, path.display()),
         None => tr!("nothing new"),
     });
-    Ok(Exit::Done)
+    currency
 }
 
 /// Archives the log entries of one node that the folder does not have. Returns none if there are none.
