@@ -6,10 +6,12 @@
 mod changeover;
 mod crashes;
 mod databases;
+mod go_live;
 mod mistakes;
 mod nation;
 mod plan;
 mod province;
+mod slow;
 mod speed;
 
 use std::time::Duration;

@@ -1,0 +1,70 @@
+//! Runs the commands of the page "Go live" word for word. The Chinese page has the same ones.
+
+use crate::databases::{self, Database, PASSWORD};
+use crate::province::gongji_bridge;
+use bridge::settings::Dialect;
+use std::net::TcpListener;
+use std::os::unix::fs::symlink;
+use std::path::Path;
+use testbed::server;
+use tests::program::{self, commands};
+
+/// Stops the nodes and the programs in the background at the end, even if a command fails.
+const BEFORE: &str = r#"trap "set +e; kill \${BRIDGE:-} \${GATEWAY:-}; $PWD/scripts/cluster.sh clean" EXIT; trap 'exit 1' TERM
+"#;
+
+/// Jiangsu has gone live and Henan has not, so a gateway warns of Henan alone.
+const GATEWAY: &str = r#"
+printf 'listen = "127.0.0.1:0"\nupstream = "http://127.0.0.1:9"\nperson_key_file = "person.key"\n' > gateway.toml
+printf '[institution.%s]\nsignature = "none"\n' H32050000001 H41010000001 >> gateway.toml
+gongji gateway --config gateway.toml > gateway.log 2>&1 &
+GATEWAY=$!
+until grep 'spent twice.*province=41' gateway.log; do sleep 0.2; done
+grep 'spent twice.*province=32' gateway.log && exit 1
+gongji audit
+"#;
+
+#[test]
+fn the_page_can_be_followed() {
+    if !tests::harness::has("curl") {
+        return;
+    }
+    crate::run(async |seed| {
+        let page = commands("go-live");
+        assert_eq!(page, commands("zh/go-live"));
+        let (database, folder) =
+            (Database::start(Dialect::Postgresql).await, tempfile::tempdir().expect("a folder"));
+        let (settings, programs) = (&database.settings, folder.path().join("bin"));
+        std::fs::create_dir(&programs).expect("a folder");
+        symlink(gongji_bridge(), programs.join("gongji-bridge")).expect("a link");
+        symlink(databases::program("psql").expect("it comes with the server"), programs.join("psql"))
+            .expect("a link");
+        // The nodes take thirty ports below those that the kernel gives away.
+        let is_free = |port: u16| TcpListener::bind(("127.0.0.1", port)).is_ok();
+        let mut first = (0..300).map(|step| 10_000 + 31 * ((seed % 300) as u16 + step));
+        let port = first.find(|first| (0..31).all(|next| is_free(first + next))).expect("free ports");
+
+        let mut command = server::command("timeout");
+        command.args(["300", "sh", "-eux", "-c", &[BEFORE, &page, GATEWAY].concat()]);
+        command.current_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("..")).env("TMPDIR", folder.path());
+        command.env("PATH", format!("{}:{}", programs.display(), std::env::var("PATH").unwrap_or_default()));
+        command.env("GONGJI", program::gongji()).env("DIR", folder.path().join("cluster"));
+        command.env("PORT", port.to_string()).env("MONITOR", format!("127.0.0.1:{}", port + 30));
+        command.env("PGHOST", &settings.host).env("PGPORT", settings.port().to_string());
+        command.env("PGDATABASE", &settings.name).env("PGUSER", &settings.user).env("PGPASSWORD", PASSWORD);
+        command.env("PGSSLROOTCERT", settings.ca_file.as_ref().expect("an authority"));
+        let ran =
+            tokio::task::spawn_blocking(move || command.output()).await.expect("it ran").expect("sh runs");
+        let (shown, said) = (String::from_utf8_lossy(&ran.stdout), String::from_utf8_lossy(&ran.stderr));
+        assert!(ran.status.success(), "{shown}\n{said}");
+        let facts = [
+            "own payment of 1000.00: BALANCE_EXCEEDED",
+            "own payment of 600.00: OK",
+            r#""amount":"300.00","unused":"100.00""#,
+            "balance 10000, frozen 0",
+        ];
+        for fact in facts {
+            assert!(shown.contains(fact), "{fact} is not in {shown}");
+        }
+    });
+}
