@@ -307,7 +307,7 @@ mod tests {
         for (name, text) in [
             ("raft.heartbeat", "fast"),
             ("raft.heartbeat", "0s"),
-            ("raft.election", "600ms"),
+            ("raft.election", "400ms"),
             ("raft.log_cache", "64"),
             ("listen.api", "7701"),
             ("listen.api", "host:99999"),
