@@ -5,7 +5,6 @@
 //! transactions are sent again to the next node, with the same bytes.
 
 use crate::connect::{ANSWER_BYTES_MAX, Client};
-use crate::connector::Moment;
 use crate::error::{Error, may_be_decided};
 use crate::outcome::{self, ItemResult, Outcome};
 use crate::request::{Prepared, TRANSACTION_BYTES_MAX};
@@ -87,7 +86,6 @@ impl Client {
             backoff: Backoff::new(),
             failures: 0,
             last: "no attempt was made".to_owned(),
-            before: Moment::default(),
         };
         tokio::spawn(driver.run());
         Submitter { queue, deadline: self.settings.deadline }
@@ -166,8 +164,6 @@ struct Driver {
     failures: usize,
     /// A description of the last failure.
     last: String,
-    /// The moment before the stream was opened.
-    before: Moment,
 }
 
 impl Driver {
@@ -178,8 +174,7 @@ impl Driver {
                 return;
             }
             self.waiting.extend(self.gathered.drain(..));
-            let (slot, channel, before) = self.client.endpoints.preferred();
-            self.before = before;
+            let (slot, channel, _) = self.client.endpoints.preferred();
             match self.stream(channel).await {
                 End::Finished => return,
                 End::Broken(status) => self.handle_failure(slot, &status),
@@ -192,6 +187,9 @@ impl Driver {
     }
 
     /// Serves callers over one stream until it ends.
+    ///
+    /// Nothing is sent before the node has accepted the stream. A batch that waited for a connection could still leave after
+    /// its callers were told that it was not sent.
     async fn stream(&mut self, channel: Channel) -> End {
         let (sender, receiver) = mpsc::channel(IN_FLIGHT_MAX);
         let mut opening = pin!(open(channel, receiver));
@@ -199,9 +197,10 @@ impl Driver {
         let mut check = interval(CHECK_EVERY);
         check.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut closed = false;
+        let begun = self.retry_at.unwrap_or_else(Instant::now).max(Instant::now());
         loop {
             let retry_at = self.retry_at.filter(|until| *until > Instant::now());
-            let room = self.in_flight.len() < IN_FLIGHT_MAX && retry_at.is_none();
+            let room = answers.is_some() && self.in_flight.len() < IN_FLIGHT_MAX && retry_at.is_none();
             if room && !self.waiting.is_empty() {
                 if let Err(status) = self.send(&sender) {
                     return End::Broken(status);
@@ -211,7 +210,8 @@ impl Driver {
             if closed && self.waiting.is_empty() && self.in_flight.is_empty() {
                 return End::Finished;
             }
-            let busy = !self.waiting.is_empty() || !self.in_flight.is_empty();
+            let opening_since = answers.is_none().then_some(begun);
+            let busy = opening_since.is_some() || !self.waiting.is_empty() || !self.in_flight.is_empty();
             select! {
                 biased;
                 // After a broken connection, the next one is made after a pause.
@@ -235,7 +235,7 @@ impl Driver {
                     self.waiting.extend(self.gathered.drain(..));
                 }
                 () = wait(retry_at), if retry_at.is_some() => {}
-                _ = check.tick(), if busy => if let Err(status) = self.check() {
+                _ = check.tick(), if busy => if let Err(status) = self.check(opening_since) {
                     return End::Silent(status);
                 },
             }
@@ -316,19 +316,19 @@ impl Driver {
         Ok(())
     }
 
-    /// Answers callers whose deadline has passed. Fails if the oldest batch has waited too long for
-    /// its answer.
-    fn check(&mut self) -> Result<(), Status> {
+    /// Answers callers whose deadline has passed. Fails if the stream or the oldest batch has waited
+    /// too long for its answer.
+    fn check(&mut self, opening_since: Option<Instant>) -> Result<(), Status> {
         let now = Instant::now();
         for job in self.in_flight.iter_mut().flat_map(|batch| &mut batch.jobs) {
             if let Some(mut late) = job.take_if(|job| job.deadline <= now) {
-                late.reached |= self.before.was_connected();
+                late.reached = true;
                 late.expire(&self.last);
             }
         }
         self.expire_waiting(now);
-        match self.in_flight.front() {
-            Some(batch) if now.duration_since(batch.sent_at) > self.client.settings.attempt => {
+        match opening_since.or(self.in_flight.front().map(|batch| batch.sent_at)) {
+            Some(since) if now.duration_since(since) > self.client.settings.attempt => {
                 Err(Status::unavailable("no answer on the stream in time"))
             }
             _ => Ok(()),
@@ -356,14 +356,12 @@ impl Driver {
         self.last = describe(status);
         // The status belongs to the stream, not to a batch. The server may have begun to work on
         // any of them.
-        let refused = status::reason_of(status) == Some(Reason::MethodNotYours);
-        let reached = !refused && self.before.was_connected() && !status::never_connected(status);
         let in_flight = std::mem::take(&mut self.in_flight);
         for mut job in in_flight.into_iter().rev().flat_map(|batch| batch.jobs.into_iter().rev()).flatten() {
-            job.reached |= reached;
+            job.reached = true;
             self.waiting.push_front(job);
         }
-        if refused {
+        if status::reason_of(status) == Some(Reason::MethodNotYours) {
             // The certificate does not allow such a stream.
             for job in std::mem::take(&mut self.waiting) {
                 if job.reached { job.expire(&self.last) } else { job.answer(Err(Error::of(status))) }
@@ -378,7 +376,7 @@ impl Driver {
     }
 }
 
-/// Opens a stream. Batches may be sent before the server has answered.
+/// Opens a stream.
 async fn open(
     channel: Channel,
     batches: mpsc::Receiver<EncodedStreamBatch>,

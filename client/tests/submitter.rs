@@ -119,6 +119,27 @@ async fn a_deadline_makes_it_unknown_and_the_others_go_on() {
     still(submitter.submit(payment(&client))).await.expect("answered").done().expect("done");
 }
 
+#[tokio::test]
+async fn what_is_reported_as_not_sent_does_not_leave_when_the_connection_is_made() {
+    let book = Arc::new(Book::default());
+    let server = Fake::start(&book, []).await;
+    let door = TcpListener::bind("127.0.0.1:0").await.expect("a port");
+    let address = format!("http://{}", door.local_addr().expect("an address"));
+    let client = quick(&[&address]).within(Duration::from_millis(100)).attempting(Duration::from_secs(60));
+    let (submitter, call) = (client.submitter(), payment(&client));
+    let ended = submitter.submit(&call).await;
+    assert!(matches!(ended, Err(Error::NotSent { .. })), "{ended:?}");
+    // Only now does the node accept the connection that has waited all the time.
+    tokio::spawn(async move {
+        while let Ok((mut near, _)) = door.accept().await {
+            let far = tokio::net::TcpStream::connect(server.address.trim_start_matches("http://")).await;
+            tokio::io::copy_bidirectional(&mut near, &mut far.expect("the node")).await.ok();
+        }
+    });
+    while !matches!(submitter.submit(payment(&client)).await, Ok(Outcome::Done(_))) {}
+    assert_eq!(book.bytes_of(&call.request_id().to_string()).len(), 0);
+}
+
 /// After a broken connection, the next one is made after a pause, which grows each time.
 #[tokio::test]
 async fn a_node_that_hangs_up_is_given_a_pause_before_the_next_connection() {
