@@ -305,8 +305,9 @@ fn no_money_is_spent_twice_or_left_frozen_while_everything_is_killed() {
             (number_from_env("GONGJI_TEST_APPLICATIONS", 100), Arc::new(Shared::default()));
         let (nation, provinces) = Province::start_both(3).await;
         let everybody = nation.everybody.clone();
+        // A family applies five times a second. More than this would leave the bridges no time to catch up after a fault.
         let families =
-            nation.families(seed, (wanted / 400).clamp(8, 256) as usize, OPENING.0, OPENING.1).await;
+            nation.families(seed, (wanted / 400).clamp(8, 64) as usize, OPENING.0, OPENING.1).await;
         let policy =
             Some(v1::Policy { hold_ms: 1_000, ..everybody.client.policy().await.expect("a policy").value });
         let setting = |from: SystemTime| {
