@@ -5,6 +5,7 @@ use crate::connector::{Connector, Moment};
 use crate::error::Error;
 use crate::proof::seal;
 use crate::trust::{CONNECT_TIMEOUT, Keyring, NodeConnector, Purpose};
+use crate::window::Window;
 use bytes::Bytes;
 use futures::future::select_ok;
 use proto::status;
@@ -71,6 +72,8 @@ pub(crate) struct ConnectSettings {
     pub deadline: Duration,
     /// The limit for one attempt. Then the next node is tried.
     pub attempt: Duration,
+    /// True if messages are so long that a node may be silent while they travel.
+    pub is_bulk: bool,
 }
 
 impl Client {
@@ -126,7 +129,11 @@ impl Client {
             nodes: Arc::new(nodes),
             caller: None,
             consistency: Consistency::default(),
-            settings: ConnectSettings { deadline: Duration::from_secs(15), attempt: Duration::from_secs(4) },
+            settings: ConnectSettings {
+                deadline: Duration::from_secs(15),
+                attempt: Duration::from_secs(4),
+                is_bulk: false,
+            },
         })
     }
 
@@ -206,7 +213,7 @@ impl Client {
     }
 
     /// Returns a client with another limit for one attempt, after which the next node is tried. The
-    /// default is 4 s.
+    /// default is 4 s. A node that shows no sign of life is left after 1.5 s, if there is another one.
     pub fn attempting(&self, attempt: Duration) -> Client {
         let settings = ConnectSettings { attempt, ..self.settings };
         Client { settings, ..self.clone() }
@@ -244,7 +251,13 @@ impl Nodes {
         let slots = slots.collect::<Result<Vec<_>, _>>()?;
         let signer = self.keyring.clone().map(|keyring| (keyring, file.clone()));
         let preferred = AtomicUsize::new(preferred);
-        let endpoints = Arc::new(Endpoints { slots, preferred, signer, seals: AtomicBool::new(false) });
+        let endpoints = Arc::new(Endpoints {
+            slots,
+            preferred,
+            signer,
+            seals: AtomicBool::new(false),
+            window: Window::new(),
+        });
         known.insert(file, endpoints.clone());
         Ok(endpoints)
     }
@@ -274,6 +287,8 @@ pub(crate) struct Endpoints {
     signer: Option<(Keyring, String)>,
     /// True once a node has required signed messages.
     seals: AtomicBool,
+    /// Limits the bulk work under way.
+    pub window: Window,
 }
 
 impl Endpoints {

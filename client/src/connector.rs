@@ -19,11 +19,12 @@ const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 /// The first byte of a server of HTTP/2, because its settings are shorter than 64 KiB.
 const SETTINGS: u8 = 0;
 
-/// The number of connections to a node that were made and closed.
+/// The number of connections to a node that were made and closed, and of the times that bytes came from it.
 #[derive(Debug, Default)]
 struct Counts {
     made: AtomicUsize,
     closed: AtomicUsize,
+    heard: AtomicUsize,
 }
 
 /// A moment in the life of a node's connections.
@@ -38,6 +39,11 @@ impl Moment {
     /// False if there has been no connection since this moment.
     pub(crate) fn was_connected(&self) -> bool {
         self.counts.made.load(Ordering::SeqCst) > self.closed
+    }
+
+    /// A number that changes whenever bytes come from the node.
+    pub(crate) fn heard(&self) -> usize {
+        self.counts.heard.load(Ordering::Relaxed)
     }
 }
 
@@ -127,7 +133,12 @@ impl AsyncRead for Connection {
         cx: &mut Context<'_>,
         into: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.stream).poll_read(cx, into)
+        let before = into.filled().len();
+        let read = Pin::new(&mut self.stream).poll_read(cx, into);
+        if into.filled().len() > before {
+            self.counts.heard.fetch_add(1, Ordering::Relaxed);
+        }
+        read
     }
 }
 

@@ -41,7 +41,7 @@ fn fuzz_results() {
                 Read::Alike(result.encode_to_vec())
             }
             Some(ItemResult::Malformed(_)) => Read::Refused("malformed".into()),
-            Some(ItemResult::Undecided(_)) => Read::Refused("again".into()),
+            Some(ItemResult::Undecided(..)) => Read::Refused("again".into()),
             None => Read::Refused("of another version".into()),
         },
         Err(why) => Read::Refused(why.to_string()),

@@ -79,6 +79,7 @@ mod submitter;
 pub mod trust;
 mod verbs;
 mod watch;
+mod window;
 
 pub use amount::{NotYuan, Yuan};
 pub use call::{Call, Verb};

@@ -6,6 +6,7 @@ use proto::catalogue::{self, ReasonText};
 use proto::v1::event::Kind;
 use proto::v1::{self as pb, Reason};
 use std::fmt;
+use std::time::Duration;
 
 /// The outcome of a transaction.
 ///
@@ -294,8 +295,8 @@ pub(crate) enum ItemResult {
     Final(Outcome),
     /// The transaction is malformed and never entered the log.
     Malformed(Error),
-    /// The transaction may not be decided, for this reason. Ask again.
-    Undecided(Reason),
+    /// The transaction may not be decided, for this reason. Ask again, after the pause if the node names one.
+    Undecided(Reason, Option<Duration>),
 }
 
 /// Reads an encoded result, like [`read`].
@@ -331,7 +332,7 @@ pub(crate) fn read(request: RequestId, result: pb::Result) -> Option<ItemResult>
             let (reason, number) = (result.reason(), result.reason);
             let first = match result.first.and_then(|first| read(request, *first)) {
                 Some(ItemResult::Final(first)) => Some(Box::new(first)),
-                Some(ItemResult::Malformed(_) | ItemResult::Undecided(_)) | None => None,
+                Some(ItemResult::Malformed(_) | ItemResult::Undecided(..)) | None => None,
             };
             let (index, place, repeated) = (result.index, result.place, result.repeated);
             let reversed_by = Some(result.reversed_by).filter(|by| !by.is_empty());
@@ -351,7 +352,10 @@ pub(crate) fn read(request: RequestId, result: pb::Result) -> Option<ItemResult>
         pb::Outcome::Malformed => {
             ItemResult::Malformed(Error::Malformed { field: result.field, problem: result.problem })
         }
-        pb::Outcome::Unknown => ItemResult::Undecided(result.reason()),
+        pb::Outcome::Unknown => {
+            let pause = result.retry_after_ms.map(|pause| Duration::from_millis(pause.into()));
+            ItemResult::Undecided(result.reason(), pause)
+        }
         pb::Outcome::Unspecified => return None,
     })
 }

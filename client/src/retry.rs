@@ -1,8 +1,10 @@
 //! Repeats a call until it succeeds or its deadline passes. Each attempt goes to the next node,
-//! after pauses that grow.
+//! after pauses that grow. A node with too much work names the pause itself.
 
 use crate::connect::Client;
+use crate::connector::Moment;
 use crate::error::{Error, classify};
+use crate::submit::unary;
 use proto::status;
 use proto::v1::Reason;
 use std::future::Future;
@@ -16,6 +18,8 @@ use tonic::transport::Channel;
 const PAUSE_MIN: Duration = Duration::from_millis(10);
 /// The longest pause.
 const PAUSE_MAX: Duration = Duration::from_secs(1);
+/// The time without a byte from a node after which it is asked for a sign of life, and the time that it has for one.
+const SILENCE: (Duration, Duration) = (Duration::from_millis(500), Duration::from_secs(1));
 
 /// Growing pauses. Each one is shortened by up to half at random, so that clients do not all come
 /// back at the same time.
@@ -33,15 +37,24 @@ impl Backoff {
     pub(crate) fn pause(&mut self) -> Duration {
         let whole = self.next;
         self.next = (whole * 2).min(PAUSE_MAX);
-        // The standard library's random seed for hash maps is good enough here.
-        let random = RandomState::new().build_hasher().finish();
-        whole / 2 + (whole / 2).mul_f64((random >> 11) as f64 / (1_u64 << 53) as f64)
+        whole / 2 + part_of(whole / 2)
+    }
+
+    /// Returns the next pause, which is at least the one that a node has asked for.
+    pub(crate) fn pause_for(&mut self, asked: Option<Duration>) -> Duration {
+        self.pause().max(asked.map_or(Duration::ZERO, |asked| asked + part_of(asked / 2)))
     }
 
     /// Starts again with the shortest pause, after a success.
     pub(crate) fn reset(&mut self) {
         self.next = PAUSE_MIN;
     }
+}
+
+/// A random part of a time. The standard library's random seed for hash maps is good enough here.
+fn part_of(whole: Duration) -> Duration {
+    let random = RandomState::new().build_hasher().finish();
+    whole.mul_f64((random >> 11) as f64 / (1_u64 << 53) as f64)
 }
 
 /// The failure of all attempts.
@@ -67,6 +80,29 @@ pub(crate) fn describe(status: &Status) -> String {
 }
 
 impl Client {
+    /// Returns when a node has shown no sign of life, as a frozen or cut-off one does. A node that only waits for a new
+    /// leader or for its turn answers other calls meanwhile.
+    ///
+    /// `silences` is the number of nodes that the caller has left for this reason. Each doubles the patience, because
+    /// the client's own line may be the slow one.
+    pub(crate) async fn silence(&self, channel: Channel, node: Moment, silences: u32) -> Status {
+        if self.settings.is_bulk || self.endpoints.len() == 1 {
+            return std::future::pending().await;
+        }
+        let patience = SILENCE.1 * (1 << silences.min(3));
+        loop {
+            let heard = node.heard();
+            sleep(SILENCE.0).await;
+            if node.heard() == heard {
+                let asked =
+                    unary::<(), ()>(channel.clone(), "/grpc.health.v1.Health/Check", (), 2 * patience);
+                if timeout(patience, Box::pin(asked)).await.is_err() && node.heard() == heard {
+                    return Status::unavailable("the node shows no sign of life");
+                }
+            }
+        }
+    }
+
     /// Repeats a call until it succeeds, fails for good, or the deadline passes.
     pub(crate) async fn attempt<T, F, Fut>(&self, deadline: Instant, one: F) -> Result<T, RetryError>
     where
@@ -75,18 +111,24 @@ impl Client {
     {
         let mut backoff = Backoff::new();
         let mut reached = false;
-        let mut failures = 0_usize;
+        let (mut failures, mut silences, mut was_busy) = (0_usize, 0, false);
         loop {
             let (slot, channel, before) = self.endpoints.preferred();
             let (begun, sealed) = (Instant::now(), self.endpoints.seals());
             let limit = deadline.saturating_duration_since(begun).min(self.settings.attempt);
-            let status = match timeout(limit, one(channel, limit)).await {
-                Ok(Ok(answer)) => return Ok(answer),
-                Ok(Err(status)) => status,
-                Err(_) => Status::deadline_exceeded("no reply in time"),
+            let silence = self.silence(channel.clone(), before.clone(), silences);
+            let (status, is_silent) = tokio::select! {
+                biased;
+                answer = timeout(limit, one(channel.clone(), limit)) => match answer {
+                    Ok(Ok(answer)) => return Ok(answer),
+                    Ok(Err(status)) => (status, false),
+                    Err(_) => (Status::deadline_exceeded("no reply in time"), false),
+                },
+                status = silence => (status, true),
             };
+            silences += u32::from(is_silent);
             // The connection has the same time limit, and may report it first.
-            if begun.elapsed() >= limit {
+            if is_silent || begun.elapsed() >= limit {
                 self.endpoints.reconnect(slot);
             }
             let needs_seal = status::reason_of(&status) == Some(Reason::SealMissing);
@@ -98,10 +140,14 @@ impl Client {
             if !class.again {
                 return Err(RetryError { status, settled: true, reached });
             }
-            self.endpoints.prefer_next(slot);
+            // All nodes lead to one leader, so another one is tried only if this one stays busy.
+            let asked = status::pause_of(&status);
+            if asked.is_none() || std::mem::replace(&mut was_busy, true) {
+                self.endpoints.prefer_next(slot);
+            }
             failures += 1;
-            let pause = match self.endpoints.is_pause_due(failures, &status) {
-                true => backoff.pause(),
+            let pause = match asked.is_some() || self.endpoints.is_pause_due(failures, &status) {
+                true => backoff.pause_for(asked),
                 false => Duration::ZERO,
             };
             if Instant::now() + pause >= deadline {

@@ -1,17 +1,18 @@
 //! Submits transactions, one by one or in batches, and asks for their receipts.
 
 use crate::caller::Caller;
-use crate::connect::{ANSWER_BYTES_MAX, Client};
+use crate::connect::{ANSWER_BYTES_MAX, Client, ConnectSettings};
 use crate::error::{Error, may_be_decided};
 use crate::outcome::{self, ItemResult, Outcome};
 use crate::query::reply_index;
 use crate::request::{Prepared, RequestId, TRANSACTION_BYTES_MAX};
 use crate::retry::{Backoff, RetryError, describe};
 use bytes::Bytes;
+use proto::counted::SHORT_MAX;
 use proto::encoded::{EncodedBatch, EncodedResults};
 use proto::v1::{self as pb, Reason};
 use std::time::Duration;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout_at};
 use tonic::client::Grpc;
 use tonic::codegen::http::uri::PathAndQuery;
 use tonic::transport::Channel;
@@ -57,13 +58,14 @@ impl Client {
         match sent.await {
             Ok(ItemResult::Final(outcome)) => Ok(outcome),
             Ok(ItemResult::Malformed(error)) => Err(error),
-            Ok(ItemResult::Undecided(_)) => Ok(Outcome::Unknown(request)),
+            Ok(ItemResult::Undecided(..)) => Ok(Outcome::Unknown(request)),
             Err(failure) => unsent(request, failure),
         }
     }
 
     /// Sends transactions in as few messages as possible, with up to [`BATCH_MAX`] transactions
-    /// each. Undecided transactions are sent again with the same bytes.
+    /// each. Undecided transactions are sent again with the same bytes. While the cluster has too much work, long
+    /// messages of this client and its clones wait for one another.
     ///
     /// Returns one result for each transaction, in the same order. No transaction affects the
     /// result of another. A transaction larger than [`TRANSACTION_BYTES_MAX`] is malformed and is
@@ -73,32 +75,47 @@ impl Client {
         let mut results: Vec<Option<Result<Outcome, Error>>> =
             batch.iter().map(|prepared| prepared.check_size().err().map(Err)).collect();
         let mut reached = false;
-        let mut backoff = Backoff::new();
+        let (mut backoff, mut was_busy) = (Backoff::new(), false);
         let cause = loop {
             let open = message_of(batch, (0..batch.len()).filter(|i| results[*i].is_none()));
             if open.is_empty() {
                 break String::new();
             }
-            match self.send_batch(deadline, batch, &open).await {
+            let is_bulk = open.len() > SHORT_MAX;
+            let entered =
+                async { if is_bulk { Some(self.endpoints.window.enter(open.len()).await) } else { None } };
+            let Ok(place) = timeout_at(deadline, entered).await else {
+                break "too many transactions were waiting".to_owned();
+            };
+            let slot = self.endpoints.preferred().0;
+            let sender = Client { settings: ConnectSettings { is_bulk, ..self.settings }, ..self.clone() };
+            match sender.send_batch(deadline, batch, &open).await {
                 Ok(answers) => {
-                    let mut undecided = false;
+                    let (mut undecided, mut asked) = (false, None);
                     for (i, result) in open.into_iter().zip(answers) {
                         match result {
                             ItemResult::Final(outcome) => results[i] = Some(Ok(outcome)),
                             ItemResult::Malformed(error) => results[i] = Some(Err(error)),
-                            ItemResult::Undecided(reason) => {
+                            ItemResult::Undecided(reason, pause) => {
                                 if reason == Reason::SealMissing {
                                     self.endpoints.begin_sealing();
                                 }
-                                undecided = true;
+                                (undecided, asked) = (true, pause);
                                 reached |= may_be_decided(reason);
                             }
                         }
                     }
+                    match place {
+                        Some(place) if asked.is_some() => place.refused(),
+                        Some(place) if !undecided => place.decided(),
+                        place => drop(place),
+                    }
                     if undecided {
-                        // This node may have lost the others.
-                        self.endpoints.prefer_next(self.endpoints.preferred().0);
-                        let pause = backoff.pause();
+                        // This node may have lost the others. If it is busy, they are likely to be, too.
+                        if asked.is_none() || std::mem::replace(&mut was_busy, true) {
+                            self.endpoints.prefer_next(slot);
+                        }
+                        let pause = backoff.pause_for(asked);
                         if Instant::now() + pause >= deadline {
                             break "no decision in time".to_owned();
                         }
@@ -261,7 +278,12 @@ pub(crate) fn timed<T>(message: T, limit: Duration) -> Request<T> {
 }
 
 /// Makes one call with a message that is already encoded.
-async fn unary<M, R>(channel: Channel, path: &'static str, message: M, limit: Duration) -> Result<R, Status>
+pub(crate) async fn unary<M, R>(
+    channel: Channel,
+    path: &'static str,
+    message: M,
+    limit: Duration,
+) -> Result<R, Status>
 where
     M: prost::Message + 'static,
     R: prost::Message + Default + 'static,

@@ -5,6 +5,7 @@
 //! transactions are sent again to the next node, with the same bytes.
 
 use crate::connect::{ANSWER_BYTES_MAX, Client};
+use crate::connector::Moment;
 use crate::error::{Error, may_be_decided};
 use crate::outcome::{self, ItemResult, Outcome};
 use crate::request::{Prepared, TRANSACTION_BYTES_MAX};
@@ -81,10 +82,12 @@ impl Client {
             gathered: Vec::with_capacity(BATCH_MAX),
             waiting: VecDeque::new(),
             in_flight: VecDeque::new(),
+            window: IN_FLIGHT_MAX,
             sequence: 0,
             retry_at: None,
             backoff: Backoff::new(),
             failures: 0,
+            silences: 0,
             last: "no attempt was made".to_owned(),
         };
         tokio::spawn(driver.run());
@@ -156,12 +159,16 @@ struct Driver {
     /// Transactions that are sent next, before those in the queue.
     waiting: VecDeque<Job>,
     in_flight: VecDeque<InFlightBatch>,
+    /// The most batches in flight now. It is halved whenever a node has too much work.
+    window: usize,
     sequence: u64,
     /// Nothing is sent before this time.
     retry_at: Option<Instant>,
     backoff: Backoff,
     /// The number of streams that broke in a row.
     failures: usize,
+    /// The number of those that were silent.
+    silences: u32,
     /// A description of the last failure.
     last: String,
 }
@@ -174,11 +181,12 @@ impl Driver {
                 return;
             }
             self.waiting.extend(self.gathered.drain(..));
-            let (slot, channel, _) = self.client.endpoints.preferred();
-            match self.stream(channel).await {
+            let (slot, channel, node) = self.client.endpoints.preferred();
+            match self.stream(channel, node).await {
                 End::Finished => return,
                 End::Broken(status) => self.handle_failure(slot, &status),
                 End::Silent(status) => {
+                    self.silences += 1;
                     self.client.endpoints.reconnect(slot);
                     self.handle_failure(slot, &status);
                 }
@@ -190,7 +198,9 @@ impl Driver {
     ///
     /// Nothing is sent before the node has accepted the stream. A batch that waited for a connection could still leave after
     /// its callers were told that it was not sent.
-    async fn stream(&mut self, channel: Channel) -> End {
+    async fn stream(&mut self, channel: Channel, node: Moment) -> End {
+        let client = self.client.clone();
+        let mut silence = pin!(client.silence(channel.clone(), node, self.silences));
         let (sender, receiver) = mpsc::channel(IN_FLIGHT_MAX);
         let mut opening = pin!(open(channel, receiver));
         let mut answers: Option<Streaming<EncodedStreamResults>> = None;
@@ -200,7 +210,7 @@ impl Driver {
         let begun = self.retry_at.unwrap_or_else(Instant::now).max(Instant::now());
         loop {
             let retry_at = self.retry_at.filter(|until| *until > Instant::now());
-            let room = answers.is_some() && self.in_flight.len() < IN_FLIGHT_MAX && retry_at.is_none();
+            let room = answers.is_some() && self.in_flight.len() < self.window && retry_at.is_none();
             if room && !self.waiting.is_empty() {
                 if let Err(status) = self.send(&sender) {
                     return End::Broken(status);
@@ -235,6 +245,7 @@ impl Driver {
                     self.waiting.extend(self.gathered.drain(..));
                 }
                 () = wait(retry_at), if retry_at.is_some() => {}
+                status = &mut silence, if busy && retry_at.is_none() => return End::Silent(status),
                 _ = check.tick(), if busy => if let Err(status) = self.check(opening_since) {
                     return End::Silent(status);
                 },
@@ -281,21 +292,21 @@ impl Driver {
             self.in_flight.push_front(batch);
             return Err(Status::unknown("an answer that does not fit its batch"));
         }
-        let mut undecided = false;
+        let (mut undecided, mut asked) = (false, None);
         let mut misfit = false;
         for (job, result) in batch.jobs.into_iter().zip(answer.results) {
             let Some(mut job) = job else { continue };
             match outcome::decode(job.prepared.request, &result) {
                 Some(ItemResult::Final(outcome)) => job.answer(Ok(outcome)),
                 Some(ItemResult::Malformed(error)) => job.answer(Err(error)),
-                Some(ItemResult::Undecided(reason)) => {
+                Some(ItemResult::Undecided(reason, pause)) => {
                     if reason == Reason::SealMissing {
                         self.client.endpoints.begin_sealing();
                     }
                     catalogue::text(reason).en.clone_into(&mut self.last);
                     job.reached |= may_be_decided(reason);
                     self.waiting.push_back(job);
-                    undecided = true;
+                    (undecided, asked) = (true, pause);
                 }
                 None => {
                     job.reached = true;
@@ -308,10 +319,14 @@ impl Driver {
             return Err(Status::unknown("an answer about another transaction"));
         }
         if undecided {
-            self.retry_at = Some(Instant::now() + self.backoff.pause());
+            self.retry_at = Some(Instant::now() + self.backoff.pause_for(asked));
+            if asked.is_some() {
+                self.window = self.window.div_ceil(2);
+            }
         } else {
             self.backoff.reset();
-            self.failures = 0;
+            (self.failures, self.silences) = (0, 0);
+            self.window = (self.window + 1).min(IN_FLIGHT_MAX);
         }
         Ok(())
     }

@@ -215,7 +215,7 @@ impl Decision {
                 outcome,
                 transaction: decision.transaction,
             }),
-            ItemResult::Malformed(_) | ItemResult::Undecided(_) => None,
+            ItemResult::Malformed(_) | ItemResult::Undecided(..) => None,
         }
     }
 }

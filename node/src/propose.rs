@@ -1,49 +1,46 @@
 //! Gets transactions decided: by this node's log if it leads, otherwise by the leader.
 //!
-//! A transaction passes these steps, in the order of this file:
+//! A transaction passes these steps:
 //!
-//! 1. [`Proposer::submit`] puts it into a queue, unless too much is waiting there already.
-//! 2. The `Batcher` takes it out, together with everything else that waits. All of that becomes
-//!    one log entry.
+//! 1. [`Proposer::submit`] puts it into the queue of its lane, unless too much is waiting there already (`lanes`).
+//! 2. The `Batcher` takes it out, together with everything else that waits there. All of that becomes
+//!    one log entry (`queue`).
 //! 3. `Forwarder::decide` appends the entry to the log and waits until it is applied. If this
 //!    node does not lead, `Forwarder::forward` sends the transactions to the leader instead.
 //! 4. `answer` hands each caller the answers to its own transactions.
 //!
-//! At most `IN_FLIGHT_MAX` entries are in flight. Transactions that arrive meanwhile go into the next entry.
+//! Each lane has at most two entries in flight. Transactions that arrive meanwhile go into the next entry.
 //! So a lone caller is served at once, and many callers share an entry, its sync and its messages. One
 //! refused transaction never affects the others.
+
+mod lanes;
+mod queue;
+
+pub(crate) use lanes::Admission;
+pub use lanes::PAUSE;
 
 use crate::health::durations::CommitTimes;
 use crate::raft::transport::{ConnectionPool, TrafficClass};
 use crate::raft::{Consensus, Member, NodeId};
 use bytes::Bytes;
-use ledger::rules::SetPriority;
-use ledger::{Answer, Call, Transaction, codec};
+use lanes::{Lane, Lanes};
+use ledger::{Answer, codec};
 use platform::fatal::FatalSignal;
+use proto::counted::SHORT_MAX;
 use proto::status;
 use proto::v1::Reason;
-use state::batch::SealedTransactions;
-use state::batch::{Answers, Batch};
-use std::collections::VecDeque;
+use queue::{Group, Queue, answer};
+use state::batch::{Answers, Batch, SealedTransactions};
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
+use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::Instant;
 use tonic::Status;
 
 /// The most transactions of one log entry, and of one message.
 pub const BATCH_MAX: usize = proto::counted::BATCH_MAX;
-/// The most bytes of transactions in one log entry, roughly.
-const BATCH_BYTES_MAX: usize = 512 << 10;
 /// The most bytes of one log entry. Followers cannot decode a larger one.
 const ENTRY_BYTES_MAX: usize = codec::VALUE_MAX;
-/// The most log entries in flight. Measured with 256 callers on two cores: 29.2, 31.1, 29.7 and
-/// 29.2 thousand transactions a second with 1, 2, 4 and 8.
-const IN_FLIGHT_MAX: usize = 2;
-/// The most submissions that may wait. Further ones are refused with [`ProposeError::Busy`].
-const QUEUE_MAX: usize = 16_384;
-/// The most KiB of transactions that may wait.
-const QUEUE_KIB_MAX: usize = 64 << 10;
 /// The time for finding a leader. Clients wait a little longer, so they hear that there is none.
 const LEADER_TIMEOUT: Duration = Duration::from_millis(3_500);
 /// The time for one leader's answer. It is also the time for finding a second leader after the
@@ -55,7 +52,7 @@ const LEADER_POLL: Duration = Duration::from_millis(20);
 /// The reason why transactions were not decided.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ProposeError {
-    /// The queue is full. Nothing was proposed.
+    /// The lane is full. Nothing was proposed. Ask again after [`PAUSE`].
     #[error("too many transactions are waiting here")]
     Busy,
     /// Their senders must sign them. Nothing was proposed.
@@ -103,186 +100,104 @@ type Decision = Result<Answers, ProposeError>;
 /// Accepts transactions and returns their answers.
 #[derive(Clone)]
 pub struct Proposer {
-    queue: mpsc::Sender<Submission>,
-    room: Arc<Semaphore>,
-    /// The times of the entries that this node has proposed.
-    commit_times: Arc<CommitTimes>,
+    lanes: Lanes,
+    /// The queue of each lane.
+    queues: [Queue; 3],
+    forwarder: Arc<Forwarder>,
 }
 
 impl Proposer {
-    /// Starts the task that proposes.
+    /// Starts the tasks that propose.
     pub fn start(consensus: Consensus, pool: Arc<ConnectionPool>, fatal: &FatalSignal) -> Proposer {
-        let (queue, submissions) = mpsc::channel(QUEUE_MAX);
-        let commit_times = Arc::<CommitTimes>::default();
-        let forwarder = Arc::new(Forwarder { consensus, pool, commit_times: commit_times.clone() });
-        let in_flight = Arc::new(Semaphore::new(IN_FLIGHT_MAX));
-        let batcher = Batcher { submissions, left_over: VecDeque::new() };
-        fatal.guard("the proposer", batcher.run(forwarder, in_flight));
-        Proposer { queue, room: Arc::new(Semaphore::new(QUEUE_KIB_MAX)), commit_times }
+        let forwarder = Arc::new(Forwarder { consensus, pool, commit_times: CommitTimes::default() });
+        let lanes = Lanes::new();
+        let queues = Lane::ALL.map(|lane| {
+            let (queue, batcher) = Queue::new(lane);
+            fatal.guard("the proposer", batcher.run(forwarder.clone(), lanes.clone()));
+            queue
+        });
+        Proposer { lanes, queues, forwarder }
     }
 
     /// The size of all transactions that wait, rounded up for each caller.
     pub(crate) fn waiting_bytes(&self) -> usize {
-        (QUEUE_KIB_MAX - self.room.available_permits()) << 10
+        self.queues.iter().map(Queue::waiting_bytes).sum()
     }
 
     /// The times of the entries that this node has proposed.
     pub(crate) fn commit_times(&self) -> &CommitTimes {
-        &self.commit_times
+        &self.forwarder.commit_times
     }
 
     /// Decides up to [`BATCH_MAX`] transactions in order. Returns their answers in the same order.
     pub async fn submit(&self, transactions: impl Into<SealedTransactions>) -> Decision {
-        self.enqueue(transactions.into(), false).await
+        self.submit_admitted(transactions.into(), None).await
     }
 
-    /// Decides transactions that another node forwarded, if this node leads.
-    pub async fn submit_forwarded(&self, transactions: SealedTransactions) -> Decision {
-        self.enqueue(transactions, true).await
+    /// Admits a long message before it is decoded, so that a refusal costs little. The lane of a short one is not known yet.
+    pub(crate) fn admit_early(&self, count: usize) -> Result<Option<Admission>, ProposeError> {
+        let admit = || self.lanes.admit(Lane::Bulk, count).ok_or(ProposeError::Busy);
+        (count > SHORT_MAX).then(admit).transpose()
     }
 
-    async fn enqueue(&self, content: SealedTransactions, forwarded: bool) -> Decision {
-        let count = content.transactions.len();
+    /// Decides transactions like [`submit`](Self::submit), with the result of [`admit_early`](Self::admit_early).
+    pub(crate) async fn submit_admitted(
+        &self,
+        content: SealedTransactions,
+        admission: Option<Admission>,
+    ) -> Decision {
+        let admission = admission.map_or_else(|| self.admit(&content, false), Ok)?;
+        self.decide(content, admission, false).await
+    }
+
+    /// Decides transactions that another node forwarded, if this node leads. `were_short` says that they came there in
+    /// short messages.
+    pub async fn submit_forwarded(&self, content: SealedTransactions, were_short: bool) -> Decision {
+        let admission = self.admit(&content, were_short)?;
+        self.decide(content, admission, true).await
+    }
+
+    fn admit(&self, content: &SealedTransactions, were_short: bool) -> Result<Admission, ProposeError> {
+        // A message may have nothing but malformed transactions. It is no sign of a patient.
+        let is_empty = content.transactions.is_empty();
+        let lane = if is_empty { Lane::Short } else { Lane::of(&content.transactions, were_short) };
+        self.lanes.admit(lane, content.transactions.len()).ok_or(ProposeError::Busy)
+    }
+
+    /// Decides a message in one log entry, or in several if it is too long. A seal covers its message in one entry.
+    async fn decide(&self, content: SealedTransactions, admission: Admission, forwarded: bool) -> Decision {
+        let (lane, count) = (admission.lane, content.transactions.len());
         if count == 0 {
             return Ok(Answers::default());
         }
-        let bytes = content.transactions.iter().map(size_of).sum::<usize>() + content.seal_bytes();
-        if count > BATCH_MAX || bytes > ENTRY_BYTES_MAX / 2 {
+        if count > BATCH_MAX {
             // The services check this for clients. A peer of another version might not.
             return Err(ProposeError::Busy);
         }
-        let kib = (bytes / 1_024 + 1) as u32;
-        let room = self.room.clone().try_acquire_many_owned(kib).map_err(|_| ProposeError::Busy)?;
-        let (reply, decision) = oneshot::channel();
-        let waiter = Waiter { count, reply, _room: room };
-        self.queue.try_send(Submission { content, bytes, forwarded, waiter }).map_err(|full| match full {
-            mpsc::error::TrySendError::Full(_) => ProposeError::Busy,
-            mpsc::error::TrySendError::Closed(_) => ProposeError::NoLeader,
-        })?;
-        decision.await.unwrap_or(Err(ProposeError::Unknown))
-    }
-}
-
-/// The size of a transaction in a log entry. It is a rough lower bound.
-fn size_of(transaction: &Transaction) -> usize {
-    let order = match &transaction.call {
-        Call::SetPriority(SetPriority { order, .. }) => order.len() * 10,
-        _ => 0,
-    };
-    192 + transaction.signature.len() + order
-}
-
-/// The transactions of one caller, in the queue.
-struct Submission {
-    content: SealedTransactions,
-    bytes: usize,
-    /// True if another node forwarded the transactions. They are not forwarded a second time.
-    forwarded: bool,
-    waiter: Waiter,
-}
-
-/// A caller that waits for the answers to its transactions.
-struct Waiter {
-    /// The number of its transactions.
-    count: usize,
-    reply: oneshot::Sender<Decision>,
-    /// The caller's share of the queue.
-    _room: OwnedSemaphorePermit,
-}
-
-/// Hands each caller the answers to its own transactions.
-fn answer(waiters: Vec<Waiter>, mut decision: Decision) {
-    for waiter in waiters {
-        let own = match &mut decision {
-            Ok(answers) => Ok(answers.split_to(waiter.count)),
-            Err(why) => Err(why.clone()),
+        let is_whole = !content.seals.is_empty() || !self.forwarder.consensus.leads();
+        let answers = match is_whole || count <= self.lanes.entry_max(lane) {
+            true => self.queues[lane as usize].decide(content, forwarded).await?,
+            false => self.decide_in_parts(content, lane, forwarded).await?,
         };
-        // A caller that no longer waits will ask again with the same request ids.
-        waiter.reply.send(own).ok();
+        admission.decided();
+        Ok(answers)
     }
-}
 
-/// Transactions that become one log entry.
-struct Group {
-    content: SealedTransactions,
-    forwarded: bool,
-    /// The callers, in the order of their transactions.
-    waiters: Vec<Waiter>,
-}
-
-/// Gathers everything that waits in the queue into groups.
-struct Batcher {
-    submissions: mpsc::Receiver<Submission>,
-    /// Submissions that did not fit into the last group, in their order. They come before those in the queue.
-    left_over: VecDeque<Submission>,
-}
-
-impl Batcher {
-    /// Runs until the node stops. `in_flight` has a permit for each log entry that may be in flight.
-    async fn run(mut self, forwarder: Arc<Forwarder>, in_flight: Arc<Semaphore>) {
-        loop {
-            let permit = in_flight.clone().acquire_owned();
-            let permit = match tokio::time::timeout(LEADER_TIMEOUT, permit).await {
-                Ok(Ok(permit)) => permit,
-                Ok(Err(_)) => return,
-                Err(_) => {
-                    // Nothing has been decided for a while, as under a leader that has lost its
-                    // quorum. The transactions in the queue have not been proposed, so their
-                    // callers may be told that there is no leader.
-                    let all = std::iter::from_fn(|| self.take_waiting());
-                    answer(all.map(|submission| submission.waiter).collect(), Err(ProposeError::NoLeader));
-                    continue;
-                }
-            };
-            let Some(group) = self.next_group().await else { return };
-            forwarder.clone().decide(group, permit).await;
+    /// Proposes each part only after the one before it is decided. Otherwise, a change of the leader could lose the
+    /// enrolment in one part, and the credit in the next one would be refused for good.
+    async fn decide_in_parts(&self, content: SealedTransactions, lane: Lane, forwarded: bool) -> Decision {
+        let mut answers = Vec::with_capacity(content.transactions.len());
+        let mut rest = content.transactions.into_iter();
+        while rest.len() > 0 {
+            let part: Vec<_> = rest.by_ref().take(self.lanes.entry_max(lane)).collect();
+            match self.queues[lane as usize].decide(part.into(), forwarded).await {
+                Ok(more) => answers.extend_from_slice(&more),
+                Err(why) if answers.is_empty() => return Err(why),
+                // The other errors say that nothing was proposed.
+                Err(_) => return Err(ProposeError::Unknown),
+            }
         }
-    }
-
-    /// Takes the oldest submission whose caller still waits. The others ask again, and an overloaded cluster would never
-    /// catch up if it decided both.
-    fn take_waiting(&mut self) -> Option<Submission> {
-        let mut all =
-            std::iter::from_fn(|| self.left_over.pop_front().or_else(|| self.submissions.try_recv().ok()));
-        all.find(|submission| !submission.waiter.reply.is_closed())
-    }
-
-    /// Waits for a submission, and adds what else is in the queue, up to the limits of a log entry.
-    /// Returns none when the node stops.
-    ///
-    /// Forwarded submissions share no group with those of this node's clients. A leader gets the two kinds mixed, so a
-    /// group passes over the other kind, which makes the next group. Otherwise each change would cost a round trip.
-    async fn next_group(&mut self) -> Option<Group> {
-        let first = match self.left_over.pop_front() {
-            Some(submission) => submission,
-            None => {
-                let first = self.submissions.recv().await?;
-                // Callers that were just answered get a chance to submit again.
-                tokio::task::yield_now().await;
-                first
-            }
-        };
-        let Submission { content, mut bytes, forwarded, waiter } = first;
-        let mut group = Group { content, forwarded, waiters: vec![waiter] };
-        let mut passed = Vec::new();
-        while passed.len() < BATCH_MAX
-            && let Some(next) = self.take_waiting()
-        {
-            if next.forwarded != forwarded {
-                passed.push(next);
-                continue;
-            }
-            bytes += next.bytes;
-            let count = group.content.transactions.len() + next.content.transactions.len();
-            if count > BATCH_MAX || bytes > BATCH_BYTES_MAX {
-                passed.push(next);
-                break;
-            }
-            group.content.append(next.content);
-            group.waiters.push(next.waiter);
-        }
-        passed.into_iter().rev().for_each(|submission| self.left_over.push_front(submission));
-        Some(group)
+        Ok(answers.into())
     }
 }
 
@@ -290,7 +205,8 @@ impl Batcher {
 struct Forwarder {
     consensus: Consensus,
     pool: Arc<ConnectionPool>,
-    commit_times: Arc<CommitTimes>,
+    /// The times of the entries that this node has proposed.
+    commit_times: CommitTimes,
 }
 
 impl Forwarder {
@@ -299,11 +215,11 @@ impl Forwarder {
     /// Returns as soon as the group has its place in the log, so that groups keep their order. A
     /// task waits for the answers. The permit is released once the group is decided.
     async fn decide(self: Arc<Self>, group: Group, permit: OwnedSemaphorePermit) {
-        let Group { content, forwarded, waiters } = group;
+        let Group { lane, content, forwarded, waiters } = group;
         let stamp = if self.consensus.leads() { self.consensus.stamp().await } else { None };
         let Some(stamp) = stamp else {
             platform::spawn(async move {
-                answer(waiters, self.forward(&content, forwarded, false).await);
+                answer(waiters, self.forward(&content, lane, forwarded, false).await);
                 drop(permit);
             });
             return;
@@ -332,7 +248,7 @@ impl Forwarder {
                 }
                 // This node has lost leadership. The next leader decides, by the same request ids.
                 Ok(Err(not_leader)) => match batch.sealed() {
-                    Ok((_, content)) => self.forward(content, forwarded, not_leader.discarded).await,
+                    Ok((_, content)) => self.forward(content, lane, forwarded, not_leader.discarded).await,
                     Err(_) => Err(ProposeError::Unknown),
                 },
                 Err(_stopped) => Err(ProposeError::Unknown),
@@ -347,7 +263,13 @@ impl Forwarder {
     /// Transactions that another node forwarded go back to it. `proposed` says that they were in
     /// this node's log for a while. Then another leader may have kept them, and their outcome is
     /// unknown until a leader has answered.
-    async fn forward(&self, content: &SealedTransactions, forwarded: bool, proposed: bool) -> Decision {
+    async fn forward(
+        &self,
+        content: &SealedTransactions,
+        lane: Lane,
+        forwarded: bool,
+        proposed: bool,
+    ) -> Decision {
         if forwarded {
             let leader = self.consensus.leader().map(|(node, _)| node);
             let other = leader.filter(|node| *node != self.pool.node());
@@ -363,7 +285,7 @@ impl Forwarder {
                 let attempt = if leader == self.pool.node() {
                     self.propose_here(content).await
                 } else {
-                    self.ask_leader(leader, &member, &encoded, content.transactions.len()).await
+                    self.ask_leader(leader, &member, lane, &encoded, content.transactions.len()).await
                 };
                 match attempt {
                     Err(ProposeError::Unknown) => unknown = true,
@@ -391,13 +313,22 @@ impl Forwarder {
     }
 
     /// Sends transactions to the leader, and waits for the answers.
-    async fn ask_leader(&self, leader: NodeId, member: &Member, encoded: &Bytes, count: usize) -> Decision {
-        let client = self.pool.client(leader, member, TrafficClass::Control);
+    async fn ask_leader(
+        &self,
+        leader: NodeId,
+        member: &Member,
+        lane: Lane,
+        encoded: &Bytes,
+        count: usize,
+    ) -> Decision {
+        let class = if lane == Lane::Bulk { TrafficClass::Entries } else { TrafficClass::Control };
+        let client = self.pool.client(leader, member, class);
         let mut client = client.map_err(|_| ProposeError::NoLeader)?;
         let request = proto::v1::ProposeRequest {
             header: Some(self.pool.header(leader, member)),
             hops: 1,
             transactions: encoded.clone(),
+            were_short: lane != Lane::Bulk,
         };
         let reply = tokio::select! {
             biased;
@@ -417,51 +348,5 @@ impl Forwarder {
             Ok(answers) if answers.len() == count => Ok(answers.into()),
             Ok(_) | Err(_) => Err(ProposeError::Unknown),
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use ledger::rules::Tick;
-    use ledger::{Caller, Stamp};
-    use platform::clock;
-
-    /// The groups that a queue gives. Submissions and groups are written as their kind and their transactions. The
-    /// callers with these numbers of transactions have given up.
-    async fn groups(waiting: &[(bool, usize)], gone: &[usize]) -> Vec<(bool, Vec<usize>)> {
-        let mut callers = Vec::new();
-        let (queue, submissions) = mpsc::channel(QUEUE_MAX);
-        let room = Arc::new(Semaphore::new(QUEUE_KIB_MAX));
-        for (forwarded, count) in waiting.iter().copied() {
-            let content = vec![clock::unsigned(Stamp(1), Caller::Node, Call::Tick(Tick)); count].into();
-            let _room = room.clone().try_acquire_owned().expect("room");
-            let (reply, caller) = oneshot::channel();
-            callers.extend((!gone.contains(&count)).then_some(caller));
-            let waiter = Waiter { count, reply, _room };
-            assert!(queue.try_send(Submission { content, bytes: 1, forwarded, waiter }).is_ok());
-        }
-        drop(queue);
-        let (mut batcher, mut groups) = (Batcher { submissions, left_over: VecDeque::new() }, Vec::new());
-        while let Some(group) = batcher.next_group().await {
-            groups.push((group.forwarded, group.waiters.iter().map(|waiter| waiter.count).collect()));
-        }
-        groups
-    }
-
-    #[tokio::test]
-    async fn mixed_submissions_make_one_group_of_each_kind() {
-        let mixed = [(true, 1), (false, 2), (true, 3), (false, 4), (true, 5)];
-        assert_eq!(groups(&mixed, &[]).await, [(true, vec![1, 3, 5]), (false, vec![2, 4])]);
-        // Each kind keeps its order when a group is full.
-        let full = [(true, 1), (false, 2), (true, BATCH_MAX), (true, 3), (false, 4)];
-        let wanted = [(true, vec![1]), (false, vec![2, 4]), (true, vec![BATCH_MAX]), (true, vec![3])];
-        assert_eq!(groups(&full, &[]).await, wanted);
-    }
-
-    #[tokio::test]
-    async fn what_nobody_waits_for_stays_out_of_the_log() {
-        let waiting = [(false, 1), (false, 2), (true, 3), (false, 4), (true, 5)];
-        assert_eq!(groups(&waiting, &[2, 3]).await, [(false, vec![1, 4]), (true, vec![5])]);
     }
 }

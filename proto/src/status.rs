@@ -4,6 +4,7 @@
 use crate::catalogue;
 use crate::v1::Reason;
 use std::collections::HashMap;
+use std::time::Duration;
 use tonic::{Code, Status};
 use tonic_types::{ErrorDetails, StatusExt};
 
@@ -24,6 +25,23 @@ pub fn with_metadata(reason: Reason, message: &str, metadata: &[(&str, &str)]) -
         metadata.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect();
     let details = ErrorDetails::with_error_info(text.name, DOMAIN, metadata);
     Status::with_error_details(Code::from_i32(text.grpc_code), message, details)
+}
+
+/// Creates the status of a node with too much work. The pause before the next attempt stands in `google.rpc.RetryInfo`,
+/// and in the metadata that gRPC's own retries obey.
+pub fn overloaded(pause: Duration) -> Status {
+    let text = catalogue::text(Reason::Overloaded);
+    let mut details = ErrorDetails::with_error_info(text.name, DOMAIN, HashMap::new());
+    details.set_retry_info(Some(pause));
+    let mut status = Status::with_error_details(Code::from_i32(text.grpc_code), text.en, details);
+    let milliseconds = u64::try_from(pause.as_millis()).unwrap_or(u64::MAX);
+    status.metadata_mut().insert("grpc-retry-pushback-ms", milliseconds.into());
+    status
+}
+
+/// Returns the pause that a status asks for before the next attempt.
+pub fn pause_of(status: &Status) -> Option<Duration> {
+    status.get_details_retry_info()?.retry_delay
 }
 
 /// Creates the status of a malformed request: INVALID_ARGUMENT with the field and its problem.

@@ -44,6 +44,8 @@ pub enum Act {
     Refuse(Reason),
     /// Answers a batch with "unknown", without deciding it.
     Unknown(Reason),
+    /// Answers a batch with "overloaded" and this pause, without deciding it.
+    Busy(Duration),
     /// Answers with the result of another transaction.
     Mistake,
     /// Decides, does not answer, and takes the next batch of the stream.
@@ -201,11 +203,14 @@ impl Fake {
                 self.book.delayed.lock().expect("not poisoned").extend_from_slice(transactions);
                 return pending().await;
             }
-            Some(Act::Unknown(reason)) => {
+            Some(act @ (Act::Unknown(_) | Act::Busy(_))) => {
+                let reason = if let Act::Unknown(reason) = act { reason } else { &Reason::Overloaded };
+                let pause = if let Act::Busy(pause) = act { Some(pause.as_millis() as u32) } else { None };
                 let unknown = |transaction: &pb::Transaction| pb::Result {
                     request_id: transaction.request_id.clone(),
                     outcome: pb::Outcome::Unknown as i32,
                     reason: *reason as i32,
+                    retry_after_ms: pause,
                     ..pb::Result::default()
                 };
                 return Some(Ok(transactions.iter().map(unknown).collect()));

@@ -42,9 +42,9 @@ const KEEP_ALIVE_BEHIND: Duration = Duration::from_secs(300);
 /// The kinds of traffic between two nodes. Each has a connection of its own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum TrafficClass {
-    /// Log entries.
+    /// Log entries, and forwarded bulk work.
     Entries,
-    /// Short messages that must not wait: heartbeats, votes, read indexes, forwarded transactions, digests.
+    /// Short messages that must not wait: heartbeats, votes, read indexes, forwarded payments, digests.
     Control,
     /// Snapshots.
     Snapshot,

@@ -241,7 +241,7 @@ impl pb::peer_server::Peer for PeerService {
             self.shared.check_level(&transaction.call)?;
         }
         let mut reply = pb::ProposeResponse { header, ..Default::default() };
-        match self.shared.proposer.submit_forwarded(content).await {
+        match self.shared.proposer.submit_forwarded(content, asked.were_short).await {
             Ok(answers) => reply.answers = codec::encode(&&answers[..]).into(),
             Err(ProposeError::Unknown) => reply.unknown = true,
             Err(ProposeError::NotLeader(leader)) => reply.leader = leader.unwrap_or(0),

@@ -4,11 +4,12 @@ use super::activation::KeptOut;
 use super::from_client;
 use super::visibility::{check_callers, not_yours};
 use crate::listener::{Origin, Share};
+use crate::propose::{Admission, PAUSE};
 use crate::shared::Shared;
 use crate::trust::identity::Identity;
 use crate::trust::seal::{MessageSeal, check_form};
 use ::ledger::{Answer, RequestId, Transaction};
-use bytes::Bytes;
+use bytes::{Bytes, BytesMut};
 use prost::Message;
 use proto::status;
 use proto::v1::{self as pb, Reason};
@@ -19,6 +20,8 @@ use tonic::{Request, Status};
 
 /// The size of an encoded result, roughly.
 const RESULT_BYTES: usize = 128;
+/// The number of transactions of a long message after which other calls get the thread.
+const TURN: usize = 256;
 
 /// A client that sends transactions.
 #[derive(Clone)]
@@ -50,7 +53,9 @@ impl Unanswered {
                 let problem = format!("is not yours: {identity} may not send for this caller");
                 wire::malformed_to_proto(request_id(), wire::BadField::new("caller", problem))
             }
-            Unanswered::Undecided(request, reason) => wire::unknown_to_proto(request, reason),
+            Unanswered::Undecided(request, reason) => {
+                pb::Result { retry_after_ms: pause_ms(reason), ..wire::unknown_to_proto(request, reason) }
+            }
             Unanswered::Refused(request, answer) => wire::answer_to_proto(request, &answer),
         }
     }
@@ -64,9 +69,52 @@ impl Unanswered {
                 Err(status::bad_field(&format!("transaction.{}", bad.field), &bad.problem))
             }
             Unanswered::NotYours(identity) => Err(not_yours(&identity)),
+            Unanswered::Undecided(_, Reason::Overloaded) => Err(status::overloaded(PAUSE)),
             Unanswered::Undecided(_, reason) => Err(status::status(reason, "")),
             Unanswered::Refused(request, answer) => Ok(wire::answer_to_proto(request, &answer)),
         }
+    }
+}
+
+/// The pause before a transaction is sent again that was not decided for this reason.
+fn pause_ms(reason: Reason) -> Option<u32> {
+    (reason == Reason::Overloaded).then_some(PAUSE.as_millis() as u32)
+}
+
+/// The only field of a transaction that its refusal needs.
+#[derive(Message)]
+struct OnlyId {
+    #[prost(bytes = "bytes", tag = "1")]
+    request_id: Bytes,
+}
+
+/// The encoded results of a message for which there is no room. Nothing but the request ids is decoded.
+fn turned_away(messages: Vec<Bytes>) -> Result<Vec<Bytes>, Status> {
+    let rest = pb::Result {
+        outcome: pb::Outcome::Unknown.into(),
+        reason: Reason::Overloaded.into(),
+        retry_after_ms: pause_ms(Reason::Overloaded),
+        ..Default::default()
+    };
+    let (rest, mut all) = (rest.encode_to_vec(), BytesMut::with_capacity(messages.len() * RESULT_BYTES / 2));
+    let one = |message: Bytes| {
+        // A result has the request id in the same field.
+        let mut id = OnlyId::decode(message).map_err(|error| Status::internal(error.to_string()))?;
+        std::str::from_utf8(&id.request_id).map_err(|error| Status::internal(error.to_string()))?;
+        if id.request_id.iter().any(u8::is_ascii_uppercase) {
+            id.request_id = id.request_id.to_ascii_lowercase().into();
+        }
+        id.encode(&mut all).expect("the buffer grows");
+        all.extend_from_slice(&rest);
+        Ok(all.split().freeze())
+    };
+    messages.into_iter().map(one).collect()
+}
+
+/// Lets other calls run now and then, so that no payment waits until a long message is converted.
+async fn take_turns(done: usize) {
+    if done % TURN == TURN - 1 {
+        tokio::task::yield_now().await;
     }
 }
 
@@ -151,7 +199,7 @@ impl Sender {
     ) -> Result<pb::Result, Status> {
         let mut submitted = Submitted::new(1, seal);
         submitted.add(message);
-        let mut decided = self.decide(submitted).await;
+        let mut decided = self.decide(submitted, None).await;
         match decided.each().next().expect("one transaction") {
             Ok((request, answer)) => Ok(wire::answer_to_proto(request, answer)),
             Err(why) => why.into_reply(),
@@ -165,16 +213,21 @@ impl Sender {
         messages: Vec<Bytes>,
         seal: Option<pb::Seal>,
     ) -> Result<Vec<Bytes>, Status> {
+        let Ok(admission) = self.shared.proposer.admit_early(messages.len()) else {
+            return turned_away(messages);
+        };
         let mut submitted = Submitted::new(messages.len(), seal);
-        for message in &messages {
+        for (place, message) in messages.iter().enumerate() {
+            take_turns(place).await;
             submitted.add(
                 pb::Transaction::decode(&message[..]).map_err(|error| Status::internal(error.to_string()))?,
             );
         }
-        let mut decided = self.decide(submitted).await;
+        let mut decided = self.decide(submitted, admission).await;
         let mut all = Vec::with_capacity(messages.len() * RESULT_BYTES);
         let mut lengths = Vec::with_capacity(messages.len());
         for (decided, message) in decided.each().zip(&messages) {
+            take_turns(lengths.len()).await;
             let start = all.len();
             let result = match decided {
                 Ok((request, answer)) => wire::answer_to_proto(request, answer),
@@ -188,7 +241,7 @@ impl Sender {
     }
 
     /// Decides the transactions of a message. Each has its own result, whatever becomes of the others.
-    async fn decide(&self, mut submitted: Submitted) -> Decided {
+    async fn decide(&self, mut submitted: Submitted, admission: Option<Admission>) -> Decided {
         let checked = self.check(&mut submitted).await;
         let Submitted { requests, transactions, .. } = submitted;
         let answers = match checked {
@@ -198,7 +251,7 @@ impl Sender {
                     Some(seal) => seal.with(transactions, &malformed.collect::<Vec<_>>()),
                     None => self.shared.unsealed(transactions),
                 };
-                self.shared.proposer.submit(content).await.map_err(|why| why.reason())
+                self.shared.proposer.submit_admitted(content, admission).await.map_err(|why| why.reason())
             }
             Err(reason) => Err(reason),
         };

@@ -44,7 +44,7 @@ async fn more_transactions_than_an_entry_holds_are_not_proposed_for_a_peer() {
     let header = Some(header(&one.client, one.node.id()).await);
     let door = pb::peer_client::PeerClient::connect(format!("http://{}", one.node.peer_address())).await;
     let mut door = door.expect("the door is open").max_encoding_message_size(64 << 20);
-    let asked = pb::ProposeRequest { header, hops: 1, transactions };
+    let asked = pb::ProposeRequest { header, hops: 1, transactions, were_short: false };
     let status = door.propose(asked).await.expect_err("too many for one entry");
     assert_eq!(proto::status::reason_of(&status), Some(Reason::Overloaded), "{status}");
     one.done(one.national().register_area("320900")).await;

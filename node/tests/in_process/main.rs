@@ -11,6 +11,7 @@ mod feed;
 mod fuzz;
 mod http;
 mod http_fuzz;
+mod lanes;
 mod nation;
 mod one;
 mod permissions;

@@ -33,6 +33,7 @@ pub fn answer_to_proto(request: RequestId, answer: &Answer) -> pb::Result {
         reversed_by: answer.reversed_by.map(of_position).unwrap_or_default(),
         first: first.map(Box::new),
         hint,
+        retry_after_ms: None,
     }
 }
 

@@ -61,7 +61,10 @@ fn fuzz_between_nodes() {
                 members: body.clone(),
             },
         ),
-        sealed(5, &pb::ProposeRequest { header: header(), hops: 1, transactions: body.clone() }),
+        sealed(
+            5,
+            &pb::ProposeRequest { header: header(), hops: 1, transactions: body.clone(), were_short: true },
+        ),
         sealed(
             6,
             &pb::ProposeResponse { header: header(), answers: body, unknown: true, leader: 12_000_001 },

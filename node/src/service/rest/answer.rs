@@ -10,6 +10,7 @@ use proto::catalogue::{self, ReasonText};
 use proto::status;
 use proto::v1::{Outcome, Reason};
 use serde_json::{Value, json};
+use std::time::Duration;
 use tonic::codegen::http::{HeaderValue, StatusCode};
 use tonic::{Code, Status};
 use wire::json;
@@ -38,8 +39,10 @@ pub(super) fn respond(form: Form, message: &DynamicMessage) -> Response {
         (error["code"], error["status"]) = (409.into(), names(Code::Aborted).1.into());
     }
     answer["error"] = error;
+    let results = answer["results"].as_array().into_iter().flatten();
+    let pause = results.filter_map(|result| result["retry_after_ms"].as_u64()).max();
     form.fit("ErrorAnswer", &mut answer);
-    write(form, code, &answer)
+    with_pause(write(form, code, &answer), pause.map(Duration::from_millis))
 }
 
 /// Writes an error as a response.
@@ -47,7 +50,15 @@ pub(super) fn refuse(form: Form, status: &Status) -> Response {
     let (code, error) = error(status);
     let mut answer = json!({"error": error});
     form.fit("ErrorAnswer", &mut answer);
-    write(form, code, &answer)
+    with_pause(write(form, code, &answer), status::pause_of(status))
+}
+
+/// Says when to come back. HTTP counts whole seconds.
+fn with_pause(mut response: Response, pause: Option<Duration>) -> Response {
+    if let Some(pause) = pause {
+        response.headers_mut().insert("retry-after", (pause.as_secs_f64().ceil() as u64).into());
+    }
+    response
 }
 
 pub(super) fn write(form: Form, code: StatusCode, answer: &Value) -> Response {

@@ -1,0 +1,235 @@
+//! The queue of a lane, whose messages are gathered into log entries.
+
+use super::lanes::{Lane, Lanes};
+use super::{BATCH_MAX, Decision, ENTRY_BYTES_MAX, Forwarder, LEADER_TIMEOUT, ProposeError};
+use ledger::rules::SetPriority;
+use ledger::{Call, Transaction};
+use state::batch::SealedTransactions;
+use std::collections::VecDeque;
+use std::sync::Arc;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
+
+/// The most bytes of transactions in one log entry, roughly.
+const BATCH_BYTES_MAX: usize = 512 << 10;
+/// The most log entries of a lane in flight. Measured with 256 callers on two cores: 29.2, 31.1, 29.7 and
+/// 29.2 thousand transactions a second with 1, 2, 4 and 8.
+const IN_FLIGHT_MAX: usize = 2;
+/// The most submissions that may wait. Further ones are refused with [`ProposeError::Busy`].
+const QUEUE_MAX: usize = 16_384;
+/// The most KiB of transactions that may wait.
+const QUEUE_KIB_MAX: usize = 64 << 10;
+
+/// The end of a queue at which transactions are put in.
+#[derive(Clone)]
+pub(super) struct Queue {
+    submissions: mpsc::Sender<Submission>,
+    room: Arc<Semaphore>,
+}
+
+impl Queue {
+    /// Creates a queue, and its other end.
+    pub(super) fn new(lane: Lane) -> (Queue, Batcher) {
+        let (submissions, receiver) = mpsc::channel(QUEUE_MAX);
+        let batcher = Batcher { lane, submissions: receiver, left_over: VecDeque::new() };
+        (Queue { submissions, room: Arc::new(Semaphore::new(QUEUE_KIB_MAX)) }, batcher)
+    }
+
+    /// The size of all transactions that wait, rounded up for each caller.
+    pub(super) fn waiting_bytes(&self) -> usize {
+        (QUEUE_KIB_MAX - self.room.available_permits()) << 10
+    }
+
+    /// Gets transactions decided in one log entry.
+    pub(super) async fn decide(&self, content: SealedTransactions, forwarded: bool) -> Decision {
+        self.push(content, forwarded)?.await.unwrap_or(Err(ProposeError::Unknown))
+    }
+
+    fn push(
+        &self,
+        content: SealedTransactions,
+        forwarded: bool,
+    ) -> Result<oneshot::Receiver<Decision>, ProposeError> {
+        let count = content.transactions.len();
+        let bytes = content.transactions.iter().map(size_of).sum::<usize>() + content.seal_bytes();
+        if bytes > ENTRY_BYTES_MAX / 2 {
+            // The services check this for clients. A peer of another version might not.
+            return Err(ProposeError::Busy);
+        }
+        let kib = (bytes / 1_024 + 1) as u32;
+        let room = self.room.clone().try_acquire_many_owned(kib).map_err(|_| ProposeError::Busy)?;
+        let (reply, decision) = oneshot::channel();
+        let waiter = Waiter { count, reply, _room: room };
+        match self.submissions.try_send(Submission { content, bytes, forwarded, waiter }) {
+            Ok(()) => Ok(decision),
+            Err(mpsc::error::TrySendError::Full(_)) => Err(ProposeError::Busy),
+            Err(mpsc::error::TrySendError::Closed(_)) => Err(ProposeError::NoLeader),
+        }
+    }
+}
+
+/// The size of a transaction in a log entry. It is a rough lower bound.
+fn size_of(transaction: &Transaction) -> usize {
+    let order = match &transaction.call {
+        Call::SetPriority(SetPriority { order, .. }) => order.len() * 10,
+        _ => 0,
+    };
+    192 + transaction.signature.len() + order
+}
+
+/// The transactions of one caller, in the queue.
+struct Submission {
+    content: SealedTransactions,
+    bytes: usize,
+    /// True if another node forwarded the transactions. They are not forwarded a second time.
+    forwarded: bool,
+    waiter: Waiter,
+}
+
+/// A caller that waits for the answers to its transactions.
+pub(super) struct Waiter {
+    /// The number of its transactions.
+    count: usize,
+    reply: oneshot::Sender<Decision>,
+    /// The caller's share of the queue.
+    _room: OwnedSemaphorePermit,
+}
+
+/// Hands each caller the answers to its own transactions.
+pub(super) fn answer(waiters: Vec<Waiter>, mut decision: Decision) {
+    for waiter in waiters {
+        let own = match &mut decision {
+            Ok(answers) => Ok(answers.split_to(waiter.count)),
+            Err(why) => Err(why.clone()),
+        };
+        // A caller that no longer waits will ask again with the same request ids.
+        waiter.reply.send(own).ok();
+    }
+}
+
+/// Transactions that become one log entry.
+pub(super) struct Group {
+    pub(super) lane: Lane,
+    pub(super) content: SealedTransactions,
+    pub(super) forwarded: bool,
+    /// The callers, in the order of their transactions.
+    pub(super) waiters: Vec<Waiter>,
+}
+
+/// Gathers everything that waits in the queue into groups.
+pub(super) struct Batcher {
+    lane: Lane,
+    submissions: mpsc::Receiver<Submission>,
+    /// Submissions that did not fit into the last group, in their order. They come before those in the queue.
+    left_over: VecDeque<Submission>,
+}
+
+impl Batcher {
+    /// Runs until the node stops.
+    pub(super) async fn run(mut self, forwarder: Arc<Forwarder>, lanes: Lanes) {
+        let (lane, in_flight) = (self.lane, Arc::new(Semaphore::new(IN_FLIGHT_MAX)));
+        // The leader shortens what other nodes forward.
+        let most = || if forwarder.consensus.leads() { lanes.entry_max(lane) } else { BATCH_MAX };
+        loop {
+            let permit = in_flight.clone().acquire_owned();
+            let permit = match tokio::time::timeout(LEADER_TIMEOUT, permit).await {
+                Ok(Ok(permit)) => permit,
+                Ok(Err(_)) => return,
+                Err(_) => {
+                    // Nothing has been decided for a while, as under a leader that has lost its
+                    // quorum. The transactions in the queue have not been proposed, so their
+                    // callers may be told that there is no leader.
+                    let all = std::iter::from_fn(|| self.take_waiting());
+                    answer(all.map(|submission| submission.waiter).collect(), Err(ProposeError::NoLeader));
+                    continue;
+                }
+            };
+            let Some(group) = self.next_group(&most).await else { return };
+            forwarder.clone().decide(group, permit).await;
+        }
+    }
+
+    /// Takes the oldest submission whose caller still waits. The others ask again, and an overloaded cluster would never
+    /// catch up if it decided both.
+    fn take_waiting(&mut self) -> Option<Submission> {
+        let mut all =
+            std::iter::from_fn(|| self.left_over.pop_front().or_else(|| self.submissions.try_recv().ok()));
+        all.find(|submission| !submission.waiter.reply.is_closed())
+    }
+
+    /// Waits for a submission, and adds what else is in the queue, up to `most` transactions.
+    /// Returns none when the node stops.
+    ///
+    /// Forwarded submissions share no group with those of this node's clients. A leader gets the two kinds mixed, so a
+    /// group passes over the other kind, which makes the next group. Otherwise each change would cost a round trip.
+    async fn next_group(&mut self, most: impl Fn() -> usize) -> Option<Group> {
+        let first = match self.take_waiting() {
+            Some(submission) => submission,
+            None => self.submissions.recv().await?,
+        };
+        // Callers that were just answered get a chance to submit again.
+        tokio::task::yield_now().await;
+        let Submission { content, mut bytes, forwarded, waiter } = first;
+        let mut group = Group { lane: self.lane, content, forwarded, waiters: vec![waiter] };
+        let (most, mut passed) = (most(), Vec::new());
+        while passed.len() < BATCH_MAX
+            && let Some(next) = self.take_waiting()
+        {
+            if next.forwarded != forwarded {
+                passed.push(next);
+                continue;
+            }
+            bytes += next.bytes;
+            let count = group.content.transactions.len() + next.content.transactions.len();
+            if count > most || bytes > BATCH_BYTES_MAX {
+                passed.push(next);
+                break;
+            }
+            group.content.append(next.content);
+            group.waiters.push(next.waiter);
+        }
+        passed.into_iter().rev().for_each(|submission| self.left_over.push_front(submission));
+        Some(group)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use ledger::rules::Tick;
+    use ledger::{Caller, Stamp};
+    use platform::clock;
+
+    /// The groups that a queue gives. Submissions and groups are written as their kind and their transactions. The
+    /// callers with these numbers of transactions have given up.
+    async fn groups(waiting: &[(bool, usize)], gone: &[usize]) -> Vec<(bool, Vec<usize>)> {
+        let mut callers = Vec::new();
+        let (queue, mut batcher) = Queue::new(Lane::Bulk);
+        for (forwarded, count) in waiting.iter().copied() {
+            let content = vec![clock::unsigned(Stamp(1), Caller::Node, Call::Tick(Tick)); count].into();
+            let caller = queue.push(content, forwarded).expect("room");
+            callers.extend((!gone.contains(&count)).then_some(caller));
+        }
+        drop(queue);
+        let mut groups = Vec::new();
+        while let Some(group) = batcher.next_group(|| 100).await {
+            groups.push((group.forwarded, group.waiters.iter().map(|waiter| waiter.count).collect()));
+        }
+        groups
+    }
+
+    #[tokio::test]
+    async fn mixed_submissions_make_one_group_of_each_kind() {
+        let mixed = [(true, 1), (false, 2), (true, 3), (false, 4), (true, 5)];
+        assert_eq!(groups(&mixed, &[]).await, [(true, vec![1, 3, 5]), (false, vec![2, 4])]);
+        // Each kind keeps its order when a group is full.
+        let full = [(true, 1), (false, 2), (true, 100), (true, 3), (false, 4)];
+        let wanted = [(true, vec![1]), (false, vec![2, 4]), (true, vec![100]), (true, vec![3])];
+        assert_eq!(groups(&full, &[]).await, wanted);
+    }
+
+    #[tokio::test]
+    async fn what_nobody_waits_for_stays_out_of_the_log() {
+        let waiting = [(false, 1), (false, 2), (true, 3), (false, 4), (true, 5)];
+        assert_eq!(groups(&waiting, &[2, 3]).await, [(false, vec![1, 4]), (true, vec![5])]);
+    }
+}
