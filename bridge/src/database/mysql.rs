@@ -44,6 +44,7 @@ impl MysqlDriver {
             .user(Some(&settings.user))
             .pass(password)
             .ssl_opts(tls)
+            .stmt_cache_size(64)
             .prefer_socket(false);
         let mut driver = MysqlDriver(Conn::new(options).await.map_err(failure)?);
         driver.script("SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED").await?;

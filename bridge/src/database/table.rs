@@ -1,12 +1,14 @@
-//! Reads and writes many rows of a table in one round trip. They travel as JSON, in one bound parameter.
+//! Reads and writes many rows of a table in few round trips. They travel in bound parameters, mostly as JSON in one.
 
-use super::{Connection, Parameter, Row};
+use super::{Connection, Parameter, Row, failed};
 use crate::failure::Result;
 use crate::settings::Dialect;
 use serde_json::Value;
 
 /// The bytes of rows at which a statement is sent. Servers take at least 16 MiB by default.
 const STATEMENT_BYTES: usize = 1 << 20;
+/// The numbers of rows in MySQL's statements with `VALUES`. Each number needs a prepared statement for each table.
+const ROWS_AT_ONCE: [usize; 3] = [128, 8, 1];
 
 /// The type of a column.
 #[derive(Clone, Copy, Debug)]
@@ -27,36 +29,28 @@ pub struct Table {
     pub columns: &'static [(&'static str, Column)],
 }
 
-/// A table expression for the rows in the parameter, and an expression for each of their values.
-fn source(dialect: Dialect, columns: &[(&str, Column)]) -> (String, Vec<String>) {
-    let columns = columns.iter().map(|(_, column)| column).enumerate();
+/// PostgreSQL's table of the rows in the parameter.
+const GIVEN: &str = "jsonb_array_elements(?::text::jsonb) AS given (item)";
+
+/// PostgreSQL's expression for a value of such a row.
+fn given(place: usize, column: Column) -> String {
+    match column {
+        Column::Number => format!("(given.item ->> {place})::bigint"),
+        Column::Word => format!("(given.item ->> {place})"),
+        Column::Time => format!("to_timestamp((given.item ->> {place})::float8 / 1000)"),
+        Column::Json => format!("(given.item ->> {place})::json"),
+    }
+}
+
+/// A table expression for the keys in the parameter, and an expression for each key.
+fn given_keys(dialect: Dialect) -> (&'static str, &'static str) {
     match dialect {
-        Dialect::Postgresql => {
-            let values = columns.map(|(place, column)| match column {
-                Column::Number => format!("(given.item ->> {place})::bigint"),
-                Column::Word => format!("(given.item ->> {place})"),
-                Column::Time => format!("to_timestamp((given.item ->> {place})::float8 / 1000)"),
-                Column::Json => format!("(given.item ->> {place})::json"),
-            });
-            ("jsonb_array_elements(?::text::jsonb) AS given (item)".into(), values.collect())
-        }
-        Dialect::Mysql => {
-            let each = columns.map(|(place, column)| {
-                let value = format!("given.c{place}");
-                let (kind, value) = match column {
-                    Column::Number => ("BIGINT", value),
-                    Column::Word => ("VARCHAR(64) CHARACTER SET ascii COLLATE ascii_bin", value),
-                    Column::Time => (
-                        "BIGINT",
-                        format!("TIMESTAMP '1970-01-01 00:00:00' + INTERVAL {value} * 1000 MICROSECOND"),
-                    ),
-                    Column::Json => ("MEDIUMTEXT CHARACTER SET utf8mb4", value),
-                };
-                (format!("c{place} {kind} PATH '$[{place}]' ERROR ON ERROR"), value)
-            });
-            let (columns, values): (Vec<String>, Vec<String>) = each.unzip();
-            (format!("JSON_TABLE(?, '$[*]' COLUMNS ({})) AS given", columns.join(", ")), values)
-        }
+        Dialect::Postgresql => (GIVEN, "(given.item ->> 0)"),
+        Dialect::Mysql => (
+            "JSON_TABLE(?, '$[*]' COLUMNS (c0 VARCHAR(64) CHARACTER SET ascii COLLATE ascii_bin \
+             PATH '$[0]' ERROR ON ERROR)) AS given",
+            "given.c0",
+        ),
     }
 }
 
@@ -76,6 +70,11 @@ async fn run(database: &mut Connection, sql: &str, rows: impl Iterator<Item = Va
     Ok(answers)
 }
 
+fn parameter(value: &Value) -> Result<Parameter<'_>> {
+    let parameter = value.as_str().map(Parameter::Text).or(value.as_i64().map(Parameter::Number));
+    parameter.ok_or_else(|| failed("a value is neither a text nor a number"))
+}
+
 fn keys(keys: &[&str]) -> std::vec::IntoIter<Value> {
     keys.iter().map(|key| Value::Array(vec![(*key).into()])).collect::<Vec<_>>().into_iter()
 }
@@ -85,15 +84,31 @@ impl Table {
         self.columns.iter().map(|(name, _)| format!("{prefix}{name}")).collect::<Vec<_>>().join(", ")
     }
 
-    fn insertion(&self, dialect: Dialect) -> String {
-        let (source, values) = source(dialect, self.columns);
-        format!("INSERT INTO {} ({}) SELECT {} FROM {source}", self.name, self.names(""), values.join(", "))
+    /// Inserts rows by a statement with this end. MariaDB takes `VALUES` faster than JSON.
+    async fn write(&self, database: &mut Connection, rows: Vec<Value>, end: &str) -> Result<()> {
+        let begin = format!("INSERT INTO {} ({})", self.name, self.names(""));
+        if database.dialect() == Dialect::Postgresql {
+            let values = self.columns.iter().enumerate().map(|(place, (_, column))| given(place, *column));
+            let sql = format!("{begin} SELECT {} FROM {GIVEN} {end}", values.collect::<Vec<_>>().join(", "));
+            return run(database, &sql, rows.into_iter()).await.map(drop);
+        }
+        let each = self.columns.iter().map(|(_, column)| match column {
+            Column::Time => "TIMESTAMP '1970-01-01 00:00:00' + INTERVAL ? * 1000 MICROSECOND",
+            Column::Number | Column::Word | Column::Json => "?",
+        });
+        let (row, mut rest) = (format!("({})", each.collect::<Vec<_>>().join(", ")), &rows[..]);
+        while let Some((part, later)) = ROWS_AT_ONCE.iter().find_map(|count| rest.split_at_checked(*count)) {
+            let sql = format!("{begin} VALUES {} {end}", vec![row.as_str(); part.len()].join(", "));
+            let values = part.iter().filter_map(Value::as_array).flatten();
+            database.query(&sql, &values.map(parameter).collect::<Result<Vec<_>>>()?).await?;
+            rest = later;
+        }
+        Ok(())
     }
 
     /// Adds rows. Each is a list with a value for each column.
     pub async fn insert(&self, database: &mut Connection, rows: Vec<Value>) -> Result<()> {
-        let sql = self.insertion(database.dialect());
-        run(database, &sql, rows.into_iter()).await.map(drop)
+        self.write(database, rows, "").await
     }
 
     /// Adds rows, or replaces those with the same value in the first column, which must be the primary key.
@@ -107,15 +122,13 @@ impl Table {
             Dialect::Postgresql => format!("ON CONFLICT ({}) DO UPDATE SET", self.columns[0].0),
             Dialect::Mysql => "ON DUPLICATE KEY UPDATE".into(),
         };
-        let sql =
-            format!("{} {conflict} {}", self.insertion(dialect), changes.collect::<Vec<_>>().join(", "));
-        run(database, &sql, rows.into_iter()).await.map(drop)
+        self.write(database, rows, &format!("{conflict} {}", changes.collect::<Vec<_>>().join(", "))).await
     }
 
     /// Returns the rows that have one of these values in the first column, in any order.
     pub async fn get(&self, database: &mut Connection, wanted: &[&str]) -> Result<Vec<Row>> {
-        let (source, values) = source(database.dialect(), &self.columns[..1]);
-        let (table, key, value, names) = (self.name, self.columns[0].0, &values[0], self.names("kept."));
+        let (source, value) = given_keys(database.dialect());
+        let (table, key, names) = (self.name, self.columns[0].0, self.names("kept."));
         // Both look up one key after the other, whatever the statistics say about a table that grows.
         let sql = match database.dialect() {
             Dialect::Postgresql => format!(
@@ -130,8 +143,8 @@ impl Table {
 
     /// Deletes the rows that have one of these values in the first column.
     pub async fn delete(&self, database: &mut Connection, unwanted: &[&str]) -> Result<()> {
-        let (source, values) = source(database.dialect(), &self.columns[..1]);
-        let (table, key, value) = (self.name, self.columns[0].0, &values[0]);
+        let (source, value) = given_keys(database.dialect());
+        let (table, key) = (self.name, self.columns[0].0);
         let sql = match database.dialect() {
             Dialect::Postgresql => {
                 format!("DELETE FROM {table} WHERE {key} = ANY (ARRAY(SELECT {value} FROM {source}))")
