@@ -9,27 +9,39 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not answer"
           next: "See the log of this node. Payments go on at the others."
+      # No node is ready, or most are not, or no leader is. Followers before version 0.3.0 stay ready while their leader hangs.
       - alert: GongjiPaymentsStopped
-        expr: absent(gongji_ready == 1)
+        expr: >-
+          absent(gongji_ready == 1)
+          or avg(gongji_ready) < 0.5
+          or (max(gongji_ready and on (instance) gongji_is_leader == 1) == 0
+          and max(gongji_term and on (instance) gongji_is_leader == 1) == max(gongji_term))
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "No node can decide payments"
-          next: "gongji status, then start the voters that do not answer"
+          summary: "Payments stand still, at all nodes or at most of them"
+          next: "gongji status names the nodes and their reasons"
       - alert: GongjiNodeCutOff
-        expr: gongji_ready == 0
+        expr: gongji_ready == 0 unless on (instance) gongji_unfit{why!="cut_off"} > 0
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} does not reach the leader, so it decides no payments"
-          next: "gongji status, then check the network of this node"
+          summary: "{{ $labels.instance }} does not reach the leader, so it decides no payments, and backups from it stand still"
+          next: "gongji status, then check the network of this node. Give the backups the addresses of other nodes, too."
+      - alert: GongjiNodeUnfit
+        expr: max without (why) (gongji_unfit{why!="cut_off"}) > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} runs, but cannot vote or makes no progress"
+          next: "gongji status names the reason"
       - alert: GongjiNoSpareVoter
         expr: gongji_quorum_spare <= 0
         for: 5m
         labels: { severity: critical }
         annotations:
           summary: "No further voter may fail"
-          next: "gongji status, then start the voters that do not answer"
+          next: "gongji status names the voters that do not answer or are unfit"
       - alert: GongjiManyElections
         expr: changes(gongji_term[1h]) > 3
         labels: { severity: warning }

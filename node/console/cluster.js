@@ -7,6 +7,9 @@ const BEHIND = 2000;
 /** True if the node answers and serves. */
 export const isUp = node => node.role !== 'ROLE_UNREACHABLE' && node.role !== 'ROLE_DOWN';
 
+/** True if there is a reason why the cluster cannot count on the node. Old nodes tell none. */
+export const isUnfit = node => ![undefined, 'FITNESS_UNSPECIFIED', 'FITNESS_FIT'].includes(node.fitness);
+
 /** The node that leads, if it answers. */
 export const leaderOf = status => status.nodes.find(node => node.node === status.leader && isUp(node));
 
@@ -40,6 +43,7 @@ export function stateOf(node, status) {
   if (node.role === 'ROLE_UNREACHABLE') return 'down';
   if (differing(status).includes(node)) return 'differs';
   if (node.role === 'ROLE_DOWN') return 'fault';
+  if (isUnfit(node)) return 'trouble';
   if (Number(node.lag) >= BEHIND) return 'behind';
   if (node.trouble) return 'trouble';
   return node.version === newest(status) ? 'well' : 'old';

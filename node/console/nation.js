@@ -1,10 +1,10 @@
 // 全国: is it well, and what is to be done?
-import { activity, changes, cluster, differing, history, isUp, leaderOf, roleOf, stateOf } from './cluster.js';
+import { activity, changes, cluster, differing, history, isUnfit, isUp, leaderOf, roleOf, stateOf } from './cluster.js';
 import { h, mark, put } from './dom.js';
 import { addr, command, curve, liveAnswer, section } from './parts.js';
 import { placeOf, places } from './provinces.js';
 import { isDemo, now, own, stopLeader } from './server.js';
-import { brief, clock, count, day, list, minute, nameOf, nodeName, notices, settings, sum, t } from './words.js';
+import { brief, clock, count, day, list, minute, nameOf, nodeName, notices, settings, sum, t, word } from './words.js';
 
 /** The time without a leader after which it is no longer an election, in milliseconds. */
 const ELECTION_MS = 20_000;
@@ -20,6 +20,14 @@ function verdict(status) {
 
   const odd = differing(status), down = nodes.filter(node => !isUp(node)), leader = leaderOf(status);
   if (odd.length) return say('down', 'differs', named(odd));
+  const unfit = nodes.filter(node => node.voter && isUnfit(node));
+  const reasons = unfit.map(node => t('verdict.reason', { name: nodeName(node), reason: word('fitness', node.fitness) }));
+  if (unfit.length && margin.reachable >= margin.needed && (leader || margin.spare < 0)) {
+    const key = margin.spare < 0 ? 'verdict.halted' : margin.spare ? 'verdict.unfit' : 'verdict.thin';
+    const silent = down.filter(node => !isUnfit(node));
+    const more = reasons.join('') + (silent.length ? t('verdict.thin.more', named(silent)) : '');
+    return { state: margin.spare > 0 ? 'behind' : 'down', first: t(key, named(unfit)), more };
+  }
   if (margin.spare < 0) return say('down', 'stopped', { ...margin, ...named(down.filter(node => node.voter)) });
   if (!leader) {
     const key = Date.parse(status.time) - history.missing < ELECTION_MS ? 'electing' : 'leaderless';
@@ -41,7 +49,8 @@ function verdict(status) {
     return { state: 'behind', first: t('verdict.well', { count: nodes.length }), more: t('verdict.slow', values) };
   }
   const troubled = nodes.filter(node => stateOf(node, status) === 'trouble');
-  if (troubled.length) return say('behind', 'trouble', { ...named(troubled), trouble: notices(troubled) });
+  const trouble = troubled.filter(isUnfit).map(node => word('fitness', node.fitness)).join('') + notices(troubled);
+  if (troubled.length) return say('behind', 'trouble', { ...named(troubled), trouble });
   const key = status.digests_equal ? 'verdict.well' : 'verdict.uncompared';
   return { state: 'well', first: t(key, { count: nodes.length }), more: t('verdict.well.more') };
 }
@@ -120,9 +129,9 @@ function voters() {
   const votes = h('ul.votes'), margin = h('p');
   return [section(t('nation.voters'), votes, margin), status => {
     votes.replaceChildren(...status.nodes.filter(node => node.voter).map(node => h('li',
-      { 'data-state': isUp(node) ? 'well' : 'down', 'data-role': roleOf(node, status) }, h('i'), nodeName(node))));
-    const { spare } = status.margin;
-    put(margin, t(spare < 0 ? 'margin.lost' : spare ? 'margin.spare' : 'margin.none', status.margin));
+      { 'data-state': isUp(node) && !isUnfit(node) ? 'well' : 'down', 'data-role': roleOf(node, status) }, h('i'), nodeName(node))));
+    const { spare, reachable, needed } = status.margin, lost = reachable < needed ? 'margin.lost' : 'verdict.halted';
+    put(margin, t(spare < 0 ? lost : spare ? 'margin.spare' : 'margin.none', status.margin));
   }];
 }
 

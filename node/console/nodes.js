@@ -1,9 +1,9 @@
 // 节点: all nodes in a table, troubles first, and one of them in full.
-import { cluster, isUp, newest, roleOf, stateOf } from './cluster.js';
+import { cluster, isUnfit, isUp, newest, roleOf, stateOf } from './cluster.js';
 import { h, mark, put } from './dom.js';
 import { addr, badge, command, copyButton, facts, liveAnswer, section } from './parts.js';
 import { now, own } from './server.js';
-import { count, nodeName, notices, t } from './words.js';
+import { count, nodeName, notices, t, word } from './words.js';
 
 /** The order of the table. */
 const STATES = ['down', 'fault', 'differs', 'behind', 'trouble', 'old', 'well'], ROLES = ['leader', 'voter', 'learner'];
@@ -26,6 +26,10 @@ function minutes(node, status) {
 /** The state of a node in a sentence, what to do, and the next command. */
 function advice(node, status) {
   const state = stateOf(node, status), left = minutes(node, status);
+  if (isUnfit(node) && ['down', 'trouble'].includes(state)) {
+    const more = word('fitness', node.fitness) + notices([node]);
+    return { state: 'down', first: t('node.unfit', { name: nodeName(node) }), more };
+  }
   const values = { name: nodeName(node), lag: count(node.lag), minutes: left, version: node.version,
     trouble: isUp(node) ? notices([node]) : node.trouble, newest: newest(status) };
   const next = { down: 'systemctl status gongji', fault: 'journalctl -u gongji -n 50', old: 'systemctl restart gongji',

@@ -31,7 +31,7 @@ export function t(key, values = {}) {
 
 /** Returns the word for a value of an enumeration: `use.PHARMACY` for USE_PHARMACY. */
 export const word = (group, value, values) =>
-  t(`${group}.${value.replace(/^(USE|KINSHIP|HOLD_STATE|WARNING|INSURANCE(_STATUS)?)_/, '')}`, values);
+  t(`${group}.${value.replace(/^(USE|KINSHIP|HOLD_STATE|WARNING|FITNESS|INSURANCE(_STATUS)?)_/, '')}`, values);
 
 /** What to do about the warnings of nodes. */
 export const notices = nodes =>

@@ -19,10 +19,7 @@ use crate::raft::{Arrival, Consensus, Member, NodeId};
 use crate::read::Reads;
 use crate::service::{cluster::ClusterService, ledger::LedgerService, peer::PeerService, serve};
 use crate::shared::{Addresses, Shared, until_stop};
-use crate::tasks::divergence;
-use crate::tasks::heads;
-use crate::tasks::promise_check;
-use crate::tasks::tick;
+use crate::tasks::{divergence, heads, progress, promise_check, tick};
 use crate::trust::certificate::Certificate;
 use crate::trust::seal::SealCheck;
 use client::trust::{Audience, Keyring};
@@ -236,6 +233,8 @@ impl Node {
             replayed: OnceLock::new(),
             last_backup: LastBackup::open(&settings.data_dir),
             arrival: Arrival::default(),
+            progress: Default::default(),
+            surveys: Default::default(),
             commit: settings.commit,
             notary,
             seals,
@@ -250,6 +249,7 @@ impl Node {
             addresses,
         });
         fatal.guard("the ticks", tick::run(shared.clone()));
+        fatal.guard("the progress", progress::run(shared.clone()));
         fatal.guard("the replay", note_replay(shared.clone(), last_logged));
         fatal.guard("the notary", heads::run(shared.clone()));
         let keep_entries = settings.raft.keep_entries;

@@ -13,6 +13,8 @@ use crate::raft::Arrival;
 use crate::raft::transport::ConnectionPool;
 use crate::raft::{Consensus, NodeId};
 use crate::read::Reads;
+use crate::tasks::progress::Progress;
+use crate::tasks::survey::Surveys;
 use crate::trust::seal::SealCheck;
 use parking_lot::Mutex;
 use platform::clock::Clock;
@@ -60,6 +62,10 @@ pub(crate) struct Shared {
     pub last_backup: LastBackup,
     /// The snapshot that arrives from the leader.
     pub arrival: Arrival,
+    /// The signs from which the node judges its own fitness.
+    pub progress: Progress,
+    /// The looks at the disk and the ledger, for the status.
+    pub surveys: Surveys,
     /// The signed history of the ledger.
     pub notary: Arc<Notary>,
     /// Checks the signatures of senders. None without certificates.

@@ -23,6 +23,7 @@ export const scenes = {
   tibet: () => ({ tibetBehind: true }),
   differs: () => ({ differs: '62' }),
   disk: () => ({ diskFull: '54' }),
+  installing: () => ({ installing: '32' }),
   down: () => ({ down: '65' }),
   closing: () => ({ closing: true }),
   quiet: () => ({ quiet: true }),

@@ -55,6 +55,14 @@ scene('a warning says what to do', 'nation', scenes.disk(), async ({ page, text,
   assert.equal(await text('.answer p'), '磁盘快满了，请扩容。');
 });
 
+scene('a voter that cannot vote is named with its reason', 'nation', scenes.installing(), async opened => {
+  assert.equal(await opened.title(), '江苏不可用，付款正常');
+  assert.equal(await opened.text('.answer p'), '江苏：装好账本之前不投票。');
+  assert.equal(await opened.page.locator('.votes [data-state="down"]').count(), 1);
+  await opened.visit('node/32');
+  assert.equal(await opened.title(), '江苏节点在运行，但不可用');
+});
+
 scene('a node that was down before is an event, and no command asks it', 'nation', scenes.down(), async opened => {
   const { page, text, title, visit } = opened;
   assert.equal(await title(), '新疆失联，付款正常');

@@ -50,6 +50,8 @@ tests:
     input_series:
       - { series: 'up{job="gongji",instance="a"}', values: '1x30' }
       - { series: 'gongji_ready{instance="a"}', values: '1x30' }
+      - { series: 'gongji_is_leader{instance="a"}', values: '1x30' }
+      - { series: 'gongji_unfit{instance="a",why="installing"}', values: '0x30' }
       - { series: 'gongji_quorum_spare{instance="a"}', values: '1x30' }
       - { series: 'gongji_term{instance="a"}', values: '1x30' }
       - { series: 'gongji_commit_duration_seconds_bucket{instance="a",le="0.128"}', values: '0+9x30' }
@@ -72,3 +74,94 @@ tests:
       - expr: ALERTS
         eval_time: 20m
         exp_samples: []
+  - name: the leader hangs, and its followers take themselves for ready
+    interval: 1m
+    input_series:
+      - { series: 'gongji_ready{instance="a"}', values: '0x9' }
+      - { series: 'gongji_is_leader{instance="a"}', values: '1x9' }
+      - { series: 'gongji_term{instance="a"}', values: '1x9' }
+      - { series: 'gongji_unfit{instance="a",why="not_applying"}', values: '1x9' }
+      - { series: 'gongji_ready{instance="b"}', values: '1x9' }
+      - { series: 'gongji_is_leader{instance="b"}', values: '0x9' }
+      - { series: 'gongji_term{instance="b"}', values: '1x9' }
+      - { series: 'gongji_ready{instance="c"}', values: '1x9' }
+      - { series: 'gongji_is_leader{instance="c"}', values: '0x9' }
+      - { series: 'gongji_term{instance="c"}', values: '1x9' }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - { labels: '{alertname="GongjiPaymentsStopped"}', value: 1 }
+          - { labels: '{alertname="GongjiNodeUnfit"}', value: 1 }
+  - name: an old leader is ready, but no follower can call it
+    interval: 1m
+    input_series:
+      - { series: 'gongji_ready{instance="a"}', values: '1x9' }
+      - { series: 'gongji_is_leader{instance="a"}', values: '1x9' }
+      - { series: 'gongji_term{instance="a"}', values: '1x9' }
+      - { series: 'gongji_ready{instance="b"}', values: '0x9' }
+      - { series: 'gongji_is_leader{instance="b"}', values: '0x9' }
+      - { series: 'gongji_term{instance="b"}', values: '1x9' }
+      - { series: 'gongji_ready{instance="c"}', values: '0x9' }
+      - { series: 'gongji_is_leader{instance="c"}', values: '0x9' }
+      - { series: 'gongji_term{instance="c"}', values: '1x9' }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - { labels: '{alertname="GongjiPaymentsStopped"}', value: 1 }
+          - { labels: '{alertname="GongjiNodeCutOff"}', value: 2 }
+  - name: a leader that is cut off was replaced
+    interval: 1m
+    input_series:
+      - { series: 'gongji_ready{instance="a"}', values: '0x9' }
+      - { series: 'gongji_is_leader{instance="a"}', values: '1x9' }
+      - { series: 'gongji_term{instance="a"}', values: '1x9' }
+      - { series: 'gongji_unfit{instance="a",why="cut_off"}', values: '1x9' }
+      - { series: 'gongji_ready{instance="b"}', values: '1x9' }
+      - { series: 'gongji_is_leader{instance="b"}', values: '1x9' }
+      - { series: 'gongji_term{instance="b"}', values: '2x9' }
+      - { series: 'gongji_ready{instance="c"}', values: '1x9' }
+      - { series: 'gongji_is_leader{instance="c"}', values: '0x9' }
+      - { series: 'gongji_term{instance="c"}', values: '2x9' }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - { labels: '{alertname="GongjiNodeCutOff"}', value: 1 }
+  - name: it was replaced by a node that is not monitored
+    interval: 1m
+    input_series:
+      - { series: 'gongji_ready{instance="a"}', values: '0x9' }
+      - { series: 'gongji_is_leader{instance="a"}', values: '1x9' }
+      - { series: 'gongji_term{instance="a"}', values: '1x9' }
+      - { series: 'gongji_unfit{instance="a",why="cut_off"}', values: '1x9' }
+      - { series: 'gongji_ready{instance="b"}', values: '1x9' }
+      - { series: 'gongji_is_leader{instance="b"}', values: '0x9' }
+      - { series: 'gongji_term{instance="b"}', values: '2x9' }
+      - { series: 'gongji_ready{instance="c"}', values: '1x9' }
+      - { series: 'gongji_is_leader{instance="c"}', values: '0x9' }
+      - { series: 'gongji_term{instance="c"}', values: '2x9' }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - { labels: '{alertname="GongjiNodeCutOff"}', value: 1 }
+  - name: a follower installs a snapshot
+    interval: 1m
+    input_series:
+      - { series: 'gongji_ready{instance="a"}', values: '1x9' }
+      - { series: 'gongji_is_leader{instance="a"}', values: '1x9' }
+      - { series: 'gongji_term{instance="a"}', values: '1x9' }
+      - { series: 'gongji_ready{instance="b"}', values: '1x9' }
+      - { series: 'gongji_is_leader{instance="b"}', values: '0x9' }
+      - { series: 'gongji_term{instance="b"}', values: '1x9' }
+      - { series: 'gongji_ready{instance="c"}', values: '0x9' }
+      - { series: 'gongji_is_leader{instance="c"}', values: '0x9' }
+      - { series: 'gongji_term{instance="c"}', values: '1x9' }
+      - { series: 'gongji_unfit{instance="c",why="installing"}', values: '1x9' }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - { labels: '{alertname="GongjiNodeUnfit"}', value: 1 }

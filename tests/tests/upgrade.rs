@@ -112,6 +112,7 @@ fn a_cluster_is_upgraded_under_load_forth_and_back() {
         let member = format!("{}={},{}", member.node, member.peer_address, member.api_address);
         let added = ask(&scenario, 0, &["cluster", "add-learner", &member], "");
         assert!(added.stderr.contains("upgrade its program first"), "{added:?}");
+        assert!(added.stderr.contains("Install the newer gongji on that node"), "{added:?}");
         scenario.cluster.terminate(joining).await;
         scenario.cluster.retire(joining);
         scenario.cluster.settings.program = next;

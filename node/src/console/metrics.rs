@@ -5,6 +5,7 @@
 
 use crate::raft::consensus::Role;
 use crate::shared::Shared;
+use crate::tasks::survey::{self, Survey};
 use ledger::Refusal;
 use prometheus_client::encoding::text::encode;
 use prometheus_client::metrics::counter::Counter;
@@ -12,8 +13,9 @@ use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::{ConstGauge, Gauge};
 use prometheus_client::metrics::info::Info;
 use prometheus_client::registry::Registry;
-use proto::v1::{Reason, Warning};
+use proto::v1::{Fitness, Reason, Warning};
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::UNIX_EPOCH;
 
@@ -48,8 +50,8 @@ impl Metrics {
 }
 
 /// All metrics of a node.
-pub(super) async fn text(shared: &Shared) -> String {
-    let is_ready = shared.is_ready().await;
+pub(super) async fn text(shared: &Arc<Shared>) -> String {
+    let (is_ready, survey) = tokio::join!(shared.is_ready(), shared.survey(survey::PATIENT));
     let mut metrics = Metrics(Registry::with_prefix("gongji"));
     let node = shared.pool.node();
     let labels = [
@@ -61,13 +63,24 @@ pub(super) async fn text(shared: &Shared) -> String {
     metrics.0.register("node", "The node", Info::new(labels));
     let help = "1 while the node can decide transactions and answer every query";
     metrics.gauge("ready", help, is_ready.into());
+    add_fitness(&mut metrics, shared.fitness());
     add_consensus(&mut metrics, shared);
     add_work(&mut metrics, shared);
-    add_state(&mut metrics, shared);
-    add_upkeep(&mut metrics, shared);
+    add_state(&mut metrics, shared, &survey);
+    add_upkeep(&mut metrics, shared, &survey);
     let mut text = String::new();
     encode(&mut text, &metrics.0).expect("writing to a String cannot fail");
     text
+}
+
+fn add_fitness(metrics: &mut Metrics, verdict: Fitness) {
+    let all = (1..).map_while(|number| Fitness::try_from(number).ok());
+    // Only the leader knows who is left behind.
+    let reasons = all.filter(|reason| !matches!(reason, Fitness::Fit | Fitness::LeftBehind)).map(|reason| {
+        (reason.as_str_name().trim_start_matches("FITNESS_").to_lowercase(), (reason == verdict).into())
+    });
+    let help = "1 while the cluster cannot count on the node for this reason. gongji status describes it";
+    metrics.gauges("unfit", help, "why", reasons.collect());
 }
 
 fn add_consensus(metrics: &mut Metrics, shared: &Shared) {
@@ -79,9 +92,7 @@ fn add_consensus(metrics: &mut Metrics, shared: &Shared) {
     let log = log.map(|(at, index)| (at.to_owned(), index)).to_vec();
     metrics.gauges("log_index", "The last entry in the log, and the last applied one", "at", log);
     if is_leader {
-        let answers = |voter: &&u64| **voter == status.node || status.heard.contains(voter);
-        let answering = status.voters.iter().filter(answers).count();
-        let spare = answering as f64 - (status.voters.len() / 2 + 1) as f64;
+        let spare = shared.margin(&status).spare.into();
         metrics.gauge("quorum_spare", "On the leader: voters that may still fail", spare);
         let lag = |node: &u64| match status.matched.get(node) {
             _ if *node == status.node => 0,
@@ -125,15 +136,15 @@ fn add_work(metrics: &mut Metrics, shared: &Shared) {
     metrics.gauge("watches", "Open watches", shared.watches.used() as f64);
 }
 
-fn add_state(metrics: &mut Metrics, shared: &Shared) {
-    let sizes = shared.state.sizes();
+fn add_state(metrics: &mut Metrics, shared: &Shared, survey: &Survey) {
+    let sizes = survey.sizes;
     metrics.gauge("checkpoint_index", "The last entry in the checkpoint", sizes.checkpoint_index as f64);
     metrics.gauge("snapshot_index", "The last entry in the newest snapshot", sizes.snapshot_index as f64);
     metrics.gauge("state_bytes", "The size of the checkpoints on disk", sizes.store_bytes as f64);
     metrics.gauge("journal_bytes", "The size of the journal on disk", sizes.journal_bytes as f64);
     let help = "Provinces without a prepayment fund, while the policy has a hard stop";
-    metrics.gauge("provinces_without_fund", help, shared.without_fund().len() as f64);
-    if let Some(free) = shared.disk_free() {
+    metrics.gauge("provinces_without_fund", help, survey.without_fund.len() as f64);
+    if let Some(free) = survey.disk_free {
         metrics.gauge("disk_free_ratio", "The free part of the disk with the node's data", free);
     }
     let index = shared.state.applied().index() / DIGEST_INTERVAL * DIGEST_INTERVAL;
@@ -145,8 +156,8 @@ fn add_state(metrics: &mut Metrics, shared: &Shared) {
     metrics.gauge("digest_value", "A part of the state's digest, the same on all nodes", digest as f64);
 }
 
-fn add_upkeep(metrics: &mut Metrics, shared: &Shared) {
-    let found = shared.warnings();
+fn add_upkeep(metrics: &mut Metrics, shared: &Shared, survey: &Survey) {
+    let found = &survey.warnings;
     let kinds = (1..).map_while(|number| Warning::try_from(number).ok());
     let warnings = kinds.map(|kind| {
         let about = kind.as_str_name().trim_start_matches("WARNING_").to_lowercase();

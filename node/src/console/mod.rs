@@ -19,6 +19,7 @@ mod verify;
 
 pub use verify::page as verify_page;
 
+use crate::health::fitness;
 use crate::listener::{self, Connection, ConnectionInfo, LimitedRoutes, Sessions};
 use crate::service::rest;
 use crate::shared::{Shared, until_stop};
@@ -71,7 +72,7 @@ pub(crate) async fn serve(
         .route("/sign-in", get(async move |request: Request| sign_in(&enters, &request)))
         .route("/verify.html", get(async move || receipt_page(&checks).await))
         .route("/livez", get(async || "ok\n"))
-        .route("/readyz", get(async move || readiness(ready.is_ready().await)))
+        .route("/readyz", get(async move || readiness(&ready).await))
         .route(
             "/metrics",
             get(async move || ([("content-type", OPEN_METRICS)], metrics::text(&measured).await)),
@@ -109,11 +110,12 @@ async fn receipt_page(shared: &Arc<Shared>) -> Response {
     (headers, verify_page(&witnesses)).into_response()
 }
 
-fn readiness(is_ready: bool) -> (StatusCode, &'static str) {
-    match is_ready {
-        true => (StatusCode::OK, "ready\n"),
-        false => (StatusCode::SERVICE_UNAVAILABLE, "no leader, or this node is behind\n"),
+async fn readiness(shared: &Shared) -> (StatusCode, String) {
+    if shared.is_ready().await {
+        return (StatusCode::OK, "ready\n".into());
     }
+    let reason = fitness::reason(shared.fitness()).unwrap_or("no leader, or this node is behind");
+    (StatusCode::SERVICE_UNAVAILABLE, format!("{reason}\n"))
 }
 
 /// The name of the cookie. Nodes on the same machine have different ones.

@@ -1,10 +1,12 @@
 //! The records that a node keeps about itself, for operators and monitoring.
 //!
 //! * `activity` counts the payments of the last minutes, and `durations` times calls and log entries.
+//! * `fitness` is the verdict of the node on itself, and counts the voters that may fail.
 //! * `last_backup` has the time of the ledger's last backup.
 //! * [`admin_log`] records who administered the node.
 
 pub(crate) mod activity;
 pub mod admin_log;
 pub(crate) mod durations;
+pub(crate) mod fitness;
 pub(crate) mod last_backup;

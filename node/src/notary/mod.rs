@@ -80,6 +80,8 @@ pub(crate) struct Notary {
     unsealed: Arc<OnceLock<(u64, String)>>,
     /// The log index of the first leaf, once the tree is opened.
     first: OnceLock<u64>,
+    /// This node's public key, once the tree was opened. The tree's lock is held while the disk is written.
+    key: Mutex<Option<String>>,
     /// The public keys of the nodes that have signed since the start.
     pub(crate) keys: Mutex<BTreeMap<NodeId, WitnessKey>>,
 }
@@ -117,6 +119,7 @@ impl Notary {
             trouble: Mutex::default(),
             unsealed: Arc::default(),
             first: OnceLock::new(),
+            key: Mutex::default(),
             keys: Mutex::default(),
         })
     }
@@ -234,6 +237,7 @@ impl Notary {
                 let opened = notary.open(cluster, notary.state.applied().index())?;
                 notary.first.get_or_init(|| opened.first);
                 notary.size.send_replace(opened.files.size());
+                *notary.key.lock() = Some(opened.secret.key().to_string());
                 *tree = Some(opened);
             }
             let tree = tree.as_ref().expect("it was opened");
@@ -328,6 +332,9 @@ impl Notary {
 
     /// The node's public key. None before the cluster is formed.
     pub(crate) async fn key(self: &Arc<Self>) -> Result<Option<String>, Fault> {
+        if let Some(key) = self.key.lock().clone() {
+            return Ok(Some(key));
+        }
         self.with_tree(|tree, _| Ok(Some(tree.secret.key().to_string()))).await
     }
 

@@ -50,6 +50,11 @@ impl Arrival {
         Reading(self)
     }
 
+    /// True while a snapshot is being verified or installed.
+    pub fn is_read(&self) -> bool {
+        self.readings.load(Ordering::Relaxed) > 0
+    }
+
     /// Records that the snapshot is installed, or of no use.
     pub fn ended(&self) {
         *self.progress.lock() = None;
@@ -58,7 +63,7 @@ impl Arrival {
     /// Describes the progress. None if no snapshot arrives.
     pub fn describe(&self) -> Option<String> {
         const READ: &str = "a copy of the ledger has arrived and is being read";
-        if self.readings.load(Ordering::Relaxed) > 0 {
+        if self.is_read() {
             return Some(READ.into());
         }
         let Progress { total, first, last } =

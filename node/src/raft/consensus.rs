@@ -73,6 +73,8 @@ pub struct RaftStatus {
     pub leader: Option<NodeId>,
     /// The last entry in this node's log.
     pub last_log: u64,
+    /// The last entry that this node knows to be committed. Its own log may lack it.
+    pub committed: u64,
     /// The last entry that this node has applied.
     pub applied: u64,
     /// The last entry covered by a snapshot.
@@ -220,6 +222,7 @@ impl Consensus {
             term: metrics.current_term,
             leader: metrics.current_leader,
             last_log: metrics.last_log_index.unwrap_or(0),
+            committed: index(&metrics.cluster_committed).max(index(&metrics.local_committed)),
             applied: index(&metrics.last_applied),
             snapshot: index(&metrics.snapshot),
             purged: index(&metrics.purged),
@@ -251,6 +254,11 @@ impl Consensus {
         self.log.sync_times.clone()
     }
 
+    /// True while a sync of the log is under way, and the number of those that have ended.
+    pub(crate) fn syncs(&self) -> (bool, u64) {
+        self.log.progress.syncs()
+    }
+
     /// Sets if this node may stand for election. A node below its floor never does.
     pub fn allow_elections(&self, allowed: bool) {
         let allowed = allowed && !self.is_below_floor();
@@ -262,6 +270,11 @@ impl Consensus {
     /// transactions into its log whose outcome nobody can tell.
     pub fn leads(&self) -> bool {
         self.raft.is_leader() && self.is_heard()
+    }
+
+    /// True if this node takes itself for the leader, but no quorum has heard it lately.
+    pub(crate) fn has_lost_its_quorum(&self) -> bool {
+        self.raft.is_leader() && !self.is_heard()
     }
 
     /// On the leader: true if a quorum has heard it lately. It also holds until the first answers

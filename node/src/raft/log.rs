@@ -4,6 +4,7 @@
 //! not try again, because nobody knows what the disk did with the unsynced pages.
 
 use super::log_pages::LogPages;
+use super::log_progress::LogProgress;
 use super::promises::Promise;
 use super::types::{self, Entry, NodeId, RaftLogId, TypeConfig, Vote, VoteBytes};
 use super::vote::VoteCopy;
@@ -57,6 +58,7 @@ pub struct LogStore {
     pub(super) vote: VoteCopy,
     /// The times until new entries were durable.
     pub(super) sync_times: Histogram,
+    pub(super) progress: Arc<LogProgress>,
     pages: Arc<LogPages>,
     /// The fault with which this log has stopped the node.
     fault: Arc<Mutex<Option<Fault>>>,
@@ -109,8 +111,10 @@ impl LogStore {
         files::sync_tree(dir)?;
         let vote = VoteCopy::next_to(dir);
         vote.compare(dir, log.log_state().vote().map(|vote| vote.0))?;
+        let progress = Arc::new(LogProgress::default());
+        *progress.promise.lock() = promise_of(&log);
         let (log, folder, sync_times) = (Arc::new(RwLock::new(log)), Arc::from(dir), histogram());
-        Ok(LogStore { log, folder, vote, sync_times, pages: Arc::default(), fault: Arc::default() })
+        Ok(LogStore { log, folder, vote, sync_times, progress, pages: Arc::default(), fault: Arc::default() })
     }
 
     /// The fault with which this log has stopped the node, if any.
@@ -130,11 +134,7 @@ impl LogStore {
 
     /// The vote, and the last entry, which may already be purged.
     pub(super) fn promise(&self) -> Promise {
-        let log = self.log.read();
-        let state = log.log_state();
-        let last = state.last().max(state.purged()).map(|id| id.0);
-        let vote = state.vote().map_or_else(Promise::default, |vote| Promise::new(vote.0, None));
-        Promise { last, ..vote }
+        *self.progress.promise.lock()
     }
 
     /// True if the node has ever voted. A node that has applied an entry always has.
@@ -144,7 +144,13 @@ impl LogStore {
 
     /// Makes everything written so far durable. Then calls `on_flushed`.
     fn flush(&self, log: LogGuard<'_>, on_flushed: Synced) -> io::Result<()> {
-        platform::sync_log(&self.folder, |synced| write(log, synced), || Ok(()), on_flushed)
+        *self.progress.promise.lock() = promise_of(&log);
+        platform::sync_log(
+            &self.folder,
+            |synced| write(log, synced),
+            || Ok(()),
+            self.progress.begin(on_flushed),
+        )
     }
 
     /// Makes everything written so far durable. The returned channel reports when it is.
@@ -167,6 +173,13 @@ impl LogStore {
         }
         Ok(())
     }
+}
+
+fn promise_of(log: &raft_log::RaftLog<StoredTypes>) -> Promise {
+    let state = log.log_state();
+    let last = state.last().max(state.purged()).map(|id| id.0);
+    let vote = state.vote().map_or_else(Promise::default, |vote| Promise::new(vote.0, None));
+    Promise { last, ..vote }
 }
 
 /// Passes everything to the log's files. With a callback, the log's thread then syncs them.
@@ -460,6 +473,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         let next = log.log_state().purged().map(|id| id.0.index + 1).unwrap_or(0);
         if upto.index >= next {
             log.purge(StoredLogId(types::mark(&upto)))?;
+            *self.progress.promise.lock() = promise_of(&log);
             let this = self.clone();
             let remove = move || this.remove_purged(upto.index);
             // The callback runs in the log's own thread. It must not hold the last reference to the

@@ -21,7 +21,7 @@
 //!
 //! * [`consensus`]: the interface for the rest of the node. Start here.
 //! * [`log`]: stores the log and the vote. An entry is acknowledged only after it is synced to the
-//!   disk. `vote` has a second copy of the vote.
+//!   disk. `vote` has a second copy of the vote. `log_progress` counts the syncs.
 //! * [`state_machine`]: applies committed entries to the ledger.
 //! * [`network`]: sends openraft's messages to other nodes, over the connections of [`transport`].
 //!   `connection_health` tells when a connection must be replaced. `message` encodes the messages, and
@@ -52,6 +52,7 @@ mod fuzz;
 pub mod log;
 mod log_filter;
 mod log_pages;
+mod log_progress;
 mod members;
 mod message;
 pub mod network;

@@ -10,6 +10,7 @@ use super::{Reply, fault_status};
 use crate::listener::{Budget, Origin};
 use crate::read::Freshness;
 use crate::shared::Shared;
+use crate::tasks::survey;
 use crate::trust::identity::Identity;
 use futures::StreamExt;
 use futures::TryStreamExt;
@@ -138,9 +139,10 @@ impl pb::cluster_server::Cluster for ClusterService {
         if !request.get_ref().local {
             return Ok(Response::new(self.shared.whole_status().await));
         }
-        let status = self.shared.node_status_at(request.get_ref().digest_index);
+        let survey = self.shared.survey(survey::PATIENT).await;
+        let status = self.shared.node_status_at(&survey, request.get_ref().digest_index);
         let compared = status.digest_index;
-        Ok(Response::new(self.shared.status_of(vec![status], compared)))
+        Ok(Response::new(self.shared.status_of(&survey, vec![status], compared)))
     }
 
     async fn add_learner(&self, request: Request<pb::AddLearnerRequest>) -> Reply<pb::AddLearnerResponse> {
@@ -245,7 +247,7 @@ impl pb::cluster_server::Cluster for ClusterService {
             batch_max: crate::propose::BATCH_MAX as u32,
             message_bytes_max: super::API_MESSAGE_MAX as u64,
             instance: self.shared.pool.instance().to_vec().into(),
-            ledger: self.shared.ledger_text(),
+            ledger: self.shared.ledger_text().await,
             applied_index: self.shared.state.applied().index(),
             time: Some(wire::stamp_to_proto(self.shared.consensus.time())),
             witness_key: key.unwrap_or_default(),

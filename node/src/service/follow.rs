@@ -1,6 +1,7 @@
 //! Follows the journal for a client, in the order of the log and without gaps. Watches and feeds differ only in the
 //! messages that they make of it.
 
+use crate::health::fitness::ELECTIONS_MAX;
 use crate::listener::Origin;
 use crate::shared::Shared;
 use futures::StreamExt;
@@ -21,8 +22,6 @@ use tonic::Status;
 const PAGE_BYTES: usize = 64 << 10;
 /// The longest time between two messages.
 const HEARTBEAT: Duration = Duration::from_secs(2);
-/// The election timeouts without a leader after which a stream ends. An election takes up to four.
-const ELECTIONS_MAX: u32 = 5;
 
 /// The messages that a client gets.
 pub(super) trait Telling: Send + Sync + 'static {
@@ -41,14 +40,19 @@ pub(super) trait Telling: Send + Sync + 'static {
 
 type Follower<T> = mpsc::Sender<Result<<T as Telling>::Message, Status>>;
 
-/// Opens a stream from an index on, or with the next entry.
+/// Opens a stream from an index on, or with the next entry. A node that is cut off refuses it, unless it has entries to send:
+/// an export saves what there is.
 pub(super) fn open<T: Telling>(
     shared: &Arc<Shared>,
     origin: Origin,
     from: Option<u64>,
     telling: T,
 ) -> Result<BoxStream<'static, Result<T::Message, Status>>, Status> {
-    let from = from.unwrap_or(*shared.applied.borrow() + 1);
+    let applied = *shared.applied.borrow();
+    let from = from.unwrap_or(applied + 1);
+    if from > applied && shared.is_cut_off() {
+        return Err(status::status(Reason::NoLeader, ""));
+    }
     let share = shared.open_watch(origin)?;
     let (follower, messages) = mpsc::channel(1);
     let shared = shared.clone();
@@ -91,15 +95,16 @@ async fn in_future(shared: &Shared, from: u64) -> Status {
 async fn cut_off(shared: &Shared) -> Status {
     let (mut applied, election) = (shared.applied.clone(), shared.consensus.election());
     let mut confirmed = Instant::now();
-    loop {
+    while !shared.is_cut_off() {
         // A node remembers a leader that it has lost, so only new entries and the leader's answer count.
         let has_news = matches!(timeout(election, applied.changed()).await, Ok(Ok(())));
         if has_news || shared.reads.committed().await.is_ok() {
             confirmed = Instant::now();
         } else if confirmed.elapsed() >= election * ELECTIONS_MAX {
-            return status::status(Reason::NoLeader, "");
+            break;
         }
     }
+    status::status(Reason::NoLeader, "")
 }
 
 /// Sends every committed entry from `next` on.

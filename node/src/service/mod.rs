@@ -220,10 +220,10 @@ impl Shared {
         (self.state.applied().time.0 > 0).then_some(seals)
     }
 
-    /// True if this node can decide transactions and answer every query, by itself or through the leader.
+    /// True if this node is fit, and can decide transactions and answer every query now, by itself or through the leader.
     pub(crate) async fn is_ready(&self) -> bool {
-        let is_removed = *self.consensus.removed.borrow();
-        !is_removed && matches!(tokio::time::timeout(READY_TIMEOUT, self.fresh(None)).await, Ok(Ok(())))
+        let is_fresh = matches!(tokio::time::timeout(READY_TIMEOUT, self.fresh(None)).await, Ok(Ok(())));
+        is_fresh && self.fitness() == pb::Fitness::Fit
     }
 
     /// Waits until this node's state is fresh enough.

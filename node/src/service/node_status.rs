@@ -1,17 +1,18 @@
 //! The status of this node and of the other nodes.
 
+use crate::health::fitness;
 use crate::raft::clocks::duration;
 use crate::raft::transport::TrafficClass;
 use crate::raft::{Member, NodeId};
 use crate::shared::Shared;
+use crate::tasks::survey::{self, Survey};
 use bytes::Bytes;
-use ledger::Province;
 use ledger::rules::ActivateRules;
 use platform::clock;
 use platform::fault::hex;
 use proto::v1 as pb;
 use state::DIGESTS_KEPT;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 use tonic::Status;
@@ -32,23 +33,16 @@ impl Shared {
         self.pool.cluster().map(wire::cluster_to_proto).unwrap_or_default()
     }
 
-    /// The ledger's id. Empty before the ledger has begun, as far as this node has applied.
-    pub(super) fn ledger_text(&self) -> String {
-        // If the state is gone, the node stops and reports the reason elsewhere.
-        let reader = self.state.reader().ok();
-        let ledger = reader.as_ref().and_then(|reader| reader.ledger.as_ref());
-        ledger.map(|ledger| wire::cluster_to_proto(ledger.cluster)).unwrap_or_default()
-    }
-
-    pub(crate) fn node_status(&self) -> pb::NodeStatus {
+    pub(crate) fn node_status(&self, survey: &Survey) -> pb::NodeStatus {
         let raft_status = self.consensus.status();
-        let sizes = self.state.sizes();
+        let Survey { sizes, warnings, .. } = survey;
         let applied = self.state.applied();
         let index = applied.index();
-        let warnings = self.warnings();
+        let verdict = self.fitness();
         let arrival = self.arrival.describe();
         let trouble = arrival.iter().chain(warnings.iter().map(|(_, text)| text));
-        let trouble: Vec<&str> = trouble.map(String::as_str).collect();
+        let trouble: Vec<&str> =
+            fitness::reason(verdict).into_iter().chain(trouble.map(String::as_str)).collect();
         let mut kinds: Vec<i32> = warnings.iter().map(|(kind, _)| (*kind).into()).collect();
         kinds.dedup();
         pb::NodeStatus {
@@ -85,13 +79,15 @@ impl Shared {
             log_entries: raft_status.last_log.saturating_sub(raft_status.purged),
             known_rule_level: ActivateRules::KNOWN.into(),
             applied_a_minute: self.consensus.applied_a_minute(),
+            fitness: verdict.into(),
+            left_behind: self.left_behind(&raft_status),
         }
     }
 
     /// The status of this node, with its digest at an index (0 for the newest). The digest is empty
     /// if the node no longer has it.
-    pub(super) fn node_status_at(&self, digest_index: u64) -> pb::NodeStatus {
-        let mut status = self.node_status();
+    pub(super) fn node_status_at(&self, survey: &Survey, digest_index: u64) -> pb::NodeStatus {
+        let mut status = self.node_status(survey);
         if digest_index > 0 {
             status.digest = self.state.digest_at(digest_index).map(|digest| hex(&digest)).unwrap_or_default();
             status.digest_index = digest_index;
@@ -101,8 +97,9 @@ impl Shared {
 
     /// The status of all members, with their digests at one index.
     pub(super) async fn whole_status(self: &Arc<Self>) -> pb::StatusResponse {
-        let compared = comparable(&self.ask_all(0).await);
-        self.status_of(self.ask_all(compared).await, compared)
+        let survey = self.survey(survey::PATIENT).await;
+        let compared = comparable(&self.ask_all(&survey, 0).await);
+        self.status_of(&survey, self.ask_all(&survey, compared).await, compared)
     }
 
     /// Asks all other members at once. Leaves out those without an answer.
@@ -120,12 +117,12 @@ impl Shared {
     }
 
     /// The status of every member, with its digest at an index (0 for the newest).
-    async fn ask_all(self: &Arc<Self>, digest_index: u64) -> Vec<pb::NodeStatus> {
+    async fn ask_all(self: &Arc<Self>, survey: &Survey, digest_index: u64) -> Vec<pb::NodeStatus> {
         let asked = self.ask_members(|shared, node, member| async move {
             Some(shared.peer_status(node, &member, digest_index).await)
         });
         let mut nodes: Vec<pb::NodeStatus> = asked.await.into_values().collect();
-        nodes.push(self.node_status_at(digest_index));
+        nodes.push(self.node_status_at(survey, digest_index));
         nodes.sort_by_key(|status| status.node);
         nodes
     }
@@ -139,15 +136,21 @@ impl Shared {
                 status.digest_index = digest_index;
                 status
             }
-            other => pb::NodeStatus {
-                node,
-                province: (node / 1_000_000).to_string(),
-                member: Some(member_to_proto(node, member)),
-                role: pb::Role::Unreachable.into(),
-                voter: self.consensus.status().voters.contains(&node),
-                trouble: other.err().map(|why| why.message().to_owned()).unwrap_or_default(),
-                ..Default::default()
-            },
+            other => {
+                let mut status = pb::NodeStatus {
+                    node,
+                    province: (node / 1_000_000).to_string(),
+                    member: Some(member_to_proto(node, member)),
+                    role: pb::Role::Unreachable.into(),
+                    voter: self.consensus.status().voters.contains(&node),
+                    trouble: other.err().map(|why| why.message().to_owned()).unwrap_or_default(),
+                    ..Default::default()
+                };
+                if self.cannot_call(node) {
+                    declare(&mut status, pb::Fitness::Uncalled);
+                }
+                status
+            }
         }
     }
 
@@ -159,7 +162,10 @@ impl Shared {
         digest_index: u64,
         digest_only: bool,
     ) -> Result<pb::NodeStatusResponse, Status> {
-        self.ask_status_at(node, &self.pool.resolve(node, member), digest_index, digest_only).await
+        let answer =
+            self.ask_status_at(node, &self.pool.resolve(node, member), digest_index, digest_only).await;
+        self.progress.told.note(node, answer.as_ref().ok().map(pb::NodeStatusResponse::fitness));
+        answer
     }
 
     /// Asks the node at an address for its status.
@@ -216,40 +222,29 @@ impl Shared {
         });
     }
 
-    pub(super) fn status_of(&self, mut nodes: Vec<pb::NodeStatus>, compared: u64) -> pb::StatusResponse {
+    pub(super) fn status_of(
+        &self,
+        survey: &Survey,
+        mut nodes: Vec<pb::NodeStatus>,
+        compared: u64,
+    ) -> pb::StatusResponse {
         let raft_status = self.consensus.status();
-        let needed = raft_status.voters.len() / 2 + 1;
-        let up = |node: &&pb::NodeStatus| is_up(node);
         measure_lag(&mut nodes);
-        let reachable = nodes.iter().filter(up).filter(|node| node.voter).count();
+        let margin = judge(&mut nodes, &raft_status.voters);
         let equal = same_digest(&nodes, compared);
         pb::StatusResponse {
             cluster: self.cluster_text(),
             leader: raft_status.leader.unwrap_or(0),
             term: raft_status.term,
-            margin: Some(pb::Margin {
-                voters: raft_status.voters.len() as u32,
-                needed: needed as u32,
-                reachable: reachable as u32,
-                spare: reachable as i32 - needed as i32,
-            }),
+            margin: Some(margin),
             nodes,
             compared_index: if equal.is_some() { compared } else { 0 },
             digests_equal: equal == Some(true),
-            ledger: self.ledger_text(),
+            ledger: survey.ledger.clone(),
             time: Some(wire::stamp_to_proto(self.consensus.time())),
-            rule_level: self.state.reader().map_or(0, |reader| reader.rule_level().into()),
-            provinces_without_fund: self.without_fund().iter().map(ToString::to_string).collect(),
+            rule_level: survey.rule_level,
+            provinces_without_fund: survey.without_fund.iter().map(ToString::to_string).collect(),
         }
-    }
-
-    /// Provinces for which the hard stop of the policy does not count, because they have no prepayment fund.
-    pub(crate) fn without_fund(&self) -> Vec<Province> {
-        let Ok(state) = self.state.reader() else { return Vec::new() };
-        let has_none =
-            |province: &Province| state.funds.get(*province).is_none_or(|fund| fund.size.is_zero());
-        let all = state.provinces.iter().map(|(province, _)| *province);
-        all.filter(|province| state.policy.hard_stop && has_none(province)).collect()
     }
 
     /// The header of every response to a query.
@@ -263,6 +258,33 @@ impl Shared {
 
 fn member_to_proto(node: NodeId, member: &Member) -> pb::Member {
     pb::Member { node, peer_address: member.peer.clone(), api_address: member.api.clone() }
+}
+
+/// Adds the leader's verdicts to those of the nodes themselves, and counts the voters that may fail.
+fn judge(nodes: &mut [pb::NodeStatus], voters: &BTreeSet<NodeId>) -> pb::Margin {
+    // A leader that was replaced may not know it yet.
+    let term = nodes.iter().map(|node| node.term).max();
+    let leader = nodes.iter().find(|node| node.role() == pb::Role::Leader && Some(node.term) == term);
+    let (leader, behind) = leader.map(|leader| (leader.node, leader.left_behind.clone())).unzip();
+    let behind = behind.unwrap_or_default();
+    let mut answers = BTreeMap::new();
+    for node in nodes.iter_mut().filter(|node| is_up(node)) {
+        // A reason of a later version is a reason, too.
+        let own = pb::Fitness::try_from(node.fitness).unwrap_or(pb::Fitness::LeftBehind);
+        let verdict = fitness::with_leaders(own, behind.contains(&node.node));
+        if verdict != own {
+            declare(node, verdict);
+        }
+        answers.insert(node.node, verdict);
+    }
+    fitness::margin(voters, &answers, leader)
+}
+
+/// Gives a node a verdict that it has not told itself.
+fn declare(node: &mut pb::NodeStatus, verdict: pb::Fitness) {
+    node.set_fitness(verdict);
+    let notes = fitness::reason(verdict).into_iter().chain([node.trouble.as_str()]);
+    node.trouble = notes.filter(|note| !note.is_empty()).collect::<Vec<_>>().join("; ");
 }
 
 /// The highest index that all reachable nodes have applied. Nodes that are far behind do not count,
@@ -334,6 +356,24 @@ mod tests {
         assert_eq!(same_digest(&far, 8_990), Some(true));
         let gone = pb::NodeStatus { role: pb::Role::Unreachable.into(), ..node(8_000, "bb") };
         assert_eq!(comparable(&[near.to_vec(), vec![gone]].concat()), 8_990);
+    }
+
+    #[test]
+    fn an_old_voter_counts_unless_the_present_leader_has_left_it_behind() {
+        let old = |id| pb::NodeStatus { node: id, term: 2, ..node(9, "") };
+        let leader = pb::NodeStatus { role: pb::Role::Leader.into(), left_behind: vec![3], ..old(1) };
+        let voters = BTreeSet::from([1, 2, 3]);
+        assert_eq!(
+            judge(&mut [pb::NodeStatus { term: 1, ..leader.clone() }, old(2), old(3)], &voters).spare,
+            1
+        );
+        let mut nodes = [leader, old(2), old(3)];
+        assert_eq!(
+            judge(&mut nodes, &voters),
+            pb::Margin { voters: 3, needed: 2, reachable: 3, spare: 0, unfit: 1 }
+        );
+        assert_eq!(nodes[2].fitness(), pb::Fitness::LeftBehind);
+        assert!(nodes[2].trouble.starts_with("the leader does not hear it"), "{}", nodes[2].trouble);
     }
 
     #[test]

@@ -6,7 +6,7 @@ mod snapshots;
 use super::{Reply, task_status};
 use crate::propose::ProposeError;
 use crate::shared::Shared;
-use crate::tasks::promise_check;
+use crate::tasks::{promise_check, survey};
 use crate::trust::identity::Identity;
 use bytes::Bytes;
 use futures::StreamExt;
@@ -267,7 +267,10 @@ impl pb::peer_server::Peer for PeerService {
         let (identity, asked) = opened(request)?;
         let header = Some(self.check(&identity, asked.header.as_ref())?);
         // Nodes compare digests all the time. The full status would need files each time.
-        let status = (!asked.digest_only).then(|| self.shared.node_status());
+        let status = match asked.digest_only {
+            true => None,
+            false => Some(self.shared.node_status(&*self.shared.survey(survey::BRIEF).await)),
+        };
         let newest = || self.shared.state.applied().index();
         let digest_index = if asked.digest_index == 0 { newest() } else { asked.digest_index };
         let digest = self.shared.state.digest_at(digest_index);
@@ -275,6 +278,7 @@ impl pb::peer_server::Peer for PeerService {
         let (log, membership) = self.shared.consensus.log_and_membership();
         Ok(Response::new(pb::NodeStatusResponse {
             removed: header.as_ref().is_some_and(|header| self.shared.was_removed(header.to)),
+            fitness: self.shared.fitness().into(),
             log: Some(log),
             // Nodes compare digests every two seconds. With 32 members, this would take a quarter of a thin line.
             membership: if asked.digest_index == 0 { membership.into() } else { Bytes::new() },

@@ -17,7 +17,7 @@ const BACKUP_AGE_MAX: Duration = Duration::from_secs(26 * 3_600);
 
 impl Shared {
     /// The problems of this node. Each sentence ends with the next step.
-    pub(crate) fn warnings(&self) -> Vec<(Warning, String)> {
+    pub(super) fn warnings(&self) -> Vec<(Warning, String)> {
         let clock = self.clock_warning().map(|text| (Warning::Clock, text));
         let certificate = self.pool.certificate().into_iter().flat_map(|certificate| certificate.trouble());
         let certificate = certificate.map(|text| (Warning::Certificate, text));
@@ -74,7 +74,7 @@ impl Shared {
     }
 
     /// The free part of the disk with the node's data. None if the system does not tell.
-    pub(crate) fn disk_free(&self) -> Option<f64> {
+    pub(super) fn disk_free(&self) -> Option<f64> {
         let disk = rustix::fs::statvfs(self.state.dir()).ok()?;
         Some(disk.f_bavail as f64 / disk.f_blocks.max(1) as f64)
     }

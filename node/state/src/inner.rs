@@ -54,6 +54,8 @@ pub(crate) struct Inner {
     /// Locked while an entry is applied and handed to the journal.
     pub(crate) applying: Mutex<()>,
     pub(crate) memory: RwLock<Memory>,
+    /// A copy of the position in `memory`, for those who must not wait for that lock. It is set under it.
+    pub(crate) applied: Mutex<Applied>,
     pub(crate) journal: Journal,
     pub(crate) poison: Arc<Poison>,
     /// The progress of the thread that holds `writing`.
@@ -173,6 +175,7 @@ impl Inner {
         if let Some(membership) = entry.membership {
             memory.applied.membership = membership;
         }
+        self.applied.lock().clone_from(&memory.applied);
         let (digest, time) = (memory.applied.digest, memory.ledger.now.0);
         drop(memory);
         self.remember(index, digest);
@@ -346,7 +349,10 @@ impl Inner {
         recover::make_current(&self.dir, store.number)?;
         steps.at("install current");
         self.journal.gap(applied.index())?;
-        *self.memory.write() = Memory { ledger, applied: applied.clone() };
+        let mut memory = self.memory.write();
+        *memory = Memory { ledger, applied: applied.clone() };
+        self.applied.lock().clone_from(&applied);
+        drop(memory);
         *self.store.write() = store.clone();
         let old = std::mem::replace(&mut writing.store, store);
         writing.manifest = manifest;

@@ -210,6 +210,7 @@ impl State {
             writing: Mutex::new(Writing { store, manifest, closed: false }),
             applying: Mutex::default(),
             checkpoint: AtomicU64::new(applied.index()),
+            applied: Mutex::new(applied.clone()),
             memory: RwLock::new(Memory { ledger, applied }),
             journal,
             poison,
@@ -238,9 +239,9 @@ impl State {
         self.inner.notes.clone()
     }
 
-    /// The present position and digest.
+    /// The present position and digest. This never waits for an entry that is being applied.
     pub fn applied(&self) -> Applied {
-        self.inner.memory.read().applied.clone()
+        self.inner.applied.lock().clone()
     }
 
     /// A view of the ledger at the applied index. Fails with the fault that has ended the state.

@@ -18,10 +18,10 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::TcpStream;
 
 /// The response to an HTTP request.
-struct Answer {
-    code: u16,
+pub struct Answer {
+    pub code: u16,
     head: String,
-    body: String,
+    pub body: String,
 }
 
 impl Answer {
@@ -48,7 +48,7 @@ async fn send(mut stream: impl AsyncRead + AsyncWrite + Unpin, path: &str, heade
 }
 
 /// Asks a node that wants no certificates.
-async fn get(node: &Node, path: &str) -> Answer {
+pub async fn get(node: &Node, path: &str) -> Answer {
     send(TcpStream::connect(node.console_address()).await.expect("it listens"), path, "").await
 }
 

@@ -8,6 +8,7 @@ mod doors;
 mod each;
 mod family;
 mod feed;
+mod fitness;
 mod fuzz;
 mod http;
 mod http_fuzz;

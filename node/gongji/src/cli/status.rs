@@ -24,6 +24,8 @@ pub async fn run(args: StatusArgs) -> Result<Exit, CliError> {
     let node = reach(&args.nodes, Purpose::Operate).await?;
     let asked = node.cluster().status(v1::StatusRequest { local: args.local, ..Default::default() }).await;
     let status = asked.map_err(node.refused("status"))?.into_inner();
-    args.output.print(&status, || show::line(page(&status)));
-    Ok(exit(&status))
+    // One node alone says nothing about the quorum.
+    let shown = v1::StatusResponse { margin: status.margin.filter(|_| !args.local), ..status.clone() };
+    args.output.print(&status, || show::line(page(&shown)));
+    Ok(exit(&shown))
 }

@@ -86,7 +86,7 @@ pub const KEYS: &[Key] = keys! {
     "certs": ValueKind::Path, Some("/etc/gongji/certs");
     /// Log index from which on every transaction must be signed by its sender; not needed if not set
     "seals.from": ValueKind::Count, None;
-    /// Interval of the leader's heartbeats
+    /// Interval of the leader's heartbeats, and the time limit of each: longer than a round trip and a sync together
     "raft.heartbeat": ValueKind::Duration, Some("250ms");
     /// Election timeout: a voter stands for election after twice as long a silence; if not set, at least three heartbeats
     "raft.election": ValueKind::Duration, Some("750ms");

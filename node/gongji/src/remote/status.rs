@@ -13,13 +13,20 @@ use textwrap::core::display_width;
 /// The longest note in the table. Longer ones are printed below it.
 const NOTE_MAX: usize = 40;
 
-/// The exit code, which tells scripts of a lost quorum or of different digests.
+/// The exit code, which tells scripts that payments have stopped, or of different digests. Without a margin, it tells of an
+/// unfit node.
 pub fn exit(status: &v1::StatusResponse) -> Exit {
     match status {
         _ if status.compared_index > 0 && !status.digests_equal => Exit::Differs,
         v1::StatusResponse { margin: Some(margin), .. } if margin.spare < 0 => Exit::Unreachable,
+        v1::StatusResponse { margin: None, nodes, .. } if nodes.iter().any(is_unfit) => Exit::Unreachable,
         _ => Exit::Done,
     }
+}
+
+/// True if there is a reason why the cluster cannot count on a node. It may be one of a later version.
+fn is_unfit(node: &v1::NodeStatus) -> bool {
+    node.fitness > i32::from(v1::Fitness::Fit)
 }
 
 /// Formats the status.
@@ -81,8 +88,16 @@ fn programs(status: &v1::StatusResponse) -> Vec<String> {
 fn quorum(status: &v1::StatusResponse) -> Option<String> {
     let voters: Vec<&v1::NodeStatus> = status.nodes.iter().filter(|node| node.voter).collect();
     let margin = status.margin.as_ref().filter(|margin| margin.voters as usize == voters.len())?;
-    let silent = voters.iter().filter(|node| !role(node.role()).1).map(|node| node_label(node.node));
-    let silent = silent.collect::<Vec<_>>().join(", ");
+    let named = |chosen: fn(&v1::NodeStatus) -> bool| {
+        voters
+            .iter()
+            .filter(|node| chosen(node))
+            .map(|node| node_label(node.node))
+            .collect::<Vec<_>>()
+            .join(", ")
+    };
+    // A node with a reason runs, even if it does not answer.
+    let (silent, unfit) = (named(|node| !role(node.role()).1 && !is_unfit(node)), named(is_unfit));
     let what = match margin.spare {
         1.. => return None,
         0 => tr!("payments stop if another voter fails"),
@@ -91,8 +106,10 @@ fn quorum(status: &v1::StatusResponse) -> Option<String> {
     let expired = voters.iter().any(|node| !role(node.role()).1 && node.trouble.contains("certificate"));
     Some(match silent.is_empty() {
         _ if expired => {
+            let silent = named(|node| !role(node.role()).1);
             tr!("{what}; next: gongji cert show /etc/gongji/certs, on the machine of {silent}", what, silent)
         }
+        true if !unfit.is_empty() => tr!("{what}; next: read the note on {unfit}", what, unfit),
         true => tr!("{what}; next: gongji cluster promote NODE, so that more nodes vote", what),
         false => tr!("{what}; next: systemctl start gongji, on the machine of {silent}", what, silent),
     })
@@ -127,8 +144,22 @@ fn headline(status: &v1::StatusResponse) -> String {
 
 /// Formats the margin for failures: `need 2 of 3, 1 may fail`.
 pub fn margin(margin: &v1::Margin) -> String {
-    let v1::Margin { voters, needed, reachable, spare } = margin;
+    let v1::Margin { voters, needed, reachable, spare, unfit } = margin;
     match spare {
+        _ if *unfit > 0 && reachable >= needed => {
+            let count = tr!(
+                "need {needed} of {voters}, {reachable} up, {unfit} of them unfit",
+                needed,
+                voters,
+                reachable,
+                unfit
+            );
+            match spare {
+                1.. => tr!("{count}, {spare} more may fail", count, spare),
+                0 => tr!("{count}, none may fail", count),
+                _ => tr!("PAYMENTS HAVE STOPPED: {count}", count),
+            }
+        }
         _ if *spare < 0 => {
             tr!("QUORUM LOST: need {needed} of {voters}, {reachable} up", needed, voters, reachable)
         }
@@ -212,7 +243,7 @@ mod tests {
             cluster: "7c1e0000-0000".into(),
             leader: 32_000_001,
             term: 3,
-            margin: Some(v1::Margin { voters: 3, needed: 2, reachable: 2, spare: 0 }),
+            margin: Some(v1::Margin { voters: 3, needed: 2, reachable: 2, spare: 0, unfit: 0 }),
             nodes: vec![
                 node(32_000_001, v1::Role::Leader),
                 node(11_000_001, v1::Role::Follower),
@@ -239,6 +270,30 @@ mod tests {
         let next = "if another voter fails; next: systemctl start gongji, on the machine of 41000001 河南";
         assert!(shown.contains(next), "{shown}");
         assert_eq!(exit(&status()), Exit::Done);
+    }
+
+    #[test]
+    fn a_voter_that_runs_is_named_and_not_to_be_started() {
+        let mut status = status();
+        let next = "if another voter fails; next: read the note on 41000001 河南";
+        status.nodes[2].set_fitness(v1::Fitness::Uncalled);
+        assert!(page(&status).contains(next) && !page(&status).contains("systemctl"), "{}", page(&status));
+
+        status.nodes[2].set_role(v1::Role::Follower);
+        status.nodes[2].set_fitness(v1::Fitness::Installing);
+        status.margin = Some(v1::Margin { voters: 3, needed: 2, reachable: 3, spare: 0, unfit: 1 });
+        let shown = page(&status);
+        assert!(
+            shown.contains("need 2 of 3, 3 up, 1 of them unfit, none may fail") && shown.contains(next),
+            "{shown}"
+        );
+        assert_eq!(exit(&status), Exit::Done);
+        let alone = |node: usize| v1::StatusResponse {
+            margin: None,
+            nodes: vec![status.nodes[node].clone()],
+            ..status.clone()
+        };
+        assert_eq!((exit(&alone(0)), exit(&alone(2))), (Exit::Done, Exit::Unreachable));
     }
 
     #[test]
@@ -270,7 +325,7 @@ mod tests {
     #[test]
     fn differing_digests_and_a_lost_quorum_end_with_their_codes() {
         assert_eq!(exit(&v1::StatusResponse { digests_equal: false, ..status() }), Exit::Differs);
-        let margin = Some(v1::Margin { voters: 3, needed: 2, reachable: 1, spare: -1 });
+        let margin = Some(v1::Margin { voters: 3, needed: 2, reachable: 1, spare: -1, unfit: 1 });
         let lost = v1::StatusResponse { margin, ..status() };
         assert_eq!(exit(&lost), Exit::Unreachable);
         assert!(page(&lost).contains("QUORUM LOST: need 2 of 3, 1 up"));

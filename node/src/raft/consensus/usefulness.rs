@@ -33,6 +33,11 @@ impl Consensus {
         self.calls.lock().insert(node, Instant::now());
     }
 
+    /// The moment of another node's last call.
+    pub(crate) fn last_call(&self, node: NodeId) -> Option<Instant> {
+        self.calls.lock().get(&node).copied()
+    }
+
     /// Hands over whenever this node leads and is of no use, for as long as the node runs.
     pub(super) async fn lead_only_if_useful(&self) -> Infallible {
         let begin = || Since { applied: (0, Instant::now()), heard: BTreeMap::new() };

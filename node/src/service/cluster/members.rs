@@ -176,7 +176,7 @@ impl ClusterService {
                 let text = format!(
                     "node {node} knows the rules up to level {known}, and the ledger needs level {in_force}: upgrade its program first"
                 );
-                Err(status::status(Reason::MemberAbsent, &text))
+                Err(status::status(Reason::MemberTooOld, &text))
             }
         }
     }

@@ -1,0 +1,259 @@
+//! The verdict of a node on itself, and the count of the voters that may fail.
+//!
+//! `gongji status`, `/readyz`, the console and the metrics all follow from this file. The verdict goes by progress: work
+//! that waits, and does not move for five seconds. `tasks::progress` takes the samples. Nothing here waits for the state or
+//! for a disk.
+
+use crate::raft::NodeId;
+use parking_lot::Mutex;
+use proto::v1::{Fitness, Margin};
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+use tokio::time::Instant;
+
+/// The interval of the samples.
+pub(crate) const ROUND: Duration = Duration::from_millis(500);
+/// The samples without progress after which work stands still. Samples are counted, because a process that was paused
+/// has seen nothing.
+const ROUNDS_MAX: u32 = 10;
+/// The election timeouts without a leader after which a node is cut off.
+pub(crate) const ELECTIONS_MAX: u32 = 5;
+
+/// Work that may wait.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Wait {
+    /// A number that changes with each step of the work.
+    done: u64,
+    /// The samples in a row in which work has waited, and `done` was the same.
+    rounds: u32,
+}
+
+impl Wait {
+    /// Takes a sample.
+    pub fn note(&mut self, waits: bool, done: u64) {
+        let rounds = if waits && done == self.done { self.rounds.saturating_add(1) } else { 0 };
+        *self = Wait { done, rounds };
+    }
+
+    fn is_long(self) -> bool {
+        self.rounds >= ROUNDS_MAX
+    }
+}
+
+/// Everything that a node waits for.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Waits {
+    /// The leader's answer to a question.
+    pub answer: Wait,
+    /// A leader that does not say that it is stuck.
+    pub leader: Wait,
+    /// Calls of so many voters that they are a majority with this one.
+    pub calls: Wait,
+    /// Committed entries that are not applied.
+    pub apply: Wait,
+    /// On the leader: entries that are not committed, or a right clock.
+    pub commit: Wait,
+    /// Syncs of the log.
+    pub sync: Wait,
+    /// A look at the disk and the ledger.
+    pub survey: Wait,
+    /// On the leader: the first answers of the members.
+    pub office: Wait,
+}
+
+impl Waits {
+    /// True if no leader has answered for longer than any election takes.
+    pub fn is_cut_off(&self, election: Duration) -> bool {
+        self.answer.is_long() && ROUND * self.answer.rounds >= election * ELECTIONS_MAX
+    }
+
+    /// True if this node has led for so long that all members could have answered it.
+    pub fn is_settled(&self) -> bool {
+        self.office.rounds >= ROUNDS_MAX / 2
+    }
+}
+
+/// The facts that count at once.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Facts {
+    pub election: Duration,
+    pub is_removed: bool,
+    /// It may not vote, because its log may lack what it has acknowledged.
+    pub is_barred: bool,
+    /// A snapshot is being read. Votes wait meanwhile.
+    pub is_installing: bool,
+    /// A snapshot arrives, or did so lately.
+    pub is_receiving: bool,
+    /// It takes itself for the leader, but no majority hears it.
+    pub is_unheard: bool,
+}
+
+/// The verdict. Of several reasons, it names the one that explains the others.
+pub(crate) fn verdict(facts: Facts, waits: &Waits) -> Fitness {
+    // A node whose peers are gone gets no calls either.
+    let has_leader = waits.answer.rounds < ROUNDS_MAX / 2;
+    match facts {
+        Facts { is_removed: true, .. } => Fitness::Removed,
+        Facts { is_barred: true, .. } => Fitness::Barred,
+        Facts { is_installing: true, .. } => Fitness::Installing,
+        Facts { is_receiving: true, .. } if waits.apply.is_long() || !has_leader => Fitness::Installing,
+        _ if waits.calls.is_long() && has_leader => Fitness::Uncalled,
+        _ if waits.apply.is_long() => Fitness::NotApplying,
+        _ if waits.commit.is_long() && !facts.is_unheard => Fitness::NotDeciding,
+        _ if waits.sync.is_long() || waits.survey.is_long() => Fitness::DiskHangs,
+        _ if facts.is_unheard || waits.is_cut_off(facts.election) || waits.leader.is_long() => {
+            Fitness::CutOff
+        }
+        _ => Fitness::Fit,
+    }
+}
+
+/// The reason for people, with the next step. None for a node that is fit, or does not tell.
+pub(crate) fn reason(fitness: Fitness) -> Option<&'static str> {
+    Some(match fitness {
+        Fitness::Unspecified | Fitness::Fit => return None,
+        Fitness::Removed => "it was removed from the cluster",
+        Fitness::Barred => "it does not vote until the other voters have confirmed its log",
+        Fitness::Installing => "it does not vote until it has installed the ledger",
+        Fitness::Uncalled => "it runs, but cannot be called: check the way to its port for other nodes",
+        Fitness::NotApplying => {
+            "it applies no log entries, although some are committed: check its disk and its line"
+        }
+        Fitness::NotDeciding => {
+            "it leads, but decides nothing: check the disks, lines and clocks of the voters"
+        }
+        Fitness::DiskHangs => "its disk does not answer: check the disk (dmesg, iostat -x 5)",
+        Fitness::CutOff => "it reaches no leader that works: check the other voters, and the way to them",
+        Fitness::LeftBehind => {
+            "the leader does not hear it, or it is far behind: check its disk and its line"
+        }
+    })
+}
+
+/// True unless a node is known to be unfit. Nodes before version 0.3.0 do not tell.
+pub(crate) fn counts(fitness: Fitness) -> bool {
+    matches!(fitness, Fitness::Unspecified | Fitness::Fit)
+}
+
+/// The verdict on a node, with that of its leader.
+pub(crate) fn with_leaders(own: Fitness, is_left_behind: bool) -> Fitness {
+    if counts(own) && is_left_behind { Fitness::LeftBehind } else { own }
+}
+
+/// Counts the voters that may fail. `answers` has the verdicts on the nodes that answer. The count is negative if, and only
+/// if, payments have stopped.
+pub(crate) fn margin(
+    voters: &BTreeSet<NodeId>,
+    answers: &BTreeMap<NodeId, Fitness>,
+    leader: Option<NodeId>,
+) -> Margin {
+    let verdicts = || voters.iter().filter_map(|voter| answers.get(voter).copied());
+    let (needed, reachable) = (voters.len() as i32 / 2 + 1, verdicts().count() as i32);
+    let unfit = verdicts().filter(|fitness| !counts(*fitness)).count() as i32;
+    let spare = reachable - unfit - needed;
+    let spare = match leader.and_then(|leader| answers.get(&leader)) {
+        _ if reachable < needed => reachable - needed,
+        None => spare,
+        // Voters that are unfit may still store its entries, and it needs no disk of its own for a majority.
+        Some(Fitness::Unspecified | Fitness::Fit | Fitness::DiskHangs) => spare.max(0),
+        Some(_) => spare.min(-1),
+    };
+    let voters = voters.len() as u32;
+    Margin { voters, needed: needed as u32, reachable: reachable as u32, spare, unfit: unfit as u32 }
+}
+
+/// The last verdicts that the other nodes have told.
+#[derive(Debug, Default)]
+pub(crate) struct Told(Mutex<BTreeMap<NodeId, (Fitness, Option<Instant>)>>);
+
+impl Told {
+    /// Notes the answer of a node, or that it gave none.
+    pub fn note(&self, node: NodeId, answer: Option<Fitness>) {
+        let mut told = self.0.lock();
+        let known = told.entry(node).or_default();
+        *known = match answer {
+            Some(fitness) => (fitness, None),
+            None => (known.0, known.1.or_else(|| Some(Instant::now()))),
+        };
+    }
+
+    /// The last verdict of a node on itself.
+    pub fn fitness(&self, node: NodeId) -> Fitness {
+        self.0.lock().get(&node).map(|known| known.0).unwrap_or_default()
+    }
+
+    /// The moment from which all calls to a node have failed.
+    pub fn silent_since(&self, node: NodeId) -> Option<Instant> {
+        self.0.lock().get(&node)?.1
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use Fitness::{CutOff, DiskHangs, Fit, Installing, NotApplying, Unspecified};
+
+    const LONG: Wait = Wait { done: 0, rounds: ROUNDS_MAX };
+
+    #[test]
+    fn only_work_that_waits_without_a_step_stands_still() {
+        let is_long = |sample: fn(u64) -> (bool, u64)| {
+            let mut wait = Wait::default();
+            (0..100).map(sample).for_each(|(waits, done)| wait.note(waits, done));
+            wait.is_long()
+        };
+        assert!(is_long(|_| (true, 7)));
+        assert!(!is_long(|_| (false, 7)), "nothing is to do");
+        assert!(!is_long(|round| (true, round / 8)), "it is slow, and never done");
+        assert!(!is_long(|round| (round < 99, 7)), "it has just ended");
+    }
+
+    #[test]
+    fn the_verdict_names_the_reason_that_explains_the_others() {
+        let (well, rest) = (Facts::default(), Waits::default());
+        for (facts, waits, expected) in [
+            (well, rest, Fit),
+            (Facts { is_removed: true, ..well }, Waits { answer: LONG, ..rest }, Fitness::Removed),
+            (Facts { is_barred: true, ..well }, rest, Fitness::Barred),
+            (Facts { is_installing: true, ..well }, rest, Installing),
+            (Facts { is_receiving: true, ..well }, Waits { apply: LONG, ..rest }, Installing),
+            (Facts { is_receiving: true, ..well }, rest, Fit),
+            (well, Waits { calls: LONG, apply: LONG, ..rest }, Fitness::Uncalled),
+            (well, Waits { calls: LONG, answer: LONG, ..rest }, CutOff),
+            (well, Waits { apply: LONG, ..rest }, NotApplying),
+            (well, Waits { commit: LONG, ..rest }, Fitness::NotDeciding),
+            (Facts { is_unheard: true, ..well }, Waits { commit: LONG, ..rest }, CutOff),
+            (well, Waits { sync: LONG, ..rest }, DiskHangs),
+            (well, Waits { survey: LONG, ..rest }, DiskHangs),
+            (well, Waits { leader: LONG, ..rest }, CutOff),
+            (Facts { election: Duration::from_secs(3), ..well }, Waits { answer: LONG, ..rest }, Fit),
+        ] {
+            assert_eq!(verdict(facts, &waits), expected, "{facts:?} {waits:?}");
+            assert_eq!(reason(expected).is_none(), counts(expected));
+        }
+    }
+
+    /// The count for three voters, of which the first ones answer. The fourth node is a learner.
+    fn spare(answers: &[Fitness], leader: Option<NodeId>) -> i32 {
+        margin(&(1..=3).collect(), &(1..).zip(answers.iter().copied()).collect(), leader).spare
+    }
+
+    #[test]
+    fn one_may_fail_only_if_all_three_are_fit() {
+        assert_eq!(spare(&[Fit, Fit, Fit, Installing], Some(1)), 1);
+        assert_eq!(spare(&[Unspecified, Unspecified, Fit], Some(1)), 1, "old nodes do not tell");
+        assert_eq!(spare(&[Fit, Fit, Installing, Fit], Some(1)), 0);
+        assert_eq!(spare(&[Fit, Fit, with_leaders(Unspecified, true)], Some(1)), 0);
+        assert_eq!(with_leaders(Installing, true), Installing, "a node knows its reason best");
+        assert_eq!(spare(&[Fit, Fit], Some(1)), 0);
+    }
+
+    #[test]
+    fn the_count_is_negative_when_payments_have_stopped() {
+        assert_eq!(spare(&[CutOff], None), -1);
+        assert_eq!(spare(&[CutOff, Installing], None), -2);
+        assert_eq!(spare(&[NotApplying, Fit, Fit], Some(1)), -1);
+        assert_eq!(spare(&[DiskHangs, Fit, Fit], Some(1)), 0);
+        assert_eq!(spare(&[Fit, NotApplying, NotApplying], Some(1)), 0);
+    }
+}

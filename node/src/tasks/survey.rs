@@ -1,0 +1,107 @@
+//! The part of a node's status that needs its disk or the lock of its ledger.
+//!
+//! Both may hang, and then the status is needed most. So one thread at a time looks at them, outside of the runtime.
+//! Whoever cannot wait for it gets the last survey.
+
+use crate::health::fitness;
+use crate::shared::Shared;
+use ledger::Province;
+use parking_lot::Mutex;
+use proto::v1::Warning;
+use state::Sizes;
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// The longest wait of a client. The largest entries hold the ledger's lock for over a second.
+pub(crate) const PATIENT: Duration = Duration::from_secs(2);
+/// The longest wait of another node, and of everybody at a node that is unfit.
+pub(crate) const BRIEF: Duration = Duration::from_millis(300);
+/// The interval of surveys while nobody asks.
+const INTERVAL: Duration = Duration::from_secs(30);
+
+/// The result of one look at the disk and the ledger.
+#[derive(Debug, Default)]
+pub(crate) struct Survey {
+    /// The number of surveys so far.
+    number: u64,
+    pub sizes: Sizes,
+    /// The free part of the disk.
+    pub disk_free: Option<f64>,
+    pub warnings: Vec<(Warning, String)>,
+    /// The ledger's id. Empty before the ledger has begun.
+    pub ledger: String,
+    pub rule_level: u32,
+    /// Provinces for which the hard stop of the policy does not count, because they have no prepayment fund.
+    pub without_fund: Vec<Province>,
+}
+
+/// The surveys of a node.
+#[derive(Debug, Default)]
+pub(crate) struct Surveys {
+    /// Held during a survey.
+    turn: Arc<tokio::sync::Mutex<()>>,
+    last: Mutex<Arc<Survey>>,
+}
+
+impl Surveys {
+    /// True while a survey is under way, and the number of those that have ended.
+    pub fn progress(&self) -> (bool, u64) {
+        (self.turn.try_lock().is_err(), self.last.lock().number)
+    }
+}
+
+/// Keeps the last survey recent, for as long as the node runs.
+pub(super) async fn repeat(shared: &Arc<Shared>) -> Infallible {
+    loop {
+        shared.survey(BRIEF).await;
+        tokio::time::sleep(INTERVAL).await;
+    }
+}
+
+impl Shared {
+    /// A new survey, or the last one if that takes too long.
+    pub(crate) async fn survey(self: &Arc<Self>, patience: Duration) -> Arc<Survey> {
+        let patience = if fitness::counts(self.fitness()) { patience } else { BRIEF };
+        let taken = async {
+            let (turn, shared) = (self.surveys.turn.clone().lock_owned().await, self.clone());
+            let take = move || {
+                let survey = Arc::new(shared.look());
+                *shared.surveys.last.lock() = survey;
+                drop(turn);
+            };
+            if let Err(ended) = platform::blocking(take).await {
+                tracing::warn!(%ended, "the status of this node is not up to date");
+            }
+        };
+        tokio::time::timeout(patience, taken).await.ok();
+        self.surveys.last.lock().clone()
+    }
+
+    /// The ledger's id, which never changes. Empty before the ledger has begun, as far as this node has applied.
+    pub(crate) async fn ledger_text(self: &Arc<Self>) -> String {
+        let known = self.surveys.last.lock().ledger.clone();
+        if known.is_empty() { self.survey(PATIENT).await.ledger.clone() } else { known }
+    }
+
+    fn look(&self) -> Survey {
+        let number = self.surveys.last.lock().number + 1;
+        let (sizes, disk_free, warnings) = (self.state.sizes(), self.disk_free(), self.warnings());
+        let survey = Survey { number, sizes, disk_free, warnings, ..Survey::default() };
+        // If the state is gone, the node stops and reports the reason elsewhere.
+        let Ok(state) = self.state.reader() else { return survey };
+        let has_none =
+            |province: &Province| state.funds.get(*province).is_none_or(|fund| fund.size.is_zero());
+        let all = state.provinces.iter().map(|(province, _)| *province);
+        Survey {
+            ledger: state
+                .ledger
+                .as_ref()
+                .map(|ledger| wire::cluster_to_proto(ledger.cluster))
+                .unwrap_or_default(),
+            rule_level: state.rule_level().into(),
+            without_fund: all.filter(|province| state.policy.hard_stop && has_none(province)).collect(),
+            ..survey
+        }
+    }
+}
