@@ -3,7 +3,8 @@
 // Scenes: killed (the leader has just died), tibet (a node is behind), differs, disk (a disk is nearly full), down (a
 // node does not answer), closing (October is being closed), quiet (no payments), small (five nodes, as in `gongji
 // demo`), drill (the leader can be stopped), stranger (nobody has signed in), hospital (the certificate allows little),
-// unformed (the node has no cluster), restarted (the node has not heard from a leader since it started).
+// unformed (the node has no cluster), restarted (the node has not heard from a leader since it started), installing (a
+// voter installs a snapshot).
 import { execFileSync } from 'node:child_process';
 import { createServer } from 'node:http';
 import { createSecureServer } from 'node:http2';
