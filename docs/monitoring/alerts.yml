@@ -9,12 +9,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not answer"
           next: "See the log of this node. Payments go on at the others."
-      # No node is ready, or most are not, or no leader is. Followers before version 0.3.0 stay ready while their leader hangs.
+      # No node is ready, or most are not, or no leader is. Followers may stay ready while their leader hangs.
+      # A leader whose disk hangs still decides by the disks of the others, until its reason becomes not_applying.
       - alert: GongjiPaymentsStopped
         expr: >-
           absent(gongji_ready == 1)
           or avg(gongji_ready) < 0.5
-          or (max(gongji_ready and on (instance) gongji_is_leader == 1) == 0
+          or (max(gongji_ready and on (instance) gongji_is_leader == 1
+          unless on (instance) gongji_unfit{why="disk_hangs"} > 0) == 0
           and max(gongji_term and on (instance) gongji_is_leader == 1) == max(gongji_term))
         for: 1m
         labels: { severity: critical }

@@ -93,6 +93,24 @@ tests:
         exp_samples:
           - { labels: '{alertname="GongjiPaymentsStopped"}', value: 1 }
           - { labels: '{alertname="GongjiNodeUnfit"}', value: 1 }
+  - name: the leader's disk hangs, and payments still go on
+    interval: 1m
+    input_series:
+      - { series: 'gongji_ready{instance="a"}', values: '0x9' }
+      - { series: 'gongji_is_leader{instance="a"}', values: '1x9' }
+      - { series: 'gongji_term{instance="a"}', values: '1x9' }
+      - { series: 'gongji_unfit{instance="a",why="disk_hangs"}', values: '1x9' }
+      - { series: 'gongji_ready{instance="b"}', values: '1x9' }
+      - { series: 'gongji_is_leader{instance="b"}', values: '0x9' }
+      - { series: 'gongji_term{instance="b"}', values: '1x9' }
+      - { series: 'gongji_ready{instance="c"}', values: '1x9' }
+      - { series: 'gongji_is_leader{instance="c"}', values: '0x9' }
+      - { series: 'gongji_term{instance="c"}', values: '1x9' }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - { labels: '{alertname="GongjiNodeUnfit"}', value: 1 }
   - name: an old leader is ready, but no follower can call it
     interval: 1m
     input_series:

@@ -106,6 +106,12 @@ fn a_leader_that_nobody_can_call_hands_over() {
         let nation = cluster.client_of(1).acting_as(client::Caller::National);
         let outcome = nation.register_area("320900").send().await.expect("it is sent");
         assert!(matches!(outcome, client::Outcome::Done(_)), "{outcome:?}");
+        // The old leader hears of no election, but its status asks the others.
+        wait_for(CONVERGE_MAX, "its status to name another leader".to_owned(), async || {
+            let status = cluster.overview(0).await?;
+            (![0, cluster.nodes[0].id].contains(&status.leader) && status.margin?.spare == 0).then_some(())
+        })
+        .await;
     });
 }
 

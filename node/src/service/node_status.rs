@@ -231,11 +231,15 @@ impl Shared {
         let raft_status = self.consensus.status();
         measure_lag(&mut nodes);
         let margin = judge(&mut nodes, &raft_status.voters);
+        // This node may not know yet that it, or its leader, was replaced.
+        let newer = present_leader(&nodes).filter(|leader| leader.term > raft_status.term);
+        let known = (raft_status.leader.unwrap_or(0), raft_status.term);
+        let (leader, term) = newer.map_or(known, |leader| (leader.node, leader.term));
         let equal = same_digest(&nodes, compared);
         pb::StatusResponse {
             cluster: self.cluster_text(),
-            leader: raft_status.leader.unwrap_or(0),
-            term: raft_status.term,
+            leader,
+            term,
             margin: Some(margin),
             nodes,
             compared_index: if equal.is_some() { compared } else { 0 },
@@ -260,12 +264,16 @@ fn member_to_proto(node: NodeId, member: &Member) -> pb::Member {
     pb::Member { node, peer_address: member.peer.clone(), api_address: member.api.clone() }
 }
 
+/// The leader of the highest term, if it answers. One that was replaced may not know it yet.
+fn present_leader(nodes: &[pb::NodeStatus]) -> Option<&pb::NodeStatus> {
+    let term = nodes.iter().map(|node| node.term).max()?;
+    nodes.iter().find(|node| node.role() == pb::Role::Leader && node.term == term)
+}
+
 /// Adds the leader's verdicts to those of the nodes themselves, and counts the voters that may fail.
 fn judge(nodes: &mut [pb::NodeStatus], voters: &BTreeSet<NodeId>) -> pb::Margin {
-    // A leader that was replaced may not know it yet.
-    let term = nodes.iter().map(|node| node.term).max();
-    let leader = nodes.iter().find(|node| node.role() == pb::Role::Leader && Some(node.term) == term);
-    let (leader, behind) = leader.map(|leader| (leader.node, leader.left_behind.clone())).unzip();
+    let (leader, behind) =
+        present_leader(nodes).map(|leader| (leader.node, leader.left_behind.clone())).unzip();
     let behind = behind.unwrap_or_default();
     let mut answers = BTreeMap::new();
     for node in nodes.iter_mut().filter(|node| is_up(node)) {
