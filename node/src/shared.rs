@@ -3,7 +3,9 @@
 use crate::health::activity::Activity;
 use crate::health::admin_log::AdminLog;
 use crate::health::durations::CallTimes;
+use crate::health::fitness::Progress;
 use crate::health::last_backup::LastBackup;
+use crate::health::last_survey::Surveys;
 use crate::listener::Sessions;
 use crate::listener::{Budget, Rate};
 use crate::notary::Notary;
@@ -13,8 +15,6 @@ use crate::raft::Arrival;
 use crate::raft::transport::ConnectionPool;
 use crate::raft::{Consensus, NodeId};
 use crate::read::Reads;
-use crate::tasks::progress::Progress;
-use crate::tasks::survey::Surveys;
 use crate::trust::seal::SealCheck;
 use parking_lot::Mutex;
 use platform::clock::Clock;

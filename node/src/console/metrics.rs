@@ -3,9 +3,10 @@
 //! They name no person and no institution, and show no money. So they are open to everybody who can
 //! reach the port. Almost all of them are read when somebody asks.
 
+use crate::health::last_survey::Survey;
 use crate::raft::consensus::Role;
 use crate::shared::Shared;
-use crate::tasks::survey::{self, Survey};
+use crate::tasks::survey;
 use ledger::Refusal;
 use prometheus_client::encoding::text::encode;
 use prometheus_client::metrics::counter::Counter;

@@ -4,10 +4,11 @@
 //! that waits, and does not move for five seconds. `tasks::progress` takes the samples. Nothing here waits for the state or
 //! for a disk.
 
-use crate::raft::NodeId;
 use parking_lot::Mutex;
+use platform::NodeId;
 use proto::v1::{Fitness, Margin};
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::time::Duration;
 use tokio::time::Instant;
 
@@ -71,6 +72,18 @@ impl Waits {
     pub fn is_settled(&self) -> bool {
         self.office.rounds >= ROUNDS_MAX / 2
     }
+}
+
+/// The progress of this node.
+#[derive(Debug, Default)]
+pub(crate) struct Progress {
+    pub waits: Mutex<Waits>,
+    /// True while a question to the leader is open.
+    pub asks: AtomicBool,
+    /// The committed index in the leader's last answer.
+    pub committed: AtomicU64,
+    /// The verdicts of the other nodes.
+    pub told: Told,
 }
 
 /// The facts that count at once.

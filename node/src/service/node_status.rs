@@ -1,11 +1,12 @@
 //! The status of this node and of the other nodes.
 
 use crate::health::fitness;
+use crate::health::last_survey::Survey;
 use crate::raft::clocks::duration;
 use crate::raft::transport::TrafficClass;
 use crate::raft::{Member, NodeId};
 use crate::shared::Shared;
-use crate::tasks::survey::{self, Survey};
+use crate::tasks::survey;
 use bytes::Bytes;
 use ledger::rules::ActivateRules;
 use platform::clock;

@@ -1,15 +1,14 @@
 //! Takes the samples of this node's progress, from which [`fitness`] makes its verdict.
 
 use super::survey;
-use crate::health::fitness::{self, Facts, ROUND, Told, Wait, Waits};
+use crate::health::fitness::{self, Facts, ROUND, Wait};
 use crate::raft::consensus::Role;
 use crate::raft::{NodeId, RaftStatus, clocks};
 use crate::shared::{Shared, until_stop};
-use parking_lot::Mutex;
 use proto::v1::{Fitness, Margin};
 use std::convert::Infallible;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 use tokio::time::sleep;
 
@@ -19,18 +18,6 @@ const ASK_PAUSE: Duration = Duration::from_secs(3);
 const RETRY: Duration = Duration::from_millis(20);
 /// The time in which each voter calls all others, for their clocks.
 const CALL_INTERVAL: Duration = Duration::from_secs(3);
-
-/// The progress of this node.
-#[derive(Debug, Default)]
-pub(crate) struct Progress {
-    waits: Mutex<Waits>,
-    /// True while a question to the leader is open.
-    asks: AtomicBool,
-    /// The committed index in the leader's last answer.
-    committed: AtomicU64,
-    /// The verdicts of the other nodes.
-    pub told: Told,
-}
 
 /// Runs until the node stops. It needs a task of its own, which never waits for the state.
 pub(crate) async fn run(shared: Arc<Shared>) {

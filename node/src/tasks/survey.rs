@@ -4,11 +4,9 @@
 //! Whoever cannot wait for it gets the last survey.
 
 use crate::health::fitness;
+use crate::health::last_survey::Survey;
 use crate::shared::Shared;
 use ledger::Province;
-use parking_lot::Mutex;
-use proto::v1::Warning;
-use state::Sizes;
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,37 +17,6 @@ pub(crate) const PATIENT: Duration = Duration::from_secs(2);
 pub(crate) const BRIEF: Duration = Duration::from_millis(300);
 /// The interval of surveys while nobody asks.
 const INTERVAL: Duration = Duration::from_secs(30);
-
-/// The result of one look at the disk and the ledger.
-#[derive(Debug, Default)]
-pub(crate) struct Survey {
-    /// The number of surveys so far.
-    number: u64,
-    pub sizes: Sizes,
-    /// The free part of the disk.
-    pub disk_free: Option<f64>,
-    pub warnings: Vec<(Warning, String)>,
-    /// The ledger's id. Empty before the ledger has begun.
-    pub ledger: String,
-    pub rule_level: u32,
-    /// Provinces for which the hard stop of the policy does not count, because they have no prepayment fund.
-    pub without_fund: Vec<Province>,
-}
-
-/// The surveys of a node.
-#[derive(Debug, Default)]
-pub(crate) struct Surveys {
-    /// Held during a survey.
-    turn: Arc<tokio::sync::Mutex<()>>,
-    last: Mutex<Arc<Survey>>,
-}
-
-impl Surveys {
-    /// True while a survey is under way, and the number of those that have ended.
-    pub fn progress(&self) -> (bool, u64) {
-        (self.turn.try_lock().is_err(), self.last.lock().number)
-    }
-}
 
 /// Keeps the last survey recent, for as long as the node runs.
 pub(super) async fn repeat(shared: &Arc<Shared>) -> Infallible {

@@ -1,0 +1,38 @@
+//! The last look at the node's disk and ledger. `tasks::survey` takes it.
+
+use ledger::Province;
+use parking_lot::Mutex;
+use proto::v1::Warning;
+use state::Sizes;
+use std::sync::Arc;
+
+/// The result of one look at the disk and the ledger.
+#[derive(Debug, Default)]
+pub(crate) struct Survey {
+    /// The number of surveys so far.
+    pub number: u64,
+    pub sizes: Sizes,
+    /// The free part of the disk.
+    pub disk_free: Option<f64>,
+    pub warnings: Vec<(Warning, String)>,
+    /// The ledger's id. Empty before the ledger has begun.
+    pub ledger: String,
+    pub rule_level: u32,
+    /// Provinces for which the hard stop of the policy does not count, because they have no prepayment fund.
+    pub without_fund: Vec<Province>,
+}
+
+/// The surveys of a node.
+#[derive(Debug, Default)]
+pub(crate) struct Surveys {
+    /// Held during a survey.
+    pub turn: Arc<tokio::sync::Mutex<()>>,
+    pub last: Mutex<Arc<Survey>>,
+}
+
+impl Surveys {
+    /// True while a survey is under way, and the number of those that have ended.
+    pub fn progress(&self) -> (bool, u64) {
+        (self.turn.try_lock().is_err(), self.last.lock().number)
+    }
+}
