@@ -52,10 +52,14 @@ impl SharedClientState {
 
     /// Sends transactions to a node, and records the replies.
     pub async fn send(&self, node: NodeId, ops: &[usize]) -> Option<Answers> {
+        self.send_within(node, ops, if ops[0].is_multiple_of(3) { LONG_TIMEOUT } else { TIMEOUT }).await
+    }
+
+    /// The same with this timeout.
+    pub async fn send_within(&self, node: NodeId, ops: &[usize], timeout: Duration) -> Option<Answers> {
         let asked = |op: &usize| self.trace.history(|history| of_ledger(&history.ops[*op].transaction));
         let transactions: Vec<Transaction> = ops.iter().map(asked).collect();
         let invoked = self.trace.now();
-        let timeout = if ops[0].is_multiple_of(3) { LONG_TIMEOUT } else { TIMEOUT };
         let reply = tokio::time::timeout(timeout, self.submit(node, transactions.clone())).await;
         let reply = reply.unwrap_or(Err(ProposeError::Unknown));
         let returned = self.trace.now();

@@ -17,6 +17,8 @@ use std::time::{Duration, Instant};
 
 /// The lines of a failing seed that are printed when many seeds run.
 const LINES_OF_MANY: usize = 12;
+/// From this many seeds on, a run fails if the check of liveness hardly ever applies.
+const SEEDS_FOR_LIVENESS: u64 = 50;
 /// The time limit of one seed, in real time. Most seeds take a second, so a longer one never ends.
 const PLAY_MAX: Duration = Duration::from_secs(1_200);
 
@@ -60,6 +62,10 @@ pub struct Sim {
 struct Totals {
     seeds: u64,
     failed: Vec<u64>,
+    /// The number of seeds in which payments were answered under a lasting fault.
+    live: u64,
+    /// The seed with the slowest of those payments.
+    slowest: u64,
     /// The sums of their numbers.
     sum: SimReport,
 }
@@ -118,7 +124,11 @@ impl Sim {
             drop(played);
         });
         let empty = totals.print(began.elapsed(), cpu().saturating_sub(before));
-        let good = totals.failed.is_empty() && (empty == 0 || !self.strict);
+        let is_vacuous = totals.seeds >= SEEDS_FOR_LIVENESS && totals.live * 4 < totals.seeds;
+        if is_vacuous {
+            println!("the check of liveness applied to less than a quarter of the seeds");
+        }
+        let good = totals.failed.is_empty() && !is_vacuous && (empty == 0 || !self.strict);
         if good { ExitCode::SUCCESS } else { ExitCode::FAILURE }
     }
 
@@ -178,6 +188,11 @@ impl Totals {
             self.failed.push(report.seed);
         }
         let sum = &mut self.sum;
+        self.live += u64::from(report.liveness.payments > 0);
+        sum.liveness.payments += report.liveness.payments;
+        if report.liveness.slowest > sum.liveness.slowest {
+            (self.slowest, sum.liveness.slowest) = (report.seed, report.liveness.slowest);
+        }
         sum.transactions += report.transactions;
         sum.reads += report.reads;
         sum.unknown += report.unknown;
@@ -216,6 +231,13 @@ impl Totals {
         println!(
             "{} messages carried, {} digests compared, {} polls; {empty} cells of the table are empty",
             self.sum.messages, self.sum.digests, self.sum.polls
+        );
+        println!(
+            "liveness: {} payments in {} seeds, the slowest in {:.1} s (seed {})",
+            self.sum.liveness.payments,
+            self.live,
+            self.sum.liveness.slowest.as_secs_f64(),
+            self.slowest
         );
         empty
     }

@@ -34,6 +34,8 @@ pub struct SimConfig {
     pub pause: (Duration, Duration),
     /// The weights of the faults. Those with weight 0 never occur in this seed.
     pub weights: Vec<(FaultAction, u32)>,
+    /// True if lasting faults occur beside those.
+    pub lasting: bool,
     /// The shortest and the longest pause of a client between two calls.
     pub think: (Duration, Duration),
     /// The parameters of the ledger's rules.
@@ -46,12 +48,15 @@ fn ms(ms: u64) -> Duration {
 
 impl SimConfig {
     pub fn from_seed(seed: u64) -> SimConfig {
+        let lasting = rng(seed, 4).random_ratio(1, 4);
         let mut rng = rng(seed, 0);
         let voters = [3, 3, 3, 4, 5, 5, 5, 6, 7][rng.random_range(0..9)];
         let learners = rng.random_range(0..=2usize.min(9 - voters));
         let delay_most = [2, 5, 10, 20, 40][rng.random_range(0..5)];
         let heartbeat = rng.random_range(60..=150).max(delay_most * 3);
         let election = heartbeat * rng.random_range(3..=6);
+        // Every third seed has the defaults. The others try other times, mostly shorter ones, which bring more elections.
+        let (heartbeat, election) = if seed.is_multiple_of(3) { (250, 750) } else { (heartbeat, election) };
         let snapshot_entries = [20, 40, 80, 150, 300][rng.random_range(0..5)];
         let raft = RaftSettings {
             heartbeat: ms(heartbeat),
@@ -108,6 +113,7 @@ impl SimConfig {
             disk,
             pause: (ms(pause.0), ms(pause.1)),
             weights,
+            lasting,
             think: (ms(think.0), ms(think.1)),
             policy,
         }

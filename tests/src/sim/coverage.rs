@@ -20,6 +20,8 @@ pub enum FaultEffect {
     Partition,
     /// A message was lost at a partition that cuts one direction.
     OneWay,
+    /// A call went nowhere, because calls are barred in this direction.
+    BarredCall,
     /// A process was killed.
     Kill,
     /// The power was cut while the node wrote its state.
@@ -44,6 +46,12 @@ pub enum FaultEffect {
     HalfWrite,
     /// A sync took a hundred times as long as usual.
     SlowDisk,
+    /// A sync of the log waited for a disk that hangs.
+    HungLog,
+    /// A task stood still, because it had synced another file on a disk that hangs.
+    HungState,
+    /// One of many batches that were sent at once was decided.
+    Overload,
     /// A leader stamped an entry after its clock had jumped.
     ClockJump,
     /// A leader stamped an entry while its clock drifted.
@@ -118,6 +126,11 @@ impl Coverage {
     /// Stops counting, because the fault phase is over.
     pub fn end(&self) {
         self.0.lock().off = true;
+    }
+
+    /// Counts again.
+    pub fn resume(&self) {
+        self.0.lock().off = false;
     }
 
     pub fn counts(&self) -> Counts {

@@ -1,9 +1,13 @@
 //! The fault injector: one random fault after another.
 //!
-//! `damage` has the faults of disks, and `membership` the changes of the members.
+//! `damage` has the faults of disks, `membership` the changes of the members, and `lasting` the faults
+//! that last while every process runs.
 
 mod damage;
+mod lasting;
 mod membership;
+
+pub use lasting::LastingFault;
 
 use crate::note;
 use crate::sim::actions::{CHANGES, FaultAction};

@@ -30,6 +30,17 @@ pub struct DiskFaults {
     pub cut_one_in: u32,
 }
 
+/// The files of a disk that hang.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum DiskPart {
+    /// No sync of the log ends.
+    Log,
+    /// A task that syncs any other file stands still from its next await on.
+    State,
+    /// Both.
+    Whole,
+}
+
 /// The machine of one node from its start to its crash, or the machine for everything that is not a
 /// node (clients, faults, the network).
 pub struct Machine {
@@ -59,6 +70,11 @@ struct MachineDisk {
     rng: SmallRng,
     /// Log syncs run one after another.
     log_free_at: Instant,
+    /// A log sync ends only with this lock. It is fair, so the syncs keep their order.
+    log_turn: Arc<tokio::sync::Mutex<()>>,
+    hangs: Option<DiskPart>,
+    /// Set once the disk has hung.
+    has_hung: bool,
     space: DiskSpace,
     /// Set after a failed log sync. raft-log stops its sync thread then, so all later syncs fail
     /// too.
@@ -108,6 +124,9 @@ impl Machine {
             disk_faults,
             rng: rng(seed, number << 8 | 2),
             log_free_at: Instant::now(),
+            log_turn: Arc::default(),
+            hangs: None,
+            has_hung: false,
             space: DiskSpace::Enough,
             log_ended: false,
             was_full: false,
@@ -175,20 +194,30 @@ impl Machine {
         };
     }
 
+    /// Lets the disk hang while `work` runs. A restarted node has another machine, whose disk works.
+    pub async fn hanging(&self, part: DiskPart, work: impl Future<Output = ()>) {
+        let log_turn = self.machine_disk().lock().log_turn.clone();
+        let _turn = if part == DiskPart::State { None } else { Some(log_turn.lock().await) };
+        self.machine_disk().lock().hangs = Some(part);
+        self.machine_disk().lock().has_hung = true;
+        work.await;
+        self.machine_disk().lock().hangs = None;
+        self.scheduler.release(self.number);
+    }
+
     /// Returns true if any sync has failed because the disk was full.
     pub fn was_full(&self) -> bool {
         self.machine_disk().lock().was_full
     }
 
     /// Returns true if the node goes on although its log syncs have failed for a while. A few
-    /// failures are allowed, because a failed purge does no harm.
+    /// failures are allowed, because a failed purge does no harm. A disk that hangs may keep them from the node.
     pub fn ignores_sync_errors(&self) -> bool {
         const LONG: Duration = Duration::from_secs(2);
         const OFTEN: u32 = 4;
-        self.machine_disk()
-            .lock()
-            .refused
-            .is_some_and(|(since, times)| times >= OFTEN && since.elapsed() > LONG)
+        let machine_disk = self.machine_disk().lock();
+        !machine_disk.has_hung
+            && machine_disk.refused.is_some_and(|(since, times)| times >= OFTEN && since.elapsed() > LONG)
     }
 
     pub fn set_disk_faults(&self, disk_faults: DiskFaults) {
@@ -236,6 +265,10 @@ impl SimulatedMachine for Machine {
         if refused {
             return Err(machine_disk.refuse(path));
         }
+        if matches!(machine_disk.hangs, Some(DiskPart::State | DiskPart::Whole)) {
+            machine_disk.coverage.hit(FaultEffect::HungState);
+            self.scheduler.hold_after_poll(self.number);
+        }
         let cut = machine_disk.disk_faults.cut_one_in;
         if cut > 0 && machine_disk.cut.is_none() && machine_disk.rng.random_ratio(1, cut) {
             machine_disk.cut =
@@ -271,6 +304,14 @@ impl SimulatedMachine for Machine {
         let of_task = this.clone();
         this.spawn(async move {
             tokio::time::sleep_until(due).await;
+            let log_turn = {
+                let machine_disk = of_task.machine_disk().lock();
+                if matches!(machine_disk.hangs, Some(DiskPart::Log | DiskPart::Whole)) {
+                    machine_disk.coverage.hit(FaultEffect::HungLog);
+                }
+                machine_disk.log_turn.clone()
+            };
+            let _turn = log_turn.lock().await;
             let synced = {
                 let mut machine_disk = of_task.machine_disk().lock();
                 if slow {

@@ -66,6 +66,8 @@ struct NetState {
     cut: BTreeSet<(NodeId, NodeId)>,
     /// True if some links are cut in one direction only.
     one_way: bool,
+    /// Calls that go nowhere, as (caller, callee). Answers to calls in the other direction pass.
+    barred: BTreeSet<(NodeId, NodeId)>,
     carried: u64,
     streams: u64,
     /// The number of the latest single message that arrived on each link.
@@ -101,6 +103,7 @@ impl Net {
             nodes: BTreeMap::new(),
             cut: BTreeSet::new(),
             one_way: false,
+            barred: BTreeSet::new(),
             carried: 0,
             streams: 0,
             latest: BTreeMap::new(),
@@ -129,6 +132,19 @@ impl Net {
         let mut inner = self.inner.lock();
         inner.one_way = links.iter().any(|(from, to)| !links.contains(&(*to, *from)));
         inner.cut = links;
+    }
+
+    /// Bars exactly these calls, as a firewall does that drops their packets.
+    pub fn bar(&self, calls: BTreeSet<(NodeId, NodeId)>) {
+        self.inner.lock().barred = calls;
+    }
+
+    fn is_barred(&self, call: (NodeId, NodeId)) -> bool {
+        let barred = self.inner.lock().barred.contains(&call);
+        if barred {
+            self.coverage.hit(FaultEffect::BarredCall);
+        }
+        barred
     }
 
     /// The number of messages so far.
@@ -226,8 +242,8 @@ impl Net {
         let (parts, body) = request.into_parts();
         let body = body.collect().await?.to_bytes();
         let way = match self.draw_delivery(from, to) {
-            Delivery::Arrives(way) => way,
-            Delivery::Lost => {
+            Delivery::Arrives(way) if !self.is_barred((from, to)) => way,
+            Delivery::Arrives(_) | Delivery::Lost => {
                 tokio::time::sleep(NOWHERE).await;
                 return Err(broken("no response"));
             }
@@ -299,13 +315,16 @@ impl Net {
             return Err(broken("connection refused"));
         };
         // Establishes the connection first.
-        let Delivery::Arrives(way) = self.draw_delivery(from, to) else {
-            tokio::time::sleep(SEND_AGAIN).await;
-            return Err(broken("no connection"));
+        let way = match self.draw_delivery(from, to) {
+            Delivery::Arrives(way) if !self.is_barred((from, to)) => way,
+            Delivery::Arrives(_) | Delivery::Lost => {
+                tokio::time::sleep(SEND_AGAIN).await;
+                return Err(broken("no connection"));
+            }
         };
         tokio::time::sleep(way.after).await;
         let snapshot = parts.uri.path().ends_with(SNAPSHOT);
-        let there = self.pipe(from, to, body, snapshot);
+        let there = self.pipe((from, to), (from, to), body, snapshot);
         let (sender, answered) = oneshot::channel();
         let net = self.clone();
         machine.spawn(async move {
@@ -315,7 +334,7 @@ impl Net {
             let request = request.body(there).expect("nothing is wrong with it");
             let Ok(response) = service.call(request).await;
             let (parts, body) = response.into_parts();
-            let back = net.pipe(to, from, body, false);
+            let back = net.pipe((from, to), (to, from), body, false);
             // The caller may have given up.
             sender.send(http::Response::from_parts(parts, back)).ok();
         });

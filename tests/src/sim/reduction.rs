@@ -26,6 +26,9 @@ pub struct Reduction {
     /// Have no slow syncs, and no power cuts during writes
     #[arg(long)]
     pub good_disk: bool,
+    /// Have no hanging disks, barred calls and overload in the fault phase
+    #[arg(long)]
+    pub no_lasting: bool,
 }
 
 impl Reduction {
@@ -38,6 +41,7 @@ impl Reduction {
         if let Some(most) = self.clients {
             config.clients = config.clients.min(most);
         }
+        config.lasting &= !self.no_lasting;
         if self.calm {
             config.network = NetworkConfig { delay: config.network.delay, ..NetworkConfig::default() };
         }
@@ -68,6 +72,9 @@ impl Reduction {
         if !self.good_disk {
             steps.push(Reduction { good_disk: true, ..self.clone() });
         }
+        if config.lasting {
+            steps.push(Reduction { no_lasting: true, ..self.clone() });
+        }
         steps
     }
 }
@@ -90,6 +97,9 @@ impl fmt::Display for Reduction {
         }
         if self.good_disk {
             f.write_str(" --good-disk")?;
+        }
+        if self.no_lasting {
+            f.write_str(" --no-lasting")?;
         }
         Ok(())
     }

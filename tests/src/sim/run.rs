@@ -1,9 +1,12 @@
 //! Runs one simulation. Clients make calls while faults occur. Then all faults end, and the cluster
-//! must recover, serve and agree. At the end all checks run.
+//! must recover, serve and agree, and serve on under one lasting fault. At the end all checks run.
 
+mod liveness;
 mod observer;
 mod recovery;
 mod report;
+
+pub use liveness::Liveness;
 
 use crate::corruption::memory_folder;
 use crate::note;
@@ -65,6 +68,7 @@ pub struct SimReport {
     pub unknown: u64,
     /// Faults that took effect.
     pub faults: Counts,
+    pub liveness: Liveness,
     /// Messages between nodes.
     pub messages: u64,
     /// Digests that were compared.
@@ -206,6 +210,10 @@ async fn simulate(
             simulation.client_state.clone().run_client(rng(seed, 100 + number), config.think),
         ));
     }
+    if config.lasting {
+        let lasting = simulation.injector.clone().run_lasting(simulation.client_state.clone(), rng(seed, 14));
+        clients.push(node::platform::spawn(lasting));
+    }
     note!(trace, "the fault phase begins");
     net.set_config(config.network);
     nodes.set_disk_faults(config.disk);
@@ -231,9 +239,15 @@ async fn simulate(
         client.await.unwrap_or_else(|problem| panic!("a client: {problem}"));
     }
     simulation.check_reads().await;
-    let last = simulation.settle_transactions().await;
+    let mut last = simulation.settle_transactions().await;
+    let mut liveness = Liveness::default();
+    if simulation.violations.lock().is_empty() {
+        liveness = simulation.check_liveness().await;
+        last = simulation.settle_transactions().await;
+    }
     let mut report = simulation.check(last).await;
     report.faults = coverage.counts();
+    report.liveness = liveness;
     report.messages = net.carried();
     report.simulated = trace.now();
     nodes.drop_all();

@@ -38,6 +38,10 @@ struct SchedulerState {
     crashed: Vec<(MachineId, Option<oneshot::Sender<()>>)>,
     root: Option<Waker>,
     polls: u64,
+    /// The task that is being polled.
+    current: Option<u64>,
+    /// Tasks that are not polled, as if their threads were blocked, with their machines.
+    held: BTreeMap<u64, MachineId>,
 }
 
 struct Job {
@@ -105,6 +109,26 @@ impl Scheduler {
     pub fn crash_after_poll(&self, owner: MachineId) {
         self.inner.lock().crashed.push((owner, None));
         self.wake(0);
+    }
+
+    /// Polls the current task no more, until the tasks of its machine are released.
+    pub fn hold_after_poll(&self, owner: MachineId) {
+        let mut inner = self.inner.lock();
+        if let Some(task) = inner.current {
+            inner.held.insert(task, owner);
+        }
+    }
+
+    /// Lets the held tasks of a machine go on.
+    pub fn release(&self, owner: MachineId) {
+        let mut inner = self.inner.lock();
+        let held: BTreeMap<_, _>;
+        (held, inner.held) =
+            std::mem::take(&mut inner.held).into_iter().partition(|(_, machine)| *machine == owner);
+        drop(inner);
+        for task in held.into_keys() {
+            self.wake(task);
+        }
     }
 
     /// The number of polls so far.
@@ -196,9 +220,17 @@ impl Executor {
 
     fn poll(&mut self, task: u64) {
         let Some((job, waker)) = self.jobs.get_mut(&task) else { return };
-        self.scheduler.inner.lock().polls += 1;
+        {
+            let mut inner = self.scheduler.inner.lock();
+            if inner.held.contains_key(&task) {
+                return;
+            }
+            inner.polls += 1;
+            inner.current = Some(task);
+        }
         let of_job = platform::enter(job.host.clone());
         let polled = job.task.as_mut().poll(&mut Context::from_waker(waker));
+        self.scheduler.inner.lock().current = None;
         if polled == Poll::Ready(()) {
             // Dropped while its host is entered, because destructors may use the host.
             drop(self.jobs.remove(&task));

@@ -91,6 +91,13 @@ impl Workload {
         self.transaction(now, ask)
     }
 
+    /// A small payment at a pharmacy.
+    pub fn payment(&mut self, now: Stamp) -> v1::Transaction {
+        let Family { beneficiary, area, .. } = &self.traffic.families[0];
+        let ask = country::settle(beneficiary, &country::pharmacy(area), 1);
+        self.transaction(now, ask)
+    }
+
     /// Remembers what a transaction has created.
     pub fn learn(&mut self, transaction: &v1::Transaction, answer: &Answer) {
         if let (Outcome::Done(_), false) = (&answer.outcome, answer.repeated) {

@@ -23,8 +23,14 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 impl Net {
     /// Sends a body to another node, and returns the receiving end. The sending task ends with the
-    /// current machine.
-    pub(super) fn pipe(self: &Arc<Self>, from: NodeId, to: NodeId, mut body: Body, snapshot: bool) -> Body {
+    /// current machine. `call` has the caller and the callee of the stream.
+    pub(super) fn pipe(
+        self: &Arc<Self>,
+        call: (NodeId, NodeId),
+        (from, to): (NodeId, NodeId),
+        mut body: Body,
+        snapshot: bool,
+    ) -> Body {
         let (sender, pieces) = mpsc::unbounded_channel();
         let net = self.clone();
         node::platform::spawn(async move {
@@ -35,6 +41,9 @@ impl Net {
                     () = sender.closed() => return,
                     frame = body.frame() => frame.transpose(),
                 };
+                if net.is_barred(call) {
+                    return tokio::time::sleep(BROKEN_AFTER).await;
+                }
                 let ends = !matches!(piece, Ok(Some(_)));
                 if snapshot
                     && let Ok(Some(frame)) = &piece

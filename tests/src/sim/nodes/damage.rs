@@ -15,6 +15,13 @@ impl SimNode {
         self.copy.is_some()
     }
 
+    /// Returns true if it runs, is to stay, and has no damage that could still stop it or keep it from voting.
+    pub fn is_sound(&self) -> bool {
+        self.node.is_some()
+            && !(self.lost || self.leaving || self.lost_data || self.damaged)
+            && self.flips.is_empty()
+    }
+
     /// Returns true if this folder had a flipped bit at the last start.
     pub fn has_flip_in(&self, folder: &str) -> bool {
         self.flips.iter().any(|flip| flip.file.starts_with(folder))

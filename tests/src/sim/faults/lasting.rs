@@ -1,0 +1,108 @@
+//! Faults that last, and leave every process running: disks that hang, calls that go nowhere, and overload.
+
+use super::FaultInjector;
+use crate::note;
+use crate::sim::clients::SharedClientState;
+use crate::sim::coverage::FaultEffect;
+use crate::sim::machine::DiskPart;
+use futures::future::join_all;
+use node::raft::NodeId;
+use rand::rngs::SmallRng;
+use rand::seq::IndexedRandom;
+use rand::{Rng, SeedableRng};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+use tokio::time::sleep;
+
+/// The number of callers that send a batch at the same time.
+const BULK_CALLERS: usize = 6;
+/// The most attempts of such a caller.
+const BULK_ATTEMPTS: usize = 40;
+
+/// A fault that lasts until it is ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum LastingFault {
+    /// A node's disk finishes no sync.
+    Hang(DiskPart),
+    /// No node can call this one, but it calls them.
+    Uncallable,
+    /// A node can call no other, but they call it.
+    CannotCall,
+    /// Many callers send a batch at once. It harms no node in particular.
+    Overload,
+}
+
+impl FaultInjector {
+    /// Picks a lasting fault, and the node that it strikes.
+    pub fn pick_lasting(&self, rng: &mut SmallRng) -> Option<(LastingFault, NodeId)> {
+        let faults = [
+            LastingFault::Hang(DiskPart::Log),
+            LastingFault::Hang(DiskPart::State),
+            LastingFault::Hang(DiskPart::Whole),
+            LastingFault::Uncallable,
+            LastingFault::CannotCall,
+            LastingFault::Overload,
+        ];
+        Some((*faults.choose(rng)?, self.leader_or_any(rng)?))
+    }
+
+    /// Injects one lasting fault after another, beside all other faults, until the fault phase is over.
+    pub async fn run_lasting(self: Arc<Self>, clients: Arc<SharedClientState>, mut rng: SmallRng) {
+        loop {
+            sleep(Duration::from_millis(rng.random_range(1_000..6_000))).await;
+            if self.over.load(Ordering::Relaxed) {
+                return;
+            }
+            let Some(fault) = self.pick_lasting(&mut rng) else { continue };
+            let tenths = rng.random_range(5..100);
+            let lasts = async {
+                for _ in (0..tenths).take_while(|_| !self.over.load(Ordering::Relaxed)) {
+                    sleep(Duration::from_millis(100)).await;
+                }
+            };
+            self.during(fault, &clients, &mut rng, lasts).await;
+        }
+    }
+
+    /// Runs `work` under a lasting fault.
+    pub async fn during(
+        &self,
+        (fault, node): (LastingFault, NodeId),
+        clients: &SharedClientState,
+        rng: &mut SmallRng,
+        work: impl Future<Output = ()>,
+    ) {
+        note!(self.trace, "{fault:?} begins at node {node}");
+        match fault {
+            LastingFault::Hang(part) => {
+                let Some((_, machine)) = self.nodes.node(node) else { return };
+                machine.hanging(part, work).await;
+            }
+            LastingFault::Uncallable | LastingFault::CannotCall => {
+                let others = self.nodes.all().into_iter().filter(|other| *other != node);
+                let inward = fault == LastingFault::Uncallable;
+                self.net
+                    .bar(others.map(|other| if inward { (other, node) } else { (node, other) }).collect());
+                work.await;
+                self.net.bar(BTreeSet::new());
+            }
+            LastingFault::Overload => {
+                let callers = (0..BULK_CALLERS).map(|_| self.send_bulk(clients, SmallRng::from_rng(rng)));
+                futures::future::join(join_all(callers), work).await;
+            }
+        }
+        note!(self.trace, "{fault:?} is over");
+    }
+
+    /// Sends a batch until it is answered.
+    async fn send_bulk(&self, clients: &SharedClientState, mut rng: SmallRng) {
+        let phase = self.coverage.phase();
+        let next = |_| clients.begin(clients.workload.lock().next(clients.now()));
+        let ops: Vec<usize> = (0..rng.random_range(20..60)).map(next).collect();
+        if clients.submit_until_known(&mut rng, &ops, BULK_ATTEMPTS).await {
+            self.coverage.hit_in(FaultEffect::Overload, phase);
+        }
+    }
+}
