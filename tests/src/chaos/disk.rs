@@ -1,7 +1,7 @@
 //! Faults of disks, files and syncs.
 
 use super::fault::Fault;
-use super::net::between;
+use super::net::{SPAN, between};
 use super::pass::{FaultResult, Pass, SERVE_MAX};
 use super::proxy::Rule;
 use crate::corruption::{self, copy_folder};
@@ -98,6 +98,22 @@ impl Strace {
             std::io::Read::read_to_string(&mut stderr, &mut said).ok();
         }
         Err(format!("strace cannot attach: {}", said.trim()))
+    }
+
+    /// Lets the next system call of the thread with this name take ten minutes.
+    fn hang_thread(id: u32, name: &str, lines: PathBuf) -> Strace {
+        let threads = std::fs::read_dir(format!("/proc/{id}/task")).expect("its threads");
+        let is_named = |thread: &std::fs::DirEntry| {
+            std::fs::read_to_string(thread.path().join("comm")).is_ok_and(|comm| comm.trim_end() == name)
+        };
+        let thread = threads.flatten().find(is_named).expect("a thread of this name");
+        let mut command = Command::new("strace");
+        command
+            .args(["-q", "-e", "inject=all:delay_exit=600s", "-p"])
+            .arg(thread.file_name())
+            .arg("-o")
+            .arg(&lines);
+        Strace { child: command.stdin(Stdio::null()).spawn().expect("strace starts"), lines }
     }
 
     /// Waits until a sync was changed.
@@ -253,6 +269,28 @@ impl Pass {
         let _active = self.monitor.activate(Fault::SlowSync, self.monitor.activity());
         sleep(Duration::from_secs(2)).await;
         self.background_faults(Fault::SlowSync, &self.scenario.cluster.running()).await;
+        Ok(())
+    }
+
+    /// Lets the journal of a leader hang until another node leads. Then no sync of that one ends.
+    pub(super) async fn hung_disk(&mut self) -> FaultResult {
+        Strace::possible().await?;
+        let (leader, others) = self.leader_and_others().await;
+        let lines = self.scenario.cluster.path().join("strace-journal.txt");
+        let activity = self.monitor.activity();
+        let strace = Strace::hang_thread(self.scenario.cluster.process(leader), "journal", lines);
+        strace.wait_for_injection().await;
+        let active = self.monitor.activate(Fault::HungDisk, activity);
+        self.paying(Fault::HungDisk, &others, self.wait_for_leader_among(&others)).await;
+        self.background_faults(Fault::HungDisk, &others).await;
+        drop((active, strace));
+        self.wait_until_caught_up(leader).await;
+
+        let (leader, others) = self.leader_and_others().await;
+        let strace = self.strace(leader, "inject=fsync,fdatasync:delay_exit=600s").await?;
+        strace.wait_for_injection().await;
+        let _active = self.monitor.activate(Fault::HungDisk, self.monitor.activity());
+        self.paying(Fault::HungDisk, &others, sleep(SPAN)).await;
         Ok(())
     }
 

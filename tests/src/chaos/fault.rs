@@ -28,6 +28,8 @@ pub enum Fault {
     Split,
     /// Separate the leader in one direction only.
     OneWay,
+    /// Bar all calls of nodes to the leader, and then all calls of the next leader.
+    BarredCalls,
     /// Cut and restore links of the leader, again and again.
     Flapping,
     /// Delay all messages between nodes.
@@ -54,6 +56,8 @@ pub enum Fault {
     FileFlip,
     /// Delay every sync of a node.
     SlowSync,
+    /// Let the leader's journal hang, and then all syncs of the next leader.
+    HungDisk,
     /// Fail a sync of a node.
     FailedSync,
     /// Let syncs of a node succeed without being made, and then kill it.
@@ -64,6 +68,8 @@ pub enum Fault {
     OldCopy,
     /// Limit a node's open files, and use up its connections.
     FewFiles,
+    /// Send more batches than the cluster can decide.
+    Overload,
     LearnerAdded,
     Promoted,
     Demoted,

@@ -4,6 +4,7 @@
 //! * [`pass`]: one pass over all faults.
 //! * [`fault`]: the faults, and the table of the phases that they met.
 //! * [`net`], [`process`], [`disk`], [`member`]: the implementation of each fault.
+//! * [`liveness`]: payments that must be answered during a fault, and overload.
 //! * [`background`]: elections, paused nodes and membership changes during a fault.
 //! * [`proxy`], [`dialer`]: the proxy in front of every node.
 //! * [`monitor`]: the phase of the cluster. [`readers`]: linearizable reads at every node.
@@ -13,6 +14,7 @@ pub mod command;
 pub mod dialer;
 pub mod disk;
 pub mod fault;
+pub mod liveness;
 pub mod member;
 pub mod monitor;
 pub mod net;

@@ -11,7 +11,7 @@ use std::time::Duration;
 use tokio::time::sleep;
 
 /// The duration of a fault.
-const SPAN: Duration = Duration::from_secs(3);
+pub(super) const SPAN: Duration = Duration::from_secs(3);
 /// The number of times that a link is cut and restored.
 const FLAPS: usize = 6;
 
@@ -94,7 +94,7 @@ impl Pass {
     /// faults.
     async fn majority_serves(&mut self, fault: Fault, many: &[usize]) -> FaultResult {
         self.while_disturbed(fault, async {
-            self.wait_for_leader_among(many).await;
+            self.paying(fault, many, self.wait_for_leader_among(many)).await;
             self.wait_for_answers(50, "from the majority").await;
             self.background_faults(fault, many).await;
         })
@@ -126,6 +126,17 @@ impl Pass {
             })
             .await;
             self.proxy.clear_rules();
+        }
+        Ok(())
+    }
+
+    pub(super) async fn barred_calls(&mut self) -> FaultResult {
+        for inward in [true, false] {
+            let (leader, others) = self.leader_and_others().await;
+            self.proxy.bar(&if inward { from_to(&others, &[leader]) } else { from_to(&[leader], &others) });
+            self.majority_serves(Fault::BarredCalls, &others).await?;
+            self.proxy.clear_rules();
+            self.wait_until_caught_up(leader).await;
         }
         Ok(())
     }

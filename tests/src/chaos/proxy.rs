@@ -1,5 +1,6 @@
 //! A proxy in front of every node. All connections go through it, and each direction of each link
-//! has its own rule. A rule applies to all connections between two ends, whoever opened them.
+//! has its own rule. A rule applies to all connections between two ends, whoever opened them. A bar
+//! applies to those that one end opens.
 
 use super::dialer;
 use crate::cluster::Processes;
@@ -64,6 +65,8 @@ pub struct Proxy {
 struct ProxyState {
     processes: Processes,
     rules: Mutex<HashMap<(LinkEnd, LinkEnd), Rule>>,
+    /// Connections that transfer nothing, as (dialer, listener).
+    barred: Mutex<Vec<(LinkEnd, LinkEnd)>>,
     changed: watch::Sender<()>,
     effects: AtomicU64,
     open: Mutex<Vec<(LinkEnd, LinkEnd, AbortHandle)>>,
@@ -76,6 +79,7 @@ impl Proxy {
         let shared = ProxyState {
             processes,
             rules: Mutex::default(),
+            barred: Mutex::default(),
             changed: watch::Sender::new(()),
             effects: AtomicU64::new(0),
             open: Mutex::default(),
@@ -126,8 +130,19 @@ impl Proxy {
         closed
     }
 
-    /// Removes all rules.
+    /// Breaks the connections that the first end of a pair has opened to the second. New ones transfer nothing.
+    pub fn bar(&self, calls: &[(LinkEnd, LinkEnd)]) {
+        self.shared.barred.lock().extend(calls);
+        for (from, to, connection) in self.shared.open.lock().iter() {
+            if calls.contains(&(*from, *to)) {
+                connection.abort();
+            }
+        }
+    }
+
+    /// Removes all rules and bars.
     pub fn clear_rules(&self) {
+        self.shared.barred.lock().clear();
         self.shared.rules.lock().clear();
         self.shared.changed.send_replace(());
     }
@@ -167,6 +182,11 @@ impl ProxyState {
         if [self.rule(from, to), self.rule(to, from)].contains(&Rule::Refuse) {
             self.count_effect();
             return;
+        }
+        let mut changed = self.changed.subscribe();
+        while self.barred.lock().contains(&(from, to)) {
+            self.count_effect();
+            changed.changed().await.ok();
         }
         let Ok(onward) = TcpStream::connect(target).await else { return };
         stream.set_nodelay(true).ok();

@@ -1,0 +1,91 @@
+//! The check of liveness: while a sound majority can talk, each payment is answered within a bound. Overload is here, too,
+//! because it harms nothing but the time of an answer.
+
+use super::fault::Fault;
+use super::pass::{FaultResult, Pass};
+use crate::recorder::Recorder;
+use client::Client;
+use country::{Family, credit, pharmacy, settle, transaction};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, Instant, SystemTime};
+use testbed::history::Expect;
+use tokio::task::JoinSet;
+use tokio::time::{sleep, timeout};
+
+/// The most time for a payment. It is several times as long as a cluster needs, because the machine may be busy.
+const BOUND: Duration = Duration::from_secs(40);
+/// The pause before each attempt.
+const PAUSE: Duration = Duration::from_millis(100);
+/// The callers of an overload, the size of their batches, and its shortest duration.
+const BULK_CALLERS: usize = 24;
+const BULK: usize = 500;
+const BURST: Duration = Duration::from_secs(2);
+
+impl Pass {
+    /// Makes one payment after another at these sound nodes while `work` runs, and one more after it. Panics if one is
+    /// not answered within the bound.
+    pub(super) async fn paying(&self, fault: Fault, sound: &[usize], work: impl Future<Output = ()>) {
+        let addresses =
+            sound.iter().map(|place| format!("http://{}", self.scenario.cluster.member(*place).api_address));
+        let client = Client::connect_lazy(addresses).expect("good addresses");
+        let recorder = Recorder::new(&client, &self.scenario.history);
+        let is_over = AtomicBool::new(false);
+        let work = async {
+            work.await;
+            is_over.store(true, Ordering::Relaxed);
+        };
+        let payments = async {
+            let (mut count, mut slowest, mut is_last) = (0, Duration::ZERO, false);
+            while !is_last {
+                is_last = is_over.load(Ordering::Relaxed);
+                let begun = Instant::now();
+                let paid = timeout(BOUND, self.pay(&recorder)).await;
+                assert!(
+                    paid.is_ok(),
+                    "[liveness] a payment has no answer after {BOUND:?} under {fault:?}, although the nodes {sound:?} are sound"
+                );
+                (count, slowest) = (count + 1, slowest.max(begun.elapsed()));
+            }
+            eprintln!("{fault:?}: {count} payments were answered, the slowest in {slowest:.1?}");
+        };
+        tokio::join!(work, payments);
+    }
+
+    /// Sends a payment until it is answered.
+    async fn pay(&self, recorder: &Recorder) {
+        let Family { beneficiary, area, .. } = &self.scenario.world.families[0];
+        let op = recorder.history.begin(transaction(settle(beneficiary, &pharmacy(area), 1)), Expect::Done);
+        while !recorder.history.is_answered(op) {
+            sleep(PAUSE).await;
+            recorder.resend(op).await.ok();
+        }
+    }
+
+    /// Lets many callers send one batch after another, through all nodes. Each batch must be decided in the end.
+    pub(super) async fn overload(&mut self) -> FaultResult {
+        let all = self.scenario.cluster.running();
+        let _active = self.monitor.activate(Fault::Overload, self.monitor.activity());
+        let is_over = Arc::new(AtomicBool::new(false));
+        let mut callers = JoinSet::new();
+        for (place, family) in
+            all.iter().cycle().zip(self.scenario.world.families.iter().cycle()).take(BULK_CALLERS)
+        {
+            let (client, history) = (self.scenario.cluster.client(*place), self.scenario.history.clone());
+            let (family, is_over) = (family.clone(), is_over.clone());
+            callers.spawn(async move {
+                while !is_over.load(Ordering::Relaxed) {
+                    let ask = || credit(&family.donor, family.donor_area, 1, SystemTime::now());
+                    let ops: Vec<_> =
+                        (0..BULK).map(|_| history.begin(transaction(ask()), Expect::Done)).collect();
+                    history.settle(&client, &ops).await.unwrap_or_else(|error| panic!("a batch: {error}"));
+                }
+            });
+        }
+        self.paying(Fault::Overload, &all, sleep(BURST)).await;
+        self.background_faults(Fault::Overload, &all).await;
+        is_over.store(true, Ordering::Relaxed);
+        callers.join_all().await;
+        Ok(())
+    }
+}
