@@ -90,12 +90,10 @@ impl Cluster {
     /// Creates nodes without starting them.
     pub fn create(options: Options) -> Cluster {
         let folder = tempfile::Builder::new().prefix("gongji-tests-").tempdir().expect("a temporary folder");
-        let mut flags = vec!["--raft-heartbeat=100ms".to_owned()];
-        if !options.flags.iter().any(|flag| flag.starts_with("--raft-election")) {
-            flags.push("--raft-election=600ms".into());
-        }
-        flags.push(format!("--raft-snapshot-entries={}", options.snapshot_entries));
-        flags.push(format!("--raft-keep-entries={}", options.keep_entries));
+        let mut flags = vec![
+            format!("--raft-snapshot-entries={}", options.snapshot_entries),
+            format!("--raft-keep-entries={}", options.keep_entries),
+        ];
         flags.extend(options.flags);
         let settings = Settings {
             program: program::gongji().to_path_buf(),

@@ -69,7 +69,6 @@ impl Machines {
         let listen = |port: u16| format!("{}:{port}", self.here(machine, machine));
         command.env("GONGJI_LISTEN_PEER", listen(7700)).env("GONGJI_LISTEN_API", listen(7701));
         command.env("GONGJI_LISTEN_CONSOLE", listen(7703));
-        command.env("GONGJI_RAFT_HEARTBEAT", "100ms").env("GONGJI_RAFT_ELECTION", "600ms");
         command
     }
 

@@ -79,8 +79,8 @@ async fn start(data_dir: &Path, clock: Clock) -> (Node, u64) {
         listen_api: "127.0.0.1:0".into(),
         console: ConsoleSettings { listen: "127.0.0.1:0".into(), ..ConsoleSettings::default() },
         raft: RaftSettings {
-            heartbeat: Duration::from_millis(300),
-            election: Duration::from_secs(3),
+            heartbeat: Duration::from_millis(250),
+            election: Duration::from_millis(750),
             snapshot_entries: 5_000,
             keep_entries: 1_000,
         },
