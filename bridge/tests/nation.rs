@@ -62,7 +62,7 @@ impl Nation {
             folder: root.to_path_buf(),
             nodes,
             voters,
-            flags: ["--raft-heartbeat", "100ms", "--raft-election", "600ms"].map(str::to_owned).to_vec(),
+            flags: Vec::new(),
             insecure: false,
             ready_max: READY_MAX,
         };

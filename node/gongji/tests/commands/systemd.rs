@@ -15,7 +15,7 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 async fn start(dir: &Path, [peer, api]: [&str; 2], arguments: &[&str]) -> (Server, pb::Member) {
     let mut command = server::command(env!("CARGO_BIN_EXE_gongji"));
     command.args(["start", "--insecure", "--stop-with-stdin", "--node", "32000001", "--data-dir"]);
-    command.arg(dir.join("32")).args(["--raft-heartbeat", "100ms", "--raft-election", "600ms"]);
+    command.arg(dir.join("32"));
     command.args(["--listen-peer", peer, "--listen-api", api]);
     command
         .args(["--listen-console", "127.0.0.1:0"])
