@@ -54,8 +54,6 @@ const SMALL: [&str; 12] = [
     "--state-store-cache",
     "4MiB",
 ];
-/// From this many nodes on, elections take their time, because all share a few cores.
-const MANY: usize = 8;
 /// Donors of the load, and what each account and quota begins with, in fen.
 const COUPLES: usize = 400;
 const CREDIT: u64 = 1_000 * 100;
@@ -127,10 +125,7 @@ async fn show(args: DemoArgs) -> Result<Exit> {
     let provinces = chosen(count);
     let began = Instant::now();
     let mut settings = bench::settings(scratch.path(), &provinces, voters)?;
-    // So many nodes on one machine wait for its processors for longer than the default allows.
-    let pace: &[&str] =
-        if count < MANY { &[] } else { &["--raft-heartbeat", "500ms", "--raft-election", "2s"] };
-    settings.flags.extend(SMALL.iter().chain(pace).map(|flag| (*flag).to_owned()));
+    settings.flags.extend(SMALL.iter().map(|flag| (*flag).to_owned()));
     let drill = scratch.path().join("drill");
     settings.flags.extend(["--drill".to_owned(), drill.display().to_string()]);
     let history = History::new();
