@@ -49,5 +49,5 @@ fn follow(older: &Arc<Store>, store: &Arc<Store>, manifest: &Manifest, steps: &S
     write(names)?;
     steps.at("keys taken over");
     store.keys.is_built();
-    store.keys.commit(manifest.file)
+    store.keys.commit(manifest)
 }

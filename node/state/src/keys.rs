@@ -5,9 +5,14 @@
 //! checkpoint has a list of its runs:
 //!
 //! ```text
-//! gen-N/keys/<number>.keys  a run (`run.rs`)
-//! gen-N/keys/<number>.runs  the runs that belong to the file of parts with this number
+//! gen-N/keys/<number>.keys   a run (`run.rs`)
+//! gen-N/keys/<number>.runs   the runs that belong to the file of parts with this number
+//! gen-N/keys/<number>.owner  the log index and the digest of that checkpoint, and the length and checksum of each run
 //! ```
+//!
+//! A list is written before its checkpoint, so after a crash another checkpoint can get the same number. The list counts
+//! only if its owner is the checkpoint that is opened. Version 0.2.0 reads the same lists, but removes the owners and
+//! writes none. See [`KeyFiles::discard_unowned`] for its lists.
 //!
 //! A key that was removed is in a run, too, until it is merged with the oldest one. Readers take the newest run that
 //! has a key. Most hashes that they look for are in no run, or in one, and a filter for each small run tells which.
@@ -21,6 +26,7 @@ mod tests;
 
 use crate::Steps;
 use crate::files::{self, sealed, unsealed};
+use crate::store::Manifest;
 use ledger::codec;
 use ledger::state::{ALIKE, HASHED, KeyChange, StoredKey};
 use parking_lot::{Mutex, RwLock};
@@ -90,16 +96,13 @@ impl KeyFiles {
         Ok(KeyFiles { dir: dir.to_path_buf(), runs, merges: Mutex::default(), pace: PACE, next, is_whole })
     }
 
-    /// Opens the runs of this checkpoint. Returns false if they are not all there. Then there are no keys, and they
-    /// must be added again.
-    pub(crate) fn load(&self, checkpoint: u64) -> Result<bool, Fault> {
-        let opened = self.listed(checkpoint).and_then(|numbers| {
-            let open = |number: &u64| Run::open(&self.run_path(*number), *number).map(Arc::new);
-            numbers.iter().map(open).collect::<Result<Vec<_>, Fault>>()
-        });
-        match opened {
+    /// Opens the runs of this checkpoint. Returns false if they are not all there, or belong to another one. Then
+    /// there are no keys, and they must be added again.
+    pub(crate) fn load(&self, manifest: &Manifest) -> Result<bool, Fault> {
+        let checkpoint = manifest.file;
+        match self.runs_of(manifest) {
             Ok(runs) => {
-                *self.runs.write() = Runs(Arc::new(runs));
+                *self.runs.write() = runs;
                 self.is_whole.store(true, Ordering::Release);
                 Ok(true)
             }
@@ -113,6 +116,31 @@ impl KeyFiles {
                 Ok(false)
             }
         }
+    }
+
+    fn runs_of(&self, manifest: &Manifest) -> Result<Runs, Fault> {
+        let open = |number: u64| Run::open(&self.run_path(number), number).map(Arc::new);
+        let runs: Result<Vec<_>, Fault> = self.listed(manifest.file)?.into_iter().map(open).collect();
+        let runs = Runs(Arc::new(runs?));
+        match files::read(&self.owner_path(manifest.file))? {
+            Some(owner) if owner != runs.owner(manifest) => Err(run::corrupt(
+                &self.list_path(manifest.file),
+                0,
+                "these are not the keys of the checkpoint",
+            )),
+            _ => Ok(runs),
+        }
+    }
+
+    /// Removes the lists that name no owner, durably. Such a list is right only if the program that wrote it has also
+    /// finished the checkpoint. So the store calls this before it takes over a checkpoint without a head.
+    pub(crate) fn discard_unowned(&self) -> Result<(), Fault> {
+        for (name, path) in files::list(&self.dir)? {
+            if number_of(&name, ".runs").is_some_and(|list| !self.owner_path(list).exists()) {
+                files::remove(&path)?;
+            }
+        }
+        files::sync_dir(&self.dir)
     }
 
     /// Begins with links to the runs of another generation. Returns false if that does not have all its keys.
@@ -206,12 +234,14 @@ impl KeyFiles {
 
     /// Writes the list of a checkpoint, before the checkpoint is current. Removes what belongs neither to it nor to the
     /// one before.
-    pub(crate) fn commit(&self, checkpoint: u64) -> Result<(), Fault> {
+    pub(crate) fn commit(&self, manifest: &Manifest) -> Result<(), Fault> {
         if !self.is_whole.load(Ordering::Acquire) {
             return Ok(());
         }
-        let mut kept: Vec<u64> = self.runs().0.iter().map(|run| run.number).collect();
-        files::sync_dir(&self.dir)?;
+        let (checkpoint, runs) = (manifest.file, self.runs());
+        let mut kept: Vec<u64> = runs.0.iter().map(|run| run.number).collect();
+        // This also makes the names of the runs durable.
+        files::replace(&self.owner_path(checkpoint), &runs.owner(manifest))?;
         files::replace(&self.list_path(checkpoint), &sealed(codec::encode(&kept)))?;
         kept.extend(self.merges.lock().iter().map(|merge| merge.number));
         let found = files::list(&self.dir)?;
@@ -219,7 +249,8 @@ impl KeyFiles {
         let before = lists.filter(|number| *number < checkpoint).max();
         kept.extend(before.into_iter().filter_map(|before| self.listed(before).ok()).flatten());
         for (name, path) in &found {
-            let is_old = match (number_of(name, ".runs"), number_of(name, ".keys")) {
+            let list = number_of(name, ".runs").or_else(|| number_of(name, ".owner"));
+            let is_old = match (list, number_of(name, ".keys")) {
                 (Some(list), _) => list != checkpoint && Some(list) != before,
                 (_, Some(run)) => !kept.contains(&run),
                 _ => true,
@@ -245,9 +276,19 @@ impl KeyFiles {
     fn list_path(&self, checkpoint: u64) -> PathBuf {
         self.dir.join(format!("{checkpoint:010}.runs"))
     }
+
+    fn owner_path(&self, checkpoint: u64) -> PathBuf {
+        self.list_path(checkpoint).with_extension("owner")
+    }
 }
 
 impl Runs {
+    /// The bytes that tie these runs to a checkpoint.
+    fn owner(&self, manifest: &Manifest) -> Vec<u8> {
+        let runs: Vec<_> = self.0.iter().map(|run| (run.number, run.bytes, run.checksum)).collect();
+        sealed(codec::encode(&(manifest.applied.index(), manifest.digest, runs)))
+    }
+
     /// The first keys of a range, up to this number.
     pub(crate) fn range(
         &self,

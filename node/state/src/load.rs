@@ -84,7 +84,7 @@ pub(super) fn with_keys(
     })?;
     write_keys(&mut ledger)?;
     keys.is_built();
-    keys.commit(manifest.file)?;
+    keys.commit(manifest)?;
     ledger.loaded();
     Ok(ledger)
 }

@@ -43,7 +43,7 @@ impl Stored {
         step: &mut dyn FnMut(),
     ) -> Result<Stored, Fault> {
         let disk = Arc::new(Disk::new(store.clone(), poison.clone()));
-        let ledger = match store.keys.load(manifest.file)? {
+        let ledger = match store.keys.load(&manifest)? {
             true => load::lazily(&disk, settings, step)?,
             false => load::with_keys(&disk, &manifest, settings, step)?,
         };

@@ -85,6 +85,8 @@ pub(super) struct Run {
     file: File,
     pub(super) number: u64,
     pub(super) bytes: u64,
+    /// The checksum of its top, its filter and its foot.
+    pub(super) checksum: u32,
     /// The number of hashes among the keys.
     pub(super) hashes: u64,
     top: Vec<u8>,
@@ -114,14 +116,25 @@ impl Run {
         }
         let mut index = vec![0; (end - at) as usize]; // within the file
         file.read_exact_at(&mut index, at).map_err(fail)?;
-        if crc_of(&[MAGIC, &index, &foot[..FOOT - 4]]) != foot[FOOT - 4..] {
+        let checksum = crc_of(&[MAGIC, &index, &foot[..FOOT - 4]]);
+        if checksum != foot[FOOT - 4..] {
             return Err(corrupt(path, at, "the checksum of its index does not match"));
         }
         let (top, filter) = index.split_at(blocks as usize * ENTRY);
         let filter = Filter(filter.as_chunks().0.iter().copied().map(u64::from_le_bytes).collect());
         let kept = Some(blocks as usize).filter(|indexes| *indexes <= INDEXES_KEPT);
         let indexes = vec![OnceLock::new(); kept.unwrap_or(0)];
-        Ok(Run { path: path.to_path_buf(), file, number, bytes, hashes, top: top.to_vec(), indexes, filter })
+        Ok(Run {
+            path: path.to_path_buf(),
+            file,
+            number,
+            bytes,
+            checksum: u32::from_le_bytes(checksum),
+            hashes,
+            top: top.to_vec(),
+            indexes,
+            filter,
+        })
     }
 
     /// False if no key of the run has this hash.

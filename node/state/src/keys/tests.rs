@@ -14,10 +14,14 @@ fn key(set: u8, number: u64, place: u8) -> StoredKey {
     key
 }
 
+fn manifest(file: u64) -> Manifest {
+    Manifest { file, ..Manifest::default() }
+}
+
 fn open(dir: &Path, checkpoint: u64) -> (KeyFiles, bool) {
     // Larger merges take several checkpoints.
     let keys = KeyFiles { pace: (500, 3), ..KeyFiles::open(dir).expect("a folder") };
-    let is_whole = keys.load(checkpoint).expect("readable");
+    let is_whole = keys.load(&manifest(checkpoint)).expect("readable");
     (keys, is_whole)
 }
 
@@ -51,7 +55,7 @@ fn keys_are_found_after_merges_and_restarts() {
             };
         }
         keys.change(changes.into_iter().collect(), &Steps::default()).expect("written");
-        keys.commit(checkpoint).expect("listed");
+        keys.commit(&manifest(checkpoint)).expect("listed");
         most = most.max(keys.runs().0.len());
         merging += keys.merges.lock().len();
         if checkpoint % 9 == 0 {
@@ -70,7 +74,7 @@ fn keys_are_found_after_merges_and_restarts() {
     }
     assert!((2..=12).contains(&most) && merging > 20, "{most} runs, {merging} merges went on");
     let files = files::list(dir.path()).expect("a folder");
-    assert!(files.len() <= 2 + 2 * most, "{} files are left", files.len());
+    assert!(files.len() <= 4 + 2 * most, "{} files are left", files.len());
 }
 
 #[test]
@@ -81,7 +85,7 @@ fn any_damage_is_found_or_harmless() {
     let added =
         (0..900).map(|number| (key(if number % 2 == 0 { 68 } else { HASHED | 6 }, number << 40, 0), true));
     keys.change(added.collect(), &Steps::default()).expect("written");
-    keys.commit(1).expect("listed");
+    keys.commit(&manifest(1)).expect("listed");
     let whole = all(&keys).expect("whole");
     let mut found = 0;
     for (_, path) in files::list(dir.path()).expect("a folder") {
@@ -94,12 +98,8 @@ fn any_damage_is_found_or_harmless() {
             }
             std::fs::write(&path, &hurt).expect("written");
             let hurt = KeyFiles::open(dir.path()).expect("a folder");
-            let runs = hurt.listed(1).and_then(|numbers| {
-                let open = |number: &u64| Run::open(&hurt.run_path(*number), *number).map(Arc::new);
-                numbers.iter().map(open).collect::<Result<Vec<_>, Fault>>()
-            });
-            let read = runs.and_then(|runs| {
-                *hurt.runs.write() = Runs(Arc::new(runs));
+            let read = hurt.runs_of(&manifest(1)).and_then(|runs| {
+                *hurt.runs.write() = runs;
                 all(&hurt)
             });
             match read {
@@ -110,5 +110,40 @@ fn any_damage_is_found_or_harmless() {
         }
         std::fs::write(&path, &bytes).expect("written");
     }
-    assert!(found > 250, "only {found} of 300 were found");
+    assert!(found > 400, "only {found} of 450 were found");
+}
+
+#[test]
+fn keys_count_only_for_their_own_checkpoint_and_with_their_own_runs() {
+    let written = |number: u64| {
+        let dir = memory();
+        let (keys, _) = open(dir.path(), 0);
+        keys.is_built();
+        keys.change(vec![(key(HASHED | 6, number, 0), true)], &Steps::default()).expect("written");
+        keys.commit(&manifest(1)).expect("listed");
+        (dir, keys)
+    };
+    let log = Some(crate::LogId { term: 1, node: 1, index: 7 });
+    let later = Manifest { applied: crate::Applied { log, ..Default::default() }, ..manifest(1) };
+    let other = Manifest { digest: ledger::digest::Digest::of(b"other", b""), ..manifest(1) };
+    for stranger in [later, other] {
+        let (dir, keys) = written(1);
+        assert!(open(dir.path(), 1).1);
+        assert!(!keys.load(&stranger).expect("readable"), "{stranger:?}");
+    }
+    let ((dir, keys), (_other, others)) = (written(1), written(2));
+    std::fs::copy(others.run_path(1), keys.run_path(1)).expect("copied");
+    assert!(!open(dir.path(), 1).1, "a whole run of the same length, with another key");
+}
+
+#[test]
+fn version_0_2_0_reads_our_lists_and_we_read_its_own() {
+    let dir = memory();
+    let (keys, _) = open(dir.path(), 0);
+    keys.is_built();
+    keys.change(vec![(key(68, 1, 0), true)], &Steps::default()).expect("written");
+    keys.commit(&manifest(1)).expect("listed");
+    assert_eq!(std::fs::read(keys.list_path(1)).expect("a list"), sealed(codec::encode(&vec![1u64])));
+    std::fs::remove_file(keys.owner_path(1)).expect("removed");
+    assert!(open(dir.path(), 1).1, "an upgrade builds no indexes");
 }

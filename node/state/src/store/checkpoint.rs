@@ -127,11 +127,11 @@ impl Checkpoint<'_> {
         };
         let written = writer.finish(ends, steps)?;
         steps.at("checkpoint written");
-        store.keys.commit(manifest.file)?;
+        let head = head(&written.parts);
+        store.keys.commit(&head.manifest)?;
         steps.at("keys listed");
         written.publish()?;
         steps.at("checkpoint renamed");
-        let head = head(&written.parts);
         let changes = written.changes.iter().filter(|(name, _)| !is_alone || name[..] == [OWN]);
         let rows = changes.map(|(name, row)| older::row(name, row.map(|row| row.place)));
         let pages = written.parts.pages().iter().filter(|page| page.file == manifest.file).map(page_row);

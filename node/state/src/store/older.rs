@@ -72,6 +72,7 @@ impl Store {
             let index = manifest.applied.index();
             return Err(self.corrupt(format!("its parts do not have the digest of index {index}")));
         }
+        self.keys.discard_unowned()?;
         // Without a head, the old pages do not count, whatever a crash leaves of them.
         self.index.change(vec![(HEAD.to_vec(), None)])?;
         self.index.sync()?;

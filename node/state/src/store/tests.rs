@@ -105,6 +105,27 @@ fn a_lost_row_and_a_claim_that_lies_are_found() {
     assert!(refused().contains("do not have the digest of index 1"), "{}", refused());
 }
 
+#[test]
+fn a_list_of_keys_without_an_owner_counts_only_if_the_checkpoint_has_its_head() {
+    for (has_owner, has_head) in [(true, false), (false, true), (false, false)] {
+        let dir = memory();
+        let store = open(dir.path());
+        store.keys.is_built();
+        write(&store, &mut Rows::new(), &[(1, Some(vec![1; 100]))]);
+        if !has_owner {
+            std::fs::remove_file(dir.path().join("keys/0000000001.owner")).expect("removed");
+        }
+        if !has_head {
+            // Version 0.1.0 writes neither heads nor keys.
+            store.index.change(vec![(HEAD.to_vec(), None)]).expect("removed");
+        }
+        // The first start may crash before it looks at the keys.
+        store.recover(&Steps::default()).expect("whole");
+        let manifest = store.recover(&Steps::default()).expect("whole");
+        assert_eq!(store.keys.load(&manifest).expect("readable"), has_owner || has_head);
+    }
+}
+
 /// The ledger's own record at a level of the rules.
 fn own(level: u16) -> Vec<u8> {
     let (mut ledger, mut bytes) = (ledger::State::new(), Vec::new());

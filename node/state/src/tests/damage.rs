@@ -221,3 +221,18 @@ fn a_full_disk_is_reported_and_loses_nothing() {
     println!("stands at {}, {:?}", state.applied().index(), state.recovery_notes());
     log.must_lead_to_the_end(&state, "with room again");
 }
+
+#[test]
+fn the_keys_of_an_earlier_checkpoint_decide_nothing() {
+    let log = TestLog::random(36, SHAPE);
+    for ends in [&[".runs"][..], &[".runs", ".owner"]] {
+        let (root, state) = replayed(&log, 30);
+        state.checkpoint().expect("checkpoint");
+        log.replay(&state, 70).and_then(|()| state.checkpoint()).expect("checkpoint");
+        for end in ends {
+            let found = files_named(&root.path().join("sm/gen-1/keys"), end);
+            std::fs::copy(&found[0].1, &found[1].1).expect("copied");
+        }
+        next_life_must_reach_the_end(&log, root.path(), &format!("{ends:?}"));
+    }
+}
