@@ -385,6 +385,9 @@ pub(crate) fn checkpoint_on_request(state: Weak<Inner>) -> bool {
     if !writing.closed && inner.is_checkpoint_due() {
         // The fault is stored and logged. The next entry returns it to its caller.
         let _ = inner.checkpoint(&mut writing, None);
+    } else {
+        // Memory has room again. Nothing is written, so the time until the next request is no stall.
+        *inner.stall.lock() = None;
     }
     !writing.closed
 }

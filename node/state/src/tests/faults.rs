@@ -128,6 +128,24 @@ fn a_checkpoint_that_is_stuck_ends_the_state() {
 }
 
 #[test]
+fn a_checkpoint_that_is_no_longer_due_is_not_taken_for_one_that_is_stuck() {
+    let (log, root) = (TestLog::random(52, SHAPE), folder());
+    let (write_stall, checkpoint_transactions) = (Duration::from_secs(3_600), 8_000);
+    let settings = StateSettings { write_stall, checkpoint_transactions, memory_bytes: None, ..small() };
+    let state = State::open(root.path(), settings).expect("open");
+    let inner = &state.inner;
+    // The thread for checkpoints gets its turn only when none is due any more.
+    let writing = inner.writing.lock();
+    inner.pending.store(checkpoint_transactions, Ordering::Relaxed);
+    log.replay(&state, 1).expect("apply");
+    assert!(inner.stall.lock().is_some());
+    inner.pending.store(1, Ordering::Relaxed);
+    drop(writing);
+    until("nobody waits for progress", || inner.stall.lock().is_none());
+    assert_eq!(state.sizes().checkpoint_index, 0);
+}
+
+#[test]
 fn a_panic_in_the_journal_thread_ends_the_state() {
     let log = TestLog::random(44, SHAPE);
     for asked in [false, true] {
