@@ -42,14 +42,9 @@ impl Disk {
         self.fixed.as_ref().map_or_else(|| self.store.keys.runs(), |(_, runs)| runs.clone())
     }
 
-    /// Passes on a result of reading parts. If one is damaged, the next start rebuilds the state.
-    pub(crate) fn noting_damage<T>(&self, read: Result<T, Fault>) -> Result<T, Fault> {
-        noted(read, || self.store.condemn())
-    }
-
     /// Ends the node if reading parts has failed.
     fn must_parts<T>(&self, read: Result<T, Fault>) -> T {
-        self.must(self.noting_damage(read))
+        self.must(self.store.noting_damage(read))
     }
 
     /// Ends the node if reading keys has failed. If they are damaged, the next start builds them again.
@@ -63,7 +58,7 @@ impl Disk {
 }
 
 /// Passes on a result. If it is damage, `note` tells the next start.
-fn noted<T>(read: Result<T, Fault>, note: impl FnOnce() -> Result<(), Fault>) -> Result<T, Fault> {
+pub(crate) fn noted<T>(read: Result<T, Fault>, note: impl FnOnce() -> Result<(), Fault>) -> Result<T, Fault> {
     if matches!(read, Err(Fault::Corrupt { .. }))
         && let Err(error) = note()
     {

@@ -285,7 +285,7 @@ impl Inner {
             keys.extend(taken);
         }
         writing.store.keys.change(keys, steps)?;
-        writing.manifest = checkpoint.end(steps)?;
+        writing.manifest = writing.store.noting_damage(checkpoint.end(steps))?;
         self.memory.write().ledger.image_stored();
         self.checkpoint.store(applied.index(), Ordering::Relaxed);
         // The first visit only notes that a record is unused. The second one removes it.
@@ -296,7 +296,8 @@ impl Inner {
             }
             RwLockWriteGuard::unlock_fair(memory);
         }
-        writing.manifest = writing.store.compact(writing.manifest.clone(), steps)?;
+        let compacted = writing.store.compact(writing.manifest.clone(), steps);
+        writing.manifest = writing.store.noting_damage(compacted)?;
         Ok(applied)
     }
 

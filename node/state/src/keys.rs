@@ -25,6 +25,7 @@ mod run;
 mod tests;
 
 use crate::Steps;
+use crate::disk::noted;
 use crate::files::{self, sealed, unsealed};
 use crate::store::Manifest;
 use ledger::codec;
@@ -168,8 +169,13 @@ impl KeyFiles {
         Ok(())
     }
 
-    /// Adds and removes keys. They are durable, but belong to no checkpoint yet.
-    pub(crate) fn change(&self, mut changes: Vec<KeyChange>, steps: &Steps) -> Result<(), Fault> {
+    /// Adds and removes keys. They are durable, but belong to no checkpoint yet. If a merge meets damage, the next start
+    /// builds the keys again.
+    pub(crate) fn change(&self, changes: Vec<KeyChange>, steps: &Steps) -> Result<(), Fault> {
+        noted(self.write_and_merge(changes, steps), || self.discard())
+    }
+
+    fn write_and_merge(&self, mut changes: Vec<KeyChange>, steps: &Steps) -> Result<(), Fault> {
         if changes.is_empty() {
             return Ok(());
         }

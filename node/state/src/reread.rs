@@ -56,11 +56,12 @@ impl State {
                 ended = !goes_on(1);
                 Ok(if ended { std::ops::ControlFlow::Break(()) } else { std::ops::ControlFlow::Continue(()) })
             });
-            disk.noting_damage(read)?;
+            disk.store.noting_damage(read)?;
             if ended {
                 return Ok(None);
             }
-            let ledger = load::lazily(&disk, &inner.settings.for_audit(), &mut || {})?;
+            let ledger = load::lazily(&disk, &inner.settings.for_audit(), &mut || {});
+            let ledger = disk.store.noting_damage(ledger)?;
             Ok(Some(Reread { applied, ledger, same, different: different + held.len() as u64 }))
         })
     }

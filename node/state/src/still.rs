@@ -40,7 +40,7 @@ impl State {
         let disk = Arc::new(Disk::as_now(writing.store.clone(), inner.poison.clone()));
         drop(writing);
         let settings = StateSettings { memory_bytes: Some(STILL_BYTES), ..inner.settings.clone() };
-        let load = || load::lazily(&disk, &settings, &mut || {});
+        let load = || disk.store.noting_damage(load::lazily(&disk, &settings, &mut || {}));
         let ledger = inner.poison.attempt("read state", &inner.dir, load)?;
         Ok(Still { applied, ledger, settings })
     }

@@ -15,6 +15,7 @@
 //! (`recover.rs`). `flush()` of sled does not sync its files, so this module does.
 
 use crate::blocks::BlockReader;
+use crate::disk::noted;
 use crate::files::{self, sealed, unsealed};
 use crate::keys::KeyFiles;
 use crate::parts::{END, PAGES_MAGIC, Page, Parts, Summary, file_name};
@@ -245,9 +246,9 @@ impl Store {
         codec::decode(bytes).map_err(|e| self.corrupt(format!("{what}: {e}")))
     }
 
-    /// Notes that a part is damaged. The next start sets this generation aside.
-    pub(crate) fn condemn(&self) -> Result<(), Fault> {
-        files::replace(&self.dir.join(DAMAGED), b"")
+    /// Passes on a result of reading parts or pages. If one is damaged, the next start sets this generation aside.
+    pub(crate) fn noting_damage<T>(&self, read: Result<T, Fault>) -> Result<T, Fault> {
+        noted(read, || files::replace(&self.dir.join(DAMAGED), b""))
     }
 
     /// True if a part was found damaged.

@@ -78,6 +78,23 @@ fn keys_are_found_after_merges_and_restarts() {
 }
 
 #[test]
+fn damage_that_a_merge_meets_is_not_opened_again() {
+    let dir = memory();
+    let (keys, _) = open(dir.path(), 0);
+    keys.is_built();
+    let add = |place| {
+        keys.change((0..100).map(|number| (key(68, number, place), true)).collect(), &Steps::default())
+    };
+    add(0).and_then(|()| keys.commit(&manifest(1))).expect("listed");
+    let mut bytes = std::fs::read(keys.run_path(1)).expect("a run");
+    bytes[20] ^= 1;
+    std::fs::write(keys.run_path(1), bytes).expect("hurt");
+    assert!(open(dir.path(), 1).1, "a start reads no block");
+    assert!(matches!(add(1), Err(Fault::Corrupt { .. })));
+    assert!(!open(dir.path(), 1).1);
+}
+
+#[test]
 fn any_damage_is_found_or_harmless() {
     let (dir, mut rng) = (memory(), SmallRng::seed_from_u64(5));
     let (keys, _) = open(dir.path(), 0);

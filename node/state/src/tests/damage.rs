@@ -91,6 +91,20 @@ fn a_lost_file_and_any_damage_to_sled_are_reported_or_harmless() {
 }
 
 #[test]
+fn damage_that_a_checkpoint_meets_is_rebuilt_at_the_next_start() {
+    let log = TestLog::random(37, SHAPE);
+    let (root, state) = replayed(&log, 30);
+    state.checkpoint().expect("checkpoint");
+    log.replay(&state, 40).expect("apply");
+    for (_, path) in files_named(&root.path().join("sm/gen-1/pages"), "") {
+        std::fs::write(path, b"damaged").expect("hurt");
+    }
+    assert!(matches!(state.checkpoint(), Err(Fault::Corrupt { .. })));
+    assert!(state.inner.store.read().is_condemned());
+    next_life_must_reach_the_end(&log, root.path(), "rebuilt");
+}
+
+#[test]
 fn a_lost_folder_is_rebuilt() {
     let log = TestLog::random(32, SHAPE);
     let image = at_rest(&log, "manifest synced");
