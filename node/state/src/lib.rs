@@ -24,7 +24,8 @@
 //! ```
 //!
 //! All files have checksums. A damaged checkpoint is rebuilt from the newest snapshot and the log, and
-//! [`State::recovery_notes`] reports it. Any other damage is an error with the next step for the operator.
+//! [`State::recovery_notes`] reports it. If the snapshot shares the damaged file, the node must be replaced. This and
+//! any other damage is an error with the next step for the operator.
 //! After the first fault, the state accepts nothing more, so a node never serves a wrong record.
 //!
 //! Backups are files outside of the data directory. See `backup.rs`.

@@ -175,6 +175,10 @@ fn build(
     settings: &StateSettings,
     poison: &Arc<Poison>,
 ) -> Result<Stored, Fault> {
+    // A snapshot may share the damaged file. Linked into a new generation, it would only ask for the next rebuild.
+    if let Some(snapshot) = from.filter(|snapshot| snapshot.has_pages()) {
+        snapshot::verify(&snapshot.path, settings.cluster)?;
+    }
     let from = from.map(|snapshot| snapshot::open(&snapshot.path, settings.cluster)).transpose()?;
     let from = from.map(|(head, source, _)| (head.applied, source));
     let stored = generation(dir, from, None, settings, poison)?;

@@ -147,6 +147,25 @@ fn a_lost_folder_is_rebuilt() {
 }
 
 #[test]
+fn a_node_whose_snapshot_shares_the_damage_is_told_to_be_replaced() {
+    let log = TestLog::random(38, SHAPE);
+    let ((root, state), next) = (replayed(&log, 100), folder());
+    state.build_snapshot().expect("snapshot");
+    let (_, path) = files_named(&root.path().join("sm/gen-1/parts"), "").pop().expect("a file");
+    let mut bytes = std::fs::read(&path).expect("read");
+    let half = bytes.len() / 2;
+    bytes[half..].fill(0);
+    std::fs::write(&path, bytes).expect("hurt");
+    assert!(state.reread(&|_| true).is_err());
+    copy_dir(root.path(), next.path());
+    for _ in 0..2 {
+        let fault = State::open(next.path(), small()).err().expect("nothing whole is left");
+        assert_eq!(fault.hint(), snapshot::REPLACE, "{fault}");
+        assert!(!next.path().join("sm/gen-2").exists(), "a start leaves nothing behind");
+    }
+}
+
+#[test]
 fn a_snapshot_that_is_damaged_or_of_another_cluster_is_not_installed() {
     let log = TestLog::random(33, SHAPE);
     let ((_leader, source), (behind, state)) = (replayed(&log, 50), replayed(&log, 10));
