@@ -55,10 +55,13 @@ pub fn rename(from: &Path, to: &Path) -> Result<(), Fault> {
     }
 }
 
-/// Gives a file that never changes a second name.
+/// Gives a file that never changes a second name. Fails if that name exists.
 pub fn link(file: &Path, link: &Path) -> Result<(), Fault> {
-    // Some file systems have no links.
-    let made = fs::hard_link(file, link).or_else(|_| fs::copy(file, link).map(drop));
+    let made = match fs::hard_link(file, link) {
+        // Some file systems have no links. But a copy onto another name of the same file would empty it.
+        Err(e) if e.kind() != io::ErrorKind::AlreadyExists => fs::copy(file, link).map(drop),
+        made => made,
+    };
     made.map_err(|e| Fault::io("link file", link, e))
 }
 
@@ -141,4 +144,19 @@ pub fn sealed(mut bytes: Vec<u8>) -> Vec<u8> {
 pub fn unsealed(bytes: &[u8]) -> Result<&[u8], &'static str> {
     let (body, crc) = bytes.split_last_chunk::<4>().ok_or("it is cut short")?;
     if crc_of(&[body]) == *crc { Ok(body) } else { Err("its checksum does not match") }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_second_link_with_the_same_name_fails_and_harms_nothing() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let [file, name] = ["file", "name"].map(|name| folder.path().join(name));
+        fs::write(&file, "records").expect("written");
+        link(&file, &name).expect("linked");
+        assert!(link(&file, &name).is_err());
+        assert_eq!(fs::read_to_string(&file).expect("read"), "records");
+    }
 }
