@@ -19,6 +19,7 @@ use crate::fault::Fault;
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
+use rustix::fs::{AtFlags, StatxFlags, statx};
 use std::any::Any;
 use std::cell::RefCell;
 use std::fmt;
@@ -34,7 +35,7 @@ use std::sync::Arc;
 use std::sync::mpsc::{Receiver, SyncSender, TrySendError, channel, sync_channel};
 use std::task::{Context, Poll};
 use std::thread;
-use std::time::UNIX_EPOCH;
+use std::time::Duration;
 use tokio::sync::oneshot;
 
 /// A node's id: province code × 1 000 000 + incarnation.
@@ -321,10 +322,16 @@ pub fn file_id(file: &File) -> io::Result<String> {
     if let Some(machine) = current() {
         return Ok(machine.disk_id().to_string());
     }
-    let about = file.metadata()?;
-    let made = about.created().ok().and_then(|made| made.duration_since(UNIX_EPOCH).ok());
-    let made = made.map(|made| format!("-{}", made.as_nanos())).unwrap_or_default();
-    Ok(format!("{}{made}", about.ino()))
+    let made = creation_time(file).map(|made| format!("-{}", made.as_nanos())).unwrap_or_default();
+    Ok(format!("{}{made}", file.metadata()?.ino()))
+}
+
+/// The time from 1970 until a file was created. The kernel is asked directly, because the standard library knows this
+/// time only with glibc, and the package is built with musl.
+fn creation_time(file: &File) -> Option<Duration> {
+    let about = statx(file, "", AtFlags::EMPTY_PATH, StatxFlags::BTIME).ok()?;
+    let seconds = u64::try_from(about.stx_btime.tv_sec).ok()?;
+    (about.stx_mask & StatxFlags::BTIME.bits() != 0).then(|| Duration::new(seconds, about.stx_btime.tv_nsec))
 }
 
 /// True if two ids are for the same file. Creation times count only if both ids have one, because a
@@ -374,7 +381,18 @@ pub fn open_table(
 
 #[cfg(test)]
 mod tests {
-    use super::is_same_file;
+    use super::*;
+
+    #[test]
+    fn the_id_of_a_file_is_the_one_that_earlier_programs_have_stored() {
+        let file = tempfile::tempfile().expect("a file");
+        let (id, about) = (file_id(&file).expect("an id"), file.metadata().expect("it is there"));
+        assert!(is_same_file(&about.ino().to_string(), &id), "with musl: {id}");
+        if let Ok(made) = about.created() {
+            let made = made.duration_since(std::time::UNIX_EPOCH).expect("after 1970");
+            assert_eq!(id, format!("{}-{}", about.ino(), made.as_nanos()), "with glibc");
+        }
+    }
 
     #[test]
     fn a_file_is_the_same_whether_or_not_the_system_says_when_it_was_made() {
