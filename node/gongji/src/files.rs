@@ -56,6 +56,11 @@ impl Part {
         synced.map_err(|why| unwritten(&self.path, &why))
     }
 
+    /// Gives up the lock. The caller must keep other processes away.
+    pub fn unlock(&self) -> Result<(), CliError> {
+        self.out.get_ref().unlock().map_err(|why| unwritten(&self.path, &why))
+    }
+
     /// Leaves the file under its temporary name.
     pub fn keep(mut self) -> PathBuf {
         self.keep = true;
@@ -87,7 +92,7 @@ impl Part {
                 return Err(exists(path).because(tr!("the export is in {}", kept.display())));
             }
             // Some file systems do not support this.
-            Err(Errno::INVAL | Errno::NOSYS) => {
+            Err(Errno::INVAL | Errno::NOSYS | Errno::OPNOTSUPP) => {
                 fs::rename(&self.path, path).map_err(|why| unwritten(path, &why))?;
             }
             Err(why) => return Err(unwritten(path, &why.into())),

@@ -1,30 +1,30 @@
 //! `gongji backup`: takes backups of the ledger, and checks them.
 
+mod archive;
+mod folder;
 mod nodes;
 
 use super::block_on;
 use super::export::file::Target;
 use super::export::line::moment;
 use crate::cli_error::{CliError, Exit};
-use crate::files::{Part, folder_of, with_ending};
+use crate::files::{folder_of, with_ending};
 use crate::provinces;
 use crate::remote::audit;
 use crate::remote::connect::{Nodes, Reached, refused};
 use crate::show::{self, Output};
 use crate::temp_dir::TempDir;
 use anyhow::Result;
+use folder::{Unfinished, renew, scratch_places, set_aside};
 use futures::stream::BoxStream;
 use futures::{Stream, StreamExt, TryStreamExt};
 use ledger::Stamp;
 use node::offline::audit::Run;
-use node::offline::backup::{BACKUP, CHANGES, Folder, Source, archive_name, rebuild};
-use node::platform::clock;
-use node::platform::fault::Fault;
-use node::state::backup::{self, ArchiveHead, ArchiveWriter, BackupHead};
+use node::offline::backup::{BACKUP, CHANGES, Folder, Source, rebuild};
+use node::state::backup::{self, BackupHead};
 use nodes::from_any;
 use proto::v1::{self, Reason};
 use serde_json::json;
-use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 use tokio::time::timeout;
@@ -93,7 +93,7 @@ pub struct Choice {
 pub fn run(command: BackupCommand) -> Result<Exit> {
     match command {
         BackupCommand::Save { nodes, out, changes } => block_on(save(&nodes, &out, changes)),
-        BackupCommand::Log { nodes, out } => block_on(log(&nodes, &out)),
+        BackupCommand::Log { nodes, out } => block_on(archive::log(&nodes, &out)),
         BackupCommand::Inspect { from, output } => Ok(inspect(&from, output)?),
         BackupCommand::Verify { choice, scratch } => Ok(verify(&choice, scratch)?),
     }
@@ -176,7 +176,10 @@ async fn save(nodes: &Nodes, out: &Path, changes: bool) -> Result<Exit, CliError
     }
     let save = async |node: &Reached| {
         let base = if changes { newest_whole(node, out).await? } else { None };
-        save_from(node, &target, base).await
+        match base {
+            Some((base, index)) => save_changes(node, &target, &base, index).await,
+            None => save_from(node, &target, None).await,
+        }
     };
     let ((path, head, new), currency) = from_any(nodes, save).await?;
     let path = path.display();
@@ -192,17 +195,35 @@ async fn save(nodes: &Nodes, out: &Path, changes: bool) -> Result<Exit, CliError
 
 /// The file and the log index of the newest whole backup of a node's cluster in a folder.
 async fn newest_whole(node: &Reached, folder: &Path) -> Result<Option<(PathBuf, u64)>, CliError> {
-    let about = node.cluster().server_info(v1::ServerInfoRequest {}).await;
-    let cluster = about.map_err(node.refused("backup"))?.into_inner().cluster;
+    let cluster = server_info(node, "backup").await?.cluster;
     let mut backups = Folder::list(folder)?.backups.into_iter();
     let newest = backups.rfind(|(_, head)| head.cluster == cluster && head.base.is_none());
     Ok(newest.map(|(path, head)| (path, head.index)))
 }
 
-/// Makes a file as good as new. Old backups are deleted by the time of their files.
-fn renew(path: &Path) -> Result<(), Fault> {
-    let renewed = File::open(path).and_then(|file| file.set_modified(clock::time_of_day()));
-    renewed.map_err(|e| Fault::io("renew the time of file", path, e))
+/// Takes the changes since a whole backup with this index, or another whole backup if that one is damaged.
+async fn save_changes(
+    node: &Reached,
+    target: &Target,
+    base: &Path,
+    index: u64,
+) -> Result<(PathBuf, BackupHead, bool), CliError> {
+    let saved = save_from(node, target, Some(index)).await;
+    let of_files = [Exit::Differs, Exit::InputOutput].map(Exit::code);
+    match &saved {
+        Ok((_, head, _)) if head.base.is_some() => renew(base),
+        Err(problem) if of_files.contains(&problem.exit) => {
+            if let Err(damage) = backup::check(base) {
+                let whole = save_from(node, target, None).await?;
+                if whole.0 != base {
+                    set_aside(base, &damage.into())?;
+                }
+                return Ok(whole);
+            }
+        }
+        _ => {}
+    }
+    saved
 }
 
 /// Asks for the changes since a log index, or for a whole backup.
@@ -227,11 +248,9 @@ async fn pieces(
 async fn save_from(
     node: &Reached,
     target: &Target,
-    base: Option<(PathBuf, u64)>,
+    since: Option<u64>,
 ) -> Result<(PathBuf, BackupHead, bool), CliError> {
-    let mut pieces = pieces(node, base.as_ref().map(|(_, index)| *index))
-        .await
-        .map_err(|status| turned_away(&status, node))?;
+    let mut pieces = pieces(node, since).await.map_err(|status| turned_away(&status, node))?;
     let bar = show::bar("{wide_bar} {bytes}/{total_bytes}  {eta}");
     let first = loop {
         match next(&mut pieces, node).await? {
@@ -249,78 +268,31 @@ async fn save_from(
             (folder.join(format!("{}-{:012}{ending}", head.cluster, head.index)), folder.join("backup.part"))
         }
     };
-    if let Some((base, _)) = base.filter(|_| head.base.is_some()) {
-        renew(&base)?;
-    }
-    if matches!(target, Target::Folder(_)) && path.exists() {
-        renew(&path)?;
-        // The node counts a backup once it was received to its end.
-        while next(&mut pieces, node).await?.is_some() {}
-        return Ok((path, head, false));
-    }
-    let mut part = Part::begin(temporary)?;
-    part.write(&first.piece)?;
+    let is_there = matches!(target, Target::Folder(_)) && path.exists();
+    let damage = match is_there.then(|| backup::check(&path)) {
+        Some(Ok(head)) => {
+            // The node counts a backup once it was received to its end.
+            while next(&mut pieces, node).await?.is_some() {}
+            renew(&path);
+            return Ok((path, head, false));
+        }
+        checked => checked.and_then(Result::err),
+    };
+    let mut file = Unfinished::begin(temporary)?;
+    file.part.write(&first.piece)?;
     while let Some(piece) = next(&mut pieces, node).await? {
-        part.write(&piece.piece)?;
+        file.part.write(&piece.piece)?;
         bar.inc(piece.piece.len() as u64);
     }
-    part.sync()?;
+    file.part.sync()?;
     bar.finish_and_clear();
-    // The backup only counts after it was read back.
-    let head = backup::check(&part.path)?;
-    part.rename(&path)?;
+    // The backup only counts after it was read back. Changes are read together with their whole backup.
+    let head = backup::check(&file.part.path)?;
+    if let Some(damage) = damage {
+        set_aside(&path, &damage.into())?;
+    }
+    file.part.rename(&path)?;
     Ok((path, head, true))
-}
-
-async fn log(nodes: &Nodes, out: &Path) -> Result<Exit, CliError> {
-    if !out.is_dir() {
-        let place = out.display();
-        return Err(CliError::usage(tr!("there is no folder {place}", place)).next(tr!(
-            "mkdir -p {place}; gongji backup save --out {place}",
-            place,
-            place
-        )));
-    }
-    let (archived, currency) = from_any(nodes, async |node| log_from(node, out).await).await?;
-    show::line(match archived {
-        Some((path, head)) => tr!("log entries {} to {}: {}", head.from, head.until, path.display()),
-        None => tr!("nothing new"),
-    });
-    currency
-}
-
-/// Archives the log entries of one node that the folder does not have. Returns none if there are none.
-async fn log_from(node: &Reached, out: &Path) -> Result<Option<(PathBuf, ArchiveHead)>, CliError> {
-    let about = node.cluster().server_info(v1::ServerInfoRequest {}).await;
-    let about = about.map_err(node.refused("backup log"))?.into_inner();
-    let archived = Folder::list(out)?.archived(&about.cluster).ok_or_else(|| {
-        let place = out.display();
-        CliError::usage(tr!(
-            "there is no backup of this cluster in {place}: the archived log begins after a backup",
-            place
-        ))
-        .next(format!("gongji backup save --out {place}"))
-    })?;
-    let from = archived + 1;
-    let asked = node.cluster().read_log(v1::ReadLogRequest { from }).await;
-    let mut answers = asked.map_err(|status| turned_away(&status, node))?.into_inner();
-    let first = next(&mut answers, node).await?.ok_or_else(|| broken(node))?;
-    let v1::ServerInfoResponse { cluster, version: program, .. } = about;
-    let head = ArchiveHead { cluster, from, until: first.until, digest: first.digest, program };
-    if head.until < from {
-        return Ok(None);
-    }
-    let part = Part::begin(out.join("log.part"))?;
-    let mut writer = ArchiveWriter::create(&part.path, &head)?;
-    while let Some(answer) = next(&mut answers, node).await? {
-        for entry in answer.entries {
-            writer.entry(entry.index, &entry.bytes)?;
-        }
-    }
-    writer.finish()?;
-    let path = out.join(archive_name(&head));
-    part.rename(&path)?;
-    Ok(Some((path, head)))
 }
 
 fn inspect(from: &Path, output: Output) -> Result<Exit, CliError> {
@@ -357,8 +329,8 @@ fn inspect(from: &Path, output: Output) -> Result<Exit, CliError> {
 
 fn verify(choice: &Choice, scratch: Option<PathBuf>) -> Result<Exit, CliError> {
     let source = choice.source()?;
-    let place = scratch.unwrap_or_else(|| folder_of(&source.path).to_path_buf());
-    let scratch = TempDir::new("gongji-verify", &[place])
+    let places = scratch.map_or_else(|| scratch_places(&source.path), |place| vec![place]);
+    let scratch = TempDir::new("gongji-verify", &places)
         .map_err(|problem| problem.next(tr!("--scratch with a folder on a disk")))?;
     let state = rebuild(&source, scratch.path())?;
     let report = node::offline::audit::audit(&state, source.backup.node, &Run::default());
@@ -390,6 +362,11 @@ fn about(head: &BackupHead) -> String {
     }
 }
 
+async fn server_info(node: &Reached, step: &str) -> Result<v1::ServerInfoResponse, CliError> {
+    let about = node.cluster().server_info(v1::ServerInfoRequest {}).await;
+    Ok(about.map_err(node.refused(step))?.into_inner())
+}
+
 async fn next<T>(
     stream: &mut (impl Stream<Item = Result<T, Status>> + Unpin),
     node: &Reached,
@@ -403,7 +380,7 @@ fn turned_away(status: &Status, node: &Reached) -> CliError {
     match proto::status::reason_of(status) {
         // Another node may keep more entries.
         Some(Reason::IndexCompacted) => CliError { exit: Exit::NotFound.code(), ..problem }
-            .next(tr!("gongji backup save into a new folder, and archive the log there from now on")),
+            .next(tr!("gongji backup save into the same folder: the archive goes on behind that backup")),
         _ => problem,
     }
 }

@@ -1,21 +1,21 @@
-//! `gongji backup save --changes`.
+//! `gongji backup`: changes, damaged files, and gaps in the archived log.
 
 use crate::family::{furnish, yuan};
-use crate::one::sent;
-use crate::program::{gongji, one, text};
-use std::fs::File;
+use crate::one::{NODE, One, sent};
+use crate::program::{gongji, one, text, with_addresses};
+use std::fs::{self, File};
+use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn changes_are_restored_with_their_backup_and_keep_it_from_growing_old() {
     let (dir, one) = one().await;
     let folder = dir.path().join("backups");
-    std::fs::create_dir(&folder).expect("a folder");
+    fs::create_dir(&folder).expect("a folder");
     let save = async || one.gongji(["backup", "save", "--changes", "--out", text(&folder)]).await;
     // The first one is whole.
     save().await.done(".backup\n");
-    let whole =
-        std::fs::read_dir(&folder).expect("a folder").next().expect("a backup").expect("a file").path();
+    let whole = fs::read_dir(&folder).expect("a folder").next().expect("a backup").expect("a file").path();
     let (base, month_ago) = (one.index(), SystemTime::now() - Duration::from_secs(30 * 86_400));
     File::open(&whole).and_then(|file| file.set_modified(month_ago)).expect("made old");
     furnish(&one, yuan("500.00")).await;
@@ -31,11 +31,81 @@ async fn changes_are_restored_with_their_backup_and_keep_it_from_growing_old() {
     let file = dir.path().join("a.backup");
     let ran = one.gongji(["backup", "save", "--changes", "--out", text(&file)]).await;
     ran.failed(2, "--changes needs the folder of the backups");
-    std::fs::remove_file(&whole).expect("removed");
+    fs::remove_file(&whole).expect("removed");
     let ran = gongji(["backup", "verify", "--from", text(&folder)]).await;
     assert!(
         ran.code != 0 && ran.err.contains(&format!("backup of log index {base}, which is not in")),
         "{ran:?}"
     );
+    one.node.shutdown().await;
+}
+
+/// The files of a folder with this extension.
+fn files(folder: &Path, extension: &str) -> Vec<PathBuf> {
+    let all = fs::read_dir(folder).expect("a folder").map(|file| file.expect("a file").path());
+    all.filter(|path| path.extension().is_some_and(|found| found == extension)).collect()
+}
+
+/// Flips a bit in the only whole backup of a folder, and makes it old.
+fn damage(folder: &Path) {
+    let [path] = &files(folder, "backup")[..] else { panic!("not one backup") };
+    let mut bytes = fs::read(path).expect("a backup");
+    let place = bytes.len() - 100;
+    bytes[place] ^= 4;
+    fs::write(path, bytes).expect("written");
+    File::open(path).and_then(|file| file.set_modified(SystemTime::UNIX_EPOCH)).expect("made old");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_damaged_backup_is_replaced_and_never_passes_for_fresh() {
+    let (dir, one) = one().await;
+    let folder = dir.path().join("backups");
+    fs::create_dir(&folder).expect("a folder");
+    let save =
+        async |more: &[&str]| one.gongji([&["backup", "save", "--out", text(&folder)], more].concat()).await;
+    furnish(&one, yuan("500.00")).await;
+    save(&[]).await.done("saved ");
+    save(&[]).await.done("nothing new");
+    for (more, areas) in [(&[][..], 0), (&["--changes"][..], 0), (&["--changes"][..], 1)] {
+        damage(&folder);
+        one.register_areas(areas).await;
+        let ran = save(more).await.done("saved ").done(".backup\n");
+        assert!(ran.err.contains("the damaged file is now"), "{ran:?}");
+        gongji(["backup", "verify", "--from", text(&folder)]).await.done("invariants hold");
+        let [aside] = &files(&folder, "damaged")[..] else { panic!("not one damaged file") };
+        assert_eq!(aside.metadata().and_then(|about| about.modified()).ok(), Some(SystemTime::UNIX_EPOCH));
+        fs::remove_file(aside).expect("removed");
+    }
+    assert_eq!(fs::read_dir(&folder).expect("a folder").count(), 1);
+    one.node.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_archive_goes_on_behind_a_gap_once_there_is_a_newer_backup() {
+    let dir = tempfile::tempdir().expect("a folder");
+    let (folder, data) = (dir.path().join("backups"), dir.path().join("node"));
+    let settings = with_addresses(NODE, &data);
+    let one = One::with(settings.clone()).await;
+    fs::create_dir(&folder).expect("a folder");
+    let backup = async |one: &One, word: &str| one.gongji(["backup", word, "--out", text(&folder)]).await;
+    let register = async |one: &One, area: &str| one.done(one.national().register_area(area)).await.index;
+    backup(&one, "save").await.done("saved ");
+    register(&one, "320100").await;
+    backup(&one, "log").await.done("log entries ");
+    let lost = register(&one, "320200").await;
+    one.node.state().build_snapshot().expect("a snapshot");
+    one.node.shutdown().await;
+    fs::remove_dir_all(data.join("journal")).expect("removed");
+
+    let one = One::again(settings).await;
+    register(&one, "320300").await;
+    backup(&one, "log").await.failed(4, "gongji backup save into the same folder");
+    backup(&one, "save").await.done("saved ");
+    register(&one, "320400").await;
+    let ran = backup(&one, "log").await.done("log entries ");
+    assert!(ran.err.contains(&format!("has log entries {lost} to ")), "{ran:?}");
+    let last = register(&one, "320500").await;
+    assert_eq!(backup(&one, "log").await.done("log entries ").err, "");
+    gongji(["backup", "verify", "--from", text(&folder)]).await.done(&format!("and the log to index {last}"));
     one.node.shutdown().await;
 }

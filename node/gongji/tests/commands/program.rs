@@ -63,6 +63,14 @@ pub async fn gongji<S: AsRef<OsStr>>(arguments: impl IntoIterator<Item = S>) -> 
 }
 
 impl One {
+    /// Starts the only voter of a cluster that has its data already.
+    pub async fn again(settings: Settings) -> One {
+        let settings = Settings { expected: node::offline::data_dir::Expected::Kept, ..settings };
+        let (clock, node) = (settings.clock.clone(), Node::start(settings).await.expect("it starts"));
+        let client = Client::connect([address(&node)]).await.expect("a client");
+        One { node, clock, client }
+    }
+
     /// The address for clients.
     pub fn address(&self) -> String {
         address(&self.node)
@@ -80,6 +88,14 @@ pub async fn one() -> (tempfile::TempDir, One) {
     let dir = tempfile::tempdir().expect("a folder");
     let one = One::formed(&dir.path().join("node")).await;
     (dir, one)
+}
+
+/// The settings of a node whose addresses are known before it starts. Outgoing connections use 127.0.0.1, so its ports
+/// stay free.
+pub fn with_addresses(node: u64, data_dir: &Path) -> Settings {
+    let free = [(); 2].map(|()| std::net::TcpListener::bind("127.0.0.2:0").expect("a port"));
+    let [listen_peer, listen_api] = free.map(|port| port.local_addr().expect("an address").to_string());
+    Settings { listen_peer, listen_api, ..settings(node, data_dir) }
 }
 
 /// A path as an argument.
