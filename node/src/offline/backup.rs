@@ -31,7 +31,7 @@
 //! Both ways end with the data directory of a single voter. Other nodes join it later, as in every
 //! cluster. Two things keep it apart from the lost one:
 //!
-//! * It has a new id, so that no old node joins it by accident.
+//! * It has a new id, so that no old node joins it by accident. The id names the [`Restore`].
 //! * Its log begins at a much higher index. Log indexes are part of the ids of payments and relations.
 //!   The lost cluster may have used more of them than we know, and so may another cluster that was
 //!   restored from the same backup. The index is ten times the time in milliseconds, which no cluster
@@ -44,6 +44,10 @@
 //! * [`state::backup`] has the format of the files.
 //! * `node/src/service/backup.rs` sends backups and log entries from a running node.
 //! * `node/README.md` has the commands.
+
+mod restores;
+
+pub use restores::Restore;
 
 use crate::offline::data_dir::DataDir;
 use crate::raft::log::{LogSettings, LogStore};
@@ -269,7 +273,10 @@ fn blamed(fault: Fault, head: &ArchiveHead, reached: u64) -> Fault {
 pub fn restore(source: &Source, founder: &Founder) -> Result<Founded, Fault> {
     let data_dir = DataDir::reserve(&founder.data_dir, founder.node)?;
     let last = LogId { term: source.backup.term, node: source.backup.node, index: source.until };
-    let founded = rebuild(source, &data_dir.path).and_then(|state| found(founder, &data_dir, state, last));
+    let founded = rebuild(source, &data_dir.path).and_then(|state| {
+        Restore::keep(Restore::of(&source.backup.cluster).as_slice(), &data_dir.path)?;
+        found(founder, &data_dir, state, last)
+    });
     founded.inspect_err(|_| clear(&data_dir.path))
 }
 
@@ -292,12 +299,13 @@ fn clear(dir: &Path) {
         std::fs::remove_dir_all(dir.join(name)).ok();
     }
     std::fs::remove_file(dir.join("VOTE")).ok();
+    std::fs::remove_file(dir.join(restores::RESTORES)).ok();
 }
 
 /// Turns a directory with a state into the data directory of a new cluster's first node.
 fn found(founder: &Founder, data_dir: &DataDir, state: State, last: LogId) -> Result<Founded, Fault> {
     let (now, node) = (clock::now(), founder.node);
-    let cluster = cluster_of(now);
+    let cluster = restores::cluster_of(now, last.index);
     let ledger_time = state.applied().time;
     let index = beginning(last.index, now)?;
     let log = LogId { term: last.term + 1, node, index };
@@ -313,12 +321,6 @@ fn found(founder: &Founder, data_dir: &DataDir, state: State, last: LogId) -> Re
     data_dir.set_cluster(cluster)?;
     let cluster = wire::cluster_to_proto(cluster);
     Ok(Founded { cluster, index: last.index, ledger_time, digest, begins: log.index })
-}
-
-/// Returns a new cluster id with this time.
-fn cluster_of(now: Stamp) -> [u8; 16] {
-    let (seconds, nanos) = (now.0 / 1_000, (now.0 % 1_000) as u32 * 1_000_000);
-    uuid::Uuid::new_v7(uuid::Timestamp::from_unix(uuid::NoContext, seconds, nanos)).into_bytes()
 }
 
 /// The first index in the log of a cluster that has reached an index. It is 0, except for a restored
@@ -434,6 +436,9 @@ fn recovered(
     last.index = apply_journal(&state, last)?;
     let copy = new.join(OLD_LOG);
     std::fs::remove_dir_all(&copy).map_err(|e| Fault::io("remove folder", &copy, e))?;
+    let mut earlier = Restore::earlier(old)?;
+    earlier.extend(Restore::of(&remains.cluster));
+    Restore::keep(&earlier, new)?;
     let founded = found(founder, data_dir, state, last)?;
     Ok((remains, Some(founded)))
 }

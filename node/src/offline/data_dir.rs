@@ -38,7 +38,8 @@ const COPIED: &str = "COPIED";
 /// next try, because it may be incomplete.
 const UNFINISHED: &str = "UNFINISHED";
 /// The files and folders that such a command writes.
-const FILLED: [&str; 8] = ["snap", "sm", "quarantine", "journal", "log", "old-log", "VOTE", UNFINISHED];
+const FILLED: [&str; 9] =
+    ["snap", "sm", "quarantine", "journal", "log", "old-log", "VOTE", "RESTORES", UNFINISHED];
 /// This file exists once the node knows that it was removed from its cluster.
 const REMOVED: &str = "REMOVED";
 /// The files of a directory whose first `VERSION` was not written because of a crash.

@@ -1,6 +1,7 @@
 //! `gongji ledger export`: writes the journal as JSON lines, one for each decided transaction, with
 //! a check line at the end.
 
+mod chain;
 pub mod file;
 pub mod import;
 pub mod line;

@@ -18,6 +18,7 @@ mod members;
 #[path = "../../../tests/in_process/one.rs"]
 mod one;
 mod program;
+mod restore;
 mod statement;
 mod submit;
 mod systemd;

@@ -3,13 +3,14 @@
 //! Every transaction is decided again, at its old place in the log and at its old time. So all ids stay the
 //! same. Each answer must be the one in the export.
 
-use super::line::{CheckLine, Line, LineError, check_by_caller, malformed, read};
+use super::chain::{self, Link};
+use super::line::{Line, LineError, malformed, read};
 use crate::cli::restore::{First, check_owner};
 use crate::cli_error::{CliError, Exit};
 use crate::json;
 use crate::show;
 use ledger::{Answer, Outcome, RequestId, Stamp, Transaction};
-use node::offline::backup::create;
+use node::offline::backup::{Restore, create};
 use node::state::batch::Batch;
 use node::state::{Entry, LogId, State};
 use node::wire;
@@ -21,15 +22,29 @@ use std::path::PathBuf;
 
 pub fn run(files: &[PathBuf], first: &First) -> Result<Exit, CliError> {
     check_owner(&first.data_dir)?;
-    let last = check(files)?;
+    let links = chain::check(files)?;
+    let last = links.last().ok_or_else(|| CliError::usage(tr!("there is no export")))?;
+    for Link { file, kept, .. } in links.iter().filter(|link| link.kept < link.until) {
+        let file = file.display();
+        show::warning(tr!(
+            "{file}: the ledger was restored to log index {kept}, so later entries are left out",
+            file,
+            kept
+        ));
+    }
     let founded = create(&first.founder(), |state| -> Result<LogId, CliError> {
         let mut import = Import::new(state);
-        for file in files {
-            read(file, |line| import.take(line))?;
+        for link in &links {
+            read(link.file, |line| import.take(line, link.kept))?;
         }
         import.decide()?;
-        Ok(import.log())
+        let mut earlier: Vec<Restore> = links.iter().filter_map(|link| link.restore).collect();
+        earlier.dedup();
+        Restore::keep(&earlier, &first.data_dir)?;
+        // The last entries of an export may have no lines.
+        Ok(LogId { index: last.until, ..import.log() })
     })?;
+    let last = &last.check;
     show::line(tr!("imported the ledger of cluster {} up to log index {}", last.cluster, founded.index));
     show::line(tr!("  every transaction had the same outcome as in the export"));
     if founded.digest == last.digest {
@@ -37,21 +52,6 @@ pub fn run(files: &[PathBuf], first: &First) -> Result<Exit, CliError> {
     }
     first.print(&founded);
     Ok(Exit::Done)
-}
-
-/// Checks that no line of the files is missing or changed. Returns the last check line.
-fn check(files: &[PathBuf]) -> Result<CheckLine, CliError> {
-    let mut last: Option<CheckLine> = None;
-    for file in files {
-        let next = check_by_caller(file)?;
-        let begins = last.as_ref().map_or(Ok(0), |last| last.until.parse::<u64>()).unwrap_or(0) + 1;
-        if next.from != begins.to_string() || last.is_some_and(|last| last.cluster != next.cluster) {
-            let what = tr!("{} begins at log index {}, not at {begins}", file.display(), next.from, begins);
-            return Err(CliError::usage(what).next(tr!("give all exports of the ledger, in order")));
-        }
-        last = Some(next);
-    }
-    last.ok_or_else(|| CliError::usage(tr!("there is no export")))
 }
 
 /// An import under way.
@@ -79,8 +79,12 @@ impl Import<'_> {
         LogId { term: 0, node: 0, index: self.index }
     }
 
-    fn take(&mut self, mut line: Line) -> Result<(), LineError> {
-        let index = line.index.parse().map_err(|_| malformed("index"))?;
+    /// Takes a line, unless it comes after the index `last`.
+    fn take(&mut self, mut line: Line, last: u64) -> Result<(), LineError> {
+        let index: u64 = line.index.parse().map_err(|_| malformed("index"))?;
+        if index > last {
+            return Ok(());
+        }
         if index != self.index {
             self.decide()?;
             self.index = index;
