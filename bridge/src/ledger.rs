@@ -162,7 +162,13 @@ impl Ledger {
     async fn first_event(&self, from: u64, last: u64) -> std::result::Result<Option<FeedEvent>, Error> {
         let mut feed = self.client.feed(Some(from));
         loop {
-            let page = feed.next().await?;
+            let page = feed.next().await;
+            // The search may hit the indexes that a restore has skipped.
+            if let Some(lost) = feed.lost() {
+                feed = self.client.feed(Some(lost.end));
+                continue;
+            }
+            let page = page?;
             if !page.events.is_empty() || page.next > last {
                 return Ok(page.events.into_iter().next().filter(|event| event.index <= last));
             }

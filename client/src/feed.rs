@@ -4,6 +4,7 @@ use crate::connect::Client;
 use crate::error::Error;
 use crate::follow::Following;
 use proto::v1 as pb;
+use std::ops::Range;
 use tonic::{Code, Status};
 
 /// A page takes no further messages once it has so many events.
@@ -46,8 +47,8 @@ impl Feed {
     /// Waits for the next page, for as long as it takes and through any failure of nodes. While a node answers, a page
     /// comes every few seconds at least, even if it is empty. A slow reader gets larger pages.
     ///
-    /// Fails only if the feed would have a gap ([`Error::Compacted`]), or if the servers do not allow it. The future
-    /// may be dropped without losing an event.
+    /// Fails only if the feed would have a gap ([`Error::Compacted`]), if entries before it are [lost](Feed::lost), or if
+    /// the servers do not allow it. The future may be dropped without losing an event.
     pub async fn next(&mut self) -> Result<FeedPage, Error> {
         loop {
             if let Some(status) = self.ended.take() {
@@ -78,6 +79,12 @@ impl Feed {
     /// The index from which the feed continues, once it is known.
     pub fn next_index(&self) -> Option<u64> {
         self.following.next
+    }
+
+    /// The indexes that a restore of the ledger has taken back, if the feed has failed for that reason. Forget everything
+    /// that you have from them, and follow again from the first one.
+    pub fn lost(&self) -> Option<Range<u64>> {
+        self.following.lost.clone()
     }
 
     async fn connect(&mut self) -> Result<(), Error> {

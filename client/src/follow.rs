@@ -7,6 +7,7 @@ use futures::FutureExt;
 use proto::status;
 use proto::v1::Reason;
 use proto::v1::ledger_client::LedgerClient;
+use std::ops::Range;
 use std::time::Duration;
 use tokio::time::{sleep, timeout};
 use tonic::transport::Channel;
@@ -26,6 +27,8 @@ pub(crate) struct Following<M> {
     pub next: Option<u64>,
     /// The highest committed index that a server has reported.
     pub committed: u64,
+    /// The indexes that a restore has taken back, once a node has refused the stream for that reason.
+    pub lost: Option<Range<u64>>,
     open: Option<(usize, Streaming<M>)>,
     backoff: Backoff,
     /// The number of nodes in a row that cannot send this stream: they lack the index, or their program is too old.
@@ -38,6 +41,7 @@ impl<M> Following<M> {
             client: client.clone(),
             next,
             committed: 0,
+            lost: None,
             open: None,
             backoff: Backoff::new(),
             unable: 0,
@@ -123,14 +127,17 @@ impl<M> Following<M> {
     /// Moves on to the next node, unless no node can help.
     async fn failed(&mut self, slot: usize, status: &Status) -> Result<(), Error> {
         self.open = None;
+        let index = |key| status::metadata_of(status, key).and_then(|index| index.parse::<u64>().ok());
+        self.lost = index("restored")
+            .zip(index("begins"))
+            .map(|(restored, begins)| restored.saturating_add(1)..begins);
         let is_compacted = status::reason_of(status) == Some(Reason::IndexCompacted);
         if is_compacted || status.code() == Code::Unimplemented {
             // Another node may still keep older entries, or have a newer program.
             self.unable += 1;
             if self.unable >= self.client.endpoints.len() {
                 self.unable = 0;
-                let oldest = status::metadata_of(status, "oldest").and_then(|oldest| oldest.parse().ok());
-                let (wanted, oldest) = (self.next.unwrap_or_default(), oldest.unwrap_or_default());
+                let (wanted, oldest) = (self.next.unwrap_or_default(), index("oldest").unwrap_or_default());
                 return Err(if is_compacted {
                     Error::Compacted { wanted, oldest }
                 } else {

@@ -8,6 +8,7 @@ use crate::outcome::{self, ItemResult, Outcome};
 use futures::Stream;
 use proto::v1 as pb;
 use proto::v1::watch_response::Kind;
+use std::ops::Range;
 use std::time::SystemTime;
 use tonic::Status;
 use tonic::metadata::MetadataValue;
@@ -97,8 +98,9 @@ impl Watch {
 
     /// Waits for the next entry, for as long as it takes and through any failure of nodes.
     ///
-    /// Fails only if the watch would have a gap ([`Error::Compacted`]), or if the servers do not
-    /// allow it. The future may be dropped without losing an entry.
+    /// Fails only if the watch would have a gap ([`Error::Compacted`]), if entries before it are
+    /// [lost](Watch::lost), or if the servers do not allow it.
+    /// The future may be dropped without losing an entry.
     pub async fn next(&mut self) -> Result<Entry, Error> {
         loop {
             if let Some(entry) = self.step().await? {
@@ -141,6 +143,12 @@ impl Watch {
     /// returned or had no decisions for this client.
     pub fn next_index(&self) -> Option<u64> {
         self.following.next
+    }
+
+    /// The indexes that a restore of the ledger has taken back, if the watch has failed for that reason. Forget everything
+    /// that you have from them, and follow again from the first one.
+    pub fn lost(&self) -> Option<Range<u64>> {
+        self.following.lost.clone()
     }
 
     /// The highest committed index that a server has reported.

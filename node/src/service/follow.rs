@@ -1,8 +1,10 @@
 //! Follows the journal for a client, in the order of the log and without gaps. Watches and feeds differ only in the
 //! messages that they make of it.
 
+use super::fault_status;
 use crate::health::fitness::ELECTIONS_MAX;
 use crate::listener::Origin;
+use crate::offline::backup::Restore;
 use crate::shared::Shared;
 use futures::StreamExt;
 use futures::stream::BoxStream;
@@ -53,6 +55,7 @@ pub(super) fn open<T: Telling>(
     if from > applied && shared.is_cut_off() {
         return Err(status::status(Reason::NoLeader, ""));
     }
+    check_kept(shared, from)?;
     let share = shared.open_watch(origin)?;
     let (follower, messages) = mpsc::channel(1);
     let shared = shared.clone();
@@ -69,6 +72,25 @@ pub(super) fn open<T: Telling>(
         }
     });
     Ok(ReceiverStream::new(messages).boxed())
+}
+
+/// Refuses a client that has been past entries that a restore has taken back.
+fn check_kept(shared: &Shared, from: u64) -> Result<(), Status> {
+    let own = Restore::of(&shared.cluster_text());
+    let Some(own) = own.filter(|own| from < own.begins) else { return Ok(()) };
+    let earlier = match shared.data_dir.lock().as_ref().filter(|_| from <= own.to) {
+        Some(data_dir) => Restore::earlier(&data_dir.path).map_err(fault_status)?,
+        None => Vec::new(),
+    };
+    let lost = earlier.into_iter().chain([own]).find(|restore| restore.has_lost(from));
+    let Some(Restore { to, begins }) = lost else { return Ok(()) };
+    let text = format!(
+        "the ledger was restored to index {to}: forget what came after it, and go on from {}",
+        to + 1
+    );
+    let (to, begins) = (to.to_string(), begins.to_string());
+    let metadata = [("newest", to.as_str()), ("restored", to.as_str()), ("begins", begins.as_str())];
+    Err(status::with_metadata(Reason::IndexInFuture, &text, &metadata))
 }
 
 /// The transactions of a journal record, with the seals of their senders.

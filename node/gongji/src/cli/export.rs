@@ -247,7 +247,7 @@ async fn copy(
     loop {
         let next = watch.next_index().unwrap_or(plan.from);
         let entry = match timeout(SILENCE, watch.next_until(plan.until)).await {
-            Ok(entry) => entry.map_err(|error| ExportError::Interrupted(unreadable(&error)))?,
+            Ok(entry) => entry.map_err(|error| ExportError::Interrupted(unreadable(&error, watch.lost())))?,
             Err(_) => return Err(ExportError::Interrupted(silent(next))),
         };
         let Some(entry) = entry else { return Ok(()) };

@@ -2,6 +2,7 @@
 
 use crate::cli_error::{CliError, Exit, told};
 use client::{Client, Error, Feed, FeedPage};
+use std::ops::Range;
 use std::time::Duration;
 use tokio::time::timeout;
 
@@ -25,7 +26,7 @@ impl Events {
     pub async fn next(&mut self) -> Result<Option<FeedPage>, CliError> {
         let next = self.next;
         let Some(until) = self.until else {
-            return self.feed.next().await.map(Some).map_err(|error| unreadable(&error));
+            return self.feed.next().await.map(Some).map_err(|error| unreadable(&error, self.feed.lost()));
         };
         if next > until {
             return Ok(None);
@@ -39,8 +40,8 @@ impl Events {
                 }
             }
         };
-        let mut page =
-            timeout(SILENCE, further).await.map_err(|_| silent(next))?.map_err(|error| unreadable(&error))?;
+        let page = timeout(SILENCE, further).await.map_err(|_| silent(next))?;
+        let mut page = page.map_err(|error| unreadable(&error, self.feed.lost()))?;
         page.events.retain(|event| event.index <= until);
         page.next = page.next.min(until + 1);
         self.next = page.next;
@@ -55,7 +56,20 @@ pub fn silent(next: u64) -> CliError {
         .next("gongji status")
 }
 
-pub fn unreadable(error: &Error) -> CliError {
+/// The error for a reader that has been past the index to which the ledger was restored.
+pub fn restored(to: u64) -> CliError {
+    let what = tr!("the ledger was restored to log index {to}: forget what came after it", to);
+    CliError::new(Exit::Differs, what).next(tr!(
+        "take back what you have booked from later indexes; then begin anew with --from {}",
+        to + 1
+    ))
+}
+
+/// Explains why a watch or a feed has failed. `lost` has the indexes that a restore has taken back.
+pub fn unreadable(error: &Error, lost: Option<Range<u64>>) -> CliError {
+    if let Some(lost) = lost {
+        return restored(lost.start - 1);
+    }
     match error {
         Error::Compacted { wanted, oldest } => {
             let what = tr!("none of these nodes still has the transactions from index {wanted} on", wanted);

@@ -1,9 +1,11 @@
 //! Exports, watches and feeds across a restore.
 
-use crate::one::{NODE, One};
-use crate::program::{Ran, gongji, one, text, with_addresses};
-use node::Settings;
+use crate::one::{NODE, One, address, member, settings};
+use crate::program::{HANG, Ran, gongji, one, text, until, with_addresses};
+use client::{Client, Error, Reason, v1};
+use node::{Node, Settings};
 use std::path::{Path, PathBuf};
+use tokio::time::timeout;
 
 /// Runs a command that creates a cluster with this node.
 async fn create(node: &Settings, command: &[&str]) -> Ran {
@@ -67,4 +69,62 @@ async fn exports_from_before_and_after_a_restore_import_together() {
     import(&[&other, &lost]).await.failed(2, "is not known to continue cluster");
     let ran = import(&[&before, &after, &lost]).await.done("the digest is that of the export, too");
     assert_eq!(ran.err.matches(&format!("was restored to log index {kept}")).count(), 2, "{ran:?}");
+}
+
+/// Checks that a node refuses a watch and a feed from an index, because the ledger was restored to another.
+async fn assert_told(node: &Node, from: u64, kept: u64) {
+    let client = Client::connect([address(node)]).await.expect("a client");
+    let (mut watch, mut feed) = (client.watch(from), client.feed(Some(from)));
+    let ended = timeout(HANG, async { [watch.next().await.map(drop), feed.next().await.map(drop)] });
+    for ended in ended.await.expect("both end") {
+        let Err(Error::Rejected { reason: Some(Reason::IndexInFuture), message, .. }) = &ended else {
+            panic!("{ended:?}")
+        };
+        assert!(message.contains(&format!("restored to index {kept}: forget")), "{message}");
+    }
+    assert_eq!([watch.lost(), feed.lost()].map(|lost| lost.map(|lost| lost.start)), [Some(kept + 1); 2]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn those_who_follow_are_told_of_a_restore_by_every_node_and_after_another_one() {
+    let (dir, old) = one().await;
+    let dir = dir.path();
+    let (events, journal, file) = (dir.join("events"), dir.join("journal"), dir.join("day.jsonl"));
+    let kept = register(&old, "320100").await;
+    let backup = save(&old, dir).await;
+    let seen = register(&old, "320200").await;
+    old.gongji(["feed", "--out", text(&events)]).await.done("");
+    std::fs::write(&file, r#"{"caller":{"national":{}},"register_area":{"area":"320900"}}"#)
+        .expect("written");
+    old.gongji(["submit", "--file", text(&file)]).await.done("OUTCOME_DONE");
+    old.node.shutdown().await;
+
+    let new = start(dir, NODE + 1, &["restore", "--from", text(&backup)]).await;
+    let first = register(&new, "320300").await;
+    assert_told(&new.node, seen + 1, kept).await;
+    assert_eq!(new.client.watch(kept + 1).next().await.expect("it goes on").index, first);
+    let told = format!("restored to log index {kept}: forget");
+    export(&new, seen + 1, &journal).await.failed(8, &told);
+    new.gongji(["feed", "--out", text(&events)]).await.failed(8, &told);
+    new.gongji(["feed", "--from", &(seen + 1).to_string()]).await.failed(8, &told);
+    // A file that was lost can be sent again. With a second seed of its ids, the command reads the journal first.
+    let ids = dir.join("day.jsonl.ids");
+    let record = std::fs::read_to_string(&ids).expect("a record");
+    let seed = record.lines().next().expect("a seed");
+    std::fs::write(&ids, format!("{record}{seed}\n")).expect("written");
+    new.gongji(["submit", "--file", text(&file)]).await.done("OUTCOME_DONE");
+
+    let joined = Node::start(settings(41_000_001, &dir.join("joined"))).await.expect("it starts");
+    let asked = v1::AddLearnerRequest { member: Some(member(&joined)), wait: false };
+    v1::cluster_client::ClusterClient::new(new.client.channel()).add_learner(asked).await.expect("it joins");
+    until("it has caught up", async || joined.state().applied().index() >= first).await;
+    assert_told(&joined, seen + 1, kept).await;
+    joined.shutdown().await;
+    new.node.shutdown().await;
+
+    let survivor = dir.join((NODE + 1).to_string());
+    let third = start(dir, NODE + 2, &["recover", "--accept-loss", "--from", text(&survivor)]).await;
+    assert_told(&third.node, seen + 1, kept).await;
+    assert_eq!(third.client.watch(kept + 1).next().await.expect("it goes on").index, first);
+    third.node.shutdown().await;
 }

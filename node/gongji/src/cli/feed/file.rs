@@ -3,6 +3,8 @@
 
 use crate::cli_error::{CliError, Exit};
 use crate::files::{failed, replace, unwritten, with_ending};
+use crate::remote::events::restored;
+use node::offline::backup::Restore;
 use serde::{Deserialize, Serialize};
 use std::fs::{self, File, TryLockError};
 use std::io;
@@ -86,6 +88,9 @@ impl FeedFile {
             Err(_) => return Err(crate::files::exists(path).because(tr!("there is no {}", beside.display()))),
         };
         let next = cursor.next;
+        if let Some(restore) = Restore::of(&source.cluster).filter(|restore| restore.has_lost(next)) {
+            return Err(restored(restore.to).next(tr!("another --out, with --from {next}", restore.to + 1)));
+        }
         if cursor.source != source {
             return Err(refused(
                 tr!("it has another format, or is from another cluster or certificate"),

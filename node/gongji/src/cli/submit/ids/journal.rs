@@ -31,6 +31,11 @@ impl Ids {
         loop {
             let entry = timeout(SILENCE, watch.next_until(until)).await;
             let entry = entry.map_err(|_| cannot(&tr!("nothing came for {} s", SILENCE.as_secs())))?;
+            // What a restore has taken back is not booked, and may be sent again.
+            if let Some(lost) = watch.lost() {
+                watch = client.watch(lost.end);
+                continue;
+            }
             let Some(entry) = entry.map_err(|error| cannot(&error))? else { break };
             for Decision { caller, outcome, .. } in entry.decisions {
                 self.note(Some(&caller), outcome);
