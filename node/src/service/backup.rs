@@ -6,8 +6,9 @@ use crate::shared::Shared;
 use futures::future::BoxFuture;
 use futures::stream::{self, BoxStream};
 use futures::{FutureExt, StreamExt};
+use parking_lot::Mutex;
 use platform::clock;
-use platform::fault::{Fault, hex};
+use platform::fault::hex;
 use proto::status;
 use proto::v1::{self as pb, Reason};
 use state::State;
@@ -21,8 +22,8 @@ use tonic::Status;
 const BEAT: Duration = Duration::from_secs(1);
 /// The most bytes of log entries in one response, except for the last entry.
 const PAGE_BYTES: usize = 1 << 20;
-/// The most backups at the same time: one per connection, and two per address. Each one may keep a
-/// snapshot on disk that would otherwise be deleted.
+/// The most backups at the same time: one per connection, and two per address. Each one keeps a
+/// file on disk until it has been sent.
 pub(super) const BACKUPS_MAX: usize = 4;
 
 /// A backup that is being sent. The next piece is read when the client has taken the last one.
@@ -41,16 +42,10 @@ pub(super) fn send(
     let cluster = formed(shared)?;
     let share = backups.take(origin, 1);
     let share = share.ok_or_else(|| status::status(Reason::Overloaded, "other backups are being taken"))?;
-    check_disk(&shared.state)?;
     let (state, node) = (shared.state.clone(), shared.pool.node());
     // The work continues even if its client has gone, so it keeps the share of the budget.
-    let open = move || {
-        let backup = Outgoing::open(&state.build_snapshot()?, since, cluster, node, clock::now())?;
-        Ok::<_, Fault>((Box::new(backup), share))
-    };
-    let sending = Sending::Opening(
-        async { platform::blocking(open).await.map_err(task_status)?.map_err(fault_status) }.boxed(),
-    );
+    let open = move || write(&state, since, cluster, node).map(|backup| (Box::new(backup), share));
+    let sending = Sending::Opening(async { platform::blocking(open).await.map_err(task_status)? }.boxed());
     let shared = shared.clone();
     let pieces = stream::try_unfold(sending, move |sending| {
         let shared = shared.clone();
@@ -65,13 +60,14 @@ pub(super) fn send(
     Ok(pieces.boxed())
 }
 
-/// Refuses a backup whose snapshot could fill the disk, because then the node would stop.
-fn check_disk(state: &State) -> Result<(), Status> {
-    let bytes = state
-        .current_snapshot()
-        .map_err(fault_status)?
-        .map_or_else(|| state.sizes().store_bytes, |newest| newest.bytes);
-    check_room(&state.receive_path("backup"), bytes, 0)
+/// Writes the file of a backup. Refuses one that could fill the disk, because then the node would stop.
+fn write(state: &State, since: Option<u64>, cluster: String, node: u64) -> Result<Outgoing, Status> {
+    // Each backup has a file of its own, so it must see the space that the others have left.
+    static ONE_AT_A_TIME: Mutex<()> = Mutex::new(());
+    let _one = ONE_AT_A_TIME.lock();
+    let snapshot = state.build_snapshot().map_err(fault_status)?;
+    check_room(&snapshot.path, Outgoing::room_needed(&snapshot, since).map_err(fault_status)?, 0)?;
+    Outgoing::open(&snapshot, since, cluster, node, clock::now()).map_err(fault_status)
 }
 
 async fn next_piece(sending: Sending) -> Result<Option<(pb::BackupResponse, Sending)>, Status> {

@@ -131,13 +131,17 @@ impl Outgoing {
             program: env!("CARGO_PKG_VERSION").into(),
             base: None,
         };
-        let Some(index) = since.filter(|index| *index <= head.index && snapshot.has_pages()) else {
-            return Outgoing::of(&snapshot.in_one_file()?.path, front(BACKUP, &json(&head)));
-        };
-        let (_, parts) = snapshot.by_parts()?;
-        head.base = Some(Base { index, parts: hex(&parts.digest().bytes()) });
+        if !snapshot.path.is_dir() {
+            return Outgoing::of(&snapshot.path, front(BACKUP, &json(&head)));
+        }
         let path = snapshot.path.with_extension(format!("{:x}.tmp", platform::random()));
-        let write = || {
+        let mut write = || {
+            let Some(index) = base_of(snapshot, since) else {
+                snapshot.write_whole(&path)?;
+                return Outgoing::of(&path, front(BACKUP, &json(&head)));
+            };
+            let (_, parts) = snapshot.by_parts()?;
+            head.base = Some(Base { index, parts: hex(&parts.digest().bytes()) });
             let mut writer = BlockWriter::create(&path, snapshot::MAGIC, &[], true)?;
             parts.rows(&[], END, |name, row| {
                 let bytes =
@@ -148,8 +152,21 @@ impl Outgoing {
             Outgoing::of(&path, front(CHANGES, &json(&head)))
         };
         let opened = write();
+        // Without a name, the file takes space only until the backup has been sent.
         files::remove(&path)?;
         opened
+    }
+
+    /// About the size of the file that [`Outgoing::open`] writes. Fails if the snapshot cannot be read.
+    pub fn room_needed(snapshot: &Snapshot, since: Option<u64>) -> Result<u64, Fault> {
+        let Some(index) = base_of(snapshot, since) else { return Ok(snapshot.bytes) };
+        let ((_, parts), mut bytes) = (snapshot.by_parts()?, 0);
+        parts.rows(&[], END, |name, row| {
+            let changed = if parts.has_changed(&row, index) { row.place.length } else { 0 };
+            bytes += name.len() as u64 + u64::from(changed);
+            Ok(())
+        })?;
+        Ok(bytes)
     }
 
     /// Opens the blocks of a file, to send them behind another head.
@@ -197,6 +214,11 @@ impl Outgoing {
         self.hasher.update(&piece);
         Ok(Some(piece))
     }
+}
+
+/// The index of an earlier backup, if the snapshot knows the changes since.
+fn base_of(snapshot: &Snapshot, since: Option<u64>) -> Option<u64> {
+    since.filter(|index| *index <= snapshot.applied.index() && snapshot.has_pages())
 }
 
 /// Writes an archive.

@@ -317,6 +317,15 @@ impl Inner {
                 self.poison.guard(oldest.remove())?;
             }
         }
+        // A snapshot may have been removed while it was written into one file.
+        for (name, path) in self.poison.guard(files::list(&self.dir.join("snap")))? {
+            if name
+                .strip_suffix(".snap")
+                .is_some_and(|id| snapshots.iter().all(|kept| kept.id != id && kept.path != path))
+            {
+                self.poison.guard(files::remove(&path))?;
+            }
+        }
         Ok(())
     }
 

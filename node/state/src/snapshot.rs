@@ -50,7 +50,7 @@ pub struct Snapshot {
 }
 
 impl Snapshot {
-    /// The same snapshot as one file. It is written if it does not exist yet.
+    /// The same snapshot as one file, for a node with an older program. It is written if it does not exist yet.
     pub fn in_one_file(&self) -> Result<Snapshot, Fault> {
         static ONE_AT_A_TIME: Mutex<()> = Mutex::new(());
         if !self.path.is_dir() {
@@ -59,15 +59,21 @@ impl Snapshot {
         let _one = ONE_AT_A_TIME.lock();
         let path = self.path.with_extension("snap");
         if !path.exists() {
-            let (head, mut source, _) = open(&self.path, None)?;
             let temporary = self.path.with_extension("whole.tmp");
-            let mut writer = BlockWriter::create(&temporary, MAGIC, &codec::encode(&head), true)?;
-            source.each(&mut |name, bytes| writer.record(name, Some(bytes)))?;
-            writer.finish()?;
-            files::rename(&temporary, &path)?;
+            let written = self.write_whole(&temporary).and_then(|()| files::rename(&temporary, &path));
+            files::remove(&temporary)?;
+            written?;
         }
         let bytes = length_of(&path)?;
         Ok(Snapshot { path, bytes, ..self.clone() })
+    }
+
+    /// Writes all parts into a file.
+    pub(crate) fn write_whole(&self, path: &Path) -> Result<(), Fault> {
+        let (head, mut source, _) = open(&self.path, None)?;
+        let mut writer = BlockWriter::create(path, MAGIC, &codec::encode(&head), true)?;
+        source.each(&mut |name, bytes| writer.record(name, Some(bytes)))?;
+        writer.finish().map(drop)
     }
 
     /// True if it has a list of pages.

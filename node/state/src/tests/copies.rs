@@ -248,6 +248,9 @@ fn changes_are_small_and_need_their_own_backup() {
     log.replay(&state, 101).expect("apply");
     let (changes, bytes) = save(&state, Some(100), backups.path());
     assert!(bytes < whole / 10, "{bytes} of {whole} bytes");
+    let snapshot = state.build_snapshot().expect("snapshot");
+    let [all, few] = [None, Some(100)].map(|since| Outgoing::room_needed(&snapshot, since).expect("read"));
+    assert!(all > whole / 2 && (bytes / 2..all / 4).contains(&few), "room for {few} and {all} bytes");
     std::fs::remove_file(&base).expect("removed");
     let alone = backup::check(&changes).expect_err("its backup is gone").to_string();
     assert!(alone.contains("the backup of log index 100, which is not in its folder"), "{alone}");
@@ -255,4 +258,30 @@ fn changes_are_small_and_need_their_own_backup() {
     save(&other, None, backups.path());
     let wrong = backup::check(&changes).expect_err("another history").to_string();
     assert!(wrong.contains("it does not fit the backup that it continues"), "{wrong}");
+}
+
+#[test]
+fn no_copy_of_the_ledger_stays_on_the_node() {
+    let (log, backups) = (TestLog::random(69, SHAPE), folder());
+    let (root, state) = replayed(&log, 20);
+    let copies = || [".snap", ".tmp"].map(|end| files_named(&root.path().join("snap"), end)).concat();
+    save(&state, None, backups.path());
+    save(&state, Some(10), backups.path());
+    assert!(copies().is_empty(), "{:?}", copies());
+    // The file for an older program gets its name after its snapshot was removed.
+    let late = state.build_snapshot().and_then(|built| built.in_one_file()).expect("a file").path;
+    let bytes = std::fs::read(&late).expect("read");
+    for upto in [30, 40, 50] {
+        std::fs::write(&late, &bytes).expect("written");
+        log.replay(&state, upto).and_then(|()| state.build_snapshot()).expect("snapshot");
+    }
+    assert!(copies().is_empty(), "{:?}", copies());
+    let snapshot = state.build_snapshot().expect("snapshot");
+    for (_, path) in files_named(&snapshot.path.join("parts"), "") {
+        let length = std::fs::read(&path).expect("a file").len();
+        std::fs::write(&path, vec![0; length]).expect("hurt");
+    }
+    assert!(Outgoing::open(&snapshot, None, "cluster".into(), 1, Stamp(0)).is_err());
+    assert!(snapshot.in_one_file().is_err());
+    assert!(copies().is_empty(), "{:?}", copies());
 }
