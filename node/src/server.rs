@@ -3,6 +3,8 @@
 //! A node starts in this order: it reads its data directory, starts consensus, and listens for
 //! other nodes, for clients and for browsers. It stops in the opposite order.
 
+mod port;
+
 use crate::console::{self, ConsoleSettings};
 use crate::health::activity::Activity;
 use crate::health::admin_log::AdminLog;
@@ -29,6 +31,7 @@ use platform::Task;
 use platform::clock::Clock;
 use platform::fatal::FatalSignal;
 use platform::fault::Fault;
+use port::Port;
 use proto::v1::peer_server::PeerServer;
 use state::{State, StateSettings};
 use std::net::SocketAddr;
@@ -36,7 +39,6 @@ use std::path::PathBuf;
 use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
-use tokio::net::TcpListener;
 use tokio::sync::{Notify, Semaphore, watch};
 
 /// The longest time for handing over leadership when the leader stops.
@@ -116,9 +118,9 @@ impl Node {
     }
 
     async fn listen_and_start(settings: Settings) -> Result<Node, Fault> {
-        let (peers, peer_address) = listen(&settings.listen_peer, "peers").await?;
-        let (clients, api_address) = listen(&settings.listen_api, "clients").await?;
-        let (browsers, console_address) = listen(&settings.console.listen, "browsers").await?;
+        let (peers, peer_address) = Port::bind(&settings.listen_peer, "peers").await?;
+        let (clients, api_address) = Port::bind(&settings.listen_api, "clients").await?;
+        let (browsers, console_address) = Port::bind(&settings.console.listen, "browsers").await?;
         let addresses = Addresses { peer: peer_address, api: api_address, console: console_address };
         let certificate = match &settings.keyring {
             Some(keyring) => Some(Arc::new(Certificate::open(keyring, settings.node, &settings.data_dir)?)),
@@ -136,6 +138,7 @@ impl Node {
             return Err(Fault::config("signatures of senders cannot be checked without certificates", hint));
         }
         let stored = Stored::open(&settings).await?;
+        let (peers, clients, browsers) = (peers.listen()?, clients.listen()?, browsers.listen()?);
         let pool = ConnectionPool::new(settings.node, stored.data_dir.instance, stored.data_dir.cluster());
         let pool = pool.with_certificate(certificate.clone());
         let admin_log = Arc::new(AdminLog::open(&settings.data_dir));
@@ -450,17 +453,6 @@ impl Stored {
         });
         opened.await?
     }
-}
-
-async fn listen(address: &str, whom: &'static str) -> Result<(TcpListener, SocketAddr), Fault> {
-    let failed = |source: std::io::Error| Fault::Listen {
-        whom,
-        address: address.to_string(),
-        source: Arc::new(source),
-    };
-    let listener = TcpListener::bind(address).await.map_err(failed)?;
-    let local = listener.local_addr().map_err(failed)?;
-    Ok((listener, local))
 }
 
 /// Notes the decisions that were counted again because the log is applied again after a start.

@@ -4,12 +4,14 @@
 use client::RequestId;
 use client::v1::{self, InitRequest};
 use country::hospital;
+use rustix::fs::{Mode, OFlags};
+use rustix::process::Signal;
 use serde_json::Value;
-use std::net::TcpListener;
+use std::net::{TcpListener, TcpStream};
 use std::path::Path;
 use std::time::Duration;
 use testbed::cluster::CONVERGE_MAX;
-use testbed::server::Exit;
+use testbed::server::{Exit, Server};
 use tests::cluster::{Cluster, Options};
 use tests::harness::{run, wait_for};
 use tests::program::{self, CommandOutput};
@@ -114,6 +116,33 @@ fn a_port_in_use_is_named() {
             let ran = program::run(base.iter().copied().chain([ours, &address, other, "127.0.0.1:0"]), b"");
             clear(ran.code, &ran.stderr, 5, &[&address]);
         }
+    });
+}
+
+#[test]
+fn a_node_that_reads_its_data_takes_no_connections_and_can_be_stopped() {
+    run(async |_| {
+        let mut cluster = Cluster::start(Options { voters: 1, learners: 0, ..Options::default() }).await;
+        cluster.terminate(0).await;
+        let node = &cluster.nodes[0];
+        // The start takes for as long as nobody writes into this pipe.
+        let current = node.data.join("sm/CURRENT");
+        let aside = cluster.path().join("CURRENT");
+        std::fs::rename(&current, &aside).expect("moved aside");
+        rustix::fs::mkfifoat(rustix::fs::CWD, &current, Mode::RWXU).expect("a pipe");
+        let (id, data) = (node.id.to_string(), node.data.display().to_string());
+        let mut command = program::command(["start", "--insecure", "--node", &id, "--data-dir", &data]);
+        command.args(["--listen-peer", "127.0.0.1:0", "--listen-console", "127.0.0.1:0"]);
+        command.args(["--listen-api", &node.clients]);
+        let mut server = Server::start(command, &cluster.path().join("slow.log"), None).expect("it runs");
+        let open = || rustix::fs::open(&current, OFlags::WRONLY | OFlags::NONBLOCK, Mode::empty()).ok();
+        let _pipe = wait_for(CONVERGE_MAX, "the node reads its state", async || open()).await;
+        assert!(TcpStream::connect(&node.clients).is_err(), "a balancer would take it for ready");
+        server.signal(Signal::TERM);
+        let ended = server.wait(CONVERGE_MAX).await;
+        assert!(ended.code == Some(0) && ended.stderr.contains("before the node was ready"), "{ended}");
+        std::fs::rename(&aside, &current).expect("put back");
+        cluster.start_node(0).await;
     });
 }
 

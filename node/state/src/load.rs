@@ -2,6 +2,7 @@
 
 use crate::StateSettings;
 use crate::disk::Disk;
+use crate::parts::END;
 use crate::store::Manifest;
 use ledger::codec::DecodeError;
 use ledger::rules::ActivateRules;
@@ -72,14 +73,20 @@ pub(super) fn with_keys(
         ledger.image_stored();
         Ok::<(), Fault>(())
     };
-    disk.parts().each(&mut |name, bytes| {
+    let (parts, mut read, mut told) = (disk.parts(), 0, 0);
+    parts.rows(&[], END, |name, row| {
         step();
         loaded += 1;
+        read += u64::from(row.place.length);
         if loaded.is_multiple_of(PARTS_PER_LOOK) {
             write_keys(&mut ledger)?;
             settings.make_room(&mut ledger);
+            let percent = read * 100 / parts.bytes().max(1);
+            if std::mem::replace(&mut told, percent) < percent {
+                tracing::info!(percent, "the indexes are being built");
+            }
         }
-        ledger.load(name, bytes).map_err(|e| undecodable(disk, name, &e))?;
+        ledger.load(name, &parts.read(name, row.place)?).map_err(|e| undecodable(disk, name, &e))?;
         is_known(&ledger)
     })?;
     write_keys(&mut ledger)?;

@@ -219,9 +219,24 @@ async fn serve(settings: Settings, stop_with_stdin: bool, ahead: Option<PathBuf>
     let mut terminate = signal(SignalKind::terminate())?;
     let mut interrupt = signal(SignalKind::interrupt())?;
     let mut hang_up = if ignores_hang_up() { None } else { Some(signal(SignalKind::hangup())?) };
+    let mut signalled = std::pin::pin!(async {
+        tokio::select! {
+            _ = terminate.recv() => "SIGTERM",
+            _ = interrupt.recv() => "SIGINT",
+            Some(_) = async { hang_up.as_mut()?.recv().await } => "SIGHUP",
+        }
+    });
     let data_dir = settings.data_dir.clone();
     let insecure = if settings.keyring.is_none() { " INSECURE" } else { "" };
-    let node = Node::start(settings).await.map_err(CliError::from)?;
+    let node = tokio::select! {
+        biased;
+        started = Node::start(settings) => started.map_err(CliError::from)?,
+        why = &mut signalled => {
+            // Building indexes can take hours. Like after a crash, the next start does again what is unfinished.
+            tracing::info!(why, "stopped before the node was ready");
+            return Ok(Exit::Done);
+        }
+    };
     let province = provinces::province(node.id() / 1_000_000).map_or("", |province| province.zh);
     // This line tells people and scripts that the node listens.
     let ready = format!(
@@ -236,9 +251,7 @@ async fn serve(settings: Settings, stop_with_stdin: bool, ahead: Option<PathBuf>
     std::thread::spawn(move || writeln!(std::io::stdout(), "{ready}"));
 
     let why = tokio::select! {
-        _ = terminate.recv() => "SIGTERM",
-        _ = interrupt.recv() => "SIGINT",
-        Some(_) = async { hang_up.as_mut()?.recv().await } => "SIGHUP",
+        why = signalled => why,
         () = stdin_ends(), if stop_with_stdin => "the end of stdin",
         never = report_start(&node) => match never {},
         fault = node.failed() => {
