@@ -3,10 +3,11 @@
 //! A setting can come from four places. A flag of the command wins over an environment variable, then comes
 //! the settings file, and then the default. [`keys`] lists all settings, `file` reads the settings file, and
 //! [`value`] reads durations and sizes. [`Config`] combines them and remembers the origin of each value. [`syntax`]
-//! explains mistakes in a file.
+//! explains mistakes in a file, and [`memory`] warns of a limit that does not fit the machine.
 
 pub mod file;
 pub mod keys;
+pub mod memory;
 pub mod syntax;
 pub mod value;
 

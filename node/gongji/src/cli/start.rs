@@ -3,7 +3,7 @@
 use super::{block_on, cluster};
 use crate::cli_error::{CliError, Exit};
 use crate::config::keys::{KEYS, Key};
-use crate::config::{Config, misspelt_variables};
+use crate::config::{Config, memory, misspelt_variables};
 use crate::language::chinese;
 use crate::log;
 use crate::provinces;
@@ -146,6 +146,9 @@ pub fn run(args: StartArgs) -> Result<Exit> {
     })?;
     let (version, rule_level) = (env!("CARGO_PKG_VERSION"), ledger::rules::ActivateRules::KNOWN);
     tracing::info!(%version, commit = %settings.commit, rule_level, node = settings.node, "gongji starts");
+    if let Some(bytes) = settings.state.memory_bytes {
+        memory::check(bytes as u64);
+    }
     block_on(serve(settings, args.stop_with_stdin, args.clock_ahead))
 }
 

@@ -1,0 +1,80 @@
+//! Compares `state.memory` with the memory that the machine and the cgroup of the process allow.
+
+use std::fs::read_to_string;
+use std::path::Path;
+
+/// Checkpoints, messages and an audit need 1 GiB, and get half of the setting.
+const LEAST: u64 = 2 << 30;
+
+/// Warns of a setting that cannot work well. The node starts all the same.
+pub fn check(setting: u64) {
+    let limit = limit(Path::new("/"));
+    if let Some(problem) = problem(setting, limit) {
+        tracing::warn!(setting_mib = setting >> 20, limit_mib = limit.map(|limit| limit >> 20), "{problem}");
+    }
+}
+
+fn problem(setting: u64, limit: Option<u64>) -> Option<&'static str> {
+    if limit.is_some_and(|limit| setting > limit) {
+        return Some(
+            "state.memory is more than the machine or the cgroup allows: the system may kill the node",
+        );
+    }
+    (setting < LEAST).then_some("state.memory is less than 2GiB: the node may need more than that")
+}
+
+/// The smallest of the machine's memory and the limits of the cgroup and its parents, in bytes.
+fn limit(root: &Path) -> Option<u64> {
+    let read = |path: &Path| read_to_string(root.join(path)).unwrap_or_default();
+    let machine = read(Path::new("proc/meminfo")).lines().find_map(|line| {
+        line.strip_prefix("MemTotal:")?.strip_suffix("kB")?.trim().parse::<u64>().ok()?.checked_mul(1024)
+    });
+    let mut limits = Vec::from_iter(machine);
+    for line in read(Path::new("proc/self/cgroup")).lines() {
+        let Some((controllers, group)) = line.split_once(':').and_then(|(_, rest)| rest.split_once(":/"))
+        else {
+            continue;
+        };
+        // Version 2 of cgroups names no controllers.
+        let (mount, file) = match controllers {
+            "" => ("sys/fs/cgroup", "memory.max"),
+            "memory" => ("sys/fs/cgroup/memory", "memory.limit_in_bytes"),
+            _ => continue,
+        };
+        let of = |group: &Path| read(&Path::new(mount).join(group).join(file)).trim().parse::<u64>().ok();
+        limits.extend(Path::new(group).ancestors().filter_map(of));
+    }
+    limits.into_iter().min()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_smallest_limit_counts() {
+        let root = tempfile::tempdir().expect("a folder");
+        assert_eq!(limit(root.path()), None);
+        for (path, text, then) in [
+            ("proc/meminfo", "MemTotal:       8 kB\nMemFree: 1 kB\n", 8_192),
+            ("proc/self/cgroup", "4:memory:/old\n3:cpu:/\n0::/system.slice/gongji.service\n", 8_192),
+            ("sys/fs/cgroup/system.slice/gongji.service/memory.max", "max\n", 8_192),
+            ("sys/fs/cgroup/system.slice/memory.max", "7000\n", 7_000),
+            ("sys/fs/cgroup/memory.max", "6000\n", 6_000),
+            ("sys/fs/cgroup/memory/old/memory.limit_in_bytes", "5000\n", 5_000),
+        ] {
+            let path = root.path().join(path);
+            std::fs::create_dir_all(path.parent().expect("a folder")).expect("created");
+            std::fs::write(&path, text).expect("written");
+            assert_eq!(limit(root.path()), Some(then), "{}", path.display());
+        }
+    }
+
+    #[test]
+    fn too_much_and_too_little_are_named() {
+        let said = |setting, limit| problem(setting, limit).unwrap_or_default();
+        assert!(said(8 << 40, Some(16 << 30)).contains("more than the machine"));
+        assert!(said(64 << 20, None).contains("less than 2GiB"));
+        assert_eq!([said(LEAST, Some(LEAST)), said(8 << 40, None)], [""; 2]);
+    }
+}
