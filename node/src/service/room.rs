@@ -13,7 +13,10 @@ pub(super) fn check_room(path: &Path, total: u64, received: u64) -> Result<(), S
     let free = disk.f_bavail.saturating_mul(disk.f_frsize);
     if total.saturating_sub(received) > free / 2 {
         tracing::warn!(total, free, folder = %folder.display(), "a snapshot is refused: too little free space");
-        return Err(status::status(Reason::Overloaded, "there is too little free space for this snapshot"));
+        return Err(status::status(
+            Reason::Overloaded,
+            "there is too little free space for this snapshot: make room on the node's disk",
+        ));
     }
     Ok(())
 }
@@ -29,5 +32,6 @@ mod tests {
         assert!(check_room(&path, 1, 0).is_ok());
         let refused = check_room(&path, u64::MAX, 1).expect_err("no disk is so large");
         assert_eq!(status::reason_of(&refused), Some(Reason::Overloaded));
+        assert!(refused.message().contains("make room"), "{refused}");
     }
 }
