@@ -77,6 +77,7 @@ mod retry;
 mod submit;
 mod submitter;
 pub mod trust;
+mod unary;
 mod verbs;
 mod watch;
 mod window;

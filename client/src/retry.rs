@@ -4,7 +4,7 @@
 use crate::connect::Client;
 use crate::connector::Moment;
 use crate::error::{Error, classify};
-use crate::submit::unary;
+use crate::unary::unary;
 use proto::status;
 use proto::v1::Reason;
 use std::future::Future;

@@ -1,23 +1,20 @@
 //! Submits transactions, one by one or in batches, and asks for their receipts.
 
 use crate::caller::Caller;
-use crate::connect::{ANSWER_BYTES_MAX, Client, ConnectSettings};
+use crate::connect::{Client, ConnectSettings};
 use crate::error::{Error, may_be_decided};
 use crate::outcome::{self, ItemResult, Outcome};
 use crate::query::reply_index;
 use crate::request::{Prepared, RequestId, TRANSACTION_BYTES_MAX};
 use crate::retry::{Backoff, RetryError, describe};
+use crate::unary::{timed, unary};
 use bytes::Bytes;
 use proto::counted::SHORT_MAX;
 use proto::encoded::{EncodedBatch, EncodedResults};
 use proto::v1::{self as pb, Reason};
 use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout_at};
-use tonic::client::Grpc;
-use tonic::codegen::http::uri::PathAndQuery;
-use tonic::transport::Channel;
 use tonic::{Request, Status};
-use tonic_prost::ProstCodec;
 
 /// The most transactions of one message.
 pub const BATCH_MAX: usize = 8_190;
@@ -82,8 +79,9 @@ impl Client {
                 break String::new();
             }
             let is_bulk = open.len() > SHORT_MAX;
-            let entered =
-                async { if is_bulk { Some(self.endpoints.window.enter(open.len()).await) } else { None } };
+            let entered = async {
+                if is_bulk { Some(self.endpoints.window.enter(open.len(), was_busy).await) } else { None }
+            };
             let Ok(place) = timeout_at(deadline, entered).await else {
                 break "too many transactions were waiting".to_owned();
             };
@@ -268,28 +266,4 @@ fn read_all(
         all.push(outcome::decode(request, result)?);
     }
     Some(all)
-}
-
-/// Builds a request that tells the server its time limit.
-pub(crate) fn timed<T>(message: T, limit: Duration) -> Request<T> {
-    let mut request = Request::new(message);
-    request.set_timeout(limit);
-    request
-}
-
-/// Makes one call with a message that is already encoded.
-pub(crate) async fn unary<M, R>(
-    channel: Channel,
-    path: &'static str,
-    message: M,
-    limit: Duration,
-) -> Result<R, Status>
-where
-    M: prost::Message + 'static,
-    R: prost::Message + Default + 'static,
-{
-    let mut grpc = Grpc::new(channel).max_decoding_message_size(ANSWER_BYTES_MAX);
-    grpc.ready().await.map_err(|error| Status::from_error(error.into()))?;
-    let codec = ProstCodec::<M, R>::default();
-    Ok(grpc.unary(timed(message, limit), PathAndQuery::from_static(path), codec).await?.into_inner())
 }

@@ -37,9 +37,9 @@ impl Window {
         self.counts.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Waits until a message may be sent. One message always may.
-    pub(crate) async fn enter(&self, count: usize) -> Place<'_> {
-        let _turn = self.turn.lock().await;
+    /// Waits until a message may be sent. One message always may. A message that is sent again has had its turn.
+    pub(crate) async fn enter(&self, count: usize, is_again: bool) -> Place<'_> {
+        let _turn = if is_again { None } else { Some(self.turn.lock().await) };
         loop {
             {
                 let mut counts = self.counts();
@@ -80,7 +80,17 @@ mod tests {
     use futures::FutureExt;
 
     fn fill(window: &Window) -> Vec<Place<'_>> {
-        std::iter::from_fn(|| window.enter(1_000).now_or_never()).collect()
+        std::iter::from_fn(|| window.enter(1_000, false).now_or_never()).collect()
+    }
+
+    #[test]
+    fn a_refused_message_does_not_wait_behind_all_others_again() {
+        let window = Window::new();
+        let mut places = fill(&window);
+        let mut waiting = [false, false, false, true].map(|is_again| Box::pin(window.enter(1_000, is_again)));
+        assert!(waiting.iter_mut().all(|one| one.now_or_never().is_none()));
+        places.truncate(places.len() - 2);
+        assert!(waiting[3].as_mut().now_or_never().is_some());
     }
 
     #[test]
