@@ -1,5 +1,6 @@
 //! The disk as the ledger sees it: parts and keys that are read while rules wait.
 
+use crate::files::noted;
 use crate::keys::Runs;
 use crate::parts::Parts;
 use crate::poison::Poison;
@@ -55,16 +56,6 @@ impl Disk {
     fn must<T>(&self, read: Result<T, Fault>) -> T {
         self.poison.guard(read).unwrap_or_else(|fault| panic!("records cannot be read: {fault}"))
     }
-}
-
-/// Passes on a result. If it is damage, `note` tells the next start.
-pub(crate) fn noted<T>(read: Result<T, Fault>, note: impl FnOnce() -> Result<(), Fault>) -> Result<T, Fault> {
-    if matches!(read, Err(Fault::Corrupt { .. }))
-        && let Err(error) = note()
-    {
-        tracing::error!(%error, "the damage cannot be noted for the next start");
-    }
-    read
 }
 
 impl Storage for Disk {

@@ -146,6 +146,16 @@ pub fn unsealed(bytes: &[u8]) -> Result<&[u8], &'static str> {
     if crc_of(&[body]) == *crc { Ok(body) } else { Err("its checksum does not match") }
 }
 
+/// Passes on a result. If it is damage, `note` tells the next start.
+pub(crate) fn noted<T>(read: Result<T, Fault>, note: impl FnOnce() -> Result<(), Fault>) -> Result<T, Fault> {
+    if matches!(read, Err(Fault::Corrupt { .. }))
+        && let Err(error) = note()
+    {
+        tracing::error!(%error, "the damage cannot be noted for the next start");
+    }
+    read
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

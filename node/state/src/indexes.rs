@@ -3,7 +3,8 @@
 //! Building them anew takes minutes for 50 million persons, however little the node has missed.
 
 use crate::disk::Disk;
-use crate::store::{Manifest, Store};
+use crate::manifest::Manifest;
+use crate::store::Store;
 use crate::{Steps, load, poison};
 use ledger::state::PartName;
 use platform::fault::{Fault, hex};

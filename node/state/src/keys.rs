@@ -25,9 +25,8 @@ mod run;
 mod tests;
 
 use crate::Steps;
-use crate::disk::noted;
-use crate::files::{self, sealed, unsealed};
-use crate::store::Manifest;
+use crate::files::{self, noted, sealed, unsealed};
+use crate::manifest::Manifest;
 use ledger::codec;
 use ledger::state::{ALIKE, HASHED, KeyChange, StoredKey};
 use parking_lot::{Mutex, RwLock};

@@ -43,6 +43,7 @@ mod journal;
 mod keys;
 mod linked;
 mod load;
+mod manifest;
 mod parts;
 mod poison;
 mod recover;

@@ -2,8 +2,8 @@
 
 use crate::StateSettings;
 use crate::disk::Disk;
+use crate::manifest::Manifest;
 use crate::parts::END;
-use crate::store::Manifest;
 use ledger::codec::DecodeError;
 use ledger::rules::ActivateRules;
 use ledger::state::Storage;

@@ -6,10 +6,11 @@
 //! The log then provides the rest.
 
 use crate::disk::Disk;
+use crate::manifest::Manifest;
 use crate::poison::Poison;
 use crate::snapshot::{self, Snapshot};
 use crate::source::PartSource;
-use crate::store::{Manifest, Store};
+use crate::store::Store;
 use crate::{Applied, StateSettings, Steps, files, indexes, load};
 use platform::fault::Fault;
 use std::path::{Path, PathBuf};

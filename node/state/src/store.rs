@@ -15,13 +15,12 @@
 //! (`recover.rs`). `flush()` of sled does not sync its files, so this module does.
 
 use crate::blocks::BlockReader;
-use crate::disk::noted;
-use crate::files::{self, sealed, unsealed};
+use crate::files::{self, noted, sealed, unsealed};
 use crate::keys::KeyFiles;
+use crate::manifest::Manifest;
 use crate::parts::{END, PAGES_MAGIC, Page, Parts, Summary, file_name};
 use crate::{Applied, Steps};
 use ledger::codec;
-use ledger::digest::Digest;
 use ledger::state::OWN;
 use parking_lot::RwLock;
 use platform::fault::Fault;
@@ -47,16 +46,6 @@ const BATCH: usize = 4_096;
 /// This file says that a part was found damaged.
 const DAMAGED: &str = "DAMAGED";
 const REBUILD: &str = "start the node again: it sets this folder aside and rebuilds it from snapshot and log";
-
-/// The log position of the parts in a store, and their digest.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Manifest {
-    pub(crate) applied: Applied,
-    /// The sum of the digests of all parts.
-    pub(crate) digest: Digest,
-    /// The number of the newest file.
-    pub(crate) file: u64,
-}
 
 /// The checkpoint to which the pages in sled belong.
 #[derive(Serialize, Deserialize)]

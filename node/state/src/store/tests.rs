@@ -4,6 +4,7 @@ use super::*;
 use crate::LogId;
 use crate::parts::FILES_MAX;
 use crate::tests::{copy_dir, memory};
+use ledger::digest::Digest;
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 use std::collections::{BTreeMap, BTreeSet};

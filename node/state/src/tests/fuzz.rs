@@ -1,7 +1,7 @@
 //! Mutated bytes for everything that the state reads from disk. What lies in a file is written to one first.
 
 use super::*;
-use crate::store::Manifest;
+use crate::manifest::Manifest;
 use crate::{blocks, journal};
 use ::fuzz::{Format, INPUTS, Read};
 

@@ -31,7 +31,7 @@ impl Ids {
         loop {
             let entry = timeout(SILENCE, watch.next_until(until)).await;
             let entry = entry.map_err(|_| cannot(&tr!("nothing came for {} s", SILENCE.as_secs())))?;
-            // What a restore has taken back is not booked, and may be sent again.
+            // Transactions that a restore has taken back are not booked, and may be sent again.
             if let Some(lost) = watch.lost() {
                 watch = client.watch(lost.end);
                 continue;
