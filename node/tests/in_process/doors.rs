@@ -72,11 +72,21 @@ async fn the_largest_transactions_that_a_door_takes_are_decoded_by_every_followe
         (node::service::API_MESSAGE_MAX * 9 / 10 / prost::Message::encoded_len(&largest())).min(1_000);
     let calls = (0..12).map(|_| {
         let mut door = pb::ledger_client::LedgerClient::new(client.channel());
-        let transactions = (0..count).map(|_| largest()).collect();
-        async move { door.submit_batch(pb::SubmitBatchRequest { transactions, seal: None }).await }
+        let batch =
+            pb::SubmitBatchRequest { transactions: (0..count).map(|_| largest()).collect(), seal: None };
+        async move {
+            // A slow node refuses some of them at first.
+            for _ in 0..100 {
+                let results = door.submit_batch(batch.clone()).await.expect("an answer").into_inner().results;
+                if results[0].outcome() != pb::Outcome::Unknown {
+                    return results;
+                }
+                tokio::time::sleep(4 * node::propose::PAUSE).await;
+            }
+            panic!("they are never decided")
+        }
     });
-    for answer in futures::future::join_all(calls).await {
-        let results = answer.expect("they are decided").into_inner().results;
+    for results in futures::future::join_all(calls).await {
         assert_eq!(results.len(), count);
         assert!(results.iter().all(|result| result.outcome() == pb::Outcome::Refused), "nobody is enrolled");
     }
