@@ -77,6 +77,23 @@ scene('no page is wider than a phone, a window at 200 % zoom, or a large screen'
   }
 });
 
+scene(
+  'tables with long names fit a phone',
+  'months',
+  {},
+  async ({ page, visit }) => {
+    await page.setViewportSize({ width: 360, height: 740 });
+    for (const address of ['months', 'person', `person/${FATHER}`]) {
+      await visit(address);
+      const cell = page.locator('main td:not(.number):visible').first();
+      await cell.evaluate((/** @type {Element} */ first) => first.append(' of the Inner Mongolia Autonomous Region'));
+      const found = await page.evaluate(measure);
+      assert.ok(found.wide <= 0, `${address}: ${JSON.stringify(found)}`);
+    }
+  },
+  { lang: 'en' },
+);
+
 for (const theme of ['light', 'dark'])
   scene(`the marks of the matrix are seen on every shade, ${theme}`, 'months', {}, async ({ page }) => {
     await page.emulateMedia({ colorScheme: theme });
