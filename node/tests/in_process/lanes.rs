@@ -84,14 +84,22 @@ async fn a_follower_keeps_the_lane_of_the_payments_that_it_gathers() {
     let held = fill(&nodes[leader], 1_000);
     let hospital = client_of(&nodes[1 - leader]).acting_as(Caller::institution(HOSPITAL));
     let payment = || hospital.settle(FATHER, HOSPITAL, yuan("1.00"));
-    let messages: Vec<Vec<Prepared>> = (0..8).map(|_| (0..60).map(|_| payment().into()).collect()).collect();
-    for answer in join_all(messages.iter().map(|short| hospital.submit_batch(short))).await.concat() {
-        assert!(matches!(answer, Ok(client::Outcome::Refused(_))), "the rules decide it: {answer:?}");
+    // The SDK would hide a refusal by sending again.
+    let first_result = async |length| {
+        let transactions = (0..length).map(|_| payment().transaction()).collect();
+        let batch = pb::SubmitBatchRequest { transactions, seal: None };
+        let answer = LedgerClient::new(hospital.channel()).submit_batch(batch).await;
+        answer.expect("each has a result").into_inner().results.remove(0)
+    };
+    assert!(
+        matches!(payment().send().await, Ok(client::Outcome::Refused(_))),
+        "the follower knows its leader"
+    );
+    for result in join_all([60; 16].map(&first_result)).await {
+        assert_eq!(result.outcome(), Outcome::Refused, "the rules decide it: {result:?}");
     }
-    let bulk = pb::SubmitBatchRequest { transactions: vec![payment().transaction(); 65], seal: None };
-    let results = LedgerClient::new(hospital.channel()).submit_batch(bulk).await.expect("each has a result");
-    let first = &results.get_ref().results[0];
-    assert_eq!((first.reason(), first.retry_after_ms), (Reason::Overloaded, Some(250)));
+    let bulk = first_result(65).await;
+    assert_eq!((bulk.reason(), bulk.retry_after_ms), (Reason::Overloaded, Some(250)));
     drop(held);
     stop(nodes).await;
 }
