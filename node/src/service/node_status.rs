@@ -232,10 +232,9 @@ impl Shared {
         let raft_status = self.consensus.status();
         measure_lag(&mut nodes);
         let margin = judge(&mut nodes, &raft_status.voters);
-        // This node may not know yet that it, or its leader, was replaced.
-        let newer = present_leader(&nodes).filter(|leader| leader.term > raft_status.term);
+        // This node may not know yet that it, or its leader, was replaced, or who has won the election.
         let known = (raft_status.leader.unwrap_or(0), raft_status.term);
-        let (leader, term) = newer.map_or(known, |leader| (leader.node, leader.term));
+        let (leader, term) = present_leader(&nodes).map_or(known, |leader| (leader.node, leader.term));
         let equal = same_digest(&nodes, compared);
         pb::StatusResponse {
             cluster: self.cluster_text(),
@@ -265,9 +264,10 @@ fn member_to_proto(node: NodeId, member: &Member) -> pb::Member {
     pb::Member { node, peer_address: member.peer.clone(), api_address: member.api.clone() }
 }
 
-/// The leader of the highest term, if it answers. One that was replaced may not know it yet.
+/// The leader of the highest term that has one, if it answers. One that was replaced may not know it yet. A node that
+/// nobody can call may stay in any term without a leader.
 fn present_leader(nodes: &[pb::NodeStatus]) -> Option<&pb::NodeStatus> {
-    let term = nodes.iter().map(|node| node.term).max()?;
+    let term = nodes.iter().filter(|node| node.leader != 0).map(|node| node.term).max()?;
     nodes.iter().find(|node| node.role() == pb::Role::Leader && node.term == term)
 }
 
@@ -369,7 +369,7 @@ mod tests {
 
     #[test]
     fn an_old_voter_counts_unless_the_present_leader_has_left_it_behind() {
-        let old = |id| pb::NodeStatus { node: id, term: 2, ..node(9, "") };
+        let old = |id| pb::NodeStatus { node: id, term: 2, leader: 1, ..node(9, "") };
         let leader = pb::NodeStatus { role: pb::Role::Leader.into(), left_behind: vec![3], ..old(1) };
         let voters = BTreeSet::from([1, 2, 3]);
         assert_eq!(
@@ -383,6 +383,16 @@ mod tests {
         );
         assert_eq!(nodes[2].fitness(), pb::Fitness::LeftBehind);
         assert!(nodes[2].trouble.starts_with("the leader does not hear it"), "{}", nodes[2].trouble);
+    }
+
+    #[test]
+    fn a_node_that_has_lost_an_election_hides_no_leader() {
+        let role = pb::Role::Leader.into();
+        let leader = pb::NodeStatus { node: 2, term: 2, leader: 2, role, ..node(9, "") };
+        for term in 1..=3 {
+            let nodes = [pb::NodeStatus { node: 1, term, ..node(9, "") }, leader.clone()];
+            assert_eq!(present_leader(&nodes), Some(&leader), "term {term}");
+        }
     }
 
     #[test]
