@@ -37,11 +37,12 @@
 //! * `steps` has the order of the checks, and `sums` the numbers on the sheet.
 //! * `people` checks persons, relations, offers and transfers.
 //! * `books` checks debits, credits with references, applications and moves.
-//! * `spending` checks payments, refunds, holds and requests.
+//! * `spending` checks payments, refunds, holds and requests, and `bills` that none is paid twice.
 //! * `areas` checks obligations, clearing, funds and statistics.
 //! * `node/src/offline/audit.rs` reads the state from the disk, and compares it with the one in memory.
 
 mod areas;
+mod bills;
 mod books;
 mod history;
 mod people;

@@ -33,7 +33,7 @@ mod booking;
 mod calendar;
 mod give_back;
 mod hint;
-mod invoice;
+pub(crate) mod invoice;
 mod offer;
 mod pay;
 mod post;

@@ -41,7 +41,7 @@ static SOUND: LazyLock<Stage> = LazyLock::new(|| {
         pay-clearing month=2026-02 payer=suzhou payee=zhengzhou amount=2500
         propose-relation as=R3 donor=D2 beneficiary=D1 kinship=sibling
         settle as=P beneficiary=B institution=pharmacy amount=16000
-        settle as=Q beneficiary=D1 institution=hospital amount=700
+        settle as=Q beneficiary=D1 institution=hospital amount=700 bill=B7
         refund as=F payment=P amount=7000
         relate R4 D3 B parent 2000
         authorise-spend as=H beneficiary=B institution=hospital amount=500
@@ -172,6 +172,15 @@ fn money_from_nowhere_is_found() {
     damage(Reserved, |state| insured(state, "D1").holds += 1);
     damage(OwnSpend, |state| insured(state, "D1").account = None);
     damage(OnePair, |state| insured(state, "D1").insurance = Insurance::Resident);
+}
+
+#[test]
+fn a_bill_that_is_paid_twice_or_not_known_as_paid_is_found() {
+    damage(OneEffect, |state| payment(state, "V").invoice = payment(state, "Q").invoice.clone());
+    damage(OneEffect, |state| {
+        let bill = state.invoices.numbers().next().expect("a bill");
+        state.invoices[bill].billed = None;
+    });
 }
 
 #[test]

@@ -33,7 +33,14 @@ pub fn audit_at(desk: &mut dyn Desk, sheet: &mut dyn Sheet) -> Option<Audit> {
     let mut steps = Steps { desk, audit: Audit::default(), sums, totals: Totals::default() };
     // Whatever adds to a sum comes before the record that must have it.
     steps.each(|state| state.refunds.len(), |auditor, places| auditor.refunds(places))?;
-    steps.each(|state| state.payments.len(), |auditor, places| auditor.payments(places))?;
+    steps.each(
+        |state| state.payments.len(),
+        |auditor, places| {
+            auditor.payments(places.clone());
+            auditor.paid_once(places);
+        },
+    )?;
+    steps.each(|state| state.invoices.len(), |auditor, places| auditor.bills(places))?;
     steps.each(|state| state.grants.len(), |auditor, places| auditor.grants(places))?;
     steps.each(|state| state.bookings.len(), |auditor, places| auditor.bookings(places))?;
     steps.each(|state| state.moves.len(), |auditor, places| auditor.moves(places))?;

@@ -18,7 +18,7 @@ pub(super) fn claimed(state: &State, spend: &Spend) -> Option<Position> {
 }
 
 /// The payment or hold that stands for a bill: an open hold, or a payment with something left.
-pub(super) fn standing(
+pub(crate) fn standing(
     state: &State,
     institution: Institution,
     invoice: Option<&Invoice>,
