@@ -132,5 +132,12 @@ groups:
         expr: gongji_warning{about="repair"} > 0
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} found damaged files at its last start, and rebuilt them"
+          summary: "{{ $labels.instance }} has mended damaged files"
           next: "gongji status, then check its disk"
+      - alert: GongjiFilesDamaged
+        expr: gongji_warning{about="damage"} > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has damaged files, and cannot mend them"
+          next: "gongji status names the file. See that the other nodes run, and check the disk."

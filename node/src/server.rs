@@ -4,6 +4,7 @@
 //! other nodes, for clients and for browsers. It stops in the opposite order.
 
 mod port;
+mod stored;
 
 use crate::console::{self, ConsoleSettings};
 use crate::health::activity::Activity;
@@ -15,13 +16,13 @@ use crate::notary::Notary;
 use crate::offline::data_dir::{DataDir, Expected};
 use crate::propose::Proposer;
 use crate::raft::consensus::RaftSettings;
-use crate::raft::log::{LogSettings, LogStore};
+use crate::raft::log::LogSettings;
 use crate::raft::transport::{ConnectionPool, Transport};
 use crate::raft::{Arrival, Consensus, Member, NodeId};
 use crate::read::Reads;
 use crate::service::{cluster::ClusterService, ledger::LedgerService, peer::PeerService, serve};
 use crate::shared::{Addresses, Shared, until_stop};
-use crate::tasks::{divergence, heads, progress, promise_check, tick};
+use crate::tasks::{divergence, heads, progress, promise_check, scrub, tick};
 use crate::trust::certificate::Certificate;
 use crate::trust::seal::SealCheck;
 use client::trust::{Audience, Keyring};
@@ -39,6 +40,7 @@ use std::path::PathBuf;
 use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
+use stored::Stored;
 use tokio::sync::{Notify, Semaphore, watch};
 
 /// The longest time for handing over leadership when the leader stops.
@@ -137,10 +139,10 @@ impl Node {
             let hint = "leave out seals.from, or give the node its certificate: gongji cert --help";
             return Err(Fault::config("signatures of senders cannot be checked without certificates", hint));
         }
-        let stored = Stored::open(&settings).await?;
+        let (stored, pool) = open_files(&settings, |pool| pool.with_certificate(certificate.clone())).await?;
         let (peers, clients, browsers) = (peers.listen()?, clients.listen()?, browsers.listen()?);
-        let pool = ConnectionPool::new(settings.node, stored.data_dir.instance, stored.data_dir.cluster());
-        let pool = pool.with_certificate(certificate.clone());
+        let spares = pool.clone();
+        stored.state.fetch_parts_with(move |membership, part| spares.wait_for_part(membership, part));
         let admin_log = Arc::new(AdminLog::open(&settings.data_dir));
         admin_log.record(&format!("node/{}", settings.node), "start", env!("CARGO_PKG_VERSION"));
         let console = settings.console.clone();
@@ -177,9 +179,7 @@ impl Node {
         transport: Arc<dyn Transport>,
     ) -> BoxFuture<'static, Result<Node, Fault>> {
         Box::pin(async move {
-            let stored = Stored::open(&settings).await?;
-            let (instance, cluster) = (stored.data_dir.instance, stored.data_dir.cluster());
-            let pool = ConnectionPool::new(settings.node, instance, cluster).with_transport(transport);
+            let (stored, pool) = open_files(&settings, |pool| pool.with_transport(transport)).await?;
             let nowhere = SocketAddr::from(([0, 0, 0, 0], 0));
             let addresses = Addresses { peer: nowhere, api: nowhere, console: nowhere };
             Node::assemble(settings, stored, pool, addresses).await
@@ -190,14 +190,11 @@ impl Node {
     async fn assemble(
         settings: Settings,
         stored: Stored,
-        pool: ConnectionPool,
+        pool: Arc<ConnectionPool>,
         addresses: Addresses,
     ) -> Result<Node, Fault> {
         let Stored { data_dir, state, log } = stored;
-        let (node, pool) = (settings.node, Arc::new(pool));
-        for (moved, member) in settings.moved {
-            pool.override_address(moved, member);
-        }
+        let node = settings.node;
         let (applied_sender, applied) = watch::channel(0);
         let clock = settings.clock.clone();
         let last_logged = log.last();
@@ -238,6 +235,7 @@ impl Node {
             arrival: Arrival::default(),
             progress: Default::default(),
             surveys: Default::default(),
+            scrubbing: Default::default(),
             commit: settings.commit,
             notary,
             seals,
@@ -255,6 +253,7 @@ impl Node {
         fatal.guard("the progress", progress::run(shared.clone()));
         fatal.guard("the replay", note_replay(shared.clone(), last_logged));
         fatal.guard("the notary", heads::run(shared.clone()));
+        fatal.guard("the scrubber", scrub::run(shared.clone(), settings.state.scrub_round));
         let keep_entries = settings.raft.keep_entries;
         fatal.guard("the watchdog", watch_for_faults(shared.clone(), promises_sender, keep_entries));
         fatal.guard(
@@ -399,60 +398,26 @@ impl Node {
             if let Err(error) = closed {
                 tracing::warn!(%error, "the state was not closed");
             }
-            self.shared.data_dir.lock().take();
+            // The next start may be meant to mend other files.
+            if let Some(Err(fault)) = self.shared.data_dir.lock().take().map(|data_dir| data_dir.mend()) {
+                tracing::warn!(%fault, "the data directory is not marked");
+            }
         })
     }
 }
 
-/// The contents of a node's data directory.
-struct Stored {
-    data_dir: DataDir,
-    state: State,
-    log: LogStore,
-}
-
-impl Stored {
-    /// Opens the data directory, and checks that the log and the state in it belong together.
-    async fn open(settings: &Settings) -> Result<Stored, Fault> {
-        let (dir, node, expected) = (settings.data_dir.clone(), settings.node, settings.expected);
-        let (state_settings, log_settings) = (settings.state.clone(), settings.log);
-        let opened = platform::blocking(move || {
-            let data_dir = DataDir::open_for(&dir, node, expected)?;
-            let state = State::open(&dir, StateSettings { cluster: data_dir.cluster(), ..state_settings })?;
-            let log = LogStore::open(&dir.join("log"), node, log_settings)?;
-            let (purged, applied) = (log.purged(), state.applied().index());
-            if applied > 0 && !log.has_voted() {
-                let what = format!(
-                    "the state is at entry {applied}, but the log has no vote: it is not the log of this state"
-                );
-                let hint = "mount or restore the log; if it is lost, replace this node under a new node id: it may have voted";
-                return Err(Fault::corrupt(dir.join("log").display(), what, hint));
-            }
-            if applied < purged {
-                let what = format!(
-                    "the log begins after entry {purged}, the state is at {applied}, and no snapshot leads from one to the other"
-                );
-                let hint = "this node cannot be rebuilt from its own files: replace it under a new node id";
-                return Err(Fault::corrupt(dir.join("snap").display(), what, hint));
-            }
-            // A log that has lost its end is purged up to the state.
-            let begins = if log.last() < applied { applied } else { purged };
-            let snapshot = state.current_snapshot()?.map_or(0, |newest| newest.applied.index());
-            if snapshot < begins {
-                // The newest snapshot is damaged, or older than the log's loss. A follower that got
-                // it would ask for entries that are gone.
-                let built = state.build_snapshot()?.applied.index();
-                tracing::warn!(
-                    snapshot,
-                    begins,
-                    built,
-                    "no snapshot reaches the beginning of the log: a new one is written"
-                );
-            }
-            Ok(Stored { data_dir, state, log })
-        });
-        opened.await?
+/// Opens the data directory. `connect` says how other nodes are reached, which may have to mend it.
+async fn open_files(
+    settings: &Settings,
+    connect: impl FnOnce(ConnectionPool) -> ConnectionPool,
+) -> Result<(Stored, Arc<ConnectionPool>), Fault> {
+    let (dir, node, expected) = (settings.data_dir.clone(), settings.node, settings.expected);
+    let data_dir = platform::blocking(move || DataDir::open_for(&dir, node, expected)).await??;
+    let pool = connect(ConnectionPool::new(node, data_dir.instance, data_dir.cluster()));
+    for (moved, member) in &settings.moved {
+        pool.override_address(*moved, member.clone());
     }
+    Ok((Stored::open(data_dir, &settings.state, settings.log, &pool).await?, Arc::new(pool)))
 }
 
 /// Notes the decisions that were counted again because the log is applied again after a start.

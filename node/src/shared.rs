@@ -6,6 +6,7 @@ use crate::health::durations::CallTimes;
 use crate::health::fitness::Progress;
 use crate::health::last_backup::LastBackup;
 use crate::health::last_survey::Surveys;
+use crate::health::scrubbing::Scrubbing;
 use crate::listener::Sessions;
 use crate::listener::{Budget, Rate};
 use crate::notary::Notary;
@@ -66,6 +67,8 @@ pub(crate) struct Shared {
     pub progress: Progress,
     /// The looks at the disk and the ledger, for the status.
     pub surveys: Surveys,
+    /// The progress of the search for damaged files.
+    pub scrubbing: Mutex<Scrubbing>,
     /// The signed history of the ledger.
     pub notary: Arc<Notary>,
     /// Checks the signatures of senders. None without certificates.

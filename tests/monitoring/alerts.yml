@@ -25,6 +25,7 @@ tests:
       - { series: 'gongji_warning{instance="a",about="backup"}', values: '1x30' }
       - { series: 'gongji_warning{instance="a",about="history"}', values: '1x30' }
       - { series: 'gongji_warning{instance="a",about="repair"}', values: '1x30' }
+      - { series: 'gongji_warning{instance="a",about="damage"}', values: '1x30' }
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 20m
@@ -45,6 +46,7 @@ tests:
           - { labels: '{alertname="GongjiBackupOld"}', value: 1 }
           - { labels: '{alertname="GongjiHistoryNotSigned"}', value: 1 }
           - { labels: '{alertname="GongjiFilesRepaired"}', value: 1 }
+          - { labels: '{alertname="GongjiFilesDamaged"}', value: 1 }
   - name: no alert fires while all is well, and digests at other indexes are not compared
     interval: 1m
     input_series:

@@ -122,7 +122,7 @@ impl Cluster {
         node.data.set_extension(node.id.to_string());
     }
 
-    /// Lets a node start from a copy of its newest data from now on.
+    /// Lets the next start of a node be from a copy of its newest data.
     pub fn allow_copies(&mut self, place: usize) {
         let flags = &mut self.nodes[place].flags;
         if !flags.iter().any(|flag| flag == "--copied") {
@@ -137,6 +137,7 @@ impl Cluster {
     /// Starts a node and waits until it is ready. Returns its exit if it ends instead.
     pub async fn try_start_node(&mut self, place: usize) -> Result<(), Exit> {
         self.spawn(place)?;
+        self.nodes[place].flags.retain(|flag| flag != "--copied");
         let process = self.process(place);
         self.processes.lock().insert(process, place);
         self.ready(place).await

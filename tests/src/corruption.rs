@@ -29,18 +29,15 @@ pub fn copy_folder(from: &Path, to: &Path) {
     }
 }
 
-/// Lists every non-empty file below a folder with its length, sorted by path.
+/// Lists every non-empty file below a folder with its length, sorted by path. Those that disappear meanwhile are left out.
 pub fn files(folder: &Path) -> Vec<(PathBuf, u64)> {
     let mut found = Vec::new();
-    let entries =
-        std::fs::read_dir(folder).unwrap_or_else(|problem| panic!("list {}: {problem}", folder.display()));
-    for entry in entries {
-        let entry = entry.expect("a folder's entry");
+    for entry in std::fs::read_dir(folder).into_iter().flatten().flatten() {
         let path = entry.path();
         if path.is_dir() {
             found.extend(files(&path));
         } else {
-            let length = entry.metadata().expect("a file's length").len();
+            let length = entry.metadata().map_or(0, |about| about.len());
             found.extend((length > 0).then_some((path, length)));
         }
     }

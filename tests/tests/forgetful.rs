@@ -250,7 +250,6 @@ fn a_copied_disk_votes_only_after_it_has_caught_up() {
         cluster.start_node(copied).await;
         // Later starts do not see that it was a copy.
         cluster.kill(copied);
-        cluster.nodes[copied].flags.retain(|flag| flag != "--copied");
         cluster.start_node(copied).await;
         let told =
             async |part: &str| cluster.status(copied).await.filter(|status| status.trouble.contains(part));

@@ -134,6 +134,7 @@ impl Config {
             least("raft.snapshot_entries", 1),
             least("state.checkpoint_transactions", 1_000),
             least("state.snapshots_kept", 2),
+            ("state.scrub", !self.duration("state.scrub").is_zero(), tr!("must be longer than 0")),
         ];
         if let Some((name, _, what)) = checks.iter().find(|(_, holds, _)| !holds) {
             return Err(self.wrong(name, what));

@@ -147,6 +147,17 @@ impl Fault {
         Fault::corrupt(place, error.to_string(), "start the binary that wrote it, or a newer one")
     }
 
+    /// True for damage that was noted for the next start, which mends it.
+    pub fn needs_a_start(&self) -> bool {
+        matches!(self, Fault::Corrupt { hint, .. } if hint.starts_with("start the node again"))
+    }
+
+    /// The text without the next command, for damage that the node mends by itself.
+    pub fn without_hint(&self) -> String {
+        let text = self.to_string();
+        text.strip_suffix(&format!("; next: {}", self.hint())).unwrap_or(&text).into()
+    }
+
     /// The next command for the operator.
     pub fn hint(&self) -> String {
         let text = match self {

@@ -9,7 +9,7 @@ use crate::shared::Shared;
 use crate::tasks::survey;
 use ledger::Refusal;
 use prometheus_client::encoding::text::encode;
-use prometheus_client::metrics::counter::Counter;
+use prometheus_client::metrics::counter::{ConstCounter, Counter};
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::{ConstGauge, Gauge};
 use prometheus_client::metrics::info::Info;
@@ -69,6 +69,7 @@ pub(super) async fn text(shared: &Arc<Shared>) -> String {
     add_work(&mut metrics, shared);
     add_state(&mut metrics, shared, &survey);
     add_upkeep(&mut metrics, shared, &survey);
+    add_scrubbing(&mut metrics, shared);
     let mut text = String::new();
     encode(&mut text, &metrics.0).expect("writing to a String cannot fail");
     text
@@ -155,6 +156,28 @@ fn add_state(metrics: &mut Metrics, shared: &Shared, survey: &Survey) {
     let (index, digest) = digest.map_or((0, 0), |digest| (index, digest));
     metrics.gauge("digest_index", "The log index of gongji_digest_value", index as f64);
     metrics.gauge("digest_value", "A part of the state's digest, the same on all nodes", digest as f64);
+}
+
+fn add_scrubbing(metrics: &mut Metrics, shared: &Shared) {
+    let scrubbing = shared.scrubbing.lock().clone();
+    let help = "The part of the node's files that was checked for damage in this round";
+    metrics.gauge("scrub_progress_ratio", help, f64::from(scrubbing.percent()) / 100.0);
+    let at = scrubbing.finished.map_or(0, |at| at.0 / 1_000) as f64;
+    metrics.gauge(
+        "scrub_last_timestamp_seconds",
+        "The end of the last whole round, or 0 before the first",
+        at,
+    );
+    metrics.0.register(
+        "scrub_read_bytes",
+        "Bytes that were checked for damage",
+        ConstCounter::new(scrubbing.read),
+    );
+    metrics.0.register(
+        "repairs",
+        "Damage that the node has mended",
+        ConstCounter::new(shared.state.repairs()),
+    );
 }
 
 fn add_upkeep(metrics: &mut Metrics, shared: &Shared, survey: &Survey) {

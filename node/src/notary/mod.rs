@@ -22,6 +22,7 @@
 mod background;
 mod entry;
 mod evidence;
+mod scrub;
 mod tree_files;
 
 pub(crate) use entry::{DecidedEntry, DecidedTransaction};
@@ -93,6 +94,8 @@ struct Tree {
     first: u64,
     origin: String,
     secret: WitnessSecret,
+    /// The content of the file from which the key was made.
+    seed: [u8; 32],
     /// The last head that this node has signed.
     signed: Option<SignedHead>,
 }
@@ -212,8 +215,20 @@ impl Notary {
                 files.clear().map_err(io)?;
             }
         }
-        let secret = WitnessSecret::new(&origin, self.node, &secret);
-        Ok(Tree { files, first: first_index(cluster, applied), origin, secret, signed })
+        let (seed, secret) = (secret, WitnessSecret::new(&origin, self.node, &secret));
+        let own = |signed| OwnHead { signed, key: secret.key().to_string() };
+        if signed.clone().map(own).is_some_and(|own| compare(self.node, &own, &own) == Comparison::Unsigned) {
+            let damage = Fault::corrupt(
+                self.state.dir().join(SECRET).display(),
+                "it has not signed the last head",
+                "",
+            );
+            self.state.repaired(
+                &damage,
+                "the node signs with it now: compare its key with the published one (gongji witnesses)",
+            );
+        }
+        Ok(Tree { files, first: first_index(cluster, applied), origin, secret, seed, signed })
     }
 
     /// Does some work with the tree, outside of the runtime's threads. Returns none while there is no

@@ -20,6 +20,9 @@ const TILE: usize = 256;
 /// The levels of a tree with 2^64 leaves.
 const LEVELS: usize = 8;
 
+/// A level, and the number of a tile in it.
+pub(crate) type Tile = (usize, u64);
+
 /// The open files of the tree.
 #[derive(Debug)]
 pub(super) struct TreeFiles {
@@ -128,6 +131,30 @@ impl TreeFiles {
             files.set(size >> (8 * level), end)?;
         }
         Ok(())
+    }
+
+    /// Compares a tile with its hash in the next level, or with memory if it is not full. Returns its size, or none if
+    /// they differ.
+    pub(super) fn check(&self, (level, tile): Tile) -> io::Result<Option<u64>> {
+        let (ours, first) = (&self.levels[level], tile * TILE as u64);
+        let count = ours.count.saturating_sub(first).min(TILE as u64) as usize;
+        let is_whole = ours.read(first, count).and_then(|hashes| match count {
+            0 => Ok(true),
+            TILE => Ok(tree::root(&hashes[..], TILE as u64) == Ok(self.levels[level + 1].read(tile, 1)?[0])),
+            _ => Ok(hashes == ours.last),
+        });
+        match is_whole {
+            // It lies in a hole.
+            Err(e) if e.kind() == io::ErrorKind::NotFound => Ok(Some(0)),
+            Err(e) if e.kind() == io::ErrorKind::UnexpectedEof => Ok(None),
+            is_whole => Ok(is_whole?.then_some(32 * count as u64)),
+        }
+    }
+
+    /// The tile behind one, in the same level or the next.
+    pub(super) fn after(&self, (level, tile): Tile) -> Option<Tile> {
+        let is_last = (tile + 1) * TILE as u64 >= self.levels[level].count;
+        if is_last { (level + 1 < LEVELS).then_some((level + 1, 0)) } else { Some((level, tile + 1)) }
     }
 
     /// Removes all hashes.

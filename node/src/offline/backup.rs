@@ -1,4 +1,4 @@
-//! Creates a new cluster after a loss, from a backup or from the data directory of one surviving node.
+//! Creates a new cluster after a loss, from a backup or from the data directories of surviving nodes.
 //!
 //! A cluster survives the loss of any minority of its voters. This module is for the rest: a lost
 //! majority, or a mistake that must be undone by going back to an earlier state. It works on files
@@ -20,11 +20,9 @@
 //! of each archive names the digest that its entries must lead to. So a damaged file cannot go
 //! unnoticed, and neither can a program version that decides differently.
 //!
-//! # From a surviving node
+//! # From surviving nodes
 //!
-//! [`recover`] reads the newest snapshot and the log of a stopped node, and changes nothing there. All
-//! entries of its log count, even those that are not known to be committed. They may have been
-//! acknowledged to a client.
+//! [`recover`] reads the snapshots and the logs of stopped nodes, and changes nothing there.
 //!
 //! # The new cluster
 //!
@@ -45,8 +43,10 @@
 //! * `node/src/service/backup.rs` sends backups and log entries from a running node.
 //! * `node/README.md` has the commands.
 
+mod recover;
 mod restores;
 
+pub use recover::{Remains, recover};
 pub use restores::Restore;
 
 use crate::offline::data_dir::DataDir;
@@ -57,11 +57,9 @@ use bytes::Bytes;
 use ledger::Stamp;
 use platform::clock;
 use platform::fault::{Fault, hex};
-use state::backup::{
-    ArchiveHead, BackupHead, archive_head, backup_head, entries, load, load_snapshot, without_base,
-};
+use state::backup::{ArchiveHead, BackupHead, archive_head, backup_head, entries, load, without_base};
 use state::batch::Batch;
-use state::{Entry, LogId, State, StateSettings, covered, files, newest_snapshot};
+use state::{Entry, LogId, State, StateSettings, files};
 use std::path::{Path, PathBuf};
 
 /// The file extension of backups.
@@ -73,8 +71,6 @@ pub const ARCHIVE: &str = ".log";
 /// The most log entries of a cluster per millisecond. Each entry takes a sync, so no cluster writes more.
 const RATE_MAX: u64 = 10;
 const PROGRAM: &str = env!("CARGO_PKG_VERSION");
-/// A copy of the surviving node's log, used only while it is read.
-const OLD_LOG: &str = "old-log";
 /// The number of journal bytes that are read at a time.
 const PAGE_BYTES: usize = 1 << 20;
 
@@ -295,7 +291,7 @@ pub fn create<E: From<Fault>>(
 /// Removes a state that was built in a directory, so that the operator can try again. If a file
 /// cannot be removed, the next try reports that the directory is not empty.
 fn clear(dir: &Path) {
-    for name in ["snap", "sm", "quarantine", "journal", "log", OLD_LOG] {
+    for name in ["snap", "sm", "quarantine", "journal", "log"] {
         std::fs::remove_dir_all(dir.join(name)).ok();
     }
     std::fs::remove_file(dir.join("VOTE")).ok();
@@ -341,148 +337,6 @@ fn beginning(index: u64, now: Stamp) -> Result<u64, Fault> {
         return Err(Fault::config(what, "date; set the clock, and repeat the command"));
     }
     Ok(begins)
-}
-
-/// The contents of a surviving node's data directory.
-#[derive(Clone, Debug)]
-pub struct Remains {
-    /// The node.
-    pub node: NodeId,
-    /// The id of its cluster, a UUID.
-    pub cluster: String,
-    /// The last log entry in it.
-    pub last: LogId,
-    /// The time of the last entry with transactions. None if all of them are in a snapshot.
-    pub time: Option<Stamp>,
-    /// The last entry that is known to be committed.
-    pub committed: u64,
-}
-
-/// Creates a new cluster from the data directory of a stopped node, or only inspects it. Nothing in
-/// that directory is changed.
-///
-/// All entries of its log count, as they would under a new leader. Entries that are not known to be committed
-/// may have been acknowledged. Fails if a file is damaged or cannot be read or written, or one of the
-/// directories is in use.
-pub fn recover(old: &Path, founder: &Founder, look_only: bool) -> Result<(Remains, Option<Founded>), Fault> {
-    let survivor = DataDir::open(old)?;
-    let data_dir = DataDir::reserve(&founder.data_dir, founder.node)?;
-    let recovered = recovered(&survivor, founder, &data_dir, look_only);
-    if !matches!(recovered, Ok((_, Some(_)))) {
-        clear(&data_dir.path);
-    }
-    recovered
-}
-
-fn recovered(
-    survivor: &DataDir,
-    founder: &Founder,
-    data_dir: &DataDir,
-    look_only: bool,
-) -> Result<(Remains, Option<Founded>), Fault> {
-    let (old, new) = (&survivor.path, &data_dir.path);
-    let log = copy_of_log(&old.join("log"), &new.join(OLD_LOG), survivor.node)?;
-    let snapshot = newest_snapshot(&old.join("snap"))?;
-    let (begins, mark) = (snapshot.as_ref().map_or(0, |found| found.applied.index()), log.last_log_id());
-    let purged = log.purged();
-    if purged > begins {
-        let what = format!("the log begins after entry {purged}, and no complete snapshot reaches that far");
-        let hint = "gongji recover with another node's data directory, or gongji restore with a backup";
-        return Err(Fault::corrupt(old.join("snap").display(), what, hint));
-    }
-    let last = mark.into_iter().chain(snapshot.as_ref().and_then(|found| found.applied.log));
-    let Some(mut last) = last.max_by_key(|mark| mark.index) else {
-        let hint = "gongji recover with another node's data directory";
-        return Err(Fault::wrong_directory(old, "it holds no ledger yet", hint));
-    };
-    let mut newest = None;
-    log.for_each_entry(begins + 1, |_, batch| {
-        newest = batch.cloned().or(newest.take());
-        Ok(())
-    })?;
-    // This is higher than the last log index if the log has lost its end.
-    let applied = covered(&old.join("journal"))?;
-    last.index = last.index.max(applied);
-    let remains = Remains {
-        node: survivor.node,
-        cluster: survivor.cluster().map(wire::cluster_to_proto).unwrap_or_default(),
-        last,
-        time: newest.and_then(|batch| batch.content().ok().map(|(stamp, _)| stamp)),
-        committed: log.committed().max(begins).max(applied).min(last.index),
-    };
-    if look_only {
-        return Ok((remains, None));
-    }
-    if let Some(snapshot) = &snapshot {
-        load_snapshot(snapshot, new)?;
-    }
-    let (history, journal) = (old.join("journal"), new.join("journal"));
-    copy_files(&history, &journal)?;
-    files::sync_tree(&journal)?;
-    let state = State::open(new, StateSettings::offline()).map_err(|fault| match fault {
-        Fault::Corrupt { place, what, .. } => {
-            let history = history.display();
-            let hint = format!(
-                "mv {history} {history}.damaged; repeat the command: the new node has no history then"
-            );
-            Fault::Corrupt { place, what, hint }
-        }
-        fault => fault,
-    })?;
-    log.for_each_entry(begins + 1, |log, batch| {
-        state.apply(Entry { log, membership: None, batch: batch.cloned() }).map(drop)
-    })?;
-    drop(log);
-    last.index = apply_journal(&state, last)?;
-    let copy = new.join(OLD_LOG);
-    std::fs::remove_dir_all(&copy).map_err(|e| Fault::io("remove folder", &copy, e))?;
-    let mut earlier = Restore::earlier(old)?;
-    earlier.extend(Restore::of(&remains.cluster));
-    Restore::keep(&earlier, new)?;
-    let founded = found(founder, data_dir, state, last)?;
-    Ok((remains, Some(founded)))
-}
-
-/// Applies the entries that only the journal has, because the log has lost its end. Returns the
-/// last index in the state.
-fn apply_journal(state: &State, last: LogId) -> Result<u64, Fault> {
-    let mut reached = state.applied().index();
-    loop {
-        let page = state.journal_read(reached + 1, PAGE_BYTES)?;
-        if page.missing.is_some() {
-            return Ok(reached);
-        }
-        for entry in page.entries {
-            let log = LogId { index: entry.index, ..last };
-            state.apply(Entry { log, membership: None, batch: Some(entry.batch) })?;
-        }
-        reached = page.next - 1;
-        if reached >= page.covered {
-            return Ok(reached);
-        }
-    }
-}
-
-/// Opens a copy of a log, because opening a log changes it.
-fn copy_of_log(from: &Path, to: &Path, node: NodeId) -> Result<LogStore, Fault> {
-    // The copy of the vote is stored beside the log.
-    let log = to.join("log");
-    files::make_dir(to)?;
-    let largest = copy_files(from, &log)?;
-    let settings = LogSettings::default();
-    let chunk_bytes = settings.chunk_bytes.max(usize::try_from(largest).unwrap_or(usize::MAX));
-    LogStore::open(&log, node, LogSettings { chunk_bytes, ..settings })
-}
-
-/// Copies the files of a folder into a new one. Returns the length of the largest file.
-fn copy_files(from: &Path, to: &Path) -> Result<u64, Fault> {
-    files::make_dir(to)?;
-    let mut largest = 0;
-    for (name, path) in files::list(from)? {
-        let bytes = std::fs::copy(&path, to.join(name)).map_err(|e| Fault::io("copy file", &path, e))?;
-        largest = largest.max(bytes);
-    }
-    Ok(largest)
 }
 
 #[cfg(test)]

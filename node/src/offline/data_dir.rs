@@ -96,12 +96,12 @@ impl DataDir {
         };
         refuse_foreign(path, &version, node)?;
         let dir = DataDir::locked(path, &version)?;
-        if !platform::is_same_file(&version.file, &version.found) {
-            if expected != Expected::Copied {
-                return Err(copied(path, node));
-            }
-            // Written first, because later starts do not see that the directory is a copy.
+        if expected == Expected::Copied {
+            // Written first, because later starts do not see that the directory is a copy. Nor does this one if the whole
+            // disk was reverted.
             files::replace(&path.join(COPIED), b"")?;
+        } else if !platform::is_same_file(&version.file, &version.found) {
+            return Err(copied(path, node));
         }
         dir.renew()?;
         keep_private(&path.canonicalize().unwrap_or_else(|_| path.to_path_buf()));
@@ -192,6 +192,12 @@ impl DataDir {
     /// recognized as copies.
     pub fn renew(&self) -> Result<(), Fault> {
         self.write_version(self.cluster())
+    }
+
+    /// Writes `VERSION` again if it is damaged. Returns that damage.
+    pub(crate) fn mend(&self) -> Result<Option<Fault>, Fault> {
+        let damage = read_version(&self.path.join(VERSION)).err();
+        damage.map(|damage| self.renew().map(|()| damage)).transpose()
     }
 
     fn write_version(&self, cluster: Option<[u8; 16]>) -> Result<(), Fault> {

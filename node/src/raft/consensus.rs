@@ -6,6 +6,7 @@
 
 pub mod clocks;
 mod copy;
+mod scrub;
 mod succession;
 mod upkeep;
 mod usefulness;
@@ -31,7 +32,7 @@ use state::State;
 use state::batch::{Answers, Batch};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 use tokio::sync::{Notify, watch};
 use upkeep::Pace;
@@ -107,6 +108,8 @@ pub struct Consensus {
     pub(super) election: Duration,
     floor: Arc<Mutex<Floor>>,
     pace: Arc<Mutex<Pace>>,
+    /// The entries up to this index are not kept behind a snapshot, because their file is damaged.
+    purge_early: Arc<AtomicU64>,
     /// True while this node may stand for election.
     elects: Arc<AtomicBool>,
     /// Notified when a leader's stream of entries has ended.
@@ -166,7 +169,7 @@ impl Consensus {
         pool.watch_membership(raft.server_metrics());
         let clocks = Arc::new(Clocks::new(clock));
         let (election, removed) = (settings.election, watch::Sender::new(false));
-        let (floor, pace, elects, stream_ended, calls) = Default::default();
+        let (floor, pace, purge_early, elects, stream_ended, calls) = Default::default();
         Ok(Consensus {
             node,
             raft,
@@ -177,6 +180,7 @@ impl Consensus {
             election,
             floor,
             pace,
+            purge_early,
             elects,
             stream_ended,
             calls,
@@ -232,6 +236,11 @@ impl Consensus {
             members: membership.nodes().map(|(id, member)| (*id, member.clone())).collect(),
             matched: matched.map(|(id, matched)| (*id, index(matched))).collect(),
         }
+    }
+
+    /// The index of the last entry in the log. The status may still have an earlier one.
+    pub(crate) fn last_logged(&self) -> u64 {
+        self.log.promise().last.map_or(0, |last| last.index)
     }
 
     /// True if this node's log holds everything that the node is said to have promised.

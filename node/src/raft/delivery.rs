@@ -9,6 +9,8 @@ use platform::fault::Fault;
 use state::{Parts, Snapshot};
 use std::collections::HashMap;
 use std::fs::File;
+use std::io::Read;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 use tokio::time::Instant;
@@ -63,6 +65,8 @@ pub struct Deliveries {
     all: Mutex<HashMap<NodeId, Delivery>>,
     /// The snapshots that somebody still sends, even if nothing waits for their receivers.
     open: Mutex<Vec<Weak<Parcel>>>,
+    /// True if a snapshot could not be opened.
+    doubt: AtomicBool,
 }
 
 impl Deliveries {
@@ -77,15 +81,33 @@ impl Deliveries {
     }
 
     /// Records that a node still takes its snapshot.
-    pub(super) fn goes_on(&self, to: NodeId) {
+    pub(crate) fn goes_on(&self, to: NodeId) {
         if let Some(delivery) = self.all.lock().get_mut(&to) {
             delivery.at = Instant::now();
         }
     }
 
     /// Lets nothing wait any more.
-    pub(super) fn give_up(&self) {
+    pub(crate) fn give_up(&self) {
         self.all.lock().clear();
+    }
+
+    /// Notes that a snapshot could not be opened.
+    pub(super) fn doubt(&self) {
+        self.doubt.store(true, Ordering::Relaxed);
+    }
+
+    /// True if that has happened since the last call.
+    pub(crate) fn take_doubt(&self) -> bool {
+        self.doubt.swap(false, Ordering::Relaxed)
+    }
+
+    /// Records that a node asks for a snapshot by itself. Returns the list of its pages.
+    pub(crate) fn lend(&self, to: NodeId, snapshot: Snapshot) -> Result<Vec<u8>, Fault> {
+        let (mut parcel, mut list) = (Parcel::open(snapshot, true)?, Vec::new());
+        parcel.file.read_to_end(&mut list).map_err(|e| Fault::io("read file", &parcel.snapshot.path, e))?;
+        self.snapshot(to, &Arc::new(parcel));
+        Ok(list)
     }
 
     fn parcels(&self) -> Vec<Arc<Parcel>> {

@@ -5,6 +5,7 @@
 
 use super::log_pages::LogPages;
 use super::log_progress::LogProgress;
+pub use super::log_records::{FlushCallback, OwnerId, StoredEntry, StoredLogId, StoredTypes, StoredVote};
 use super::promises::Promise;
 use super::types::{self, Entry, NodeId, RaftLogId, TypeConfig, Vote, VoteBytes};
 use super::vote::VoteCopy;
@@ -18,9 +19,8 @@ use platform::clock::histogram;
 use platform::fault::Fault;
 use prometheus_client::metrics::histogram::Histogram;
 use raft_log::api::raft_log_writer::RaftLogWriter;
-use raft_log::codeq::{Decode, Encode};
 use state::batch::Batch;
-use state::{LogId, files};
+use state::files;
 use std::fmt::Debug;
 use std::io;
 use std::ops::{Bound, RangeBounds};
@@ -69,13 +69,7 @@ impl LogStore {
     /// another node, or the folder cannot be read or written. A record that was cut off at the end is
     /// removed, because it was never acknowledged.
     pub fn open(dir: &Path, node: NodeId, settings: LogSettings) -> Result<LogStore, Fault> {
-        let failed = |source: io::Error| match source.kind() {
-            io::ErrorKind::InvalidData | io::ErrorKind::UnexpectedEof => {
-                let hint = "this node must not vote with a damaged log: replace it by a node with a new id (see node/README.md)";
-                Fault::corrupt(dir.display(), format!("the Raft log: {source}"), hint)
-            }
-            _ => Fault::io("open the Raft log", dir, source),
-        };
+        let failed = |source| fault_of(dir, source);
         // The folder itself must be durable before a vote is. raft-log only syncs the files inside.
         files::make_dir(dir)?;
         let mut config = raft_log::Config::new(dir.display());
@@ -120,6 +114,13 @@ impl LogStore {
     /// The fault with which this log has stopped the node, if any.
     pub(super) fn fault(&self) -> Option<Fault> {
         self.fault.lock().clone()
+    }
+
+    /// Passes on a result of reading. An error stops consensus, and damage is mended at the next start.
+    fn noted<T>(&self, read: io::Result<T>) -> io::Result<T> {
+        read.inspect_err(|e| {
+            *self.fault.lock() = Some(fault_of(&self.folder, io::Error::new(e.kind(), e.to_string())))
+        })
     }
 
     /// The index of the last purged entry. Earlier entries are only in snapshots.
@@ -175,6 +176,15 @@ impl LogStore {
     }
 }
 
+fn fault_of(dir: &Path, source: io::Error) -> Fault {
+    match source.kind() {
+        io::ErrorKind::InvalidData | io::ErrorKind::UnexpectedEof => {
+            Fault::corrupt(dir.display(), format!("the Raft log: {source}"), state::renewal::REPLACE)
+        }
+        _ => Fault::io("open the Raft log", dir, source),
+    }
+}
+
 fn promise_of(log: &raft_log::RaftLog<StoredTypes>) -> Promise {
     let state = log.log_state();
     let last = state.last().max(state.purged()).map(|id| id.0);
@@ -191,141 +201,7 @@ fn write(mut log: LogGuard<'_>, synced: Option<Synced>) -> io::Result<()> {
     log.wait_worker_idle()
 }
 
-/// The callback for a sync, which also reports failures.
-pub struct FlushCallback(Option<Synced>);
-
 pub(super) type LogGuard<'a> = parking_lot::RwLockWriteGuard<'a, raft_log::RaftLog<StoredTypes>>;
-
-impl Drop for FlushCallback {
-    /// Reports an error if the sync thread ended without a result, so that nobody waits for ever.
-    fn drop(&mut self) {
-        if let Some(on_flushed) = self.0.take() {
-            on_flushed(Err(io::Error::other("the log's sync thread has ended")));
-        }
-    }
-}
-
-impl Debug for FlushCallback {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str("Flushed")
-    }
-}
-
-impl raft_log::Callback for FlushCallback {
-    fn send(mut self, result: io::Result<()>) {
-        if let Some(on_flushed) = self.0.take() {
-            on_flushed(result);
-        }
-    }
-}
-
-/// The types that raft-log stores.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct StoredTypes;
-
-impl raft_log::Types for StoredTypes {
-    type LogId = StoredLogId;
-    type LogPayload = StoredEntry;
-    type Vote = StoredVote;
-    type Callback = FlushCallback;
-    type UserData = OwnerId;
-
-    fn log_index(id: &StoredLogId) -> u64 {
-        id.0.index
-    }
-
-    fn payload_size(payload: &StoredEntry) -> u64 {
-        types::entry_size(&payload.0) as u64
-    }
-}
-
-fn read_u64(from: &mut impl io::Read) -> io::Result<u64> {
-    let mut bytes = [0; 8];
-    from.read_exact(&mut bytes)?;
-    Ok(u64::from_le_bytes(bytes))
-}
-
-/// The id of the node that owns the log.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct OwnerId(u64);
-
-impl Encode for OwnerId {
-    fn encode<W: io::Write>(&self, mut to: W) -> io::Result<usize> {
-        to.write_all(&self.0.to_le_bytes())?;
-        Ok(8)
-    }
-}
-
-impl Decode for OwnerId {
-    fn decode<R: io::Read>(mut from: R) -> io::Result<Self> {
-        read_u64(&mut from).map(OwnerId)
-    }
-}
-
-/// A log id in 24 bytes.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct StoredLogId(pub(super) LogId);
-
-impl Encode for StoredLogId {
-    fn encode<W: io::Write>(&self, mut to: W) -> io::Result<usize> {
-        for part in [self.0.term, self.0.node, self.0.index] {
-            to.write_all(&part.to_le_bytes())?;
-        }
-        Ok(24)
-    }
-}
-
-impl Decode for StoredLogId {
-    fn decode<R: io::Read>(mut from: R) -> io::Result<Self> {
-        let mut part = || read_u64(&mut from);
-        Ok(StoredLogId(LogId { term: part()?, node: part()?, index: part()? }))
-    }
-}
-
-/// A vote in 17 bytes.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd)]
-pub struct StoredVote(pub(super) VoteBytes);
-
-impl Encode for StoredVote {
-    fn encode<W: io::Write>(&self, mut to: W) -> io::Result<usize> {
-        to.write_all(&self.0.term.to_le_bytes())?;
-        to.write_all(&self.0.node.to_le_bytes())?;
-        to.write_all(&[u8::from(self.0.committed)])?;
-        Ok(17)
-    }
-}
-
-impl Decode for StoredVote {
-    fn decode<R: io::Read>(mut from: R) -> io::Result<Self> {
-        let (term, node) = (read_u64(&mut from)?, read_u64(&mut from)?);
-        let mut flag = [0];
-        from.read_exact(&mut flag)?;
-        match flag[0] {
-            0 | 1 => Ok(StoredVote(VoteBytes { term, node, committed: flag[0] == 1 })),
-            _ => Err(types::bad("a vote", "its flag is damaged").into()),
-        }
-    }
-}
-
-/// A log entry. See `types::write_entry`.
-#[derive(Clone, Debug)]
-pub struct StoredEntry(pub(super) Entry);
-
-impl Encode for StoredEntry {
-    fn encode<W: io::Write>(&self, mut to: W) -> io::Result<usize> {
-        let mut head = Vec::new();
-        let batch = types::write_head(&self.0, &mut head);
-        to.write_all(&head)?;
-        to.write_all(batch)?;
-        Ok(head.len() + batch.len())
-    }
-}
-
-impl Decode for StoredEntry {
-    fn decode<R: io::Read>(from: R) -> io::Result<Self> {
-        types::read_entry(from).map(StoredEntry)
-    }
-}
 
 /// An entry with another form of its batch.
 fn with_batch(mut entry: Entry, form: fn(&Batch) -> Batch) -> Entry {
@@ -356,7 +232,7 @@ impl RaftLogReader<TypeConfig> for LogStore {
     ) -> Result<Vec<Entry>, io::Error> {
         let (from, until) = bounds(&range);
         let log = self.log.read();
-        log.read(from, until).map(|read| Ok(with_batch(read?.1.0, Batch::for_use))).collect()
+        log.read(from, until).map(|read| Ok(with_batch(self.noted(read)?.1.0, Batch::for_use))).collect()
     }
 
     async fn read_vote(&mut self) -> Result<Option<Vote>, io::Error> {
@@ -369,7 +245,7 @@ impl RaftLogReader<TypeConfig> for LogStore {
         let log = self.log.read();
         let (mut entries, mut bytes) = (Vec::new(), 0);
         for read in log.read(from, until) {
-            let (id, payload) = read?;
+            let (id, payload) = self.noted(read)?;
             if id.0.index != from + entries.len() as u64 {
                 break;
             }

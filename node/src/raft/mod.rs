@@ -21,7 +21,7 @@
 //!
 //! * [`consensus`]: the interface for the rest of the node. Start here.
 //! * [`log`]: stores the log and the vote. An entry is acknowledged only after it is synced to the
-//!   disk. `vote` has a second copy of the vote. `log_progress` counts the syncs.
+//!   disk. `vote` has a second copy of the vote. `log_records` has their bytes, and `log_progress` counts the syncs.
 //! * [`state_machine`]: applies committed entries to the ledger.
 //! * [`network`]: sends openraft's messages to other nodes, over the connections of [`transport`].
 //!   `connection_health` tells when a connection must be replaced. `message` encodes the messages, and
@@ -36,7 +36,8 @@
 //!   back from a copy vote only after it has caught up.
 //! * `window` fits messages to the speed of a line. `delivery` knows what other nodes are receiving, and
 //!   `consensus/upkeep.rs` keeps the log for them.
-//! * `recovery`: reads the log of a lost cluster, and creates the log of a new one.
+//! * `salvage` reads what is left of a damaged log, and `consensus/scrub.rs` finds damage while the node runs. `spares`
+//!   asks other nodes for whole parts and records. `recovery` creates the log of a new cluster.
 //! * `cluster_events` and `log_filter`: what is written into the log of the process.
 //! * [`types`]: the types that openraft works with, and their encoding. `runtime`: the tasks and
 //!   timers of openraft.
@@ -53,6 +54,7 @@ pub mod log;
 mod log_filter;
 mod log_pages;
 mod log_progress;
+mod log_records;
 mod members;
 mod message;
 pub mod network;
@@ -62,6 +64,8 @@ mod read_index;
 mod recovery;
 mod reply;
 mod runtime;
+pub(crate) mod salvage;
+mod spares;
 pub mod state_machine;
 pub mod transport;
 pub mod types;
@@ -72,4 +76,5 @@ pub(crate) use arrival::Arrival;
 pub use consensus::{Consensus, NotLeader, RaftStatus, clocks};
 pub use log_filter::with_quiet_libraries;
 pub use members::removed;
+pub(crate) use spares::{members_of, note_members, noted_members};
 pub use types::{Instance, Member, NodeId};

@@ -161,8 +161,8 @@ impl PeerNetwork {
         }
         let (known, snapshot) = (self.pool.deliveries.parcel(&snapshot.id, by_parts), snapshot.clone());
         let open = move || known.map_or_else(|| Parcel::open(snapshot, by_parts).map(Arc::new), Ok);
-        let parcel =
-            platform::blocking(open).await.map_err(|e| failed(&e))?.map_err(|fault| failed(&fault))?;
+        let parcel = platform::blocking(open).await.map_err(|e| failed(&e))?;
+        let parcel = parcel.inspect_err(|_| self.pool.deliveries.doubt()).map_err(|fault| failed(&fault))?;
         Ok((parcel, name, answer.offset))
     }
 

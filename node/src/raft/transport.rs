@@ -180,6 +180,15 @@ impl ConnectionPool {
         ConnectionPool { certificate, ..self }
     }
 
+    /// A pool for the same node with connections of its own.
+    pub(super) fn apart(&self) -> ConnectionPool {
+        let pool = ConnectionPool::new(self.node, self.instance, self.cluster());
+        ConnectionPool {
+            overrides: self.overrides.lock().clone().into(),
+            ..pool.with_certificate(self.certificate.clone())
+        }
+    }
+
     /// This node's certificate, if it has one.
     pub(crate) fn certificate(&self) -> Option<&Arc<Certificate>> {
         self.certificate.as_ref()

@@ -9,20 +9,24 @@
 
 use super::types::VoteBytes;
 use ledger::codec;
+use parking_lot::Mutex;
 use platform::fault::Fault;
 use state::files;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 /// The file with the copy.
 #[derive(Clone, Debug)]
 pub(super) struct VoteCopy {
     path: PathBuf,
+    /// The vote in it. It is locked while the file is written.
+    written: Arc<Mutex<Option<VoteBytes>>>,
 }
 
 impl VoteCopy {
     /// Returns the copy that belongs to the log in a folder.
     pub(super) fn next_to(log: &Path) -> VoteCopy {
-        VoteCopy { path: log.with_file_name("VOTE") }
+        VoteCopy { path: log.with_file_name("VOTE"), written: Arc::default() }
     }
 
     /// Compares the log's vote with the copy, and updates the copy.
@@ -41,16 +45,27 @@ impl VoteCopy {
         }
         match found {
             Some(found) if known != Some(found) => self.write(found),
-            _ => Ok(()),
+            _ => {
+                *self.written.lock() = found;
+                Ok(())
+            }
         }
     }
 
     /// Writes a vote, durably.
     pub(super) fn write(&self, vote: VoteBytes) -> Result<(), Fault> {
-        files::replace(&self.path, &encode(vote))
+        let mut written = self.written.lock();
+        files::replace(&self.path, &encode(vote)).map(|()| *written = Some(vote))
     }
 
-    fn read(&self) -> Result<Option<VoteBytes>, Fault> {
+    /// Writes the file again if it is damaged. Returns that damage.
+    pub(super) fn mend(&self) -> Result<Option<Fault>, Fault> {
+        let written = self.written.lock();
+        let (Some(vote), Err(damage)) = (*written, self.read()) else { return Ok(None) };
+        files::replace(&self.path, &encode(vote)).map(|()| Some(damage))
+    }
+
+    pub(super) fn read(&self) -> Result<Option<VoteBytes>, Fault> {
         let Some(bytes) = files::read(&self.path)? else { return Ok(None) };
         decode(&bytes).map(Some).map_err(|what| {
             let (place, aside) = (self.path.display(), self.path.with_file_name("quarantine"));

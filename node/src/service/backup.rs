@@ -66,8 +66,12 @@ fn write(state: &State, since: Option<u64>, cluster: String, node: u64) -> Resul
     static ONE_AT_A_TIME: Mutex<()> = Mutex::new(());
     let _one = ONE_AT_A_TIME.lock();
     let snapshot = state.build_snapshot().map_err(fault_status)?;
-    check_room(&snapshot.path, Outgoing::room_needed(&snapshot, since).map_err(fault_status)?, 0)?;
-    Outgoing::open(&snapshot, since, cluster, node, clock::now()).map_err(fault_status)
+    check_room(
+        &snapshot.path,
+        state.doubting(Outgoing::room_needed(&snapshot, since)).map_err(fault_status)?,
+        0,
+    )?;
+    state.doubting(Outgoing::open(&snapshot, since, cluster, node, clock::now())).map_err(fault_status)
 }
 
 async fn next_piece(sending: Sending) -> Result<Option<(pb::BackupResponse, Sending)>, Status> {

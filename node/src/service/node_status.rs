@@ -46,6 +46,7 @@ impl Shared {
             fitness::reason(verdict).into_iter().chain(trouble.map(String::as_str)).collect();
         let mut kinds: Vec<i32> = warnings.iter().map(|(kind, _)| (*kind).into()).collect();
         kinds.dedup();
+        let scrubbing = self.scrubbing.lock().clone();
         pb::NodeStatus {
             node: raft_status.node,
             province: (raft_status.node / 1_000_000).to_string(),
@@ -82,6 +83,9 @@ impl Shared {
             applied_a_minute: self.consensus.applied_a_minute(),
             fitness: verdict.into(),
             left_behind: self.left_behind(&raft_status),
+            scrubbed_percent: scrubbing.percent(),
+            scrubbed_at: scrubbing.finished.map(wire::stamp_to_proto),
+            repairs: self.state.repairs(),
         }
     }
 

@@ -1,9 +1,10 @@
 //! The service for other nodes: Raft's messages, forwarded transactions, read indexes, digests and snapshots.
 
-mod collect;
+pub(crate) mod collect;
+mod lend;
 mod snapshots;
 
-use super::{Reply, task_status};
+use super::{Reply, fault_status, task_status};
 use crate::propose::ProposeError;
 use crate::shared::Shared;
 use crate::tasks::{promise_check, survey};
@@ -26,6 +27,8 @@ use tonic::{Request, Response, Status, Streaming};
 /// The most names of parts in one message, and the most bytes of parts before the last one.
 const NAMES_MAX: usize = 1 << 14;
 const PARTS_BYTES_MAX: u32 = 4 << 20;
+/// The bytes in a piece of a list of pages.
+const LIST_PIECE: usize = 64 << 10;
 
 /// The gRPC service `gongji.v1.Peer`.
 pub struct PeerService {
@@ -205,10 +208,12 @@ impl pb::peer_server::Peer for PeerService {
         let header = Some(self.check_member(&identity, asked.header.as_ref())?);
         let sent = self.shared.pool.deliveries.parts().into_iter().find(|(id, _)| *id == asked.snapshot);
         let (_, parts) = sent.ok_or_else(|| Status::not_found("this snapshot is not being sent"))?;
+        self.shared.pool.deliveries.goes_on(header.as_ref().map_or(0, |header| header.to));
         let names = platform::blocking(move || parts.names(&asked.from, &asked.until, NAMES_MAX))
             .await
             .map_err(task_status)?;
-        let names = names.map_err(|fault| Status::data_loss(fault.to_string()))?;
+        let names =
+            self.shared.state.doubting(names).map_err(|fault| Status::data_loss(fault.to_string()))?;
         Ok(Response::new(pb::ListPartsResponse { header, parts: codec::encode(&names).into() }))
     }
 
@@ -218,6 +223,7 @@ impl pb::peer_server::Peer for PeerService {
         let mut wanted: Vec<Named> =
             codec::decode(&asked.wanted).map_err(|error| status::bad_field("wanted", &error.to_string()))?;
         wanted.truncate(NAMES_MAX);
+        self.shared.pool.deliveries.goes_on(header.as_ref().map_or(0, |header| header.to));
         let sent: Vec<_> = self.shared.pool.deliveries.parts().into_iter().map(|(_, parts)| parts).collect();
         let (state, most) = (self.shared.state.clone(), asked.most_bytes.min(PARTS_BYTES_MAX) as usize);
         let parts =
@@ -225,6 +231,31 @@ impl pb::peer_server::Peer for PeerService {
         let (parts, stored_bytes) =
             (parts.into_iter().map(Bytes::from).collect(), self.shared.state.parts_bytes());
         Ok(Response::new(pb::GetPartsResponse { header, parts, stored_bytes }))
+    }
+
+    type GetSnapshotStream = BoxStream<'static, Result<pb::GetSnapshotResponse, Status>>;
+
+    async fn get_snapshot(&self, request: Request<pb::GetSnapshotRequest>) -> Reply<Self::GetSnapshotStream> {
+        let (identity, asked) = opened(request)?;
+        if self.shared.was_removed(self.check(&identity, asked.header.as_ref())?.to) {
+            return Err(status::status(Reason::NodeRemoved, ""));
+        }
+        let header = self.check_member(&identity, asked.header.as_ref())?;
+        let list = lend::lend(&self.shared, header.to, &asked).await?;
+        let piece =
+            |piece| Ok(pb::GetSnapshotResponse { header: Some(header.clone()), list: list.slice_ref(piece) });
+        Ok(Response::new(
+            futures::stream::iter(list.chunks(LIST_PIECE).map(piece).collect::<Vec<_>>()).boxed(),
+        ))
+    }
+
+    async fn get_records(&self, request: Request<pb::GetRecordsRequest>) -> Reply<pb::GetRecordsResponse> {
+        let (identity, asked) = opened(request)?;
+        let header = Some(self.check_member(&identity, asked.header.as_ref())?);
+        let (state, most) = (self.shared.state.clone(), asked.most_bytes.min(PARTS_BYTES_MAX) as usize);
+        let records =
+            platform::blocking(move || state.journal_records(asked.from, most)).await.map_err(task_status)?;
+        Ok(Response::new(pb::GetRecordsResponse { header, records: records.map_err(fault_status)?.into() }))
     }
 
     async fn propose(&self, request: Request<pb::ProposeRequest>) -> Reply<pb::ProposeResponse> {

@@ -5,12 +5,14 @@
 //! * [`divergence`] compares digests with the other nodes.
 //! * `promise_check` stops a node that has forgotten a vote or an acknowledged entry.
 //! * `progress` watches if the work of the node moves. `survey` looks at its disk and its ledger for the status.
+//! * `scrub` reads all files from time to time, and mends damage.
 //! * `warnings` finds problems of the node before they lead to an outage.
 
 pub mod divergence;
 pub(crate) mod heads;
 pub(crate) mod progress;
 pub(crate) mod promise_check;
+pub(crate) mod scrub;
 pub(crate) mod survey;
 pub mod tick;
 pub(crate) mod warnings;

@@ -28,9 +28,19 @@ impl Shared {
         let copy = self.copy_warning().map(|text| (Warning::Copy, text));
         let backup = self.backup_warning().map(|text| (Warning::Backup, text));
         let repairs = self.state.recovery_notes().into_iter().map(|text| (Warning::Repair, text));
+        let damage = self.scrubbing.lock().damage.values().next().map(|text| {
+            (
+                Warning::Damage,
+                format!("{text}: not mended yet; see that the other nodes run, and check the disk"),
+            )
+        });
         let found =
             clock.into_iter().chain(certificate).chain(disk).chain(checkpoint).chain(copy).chain(backup);
-        found.chain(repairs).chain(self.history_warnings().map(|text| (Warning::History, text))).collect()
+        found
+            .chain(damage)
+            .chain(repairs)
+            .chain(self.history_warnings().map(|text| (Warning::History, text)))
+            .collect()
     }
 
     fn history_warnings(&self) -> impl Iterator<Item = String> {

@@ -320,13 +320,6 @@ pub fn load(path: &Path, dir: &Path) -> Result<BackupHead, Fault> {
     Ok(head)
 }
 
-/// Creates a state from a snapshot of another cluster in a new data directory. It has no membership yet.
-/// Fails if the snapshot is damaged, or a file cannot be read or written.
-pub fn load_snapshot(snapshot: &Snapshot, dir: &Path) -> Result<(), Fault> {
-    let (head, source, _) = snapshot::open(&snapshot.path, None)?;
-    create_state(dir, Applied { membership: Vec::new(), ..head.applied }, source)
-}
-
 /// Passes the index and the bytes of each entry in an archive to `take`, in order. Fails if the archive is
 /// damaged or cannot be read, or `take` fails.
 pub fn entries(path: &Path, mut take: impl FnMut(u64, &[u8]) -> Result<(), Fault>) -> Result<(), Fault> {
@@ -351,7 +344,7 @@ pub fn entries(path: &Path, mut take: impl FnMut(u64, &[u8]) -> Result<(), Fault
 }
 
 /// Creates a state from these parts in a new data directory.
-fn create_state(dir: &Path, applied: Applied, source: PartSource) -> Result<(), Fault> {
+pub(crate) fn create_state(dir: &Path, applied: Applied, source: PartSource) -> Result<(), Fault> {
     for folder in ["snap", "sm", "quarantine"] {
         files::make_dir(&dir.join(folder))?;
     }

@@ -3,6 +3,7 @@
 use platform::fault::Fault;
 use std::fs::{self, File};
 use std::io::{self, Write};
+use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
 /// Syncs a folder. Without this, new and renamed files may be lost in a power failure.
@@ -40,6 +41,12 @@ pub fn replace_with<T: AsRef<[u8]>>(
     };
     write().map_err(|e| Fault::io("write file", &temporary, e))?;
     rename(&temporary, path)
+}
+
+/// Writes bytes over damaged ones, durably.
+pub fn overwrite(path: &Path, at: u64, bytes: &[u8]) -> Result<(), Fault> {
+    let write = |file: File| file.write_all_at(bytes, at).and_then(|()| platform::sync_data(&file, path));
+    File::options().write(true).open(path).and_then(write).map_err(|e| Fault::io("write file", path, e))
 }
 
 /// Renames a file, and makes this durable.

@@ -4,6 +4,7 @@
 //! the sum of the digests in each. Where this node has another sum, it asks for the names and digests, and then for the
 //! parts that differ. What has arrived stays in the folder: after a restart, under a new leader, and for a newer snapshot.
 
+use crate::mending::Named;
 use crate::parts::{END, Page, PartWriter, Parts, is_part};
 use crate::snapshot::{self, Head, Snapshot};
 use crate::{State, Steps, files};
@@ -16,15 +17,12 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 /// The name of the folder.
-const FOLDER: &str = "incoming";
+pub(crate) const FOLDER: &str = "incoming";
 /// Pages whose names are asked for at once.
 const PAGES_ASKED: usize = 16;
 /// Bytes that arrive before they are first made durable. Later, it is a quarter of all that have arrived.
 const KEPT_FROM: u64 = 256 << 10;
-const HINT: &str = "nothing: the parts are received again";
-
-/// The name and the digest of a part.
-pub type Named = (Vec<u8>, Digest);
+pub(crate) const HINT: &str = "nothing: the parts are received again";
 
 /// The right to use the folder.
 struct Turn(State);
@@ -43,7 +41,9 @@ impl Drop for Turn {
 
 /// A snapshot that is being collected.
 pub struct Incoming {
-    turn: Turn,
+    /// None if no state is open.
+    _turn: Option<Turn>,
+    steps: Steps,
     folder: PathBuf,
     head: Head,
     /// The size of its parts.
@@ -61,22 +61,10 @@ impl State {
     /// is being collected. Fails if the list is damaged or of another cluster, or a file cannot be read or written.
     pub fn incoming(&self, list: &Path) -> Result<Option<Incoming>, Fault> {
         let Some(turn) = Turn::take(self) else { return Ok(None) };
-        let (head, summary, pages) = snapshot::read_list(list, self.inner.cluster.get().copied())?;
-        let folder = self.incoming_folder();
-        let has = match snapshot::parts(&folder, HINT) {
-            Ok((_, has)) => has,
-            Err(_) => {
-                snapshot::remove_folder(&folder)?;
-                files::make_dir(&folder)?;
-                // No checkpoint may remove a file meanwhile.
-                let writing = self.inner.writing.lock();
-                writing.store.parts().link(&folder, HINT)?
-            }
-        };
-        has.sweep()?;
-        let has = Arc::new(has.born_at(head.applied.index()));
-        let bytes = summary.bytes();
-        Ok(Some(Incoming { turn, folder, head, bytes, pages: (pages, 0), has, writer: None, arrived: 0 }))
+        // No checkpoint may remove a file meanwhile.
+        let link = |folder: &Path| self.inner.writing.lock().store.parts().link(folder, HINT);
+        let incoming = Incoming::open(self.incoming_folder(), list, self.inner.cluster.get().copied(), link)?;
+        Ok(Some(Incoming { _turn: Some(turn), steps: self.inner.settings.steps.clone(), ..incoming }))
     }
 
     fn incoming_folder(&self) -> PathBuf {
@@ -94,18 +82,22 @@ impl State {
     }
 
     /// The stored bytes of the first wanted parts, about so many. They are empty for a part that this node does not have.
-    /// It looks in these snapshots, and in its last checkpoint.
+    /// It looks in these snapshots, and in its last checkpoint. A single part mends damage, so all snapshots are searched.
     pub fn parts_for(&self, wanted: &[Named], sent: &[Arc<Parts>], most: usize) -> Vec<Vec<u8>> {
         let own = self.inner.store.read().parts();
         let (mut found, mut bytes) = (Vec::new(), 0);
         for (name, digest) in wanted {
             let look = |parts: &Arc<Parts>| {
-                let place = parts.place(name).map(|place| place.filter(|place| place.digest == *digest));
-                let stored =
-                    place.and_then(|place| place.map(|place| parts.read_stored(name, place)).transpose());
+                let stored = self.doubting(parts.spare(name, *digest));
                 stored.inspect_err(|fault| tracing::error!(%fault, "a part cannot be sent")).ok().flatten()
             };
-            let stored = sent.iter().chain([&own]).find_map(look).unwrap_or_default();
+            let in_older = || {
+                let kept = self.inner.snapshots.lock().clone();
+                kept.iter().find_map(|snapshot| look(&snapshot.by_parts().ok()?.1))
+            };
+            let stored = sent.iter().chain([&own]).find_map(&look);
+            let stored =
+                if wanted.len() == 1 { stored.or_else(in_older) } else { stored }.unwrap_or_default();
             bytes += stored.len();
             found.push(stored);
             if bytes >= most {
@@ -122,6 +114,44 @@ impl State {
 }
 
 impl Incoming {
+    /// Begins or continues to collect a snapshot in a data directory whose state cannot be opened.
+    pub fn without_state(dir: &Path, list: &Path, cluster: Option<[u8; 16]>) -> Result<Incoming, Fault> {
+        Incoming::open(dir.join("snap").join(FOLDER), list, cluster, |folder| {
+            Parts::none(folder, HINT).link(folder, HINT)
+        })
+    }
+
+    /// `first` links the parts with which a new folder begins.
+    fn open(
+        folder: PathBuf,
+        list: &Path,
+        cluster: Option<[u8; 16]>,
+        first: impl FnOnce(&Path) -> Result<Parts, Fault>,
+    ) -> Result<Incoming, Fault> {
+        let (head, summary, pages) = snapshot::read_list(list, cluster)?;
+        let has = match snapshot::parts(&folder, HINT) {
+            Ok((_, has)) => has,
+            Err(_) => {
+                snapshot::remove_folder(&folder)?;
+                files::make_dir(&folder)?;
+                first(&folder)?
+            }
+        };
+        has.sweep()?;
+        let (has, bytes, pages) = (Arc::new(has.born_at(head.applied.index())), summary.bytes(), (pages, 0));
+        Ok(Incoming {
+            _turn: None,
+            steps: Steps::default(),
+            folder,
+            head,
+            bytes,
+            pages,
+            has,
+            writer: None,
+            arrived: 0,
+        })
+    }
+
     /// The id of the snapshot.
     pub fn id(&self) -> String {
         snapshot::id(&self.head.applied)
@@ -143,11 +173,12 @@ impl Incoming {
     }
 
     fn has_page(&self, page: usize) -> Result<bool, Fault> {
-        let mut sum = Digest::default();
-        self.has.rows(self.first(page), self.first(page + 1), |_, row| {
-            sum = sum.plus(row.place.digest);
-            Ok(())
-        })?;
+        let (from, until) = (self.first(page), self.first(page + 1));
+        let add = |sum: Digest, (_, digest): Named| sum.plus(digest);
+        let sum = match self.has.sum_of_page(from, until) {
+            Some(sum) => sum,
+            None => self.has.names(from, until, usize::MAX)?.into_iter().fold(Digest::default(), add),
+        };
         Ok(sum == self.pages.0[page].digest)
     }
 
@@ -222,12 +253,13 @@ impl Incoming {
             written.publish()?;
             self.has = Arc::new(written.parts);
         }
-        self.turn.0.inner.settings.steps.at("parts received");
+        self.steps.at("parts received");
         snapshot::write_list(&self.folder, &self.head, &self.has, &Steps::default())?;
         self.has.sweep()
     }
 
-    /// Verifies all parts, and returns the snapshot. It stays in its folder for as long as this lives.
+    /// Returns the snapshot, if the digests add up. It stays in its folder for as long as this lives. Parts that this node
+    /// had before are not read: each later read checks them.
     pub fn finish(&mut self) -> Result<Snapshot, Fault> {
         self.mending(|this| {
             this.keep()?;
@@ -235,7 +267,7 @@ impl Incoming {
             if this.has.digest() != wanted {
                 return Err(Fault::corrupt(this.folder.display(), "its parts do not have its digest", HINT));
             }
-            snapshot::verify(&this.folder, None)
+            snapshot::describe(&this.folder, None)
         })
     }
 

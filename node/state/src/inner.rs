@@ -5,6 +5,7 @@ use crate::decisions::Decisions;
 use crate::files;
 use crate::journal::Journal;
 use crate::manifest::Manifest;
+use crate::mending::Mending;
 use crate::parts::EachPart;
 use crate::poison::{Poison, Progress, StallDetector};
 use crate::recover::{self, Stored};
@@ -61,6 +62,7 @@ pub(crate) struct Inner {
     pub(crate) poison: Arc<Poison>,
     /// The progress of the thread that holds `writing`.
     pub(crate) progress: Arc<Progress>,
+    pub(crate) mending: Arc<Mending>,
     pub(crate) notes: Vec<String>,
     pub(crate) digests: Mutex<VecDeque<(u64, [u8; 32])>>,
     pub(crate) decisions: Mutex<Decisions>,
@@ -130,8 +132,25 @@ impl State {
         Ok(built)
     }
 
+    /// Removes a damaged snapshot. If it is the newest, another one is taken first.
+    pub(crate) fn replace_snapshot(&self, damaged: &Snapshot) -> Result<(), Fault> {
+        let inner = &self.inner;
+        let mut writing = inner.writing.lock();
+        if inner.snapshots.lock().first().is_some_and(|newest| newest.id == damaged.id) {
+            let applied = inner.checkpoint(&mut writing, None)?;
+            let take = || inner.take_snapshot(&writing.store, &applied);
+            inner.keep_snapshot(inner.poison.attempt("write snapshot", &inner.dir, take)?)?;
+        }
+        let mut snapshots = inner.snapshots.lock();
+        match snapshots.iter().position(|snapshot| snapshot.id == damaged.id) {
+            // The new one has taken its name.
+            Some(0) | None => Ok(()),
+            Some(place) => inner.poison.guard(snapshots.remove(place).remove()),
+        }
+    }
+
     /// Replaces the state by a received snapshot, and removes that. A file is verified first, and
-    /// collected parts were verified already. Nothing changes if it is damaged, belongs to another cluster, or is older than the state.
+    /// collected parts were when they arrived. Nothing changes if it is damaged, belongs to another cluster, or is older than the state.
     pub fn install_snapshot(&self, path: &Path) -> Result<Snapshot, Fault> {
         let inner = &self.inner;
         let mut writing = inner.writing.lock();
@@ -352,6 +371,7 @@ impl Inner {
         let Stored { store, manifest, ledger } =
             recover::generation(&self.dir, from, older, &self.settings, &self.poison)?;
         let applied = manifest.applied.clone();
+        store.mend_with(&self.mending);
         steps.at("install loaded");
         let snap = self.dir.join("snap");
         let same = self.snapshots.lock().iter().find(|known| known.applied == applied).cloned();

@@ -15,6 +15,7 @@
 
 use crate::batch::{Answers, Batch};
 use crate::files;
+use crate::mending::{Mending, Piece};
 use crate::poison::{Poison, caught};
 use crate::segment::{self, Blob, JournalFiles};
 use crate::segment_writer::SegmentWriter;
@@ -106,7 +107,7 @@ struct JournalWriter {
 
 impl Journal {
     /// Opens the journal of a state that was applied up to `applied`. Removes a torn end behind MARK, and
-    /// refuses damage before it. If the journal ends before the state, the rest becomes a gap.
+    /// refuses missing bytes before it. If the journal ends before the state, the rest becomes a gap.
     pub(crate) fn open(
         dir: &Path,
         applied: u64,
@@ -116,7 +117,7 @@ impl Journal {
     ) -> Result<Journal, Fault> {
         files::make_dir(dir)?;
         let mut torn = Vec::new();
-        let opened = segment::open_all(dir, &mut torn)?;
+        let opened = segment::open_all(dir, &mut torn, notes)?;
         // This is normal after a process was killed.
         torn.iter().for_each(|end| tracing::info!("{end}"));
         let mut gaps = opened.mark.gaps;
@@ -149,6 +150,15 @@ impl Journal {
                 .map_err(|e| Fault::io("start thread", dir, e))?;
         let recent_bytes = settings.journal_recent_bytes;
         Ok(Journal { shared, recent_bytes, recent: Mutex::default(), writer, poison })
+    }
+
+    pub(crate) fn files(&self) -> &JournalFiles {
+        &self.shared
+    }
+
+    /// Writes all waiting entries, so that they can be read from the files.
+    pub(crate) fn flush(&self) -> Result<(), Fault> {
+        self.request(Command::Flush)
     }
 
     /// The last index that was appended or is known to be missing.
@@ -186,7 +196,7 @@ impl Journal {
     }
 
     /// Returns entries from an index on, up to this many uncompressed bytes, but at least one.
-    pub(crate) fn read(&self, from: u64, most_bytes: usize) -> Result<JournalPage, Fault> {
+    pub(crate) fn read(&self, from: u64, most_bytes: usize, mending: &Mending) -> Result<JournalPage, Fault> {
         let (covered, from) = (self.covered(), from.max(1));
         let gaps = self.shared.gaps.read().clone();
         let missing = gaps.iter().find(|(gap_from, gap_to)| (*gap_from..=*gap_to).contains(&from));
@@ -199,8 +209,9 @@ impl Journal {
         let (entries, bytes) = match recent {
             Some(found) => found,
             None => {
-                self.request(Command::Flush)?;
-                let blobs = segment::read(&self.shared, start, stop, most_bytes)?;
+                self.flush()?;
+                let doubt = |first| _ = mending.doubts.lock().insert(Piece::Journal(first));
+                let blobs = segment::read(&self.shared, (start, stop), most_bytes, &doubt)?;
                 let bytes = blobs.iter().map(|blob| blob.raw.len()).sum();
                 let records = blobs.into_iter().map(|blob| unpack(&self.shared.dir, blob));
                 (records.collect::<Result<_, _>>()?, bytes)

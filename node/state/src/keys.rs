@@ -46,6 +46,9 @@ const PACE: (usize, usize) = (1 << 20, 32);
 #[derive(Clone, Default)]
 pub(crate) struct Runs(Arc<Vec<Arc<Run>>>);
 
+/// The place of a run among others, and the number of an index in it.
+pub(crate) type RunIndex = (usize, usize);
+
 /// Runs that are being merged into one.
 struct Merge {
     /// The numbers of the first and the last one.
@@ -129,6 +132,16 @@ impl KeyFiles {
                 "these are not the keys of the checkpoint",
             )),
             _ => Ok(runs),
+        }
+    }
+
+    /// Checks the list of the last checkpoint, and its owner.
+    pub(crate) fn check_list(&self, manifest: &Manifest) -> Result<(), Fault> {
+        let (listed, runs, path) = (self.listed(manifest.file)?, self.runs(), self.owner_path(manifest.file));
+        let is_owned = files::read(&path)?.is_none_or(|owner| owner == runs.owner(manifest));
+        match is_owned && runs.0.iter().map(|run| run.number).eq(listed) {
+            true => Ok(()),
+            false => Err(run::corrupt(&path, 0, "these are not the keys of the checkpoint")),
         }
     }
 
@@ -292,6 +305,21 @@ impl Runs {
     fn owner(&self, manifest: &Manifest) -> Vec<u8> {
         let runs: Vec<_> = self.0.iter().map(|run| (run.number, run.bytes, run.checksum)).collect();
         sealed(codec::encode(&(manifest.applied.index(), manifest.digest, runs)))
+    }
+
+    pub(crate) fn bytes(&self) -> u64 {
+        self.0.iter().map(|run| run.bytes).sum()
+    }
+
+    /// True if a run of older ones is still among these.
+    pub(crate) fn has(&self, older: &Runs, run: usize) -> bool {
+        self.0.iter().any(|ours| ours.number == older.0[run].number)
+    }
+
+    /// Reads an index of a run, with its blocks. Returns their size and the next run and index, or none at the end.
+    pub(crate) fn check(&self, (run, index): RunIndex) -> Result<Option<(u64, RunIndex)>, Fault> {
+        let Some(found) = self.0.get(run) else { return Ok(None) };
+        Ok(Some(found.check(index)?.map_or((0, (run + 1, 0)), |bytes| (bytes, (run, index + 1)))))
     }
 
     /// The first keys of a range, up to this number.

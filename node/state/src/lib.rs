@@ -24,8 +24,8 @@
 //! ```
 //!
 //! All files have checksums. A damaged checkpoint is rebuilt from the newest snapshot and the log, and
-//! [`State::recovery_notes`] reports it. If the snapshot shares the damaged file, the node must be replaced. This and
-//! any other damage is an error with the next step for the operator.
+//! [`State::recovery_notes`] reports it. Damaged parts and records come from other nodes: see `scrub.rs`, and
+//! `renewal.rs` for a state that cannot be opened. Any other damage is an error with the next step for the operator.
 //! After the first fault, the state accepts nothing more, so a node never serves a wrong record.
 //!
 //! Backups are files outside of the data directory. See `backup.rs`.
@@ -44,10 +44,13 @@ mod keys;
 mod linked;
 mod load;
 mod manifest;
+mod mending;
 mod parts;
 mod poison;
 mod recover;
+pub mod renewal;
 mod reread;
+mod scrub;
 mod segment;
 mod segment_writer;
 mod settings;
@@ -60,16 +63,17 @@ mod store;
 mod tests;
 
 pub use decisions::Decisions;
-pub use incoming::{Incoming, Named};
+pub use incoming::Incoming;
 pub use journal::{JournalPage, JournalRecord};
-pub use parts::Parts;
+pub use mending::{Named, Piece, Scrubbed, Want};
+pub use parts::{Parts, is_part};
 pub use reread::Reread;
+pub use scrub::Scrub;
 pub use settings::{StateSettings, Steps};
 pub use snapshot::Snapshot;
 pub use still::Still;
 
 pub use inner::DIGESTS_KEPT;
-pub use snapshot::newest_whole as newest_snapshot;
 
 use crate::batch::Batch;
 use inner::{Inner, Memory, Writing, checkpoint_on_request};
@@ -180,16 +184,17 @@ pub struct State {
 }
 
 impl State {
-    /// Opens the state in a node's data directory, and repairs what a crash has left. Fails if a snapshot or
-    /// the journal is damaged, or the directory cannot be read or written. Damaged checkpoints are no error:
-    /// they are set aside and rebuilt. [`State::recovery_notes`] reports this.
+    /// Opens the state in a node's data directory, and repairs what a crash has left. Fails if a file of
+    /// the journal is gone, or the directory cannot be read or written. A damaged checkpoint is set aside and rebuilt,
+    /// unless the snapshot is damaged, too. [`State::recovery_notes`] reports this.
     pub fn open(dir: &Path, mut settings: StateSettings) -> Result<State, Fault> {
         let mut notes = Vec::new();
         let poison = Arc::new(Poison::default());
         let (Stored { store, manifest, ledger }, snapshots) =
             recover::open(dir, &settings, &poison, &mut notes)?;
         let applied = manifest.applied.clone();
-        let known = notes.len();
+        let (known, mending) = (notes.len(), Arc::<mending::Mending>::default());
+        store.mend_with(&mending);
         let journal =
             Journal::open(&dir.join("journal"), applied.index(), &settings, poison.clone(), &mut notes)?;
         for note in &notes[known..] {
@@ -217,6 +222,7 @@ impl State {
             journal,
             poison,
             progress,
+            mending,
             notes,
             digests: Mutex::new(digests),
             decisions: Mutex::default(),
@@ -235,10 +241,10 @@ impl State {
         self.inner.cluster.get_or_init(|| cluster);
     }
 
-    /// The repairs that were made when the state was opened. There are none after a clean stop
-    /// or an ordinary crash.
+    /// The repairs that were made when the state was opened, and the last one of the past day. There are none after a
+    /// clean stop or an ordinary crash.
     pub fn recovery_notes(&self) -> Vec<String> {
-        self.inner.notes.clone()
+        self.inner.notes.iter().cloned().chain(self.inner.mending.last_repair()).collect()
     }
 
     /// The present position and digest. This never waits for an entry that is being applied.
@@ -347,7 +353,14 @@ impl State {
 
     /// Returns the journal from an index on, up to this many uncompressed bytes, but at least one entry.
     pub fn journal_read(&self, from_index: u64, most_bytes: usize) -> Result<JournalPage, Fault> {
-        self.inner.journal.read(from_index, most_bytes)
+        self.inner.journal.read(from_index, most_bytes, &self.inner.mending)
+    }
+
+    /// The journal from an index on as it is stored, for a node whose records are damaged. It has about so many bytes,
+    /// and is empty if this node lacks that entry.
+    pub fn journal_records(&self, from_index: u64, most_bytes: usize) -> Result<Vec<u8>, Fault> {
+        self.inner.journal.flush()?;
+        self.inner.journal.files().stored(from_index, most_bytes)
     }
 
     /// The data directory.

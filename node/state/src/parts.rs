@@ -11,6 +11,7 @@
 //!
 //! A page is checked against the checksum in the list, and a part against the digest in its page.
 
+mod damage;
 mod files;
 mod page;
 mod writer;
@@ -22,6 +23,7 @@ pub(crate) use page::{Page, Place, Row};
 pub(crate) use writer::{PartWriter, RowChange, unpacked};
 
 use crate::files::sync_tree;
+use crate::mending::Mending;
 use files::Files;
 use ledger::digest::Digest;
 use platform::fault::{Fault, hex};
@@ -29,6 +31,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 /// The first bytes of a file of parts, and of a file of pages.
 pub(crate) const MAGIC: &[u8; 8] = b"GJPART01";
@@ -69,6 +72,8 @@ pub struct Parts {
     page_files: Files,
     /// The next step for an operator if something is damaged.
     hint: &'static str,
+    /// The way to whole copies of damaged parts.
+    mending: Option<Arc<Mending>>,
 }
 
 impl std::fmt::Debug for Parts {
@@ -81,7 +86,7 @@ impl Parts {
     /// No parts at all, in this folder.
     pub(crate) fn none(dir: &Path, hint: &'static str) -> Parts {
         let (files, page_files) = (Files::new(dir.join("parts")), Files::new(dir.join("pages")));
-        Parts { dir: dir.to_path_buf(), pages: Vec::new(), born: 0, files, page_files, hint }
+        Parts { dir: dir.to_path_buf(), pages: Vec::new(), born: 0, files, page_files, hint, mending: None }
     }
 
     /// Opens the files of these pages. The digests of the pages must add up to that of the summary.
@@ -134,6 +139,10 @@ impl Parts {
     /// Forgets when the parts have changed before this log index.
     pub(crate) fn born_at(self, born: u64) -> Parts {
         Parts { born, ..self }
+    }
+
+    pub(crate) fn mended_by(self, mending: &Arc<Mending>) -> Parts {
+        Parts { mending: Some(mending.clone()), ..self }
     }
 
     /// True if a part may have changed after this log index.
@@ -203,6 +212,9 @@ impl Parts {
     ) -> Result<(), Fault> {
         for (place, page) in self.pages.iter().enumerate() {
             let until = self.pages.get(place + 1).map_or(END, |next| &next.first);
+            if older.sum_of_page(&page.first, until) == Some(page.digest) {
+                continue;
+            }
             let old: BTreeMap<_, _> = older.names(&page.first, until, usize::MAX)?.into_iter().collect();
             self.rows(&page.first, until, |name, row| match old.get(name) == Some(&row.place.digest) {
                 true => Ok(()),
@@ -210,6 +222,14 @@ impl Parts {
             })?;
         }
         Ok(())
+    }
+
+    /// The sum of the digests in a range of names, if a page has just this range. Nothing is read.
+    pub(crate) fn sum_of_page(&self, from: &[u8], until: &[u8]) -> Option<Digest> {
+        let number = self.page_of(from);
+        let (page, next) =
+            (self.pages.get(number)?, self.pages.get(number + 1).map_or(END, |next| &next.first));
+        (page.first == from && next == until).then_some(page.digest)
     }
 
     /// The place of a part.
@@ -244,11 +264,26 @@ impl Parts {
     /// The bytes of a part.
     pub(crate) fn read(&self, name: &[u8], place: Place) -> Result<Vec<u8>, Fault> {
         let bytes = unpacked(self.stored_bytes(place)?);
-        bytes.filter(|bytes| Digest::of(name, bytes) == place.digest).ok_or_else(|| self.damaged(place))
+        match bytes.filter(|bytes| Digest::of(name, bytes) == place.digest) {
+            Some(bytes) => Ok(bytes),
+            None => {
+                unpacked(self.fetch(name, place, self.damaged(place))?).ok_or_else(|| self.damaged(place))
+            }
+        }
     }
 
     /// A part as it is stored, perhaps compressed. It is verified.
     pub(crate) fn read_stored(&self, name: &[u8], place: Place) -> Result<Vec<u8>, Fault> {
+        self.read_own(name, place).or_else(|damage| self.fetch(name, place, damage))
+    }
+
+    /// The stored bytes of the part with this name and digest, if there is one. No other node is asked.
+    pub(crate) fn spare(&self, name: &[u8], digest: Digest) -> Result<Option<Vec<u8>>, Fault> {
+        let place = self.place(name)?.filter(|place| place.digest == digest);
+        place.map(|place| self.read_own(name, place)).transpose()
+    }
+
+    fn read_own(&self, name: &[u8], place: Place) -> Result<Vec<u8>, Fault> {
         let stored = self.stored_bytes(place)?;
         if is_part(name, &stored, place.digest) { Ok(stored) } else { Err(self.damaged(place)) }
     }
@@ -282,6 +317,7 @@ impl Parts {
             files,
             page_files,
             hint,
+            mending: None,
         })
     }
 
@@ -293,6 +329,6 @@ impl Parts {
 }
 
 /// True if stored bytes are the part with this name and digest.
-pub(crate) fn is_part(name: &[u8], stored: &[u8], digest: Digest) -> bool {
+pub fn is_part(name: &[u8], stored: &[u8], digest: Digest) -> bool {
     unpacked(stored.to_vec()).is_some_and(|bytes| Digest::of(name, &bytes) == digest)
 }

@@ -66,7 +66,7 @@ pub(crate) fn open(
     for folder in ["snap", "sm", "quarantine"] {
         files::make_dir(&dir.join(folder))?;
     }
-    let snapshots = snapshot::list(&dir.join("snap"), settings.cluster)?;
+    let snapshots = snapshot::list(&dir.join("snap"), settings.cluster, notes)?;
     let current = current(dir)?;
     // Without CURRENT, a generation is either unfinished, or the file was lost.
     let is_suspect = matches!(current, Current::None);

@@ -1,7 +1,9 @@
 //! The segment files of the journal: their layout, and how they are opened and read. See `journal.rs`.
 
+pub(crate) mod damage;
+
 use crate::blocks::unpacked;
-use crate::files::{self, crc_of, unsealed};
+use crate::files::{self, crc_of, sealed, unsealed};
 use ledger::codec;
 use parking_lot::{Mutex, RwLock};
 use platform::fault::Fault;
@@ -117,9 +119,19 @@ pub(crate) struct Opened {
 }
 
 /// Opens all segments. The content behind MARK is verified now. Older segments are verified by
-/// their lengths, and by their content when they are read.
-pub(crate) fn open_all(dir: &Path, notes: &mut Vec<String>) -> Result<Opened, Fault> {
-    let mark = read_mark(dir)?;
+/// their lengths, and by their content when they are read. `notes` gets what a crash has left, and `repairs` damage.
+pub(crate) fn open_all(
+    dir: &Path,
+    notes: &mut Vec<String>,
+    repairs: &mut Vec<String>,
+) -> Result<Opened, Fault> {
+    let mark = match read_mark(dir) {
+        Err(damage @ Fault::Corrupt { .. }) => {
+            repairs.push(format!("{}: written again from the segments", damage.without_hint()));
+            damage::mend_mark(dir)?
+        }
+        mark => mark?,
+    };
     let mut segments = Vec::new();
     let mut covered = mark.covered;
     let mut before: Option<(u64, u64)> = None;
@@ -138,6 +150,10 @@ pub(crate) fn open_all(dir: &Path, notes: &mut Vec<String>) -> Result<Opened, Fa
             let what = format!("{length} bytes, but {whole} were durable");
             return Err(corrupt(format!("{place} at byte {length}"), what, dir));
         }
+        if whole >= HEAD as u64 && read_head(&path, length)?.is_none() {
+            repairs
+                .push(format!("{}: written again", damage::mend_head(&path, first, before)?.without_hint()));
+        }
         let head = read_head(&path, length)?;
         let chained = head.is_some_and(|head| {
             head.first == first && before.is_none_or(|before| before == (head.before, head.before_length))
@@ -149,7 +165,7 @@ pub(crate) fn open_all(dir: &Path, notes: &mut Vec<String>) -> Result<Opened, Fa
             continue;
         }
         if !chained {
-            let what = "its head is damaged, or a file before it is missing or has another length";
+            let what = "a file before it is missing or has another length";
             return Err(corrupt(format!("{place} at byte 0"), what, dir));
         }
         if first < mark.segment {
@@ -157,18 +173,16 @@ pub(crate) fn open_all(dir: &Path, notes: &mut Vec<String>) -> Result<Opened, Fa
             segments.push(Segment { path, first, length: AtomicU64::new(length), points: Mutex::new(None) });
             continue;
         }
-        let walked = walk(&path, length)?;
+        // Damage before MARK is left to the readers.
+        let walked = walk(&path, (whole.max(HEAD as u64), length), &mut |_| {})?;
         if let Some((at, what)) = walked.damage {
-            if at < whole {
-                return Err(corrupt(format!("{place} at byte {at}"), what, dir));
-            }
             notes.push(format!("journal: {place} is cut at byte {at} ({what}); the log replays the rest"));
             truncate(&path, at)?;
             torn = true;
         }
         covered = covered.max(walked.last);
         before = Some((first, walked.length));
-        let points = Mutex::new(Some(walked.points));
+        let points = Mutex::new(Some(walked.points).filter(|_| whole <= HEAD as u64));
         segments.push(Segment { path, first, length: AtomicU64::new(walked.length), points });
     }
     files::sync_dir(dir)?;
@@ -203,6 +217,11 @@ fn segment_files(dir: &Path, mark: &Mark) -> Result<Vec<(u64, PathBuf)>, Fault> 
     Ok(found)
 }
 
+/// The head of a segment, after the one with this first index and length.
+pub(crate) fn head(first: u64, before: (u64, u64)) -> Vec<u8> {
+    sealed([*MAGIC, first.to_le_bytes(), before.0.to_le_bytes(), before.1.to_le_bytes()].concat())
+}
+
 struct SegmentHead {
     first: u64,
     before: u64,
@@ -229,10 +248,10 @@ struct Walked {
     damage: Option<(u64, &'static str)>,
 }
 
-/// Reads and verifies all records of a segment.
-fn walk(path: &Path, length: u64) -> Result<Walked, Fault> {
-    let mut records = Records::open(path, HEAD as u64, length)?;
-    let mut walked = Walked { last: 0, length: HEAD as u64, points: Vec::new(), damage: None };
+/// Reads and verifies the records of a segment between two positions. `each` gets their indexes.
+fn walk(path: &Path, (from, length): (u64, u64), each: &mut dyn FnMut(u64)) -> Result<Walked, Fault> {
+    let mut records = Records::open(path, from, length)?;
+    let mut walked = Walked { last: 0, length: from, points: Vec::new(), damage: None };
     loop {
         let at = records.at;
         match records.next()? {
@@ -249,6 +268,7 @@ fn walk(path: &Path, length: u64) -> Result<Walked, Fault> {
                 if walked.points.last().is_none_or(|(_, point)| at >= point + POINT_EVERY) {
                     walked.points.push((index, at));
                 }
+                each(index);
                 walked.last = index;
                 walked.length = records.at;
             }
@@ -256,8 +276,8 @@ fn walk(path: &Path, length: u64) -> Result<Walked, Fault> {
     }
 }
 
-struct Records {
-    file: BufReader<File>,
+struct Records<R = BufReader<File>> {
+    file: R,
     path: PathBuf,
     at: u64,
     pub(crate) length: u64,
@@ -273,7 +293,13 @@ impl Records {
     fn open(path: &Path, at: u64, length: u64) -> Result<Records, Fault> {
         let mut file = File::open(path).map_err(|e| Fault::io("open journal", path, e))?;
         file.seek(SeekFrom::Start(at)).map_err(|e| Fault::io("read journal", path, e))?;
-        Ok(Records { file: BufReader::with_capacity(256 << 10, file), path: path.to_path_buf(), at, length })
+        Ok(Records::of(BufReader::with_capacity(256 << 10, file), path, at, length))
+    }
+}
+
+impl<R: Read> Records<R> {
+    fn of(file: R, path: &Path, at: u64, length: u64) -> Records<R> {
+        Records { file, path: path.to_path_buf(), at, length }
     }
 
     fn next(&mut self) -> Result<Step, Fault> {
@@ -310,19 +336,28 @@ impl Records {
     }
 }
 
-/// Reads the entries between two indexes, up to this many uncompressed bytes.
-pub(crate) fn read(shared: &JournalFiles, from: u64, until: u64, most: usize) -> Result<Vec<Blob>, Fault> {
+/// Reads the entries between two indexes, up to this many uncompressed bytes. `doubt` gets the first index of a damaged
+/// segment.
+pub(crate) fn read(
+    shared: &JournalFiles,
+    (from, until): (u64, u64),
+    most: usize,
+    doubt: &dyn Fn(u64),
+) -> Result<Vec<Blob>, Fault> {
     let (mut blobs, mut bytes) = (Vec::new(), 0);
     let segments: Vec<Arc<Segment>> = shared.segments.read().clone();
     let start = segments.partition_point(|segment| segment.first <= from).saturating_sub(1);
     for segment in segments.iter().skip(start).take_while(|segment| segment.first <= until) {
         let length = segment.length();
-        let mut records = Records::open(&segment.path, offset_of(shared, segment, from)?, length)?;
+        let mut records = Records::open(&segment.path, offset_of(segment, from)?, length)?;
         loop {
             let at = records.at;
             match records.next()? {
                 Step::End => break,
-                Step::Damage(what) => return Err(damaged(shared, segment, at, what)),
+                Step::Damage(what) => {
+                    doubt(segment.first);
+                    return Err(damaged(shared, segment, at, what));
+                }
                 Step::Record { index, .. } if index < from => {}
                 Step::Record { index, .. } if index > until => return Ok(blobs),
                 Step::Record { index, stamp, raw_length, body } => {
@@ -341,20 +376,21 @@ pub(crate) fn read(shared: &JournalFiles, from: u64, until: u64, most: usize) ->
 }
 
 fn damaged(shared: &JournalFiles, segment: &Segment, at: u64, what: &str) -> Fault {
-    corrupt(format!("{} at byte {at}", segment.path.display()), what, &shared.dir)
+    let hint =
+        format!("other running nodes can mend this; without them: {}", corrupt("", "", &shared.dir).hint());
+    Fault::corrupt(format!("{} at byte {at}", segment.path.display()), what, hint)
 }
 
 /// The position at which to begin reading for an index.
-fn offset_of(shared: &JournalFiles, segment: &Segment, index: u64) -> Result<u64, Fault> {
-    let mut points = segment.points.lock();
-    if points.is_none() {
-        let walked = walk(&segment.path, segment.length())?;
-        if let Some((at, what)) = walked.damage {
-            return Err(damaged(shared, segment, at, what));
-        }
-        *points = Some(walked.points);
+fn offset_of(segment: &Segment, index: u64) -> Result<u64, Fault> {
+    let mut known = segment.points.lock();
+    // The points before damage lead a reader to it. They are not kept, because it will be mended.
+    let walked = known.is_none().then(|| walk(&segment.path, (HEAD as u64, segment.length()), &mut |_| {}));
+    let walked = walked.transpose()?;
+    if let Some(whole) = walked.as_ref().filter(|walked| walked.damage.is_none()) {
+        *known = Some(whole.points.clone());
     }
-    let points = points.as_deref().unwrap_or_default();
+    let points = walked.as_ref().map(|walked| &walked.points[..]).or(known.as_deref()).unwrap_or_default();
     let place = points.partition_point(|(first, _)| *first <= index);
     Ok(place.checked_sub(1).map_or(HEAD as u64, |place| points[place].1))
 }

@@ -2,7 +2,7 @@
 
 use crate::files::{self, crc_of, sealed};
 use crate::segment::{
-    Blob, HEAD, JournalFiles, MAGIC, MARK, Mark, POINT_EVERY, RECORD_HEAD, Segment, add_gap, segment_path,
+    Blob, HEAD, JournalFiles, MARK, Mark, POINT_EVERY, RECORD_HEAD, Segment, add_gap, head, segment_path,
 };
 use ledger::codec;
 use platform::fault::Fault;
@@ -154,15 +154,9 @@ impl SegmentWriter {
     fn rotate(&mut self, first: u64) -> Result<(), Fault> {
         self.sync_file()?;
         self.fresh = false;
-        let (before, before_length) =
-            self.open.as_ref().map_or((0, 0), |open| (open.segment.first, open.length));
+        let before = self.open.as_ref().map_or((0, 0), |open| (open.segment.first, open.length));
         let path = segment_path(&self.shared.dir, first);
-        let mut head = Vec::with_capacity(HEAD);
-        head.extend_from_slice(MAGIC);
-        for word in [first, before, before_length] {
-            head.extend_from_slice(&word.to_le_bytes());
-        }
-        let head = sealed(head);
+        let head = head(first, before);
         let file = File::create(&path).and_then(|mut file| file.write_all(&head).map(|()| file));
         let file = file.map_err(|e| Fault::io("create journal", &path, e))?;
         files::sync_dir(&self.shared.dir)?;

@@ -33,6 +33,8 @@ pub struct StateSettings {
     pub open_stall: Duration,
     /// Time without progress after which a checkpoint ends the state with a fault.
     pub write_stall: Duration,
+    /// The time in which all files of the node are read once, to find damage.
+    pub scrub_round: Duration,
     /// A callback for every step of writing. Tests use it to simulate crashes.
     pub steps: Steps,
 }
@@ -50,6 +52,7 @@ impl Default for StateSettings {
             snapshots_kept: 2,
             open_stall: Duration::from_secs(30),
             write_stall: Duration::from_secs(120),
+            scrub_round: Duration::from_secs(7 * 24 * 3_600),
             steps: Steps::default(),
         }
     }

@@ -12,8 +12,8 @@
 //! ```
 //!
 //! All heads have the cluster, the log position, the membership and the digest. A file gets its name only after it was
-//! synced, and a folder gets its list last. A snapshot is verified whenever it is used. Damaged ones are reported, and
-//! never deleted silently.
+//! synced, and a folder gets its list last. A snapshot is verified whenever it is used. A damaged one is replaced, and
+//! that is reported.
 
 use crate::blocks::{BlockReader, BlockWriter};
 use crate::files;
@@ -33,8 +33,9 @@ pub(crate) const MAGIC: &[u8; 8] = b"GJSNAP02";
 const LIST_MAGIC: &[u8; 8] = b"GJLIST01";
 const LINKS_MAGIC: &[u8; 8] = b"GJLINK01";
 const LIST: &str = "LIST";
-/// The next step if a part is damaged. The state needs the same file.
-pub(crate) const REPLACE: &str = "replace this node by one with a new id (see node/README.md)";
+/// The next step if a snapshot is damaged. The state may need the same file.
+pub const REPLACE: &str =
+    "other running nodes can mend this; without them: gongji recover or gongji restore (see node/README.md)";
 
 /// A snapshot on this node.
 #[derive(Clone, Debug)]
@@ -148,7 +149,7 @@ pub(crate) fn write_list(folder: &Path, head: &Head, parts: &Parts, steps: &Step
 /// Reads a list of pages of this cluster.
 pub(crate) fn read_list(path: &Path, cluster: Option<[u8; 16]>) -> Result<(Head, Summary, Vec<Page>), Fault> {
     let snapshot = path.parent().filter(|_| path.ends_with(LIST)).unwrap_or(path);
-    let mut reader = BlockReader::open(path, LIST_MAGIC, true, hint(snapshot))?;
+    let mut reader = BlockReader::open(path, LIST_MAGIC, true, REPLACE.into())?;
     let ((head, summary), mut pages): ((Head, Summary), _) = (head_of(&reader)?, Vec::new());
     check_cluster(snapshot, &head, cluster)?;
     while let Some(block) = reader.block()? {
@@ -173,31 +174,33 @@ pub(crate) fn verify(path: &Path, cluster: Option<[u8; 16]>) -> Result<Snapshot,
     Ok(Snapshot { id: id(&head.applied), applied: head.applied, path: path.to_path_buf(), bytes })
 }
 
-/// The newest undamaged snapshot in a folder. The folder is not changed.
-pub fn newest_whole(dir: &Path) -> Result<Option<Snapshot>, Fault> {
-    // Names begin with the index, so this order is the right one.
-    for (name, path) in files::list(dir)?.into_iter().rev().filter(|(name, _)| is_snapshot(name)) {
-        match verify(&path, None) {
-            Ok(found) => return Ok(Some(found)),
-            Err(fault) => tracing::warn!(name, %fault, "a snapshot is passed over"),
-        }
-    }
-    Ok(None)
-}
-
-fn is_snapshot(name: &str) -> bool {
+pub(crate) fn is_snapshot(name: &str) -> bool {
     [".snap", ".links", ".pages"].iter().any(|end| name.ends_with(end))
 }
 
 /// Returns all snapshots, the newest first. Reads only their heads. Removes unfinished ones, because after a power
-/// failure they may have the right length and wrong content.
-pub(crate) fn list(dir: &Path, cluster: Option<[u8; 16]>) -> Result<Vec<Snapshot>, Fault> {
+/// failure they may have the right length and wrong content. Sets those with a damaged head aside.
+pub(crate) fn list(
+    dir: &Path,
+    cluster: Option<[u8; 16]>,
+    notes: &mut Vec<String>,
+) -> Result<Vec<Snapshot>, Fault> {
     let mut found: Vec<Snapshot> = Vec::new();
     for (name, path) in files::list(dir)? {
         if path.is_dir() && !path.join(LIST).exists() {
             remove_folder(&path)?;
         } else if is_snapshot(&name) {
-            let snapshot = describe(&path, cluster)?;
+            let snapshot = match describe(&path, cluster) {
+                Err(damage @ Fault::Corrupt { .. }) => {
+                    let aside = dir.with_file_name("quarantine").join("snap");
+                    remove_folder(&aside)?;
+                    files::make_dir(&aside)?;
+                    files::rename(&path, &aside.join(name))?;
+                    notes.push(format!("{}: the snapshot was set aside", damage.without_hint()));
+                    continue;
+                }
+                described => described?,
+            };
             match found.last().is_some_and(|linked| linked.id == snapshot.id) {
                 true if path.is_dir() => *found.last_mut().expect("it was found") = snapshot,
                 // It was written for another node or a backup.
@@ -218,7 +221,7 @@ pub(crate) fn describe(path: &Path, cluster: Option<[u8; 16]>) -> Result<Snapsho
     let (head, bytes) = match has_pages(path) {
         true => {
             let (head, summary): (Head, Summary) =
-                head_of(&BlockReader::open(&path.join(LIST), LIST_MAGIC, true, hint(path))?)?;
+                head_of(&BlockReader::open(&path.join(LIST), LIST_MAGIC, true, REPLACE.into())?)?;
             check_cluster(path, &head, cluster)?;
             (head, summary.bytes())
         }
@@ -238,11 +241,11 @@ pub(crate) fn open(path: &Path, cluster: Option<[u8; 16]>) -> Result<(Head, Part
         let bytes = parts.bytes();
         (head, PartSource::Pages(parts), bytes)
     } else if path.is_dir() {
-        let reader = BlockReader::open(&path.join(LIST), LINKS_MAGIC, true, hint(path))?;
+        let reader = BlockReader::open(&path.join(LIST), LINKS_MAGIC, true, REPLACE.into())?;
         let (head, bytes) = head_of(&reader)?;
         (head, PartSource::Links(reader, Linked::open(path)?), bytes)
     } else {
-        let reader = BlockReader::open(path, MAGIC, true, hint(path))?;
+        let reader = BlockReader::open(path, MAGIC, true, REPLACE.into())?;
         (head_of(&reader)?, PartSource::File(reader), length_of(path)?)
     };
     check_cluster(path, &head, cluster)?;
@@ -274,15 +277,4 @@ pub(crate) fn remove_folder(path: &Path) -> Result<(), Fault> {
         Err(e) if e.kind() != std::io::ErrorKind::NotFound => Err(Fault::io("remove folder", path, e)),
         _ => Ok(()),
     }
-}
-
-/// The next step for a damaged snapshot. Moving it aside is safe only if the state opens without
-/// it. Otherwise, the next start reports that.
-fn hint(path: &Path) -> String {
-    let aside = path.parent().map(|snap| snap.with_file_name("quarantine")).unwrap_or_default();
-    format!(
-        "mv {} {}/; start again: the node goes on from its state, or a peer sends a snapshot",
-        path.display(),
-        aside.display()
-    )
 }

@@ -2,7 +2,7 @@
 
 use crate::blocks::BlockReader;
 use crate::linked::Linked;
-use crate::parts::{EachPart, Parts};
+use crate::parts::{END, EachPart, Parts, unpacked};
 use ledger::digest::Digest;
 use platform::fault::Fault;
 use std::collections::VecDeque;
@@ -13,6 +13,8 @@ pub(crate) enum PartSource {
     File(BlockReader),
     /// Files of parts have them, and pages their places.
     Pages(Parts),
+    /// The same, but damaged ones are taken from other parts.
+    Patched(Parts, Vec<Parts>),
     /// Files of parts have them, and a list of an earlier program their places.
     Links(BlockReader, Linked),
     /// One file has the names of all, and the bytes of those that have changed since another one.
@@ -38,6 +40,15 @@ impl PartSource {
         match self {
             PartSource::File(reader) => records(reader, take),
             PartSource::Pages(parts) => parts.each(take),
+            PartSource::Patched(parts, spares) => parts.rows(&[], END, |name, row| {
+                let spare = |spare: &Parts| unpacked(spare.spare(name, row.place.digest).ok()??);
+                take(
+                    name,
+                    &parts
+                        .read(name, row.place)
+                        .or_else(|damage| spares.iter().find_map(spare).ok_or(damage))?,
+                )
+            }),
             PartSource::Links(reader, linked) => records(reader, &mut |name, place| {
                 let hint = "replace this node by one with a new id (see node/README.md)";
                 let damaged = || Fault::corrupt(linked.place(place), "not the part that was written", hint);

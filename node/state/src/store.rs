@@ -18,6 +18,7 @@ use crate::blocks::BlockReader;
 use crate::files::{self, noted, sealed, unsealed};
 use crate::keys::KeyFiles;
 use crate::manifest::Manifest;
+use crate::mending::Mending;
 use crate::parts::{END, PAGES_MAGIC, Page, Parts, Summary, file_name};
 use crate::{Applied, Steps};
 use ledger::codec;
@@ -108,6 +109,12 @@ impl Store {
     /// The parts of the last checkpoint.
     pub(crate) fn parts(&self) -> Arc<Parts> {
         self.parts.read().clone()
+    }
+
+    /// Lets the readers of this and all later checkpoints wait for damaged parts. None must be under way.
+    pub(crate) fn mend_with(&self, mending: &Arc<Mending>) {
+        let mut parts = self.parts.write();
+        *parts = Arc::new(Parts::clone(&parts).mended_by(mending));
     }
 
     /// Finds the last checkpoint, and verifies the sum of its digests. Complete files that a crash has prevented from being

@@ -9,6 +9,7 @@ mod fuzz;
 mod history;
 mod journal;
 mod log;
+mod mending;
 mod model;
 
 use super::*;

@@ -39,11 +39,8 @@ async fn a_snapshot_that_the_log_was_purged_behind_is_written_again() {
     let mut bytes = std::fs::read(&list).expect("a list");
     bytes[20] ^= 1; // in its head
     std::fs::write(&list, bytes).expect("damaged");
-    // Told to move it away, the operator does.
-    let told = Node::start(short_log(dir.path())).await.err().expect("it is damaged").to_string();
-    assert!(told.contains(&format!("mv {}", newest.display())) && told.contains("start again"), "{told}");
-    std::fs::remove_dir_all(&newest).expect("it was there");
     let node = Node::start(short_log(dir.path())).await.expect("its state has everything");
+    assert!(node.state().recovery_notes()[0].ends_with("the snapshot was set aside"));
     let snapshot = node.state().current_snapshot().expect("a state").expect("a snapshot");
     assert!(snapshot.applied.index() >= purged, "{} and {purged}", snapshot.applied.index());
     node.shutdown().await;

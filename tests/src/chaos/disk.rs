@@ -13,6 +13,7 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
+use testbed::cluster::READY_MAX;
 use tokio::sync::OnceCell;
 use tokio::time::{Instant, sleep};
 
@@ -191,6 +192,7 @@ impl Pass {
         drop(disk);
         std::fs::remove_dir(&data).expect("nothing is mounted there");
         std::fs::rename(&aside, &data).expect("moved back");
+        self.scenario.cluster.allow_copies(place);
         self.restart_node(place).await;
         Ok(())
     }
@@ -207,7 +209,6 @@ impl Pass {
         self.scenario.cluster.kill(place);
         let data = self.scenario.cluster.nodes[place].data.clone();
         let whole = self.scenario.cluster.copy_data(place, &format!("whole-{place}"));
-        self.scenario.cluster.allow_copies(place);
         let mut noticed = false;
         for _ in 0..FLIPS {
             let kinds: Vec<PathBuf> = ["log", "journal", "sm"].iter().map(|kind| data.join(kind)).collect();
@@ -223,6 +224,7 @@ impl Pass {
             }
             std::fs::remove_dir_all(&data).expect("removed");
             copy_folder(&whole, &data);
+            self.scenario.cluster.allow_copies(place);
             if noticed {
                 break;
             }
@@ -234,9 +236,17 @@ impl Pass {
         Ok(())
     }
 
-    /// Returns true if a node notices a flipped byte: it refuses to serve, or reports a repair.
+    /// Returns true if a node notices a flipped byte: it refuses to serve, waits for other nodes, or reports a repair.
     async fn notices_flip(&mut self, place: usize, flip: &str) -> bool {
-        let ended = match self.scenario.cluster.try_start_node(place).await {
+        let log = self.scenario.cluster.stderr_path(place);
+        let waits =
+            || std::fs::read_to_string(&log).unwrap_or_default().matches("waits for the snapshot").count();
+        let before = waits();
+        let started = tokio::select! {
+            started = self.scenario.cluster.try_start_node(place) => started,
+            Some(()) = testbed::poll(READY_MAX, async || (waits() > before).then_some(())) => return true,
+        };
+        let ended = match started {
             Err(ended) => Some(ended),
             // A node reports some damage before it is ready, and the rest when it is asked.
             Ok(()) => {

@@ -147,7 +147,6 @@ impl Pass {
         let activity = self.monitor.activity();
         let cluster = &mut self.scenario.cluster;
         cluster.kill(place);
-        cluster.nodes[place].flags.retain(|flag| flag != "--copied");
         let data = cluster.nodes[place].data.clone();
         std::fs::remove_dir_all(&data).expect("the disk is lost");
         if let Some(copy) = copy {

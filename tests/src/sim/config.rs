@@ -12,6 +12,9 @@ use node::state::StateSettings;
 use rand::Rng;
 use std::time::Duration;
 
+/// The time in which nodes read all their files, in seeds in which they do.
+pub const SCRUB_ROUND: Duration = Duration::from_secs(3);
+
 /// Settings of a simulation.
 #[derive(Clone, Debug)]
 pub struct SimConfig {
@@ -72,6 +75,12 @@ impl SimConfig {
             checkpoint_transactions: [5, 20, 100, 500][rng.random_range(0..4)],
             journal_segment_bytes: [4 << 10, 32 << 10, 1 << 20][rng.random_range(0..3)],
             journal_recent_bytes: [1 << 10, 64 << 10][rng.random_range(0..2)],
+            // Scrubbing takes time, so only every third seed has it.
+            scrub_round: if seed.is_multiple_of(3) {
+                SCRUB_ROUND
+            } else {
+                StateSettings::default().scrub_round
+            },
             ..StateSettings::default()
         };
         let network = NetworkConfig {

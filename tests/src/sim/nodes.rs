@@ -73,11 +73,11 @@ pub struct SimNode {
     lost_data: bool,
     /// Damage to its files while it was down. It counts when the node starts.
     pub damage: Vec<(FaultEffect, Phase)>,
-    /// True if its journal was removed and it has not started since.
-    journal_removed: bool,
-    /// The last index that its journal may lack because of the removal: the applied index at the
-    /// next start.
+    /// The last index that its journal may lack because of a flipped bit: its end at the start that
+    /// has mended the damage.
     pub gap_end: u64,
+    /// True from a start with a flipped bit until a start has ended.
+    is_mending: bool,
     /// Faults that no damage to the disk explains.
     pub unexplained: Vec<String>,
 }
@@ -160,8 +160,8 @@ impl SimNodes {
             copy: None,
             lost_data: false,
             damage: Vec::new(),
-            journal_removed: false,
             gap_end: 0,
+            is_mending: false,
             unexplained: Vec::new(),
         };
         inner.nodes.insert(id, sim_node);
@@ -213,6 +213,7 @@ impl SimNodes {
                 // The power was cut while the directory was created, so no other node knows its id.
                 sim_node.instance = Instance::default();
             }
+            sim_node.is_mending |= !sim_node.flips.is_empty();
             sim_node.flips.retain(|flip| flip.is_in(&sim_node.folder));
             for (fault, phase) in sim_node.damage.drain(..) {
                 self.coverage.hit_in(fault, phase);
@@ -257,8 +258,9 @@ impl SimNodes {
             events.send(NodeEvent::Stopped(id, number, fault)).ok();
         });
         if let Some(sim_node) = self.inner.lock().nodes.get_mut(&id) {
-            if std::mem::take(&mut sim_node.journal_removed) {
-                sim_node.gap_end = node.state().applied().index();
+            if std::mem::take(&mut sim_node.is_mending) {
+                let covered = node.state().journal_read(u64::MAX, 0).map_or(0, |page| page.covered);
+                sim_node.gap_end = covered.max(node.state().applied().index());
             }
             if sim_node.instance == Instance::default() {
                 sim_node.instance = node.member(String::new(), String::new()).instance;
@@ -419,7 +421,7 @@ impl SimNodes {
         if missing || most - least.min(most) > 30 { Phase::Recovering } else { Phase::Serving }
     }
 
-    /// The files that are not empty in a subfolder of a node that is down.
+    /// The files that are not empty in a subfolder of a node.
     pub fn files(&self, id: NodeId, folder: &str) -> Vec<PathBuf> {
         let folder = self.with_node(id, |sim_node| sim_node.folder.join(folder));
         let files = folder.filter(|folder| folder.is_dir()).map(|folder| corruption::files(&folder));

@@ -118,7 +118,7 @@ enum Command {
     Backup(backup::BackupCommand),
     /// Creates a new cluster from a backup
     Restore(restore::RestoreArgs),
-    /// Creates a new cluster from one surviving data directory, when the majority of the voters is
+    /// Creates a new cluster from surviving data directories, when the majority of the voters is
     /// lost for good
     Recover(restore::Recover),
     /// Submits transactions: one JSON object per line

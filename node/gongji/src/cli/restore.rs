@@ -1,5 +1,5 @@
 //! `gongji restore` and `gongji recover`: create a new cluster, from a backup or from the data of
-//! one surviving node.
+//! surviving nodes.
 
 use super::backup::Choice;
 use super::cluster::member;
@@ -23,9 +23,9 @@ pub struct RestoreArgs {
 
 #[derive(Debug, clap::Args)]
 pub struct Recover {
-    /// The data directory of the surviving node. Stop the node first; the directory is not changed
-    #[arg(long, value_name = "DIR")]
-    from: PathBuf,
+    /// The data directory of a surviving node; repeat it for each. Stop the nodes first; the directories are not changed
+    #[arg(long, value_name = "DIR", required = true)]
+    from: Vec<PathBuf>,
     #[command(flatten)]
     first: First,
     /// Create the new cluster, and give up everything that only the lost nodes had. Without this
@@ -73,7 +73,7 @@ pub fn recover(args: &Recover) -> Result<Exit, CliError> {
         let what = tr!("nothing was done: the loss was not accepted");
         return Err(CliError::usage(what)
             .because(tr!("if a majority of the voters can be started again, start them: then nothing is lost"))
-            .because(tr!("of several data directories, recover the one with the highest term; of those, the highest index"))
+            .because(tr!("give all data directories that are left: the newest log counts, and each mends the damage of the others"))
             .next(tr!("the same command with --accept-loss")));
     };
     show::line(tr!("recovered the ledger up to log index {}", founded.index));
@@ -83,7 +83,7 @@ pub fn recover(args: &Recover) -> Result<Exit, CliError> {
 
 /// Describes the surviving data, and what may be missing.
 fn left(remains: &Remains) -> String {
-    let Remains { node, cluster, last, time, committed } = remains;
+    let Remains { node, cluster, last, time, committed, cut } = remains;
     let time = time.map(|time| tr!(", of {}", moment(time))).unwrap_or_default();
     let (index, term) = (last.index, last.term);
     let mut lines = vec![
@@ -101,6 +101,10 @@ fn left(remains: &Remains) -> String {
         lines.push(tr!("entries {first} to {index} are not known to be decided. They count as decided: payments in them may have been acknowledged", first, index));
         lines.push(tr!("callers without an answer get it when they send the same request id again"));
     }
+    lines.extend(
+        cut.iter()
+            .map(|node| tr!("the log of node {node} ends in damage: it may have had later entries", node)),
+    );
     lines.push(tr!("MAY BE MISSING: everything that the other nodes decided and this one never received"));
     lines.join("\n  ")
 }

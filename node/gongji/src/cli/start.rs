@@ -1,5 +1,7 @@
 //! `gongji start`: runs a node.
 
+mod again;
+
 use super::{block_on, cluster};
 use crate::cli_error::{CliError, Exit};
 use crate::config::keys::{KEYS, Key};
@@ -9,6 +11,7 @@ use crate::log;
 use crate::provinces;
 use crate::remote::connect::unusable;
 use crate::show;
+use again::Again;
 use anyhow::Result;
 use clap::{Arg, ArgMatches, Command};
 use client::Keyring;
@@ -179,6 +182,7 @@ pub fn settings(config: &Config) -> Result<Settings, CliError> {
             checkpoint_transactions: config.count("state.checkpoint_transactions"),
             journal_keep_bytes: config.given("state.journal_keep").map(|_| config.size("state.journal_keep")),
             snapshots_kept: addressable(config.count("state.snapshots_kept")),
+            scrub_round: config.duration("state.scrub"),
             ..node::state::StateSettings::default()
         },
         clock: Clock::default(),
@@ -213,7 +217,8 @@ fn addressable(number: u64) -> usize {
 }
 
 /// Runs the node until it is told to stop, or until it fails.
-async fn serve(settings: Settings, stop_with_stdin: bool, ahead: Option<PathBuf>) -> Result<Exit> {
+async fn serve(mut settings: Settings, stop_with_stdin: bool, ahead: Option<PathBuf>) -> Result<Exit> {
+    let again = Again::of_this_process(&mut settings);
     if let Some(file) = ahead {
         tokio::spawn(follow(settings.clock.clone(), file));
     }
@@ -233,13 +238,14 @@ async fn serve(settings: Settings, stop_with_stdin: bool, ahead: Option<PathBuf>
     let insecure = if settings.keyring.is_none() { " INSECURE" } else { "" };
     let node = tokio::select! {
         biased;
-        started = Node::start(settings) => started.map_err(CliError::from)?,
+        started = Node::start(settings) => started.map_err(|fault| CliError::from(again.restart(fault, None)))?,
         why = &mut signalled => {
             // Building indexes can take hours. Like after a crash, the next start does again what is unfinished.
             tracing::info!(why, "stopped before the node was ready");
             return Ok(Exit::Done);
         }
     };
+    again.report(&node);
     let province = provinces::province(node.id() / 1_000_000).map_or("", |province| province.zh);
     // This line tells people and scripts that the node listens.
     let ready = format!(
@@ -259,8 +265,9 @@ async fn serve(settings: Settings, stop_with_stdin: bool, ahead: Option<PathBuf>
         never = report_start(&node) => match never {},
         fault = node.failed() => {
             // The node must write nothing more, because its data may be wrong.
+            let addresses = [node.peer_address(), node.api_address(), node.console_address()];
             node.kill().await;
-            return Err(CliError::from(fault).into());
+            return Err(CliError::from(again.restart(fault, Some(addresses))).into());
         }
     };
     tracing::info!(why, "stopping");

@@ -109,6 +109,8 @@ pub const KEYS: &[Key] = keys! {
     "state.journal_keep": ValueKind::Size, None;
     /// Snapshots kept on disk, at least 2
     "state.snapshots_kept": ValueKind::Count, Some("2");
+    /// Time in which the node reads all its files once, to find and mend damage
+    "state.scrub": ValueKind::Duration, Some("7d");
     /// Log level: error, warn, info, debug, trace; or per module: info,node::raft=debug,openraft=info
     "log.level": ValueKind::Text, Some("info");
     /// Format of the log lines on stderr

@@ -36,6 +36,7 @@ pub fn page(status: &v1::StatusResponse) -> String {
     }
     let mut lines = vec![headline(status), nodes(status)];
     lines.extend(programs(status));
+    lines.extend(scrubbing(status));
     lines.extend(quorum(status));
     if status.compared_index > 0 {
         let verdict = match status.digests_equal {
@@ -82,6 +83,13 @@ fn programs(status: &v1::StatusResponse) -> Vec<String> {
     });
     let in_force = (status.rule_level > 0).then(|| tr!("rules of level {} are in force", status.rule_level));
     lines.chain(in_force).collect()
+}
+
+/// The progress of the nodes that are in the middle of reading their files.
+fn scrubbing(status: &v1::StatusResponse) -> Option<String> {
+    let nodes = status.nodes.iter().filter(|node| (1..100).contains(&node.scrubbed_percent));
+    let nodes: Vec<String> = nodes.map(|node| format!("{} {} %", node.node, node.scrubbed_percent)).collect();
+    (!nodes.is_empty()).then(|| tr!("files checked for damage in this round: {}", nodes.join(", ")))
 }
 
 /// Says what to do if no further voter may fail. None if one may, or if not all voters were asked.

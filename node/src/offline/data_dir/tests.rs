@@ -215,7 +215,12 @@ fn a_copy_is_one_until_the_node_has_caught_up() {
     later.set_caught_up().expect("written");
     drop(later);
     assert!(
-        !DataDir::open_for(&copy, 1, Expected::Copied).expect("opened").is_copy(),
+        !DataDir::open_for(&copy, 1, Expected::Kept).expect("opened").is_copy(),
         "it is no copy any more"
+    );
+    // A disk that was reverted as a whole has the same inodes.
+    assert!(
+        DataDir::open_for(&copy, 1, Expected::Copied).expect("opened").is_copy(),
+        "the operator knows better"
     );
 }

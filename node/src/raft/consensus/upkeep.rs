@@ -3,6 +3,7 @@
 use super::Consensus;
 use std::collections::VecDeque;
 use std::convert::Infallible;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 /// The interval of the checks.
@@ -49,7 +50,8 @@ impl Consensus {
                 self.pool.deliveries.give_up();
             }
             let needed = self.pool.deliveries.unneeded();
-            let upto = raft_status.snapshot.saturating_sub(keep).min(needed.unwrap_or(u64::MAX));
+            let early = self.purge_early.load(Ordering::Relaxed).min(raft_status.snapshot);
+            let upto = raft_status.snapshot.saturating_sub(keep).max(early).min(needed.unwrap_or(u64::MAX));
             if upto > raft_status.purged && self.raft.trigger().purge_log(upto).await.is_err() {
                 // Consensus has stopped, and reports it elsewhere.
                 std::future::pending::<()>().await;

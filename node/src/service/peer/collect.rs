@@ -1,76 +1,92 @@
 //! Asks other nodes for the parts of a snapshot that this node lacks (`node/state/src/incoming.rs`).
 //!
-//! Any node may have a part, because its digest says if it is the right one. So the nearest node that has a ledger is
-//! asked first. The leader sends the rest, and the names of the parts.
+//! Any node may have a part, because its digest says if it is the right one. So several are asked at once, each for as much
+//! as its line carries in a second. The snapshot's owner sends the names of the parts, and the parts that others lack. It is
+//! mostly the leader, whose line the payments need. So it sends more only if it is faster than all others together.
 
 use crate::raft::network::SNAPSHOT_TIMEOUT;
-use crate::raft::transport::{PeerChannel, TrafficClass};
-use crate::raft::{Member, NodeId};
+use crate::raft::transport::{ConnectionPool, PeerChannel, TrafficClass};
+use crate::raft::{Arrival, Member, NodeId};
 use crate::service::{check_room, task_status};
 use crate::shared::Shared;
 use bytes::Bytes;
+use futures::StreamExt;
 use futures::future::join_all;
+use futures::stream::FuturesUnordered;
 use ledger::codec;
 use platform::fault::Fault;
 use proto::status;
 use proto::v1::peer_client::PeerClient;
 use proto::v1::{self as pb, Reason};
-use state::{Incoming, Named, Snapshot};
+use state::{Incoming, Named, Snapshot, files};
+use std::collections::BTreeMap;
 use std::ops::Range;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 use tokio::time::{Instant, timeout};
 use tonic::Status;
 
 /// The longest time in which a node must answer to be near.
 const NEAR_MAX: Duration = Duration::from_secs(1);
-/// Another node may be so much farther than the leader, whose line the payments need.
-const LEADER_SPARED: Duration = Duration::from_millis(10);
+/// The most nodes that are asked beside the owner.
+const OTHERS_MAX: usize = 4;
 /// The bytes that are asked for at once: at first, and at most.
 const ASKED: (u32, u32) = (16 << 10, 4 << 20);
 /// The time that an answer should take.
 const PACE: Duration = Duration::from_secs(1);
-/// Steps of the progress in a page.
-const STEPS: u64 = 128;
+/// More names are asked for while fewer parts are wanted.
+const WANTED_MIN: usize = 2_048;
+/// The longest time in which a node takes a snapshot for another one.
+const TAKING_MAX: Duration = Duration::from_secs(60);
 
 /// A node that is asked for parts.
-struct Supplier {
+struct Supplier<'a> {
+    pool: &'a ConnectionPool,
     node: NodeId,
     member: Member,
     /// The bytes that its line carries in about a second.
     asked: u32,
-    /// The bytes that it has sent.
-    sent: u64,
 }
 
-impl Supplier {
-    /// Asks for the first of these parts, as many as the line carries quickly.
-    async fn ask(&mut self, shared: &Shared, wanted: &[Named]) -> Result<pb::GetPartsResponse, Status> {
+impl Supplier<'_> {
+    /// Takes as many of the wanted parts as the line carries quickly.
+    fn share(&self, wanted: &mut Vec<Named>) -> Vec<Named> {
         // Parts are rarely shorter, and names take a line's time, too.
-        let wanted = &wanted[..wanted.len().min(self.asked as usize / 512)];
-        let (header, wanted) =
-            (Some(shared.pool.header(self.node, &self.member)), codec::encode(&wanted).into());
-        let request = pb::GetPartsRequest { header, wanted, most_bytes: self.asked };
-        let begun = Instant::now();
-        let answer = in_time(self.client(shared)?.get_parts(request)).await?;
-        self.sent += answer.parts.iter().map(|part| part.len() as u64).sum::<u64>();
-        self.asked =
-            if begun.elapsed() < PACE { self.asked * 2 } else { self.asked / 2 }.clamp(ASKED.0, ASKED.1);
-        Ok(answer)
+        wanted.drain(..wanted.len().min(self.asked as usize / 512)).collect()
     }
 
-    fn client(&self, shared: &Shared) -> Result<PeerClient<PeerChannel>, Status> {
-        let client = shared.pool.client(self.node, &self.member, TrafficClass::Snapshot);
+    /// Asks for the first of these parts. Also returns the bytes that came in a second.
+    async fn ask(&mut self, wanted: &[Named]) -> Result<(pb::GetPartsResponse, f64), Status> {
+        let request = pb::GetPartsRequest {
+            header: self.header(),
+            wanted: codec::encode(&wanted).into(),
+            most_bytes: self.asked,
+        };
+        let begun = Instant::now();
+        let answer = in_time(self.client()?.get_parts(request)).await?;
+        self.asked =
+            if begun.elapsed() < PACE { self.asked * 2 } else { self.asked / 2 }.clamp(ASKED.0, ASKED.1);
+        let rate = answer.parts.iter().map(Bytes::len).sum::<usize>() as f64
+            / begun.elapsed().as_secs_f64().max(1e-6);
+        Ok((answer, rate))
+    }
+
+    fn header(&self) -> Option<pb::PeerHeader> {
+        Some(self.pool.header(self.node, &self.member))
+    }
+
+    fn client(&self) -> Result<PeerClient<PeerChannel>, Status> {
+        let client = self.pool.client(self.node, &self.member, TrafficClass::Snapshot);
         client.map_err(|error| Status::unavailable(error.to_string()))
     }
 
     /// The time that it takes to answer, if it has about so many bytes of parts.
-    async fn distance(&mut self, shared: &Shared, bytes: u64) -> Option<Duration> {
+    async fn distance(&mut self, bytes: u64) -> Option<Duration> {
         let asked = async {
             // The first call also makes the connection.
-            self.ask(shared, &[]).await.ok().filter(|answer| answer.stored_bytes >= bytes / 2)?;
+            self.ask(&[]).await.ok().filter(|(answer, _)| answer.stored_bytes >= bytes / 2)?;
             let begun = Instant::now();
-            self.ask(shared, &[]).await.ok().map(|_| begun.elapsed())
+            self.ask(&[]).await.ok().map(|_| begun.elapsed())
         };
         let distance = timeout(NEAR_MAX, asked).await.ok().flatten();
         self.asked = ASKED.0;
@@ -86,12 +102,13 @@ async fn in_time<T>(call: impl Future<Output = Result<tonic::Response<T>, Status
 
 /// The collection of a snapshot.
 struct Collector<'a> {
-    shared: &'a Shared,
     /// None while it works on the disk, or if that has panicked.
     incoming: Option<Incoming>,
-    leader: Supplier,
-    /// Other nodes that are as near as the leader, the nearest one last.
-    near: Vec<Supplier>,
+    arrival: &'a Arrival,
+    /// The node that has the snapshot.
+    owner: Supplier<'a>,
+    /// The bytes that each node has sent.
+    sent: BTreeMap<NodeId, usize>,
 }
 
 /// Collects the snapshot whose list of pages has arrived from the leader. `members` are those that it knows.
@@ -109,33 +126,73 @@ pub(super) async fn collect(
     let incoming = begun.await.map_err(task_status)?.map_err(lost)?;
     let incoming =
         incoming.ok_or_else(|| status::status(Reason::Overloaded, "another snapshot is being received"))?;
+    complete(incoming, &list, &shared.pool, &shared.arrival, leader, members).await
+}
+
+/// Collects the snapshot of a member for a node that has no state. It has at least this index. Without one, it has the whole
+/// log of the leader.
+pub(crate) async fn pull(
+    pool: &ConnectionPool,
+    dir: &Path,
+    node: NodeId,
+    members: &BTreeMap<NodeId, Member>,
+    index: Option<u64>,
+) -> Result<Snapshot, Status> {
+    let owner = Supplier { pool, node, member: members[&node].clone(), asked: ASKED.0 };
+    let request = pb::GetSnapshotRequest {
+        header: owner.header(),
+        index: index.unwrap_or(0),
+        whole_log: index.is_none(),
+    };
+    let taken = timeout(TAKING_MAX, owner.client()?.get_snapshot(request)).await;
+    let (mut pieces, mut bytes) =
+        (taken.map_err(|_| Status::aborted("no answer"))??.into_inner(), Vec::new());
+    while let Some(piece) = in_time(async { pieces.message().await.map(tonic::Response::new) }).await? {
+        bytes.extend_from_slice(&piece.list);
+    }
+    let (dir, list, cluster) = (dir.to_path_buf(), dir.join("snap").join("list.part"), pool.cluster());
+    let path = list.clone();
+    let begin =
+        move || files::replace(&path, &bytes).and_then(|()| Incoming::without_state(&dir, &path, cluster));
+    let incoming = platform::blocking(begin).await.map_err(task_status)?.map_err(lost)?;
+    let members = members.clone().into_iter().collect();
+    Ok(complete(incoming, &list, pool, &Arrival::default(), node, members).await?.1)
+}
+
+async fn complete(
+    incoming: Incoming,
+    list: &Path,
+    pool: &ConnectionPool,
+    arrival: &Arrival,
+    owner: NodeId,
+    members: Vec<(NodeId, Member)>,
+) -> Result<(Incoming, Snapshot), Status> {
     let (bytes, there) = incoming.bytes();
-    check_room(&list, bytes, there)?;
-    let others = members.into_iter().filter(|(node, _)| *node != shared.pool.node());
-    let mut others: Vec<Supplier> =
-        others.map(|(node, member)| Supplier { node, member, asked: ASKED.0, sent: 0 }).collect();
-    let place = others.iter().position(|other| other.node == leader);
-    let place = place.ok_or_else(|| status::bad_field("members", "the leader is not among them"))?;
-    let mut distances = join_all(others.iter_mut().map(|other| other.distance(shared, bytes))).await;
-    let (leader, farthest) =
-        (others.remove(place), distances.remove(place).unwrap_or(NEAR_MAX) + LEADER_SPARED);
+    check_room(list, bytes, there)?;
+    let others = members.into_iter().filter(|(node, _)| *node != pool.node());
+    let mut others: Vec<Supplier<'_>> =
+        others.map(|(node, member)| Supplier { pool, node, member, asked: ASKED.0 }).collect();
+    let place = others.iter().position(|other| other.node == owner);
+    let owner =
+        others.remove(place.ok_or_else(|| status::bad_field("members", "the leader is not among them"))?);
+    let distances = join_all(others.iter_mut().map(|other| other.distance(bytes))).await;
     let near = distances.into_iter().zip(others).filter_map(|(distance, other)| Some((distance?, other)));
-    let mut near: Vec<(Duration, Supplier)> = near.filter(|(distance, _)| *distance <= farthest).collect();
-    near.sort_by_key(|(distance, _)| std::cmp::Reverse(*distance));
-    let near = near.into_iter().map(|(_, other)| other).collect();
-    let mut collector = Collector { shared, incoming: Some(incoming), leader, near };
-    if let Err(broken) = collector.all().await {
+    let mut near: Vec<(Duration, Supplier<'_>)> = near.collect();
+    near.sort_by_key(|(distance, _)| *distance);
+    let near = near.into_iter().take(OTHERS_MAX).map(|(_, other)| other).collect();
+    let mut collector = Collector { incoming: Some(incoming), arrival, owner, sent: BTreeMap::new() };
+    if let Err(broken) = collector.all(near).await {
         tracing::warn!(
             why = broken.message(),
-            "the parts of a snapshot stop arriving; the leader will try again"
+            "the parts of a snapshot stop arriving; it will be tried again"
         );
         collector.on_disk(Incoming::keep).await?;
         return Err(broken);
     }
-    let suppliers = collector.near.iter().chain([&collector.leader]).filter(|supplier| supplier.sent > 0);
-    let bytes_from: Vec<(NodeId, u64)> = suppliers.map(|supplier| (supplier.node, supplier.sent)).collect();
+    let bytes_from: Vec<(NodeId, usize)> =
+        std::mem::take(&mut collector.sent).into_iter().filter(|sent| sent.1 > 0).collect();
     tracing::info!(bytes, ?bytes_from, "the parts of a snapshot have arrived");
-    let _reading = shared.arrival.reading();
+    let _reading = arrival.reading();
     let snapshot = collector.on_disk(Incoming::finish).await?;
     Ok((collector.incoming.expect("it has just worked"), snapshot))
 }
@@ -144,7 +201,7 @@ fn lost(fault: Fault) -> Status {
     Status::data_loss(fault.to_string())
 }
 
-impl Collector<'_> {
+impl<'a> Collector<'a> {
     async fn on_disk<T: Send + 'static>(
         &mut self,
         work: impl FnOnce(&mut Incoming) -> Result<T, Fault> + Send + 'static,
@@ -157,68 +214,80 @@ impl Collector<'_> {
         done.map_err(lost)
     }
 
-    /// Collects all parts that differ.
-    async fn all(&mut self) -> Result<(), Status> {
-        let shared = self.shared;
-        let (snapshot, (mut done, pages)) =
-            self.on_disk(|incoming| Ok((incoming.id(), incoming.progress()))).await?;
+    /// The parts that are lacking in the next pages that differ, or none at the end.
+    async fn lacking(&mut self) -> Result<Option<Vec<Named>>, Status> {
+        let (range, snapshot) = self.on_disk(|incoming| Ok((incoming.next_range()?, incoming.id()))).await?;
+        let Some(Range { start: from, end: until }) = range else { return Ok(None) };
+        let request = pb::ListPartsRequest {
+            header: self.owner.header(),
+            snapshot,
+            from: Bytes::copy_from_slice(&from),
+            until: Bytes::copy_from_slice(&until),
+        };
+        let listed = in_time(self.owner.client()?.list_parts(request)).await?.parts;
+        let theirs = codec::decode(&listed).map_err(|error| Status::data_loss(error.to_string()))?;
+        self.on_disk(move |incoming| incoming.lacking(&from, &until, theirs)).await.map(Some)
+    }
+
+    /// Collects all parts that differ, from the owner and from these nodes.
+    async fn all(&mut self, mut idle: Vec<Supplier<'a>>) -> Result<(), Status> {
+        let owner = self.owner.node;
+        idle.push(Supplier { member: self.owner.member.clone(), ..self.owner });
+        // The parts that anybody may have, and those that another node has lacked.
+        let (mut wanted, mut rare, mut is_listed) = (Vec::new(), Vec::new(), false);
+        let mut rates: BTreeMap<NodeId, Option<f64>> = idle.iter().map(|idle| (idle.node, None)).collect();
+        let (mut asking, mut listed, mut taken) = (FuturesUnordered::new(), 0, 0);
         loop {
-            let (range, (reached, _)) =
-                self.on_disk(|incoming| Ok((incoming.next_range()?, incoming.progress()))).await?;
-            let Some(Range { start: from, end: until }) = range else { break };
-            let request = pb::ListPartsRequest {
-                header: Some(shared.pool.header(self.leader.node, &self.leader.member)),
-                snapshot: snapshot.clone(),
-                from: Bytes::copy_from_slice(&from),
-                until: Bytes::copy_from_slice(&until),
-            };
-            let listed = in_time(self.leader.client(shared)?.list_parts(request)).await?.parts;
-            let theirs = codec::decode(&listed).map_err(|error| Status::data_loss(error.to_string()))?;
-            let wanted = self.on_disk(move |incoming| incoming.lacking(&from, &until, theirs)).await?;
-            let all = wanted.len().max(1) as u64;
-            let tell = |left: usize| {
-                let steps = STEPS * reached - STEPS * (reached - done) * left as u64 / all;
-                shared.arrival.reached(steps, STEPS * pages + 1);
-            };
-            self.parts(wanted, tell).await?;
-            done = reached;
-        }
-        shared.arrival.reached(STEPS * pages + 1, STEPS * pages + 1);
-        Ok(())
-    }
-
-    /// Collects these parts. `tell` hears how many are left.
-    async fn parts(&mut self, mut wanted: Vec<Named>, tell: impl Fn(usize)) -> Result<(), Status> {
-        let mut elsewhere = Vec::new();
-        while !wanted.is_empty()
-            && let Some(nearest) = self.near.last_mut()
-        {
-            tell(wanted.len() + elsewhere.len());
-            match nearest.ask(self.shared, &wanted).await {
-                Ok(answer) if !answer.parts.is_empty() => {
-                    elsewhere.extend(self.take(&mut wanted, answer).await?)
+            while !is_listed && wanted.len() + rare.len() < WANTED_MIN {
+                let more = self.lacking().await?;
+                (is_listed, listed) = (more.is_none(), listed + more.as_ref().map_or(0, Vec::len) as u64);
+                wanted.extend(more.into_iter().flatten());
+            }
+            let (compared, pages) = self.incoming.as_ref().map_or((0, 0), Incoming::progress);
+            self.arrival.reached(1_000 * compared * taken / listed.max(1), 1_000 * pages + 1);
+            let others: f64 =
+                rates.iter().filter(|(node, _)| **node != owner).filter_map(|(_, rate)| *rate).sum();
+            let is_spared = rates[&owner].is_some_and(|rate| rate < others);
+            for mut supplier in std::mem::take(&mut idle) {
+                let share = match supplier.node == owner {
+                    true if is_spared || !rare.is_empty() => supplier.share(&mut rare),
+                    _ => supplier.share(&mut wanted),
+                };
+                match share.is_empty() {
+                    true => idle.push(supplier),
+                    false => asking.push(async move { (supplier.ask(&share).await, supplier, share) }),
                 }
-                _ => drop(self.near.pop()),
             }
-        }
-        wanted.append(&mut elsewhere);
-        while !wanted.is_empty() {
-            tell(wanted.len());
-            let answer = self.leader.ask(self.shared, &wanted).await?;
-            if answer.parts.is_empty() || !self.take(&mut wanted, answer).await?.is_empty() {
-                return Err(Status::data_loss("the leader does not have a part of its snapshot"));
+            let Some((answer, supplier, mut share)) = asking.next().await else { break };
+            let (answer, rate) = match answer {
+                Ok((answer, rate)) if !answer.parts.is_empty() => (answer, rate),
+                failed if supplier.node == owner => return Err(failed.err().unwrap_or_else(incomplete)),
+                _ => {
+                    rates.remove(&supplier.node);
+                    wanted.append(&mut share);
+                    continue;
+                }
+            };
+            *self.sent.entry(supplier.node).or_default() +=
+                answer.parts.iter().map(Bytes::len).sum::<usize>();
+            let parts: Vec<_> =
+                share.drain(..answer.parts.len().min(share.len())).zip(answer.parts).collect();
+            let count = parts.len();
+            let mut missing = self.on_disk(|incoming| incoming.take(parts)).await?;
+            if supplier.node == owner && !missing.is_empty() {
+                return Err(incomplete());
             }
+            taken += (count - missing.len()) as u64;
+            rare.append(&mut missing);
+            wanted.append(&mut share);
+            rates.insert(supplier.node, Some(rate));
+            idle.push(supplier);
         }
+        self.arrival.reached(1, 1);
         Ok(())
     }
+}
 
-    /// Takes the parts of an answer off those that are wanted. Returns those that it does not have.
-    async fn take(
-        &mut self,
-        wanted: &mut Vec<Named>,
-        answer: pb::GetPartsResponse,
-    ) -> Result<Vec<Named>, Status> {
-        let parts = wanted.drain(..answer.parts.len().min(wanted.len())).zip(answer.parts).collect();
-        self.on_disk(|incoming| incoming.take(parts)).await
-    }
+fn incomplete() -> Status {
+    Status::data_loss("a node does not have a part of its own snapshot")
 }

@@ -98,8 +98,11 @@ pub(super) struct Run {
 impl Run {
     /// Opens a run, and verifies its top. Indexes and blocks are verified when they are read.
     pub(super) fn open(path: &Path, number: u64) -> Result<Run, Fault> {
+        Run::of(File::open(path).map_err(|e| Fault::io("read file", path, e))?, path, number)
+    }
+
+    fn of(file: File, path: &Path, number: u64) -> Result<Run, Fault> {
         let fail = |e| Fault::io("read file", path, e);
-        let file = File::open(path).map_err(fail)?;
         let bytes = file.metadata().map_err(fail)?.len();
         let cut = || corrupt(path, bytes, "it is cut short");
         let mut foot = [0; FOOT];
@@ -155,6 +158,17 @@ impl Run {
         let length = unsealed(&bytes).map_err(|_| damaged())?.len();
         bytes.truncate(length);
         Ok(bytes)
+    }
+
+    /// Reads an index and its blocks from the disk, and returns their size. Behind the last one, it reads the top, and
+    /// returns none.
+    pub(super) fn check(&self, index: usize) -> Result<Option<u64>, Fault> {
+        let Some(entry) = entries(&self.top).get(index) else {
+            let file = self.file.try_clone().map_err(|e| Fault::io("read file", &self.path, e))?;
+            return Run::of(file, &self.path, self.number).map(|_| None);
+        };
+        let index = self.read(entry)?;
+        entries(&index).iter().map(|entry| Ok(Some(self.read(entry)?.len() as u64))).sum()
     }
 
     /// An index by its number, or none behind the last one.

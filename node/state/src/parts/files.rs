@@ -5,7 +5,7 @@ use platform::fault::Fault;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::ErrorKind;
-use std::os::unix::fs::FileExt;
+use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -26,6 +26,7 @@ pub(crate) fn file_name(number: u64) -> String {
 struct Held {
     /// It can be read even after it was removed.
     file: Option<Arc<File>>,
+    inode: u64,
     bytes: u64,
     /// The size of what is current in it.
     live: u64,
@@ -76,7 +77,8 @@ impl Files {
             ErrorKind::NotFound => Fault::corrupt(path.display(), "the file is gone", hint),
             _ => Fault::io("open file", path, e),
         })?;
-        held.bytes = file.metadata().map_err(|e| Fault::io("look at file", path, e))?.len();
+        let about = file.metadata().map_err(|e| Fault::io("look at file", path, e))?;
+        (held.inode, held.bytes) = (about.ino(), about.len());
         // So the current bytes of all files can be added up.
         if held.live > held.bytes {
             return Err(Fault::corrupt(path.display(), "the file ends too early", hint));
@@ -109,6 +111,22 @@ impl Files {
             Err(e) if e.kind() == ErrorKind::UnexpectedEof => Err(cut()),
             Err(e) => Err(Fault::io("read file", &self.path(number), e)),
         }
+    }
+
+    /// Writes over damaged bytes. Returns false if the file no longer has its name here.
+    pub(super) fn overwrite(&self, number: u64, at: u64, bytes: &[u8]) -> Result<bool, Fault> {
+        match files::overwrite(&self.path(number), at, bytes) {
+            Err(Fault::Io { source, .. }) if source.kind() == ErrorKind::NotFound => Ok(false),
+            written => written.map(|()| true),
+        }
+    }
+
+    /// True if a file is another name of the one that others have with its number.
+    pub(super) fn shares(&self, number: u64, others: &Files) -> bool {
+        self.held
+            .get(&number)
+            .zip(others.held.get(&number))
+            .is_some_and(|(one, other)| one.inode == other.inode)
     }
 
     /// The files whose current content is to be written again. There are none while small files are few, and outdated

@@ -38,6 +38,11 @@ pub(crate) fn unpacked(stored: Vec<u8>) -> Option<Vec<u8>> {
     UNPACKER.with_borrow_mut(|unpacker| unpacker.decompress(&stored, length)).ok()
 }
 
+/// The compressed form of a part.
+pub(super) fn packed(bytes: &[u8]) -> Vec<u8> {
+    zstd::bulk::compress(bytes, LEVEL).unwrap_or_default()
+}
+
 /// A file of parts that is being written.
 pub(crate) struct PartWriter {
     old: Arc<Parts>,
@@ -159,8 +164,9 @@ impl Parts {
         let path = self.page_files.path(number);
         let temporary = path.with_extension("tmp");
         let mut writer = BlockWriter::create(&temporary, PAGES_MAGIC, &codec::encode(&number), false)?;
-        let (files, page_files) = (self.files.clone(), self.page_files.clone());
-        let mut new = Parts { dir: self.dir.clone(), pages: Vec::new(), files, page_files, ..*self };
+        let (files, page_files, mending) =
+            (self.files.clone(), self.page_files.clone(), self.mending.clone());
+        let mut new = Parts { dir: self.dir.clone(), pages: Vec::new(), files, page_files, mending, ..*self };
         let stale = self.page_files.worth_compacting();
         if self.pages.is_empty() {
             new.write_pages(&[], &[], changes, number, &mut writer)?;

@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 const SHAPE: Shape = Shape { entries: 120, persons: 100, steps: 6 };
 
 /// A log with some pages of parts that never change, and with older rules until this entry.
-fn log(seed: u64) -> TestLog {
+pub(super) fn log(seed: u64) -> TestLog {
     let mut log = TestLog::random(seed, SHAPE);
     log.register_areas(321_000..322_000);
     for code in 326_000..326_010 {
@@ -26,10 +26,19 @@ fn collect(
     from: &[&State],
     most: usize,
 ) -> Result<(Vec<usize>, Option<Snapshot>), Fault> {
-    let (list, parts) = sent.by_parts()?;
-    let mut incoming = to.incoming(&list)?.expect("nothing else is received");
+    let (list, _) = sent.by_parts()?;
+    let incoming = to.incoming(&list)?.expect("nothing else is received");
     assert!(to.incoming(&list)?.is_none(), "one at a time");
-    let mut counts = vec![0; from.len()];
+    collect_into(incoming, sent, from, most)
+}
+
+pub(super) fn collect_into(
+    mut incoming: Incoming,
+    sent: &Snapshot,
+    from: &[&State],
+    most: usize,
+) -> Result<(Vec<usize>, Option<Snapshot>), Fault> {
+    let (parts, mut counts) = (sent.by_parts()?.1, vec![0; from.len()]);
     while let Some(std::ops::Range { start: first, end: until }) = incoming.next_range()? {
         let mut wanted = incoming.lacking(&first, &until, parts.names(&first, &until, usize::MAX)?)?;
         let left = most - counts.iter().sum::<usize>();
@@ -164,20 +173,18 @@ fn parts_that_are_no_longer_needed_are_removed() {
 }
 
 #[test]
-fn a_damaged_part_is_received_again_wherever_it_came_from() {
+fn a_small_gap_is_filled_without_reading_the_parts_that_the_node_has() {
     let log = log(64);
     let ((_leader, leader), (root, state)) = (replayed(&log, 130), replayed(&log, 121));
     let sent = leader.build_snapshot().expect("snapshot");
     state.checkpoint().expect("checkpoint");
-    let (_, newest) = files_named(&root.path().join("sm/gen-1/parts"), "").pop().expect("a file");
-    let mut bytes = std::fs::read(&newest).expect("read");
-    bytes.iter_mut().step_by(50).for_each(|byte| *byte ^= 1);
-    std::fs::write(&newest, bytes).expect("hurt");
-    let fault = collect(&state, &sent, &[&leader], usize::MAX).expect_err("its own parts are damaged");
-    assert!(matches!(fault, Fault::Corrupt { .. }), "{fault}");
-    // Nor are they taken from its own checkpoint.
-    assert!(install(&state, &sent, &[&state, &leader])[1] > 100);
-    log.must_lead_to_the_end(&state, "mended");
+    for (_, path) in files_named(&root.path().join("sm/gen-1/parts"), "") {
+        let length = std::fs::read(&path).expect("a file").len();
+        std::fs::write(&path, vec![0; length]).expect("hurt");
+    }
+    let (counts, collected) =
+        collect(&state, &sent, &[&leader], usize::MAX).expect("none of its parts is read");
+    assert!(collected.is_some() && counts[0] < 30, "{counts:?}");
 }
 
 #[test]

@@ -34,7 +34,7 @@ fn at_rest(log: &TestLog, copied_at: &'static str) -> tempfile::TempDir {
     image
 }
 
-fn all_files(dir: &Path) -> Vec<PathBuf> {
+pub(super) fn all_files(dir: &Path) -> Vec<PathBuf> {
     let found = files::list(dir).expect("a folder").into_iter();
     found.flat_map(|(_, path)| if path.is_dir() { all_files(&path) } else { vec![path] }).collect()
 }
@@ -147,7 +147,7 @@ fn a_lost_folder_is_rebuilt() {
 }
 
 #[test]
-fn a_node_whose_snapshot_shares_the_damage_is_told_to_be_replaced() {
+fn a_node_whose_snapshot_shares_the_damage_does_not_open_alone() {
     let log = TestLog::random(38, SHAPE);
     let ((root, state), next) = (replayed(&log, 100), folder());
     state.build_snapshot().expect("snapshot");

@@ -20,7 +20,7 @@ fn append(journal: &Journal, from: u64, to: u64) {
 }
 
 fn read(journal: &Journal, from: u64) -> JournalPage {
-    journal.read(from, 1 << 20).expect("read")
+    journal.read(from, 1 << 20, &Default::default()).expect("read")
 }
 
 fn indexes(page: &JournalPage) -> Vec<u64> {

@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 pub struct AllowedGaps<'a> {
     /// Returns true if the node received a snapshot at this index. A gap may end there.
     pub was_sent: &'a dyn Fn(u64) -> bool,
-    /// The last index of a damaged journal that was removed, or 0.
+    /// The last index that the journal may lack since damage was mended, or 0.
     pub removed_until: u64,
     /// True if the journal may contain a flipped bit.
     pub damaged: bool,

@@ -2,12 +2,14 @@
 
 use super::FaultInjector;
 use crate::note;
+use crate::sim::config::SCRUB_ROUND;
 use crate::sim::coverage::FaultEffect;
 use crate::sim::nodes::FlippedBit;
 use node::raft::NodeId;
 use rand::Rng;
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom;
+use std::os::unix::fs::FileExt;
 use std::time::Duration;
 
 /// The absence of nodes that remember what another node has forgotten. It is longer than an
@@ -36,7 +38,9 @@ impl FaultInjector {
     /// caught up.
     fn pick_expendable(&self, which: Option<NodeId>, rng: &mut SmallRng) -> Option<NodeId> {
         let damaged = |node: &NodeId| {
-            self.nodes.with_node(*node, |sim_node| sim_node.damaged || sim_node.lost) == Some(true)
+            self.nodes
+                .with_node(*node, |sim_node| sim_node.damaged || sim_node.lost || sim_node.has_damaged_log())
+                == Some(true)
         };
         if self.nodes.all().iter().any(damaged) || !self.can_lose_voter() {
             return None;
@@ -85,10 +89,12 @@ impl FaultInjector {
         }
     }
 
-    /// Flips a bit in a file of one node.
+    /// Flips a bit in a file of one node. The node may go on running if it scrubs its files.
     pub(super) async fn flip_bit(&self, rng: &mut SmallRng) {
         let Some(node) = self.pick_expendable(None, rng) else { return };
-        self.down(node, true, Duration::from_millis(rng.random_range(50..500))).await;
+        if self.config.state.scrub_round != SCRUB_ROUND || rng.random_ratio(1, 3) {
+            self.down(node, true, Duration::from_millis(rng.random_range(50..500))).await;
+        }
         let folder = ["log", "journal", "snap", "sm"][rng.random_range(0..4)];
         let files = self.nodes.files(node, folder);
         let Some(path) = files.choose(rng) else { return };
@@ -96,7 +102,12 @@ impl FaultInjector {
         let at = rng.random_range(0..bytes.len());
         bytes[at] ^= 1 << rng.random_range(0..8);
         let byte = bytes[at];
-        if std::fs::write(path, bytes).is_ok() {
+        if std::fs::File::options()
+            .write(true)
+            .open(path)
+            .and_then(|file| file.write_all_at(&[byte], at as u64))
+            .is_ok()
+        {
             note!(
                 self.trace,
                 "node {node}: a bit is flipped at byte {at} of {}",

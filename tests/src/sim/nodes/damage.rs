@@ -22,6 +22,11 @@ impl SimNode {
             && self.flips.is_empty()
     }
 
+    /// Returns true if its log has a flipped bit now.
+    pub fn has_damaged_log(&self) -> bool {
+        self.flips.iter().any(|flip| flip.file.starts_with("log") && flip.is_in(&self.folder))
+    }
+
     /// Returns true if this folder had a flipped bit at the last start.
     pub fn has_flip_in(&self, folder: &str) -> bool {
         self.flips.iter().any(|flip| flip.file.starts_with(folder))
@@ -54,7 +59,9 @@ fn is_explained(fault: &Fault, full: bool, flips: &[FlippedBit], lost_data: bool
     let why = fault.to_string();
     let no_room = why.contains("no storage space") || why.contains("StorageFull");
     let damaged = |place: &str| {
-        let mut parts = place.split(['/', ' ', ',']);
+        // A snapshot has second names of the checkpoint's files.
+        let mut parts =
+            place.split(['/', ' ', ',']).flat_map(|part| [part, if part == "sm" { "snap" } else { part }]);
         parts.any(|part| flips.iter().any(|flip| flip.file.iter().next() == Some(part.as_ref())))
     };
     match fault {
@@ -108,19 +115,20 @@ impl SimNodes {
             sim_node.lost = true;
             note!(self.trace, "node {id} is lost, because it has forgotten its promises");
         }
-        let Fault::Corrupt { place, .. } = fault else { return };
-        let within = |part: &str| place.contains(&format!("/{part}"));
-        // The message names the folder of an earlier start.
-        let name = place.split(['/', ' ']).find(|part| part.ends_with(".snap"));
-        match name {
-            Some(name) => std::fs::remove_file(sim_node.folder.join("snap").join(name)).unwrap_or_default(),
-            None if within("journal") => {
-                std::fs::remove_dir_all(sim_node.folder.join("journal")).unwrap_or_default();
-                sim_node.journal_removed = true;
-            }
-            None => {
-                sim_node.lost = true;
-                note!(self.trace, "node {id} is lost");
+        if matches!(fault, Fault::Corrupt { .. }) && !fault.needs_a_start() {
+            sim_node.lost = true;
+            note!(self.trace, "node {id} is lost");
+            // A node mends a flipped bit by itself, unless the end of its log was cut off with its vote, or it has only
+            // just joined.
+            let is_new = !sim_node.folder.join("MEMBERS").exists();
+            if !(is_new
+                || sim_node.leaving
+                || sim_node.lost_data
+                || fault.to_string().contains("the end of the log is lost"))
+            {
+                sim_node
+                    .unexplained
+                    .push(format!("node {id} needs a person: {}", self.without_folder(&fault.to_string())));
             }
         }
     }

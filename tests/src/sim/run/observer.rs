@@ -131,7 +131,7 @@ impl Simulation {
                 }
             }
             drop(log);
-            // A new node was not away, and the gap of a removed journal needs no snapshot.
+            // A new node was not away, and a gap after damage needs no snapshot from the leader.
             if let Some((from, upto)) = page.missing
                 && self.gaps.lock().insert((id, from))
                 && from > 1

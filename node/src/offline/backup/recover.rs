@@ -1,0 +1,171 @@
+//! Creates a new cluster from the data directories of stopped nodes, and changes nothing there.
+//!
+//! All entries of the newest log count, as they would under a new leader. Entries that are not known to be committed may
+//! have been acknowledged. A part or an entry that is damaged in one directory is taken from another.
+
+use super::{Founded, Founder, PAGE_BYTES, Restore, clear, found};
+use crate::offline::data_dir::DataDir;
+use crate::raft::NodeId;
+use crate::raft::salvage::Salvage;
+use ledger::Stamp;
+use platform::fault::Fault;
+use state::renewal::Remnant;
+use state::{Entry, LogId, State, StateSettings, covered, files};
+use std::path::{Path, PathBuf};
+
+const ANOTHER: &str = "gongji recover with another node's data directory, or gongji restore with a backup";
+
+/// The contents of the surviving data directories.
+#[derive(Clone, Debug)]
+pub struct Remains {
+    /// The node with the newest log.
+    pub node: NodeId,
+    /// The id of its cluster, a UUID.
+    pub cluster: String,
+    /// The last log entry in it.
+    pub last: LogId,
+    /// The time of the last entry with transactions. None if all of them are in a snapshot.
+    pub time: Option<Stamp>,
+    /// The last entry that is known to be committed.
+    pub committed: u64,
+    /// The nodes whose logs end in damage. They may have had later entries.
+    pub cut: Vec<NodeId>,
+}
+
+struct Survivor {
+    dir: DataDir,
+    log: Salvage,
+    /// The last index in its journal. It is higher than the last one in the log if that has lost its end.
+    covered: u64,
+}
+
+/// Creates a new cluster from the data directories of stopped nodes, or only inspects them. Fails if something is damaged
+/// in all of them, a file cannot be read or written, or a directory is in use.
+pub fn recover(
+    old: &[PathBuf],
+    founder: &Founder,
+    look_only: bool,
+) -> Result<(Remains, Option<Founded>), Fault> {
+    let mut survivors: Vec<Survivor> = Vec::new();
+    for path in old {
+        let dir = DataDir::open(path)?;
+        if let Some(first) = survivors.first().filter(|first| first.dir.cluster() != dir.cluster()) {
+            let what = format!("it belongs to another cluster than {}", first.dir.path.display());
+            return Err(Fault::wrong_directory(path, what, "give the directories of one cluster"));
+        }
+        let (log, covered) = (Salvage::read(&path.join("log"))?, covered(&path.join("journal")).unwrap_or(0));
+        survivors.push(Survivor { dir, log, covered });
+    }
+    let data_dir = DataDir::reserve(&founder.data_dir, founder.node)?;
+    let recovered = recovered(&survivors, founder, &data_dir, look_only);
+    if !matches!(recovered, Ok((_, Some(_)))) {
+        clear(&data_dir.path);
+    }
+    recovered
+}
+
+fn recovered(
+    survivors: &[Survivor],
+    founder: &Founder,
+    data_dir: &DataDir,
+    look_only: bool,
+) -> Result<(Remains, Option<Founded>), Fault> {
+    let nobody = || Fault::config("no data directory is given", ANOTHER);
+    let newest = survivors.iter().max_by_key(|survivor| survivor.log.last()).ok_or_else(nobody)?;
+    let historian = survivors.iter().max_by_key(|survivor| survivor.covered).ok_or_else(nobody)?;
+    let (old, new) = (&newest.dir.path, &data_dir.path);
+    let logs: Vec<&Salvage> = survivors.iter().map(|survivor| &survivor.log).collect();
+    let snapshot =
+        Remnant::newest(&survivors.iter().map(|survivor| &*survivor.dir.path).collect::<Vec<_>>())?;
+    let begins = snapshot.as_ref().map_or(0, |found| found.applied.index());
+    let last = newest.log.last().into_iter().chain(snapshot.as_ref().and_then(|found| found.applied.log));
+    let Some(mut last) = last.max_by_key(|mark| mark.index) else {
+        let hint = "gongji recover with another node's data directory";
+        return Err(Fault::wrong_directory(old, "it holds no ledger yet", hint));
+    };
+    let lost = |index: u64| {
+        Fault::corrupt(
+            old.display(),
+            format!("neither a whole snapshot nor a log has entry {index}"),
+            ANOTHER,
+        )
+    };
+    let entries = (begins + 1..=last.index).map(|index| (index, Salvage::entry_of(&logs, index)));
+    if let Some((index, _)) =
+        entries.clone().find(|(index, entry)| entry.is_none() && *index > historian.covered)
+    {
+        return Err(lost(index));
+    }
+    let newest_batch = entries.rev().map_while(|(_, entry)| entry).find_map(|entry| entry.batch().ok()?);
+    last.index = last.index.max(historian.covered);
+    let committed = logs.iter().map(|log| log.committed()).chain([begins, historian.covered]).max();
+    let cut = survivors.iter().filter(|survivor| survivor.log.is_damaged() && survivor.log.needs().is_none());
+    let remains = Remains {
+        node: newest.dir.node,
+        cluster: newest.dir.cluster().map(wire::cluster_to_proto).unwrap_or_default(),
+        last,
+        time: newest_batch.and_then(|batch| batch.content().ok().map(|(stamp, _)| stamp)),
+        committed: committed.unwrap_or(0).min(last.index),
+        cut: cut.map(|survivor| survivor.dir.node).collect(),
+    };
+    if look_only {
+        return Ok((remains, None));
+    }
+    snapshot.map(|snapshot| snapshot.load(new)).transpose()?;
+    let history = historian.dir.path.join("journal");
+    let without_history = |fault| match fault {
+        Fault::Corrupt { place, what, .. } => {
+            let history = history.display();
+            let hint = format!(
+                "mv {history} {history}.damaged; repeat the command: the new node has no history then"
+            );
+            Fault::Corrupt { place, what, hint }
+        }
+        fault => fault,
+    };
+    copy_files(&history, &new.join("journal"))?;
+    let state = State::open(new, StateSettings::offline()).map_err(without_history)?;
+    let mut reached = begins;
+    loop {
+        if let Some(entry) = Salvage::entry_of(&logs, reached + 1) {
+            state.apply(Entry { log: entry.id, membership: None, batch: entry.batch()? })?;
+            reached += 1;
+            continue;
+        }
+        match apply_journal(&state, reached, last).map_err(without_history)? {
+            further if further > reached => reached = further,
+            _ if reached < last.index => return Err(lost(reached + 1)),
+            _ => break,
+        }
+    }
+    let mut earlier = Vec::new();
+    for survivor in survivors {
+        earlier = std::cmp::max_by_key(earlier, Restore::earlier(&survivor.dir.path)?, Vec::len);
+    }
+    earlier.extend(Restore::of(&remains.cluster));
+    Restore::keep(&earlier, new)?;
+    let founded = found(founder, data_dir, state, LogId { index: reached, ..last })?;
+    Ok((remains, Some(founded)))
+}
+
+/// Applies a page of entries that only the journal has. Returns the last index in the state.
+fn apply_journal(state: &State, reached: u64, last: LogId) -> Result<u64, Fault> {
+    let page = state.journal_read(reached + 1, PAGE_BYTES)?;
+    if page.missing.is_some() {
+        return Ok(reached);
+    }
+    for entry in page.entries {
+        let log = LogId { index: entry.index, ..last };
+        state.apply(Entry { log, membership: None, batch: Some(entry.batch) })?;
+    }
+    Ok(page.next - 1)
+}
+
+/// Copies the files of a folder into a new one, durably.
+fn copy_files(from: &Path, to: &Path) -> Result<(), Fault> {
+    files::make_dir(to)?;
+    for (name, path) in files::list(from)? {
+        std::fs::copy(&path, to.join(name)).map_err(|e| Fault::io("copy file", &path, e))?;
+    }
+    files::sync_tree(to)
+}

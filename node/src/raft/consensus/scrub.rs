@@ -1,0 +1,94 @@
+//! Finds damage in the log of a running node, and gets rid of it.
+//!
+//! The node has applied its entries, or has them in memory. So it closes the damaged file, takes a snapshot behind it, and
+//! purges it like any old one.
+
+use super::Consensus;
+use crate::raft::salvage::{Record, log_files, records_at};
+use platform::fault::Fault;
+use raft_log::api::raft_log_writer::RaftLogWriter;
+use raft_log::codeq::Decode;
+use std::io::{self, BufRead, Seek};
+use std::path::{Path, PathBuf};
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+use tokio::time::sleep;
+
+/// The bytes that are read in one step.
+const STEP: u64 = 256 << 10;
+/// Records that fill a file before entries are appended again.
+const FILLED_AT_ONCE: usize = 500;
+/// The pause between two looks at the progress.
+const POLL: Duration = Duration::from_millis(200);
+/// The number of such looks.
+const POLLS: usize = 50;
+
+impl Consensus {
+    /// The files of the log, with their sizes.
+    pub(crate) fn log_files(&self) -> Vec<(PathBuf, u64)> {
+        let found = log_files(&self.log.folder).unwrap_or_default().into_iter();
+        found.filter_map(|(_, path)| path.metadata().ok().map(|about| (path, about.len()))).collect()
+    }
+
+    /// Checks some records from a position on. Returns the next position, or none at the end.
+    pub(crate) fn check_log(&self, path: &Path, from: u64) -> Result<Option<u64>, Fault> {
+        let mut at = from;
+        let mut read = || {
+            let mut file = records_at(path, from)?;
+            while at < from + STEP && !file.fill_buf()?.is_empty() {
+                Record::decode(&mut file)?;
+                at = file.stream_position()?;
+            }
+            Ok::<(), io::Error>(())
+        };
+        let is_written = || self.log_files().iter().rev().take(2).any(|(other, _)| other == path);
+        match read().map_err(|error| (error.kind(), error)) {
+            Ok(()) => Ok((at > from).then_some(at)),
+            Err((io::ErrorKind::NotFound, _)) => Ok(None),
+            Err((io::ErrorKind::UnexpectedEof, _)) if is_written() => Ok(None),
+            Err((io::ErrorKind::InvalidData | io::ErrorKind::UnexpectedEof, _)) => {
+                Err(Fault::corrupt(format!("{} at byte {at}", path.display()), "a record is damaged", ""))
+            }
+            Err((_, error)) => Err(Fault::io("read the Raft log", path, error)),
+        }
+    }
+
+    /// Purges the log up to the end of a file. Returns false if the file is still there after some seconds.
+    pub(crate) async fn purge_file(&self, path: &Path) -> Result<bool, Fault> {
+        let (this, file) = (self.clone(), path.to_path_buf());
+        platform::blocking(move || this.close_file(&file))
+            .await?
+            .map_err(|e| Fault::io("write the Raft log", path, e))?;
+        let last = self.log.last();
+        self.purge_early.fetch_max(last, Ordering::Relaxed);
+        for _ in 0..POLLS {
+            let status = self.status();
+            if status.applied >= last && status.snapshot < last {
+                self.snapshot().await?;
+            }
+            sleep(POLL).await;
+            if !path.exists() {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Repeats the vote until raft-log begins another file. It has no other way to ask for that.
+    fn close_file(&self, path: &Path) -> io::Result<()> {
+        let is_last = || self.log_files().last().is_some_and(|(last, _)| last == path);
+        while is_last() {
+            let mut log = self.log.log.write();
+            let Some(vote) = log.log_state().vote().cloned() else { break };
+            (0..FILLED_AT_ONCE).try_for_each(|_| log.save_vote(vote.clone()).map(drop))?;
+            log.flush(false, None)?;
+            log.wait_worker_idle()?;
+        }
+        Ok(())
+    }
+
+    /// Writes the copy of the vote again if it is damaged. Returns that damage.
+    pub(crate) fn mend_vote(&self) -> Result<Option<Fault>, Fault> {
+        self.log.vote.mend()
+    }
+}

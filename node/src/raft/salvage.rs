@@ -1,0 +1,285 @@
+//! Reads what is left of a log, and writes a new one from it. raft-log itself refuses a log with one damaged record.
+//!
+//! A *run* is a series of undamaged records. The last run tells how the log ends, if it has an entry, a truncation or the
+//! head of a file. All entries before it may be dropped, once the state has applied as far: they are committed then, or
+//! overruled. The vote is in its copy. So the node forgets nothing that it has promised.
+//!
+//! ```text
+//! log     1 2 3 ✗ 5 6 7 8      the last run begins with entry 5
+//! state             ▲ 6
+//! new log             7 8
+//! ```
+
+use super::log::{LogSettings, LogStore, StoredEntry, StoredLogId, StoredTypes, StoredVote};
+use super::types::{NodeId, VoteBytes};
+use super::vote::VoteCopy;
+use openraft::EntryPayload;
+use platform::fault::Fault;
+use raft_log::api::raft_log_writer::RaftLogWriter;
+use raft_log::codeq::Decode;
+use raft_log::{RaftLogAction, RaftLogRecord, WALRecord};
+use state::batch::Batch;
+use state::{LogId, files};
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::io::{self, BufReader, Seek, SeekFrom};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+/// The folder in which a new log is written, beside the old one.
+const NEW: &str = "mended";
+/// This file in it says that the new log is complete.
+const COMPLETE: &str = "COMPLETE";
+
+pub(super) type Record = RaftLogRecord<StoredTypes>;
+
+/// The place of an entry in the files.
+#[derive(Clone, Debug)]
+pub struct Placed {
+    /// Its id.
+    pub id: LogId,
+    file: Arc<Path>,
+    at: u64,
+}
+
+/// A series of undamaged records.
+#[derive(Debug, Default)]
+struct Run {
+    /// The run has all entries behind this one, or all from the beginning. None if it does not tell how the log ends.
+    anchor: Option<Option<LogId>>,
+    entries: BTreeMap<u64, Placed>,
+    committed: Option<LogId>,
+}
+
+impl Run {
+    fn last(&self) -> Option<LogId> {
+        self.entries.values().next_back().map(|placed| placed.id).or(self.anchor.flatten())
+    }
+}
+
+/// The readable records of a log.
+#[derive(Debug)]
+pub struct Salvage {
+    dir: PathBuf,
+    /// The runs that have ended at damage.
+    earlier: Vec<Run>,
+    run: Run,
+    vote: Option<VoteBytes>,
+    /// True if the last file does not end with a record.
+    is_torn: bool,
+}
+
+/// The files of a log in their order, each with the position in the whole log at which it begins.
+pub(super) fn log_files(dir: &Path) -> Result<Vec<(u64, PathBuf)>, Fault> {
+    let begin = |name: &str| name.strip_prefix("r-")?.strip_suffix(".wal")?.replace('_', "").parse().ok();
+    Ok(files::list(dir)?.into_iter().filter_map(|(name, path)| Some((begin(&name)?, path))).collect())
+}
+
+/// Reads a file from a position on.
+pub(super) fn records_at(path: &Path, at: u64) -> io::Result<BufReader<File>> {
+    let mut file = BufReader::new(File::open(path)?);
+    file.seek(SeekFrom::Start(at)).map(|_| file)
+}
+
+impl Placed {
+    fn entry(&self) -> Result<StoredEntry, Fault> {
+        match records_at(&self.file, self.at).and_then(Record::decode) {
+            Ok(WALRecord::Action(RaftLogAction::Append(id, entry))) if id.0 == self.id => Ok(entry),
+            other => {
+                let error = other.err().unwrap_or_else(|| io::Error::other("the file has changed"));
+                Err(Fault::io("read the Raft log", &self.file, error))
+            }
+        }
+    }
+
+    /// Reads its transactions, if it has any.
+    pub fn batch(&self) -> Result<Option<Batch>, Fault> {
+        Ok(if let EntryPayload::Normal(batch) = self.entry()?.0.payload { Some(batch) } else { None })
+    }
+}
+
+impl Salvage {
+    /// Reads the log in a folder. Nothing is changed.
+    pub fn read(dir: &Path) -> Result<Salvage, Fault> {
+        let (earlier, run, vote) = Default::default();
+        let mut salvage = Salvage { dir: dir.to_path_buf(), earlier, run, vote, is_torn: false };
+        let (found, mut end) = (log_files(dir)?, None);
+        for (number, (begin, path)) in found.iter().enumerate() {
+            let bytes = std::fs::read(path).map_err(|e| Fault::io("read the Raft log", path, e))?;
+            if end.replace(begin + bytes.len() as u64).is_some_and(|end| end != *begin) {
+                salvage.end_run();
+            }
+            salvage.read_file(&bytes, path.as_path().into(), number + 1 == found.len());
+        }
+        Ok(salvage)
+    }
+
+    fn read_file(&mut self, bytes: &[u8], file: Arc<Path>, is_last: bool) {
+        let (mut at, mut is_lost) = (0, false);
+        while at < bytes.len() {
+            let mut rest = &bytes[at..];
+            // Each record begins with a small number.
+            let may_be = !is_lost || matches!(rest, [0, 0, 0, 0..=5, ..]);
+            match may_be.then(|| Record::decode(&mut rest)) {
+                Some(Ok(record)) => {
+                    self.take(record, &file, at as u64);
+                    (at, is_lost) = (bytes.len() - rest.len(), false);
+                }
+                Some(Err(error)) if !is_lost => {
+                    let is_cut = error.kind() == io::ErrorKind::UnexpectedEof;
+                    // A crash leaves such an end. It was never acknowledged.
+                    if is_last && (is_cut || bytes[at..].iter().all(|byte| *byte == 0)) {
+                        self.is_torn = true;
+                        return;
+                    }
+                    self.end_run();
+                    (at, is_lost) = (at + 1, true);
+                }
+                _ => at += 1,
+            }
+        }
+    }
+
+    fn end_run(&mut self) {
+        self.earlier.push(std::mem::take(&mut self.run));
+    }
+
+    fn take(&mut self, record: Record, file: &Arc<Path>, at: u64) {
+        let run = &mut self.run;
+        match record {
+            WALRecord::Checkpoint(head) => {
+                run.anchor.get_or_insert(head.last().map(|id| id.0));
+                run.committed = head.committed().map(|id| id.0);
+                self.vote = head.vote().map(|vote| vote.0);
+            }
+            WALRecord::Action(RaftLogAction::SaveVote(vote)) => self.vote = Some(vote.0),
+            WALRecord::Action(RaftLogAction::Commit(id)) => run.committed = Some(id.0),
+            WALRecord::Action(RaftLogAction::Append(StoredLogId(id), _)) => {
+                run.anchor.get_or_insert(Some(id));
+                run.entries.insert(id.index, Placed { id, file: file.clone(), at });
+            }
+            WALRecord::Action(RaftLogAction::TruncateAfter(last)) => {
+                let (last, index) = (last.map(|id| id.0), |id: Option<LogId>| id.map(|id| id.index));
+                run.entries.split_off(&last.map_or(0, |last| last.index + 1));
+                run.anchor = Some(run.anchor.filter(|anchor| index(*anchor) < index(last)).unwrap_or(last));
+            }
+            WALRecord::Action(RaftLogAction::PurgeUpto(StoredLogId(id))) => {
+                run.entries = run.entries.split_off(&(id.index + 1));
+                let later =
+                    |anchor: Option<LogId>| anchor.filter(|anchor| anchor.index > id.index).or(Some(id));
+                run.anchor = run.anchor.map(later);
+            }
+        }
+    }
+
+    /// True if some bytes are neither a record nor what a crash leaves.
+    pub fn is_damaged(&self) -> bool {
+        !self.earlier.is_empty()
+    }
+
+    /// The index that the state must have reached to do without the lost entries. None if the end of the log is damaged.
+    pub fn needs(&self) -> Option<u64> {
+        self.run.anchor.map(|anchor| anchor.map_or(0, |anchor| anchor.index))
+    }
+
+    fn runs(&self) -> impl DoubleEndedIterator<Item = &Run> + Clone {
+        self.earlier.iter().chain([&self.run])
+    }
+
+    /// The index of the last entry that is known to be committed.
+    pub fn committed(&self) -> u64 {
+        self.runs().filter_map(|run| run.committed).map(|id| id.index).max().unwrap_or(0)
+    }
+
+    /// The last entry that can be read, or that was purged.
+    pub fn last(&self) -> Option<LogId> {
+        self.runs().rev().find_map(Run::last)
+    }
+
+    /// The entry of the newest of these logs at an index, from any log that is sure to have the same.
+    pub fn entry_of<'a>(logs: &[&'a Salvage], index: u64) -> Option<&'a Placed> {
+        let newest = logs.iter().max_by_key(|log| log.last())?.runs().rfind(|run| run.last().is_some())?;
+        // A leader writes only one entry at each index.
+        let behind = newest.entries.range(index..).next().map(|(_, placed)| placed.id).or(newest.last());
+        let is_before =
+            |id: LogId| behind.is_some_and(|next| next >= id && next == LogId { index: next.index, ..id });
+        let is_sure =
+            |run: &Run, id: LogId| is_before(id) || run.committed.is_some_and(|last| last.index >= index);
+        let mut runs = logs.iter().flat_map(|log| log.runs());
+        runs.find_map(|run| run.entries.get(&index).filter(|placed| is_sure(run, placed.id)))
+    }
+
+    /// The node's vote. None if its copy is gone or damaged: then a lost record may have had a later one.
+    fn vote(&self) -> Option<VoteBytes> {
+        VoteCopy::next_to(&self.dir).read().ok()?.map(|copy| self.vote.map_or(copy, |vote| vote.max(copy)))
+    }
+
+    /// True if the node's vote is known for sure.
+    pub fn has_vote(&self) -> bool {
+        self.vote().is_some()
+    }
+
+    /// Replaces the log by one that begins behind an applied entry. That must be as far as the log [`Salvage::needs`].
+    pub fn rewrite(&self, node: NodeId, behind: Option<LogId>, settings: LogSettings) -> Result<(), Fault> {
+        let new = self.dir.with_file_name(NEW);
+        let failed = |e| Fault::io("write the Raft log", &new, e);
+        let vote = self.vote().ok_or_else(|| failed(io::Error::other("the copy of the vote is gone")))?;
+        let leader = behind.map(|id| VoteBytes { term: id.term, node: id.node, committed: false });
+        let (run, next) = (&self.run, behind.map_or(0, |id| id.index + 1));
+        let ours = behind.and_then(|id| run.entries.get(&id.index)).map(|placed| placed.id);
+        // With another entry in the place of the applied one, all later ones are overruled.
+        let continues = run.anchor.is_some_and(|anchor| ours.or(anchor) == behind);
+        finish(&self.dir)?;
+        files::make_dir(&new)?;
+        let store = LogStore::open(&new.join("log"), node, settings)?;
+        let mut log = store.log.write();
+        log.save_vote(StoredVote(leader.map_or(vote, |leader| vote.max(leader)))).map_err(failed)?;
+        behind.map(|id| log.purge(StoredLogId(id))).transpose().map_err(failed)?;
+        for (_, placed) in run.entries.range(next..).filter(|_| continues) {
+            log.append([(StoredLogId(placed.id), placed.entry()?)]).map_err(failed)?;
+        }
+        let committed = run.committed.filter(|_| continues).max(behind);
+        committed.map(|id| log.commit(StoredLogId(id))).transpose().map_err(failed)?;
+        log.flush(false, None).and_then(|()| log.wait_worker_idle()).map_err(failed)?;
+        drop(log);
+        drop(store);
+        files::sync_tree(&new)?;
+        files::replace(&new.join(COMPLETE), b"")?;
+        finish(&self.dir)
+    }
+}
+
+/// Writes a damaged copy of the vote again, if the log has no flaw that could hide a later one. Returns that damage.
+pub fn mend_vote(dir: &Path) -> Result<Option<Fault>, Fault> {
+    let copy = VoteCopy::next_to(dir);
+    let Err(damage @ Fault::Corrupt { .. }) = copy.read() else { return Ok(None) };
+    let log = Salvage::read(dir)?;
+    match log.vote.filter(|_| !log.is_damaged() && !log.is_torn) {
+        // The vote must be durable in the log before it is in the copy.
+        Some(vote) => files::sync_tree(dir).and_then(|()| copy.write(vote)).map(|()| Some(damage)),
+        None => Err(damage),
+    }
+}
+
+/// Puts a new log in the place of the old one if it is complete, and removes it. The log may be on a disk of its own, so
+/// the files are copied. After a crash, this is done again.
+pub fn finish(dir: &Path) -> Result<(), Fault> {
+    let new = dir.with_file_name(NEW);
+    if new.join(COMPLETE).exists() {
+        log_files(dir)?.iter().try_for_each(|(_, path)| files::remove(path))?;
+        for (_, path) in log_files(&new.join("log"))? {
+            let copy = dir.join(path.file_name().unwrap_or_default());
+            std::fs::copy(&path, &copy).map_err(|e| Fault::io("copy file", &copy, e))?;
+        }
+        files::sync_tree(dir)?;
+        files::remove(&new.join(COMPLETE))?;
+        files::sync_dir(&new)?;
+    }
+    match std::fs::remove_dir_all(&new) {
+        Err(e) if e.kind() != io::ErrorKind::NotFound => Err(Fault::io("remove folder", &new, e)),
+        _ => Ok(()),
+    }
+}
+
+#[cfg(test)]
+mod tests;
