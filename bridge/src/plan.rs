@@ -251,7 +251,12 @@ pub fn owners<'a>(event: &'a FeedEvent, province: &'a str) -> impl Iterator<Item
         _ => None,
     };
     let all = event.postings.iter().map(|posting| (&posting.person, &posting.area)).chain(donor);
-    all.filter(move |(_, area)| area.starts_with(province)).map(|(person, _)| person.as_str())
+    let renamed = match kind(event) {
+        Some(Kind::IdReplaced(ids)) => Some([&ids.former, &ids.person]),
+        _ => None,
+    };
+    let own = all.filter(move |(_, area)| area.starts_with(province)).map(|(person, _)| person);
+    own.chain(renamed.into_iter().flatten()).map(String::as_str)
 }
 
 impl Plan {
@@ -275,6 +280,7 @@ impl Plan {
                 let application = Application { person, relation, amount, index, stage, reason };
                 self.applications.insert(made.application.clone(), application);
             }
+            Some(Kind::IdReplaced(ids)) => self.rename(&ids.former, &ids.person),
             Some(Kind::ApplicationDeclined(declined)) => {
                 self.end(&declined.application, Stage::Declined, Some(declined.reason()), false);
             }
@@ -301,6 +307,19 @@ impl Plan {
             }
         }
         Ok(())
+    }
+
+    /// Moves the money and the waiting calls of a person to the new id, which later events have. The freezes of open
+    /// applications stay with the id under which they were made.
+    fn rename(&mut self, former: &str, person: &str) {
+        let Some(left) = self.accounts.get_mut(former) else { return };
+        let old = std::mem::replace(left, Account { pending: left.pending, ..Account::default() });
+        let account = self.account(person);
+        account.amount += old.amount;
+        account.not_frozen += old.not_frozen;
+        account.debit_index = account.debit_index.max(old.debit_index);
+        account.listed_index = account.listed_index.max(old.listed_index);
+        account.calls.splice(..0, old.calls);
     }
 
     /// Ends an application. Its freeze is undone unless it has funded it. Returns true if there was a freeze.
@@ -389,5 +408,43 @@ impl Plan {
             PostingKind::Unspecified => return Err(unknown("a kind of posting")),
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use client::v1::{Event, IdReplaced};
+
+    #[test]
+    fn frozen_money_follows_a_new_id() {
+        let ids = IdReplaced { former: "old".into(), person: "new".into(), ..Default::default() };
+        let change = FeedEvent {
+            index: 5,
+            event: Some(Event { kind: Some(Kind::IdReplaced(ids)) }),
+            ..Default::default()
+        };
+        let (person, area, amount) = ("new".into(), "320500".into(), "3.00".into());
+        let spent = Posting {
+            person,
+            area,
+            amount,
+            kind: PostingKind::Spent.into(),
+            outside: true,
+            ..Default::default()
+        };
+        let payment = FeedEvent { index: 6, postings: vec![spent], ..Default::default() };
+        assert_eq!(owners(&change, "32").collect::<Vec<_>>(), ["old", "new"]);
+
+        let mut plan = Plan::default();
+        *plan.account("old") = Account { amount: 1_000, pending: 200, debit_index: 4, ..Account::default() };
+        let mut context =
+            Context { province: "32", taken_index: 1, phase: Phase::Following, now: SystemTime::now() };
+        assert!([change, payment].iter().all(|event| plan.read(event, &mut context).is_ok()));
+
+        assert_eq!(plan.accounts["old"], Account { pending: 200, ..Account::default() });
+        let Account { amount, debit_index, calls, .. } = &plan.accounts["new"];
+        let actions: Vec<Action> = calls.iter().map(|call| call.action).collect();
+        assert_eq!((*amount, *debit_index, actions), (700, 4, vec![Action::Spend]));
     }
 }

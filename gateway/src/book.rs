@@ -44,8 +44,10 @@ pub async fn rows(counter: &Counter, data: &Fields, days: [&str; 2]) -> Result<V
         .ok_or_else(|| Failure::wrong(&days.join("、"), "应为 yyyy-MM-dd，且最多 31 天"))?;
     let mut payments: BTreeMap<String, Vec<ReconcileRow>> = BTreeMap::new();
     for day in days {
-        // Payments without a reference did not come through a gateway.
-        for row in counter.day(day).await?.into_iter().filter(|row| !row.reference.is_empty()) {
+        // Payments without a reference did not come through a gateway, and neither did recoveries by an agency.
+        for row in
+            counter.day(day).await?.into_iter().filter(|row| !row.reference.is_empty() && row.file.is_none())
+        {
             let rows = payments.entry(row.payment.clone()).or_default();
             match row.is_refund || row.refund.is_empty() {
                 true => rows.push(row),

@@ -29,13 +29,23 @@ impl PersonKey {
     }
 
     /// The id of a person in the ledger: HMAC-SM3 over the type of the certificate, a zero byte and the
-    /// number, as a UUID of version 8.
+    /// number, as a UUID of version 8. The number counts without white space, in ASCII and in capitals.
+    /// `docs/persons.md` has the definition.
     pub fn person(&self, kind: &str, number: &str) -> String {
-        let number = number.trim().to_ascii_uppercase();
+        let number: String = number.chars().filter(|letter| !letter.is_whitespace()).map(plain).collect();
         let hash = hmac_sm3(&self.0, &[kind.as_bytes(), b"\0", number.as_bytes()]);
         let bytes = *hash.first_chunk().expect("a hash is longer");
         Builder::from_custom_bytes(bytes).into_uuid().to_string()
     }
+}
+
+/// A character of a certificate number as it counts. Chinese keyboards type ASCII in full width.
+fn plain(letter: char) -> char {
+    let narrow = match letter {
+        '！'..='～' => char::from_u32(u32::from(letter) - 0xfee0).unwrap_or(letter),
+        _ => letter,
+    };
+    narrow.to_ascii_uppercase()
 }
 
 impl fmt::Debug for PersonKey {
@@ -107,6 +117,17 @@ mod tests {
         assert_eq!(learnt.as_deref(), Some("5477aa43-fad6-86de-8078-92fa4f49a8eb"));
         assert_eq!((persons.find("JM1"), persons.find("JM2")), (learnt, None));
         assert_eq!(persons.learn(&Fields::default()), None);
+    }
+
+    #[test]
+    fn ids_and_fingerprints_are_those_of_the_vectors() {
+        let vectors = include_str!("../../tests/vectors/persons.tsv").lines().skip(1);
+        let rows: Vec<Vec<&str>> = vectors.map(|line| line.split('\t').collect()).collect();
+        assert!(rows.len() > 5);
+        for row in rows {
+            let key = PersonKey::new(row[0]);
+            assert_eq!([key.fingerprint(), key.person(row[2], row[3])], [row[1], row[4]], "{row:?}");
+        }
     }
 
     #[test]

@@ -385,3 +385,75 @@ impl Verb for pb::ImportRelation {
         PbCall::ImportRelation(self)
     }
 }
+
+impl Verb for pb::ReplaceId {
+    fn into_call(self) -> PbCall {
+        PbCall::ReplaceId(self)
+    }
+}
+
+impl Verb for pb::DateDeath {
+    fn into_call(self) -> PbCall {
+        PbCall::DateDeath(self)
+    }
+}
+
+impl Verb for pb::RevokeDeath {
+    fn into_call(self) -> PbCall {
+        PbCall::RevokeDeath(self)
+    }
+}
+
+impl Verb for pb::Recover {
+    fn into_call(self) -> PbCall {
+        PbCall::Recover(self)
+    }
+}
+
+impl Verb for pb::MoveInstitution {
+    fn into_call(self) -> PbCall {
+        PbCall::MoveInstitution(self)
+    }
+}
+
+impl Verb for pb::ReplaceInstitution {
+    fn into_call(self) -> PbCall {
+        PbCall::ReplaceInstitution(self)
+    }
+}
+
+impl Verb for pb::MergeArea {
+    fn into_call(self) -> PbCall {
+        PbCall::MergeArea(self)
+    }
+}
+
+impl Verb for pb::ReturnPayout {
+    fn into_call(self) -> PbCall {
+        PbCall::ReturnPayout(self)
+    }
+}
+
+impl Verb for pb::RecallClearing {
+    fn into_call(self) -> PbCall {
+        PbCall::RecallClearing(self)
+    }
+}
+
+impl Verb for pb::ConfirmRecall {
+    fn into_call(self) -> PbCall {
+        PbCall::ConfirmRecall(self)
+    }
+}
+
+impl Verb for pb::RecallPrepayment {
+    fn into_call(self) -> PbCall {
+        PbCall::RecallPrepayment(self)
+    }
+}
+
+impl Verb for pb::RecallImport {
+    fn into_call(self) -> PbCall {
+        PbCall::RecallImport(self)
+    }
+}

@@ -161,7 +161,9 @@ impl Traffic {
             Kind::PayPremium => {
                 let (premium, amount) = (Premium::Resident.into(), yuan(40_000).to_string());
                 let beneficiary = beneficiary.clone();
-                let call = v1::PayPremium { beneficiary, premium, year: 2027, amount, ..Default::default() };
+                // The insured may refund only the premium of a year that has not begun.
+                let year = crate::month_of(now)[..4].parse::<u32>().expect("a year") + 1;
+                let call = v1::PayPremium { beneficiary, premium, year, amount, ..Default::default() };
                 (Caller::person(&call.beneficiary), Call::PayPremium(call))
             }
             Kind::Refund if !payments.is_empty() => {

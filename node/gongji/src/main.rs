@@ -24,6 +24,7 @@ mod json;
 mod log;
 #[cfg(test)]
 mod names;
+mod person_key;
 mod provinces;
 mod remote;
 #[cfg(test)]

@@ -100,7 +100,13 @@ fn rule(state: &mut State, transaction: &Transaction) -> RuleResult {
     ensure(is_permitted, Refusal::NotPermitted)?;
     ensure(state.ledger.is_some() || matches!(transaction.call, Call::Genesis(_)), Refusal::NotBegun)?;
     ensure(verb.belongs_to(state, caller), Refusal::NotPermitted)?;
-    verb.decide(state, caller)
+    let mut events = verb.decide(state, caller)?;
+    if state.rule_level() >= 5 {
+        // Events have the present id of a person, whichever one the request has (rule 5g.8).
+        let present = |id| state.find_person(id).map_or(id, |person| state.id_of(person));
+        events.iter_mut().for_each(|event| event.name_persons(present));
+    }
+    Ok(events)
 }
 
 /// True if the answer to this transaction is remembered with its signature. Then the signature must not be

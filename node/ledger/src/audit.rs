@@ -37,6 +37,7 @@
 //! * `steps` has the order of the checks, and `sums` the numbers on the sheet.
 //! * `people` checks persons, relations, offers and transfers.
 //! * `books` checks debits, credits with references, applications and moves.
+//! * `changes` checks later ids, joined persons, deaths, successors and mergers.
 //! * `spending` checks payments, refunds, holds and requests, and `bills` that none is paid twice.
 //! * `areas` checks obligations, clearing, funds and statistics.
 //! * `node/src/offline/audit.rs` reads the state from the disk, and compares it with the one in memory.
@@ -44,6 +45,7 @@
 mod areas;
 mod bills;
 mod books;
+mod changes;
 mod history;
 mod people;
 mod report;
@@ -95,7 +97,16 @@ impl Auditor<'_, '_> {
     /// True if the area was open at this moment. Openings cannot be set for the past, so the
     /// answer never changes.
     fn open(&self, area: Area, at: Stamp) -> bool {
-        self.state.areas.get(area).is_some_and(|record| record.open_at(at))
+        let areas = &self.state.areas;
+        // Money may have been held before a merger, and paid after it.
+        let merged = || areas.iter().any(|(other, record)| self.are_one(*other, area) && record.open_at(at));
+        areas.get(area).is_some_and(|record| record.open_at(at)) || merged()
+    }
+
+    /// True if two areas are the same, or have been merged.
+    fn are_one(&self, one: Area, other: Area) -> bool {
+        let pool = |area| self.state.area_in(area, self.state.latest_month());
+        one == other || pool(one) == pool(other)
     }
 
     fn open_between(&self, one: Area, other: Area, at: Stamp) -> bool {

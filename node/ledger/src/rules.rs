@@ -58,8 +58,10 @@ mod book_credit;
 mod close_period;
 mod complete_transfer;
 mod confirm_clearing;
+mod confirm_recall;
 mod confirm_spend;
 mod credit_account;
+mod date_death;
 mod deactivate_wallet;
 mod debit_account;
 mod decline_application;
@@ -75,12 +77,18 @@ mod genesis;
 mod import_quota;
 mod import_relation;
 mod lift_suspension;
+mod merge_area;
+mod move_institution;
 mod move_within_province;
 mod pay_clearing;
 mod pay_premium;
 mod payout;
 mod propose_relation;
+mod recall_clearing;
+mod recall_import;
+mod recall_prepayment;
 mod receive_transfer;
+mod recover;
 mod reduce_quota;
 mod refund;
 mod register_area;
@@ -88,8 +96,12 @@ mod register_death;
 mod register_institution;
 mod register_province;
 mod release_relation;
+mod replace_id;
+mod replace_institution;
+mod return_payout;
 mod reverse;
 mod reverse_payment;
+mod revoke_death;
 mod send_transfer;
 mod set_account_keeping;
 mod set_area_open;
@@ -117,9 +129,9 @@ pub use tick::tick_due;
 
 use crate::command::Caller;
 use crate::decision::{Event, Events, Refusal};
-use crate::id::{Area, Person, Position, RelationId, RequestId};
+use crate::id::{Area, Institution, Person, Position, RelationId, RequestId};
 use crate::stamp::Stamp;
-use crate::state::{PersonNo, RelationRecord, State};
+use crate::state::{AreaRecord, PersonNo, RelationRecord, State};
 use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
@@ -269,6 +281,18 @@ verbs! {
     DeclineApplication in decline_application,
     FundQuota in fund_quota,
     ImportRelation in import_relation,
+    ReplaceId in replace_id,
+    DateDeath in date_death,
+    RevokeDeath in revoke_death,
+    Recover in recover,
+    MoveInstitution in move_institution,
+    ReplaceInstitution in replace_institution,
+    MergeArea in merge_area,
+    ReturnPayout in return_payout,
+    RecallClearing in recall_clearing,
+    ConfirmRecall in confirm_recall,
+    RecallPrepayment in recall_prepayment,
+    RecallImport in recall_import,
 }
 
 /// Refuses unless the condition holds.
@@ -300,25 +324,53 @@ fn insures(caller: &Caller, area: Area) -> bool {
     *caller == Caller::Agency(area) || *caller == Caller::Province(area.province())
 }
 
+/// The same for the area as which this one counts now (rule 5g.13).
+fn serves(state: &State, caller: &Caller, area: Area) -> bool {
+    insures(caller, state.area_now(area))
+}
+
+/// Refuses a setting of an area that is not registered, or whose settings no longer count.
+fn stands_alone(state: &State, area: Area) -> RuleResult<&AreaRecord> {
+    let record = state.areas.get(area).ok_or(Refusal::AreaUnknown)?;
+    ensure(state.area_now(area) == area, Refusal::AreaMerged)?;
+    Ok(record)
+}
+
+/// True if the institution is suspended, and the rules in force let that hold its money (rule 5g.12).
+fn is_held_back(state: &State, institution: Institution) -> bool {
+    state.rule_level() >= 5
+        && state.institutions.get(institution).is_some_and(|record| record.suspended.is_some())
+}
+
+/// Refuses to let the money of a suspended person leave (rule 5g.12).
+fn may_leave(state: &State, person: PersonNo) -> RuleResult<()> {
+    ensure(state.rule_level() < 5 || state.persons[person].suspended.is_none(), Refusal::PersonSuspended)
+}
+
+/// True if the caller is this person, under any id.
+fn is_person(state: &State, caller: &Caller, person: Person) -> bool {
+    matches!(*caller, Caller::Person(id) if state.is_same_person(id, person))
+}
+
 /// True if the person is insured with the caller.
 fn insured_by(state: &State, caller: &Caller, person: Person) -> bool {
-    state.persons.get(person).is_some_and(|record| insures(caller, record.area))
+    state.find_person(person).is_some_and(|person| insures(caller, state.home(person)))
 }
 
 /// True if the caller keeps the person's account. A resident's account may be in another area than
 /// the insurance.
 fn kept_by(state: &State, caller: &Caller, person: Person) -> bool {
-    state.persons.get(person).is_some_and(|record| insures(caller, record.paying_area()))
+    state.find_person(person).is_some_and(|person| insures(caller, state.keeper(person)))
 }
 
 /// True if the caller is this person, or the agency that insures the person.
 fn acts_for(state: &State, caller: &Caller, person: Person) -> bool {
-    *caller == Caller::Person(person) || insured_by(state, caller, person)
+    is_person(state, caller, person) || is_agency(caller) && insured_by(state, caller, person)
 }
 
 /// True if the caller keeps the account of the relation's donor.
 fn keeps_donor(state: &State, caller: &Caller, relation: RelationId) -> bool {
-    let keeps = |record: &RelationRecord| insures(caller, state.persons[record.donor].paying_area());
+    let keeps = |record: &RelationRecord| insures(caller, state.keeper(state.owner(record.donor)));
     state.relations.get(relation).map_or(state.is_ahead(relation.0), keeps)
 }
 
@@ -346,8 +398,10 @@ fn spent_at(state: &State, caller: &Caller, position: Position) -> bool {
     }
     match state.payments.get(PaymentId(position)) {
         Some(payment) => match payment.payee {
-            Payee::Institution(institution, _) => *caller == Caller::Institution(institution),
-            Payee::Premium(..) => *caller == Caller::Person(state.persons.key(payment.beneficiary)),
+            Payee::Institution(institution, _) => {
+                state.heirs(institution).any(|heir| *caller == Caller::Institution(heir))
+            }
+            Payee::Premium(..) => is_person(state, caller, state.persons.key(payment.beneficiary)),
         },
         None => state.is_ahead(position),
     }

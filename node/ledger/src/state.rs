@@ -30,15 +30,21 @@ mod booking;
 mod case;
 mod derive;
 mod entry;
+mod ids;
 mod keys;
+mod life;
+mod lineage;
 mod list;
+mod mergers;
 mod months;
 mod payment;
 mod person;
+mod person_life;
 mod relation;
 mod requests;
 mod scheme;
 mod stored;
+mod uses;
 
 use scheme::in_force;
 
@@ -46,10 +52,15 @@ pub use application::{ApplicationRecord, ApplicationState};
 pub use booking::{Areas, Booked, BookingName, BookingRecord, MoveRecord};
 pub use case::{CaseRecord, CaseState, PortabilityRecord};
 pub(crate) use derive::Indexed;
+pub use ids::AliasRecord;
+pub use life::{Death, Life};
+pub use mergers::MergerRecord;
 pub(crate) use months::within;
-pub use months::{ClearingRecord, ObligationRecord, PeriodRecord, PrepaymentRecord, Scope, TallyRecord, Use};
+pub use months::{
+    ClearingRecord, ObligationRecord, PeriodRecord, PrepaymentRecord, Recall, Scope, TallyRecord, Use,
+};
 pub use payment::{
-    Destination, HeldLeg, HoldRecord, HoldState, InvoiceRecord, Leg, OwnPart, Payee, PaymentRecord,
+    Destination, HeldLeg, HoldRecord, HoldState, InvoiceRecord, Leg, OwnPart, Payee, PaymentRecord, Recovery,
     RefundPart, RefundRecord, Spent,
 };
 pub use person::{Account, Last, PersonRecord};
@@ -57,8 +68,8 @@ pub use relation::{Counter, Direct, GrantRecord, OfferRecord, OfferState, Relati
 pub use requests::{Identity, RequestRecord, Requests};
 pub(crate) use scheme::add_version;
 pub use scheme::{
-    AreaRecord, CalendarRecord, InstitutionRecord, LedgerRecord, PastRecord, ProvinceRecord, Suspension,
-    TariffRecord,
+    AreaRecord, CalendarRecord, InstitutionRecord, LedgerRecord, Lineage, PastRecord, ProvinceRecord,
+    Suspension, TariffRecord,
 };
 pub use tables::{
     ALIKE, EVICTIONS, HASHED, KeyChange, Map, Part, PartName, RecordNo, Shelf, Storage, StoredKey, Table,
@@ -141,7 +152,7 @@ pub struct State {
     pub areas: Map<Area, AreaRecord>,
     /// Designated institutions.
     pub institutions: Table<Institution, InstitutionRecord>,
-    /// Insured persons with their personal accounts.
+    /// Insured persons with their personal accounts, by their first ids. [`State::find_person`] knows all ids.
     pub persons: Table<Person, PersonRecord>,
     /// Relations, from their proposal on.
     pub relations: Table<RelationId, RelationRecord>,
@@ -192,6 +203,10 @@ pub struct State {
     pub applications: Table<ApplicationId, ApplicationRecord>,
     /// Changes of persons' areas.
     pub moves: Table<Position, MoveRecord>,
+    /// The ids that persons got after their first one.
+    pub aliases: Table<Person, AliasRecord>,
+    /// Areas that count as another one from a month on.
+    pub mergers: Map<Area, MergerRecord>,
 
     // Indexes, which can be rebuilt from the records. Each has a line in `list::DERIVED`.
     /// Pairs of payer and payee that owe each other something in a month.
@@ -231,6 +246,11 @@ impl State {
         self.ledger.as_ref().map_or(Stamp(0), |ledger| ledger.now)
     }
 
+    /// The latest month that ledger time has ever shown. No record belongs to a later one.
+    pub(crate) fn latest_month(&self) -> Month {
+        self.time().max(self.past.latest).month()
+    }
+
     /// The level of the rules in force, or 0 before genesis.
     pub fn rule_level(&self) -> u16 {
         self.ledger.as_ref().map_or(0, |ledger| ledger.rule_level)
@@ -243,7 +263,7 @@ impl State {
 
     /// The number of an enrolled person.
     pub(crate) fn person(&self, person: Person) -> Result<PersonNo, Refusal> {
-        self.persons.find(person).ok_or(Refusal::PersonUnknown)
+        self.find_person(person).ok_or(Refusal::PersonUnknown)
     }
 
     /// The number of a relation in any state.

@@ -7,8 +7,8 @@ use ledger::command::{Insurance, InsuranceStatus, Premium};
 use ledger::decision::ReleaseCause;
 use ledger::state::{
     Account, ApplicationRecord, ApplicationState, Booked, BookingRecord, CaseRecord, CaseState, Destination,
-    HoldRecord, HoldState, MoveRecord, ObligationRecord, OfferRecord, OfferState, Payee, PaymentRecord,
-    PersonRecord, RefundRecord, RelationRecord, RelationState, Use,
+    HoldRecord, HoldState, MergerRecord, MoveRecord, ObligationRecord, OfferRecord, OfferState, Payee,
+    PaymentRecord, PersonRecord, RefundRecord, RelationRecord, RelationState, Use,
 };
 use ledger::{
     ApplicationId, Area, Audit, CaseId, Fen, HoldId, Month, OfferId, PaymentId, Province, RefundId,
@@ -395,6 +395,43 @@ fn a_request_with_two_effects_is_found() {
     let (id, settled) =
         later.state.requests.iter().find(|(id, _)| !before.contains(id)).expect("the new one");
     damage(OneEffect, |state| state.requests.set(*id, settled.clone()));
+}
+
+#[test]
+fn damage_to_what_was_put_right_is_found() {
+    let mut later = SOUND.clone();
+    for line in [
+        "insure X employee suzhou 0",
+        "replace-id person=X new-id=D1",
+        "replace-id person=D2 new-id=E2",
+        "register-death person=W",
+        "register-institution institution=H41030000009 kind=hospital area=luoyang wallet-open=yes",
+        "replace-institution institution=hospital successor=H41030000009 by=41",
+        "merge-area area=zhengzhou pool=luoyang month=2026-04",
+    ] {
+        later.run(&[&format!("quietly {line}")]).unwrap_or_else(|why| panic!("{line}: {why}"));
+    }
+    assert!(audit(&later.state).is_clean());
+    let harm = |invariant, change: &dyn Fn(&mut State)| {
+        damage(invariant, |state| {
+            *state = later.state.clone();
+            change(state);
+        });
+    };
+    harm(OnePair, &|state| insured(state, "D2").life = None);
+    harm(OnePair, &|state| insured(state, "D1").life = None);
+    harm(NoSurvivors, &|state| insured(state, "X").holds = 1);
+    harm(OnePair, &|state| insured(state, "W").status = InsuranceStatus::Stopped);
+    harm(OnePair, &|state| {
+        let has_successor = |no: &_| state.institutions[*no].successor().is_some();
+        let old = state.institutions.numbers().find(has_successor).expect("it was replaced");
+        state.institutions[old].lineage = None;
+    });
+    harm(Attributable, &|state| {
+        let (area, merger) =
+            state.mergers.iter().map(|(area, merger)| (*area, *merger)).next().expect("merged");
+        state.mergers.set(area, MergerRecord { pool: area, ..merger });
+    });
 }
 
 #[test]

@@ -9,12 +9,16 @@ pub mod state;
 
 use crate::variants::{name_of, variants};
 use ledger::codec::{DecodeError, GROWN, VERSION, decode, encode};
-use ledger::command::{Credential, CredentialKind, InstitutionKind, Insurance, Keeping, KinshipScope, Spend};
+use ledger::command::{
+    Credential, CredentialKind, InstitutionKind, Insurance, InsuranceStatus, Keeping, KinshipScope, Spend,
+    Termination,
+};
 use ledger::decision::Skipped;
 use ledger::rules::*;
 use ledger::stamp::{Day, Month};
 use ledger::state::{
-    Account, Counter, GrantRecord, HoldRecord, PaymentRecord, PersonRecord, ProvinceRecord, RelationRecord,
+    Account, ClearingRecord, Counter, Death, GrantRecord, HoldRecord, Life, Lineage, PaymentRecord,
+    PersonRecord, ProvinceRecord, Recall, Recovery, RelationRecord,
 };
 use ledger::{
     Area, At, Call, Caller, Event, Fen, FileNumber, Hint, Institution, MedType, Outcome, PaymentId, Policy,
@@ -132,6 +136,46 @@ fn later() -> Vec<(String, Vec<u8>)> {
         ("relation.counter".into(), encode(&RelationRecord { counter, ..relation.clone() })),
         ("grant.agency".into(), encode(&GrantRecord { agency, ..*grant })),
         ("province.keeping".into(), encode(&ProvinceRecord { keeping, ..ProvinceRecord::default() })),
+    ]
+    .into_iter()
+    .chain(corrected(&state))
+    .collect()
+}
+
+/// The same for the fields of corrections.
+fn corrected(state: &State) -> Vec<(String, Vec<u8>)> {
+    let (number, month) = (state.persons.numbers().next().expect("a person"), Month { year: 2026, month: 2 });
+    let (by, file) = (Caller::Province(province(41)), names::file());
+    let mut person = state.persons[number].clone();
+    person.suspended.as_mut().expect("a suspension").by = Some(by);
+    person.life = Some(Box::new(Life {
+        ids: vec![(RELATION.0, USER)],
+        joined: vec![number],
+        raises: vec![(Day(2), 3)],
+        joined_to: Some((names::CASE.0, number)),
+        termination: Some(Termination::Other),
+        death: Some(Death { day: Day(4), before: InsuranceStatus::Terminated }),
+    }));
+    let mut institution = state.institutions.get(shop()).expect("an institution").clone();
+    institution.lineage = Some(Box::new(Lineage {
+        left: vec![area(410_300)],
+        predecessors: vec![shop()],
+        successor: Some(shop()),
+    }));
+    let mut relation = state.relations.get(RELATION).expect("a relation").clone();
+    relation.direct.as_mut().expect("direct aid").others = Some(vec![(month, fen(5))]);
+    let mut refund = state.refunds.get(names::REFUND).expect("a refund").clone();
+    refund.recovery = Some(Box::new(Recovery { by, file }));
+    let line = ClearingRecord {
+        recall: Some(Box::new(Recall { amount: fen(6), file })),
+        ..ClearingRecord::default()
+    };
+    vec![
+        ("person.life".into(), encode(&person)),
+        ("institution.lineage".into(), encode(&institution)),
+        ("relation.others".into(), encode(&relation)),
+        ("refund.recovery".into(), encode(&refund)),
+        ("line.recall".into(), encode(&line)),
     ]
 }
 

@@ -218,6 +218,7 @@ fn rename(call: &mut Call, moved: &BTreeMap<Position, Position>) {
         | Call::SetQuota(SetQuota { relation, .. })
         | Call::ImportQuota(ImportQuota { relation, .. })
         | Call::FundQuota(FundQuota { relation, .. })
+        | Call::RecallImport(RecallImport { relation, .. })
         | Call::SetDirectLimits(SetDirectLimits { relation, .. })
         | Call::ReduceQuota(ReduceQuota { relation, .. }) => *relation = RelationId(new(relation.0)),
         Call::SetPriority(SetPriority { order, .. }) => {
@@ -233,7 +234,9 @@ fn rename(call: &mut Call, moved: &BTreeMap<Position, Position>) {
         | Call::DeclineApplication(DeclineApplication { application, .. }) => {
             *application = ApplicationId(new(application.0))
         }
-        Call::Refund(Refund { payment, .. }) => *payment = PaymentId(new(payment.0)),
+        Call::Refund(Refund { payment, .. }) | Call::Recover(Recover { payment, .. }) => {
+            *payment = PaymentId(new(payment.0))
+        }
         Call::AcceptTransfer(AcceptTransfer { case })
         | Call::SendTransfer(SendTransfer { case })
         | Call::ReceiveTransfer(ReceiveTransfer { case })

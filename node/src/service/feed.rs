@@ -141,13 +141,17 @@ impl Sight<'_> {
 
     /// True if the reader may see the person's own record, with the account.
     fn sees(&self, party: &FeedParty) -> bool {
-        self.viewer.is_app_for(party.person)
+        self.viewer.is_app_for(self.state, party.person)
             || self.reads_for(Caller::Agency(party.areas.insurance))
             || self.reads_for(Caller::Agency(party.areas.account))
     }
 
     fn is_institution(&self, concerned: &Concerned) -> bool {
-        concerned.institution.is_some_and(|institution| self.reads_for(Caller::Institution(institution)))
+        concerned
+            .institution
+            .iter()
+            .flat_map(|code| self.state.heirs(*code))
+            .any(|heir| self.reads_for(Caller::Institution(heir)))
     }
 
     /// True if an event concerns the reader.

@@ -68,8 +68,6 @@ macro_rules! records {
 }
 
 records! {
-    get_person(GetPersonRequest) -> GetPersonResponse { person }:
-        persons, person_from_proto, person_to_proto, "the person is not enrolled";
     get_relation(GetRelationRequest) -> GetRelationResponse { relation }:
         relations, relation_from_proto, relation_to_proto, "there is no such relation";
     get_payment(GetPaymentRequest) -> GetPaymentResponse { payment }:
@@ -98,6 +96,13 @@ impl QueryCall<'_> {
         let state = self.shared.reader()?;
         let header = Some(self.shared.reply_header(&state));
         Ok((state, header))
+    }
+
+    async fn get_person(&self, asked: pb::GetPersonRequest) -> Answered<pb::GetPersonResponse> {
+        let person = wire::person_from_proto("person", &asked.person).map_err(bad)?;
+        let (state, header) = self.state(asked.consistency).await?;
+        let person = self.seen(&state, person)?;
+        Ok(pb::GetPersonResponse { header, person: Some(wire::person_to_proto(&state, person)) })
     }
 
     /// Returns an institution's payments with a reference that the viewer may see, the newest first.

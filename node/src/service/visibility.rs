@@ -60,7 +60,7 @@ impl Viewer {
     /// True if the viewer may watch the decisions about a caller's transactions.
     pub(super) fn follows(&self, state: &State, caller: &Caller) -> bool {
         let own = match caller {
-            Caller::Person(person) => self.person == Some(*person),
+            Caller::Person(person) => self.person.is_some_and(|asking| state.is_same_person(asking, *person)),
             _ => true,
         };
         self.identity.reads_everything() || (own && self.speaks_for(state, caller))
@@ -71,14 +71,14 @@ impl Viewer {
     pub(super) fn reads_for(&self, state: &State, caller: &Caller) -> bool {
         self.identity.reads_everything()
             || match caller {
-                Caller::Person(person) => self.is_app_for(*person),
+                Caller::Person(person) => self.is_app_for(state, *person),
                 _ => self.speaks_for(state, caller),
             }
     }
 
     /// True for the app, unless it asks for somebody else.
-    pub(super) fn is_app_for(&self, person: Person) -> bool {
-        self.person.is_none_or(|asking| asking == person)
+    pub(super) fn is_app_for(&self, state: &State, person: Person) -> bool {
+        self.person.is_none_or(|asking| state.is_same_person(asking, person))
             && self.identity.speaks_for(&Caller::Person(person), || None)
     }
 
@@ -90,12 +90,23 @@ impl Viewer {
     /// True if the viewer speaks for one of these parties.
     pub(super) fn is_among(&self, state: &State, parties: &Parties) -> bool {
         let speaks = |caller| self.speaks_for(state, &caller);
-        let is_party =
-            |person| state.persons.find(person).is_some_and(|person| parties.persons.contains(&person));
+        let is_party = |id| {
+            state
+                .find_person(id)
+                .is_some_and(|person| parties.persons.iter().any(|party| state.owner(*party) == person))
+        };
         self.identity.reads_everything()
             || self.person.is_some_and(|person| is_party(person) && speaks(Caller::Person(person)))
-            || parties.institutions.iter().any(|institution| speaks(Caller::Institution(*institution)))
-            || parties.areas.iter().any(|area| speaks(Caller::Agency(*area)))
+            || parties
+                .institutions
+                .iter()
+                .flat_map(|code| state.heirs(*code))
+                .any(|heir| speaks(Caller::Institution(heir)))
+            || parties
+                .areas
+                .iter()
+                .flat_map(|area| [*area, state.area_now(*area)])
+                .any(|area| speaks(Caller::Agency(area)))
             || parties
                 .persons
                 .iter()
@@ -130,7 +141,7 @@ impl Viewer {
 /// The area of a caller in the register, if it is an institution.
 fn area_of(state: &State, caller: &Caller) -> Option<Area> {
     let Caller::Institution(institution) = *caller else { return None };
-    state.institutions.get(institution).map(|record| record.area)
+    state.institutions.get(institution).map(|record| state.area_now(record.area))
 }
 
 /// Checks for each caller if the sender speaks for it.
@@ -169,8 +180,8 @@ pub(super) fn not_yours(identity: &Identity) -> Status {
 
 /// The areas that insure a person and keep the account.
 fn areas_of(state: &State, person: PersonNo) -> [Area; 2] {
-    let record = &state.persons[person];
-    [record.paying_area(), record.area]
+    let person = state.owner(person);
+    [state.keeper(person), state.home(person)]
 }
 
 /// A record that queries can return.

@@ -4,6 +4,7 @@ mod accounts;
 mod again;
 mod cluster;
 mod console;
+mod corrections;
 mod doors;
 mod each;
 mod family;

@@ -100,7 +100,7 @@ impl History<'_> {
             64..72 if coin => ask!(hospital.refund(payment?)),
             64..72 => ask!(hospital.refund(payment?).only(yuan("1.00"))),
             72..77 => ask!(hospital.reverse(request?)),
-            77 => ask!(acting(&someone).pay_premium(&someone, Premium::Resident, 2030, amount)),
+            77 => ask!(acting(&someone).pay_premium(&someone, Premium::Resident, next_year(), amount)),
             78..80 => ask!(agency.move_within_province(someone, to)),
             80..82 => ask!(agency.payout(someone, PayoutReason::Resettled).only(yuan("0.30"))),
             82 => ask!(keeping(&person(0)).payout(person(0), PayoutReason::Resettled).only(yuan("0.30"))),
@@ -264,4 +264,9 @@ async fn the_postings_of_a_random_history_add_up_to_every_account() {
         fed.iter().flat_map(|event| &event.postings).map(|posting| posting.kind()).collect();
     assert!(kinds.len() == 9 || seed != SEED, "the history has only {kinds:?}");
     one.node.shutdown().await;
+}
+
+fn next_year() -> u16 {
+    let now = std::time::UNIX_EPOCH.elapsed().expect("after 1970");
+    ledger::Stamp(now.as_millis() as u64).month().year + 1
 }

@@ -133,7 +133,8 @@ async fn direct_aid_shows_what_was_spent_this_month() {
     assert_eq!((limits.payment_max, limits.month_max.as_deref()), (None, Some("80.00")));
     assert_eq!(direct.spent_this_month, "50.00");
     let short = refused(one.send(hospital.settle(MOTHER, HOSPITAL, yuan("40.00")).all_or_nothing()).await);
-    assert!(short.to_string().contains(": 10.00 yuan are missing. "), "{short}");
+    let missing = format!(": 10.00 yuan are missing; skipped {relation} (DIRECT_LIMIT_REACHED). ");
+    assert!(short.to_string().contains(&missing), "{short}");
     one.node.shutdown().await;
 }
 

@@ -13,7 +13,7 @@ twins! {
         offer_return_minute, one_offer_at_a_time, raises_per_day, raise_max by or_zero, closed_from_minute,
         closed_until_minute, stopped_may_offer, change_releases, refund_days, confirm_before_payment,
         hard_stop, prepayment_percent, prepayment_months, yellow_percent, red_percent, source_days,
-        transfer_days, donor_binds_alone, quotas_are_final,
+        transfer_days, donor_binds_alone, quotas_are_final, last_bill_days,
     }
     AreaTerms {
         floor by or_zero, pays_here by or_true, pays_elsewhere by or_true, pays_premiums by or_true,

@@ -173,6 +173,8 @@ pub(super) use parts;
 parts! {
     Stamp: Timestamp;
     Fen: String;
+    Day: String;
+    FileNumber: String;
     Month: String;
     Person: String;
     Area: String;

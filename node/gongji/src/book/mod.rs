@@ -37,14 +37,17 @@ pub struct KeyArgs {
     person_key: Option<PathBuf>,
 }
 
+/// Reads a key for persons, and warns if it is not safe.
+pub fn read_key(path: &Path) -> Result<PersonKey, CliError> {
+    let file = crate::person_key::read(path).map_err(|why| unread(path, why))?;
+    file.warnings.iter().for_each(|warning| eprintln!("{warning}"));
+    Ok(file.key)
+}
+
 impl KeyArgs {
     pub fn read(&self) -> Result<Option<PersonKey>, CliError> {
         let Some(path) = &self.person_key else { return Ok(None) };
-        let text = std::fs::read_to_string(path).map_err(|why| unread(path, why.to_string()))?;
-        let key = match text.trim_start_matches('\u{feff}').trim() {
-            "" => return Err(unread(path, tr!("it is empty"))),
-            text => PersonKey::new(text),
-        };
+        let key = read_key(path)?;
         let print = key.fingerprint();
         let text =
             tr!("the key for persons has the fingerprint {print}, as it must have at the gateways", print);

@@ -56,6 +56,12 @@ pub async fn run(args: GatewayArgs) -> Result<Exit> {
     if let Some(key) = gateway.person_key() {
         let text = tr!("the key for persons has the fingerprint {key}, as it must have at the agencies", key);
         eprintln!("{text}");
+        let file = settings.person_key_file.as_deref().and_then(|path| crate::person_key::read(path).ok());
+        if file.is_some_and(|file| !file.warnings.is_empty()) {
+            tracing::warn!(
+                "the key for persons is short, or open to other users; `gongji person fingerprint` says which"
+            );
+        }
     }
     let mut terminate = signal(SignalKind::terminate())?;
     let place = if settings.upstream.is_some() { "front" } else { "sandbox" };

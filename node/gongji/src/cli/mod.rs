@@ -17,6 +17,7 @@ pub mod feed;
 pub mod gateway;
 mod help;
 pub mod load;
+pub mod person;
 pub mod proof;
 pub mod query;
 pub mod reconcile;
@@ -126,6 +127,9 @@ enum Command {
     /// Loads the persons, balances and bindings of a province's book, from csv or a workbook
     #[command(subcommand)]
     Load(load::LoadCommand),
+    /// Makes the key for persons, and turns certificate numbers into ids
+    #[command(subcommand)]
+    Person(person::PersonCommand),
     /// Lists and sums the accounts of a province or an area, and compares them with its book
     #[command(subcommand)]
     Accounts(accounts::AccountsCommand),
@@ -182,6 +186,7 @@ pub fn run() -> anyhow::Result<Exit> {
         Command::Recover(args) => Ok(restore::recover(&args)?),
         Command::Submit(args) => block_on(submit::run(args)),
         Command::Load(command) => block_on(load::run(command)),
+        Command::Person(command) => person::run(command),
         Command::Accounts(command) => block_on(accounts::run(command)),
         Command::Feed(args) => block_on(feed::run(args)),
         Command::Statement(command) => block_on(statement::run(command)),

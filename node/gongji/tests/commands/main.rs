@@ -17,6 +17,7 @@ mod load;
 mod members;
 #[path = "../../../tests/in_process/one.rs"]
 mod one;
+mod person;
 mod program;
 mod restore;
 mod statement;

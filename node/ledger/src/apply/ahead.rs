@@ -3,6 +3,7 @@
 //! The storage reads them side by side. Without this, each decision would wait for its own.
 
 use crate::command::{Caller, Spend};
+use crate::id::Person;
 use crate::rules::{AuthoriseSpend, Call, Settle, Transaction};
 use crate::state::{PersonNo, PersonRecord, RelationNo, State};
 use alloc::vec::Vec;
@@ -25,7 +26,7 @@ pub(super) fn read(state: &mut State, transactions: &[Transaction]) {
         Call::PayPremium(premium) => Some((premium.beneficiary, None)),
         _ => None,
     });
-    let persons = state.persons.read_ahead(bills.clone().map(|(beneficiary, _)| beneficiary));
+    let persons = by_ids(state, bills.clone().map(|(beneficiary, _)| beneficiary));
     let aided = persons.into_iter().zip(bills).filter_map(|(person, (_, spend))| {
         let person = &state.persons[person?];
         (!spend.is_some_and(|spend| pays_alone(state, person, spend))).then_some(person)
@@ -40,6 +41,20 @@ pub(super) fn read(state: &mut State, transactions: &[Transaction]) {
     state.persons.read_numbers(&donors);
     // A record that nobody has looked at leaves memory first.
     donors.iter().for_each(|donor| _ = &state.persons[*donor]);
+}
+
+/// Reads persons by their first ids, or else by later ones.
+fn by_ids(state: &mut State, ids: impl Iterator<Item = Person> + Clone) -> Vec<Option<PersonNo>> {
+    let mut found = state.persons.read_ahead(ids.clone());
+    if !state.aliases.is_empty() {
+        let later: Vec<(usize, Person)> = ids.enumerate().filter(|(nth, _)| found[*nth].is_none()).collect();
+        let aliases = state.aliases.read_ahead(later.iter().map(|(_, id)| *id));
+        for ((nth, _), alias) in later.into_iter().zip(aliases) {
+            found[nth] = alias.map(|alias| state.aliases[alias].person);
+        }
+        state.persons.read_numbers(&found.iter().flatten().copied().collect::<Vec<_>>());
+    }
+    found
 }
 
 /// True if the own account will probably pay everything, so that no rule looks at the donors.
@@ -58,14 +73,18 @@ fn stored<'a>(
     state.invoices.read_ahead(invoices.flat_map(|(institution, invoice)| {
         [invoice.reference, invoice.bill].into_iter().flatten().map(move |name| (institution, name))
     }));
-    state.persons.read_ahead(transactions.iter().filter_map(|asked| match (&asked.call, asked.caller) {
-        (Call::CreditAccount(credit), _) => Some(credit.person),
-        (Call::BookCredit(credit), _) => Some(credit.person),
-        (Call::DebitAccount(debit), _) => Some(debit.person),
-        (Call::EnrolPerson(enrolment), _) => Some(enrolment.person),
-        (_, Caller::Person(person)) => Some(person),
-        _ => None,
-    }));
+    by_ids(
+        state,
+        transactions.iter().filter_map(|asked| match (&asked.call, asked.caller) {
+            (Call::CreditAccount(credit), _) => Some(credit.person),
+            (Call::BookCredit(credit), _) => Some(credit.person),
+            (Call::DebitAccount(debit), _) => Some(debit.person),
+            (Call::EnrolPerson(enrolment), _) => Some(enrolment.person),
+            (Call::ReplaceId(change), _) => Some(change.person),
+            (_, Caller::Person(person)) => Some(person),
+            _ => None,
+        }),
+    );
     let calls = transactions.iter().map(|transaction| &transaction.call);
     let payments = state.payments.read_ahead(calls.clone().filter_map(|call| match call {
         Call::Refund(refund) => Some(refund.payment),

@@ -5,7 +5,7 @@ use super::sums::{Carried, Cell, Lines, Tallies};
 use super::{Auditor, Invariant, wide};
 use crate::digest::Digest;
 use crate::id::{Area, Province};
-use crate::money::Fen;
+use crate::money::{Fen, Sum};
 use crate::stamp::{Month, Stamp};
 use crate::state::{
     CaseRecord, CaseState, ClearingRecord, Destination, ObligationRecord, PaymentRecord, PeriodRecord,
@@ -67,9 +67,9 @@ fn refund(
     };
     let (back, on): (Post, Post) =
         if record.undoes.is_none() { (take_back, charge) } else { (charge, take_back) };
-    back(lines, month, paid_from, payment.area, usage, amount);
+    back(lines, month, state.area_in(paid_from, month), state.area_in(payment.area, month), usage, amount);
     if let Some((month, area)) = onward {
-        on(lines, month, paid_from, area, usage, amount);
+        on(lines, month, state.area_in(paid_from, month), state.area_in(area, month), usage, amount);
     }
 }
 
@@ -298,7 +298,8 @@ impl Auditor<'_, '_> {
             );
             let within = record.paid <= record.amount
                 && record.advanced <= record.amount
-                && record.refilled <= record.advanced.min(record.paid);
+                && record.refilled <= record.advanced.min(record.paid)
+                && record.recall.as_ref().is_none_or(|recall| Sum::ZERO.plus(recall.amount) <= record.paid);
             audit.check(Invariant::Closed, place, within, "more was paid, advanced or refilled than is owed");
             let refill_first = record.refilled == record.advanced || record.refilled == record.paid;
             audit.expect(

@@ -6,13 +6,13 @@ use crate::state::Payee;
 use core::ops::Range;
 
 impl Auditor<'_, '_> {
-    /// Checks invariant 8 for some payments. Only one stands for a bill, so a second one is found.
+    /// Checks invariant 8 for some payments. Only one stands for a bill of a code, so a second one is found.
     pub(super) fn paid_once(&mut self, places: Range<usize>) {
         for (_, id, record) in self.state.payments.within(places) {
             let invoice = record.invoice.as_deref().filter(|invoice| invoice.bill.is_some());
             if let (Payee::Institution(institution, _), Some(_)) = (record.payee, invoice) {
-                let stands =
-                    record.left().is_zero() || standing(self.state, institution, invoice) == Some(id.0);
+                let stands = record.left().is_zero()
+                    || standing(self.state, institution, invoice).any(|found| found == id.0);
                 self.audit.check(
                     Invariant::OneEffect,
                     id,

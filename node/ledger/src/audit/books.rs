@@ -28,7 +28,8 @@ impl Auditor<'_, '_> {
                 is_possible,
                 "the time of the booking is impossible, or its amount is zero",
             );
-            let is_keeper = state.areas_before(record.person, record.position).account == area;
+            let keeper = state.areas_before(record.person, record.position).account;
+            let is_keeper = state.area_in(keeper, record.at.month()) == area;
             self.audit.expect(
                 Invariant::Attributable,
                 id,

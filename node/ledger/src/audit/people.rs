@@ -21,6 +21,7 @@ impl Auditor<'_, '_> {
         for (person, id, record) in persons {
             self.kept(person, id, record);
             self.history_ends(person, id, record);
+            self.life(person, id, record);
             let audit = &mut self.audit;
             let is_known = state.areas.get(record.area).is_some();
             audit.check(Invariant::Attributable, id, is_known, "the area is not registered");
@@ -207,6 +208,9 @@ impl Auditor<'_, '_> {
             let person = &self.state.persons[record.person];
             let (open, account) = (record.state.is_open(), person.account.as_ref());
             let in_time = self.in_time(record.applied);
+            let home = if record.state == CaseState::Received { record.to } else { record.from };
+            let there = self.are_one(person.area, home)
+                && account.is_some_and(|account| self.are_one(account.area, home));
             let audit = &mut self.audit;
             audit.check(Invariant::Attributable, id, in_time, "the time of the application is impossible");
             let named = person.transfer == Some(case);
@@ -232,8 +236,6 @@ impl Auditor<'_, '_> {
                 "the case has ended without a time, or has a time without an end",
             );
             if open {
-                let home = if record.state == CaseState::Received { record.to } else { record.from };
-                let there = person.area == home && account.is_some_and(|account| account.area == home);
                 audit.expect(
                     Invariant::Cases,
                     id,
@@ -268,7 +270,10 @@ impl Auditor<'_, '_> {
 
     /// Checks invariants 1 and 3: a person has the sums of the payments, quotas, offers and holds.
     fn kept(&mut self, person: PersonNo, id: &Person, record: &PersonRecord) {
-        let mut sum = |sum: OfPerson| self.sums.get(sum.of(person));
+        // The sums of a joined record count for its owner.
+        let records = self.state.records_of(person).filter(|_| record.life().joined_to.is_none());
+        let mut sum =
+            |sum: OfPerson| records.clone().map(|record| self.sums.get(sum.of(record))).sum::<i128>();
         let account = record.account.as_ref();
         let [available, reserved, held, paid_out, credited] = account.map_or([0; 5], |account| {
             [account.available, account.reserved, account.held, account.paid_out, account.credited].map(wide)

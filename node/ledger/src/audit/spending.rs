@@ -139,7 +139,10 @@ impl Auditor<'_, '_> {
         let fits = match record.payee {
             Payee::Institution(institution, med_type) => {
                 state.institutions.get(institution).is_some_and(|place| {
-                    usage(place.kind, med_type) == record.usage && place.area == record.area
+                    let left = place.lineage.iter().flat_map(|lineage| &lineage.left);
+                    let mut areas = [&place.area].into_iter().chain(left);
+                    usage(place.kind, med_type) == record.usage
+                        && areas.any(|area| self.are_one(*area, record.area))
                 })
             }
             Payee::Premium(premium, year) => {

@@ -14,18 +14,22 @@ pub enum Keeper {
     Province(Province),
 }
 
-/// The accounts of a keeper among the persons in these places, in the order of their enrolment.
+/// The accounts of a keeper among the persons in these places, in the order of their enrolment. Ids and areas are the
+/// present ones.
 pub fn accounts(
     state: &State,
     keeper: Keeper,
     places: Range<usize>,
-) -> impl Iterator<Item = (Person, &Account)> {
-    let all = state.persons.within(places);
-    let accounts = all.filter_map(|(_, person, record)| Some((*person, record.account.as_ref()?)));
-    accounts.filter(move |(_, account)| match keeper {
+) -> impl Iterator<Item = (Person, Account)> {
+    let all = state.persons.within(places).filter(|(.., record)| record.life().joined_to.is_none());
+    let accounts = all.filter_map(|(person, _, record)| {
+        Some((person, Account { area: state.keeper(person), ..record.account? }))
+    });
+    let kept = accounts.filter(move |(_, account)| match keeper {
         Keeper::Area(area) => account.area == area,
         Keeper::Province(province) => account.area.province() == province,
-    })
+    });
+    kept.map(|(person, account)| (state.id_of(person), account))
 }
 
 /// The number of some accounts, and the sums of their figures.

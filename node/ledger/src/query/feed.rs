@@ -3,6 +3,9 @@
 //! An event names little: a relation, or a payment. The records tell who is behind these. Only facts that never
 //! change are read from them, so the answer is the same on every node, however much later it is asked.
 
+#[cfg(test)]
+mod tests;
+
 use crate::command::{Caller, Party};
 use crate::decision::{Answer, Event, LegRefunded, Outcome};
 use crate::id::{Area, CaseId, HoldId, Institution, PaymentId, Person, Position, RefundId, RelationId};
@@ -25,7 +28,7 @@ pub enum PartyRole {
 /// A person whom an event concerns.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FeedParty {
-    /// The person.
+    /// The person, by the id of that moment.
     pub person: Person,
     /// The person's part.
     pub role: PartyRole,
@@ -44,7 +47,7 @@ pub enum PostingKind {
     Funded,
     /// A refund raised the total.
     GivenBack,
-    /// The balance of a transfer arrived or came back, and raised the total.
+    /// The balance of a transfer arrived or came back, or a payout came back. That raised the total.
     Received,
     /// A payment or an undone refund lowered the total.
     Spent,
@@ -159,9 +162,15 @@ impl<'a> Search<'a> {
             | Event::AreaTermsSet { .. }
             | Event::ProvinceTermsSet { .. }
             | Event::RulesActivated { .. }
+            | Event::AreaMergerSet { .. }
             | Event::AccountKeepingSet { .. } => self.found.is_setting = true,
             Event::Ticked { .. } => {}
+            Event::InstitutionMoved { institution, from, to, .. } => {
+                self.found.institution = Some(institution);
+                self.areas([from, to]);
+            }
             Event::InstitutionRegistered { institution, .. }
+            | Event::InstitutionReplaced { institution, .. }
             | Event::Suspended { party: Party::Institution(institution) }
             | Event::SuspensionLifted { party: Party::Institution(institution) } => {
                 self.found.institution = Some(institution);
@@ -175,6 +184,8 @@ impl<'a> Search<'a> {
             | Event::RetiredSet { person, .. }
             | Event::InsuranceTerminated { person }
             | Event::DeathRegistered { person }
+            | Event::DeathDated { person, .. }
+            | Event::DeathRevoked { person, .. }
             | Event::CreditBooked { person, .. }
             | Event::Suspended { party: Party::Person(person) }
             | Event::SuspensionLifted { party: Party::Person(person) } => {
@@ -182,6 +193,16 @@ impl<'a> Search<'a> {
             }
             Event::PrioritySet { beneficiary } => {
                 self.person(beneficiary, PartyRole::Beneficiary)?;
+            }
+            Event::IdReplaced { person, former, .. } => {
+                let position = self.occasion.position;
+                let left = self.state.areas_before(self.state.person_before(former, position)?, position);
+                self.arrival(person, &[left.insurance, left.account])?;
+            }
+            Event::PayoutReturned { person, amount, .. } => {
+                let owner = self.person(person, PartyRole::Owner)?;
+                self.post(owner, Received, amount);
+                self.post(owner, Freed, amount);
             }
             Event::PersonEnrolled { person, area, .. } => self.arrival(person, &[area])?,
             Event::PersonMoved { person, from, to } => self.arrival(person, &[from, to])?,
@@ -212,6 +233,7 @@ impl<'a> Search<'a> {
             | Event::OfferMade { relation, .. }
             | Event::OfferAccepted { relation, .. }
             | Event::ReturnDelayed { relation, .. }
+            | Event::ImportRecalled { relation, .. }
             | Event::DirectLimitsSet { relation } => {
                 self.relation(relation)?;
             }
@@ -261,7 +283,7 @@ impl<'a> Search<'a> {
             Event::Refunded { refund, payment, .. } | Event::RefundUndone { refund, payment, .. } => {
                 self.refund(refund, payment)?;
             }
-            Event::PaymentReversed { payment, .. } => {
+            Event::PaymentReversed { payment, .. } | Event::Recovered { payment, .. } => {
                 self.payment(payment)?;
             }
             // The event before says what was undone. Without one, nothing has happened to anybody else.
@@ -295,12 +317,15 @@ impl<'a> Search<'a> {
             // Money between provinces.
             Event::ClearingConfirmed { payer, payee, .. }
             | Event::ClearingDisputed { payer, payee, .. }
+            | Event::RecallAsked { payer, payee, .. }
+            | Event::ClearingRecalled { payer, payee, .. }
             | Event::ClearingPaid { payer, payee, .. } => {
                 self.found.others.extend([payer, payee].map(|area| Caller::Province(area.province())));
             }
             Event::PrepaymentAdvanced { province, .. }
             | Event::PrepaymentAlarm { province, .. }
             | Event::PrepaymentFunded { province, .. }
+            | Event::PrepaymentRecalled { province, .. }
             | Event::PrepaymentAdjusted { province, .. } => {
                 self.found.others.push(Caller::Province(province))
             }
@@ -308,7 +333,7 @@ impl<'a> Search<'a> {
         Some(())
     }
 
-    /// Adds a party with the areas that it had before a position.
+    /// Adds a party with the id and the areas that it had before a position.
     fn party(
         &mut self,
         person: PersonNo,
@@ -316,14 +341,16 @@ impl<'a> Search<'a> {
         relation: Option<RelationId>,
         before: Position,
     ) -> FeedParty {
-        let areas = self.state.areas_before(person, before);
-        let party = FeedParty { person: self.state.persons.key(person), role, areas, relation };
+        let person = self.state.owner_before(person, before);
+        let areas = self.state.areas_in(self.state.areas_before(person, before), self.occasion.at.month());
+        let party = FeedParty { person: self.state.id_before(person, before), role, areas, relation };
         self.found.parties.push(party);
         party
     }
 
     fn person(&mut self, person: Person, role: PartyRole) -> Option<FeedParty> {
-        Some(self.party(self.state.persons.find(person)?, role, None, self.occasion.position))
+        let position = self.occasion.position;
+        Some(self.party(self.state.person_before(person, position)?, role, None, position))
     }
 
     fn donor(&mut self, relation: RelationNo) -> FeedParty {
@@ -344,12 +371,14 @@ impl<'a> Search<'a> {
     }
 
     fn areas(&mut self, areas: impl IntoIterator<Item = Area>) {
-        self.found.others.extend(areas.into_iter().map(Caller::Agency));
+        let (state, month) = (self.state, self.occasion.at.month());
+        self.found.others.extend(areas.into_iter().map(|area| Caller::Agency(state.area_in(area, month))));
     }
 
     /// Adds a person whose areas change with this event. The party has the new ones, and the old ones hear of it.
     fn arrival(&mut self, person: Person, named: &[Area]) -> Option<()> {
-        let (person, position) = (self.state.persons.find(person)?, self.occasion.position);
+        let position = self.occasion.position;
+        let person = self.state.person_before(person, position)?;
         self.party(person, PartyRole::Owner, None, position.following());
         let left = self.state.areas_before(person, position);
         self.areas([left.insurance, left.account].iter().chain(named).copied());
@@ -421,6 +450,7 @@ impl<'a> Search<'a> {
     fn post_in(&mut self, party: FeedParty, area: Area, kind: PostingKind, amount: Fen) {
         if !amount.is_zero() {
             let FeedParty { person, relation, .. } = party;
+            let area = self.state.area_in(area, self.occasion.at.month());
             let outside = self.state.kept_outside(area, self.occasion.at, self.occasion.position);
             self.found.postings.push(Posting { person, area, kind, amount, relation, outside });
         }
@@ -430,19 +460,5 @@ impl<'a> Search<'a> {
     fn post_available(&mut self, party: FeedParty, area: Area, kind: PostingKind, amount: Fen) {
         self.post_in(party, area, kind, amount);
         self.post_in(party, area, PostingKind::Freed, amount);
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn transactions_before_time_is_set_back_keep_their_time() {
-        let answer = |event| Answer::new(Position::default(), Outcome::Done([event].into()));
-        let tick = || answer(Event::Ticked { forgotten: 0 });
-        let back = |from| answer(Event::TimeSetBack { from: Stamp(from), requests_from: Stamp(0) });
-        let entry = [tick(), back(9), tick(), Answer { repeated: true, ..back(7) }, tick()];
-        assert_eq!(times(&entry, Stamp(5)), [9, 5, 5, 5, 5].map(Stamp));
     }
 }

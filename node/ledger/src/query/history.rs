@@ -2,10 +2,12 @@
 //! (消费记录).
 //!
 //! Each record names the one before it. So a page takes the same time for a person with ten payments
-//! and with ten thousand.
+//! and with ten thousand, unless the person was joined from several records. Their histories are merged.
 
 use crate::id::{PaymentId, Position};
-use crate::state::{GrantNo, PaymentNo, PersonNo, State};
+use crate::state::{GrantNo, Last, PaymentNo, PersonNo, RecordNo, State};
+use alloc::vec::Vec;
+use core::iter::{from_fn, successors};
 
 /// The payments for a person, after the one named `after` if there is one.
 pub fn payments(
@@ -13,36 +15,53 @@ pub fn payments(
     person: PersonNo,
     after: Option<PaymentId>,
 ) -> impl Iterator<Item = PaymentNo> + '_ {
-    let before = |payment: PaymentNo| state.payments[payment].previous;
-    let known = after.and_then(|after| state.payments.find(after));
-    let first = match known.filter(|payment| state.payments[*payment].beneficiary == person) {
-        Some(payment) => before(payment),
-        None => state.persons[person].last.payment,
+    let before = |person, payment: PaymentNo| {
+        let record = &state.payments[payment];
+        (record.beneficiary == person).then_some(record.previous)
     };
-    core::iter::successors(first, move |payment| before(*payment))
+    history(state, person, after.and_then(|after| state.payments.find(after)), |last| last.payment, before)
 }
 
 /// The payments of others with a donor's money, after the one named `after` if there is one.
 pub fn aid(state: &State, donor: PersonNo, after: Option<PaymentId>) -> impl Iterator<Item = PaymentNo> + '_ {
-    let before = move |payment: PaymentNo| {
+    let before = |donor, payment: PaymentNo| {
         let mut legs = state.payments[payment].legs.iter();
         legs.find(|leg| state.relations[leg.relation].donor == donor).map(|leg| leg.previous)
     };
-    let first = match after.and_then(|after| before(state.payments.find(after)?)) {
-        Some(previous) => previous,
-        None => state.persons[donor].last.aid,
-    };
-    core::iter::successors(first, move |payment| before(*payment).flatten())
+    history(state, donor, after.and_then(|after| state.payments.find(after)), |last| last.aid, before)
 }
 
 /// The money that a donor added to quotas, after the grant at `after` if there is one.
 pub fn grants(state: &State, donor: PersonNo, after: Option<Position>) -> impl Iterator<Item = GrantNo> + '_ {
-    let before = |grant: GrantNo| state.grants[grant].previous;
-    let known = after.and_then(|after| state.grants.find(after));
-    let is_own = |grant: &GrantNo| state.relations[state.grants[*grant].relation].donor == donor;
-    let first = match known.filter(is_own) {
-        Some(grant) => before(grant),
-        None => state.persons[donor].last.grant,
+    let before = |donor, grant: GrantNo| {
+        let record = &state.grants[grant];
+        (state.relations[record.relation].donor == donor).then_some(record.previous)
     };
-    core::iter::successors(first, move |grant| before(*grant))
+    history(state, donor, after.and_then(|after| state.grants.find(after)), |last| last.grant, before)
+}
+
+/// The histories of all records of a person as one. `before` returns the predecessor of an item in the history of a
+/// record, or none if the item is not in it.
+fn history<R>(
+    state: &State,
+    person: PersonNo,
+    after: Option<RecordNo<R>>,
+    newest: fn(&Last) -> Option<RecordNo<R>>,
+    before: impl Fn(PersonNo, RecordNo<R>) -> Option<Option<RecordNo<R>>>,
+) -> impl Iterator<Item = RecordNo<R>> {
+    let after = after.filter(|after| state.records_of(person).any(|record| before(record, *after).is_some()));
+    let first = |record: PersonNo| {
+        let newest = newest(&state.persons[record].last);
+        let Some(after) = after else { return newest };
+        let search = || successors(newest, |item| before(record, *item).flatten()).find(|item| *item < after);
+        before(record, after).unwrap_or_else(search)
+    };
+    let mut heads: Vec<_> = state.records_of(person).map(|record| (record, first(record))).collect();
+    from_fn(move || {
+        let item = heads.iter().filter_map(|(_, head)| *head).max()?;
+        for (record, head) in heads.iter_mut().filter(|(_, head)| *head == Some(item)) {
+            *head = before(*record, item).flatten();
+        }
+        Some(item)
+    })
 }

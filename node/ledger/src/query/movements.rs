@@ -247,11 +247,12 @@ impl Movements<'_> {
         }
     }
 
-    /// Adds a row, unless it would move nothing or stay inside one area.
+    /// Adds a row, unless it would move nothing or stay inside one area. Areas count as in the month of the row.
     fn add(&mut self, row: Movement) {
-        if row.payer != row.payee && row.fen != 0 {
+        let [payer, payee] = [row.payer, row.payee].map(|area| self.state.area_in(area, row.at.month()));
+        if payer != payee && row.fen != 0 {
             let line = self.rows.len() as u16; // at most two a leg, or one an area and use
-            self.rows.push(Movement { line, ..row });
+            self.rows.push(Movement { line, payer, payee, ..row });
         }
     }
 }

@@ -6,7 +6,7 @@
 
 use crate::command::{Insurance, Invoice, Premium};
 use crate::decision::Skipped;
-use crate::id::{Area, Institution, MedType, PaymentId, Position, RefundId};
+use crate::id::{Area, FileNumber, Institution, MedType, PaymentId, Position, RefundId};
 use crate::money::{Fen, Sum};
 use crate::stamp::{Day, Stamp};
 use crate::state::{Payee, PaymentRecord, RefundRecord, State};
@@ -135,6 +135,8 @@ pub struct Detail {
     pub invoice: Option<Invoice>,
     /// Relations that were passed over in this payment while something was left to pay.
     pub skipped: Option<Box<[Skipped]>>,
+    /// The case number, if the payee's agency has made this refund, or undoes its own.
+    pub file: Option<FileNumber>,
 }
 
 /// A page of a day's rows.
@@ -183,7 +185,7 @@ pub fn page(state: &State, who: Reconciler, day: Day, after: Option<Position>, m
     let mut cuts = Vec::new();
     let mut looked = 0;
     for (PaymentId(position), record) in state.payments.range(PaymentId(from), PaymentId(end)).take(most) {
-        rows.insert(*position, is_paid(who, record).then(|| paid(*position, record)));
+        rows.insert(*position, is_paid(state, who, record, record.at).then(|| paid(*position, record)));
         looked += 1;
         if looked == most {
             cuts.push(*position);
@@ -192,7 +194,10 @@ pub fn page(state: &State, who: Reconciler, day: Day, after: Option<Position>, m
     looked = 0;
     for (RefundId(position), record) in state.refunds.range(RefundId(from), RefundId(end)).take(most) {
         let payment = &state.payments[record.payment];
-        rows.insert(*position, is_paid(who, payment).then(|| refunded(state, *position, record)));
+        rows.insert(
+            *position,
+            is_paid(state, who, payment, record.at).then(|| refunded(state, *position, record)),
+        );
         looked += 1;
         if looked == most {
             cuts.push(*position);
@@ -204,12 +209,13 @@ pub fn page(state: &State, who: Reconciler, day: Day, after: Option<Position>, m
     DayPage { rows: rows.filter_map(|(_, detail)| detail).collect(), next }
 }
 
-fn is_paid(who: Reconciler, record: &PaymentRecord) -> bool {
+/// True if the party is the payee of a payment, for a row at this time.
+fn is_paid(state: &State, who: Reconciler, record: &PaymentRecord, at: Stamp) -> bool {
     match who {
         Reconciler::Institution(who) => {
             matches!(record.payee, Payee::Institution(institution, _) if institution == who)
         }
-        Reconciler::Area(area) => record.area == area,
+        Reconciler::Area(area) => state.area_in(record.area, at.month()) == area,
     }
 }
 
@@ -232,6 +238,7 @@ fn paid(position: Position, record: &PaymentRecord) -> Detail {
         parts,
         invoice: record.invoice.as_deref().copied(),
         skipped: record.skipped.clone(),
+        file: None,
     }
 }
 
@@ -257,6 +264,12 @@ fn refunded(state: &State, position: Position, record: &RefundRecord) -> Detail 
         parts,
         invoice: payment.invoice.as_deref().map(Invoice::names),
         skipped: None,
+        file: record
+            .undoes
+            .map_or(record, |first| &state.refunds[first])
+            .recovery
+            .as_ref()
+            .map(|recovery| recovery.file),
     }
 }
 

@@ -1,6 +1,6 @@
 //! A transfer to another province is abandoned.
 
-use super::{RuleResult, Verb, is_agency, transfer};
+use super::{RuleResult, Verb, is_agency, is_person, transfer};
 use crate::command::Caller;
 use crate::decision::Events;
 use crate::id::CaseId;
@@ -22,7 +22,7 @@ impl Verb for AbandonTransfer {
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
         transfer::concerns(state, self.case, |case| {
             let person = state.persons.key(case.person);
-            transfer::is_on_either_side(caller, case) || *caller == Caller::Person(person)
+            transfer::is_on_either_side(state, caller, case) || is_person(state, caller, person)
         })
     }
 

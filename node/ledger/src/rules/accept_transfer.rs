@@ -1,6 +1,6 @@
 //! The new agency accepts a transfer.
 
-use super::{RuleResult, Verb, calendar, done, insures, is_agency, transfer};
+use super::{RuleResult, Verb, calendar, done, is_agency, serves, transfer};
 use crate::command::Caller;
 use crate::decision::Event;
 use crate::id::CaseId;
@@ -21,7 +21,7 @@ impl Verb for AcceptTransfer {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        transfer::concerns(state, self.case, |case| insures(caller, case.to))
+        transfer::concerns(state, self.case, |case| serves(state, caller, case.to))
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {

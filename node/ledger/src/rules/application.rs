@@ -39,7 +39,7 @@ pub(super) fn make(
     let late: Vec<ApplicationNo> = late.collect();
     let mut events: Events = late.into_iter().map(|late| lapse(state, late)).collect();
     let donor = state.relations[relation].donor;
-    let (id, made, area) = (ApplicationId(state.position), state.now, state.persons[donor].paying_area());
+    let (id, made, area) = (ApplicationId(state.position), state.now, state.keeper(donor));
     let keeping = state.provinces.get(area.province()).expect("it keeps the account").keeping_at(made);
     let lapses = made.plus_ms(u64::from(keeping.application_seconds) * 1_000);
     let (open, agency) = (ApplicationState::Open, caller.agency());

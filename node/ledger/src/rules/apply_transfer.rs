@@ -1,7 +1,7 @@
 //! A transfer to another province is applied for.
 
 use super::resolve::{none_open, sweep};
-use super::{RuleResult, Verb, ensure, ensure_none, insured_by, is_agency, release};
+use super::{RuleResult, Verb, ensure, ensure_none, insured_by, is_agency, may_leave, release};
 use crate::command::{Caller, Insurance, InsuranceStatus};
 use crate::decision::{Event, Refusal, ReleaseCause};
 use crate::id::{Area, CaseId, Person};
@@ -33,18 +33,19 @@ impl Verb for ApplyTransfer {
         let &ApplyTransfer { person: id, to } = self;
         ensure(state.areas.get(to).is_some(), Refusal::AreaUnknown)?;
         let person = state.person(id)?;
+        let (from, to) = (state.home(person), state.area_now(to));
         let record = &state.persons[person];
         ensure_none(&[record.not_insured()])?;
         let over = none_open(state, person)?;
         ensure_none(&[not_stopped(record.status)])?;
         ensure(!record.retired, Refusal::RetireeStays)?;
-        ensure(record.area != to, Refusal::SameArea)?;
-        ensure(record.area.province() != to.province(), Refusal::SameProvince)?;
+        ensure(from != to, Refusal::SameArea)?;
+        ensure(from.province() != to.province(), Refusal::SameProvince)?;
         let has_account = record.insurance == Insurance::Employee && record.account.is_some();
         ensure(has_account, Refusal::AccountMissing)?;
+        may_leave(state, person)?;
 
         // From here on the application must succeed.
-        let from = record.area;
         let mut events = sweep(state, over);
         release::all(state, person, ReleaseCause::Transfer, &mut events);
         let opened = CaseRecord {

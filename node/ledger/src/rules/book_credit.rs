@@ -42,7 +42,7 @@ impl Verb for BookCredit {
         let &BookCredit { person: id, amount, kind, reference, .. } = self;
         let (person, credited) = credit(state, id, amount, Some(reference))?;
         booking::keep(state, person, Booked::Credit(kind), amount, Some(reference));
-        let area = state.persons[person].paying_area();
+        let area = state.keeper(person);
         Ok([credited, Event::CreditBooked { person: id, area, kind, reference }].into_iter().collect())
     }
 }

@@ -8,15 +8,23 @@ use crate::money::Fen;
 use crate::state::{Booked, BookingName, BookingRecord, PersonNo, State};
 
 /// The position of the booking that has this reference in the area of the person's account. The person's own
-/// bookings in areas of the same province that the account has left count, too. Otherwise a province that sends an
-/// entry again after a move would have it booked twice.
+/// bookings in areas of the same province count, too, if the account has left them, they were merged, or the person had
+/// another id there. Otherwise a province that sends an entry again after such a change would have it booked twice.
 pub(super) fn first(state: &State, person: PersonNo, reference: Reference) -> Option<Position> {
-    let here = state.persons[person].paying_area();
+    let person = state.owner(person);
+    let here = state.keeper(person);
     let booked_in = |area| state.bookings.get((area, BookingName::Reference(reference)));
     let own_elsewhere = || {
-        let left = state.moves_of(person).take(MOVES_FOLLOWED_MAX).map(|one| state.moves[one].left.account);
-        let near = left.filter(|left| left.province() == here.province());
-        near.filter_map(booked_in).find(|record| record.person == person)
+        let known = state.records_of(person).flat_map(|record| {
+            let left =
+                state.moves_of(record).take(MOVES_FOLLOWED_MAX).map(|one| state.moves[one].left.account);
+            core::iter::once(state.persons[record].paying_area()).chain(left)
+        });
+        let near =
+            known.filter(|area| area.province() == here.province()).flat_map(|area| state.pools_of(area));
+        near.filter(|area| *area != here)
+            .filter_map(booked_in)
+            .find(|record| state.owner(record.person) == person)
     };
     booked_in(here).or_else(own_elsewhere).map(|record| record.position)
 }
@@ -49,7 +57,7 @@ pub(super) fn keep(
 ) {
     let (position, at) = (state.position, state.now);
     let name = reference.map_or(BookingName::Position(position), BookingName::Reference);
-    let key = (state.persons[person].paying_area(), name);
+    let key = (state.keeper(person), name);
     state.bookings.add(key, BookingRecord { person, booked, amount, position, at });
 }
 
@@ -72,7 +80,7 @@ pub(super) fn debit(
     keep(state, person, Booked::Debit(reason), amount, reference);
     let account = state.persons[person].account();
     account.debit(amount);
-    let (area, available) = (account.area, account.available);
+    let (available, area) = (account.available, state.keeper(person));
     Event::AccountDebited { person: state.persons.key(person), area, amount, reason, reference, available }
 }
 

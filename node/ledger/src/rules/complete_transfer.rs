@@ -1,6 +1,6 @@
 //! A transfer to another province is completed.
 
-use super::{RuleResult, Verb, insures, is_agency, transfer};
+use super::{RuleResult, Verb, is_agency, serves, transfer};
 use crate::command::Caller;
 use crate::decision::Events;
 use crate::id::CaseId;
@@ -20,7 +20,7 @@ impl Verb for CompleteTransfer {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        transfer::concerns(state, self.case, |case| insures(caller, case.to))
+        transfer::concerns(state, self.case, |case| serves(state, caller, case.to))
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {

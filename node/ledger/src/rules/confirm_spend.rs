@@ -1,7 +1,7 @@
 //! Money that was held is paid.
 
 use super::resolve::{Resolved, open, resolve};
-use super::{RuleResult, Verb, ensure, invoice, pay, spent_at};
+use super::{RuleResult, Verb, ensure, invoice, is_held_back, pay, spent_at};
 use crate::command::Caller;
 use crate::decision::Refusal;
 use crate::id::HoldId;
@@ -30,11 +30,14 @@ impl Verb for ConfirmSpend {
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
         ensure(self.amount.is_none_or(|amount| !amount.is_zero()), Refusal::AmountZero)?;
+        let is_held = state.holds.get(self.hold).is_some_and(|hold| is_held_back(state, hold.institution));
+        ensure(!is_held, Refusal::InstitutionSuspended)?;
         let hold = open(state, self.hold)?;
         let record = &state.holds[hold];
         // After ledger time was set back, a hold can be open again although its bill was paid meanwhile.
-        let standing = invoice::standing(state, record.institution, record.invoice.as_deref());
-        ensure(standing.is_none_or(|standing| standing == self.hold.0), Refusal::BillPaid)?;
+        let is_own = invoice::standing(state, record.institution, record.invoice.as_deref())
+            .all(|one| one == self.hold.0);
+        ensure(is_own, Refusal::BillPaid)?;
         let amount = self.amount.unwrap_or(record.amount);
         ensure(amount <= record.amount, Refusal::HoldExceeded)?;
 
@@ -43,14 +46,14 @@ impl Verb for ConfirmSpend {
         let unpaid = PaymentRecord {
             beneficiary: record.beneficiary,
             insurance: beneficiary.insurance,
-            home: beneficiary.area,
+            home: state.home(record.beneficiary),
             payee: Payee::Institution(record.institution, record.med_type),
-            area: record.area,
+            area: state.area_now(record.area),
             at: state.now,
             authorised: record.at,
             usage: record.usage,
             amount,
-            own: OwnPart { area: beneficiary.paying_area(), amount: Fen::ZERO, refunded: Fen::ZERO },
+            own: OwnPart { area: state.keeper(record.beneficiary), amount: Fen::ZERO, refunded: Fen::ZERO },
             legs: Default::default(),
             cash: Fen::ZERO,
             cash_refunded: Fen::ZERO,

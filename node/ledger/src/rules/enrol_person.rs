@@ -1,11 +1,11 @@
 //! A person is enrolled (参保), or changes to another insurance.
 
 use super::resolve::{none_open, sweep};
-use super::{RuleResult, Verb, booking, done, ensure, insures, release};
+use super::{RuleResult, Verb, booking, done, ensure, insures, release, serves};
 use crate::command::{Caller, Insurance, InsuranceStatus};
 use crate::decision::{Event, Refusal, ReleaseCause};
 use crate::id::{Area, Person};
-use crate::state::{Account, Last, PersonNo, PersonRecord, State};
+use crate::state::{Account, Areas, Last, PersonNo, PersonRecord, State};
 use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 
@@ -33,11 +33,16 @@ impl Verb for EnrolPerson {
         *caller == Caller::National
     }
 
+    fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
+        *caller == Caller::National || serves(state, caller, self.area)
+    }
+
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
         let &EnrolPerson { person, insurance, area, retired } = self;
         ensure(state.areas.get(area).is_some(), Refusal::AreaUnknown)?;
-        if let Some(known) = state.persons.find(person) {
-            return self.change(state, known);
+        let area = state.area_now(area);
+        if let Some(known) = state.find_person(person) {
+            return EnrolPerson { area, ..*self }.change(state, known);
         }
 
         // From here on the enrolment must succeed.
@@ -57,6 +62,7 @@ impl Verb for EnrolPerson {
             donors: SmallVec::new(),
             last: Last::default(),
             moved: None,
+            life: None,
         };
         state.persons.add(person, record);
         done(Event::PersonEnrolled { person, insurance, area })
@@ -69,18 +75,19 @@ impl EnrolPerson {
     fn change(&self, state: &mut State, known: PersonNo) -> RuleResult {
         let &EnrolPerson { person, insurance, area, retired } = self;
         let record = &state.persons[known];
+        let here = state.areas_in(record.areas(), state.month);
         ensure(record.status != InsuranceStatus::Deceased, Refusal::PersonDeceased)?;
         ensure(record.transfer.is_none(), Refusal::CaseOpen)?;
         ensure(record.releasing.is_none(), Refusal::ReleaseUnderWay)?;
-        ensure(!self.is_barred_by(record), Refusal::PersonEnrolled)?;
+        ensure(!self.is_barred_by(record, here), Refusal::PersonEnrolled)?;
         let over = none_open(state, known)?;
         // Money of an account that is kept outside stays in that book (rule 5g.5).
-        let (leaves_money, left) = (self.leaves_money(record), record.areas());
+        let (leaves_money, left) = (self.leaves_money(record, here), record.areas());
         let may_leave = || state.is_outside(known) && release::all_end_at_once(state, known);
         ensure(!leaves_money || may_leave(), Refusal::TransferNeeded)?;
 
         // From here on the enrolment must succeed.
-        let releases = record.area != area
+        let releases = here.insurance != area
             || match (record.insurance, insurance) {
                 (Insurance::Employee, Insurance::Resident) => true,
                 (Insurance::Resident, Insurance::Employee) => state.policy.change_releases,
@@ -103,6 +110,7 @@ impl EnrolPerson {
         // payout (rule 4.39).
         record.failed_transfer = None;
         record.retired = retired;
+        record.change_life(|life| life.termination = None);
         if insurance == Insurance::Employee {
             record.account.get_or_insert_with(|| Account::empty(area)).area = area;
         }
@@ -114,11 +122,11 @@ impl EnrolPerson {
     /// True if the present insurance prevents this one. A terminated insurance never does. In
     /// the same area, only the same kind does. In another area, everything does except a
     /// stopped 310.
-    fn is_barred_by(&self, present: &PersonRecord) -> bool {
+    fn is_barred_by(&self, present: &PersonRecord, here: Areas) -> bool {
         if present.status == InsuranceStatus::Terminated {
             return false;
         }
-        if present.area == self.area {
+        if here.insurance == self.area {
             return present.insurance == self.insurance;
         }
         !(present.insurance == Insurance::Employee && present.status == InsuranceStatus::Stopped)
@@ -127,11 +135,15 @@ impl EnrolPerson {
     /// True if this enrolment would leave money behind in another area. An account for 310 must
     /// be in the area of the insurance. Who changes to 390 elsewhere may leave the account
     /// behind, once the old insurance is terminated.
-    fn leaves_money(&self, present: &PersonRecord) -> bool {
-        let Some(account) = present.account.filter(|account| !account.is_empty()) else { return false };
+    fn leaves_money(&self, present: &PersonRecord, here: Areas) -> bool {
+        if present.account.is_none_or(|account| account.is_empty()) {
+            return false;
+        }
         match self.insurance {
-            Insurance::Employee => account.area != self.area,
-            Insurance::Resident => present.area != self.area && present.status != InsuranceStatus::Terminated,
+            Insurance::Employee => here.account != self.area,
+            Insurance::Resident => {
+                here.insurance != self.area && present.status != InsuranceStatus::Terminated
+            }
         }
     }
 }

@@ -20,7 +20,7 @@ impl Verb for FailTransfer {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        transfer::concerns(state, self.case, |case| transfer::is_on_either_side(caller, case))
+        transfer::concerns(state, self.case, |case| transfer::is_on_either_side(state, caller, case))
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {

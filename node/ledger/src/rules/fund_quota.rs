@@ -71,7 +71,7 @@ pub(super) fn fund(
 ) -> Event {
     let donor = state.relations[relation].donor;
     booking::fund(state, donor, amount, reference);
-    let (area, donor) = (state.persons[donor].paying_area(), state.persons.key(donor));
+    let (area, donor) = (state.keeper(donor), state.persons.key(donor));
     Event::QuotaFunded {
         application,
         relation: state.relations.key(relation),

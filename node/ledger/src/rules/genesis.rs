@@ -23,6 +23,10 @@ impl Verb for Genesis {
         *caller == Caller::National
     }
 
+    fn level(&self) -> u16 {
+        self.policy.rule_level()
+    }
+
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
         let cluster = self.cluster;
         ensure(state.ledger.is_none(), Refusal::AlreadyBegun)?;

@@ -76,9 +76,10 @@ pub(super) fn give_back(
         tally::refunded(state, &after, &split.legs);
     }
     let (at, cash) = (state.now, split.cash);
-    state
-        .refunds
-        .add(refund, RefundRecord { payment, at, amount, cash, own, legs, undoes: None, undone: false });
+    state.refunds.add(
+        refund,
+        RefundRecord { payment, at, amount, cash, own, legs, undoes: None, undone: false, recovery: None },
+    );
     Ok(event)
 }
 
@@ -127,27 +128,29 @@ fn split(record: &PaymentRecord, amount: Fen) -> Split {
 fn give_leg(state: &mut State, record: &PaymentRecord, leg: &Leg, amount: Fen) -> Destination {
     let quota = &state.relations[leg.relation];
     let donor = quota.donor;
-    if !quota.takes_back(&state.persons[donor], &state.persons[record.beneficiary], state.now) {
+    // A leg that was paid again from the account is not a part of the used quota (rule 5g.15).
+    if !quota.takes_back(&state.persons[donor], &state.persons[record.beneficiary], state.now)
+        || quota.used < amount
+    {
         state.relations[leg.relation].undraw(amount, record.authorised.month());
         return give_account(state, record.usage, leg.area, donor, amount);
     }
     state.relations[leg.relation].restore(amount);
-    let account = state.persons[donor].account();
-    account.restore_frozen(amount);
-    Destination::Quota(account.area)
+    state.persons[donor].account().restore_frozen(amount);
+    Destination::Quota(state.keeper(donor))
 }
 
 /// Returns money to an account, whatever the status of its owner. If the account is moving to
 /// another province, the balance of that case gets the money. The case then posts the line for the
 /// area that had `paid` (rules 5b.13 and 5b.14).
 fn give_account(state: &mut State, usage: Use, paid: Area, person: PersonNo, amount: Fen) -> Destination {
+    let person = state.owner(person);
     if let Some(case) = transfer::under_way(state, person) {
         transfer::add(state, case, amount, Some((paid, usage)));
         return Destination::Transit(case);
     }
-    let account = state.persons[person].account();
-    account.restore(amount);
-    Destination::Account(account.area)
+    state.persons[person].account().restore(amount);
+    Destination::Account(state.keeper(person))
 }
 
 /// Corrects the debts between areas. The payee's area owes the area that had `paid`. If another

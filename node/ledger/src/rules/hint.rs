@@ -3,8 +3,8 @@
 use super::{
     AcceptOffer, AuthoriseSpend, BookCredit, Call, ClosePeriod, ConfirmClearing, ConfirmSpend, DebitAccount,
     FundApplication, FundPrepayment, FundQuota, ImportQuota, ImportRelation, PayClearing, PayPremium, Payout,
-    ProposeRelation, ReduceQuota, Refund, ReversePayment, SetQuota, Settle, booking, invoice, pay,
-    pay_premium, release, set_quota,
+    ProposeRelation, Recover, ReduceQuota, Refund, ReversePayment, SetQuota, Settle, booking, invoice, pay,
+    pay_premium, recall_clearing, release, set_quota,
 };
 use crate::command::{Caller, PayoutReason, Tariff};
 use crate::decision::{Hint, Refusal};
@@ -32,14 +32,14 @@ pub(crate) fn hint(state: &State, caller: &Caller, call: &Call, refusal: Refusal
             Some(Hint::AtMost(raise_max(state, *relation)?))
         }
         (No::BalanceExceeded, Call::DebitAccount(DebitAccount { person, .. })) => {
-            frozen(state, state.persons.find(*person)?)
+            frozen(state, state.find_person(*person)?)
         }
         (No::ReferenceUsed, _) => {
             let donor_of = |relation| state.relations[relation].donor;
             let (person, reference) = match *call {
                 Call::BookCredit(BookCredit { person, reference, .. })
                 | Call::DebitAccount(DebitAccount { person, reference, .. }) => {
-                    (state.persons.find(person)?, reference)
+                    (state.find_person(person)?, reference)
                 }
                 Call::FundQuota(FundQuota { relation, reference, .. }) => {
                     (donor_of(state.relations.find(relation)?), reference)
@@ -76,7 +76,7 @@ pub(crate) fn hint(state: &State, caller: &Caller, call: &Call, refusal: Refusal
             Call::ProposeRelation(ProposeRelation { donor, beneficiary, .. })
             | Call::ImportRelation(ImportRelation { donor, beneficiary, .. }),
         ) => {
-            let (donor, beneficiary) = (state.persons.find(*donor)?, state.persons.find(*beneficiary)?);
+            let (donor, beneficiary) = (state.find_person(*donor)?, state.find_person(*beneficiary)?);
             let standing = release::between(state, donor, beneficiary)?;
             Some(Hint::Earlier(vec![state.relations.key(standing).0]))
         }
@@ -89,18 +89,18 @@ pub(crate) fn hint(state: &State, caller: &Caller, call: &Call, refusal: Refusal
             missing(state, &bill)
         }
         (No::PremiumDiffers, Call::PayPremium(PayPremium { beneficiary, premium, year, .. })) => {
-            let area = state.persons.get(*beneficiary)?.area;
+            let area = state.home(state.find_person(*beneficiary)?);
             match pay_premium::tariff(state, area, *premium, *year) {
                 Tariff::Exactly(amount) => Some(Hint::Exactly(amount)),
                 Tariff::NotOffered | Tariff::AnyAmount => None,
             }
         }
         (No::PremiumPaid, Call::PayPremium(PayPremium { beneficiary, premium, year, .. })) => {
-            let slot = (state.persons.find(*beneficiary)?, *premium, *year);
-            Some(Hint::Earlier(vec![state.payments.key(state.premiums.get(slot)?).0]))
+            let paid = state.premium_paid(state.find_person(*beneficiary)?, *premium, *year)?;
+            Some(Hint::Earlier(vec![state.payments.key(paid).0]))
         }
         (No::PremiumNotOffered, Call::PayPremium(PayPremium { beneficiary, premium, year, .. })) => {
-            let area = state.persons.get(*beneficiary)?.area;
+            let area = state.home(state.find_person(*beneficiary)?);
             let prices = state.tariffs.get((area, *premium, *year))?;
             let mut later = prices.versions.iter().map(|(from, _)| *from).filter(|from| *from > state.now);
             later.find(|from| prices.in_force(*from) != Some(Tariff::NotOffered)).map(Hint::From)
@@ -118,11 +118,12 @@ pub(crate) fn hint(state: &State, caller: &Caller, call: &Call, refusal: Refusal
         (No::HoldExceeded, Call::ConfirmSpend(ConfirmSpend { hold, .. })) => {
             Some(Hint::AtMost(state.holds.get(*hold)?.amount))
         }
-        (No::RefundExceedsPayment, Call::Refund(Refund { payment, .. })) => {
-            Some(Hint::AtMost(state.payments.get(*payment)?.left()))
-        }
+        (
+            No::RefundExceedsPayment,
+            Call::Refund(Refund { payment, .. }) | Call::Recover(Recover { payment, .. }),
+        ) => Some(Hint::AtMost(state.payments.get(*payment)?.left())),
         (No::PayoutExceedsBalance, Call::Payout(Payout { person, reason, .. })) => {
-            let available = state.persons.get(*person)?.account?.available;
+            let available = state.persons[state.find_person(*person)?].account?.available;
             // An estate is paid out as a whole.
             let is_whole = *reason == PayoutReason::Estate && !available.is_zero();
             Some(if is_whole { Hint::Exactly(available) } else { Hint::AtMost(available) })
@@ -137,6 +138,19 @@ pub(crate) fn hint(state: &State, caller: &Caller, call: &Call, refusal: Refusal
             let fund = state.funds.get(*province)?;
             Some(Hint::AtMost(Sum::ZERO.plus(fund.size).less(fund.whole()).amount()?))
         }
+        (No::RecallDiffers, Call::ConfirmRecall(wish)) => {
+            Some(Hint::Exactly(state.lines.get((wish.month, wish.payer, wish.payee))?.recall?.amount))
+        }
+        (No::CorrectionTooLarge, _) => Some(Hint::AtMost(match call {
+            Call::ReturnPayout(wish) => state.persons[state.find_person(wish.person)?].account?.paid_out,
+            Call::RecallImport(wish) => state.relations.get(wish.relation)?.historic(),
+            Call::RecallPrepayment(wish) => {
+                state.funds.get(wish.province).map_or(Fen::ZERO, |fund| fund.balance)
+            }
+            Call::RecallClearing(wish) => recall_clearing::most(state, (wish.month, wish.payer, wish.payee)),
+            Call::ConfirmRecall(wish) => recall_clearing::most(state, (wish.month, wish.payer, wish.payee)),
+            _ => return None,
+        })),
         (No::PeriodNotOver, Call::ClosePeriod(ClosePeriod { month })) => {
             Some(Hint::From(month.next().start()))
         }
@@ -178,7 +192,7 @@ fn raise_max(state: &State, relation: RelationId) -> Option<Fen> {
 /// The first moment at which the areas of donor and beneficiary are open for cross-province aid, as
 /// far as it is known.
 fn opening(state: &State, relation: &RelationRecord) -> Option<Stamp> {
-    let area = |person: PersonNo| state.areas.get(state.persons[person].area);
+    let area = |person: PersonNo| state.areas.get(state.home(person));
     let (one, other) = (area(relation.donor)?, area(relation.beneficiary)?);
     let openings = one.openings.iter().chain(&other.openings).map(|(from, _)| *from);
     openings.filter(|from| *from > state.now && one.open_at(*from) && other.open_at(*from)).min()

@@ -14,21 +14,26 @@ pub(super) fn unpaid(state: &State, spend: &Spend) -> RuleResult<()> {
 
 /// The payment or hold that stands for the same bill.
 pub(super) fn claimed(state: &State, spend: &Spend) -> Option<Position> {
-    standing(state, spend.institution, spend.invoice.as_deref())
+    standing(state, spend.institution, spend.invoice.as_deref()).next()
 }
 
-/// The payment or hold that stands for a bill: an open hold, or a payment with something left.
+/// The payments and holds that stand for a bill: open holds, and payments with something left. Each code has one at
+/// most. There are several only if codes had the same bill before one succeeded the other (rule 5g.13).
 pub(crate) fn standing(
     state: &State,
     institution: Institution,
     invoice: Option<&Invoice>,
-) -> Option<Position> {
-    match state.invoices.get((institution, invoice?.bill?))?.billed? {
+) -> impl Iterator<Item = Position> {
+    let bill = invoice.and_then(|invoice| invoice.bill);
+    let keys = bill
+        .into_iter()
+        .flat_map(move |bill| state.codes_sharing_bills(institution).map(move |code| (code, bill)));
+    keys.filter_map(|key| match state.invoices.get(key)?.billed? {
         Spent::Held(hold) => state.holds[hold].is_open(state.now).then(|| state.holds.key(hold).0),
         Spent::Paid(payment) => {
             (!state.payments[payment].left().is_zero()).then(|| state.payments.key(payment).0)
         }
-    }
+    })
 }
 
 /// Notes the reference and the bill of a payment.

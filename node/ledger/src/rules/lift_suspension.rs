@@ -8,7 +8,8 @@ use crate::id::FileNumber;
 use crate::state::State;
 use serde::{Deserialize, Serialize};
 
-/// Lifts a suspension. The journal keeps the file number of the decision.
+/// Lifts a suspension. The journal keeps the file number of the decision. One that was imposed from level 5 on is
+/// lifted only by who imposed it, or by the nation (rule 5g.12).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LiftSuspension {
     /// The person or institution.
@@ -23,7 +24,18 @@ impl Verb for LiftSuspension {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        supervises(state, caller, &self.party)
+        let suspension = match self.party {
+            Party::Person(person) => {
+                state.find_person(person).and_then(|person| state.persons[person].suspended.as_deref())
+            }
+            Party::Institution(code) => {
+                state.institutions.get(code).and_then(|record| record.suspended.as_ref())
+            }
+        };
+        match suspension.and_then(|suspension| suspension.by) {
+            Some(by) => *caller == by || *caller == Caller::National,
+            None => supervises(state, caller, &self.party),
+        }
     }
 
     fn level(&self) -> u16 {

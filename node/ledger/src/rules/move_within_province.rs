@@ -32,19 +32,19 @@ impl Verb for MoveWithinProvince {
         let &MoveWithinProvince { person: id, to } = self;
         ensure(state.areas.get(to).is_some(), Refusal::AreaUnknown)?;
         let person = state.person(id)?;
-        let record = &state.persons[person];
+        let (record, from, to) = (&state.persons[person], state.home(person), state.area_now(to));
         ensure_none(&[record.not_insured()])?;
         let over = none_open(state, person)?;
-        ensure(record.area != to, Refusal::SameArea)?;
-        ensure(record.area.province() == to.province(), Refusal::OtherProvince)?;
+        ensure(from != to, Refusal::SameArea)?;
+        ensure(from.province() == to.province(), Refusal::OtherProvince)?;
 
         // From here on the move must succeed.
-        let (from, left) = (record.area, record.areas());
+        let (left, takes_account) = (record.areas(), state.keeper(person) == from);
         let mut events = sweep(state, over);
         release::give_all_late(state, person, &mut events);
         let record = &mut state.persons[person];
         record.area = to;
-        if let Some(account) = record.account.as_mut().filter(|account| account.area == from) {
+        if let Some(account) = record.account.as_mut().filter(|_| takes_account) {
             account.area = to;
         }
         state.note_move(person, left);

@@ -2,10 +2,11 @@
 //! order, and the rest in cash.
 
 use super::{RuleResult, ensure, invoice, post, tally};
-use crate::command::{InstitutionKind, Invoice, Spend};
+use crate::command::{InstitutionKind, InsuranceStatus, Invoice, Spend};
 use crate::decision::{Event, LegPaid, Legs, Refusal, Skipped};
 use crate::id::{Area, HoldId, MedType, PaymentId, Person};
 use crate::money::{Fen, Sum};
+use crate::stamp::Day;
 use crate::state::{
     HeldLeg, Leg, OwnPart, Payee, PaymentRecord, PersonNo, PersonRecord, RelationNo, RelationRecord, State,
     Use,
@@ -66,17 +67,19 @@ pub(super) struct PlannedLeg {
 /// Checks that a personal share can be paid at the institution, and returns its bill.
 pub(super) fn at_counter(state: &State, spend: &Spend) -> RuleResult<Bill> {
     let Spend { institution, med_type, amount, .. } = *spend;
+    let treated = spend.invoice.as_ref().and_then(|invoice| invoice.treated_on);
+    ensure(treated.is_none_or(|day| day <= state.now.day()), Refusal::DateInFuture)?;
     let place = state.institutions.get(institution).ok_or(Refusal::InstitutionUnknown)?;
     ensure(!amount.is_zero(), Refusal::AmountZero)?;
-    let beneficiary = acting(state, spend.beneficiary)?;
+    let beneficiary = patient(state, spend.beneficiary, treated)?;
     ensure(place.wallet_open, Refusal::InstitutionClosed)?;
     ensure(place.suspended.is_none(), Refusal::InstitutionSuspended)?;
-    ensure(spend.credential.holder == spend.beneficiary, Refusal::CredentialNotOwn)?;
+    ensure(state.is_same_person(spend.credential.holder, spend.beneficiary), Refusal::CredentialNotOwn)?;
     invoice::unpaid(state, spend)?;
     Ok(Bill {
         beneficiary,
         payee: Payee::Institution(institution, med_type),
-        area: place.area,
+        area: state.area_now(place.area),
         usage: usage(place.kind, med_type),
         amount,
         use_own_account: spend.use_own_account,
@@ -102,6 +105,22 @@ pub(super) fn acting(state: &State, person: Person) -> RuleResult<PersonNo> {
     state.persons[person].not_acting().map_or(Ok(person), Err)
 }
 
+/// The patient's number, if the patient may spend, or has died lately and was treated by then (rule 5g.9).
+fn patient(state: &State, person: Person, treated: Option<Day>) -> RuleResult<PersonNo> {
+    let person = state.person(person)?;
+    let record = &state.persons[person];
+    let Some(refusal) = record.not_acting() else { return Ok(person) };
+    let (death, treated) = record.life().death.zip(treated).ok_or(refusal)?;
+    let last = Day(death.day.0.saturating_add(state.policy.days_for_last_bills().into()));
+    ensure(
+        treated <= death.day && state.now.day() <= last && death.before != InsuranceStatus::Terminated,
+        refusal,
+    )?;
+    ensure(record.wallet_active, Refusal::WalletInactive)?;
+    ensure(record.suspended.is_none(), Refusal::PersonSuspended)?;
+    Ok(person)
+}
+
 /// Finds money for the bill. If there is none, the plan is to pay everything in cash (rule 5b.24).
 pub(super) fn plan(state: &State, bill: &Bill) -> RuleResult<Plan> {
     let beneficiary = &state.persons[bill.beneficiary];
@@ -116,7 +135,7 @@ pub(super) fn plan(state: &State, bill: &Bill) -> RuleResult<Plan> {
     let mut rest = bill.amount;
     let mut plan = Plan {
         own: Fen::ZERO,
-        own_area: beneficiary.paying_area(),
+        own_area: state.keeper(bill.beneficiary),
         own_first,
         parts: SmallVec::new(),
         cash: Fen::ZERO,
@@ -126,38 +145,51 @@ pub(super) fn plan(state: &State, bill: &Bill) -> RuleResult<Plan> {
     if own_first {
         plan.own = take(&mut rest, reach);
     }
-    quotas(state, bill, &mut plan, &mut rest);
+    // The quotas of the dead have ended, even if a tick has yet to release them.
+    let short = match beneficiary.status {
+        InsuranceStatus::Deceased => Short::new(),
+        _ => quotas(state, bill, &mut plan, &mut rest),
+    };
     if !own_first {
         plan.own = take(&mut rest, reach);
     }
     plan.cash = rest;
+    if !rest.is_zero() && state.rule_level() >= 5 {
+        let named = |(relation, reason)| Skipped { relation: state.relations.key(relation), reason };
+        plan.skipped.extend(short.into_iter().map(named));
+    }
     plan.own_skipped = (is_outside && (own_first || !rest.is_zero())).then_some(Refusal::AccountOutside);
     ensure(plan.cash.is_zero() || !bill.all_or_nothing, Refusal::NotCovered)?;
     Ok(plan)
 }
 
+/// Relations that could not give enough, with the reasons. They are named if cash is left (rule 5g.15).
+type Short = SmallVec<[(RelationNo, Refusal); 4]>;
+
 /// Finds the parts that the quotas pay, in the beneficiary's order. Notes relations that have money
 /// but are skipped. If the payee's area is closed, all donors of other provinces are skipped.
-fn quotas(state: &State, bill: &Bill, plan: &mut Plan, rest: &mut Fen) {
-    let beneficiary = &state.persons[bill.beneficiary];
+fn quotas(state: &State, bill: &Bill, plan: &mut Plan, rest: &mut Fen) -> Short {
+    let (beneficiary, home) = (&state.persons[bill.beneficiary], state.home(bill.beneficiary));
+    let mut short = Short::new();
     for relation in &beneficiary.donors {
         if rest.is_zero() {
             break;
         }
         let record = &state.relations[*relation];
         let donor = &state.persons[record.donor];
-        let area = donor.paying_area();
+        let area = state.area_now(donor.paying_area());
         let reach = reach(state, record);
         let (amount, is_direct) = (reach.min(*rest), record.direct.is_some());
         // From level 3 on, a donor of direct aid is named who has reached a limit.
         if reach.is_zero() && !(is_direct && state.rule_level() >= 3) {
+            short.extend(emptied(state, record).map(|reason| (*relation, reason)));
             continue;
         }
         let reason = match not_paying(state, record) {
             Some(reason) => Some(reason),
-            None if reach.is_zero() => Some(exhausted(state, donor)),
+            None if reach.is_zero() => Some(exhausted(state, donor, Fen::ZERO)),
             None if !state.open_between(area, bill.area) => Some(Refusal::AreaClosed),
-            None if !is_direct && !pays(state, bill, beneficiary.area, area) => Some(Refusal::QuotaClosed),
+            None if !is_direct && !pays(state, bill, home, area) => Some(Refusal::QuotaClosed),
             None if !fund_bears(state, plan, area, bill.area, amount) => Some(Refusal::FundExceeded),
             None => None,
         };
@@ -167,6 +199,18 @@ fn quotas(state: &State, bill: &Bill, plan: &mut Plan, rest: &mut Fen) {
         }
         take(rest, amount);
         plan.parts.push(PlannedLeg { relation: *relation, donor: record.donor, area, amount });
+        if is_direct && !rest.is_zero() {
+            short.push((*relation, exhausted(state, donor, amount)));
+        }
+    }
+    short
+}
+
+/// The reason for which a quota has nothing to give. There is none if the donor has given nothing, or taken it back.
+fn emptied(state: &State, relation: &RelationRecord) -> Option<Refusal> {
+    match relation.is_expired(state.now) {
+        true => Some(Refusal::QuotaExpired),
+        false => (!relation.limit.is_zero()).then_some(Refusal::QuotaUsedUp),
     }
 }
 
@@ -178,9 +222,9 @@ pub(super) fn reach(state: &State, relation: &RelationRecord) -> Fen {
     direct.reach(state.month, donor, floor).min(relation.room())
 }
 
-/// The reason for which direct aid can give nothing, although the donor may pay.
-fn exhausted(state: &State, donor: &PersonRecord) -> Refusal {
-    let available = donor.account.map_or(Fen::ZERO, |account| account.available);
+/// The reason for which direct aid can give no more than this part, although the donor may pay.
+fn exhausted(state: &State, donor: &PersonRecord, part: Fen) -> Refusal {
+    let available = donor.account.and_then(|account| account.available.checked_sub(part)).unwrap_or_default();
     if available.is_zero() {
         Refusal::BalanceExceeded
     } else if available <= state.area_terms(donor.paying_area()).floor {
@@ -253,6 +297,10 @@ pub(super) fn take(rest: &mut Fen, reach: Fen) -> Fen {
 fn draw(state: &mut State, relation: RelationNo, donor: PersonNo, amount: Fen) {
     let month = state.month;
     if state.relations[relation].direct.is_some() {
+        let open = (state.rule_level() >= 5).then(|| state.ledger().clearing);
+        if let (Some(direct), Some(open)) = (&mut state.relations[relation].direct, open) {
+            direct.turn_to(month, open);
+        }
         state.relations[relation].draw(amount, month);
         state.persons[donor].account().freeze(amount);
     }
@@ -278,7 +326,7 @@ pub(super) fn hold_parts(state: &mut State, parts: &[PlannedLeg]) -> (Vec<HeldLe
 pub(super) fn pay(state: &mut State, bill: Bill, plan: Plan) -> Event {
     let Plan { own, own_area, own_first, parts, cash, skipped, own_skipped } = plan;
     let beneficiary = &state.persons[bill.beneficiary];
-    let (insurance, home) = (beneficiary.insurance, beneficiary.area);
+    let (insurance, home) = (beneficiary.insurance, state.area_now(beneficiary.area));
     if !own.is_zero() {
         state.persons[bill.beneficiary].account().spend(own);
     }

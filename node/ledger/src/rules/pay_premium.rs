@@ -18,7 +18,7 @@ pub struct PayPremium {
     pub beneficiary: Person,
     /// The kind of premium.
     pub premium: Premium,
-    /// The year of the premium.
+    /// The year of the premium. From level 5 on, it is this one, the next, or one with a tariff (rule 5g.11).
     pub year: u16,
     /// The amount.
     pub amount: Fen,
@@ -63,17 +63,20 @@ impl PayPremium {
             (Premium::Resident, Insurance::Employee) => return Err(Refusal::PremiumNotEligible),
             (Premium::Care, Insurance::Employee | Insurance::Resident) => Use::CarePremium,
         };
-        let tariff = tariff(state, person.area, premium, year);
+        let area = state.home(beneficiary);
+        let is_near = year.checked_sub(state.month.year).is_some_and(|ahead| ahead <= 1);
+        let is_open = state.rule_level() < 5 || is_near || in_force(state, area, premium, year).is_some();
+        ensure(is_open, Refusal::PremiumYearNotOpen)?;
+        let tariff = tariff(state, area, premium, year);
         ensure(tariff != Tariff::NotOffered, Refusal::PremiumNotOffered)?;
-        let slot = (beneficiary, premium, year);
-        ensure(state.premiums.get(slot).is_none(), Refusal::PremiumPaid)?;
+        ensure(state.premium_paid(beneficiary, premium, year).is_none(), Refusal::PremiumPaid)?;
         if let Tariff::Exactly(asked) = tariff {
             ensure(amount == asked, Refusal::PremiumDiffers)?;
         }
         Ok(Bill {
             beneficiary,
             payee: Payee::Premium(premium, year),
-            area: person.area,
+            area,
             usage,
             amount,
             use_own_account: self.use_own_account,
@@ -90,5 +93,9 @@ pub(super) fn tariff(state: &State, area: Area, premium: Premium, year: u16) -> 
         Premium::Resident => Tariff::AnyAmount,
         Premium::Care => Tariff::NotOffered,
     };
-    state.tariffs.get((area, premium, year)).and_then(|record| record.in_force(state.now)).unwrap_or(unset)
+    in_force(state, area, premium, year).unwrap_or(unset)
+}
+
+fn in_force(state: &State, area: Area, premium: Premium, year: u16) -> Option<Tariff> {
+    state.tariffs.get((area, premium, year))?.in_force(state.now)
 }

@@ -1,7 +1,7 @@
 //! A balance is paid out to a bank account. Money becomes cash in no other way (rule 5b.23).
 
-use super::{RuleResult, Verb, done, ensure, is_agency, kept_by};
-use crate::command::{Caller, Insurance, InsuranceStatus, PayoutReason};
+use super::{RuleResult, Verb, done, ensure, is_agency, kept_by, may_leave};
+use crate::command::{Caller, Insurance, InsuranceStatus, PayoutReason, Termination};
 use crate::decision::{Event, Refusal};
 use crate::id::Person;
 use crate::money::Fen;
@@ -43,6 +43,7 @@ impl Verb for Payout {
         let amount = amount.unwrap_or(available);
         let fits = if estate { amount == available } else { amount <= available };
         ensure(fits && !amount.is_zero(), Refusal::PayoutExceedsBalance)?;
+        may_leave(state, person)?;
 
         // From here on the payout must succeed.
         state.persons[person].account().pay_out(amount);
@@ -54,7 +55,11 @@ impl Verb for Payout {
 fn is_allowed(person: &PersonRecord, reason: PayoutReason) -> bool {
     match reason {
         PayoutReason::Estate => person.status == InsuranceStatus::Deceased,
-        PayoutReason::Emigration => person.status == InsuranceStatus::Terminated,
+        // The reason of a termination is kept from level 5 on (rule 5g.12).
+        PayoutReason::Emigration => {
+            person.status == InsuranceStatus::Terminated
+                && person.life().termination != Some(Termination::Other)
+        }
         PayoutReason::Resettled => {
             person.retired
                 && person.insurance == Insurance::Employee

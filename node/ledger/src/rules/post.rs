@@ -18,6 +18,8 @@ pub(super) fn refund(state: &mut State, payer: Area, payee: Area, usage: Use, am
 }
 
 fn post(state: &mut State, payer: Area, payee: Area, usage: Use, amount: Fen, is_refund: bool) {
+    // Old payments name areas that may have been merged since (rule 5g.13).
+    let (payer, payee) = (state.area_now(payer), state.area_now(payee));
     if payer == payee || amount.is_zero() {
         return;
     }

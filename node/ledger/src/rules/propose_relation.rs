@@ -111,9 +111,9 @@ impl ProposeRelation {
             swept: false,
             offers: ThinVec::new(),
             raised: None,
-            direct: self
-                .direct
-                .map(|limits| Box::new(Direct { limits, month: state.month, spent: Fen::ZERO })),
+            direct: self.direct.map(|limits| {
+                Box::new(Direct { limits, month: state.month, spent: Fen::ZERO, others: None })
+            }),
             counter: None,
         };
         let relation = state.relations.add(id, record);
@@ -137,7 +137,8 @@ pub(super) fn lives(state: &State, relation: &RelationRecord) -> bool {
 
 /// Checks that these two persons may have a relation, and returns their numbers. A donor who binds
 /// `alone` must be able to give, and the wallets open by themselves, unless the beneficiary has closed
-/// the own one. Other relations between them are not checked here.
+/// the own one. From level 5 on, every donor must be able to give (rule 5g.15). Other relations between them
+/// are not checked here.
 pub(super) fn agree(
     state: &State,
     donor: Person,
@@ -148,7 +149,7 @@ pub(super) fn agree(
     let (donor_no, beneficiary_no) = (state.person(donor)?, state.person(beneficiary)?);
     let (donor_record, beneficiary_record) = (&state.persons[donor_no], &state.persons[beneficiary_no]);
     let barred = if alone { PersonRecord::barred } else { PersonRecord::not_acting };
-    let giving = donor_record.not_giving(&state.policy).filter(|_| alone);
+    let giving = donor_record.not_giving(&state.policy).filter(|_| alone || state.rule_level() >= 5);
     let closed = beneficiary_record.wallet_closed.then_some(Refusal::WalletInactive);
     ensure_none(&[barred(donor_record), giving, barred(beneficiary_record), closed])?;
     related(state, donor_no, beneficiary_no, kinship)?;

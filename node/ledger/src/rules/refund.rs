@@ -2,14 +2,15 @@
 
 use super::give_back::{Window, give_back};
 use super::{RuleResult, Verb, done, ensure, spent_at};
-use crate::command::Caller;
+use crate::command::{Caller, InsuranceStatus};
 use crate::decision::Refusal;
 use crate::id::PaymentId;
 use crate::money::Fen;
-use crate::state::State;
+use crate::state::{Payee, State};
 use serde::{Deserialize, Serialize};
 
-/// Refunds a payment. The institution that was paid does this, or the beneficiary for a premium.
+/// Refunds a payment. The institution that was paid does this, or its successor, or the beneficiary for a premium.
+/// From level 5 on, the beneficiary may only before the year of the premium begins (rule 5g.11).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Refund {
     /// The payment.
@@ -30,6 +31,12 @@ impl Verb for Refund {
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
         ensure(self.amount != Some(Fen::ZERO), Refusal::AmountZero)?;
         let payment = state.payments.find(self.payment).ok_or(Refusal::PaymentUnknown)?;
+        let record = &state.payments[payment];
+        if let (Payee::Premium(_, year), 5..) = (record.payee, state.rule_level()) {
+            let status = state.persons[state.owner(record.beneficiary)].status;
+            ensure(status != InsuranceStatus::Deceased, Refusal::PersonDeceased)?;
+            ensure(state.month.year < year, Refusal::RefundTooLate)?;
+        }
         done(give_back(state, payment, self.amount, Window::Counts)?)
     }
 }

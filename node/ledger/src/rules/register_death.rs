@@ -4,11 +4,11 @@ use super::{RuleResult, Verb, ensure, insured_by, is_agency, release, transfer};
 use crate::command::{Caller, InsuranceStatus};
 use crate::decision::{Event, Events, Refusal, ReleaseCause};
 use crate::id::Person;
-use crate::state::State;
+use crate::state::{Death, State};
 use serde::{Deserialize, Serialize};
 
 /// Registers a death (rule 5b.14). An open transfer ends in its present state, all relations end,
-/// and the account is frozen.
+/// and the account is frozen. The day of the death is today, until [`DateDeath`](super::DateDeath) says another.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RegisterDeath {
     /// The person.
@@ -34,7 +34,9 @@ impl Verb for RegisterDeath {
             transfer::end(state, case, &mut events);
         }
         release::all(state, person, ReleaseCause::Death, &mut events);
-        state.persons[person].status = InsuranceStatus::Deceased;
+        let before = core::mem::replace(&mut state.persons[person].status, InsuranceStatus::Deceased);
+        let death = (state.rule_level() >= 5).then_some(Death { day: state.now.day(), before });
+        state.persons[person].change_life(|life| life.death = death);
         events.push(Event::DeathRegistered { person: self.person });
         Ok(events)
     }

@@ -7,8 +7,8 @@ use crate::id::{Area, Institution};
 use crate::state::{InstitutionRecord, State};
 use serde::{Deserialize, Serialize};
 
-/// Designates an institution, or changes whether it accepts the wallet. The kind and the area
-/// cannot change.
+/// Designates an institution, or changes whether it accepts the wallet. The kind cannot change, and
+/// only [`MoveInstitution`](super::MoveInstitution) changes the area.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RegisterInstitution {
     /// Its code.
@@ -30,17 +30,17 @@ impl Verb for RegisterInstitution {
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
         let &RegisterInstitution { institution, kind, area, wallet_open } = self;
         ensure(state.areas.get(area).is_some(), Refusal::AreaUnknown)?;
-        let known = state.institutions.find(institution);
+        let (known, area) = (state.institutions.find(institution), state.area_now(area));
         if let Some(known) = known {
             let record = &state.institutions[known];
-            ensure(record.kind == kind && record.area == area, Refusal::InstitutionDiffers)?;
+            ensure(record.kind == kind && state.area_now(record.area) == area, Refusal::InstitutionDiffers)?;
         }
 
         // From here on the designation must succeed.
         match known {
             Some(known) => state.institutions[known].wallet_open = wallet_open,
             None => {
-                let record = InstitutionRecord { kind, area, wallet_open, suspended: None };
+                let record = InstitutionRecord { kind, area, wallet_open, suspended: None, lineage: None };
                 state.institutions.add(institution, record);
             }
         }

@@ -171,6 +171,16 @@ pub(super) fn all_end_at_once(state: &State, person: PersonNo) -> bool {
     next_to_end(state, person).len() <= RELEASES_PER_STEP
 }
 
+/// True if the person has no relation, and no proposals but a few that have lapsed.
+pub(super) fn none_lives(state: &State, person: PersonNo) -> bool {
+    let relations = next_to_end(state, person);
+    let lives = |relation: &RelationNo| {
+        let record = &state.relations[*relation];
+        record.is_active() || record.is_pending(state.now)
+    };
+    relations.len() <= RELEASES_PER_STEP && !relations.iter().any(lives)
+}
+
 /// Ends the first relations and proposals.
 fn some(state: &mut State, person: PersonNo, cause: ReleaseCause, events: &mut Events) -> Step {
     let relations = next_to_end(state, person);

@@ -88,6 +88,7 @@ pub(super) fn resolve(state: &mut State, hold: HoldNo, amount: Fen, ended: HoldS
             }
         }
         let unused = quota.unused;
+        let area = state.keeper(donor);
         let donor = &mut state.persons[donor];
         donor.hold_resolved();
         let account = donor.account();
@@ -96,7 +97,7 @@ pub(super) fn resolve(state: &mut State, hold: HoldNo, amount: Fen, ended: HoldS
             account.free(freed);
         }
         if !amount.is_zero() {
-            legs.push(Leg::new(leg.relation, account.area, amount));
+            legs.push(Leg::new(leg.relation, area, amount));
             paid.push(LegPaid { relation, amount, unused });
         }
         if !freed.is_zero() {

@@ -5,7 +5,7 @@ use super::resolve::resolve;
 use super::undo::undo;
 use super::{RuleResult, Verb, done, ensure};
 use crate::command::Caller;
-use crate::decision::{Event, Original, Outcome, Refusal};
+use crate::decision::{Event, Events, Original, Outcome, Refusal};
 use crate::id::{HoldId, PaymentId, RefundId, RequestId};
 use crate::money::Fen;
 use crate::state::{HoldState, PaymentNo, RequestRecord, State};
@@ -37,28 +37,29 @@ impl Verb for Reverse {
         let first = state.requests.get(key).filter(|first| first.is_remembered(original, cutoff));
         let Some(mut first) = first.cloned() else { return self.keep_out(state, caller) };
         let mut stands = false;
-        let undone = match first.outcome() {
+        let mut undone: Events = match first.outcome() {
             Outcome::Done(events) => match reversible(&events).ok_or(Refusal::NotReversible)? {
                 Reversible::Paid(payment) => {
                     let payment = state.payments.find(payment).expect("payments are kept");
-                    unpay(state, payment, Window::Ignored)?
+                    unpay(state, payment, Window::Ignored)?.into_iter().collect()
                 }
-                Reversible::Held(hold) => unhold(state, hold)?,
+                Reversible::Held(hold) => unhold(state, hold)?.into_iter().collect(),
                 Reversible::Refunded(refund) => {
                     let refund = state.refunds.find(refund).expect("refunds are kept");
-                    let undone = undo(state, refund)?;
-                    stands = undone.is_none(); // the payment itself was reversed, so its refund stays
+                    let undone = undo(state, caller, refund)?;
+                    stands = undone.is_empty(); // the payment itself was reversed, so its refund stays
                     undone
                 }
             },
-            Outcome::Refused(..) => None,
+            Outcome::Refused(..) => Events::new(),
         };
         if !stands {
             first.reversed_by.get_or_insert_with(|| Box::new(state.position));
             state.requests.set(key, first);
         }
-        let found = if undone.is_some() { Original::Undone } else { Original::NoEffect };
-        Ok(undone.into_iter().chain([Event::Reversed { original, found }]).collect())
+        let found = if undone.is_empty() { Original::NoEffect } else { Original::Undone };
+        undone.push(Event::Reversed { original, found });
+        Ok(undone)
     }
 }
 

@@ -1,6 +1,6 @@
 //! The old agency sends the balance of a transfer.
 
-use super::{RuleResult, Verb, booking, ensure, insures, is_agency, transfer};
+use super::{RuleResult, Verb, booking, ensure, is_agency, may_leave, serves, transfer};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::CaseId;
@@ -21,13 +21,14 @@ impl Verb for SendTransfer {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        transfer::concerns(state, self.case, |case| insures(caller, case.from))
+        transfer::concerns(state, self.case, |case| serves(state, caller, case.from))
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
         let case = transfer::standing(state, self.case, &[CaseState::Accepted])?;
         let person = state.cases[case].person;
         ensure(state.persons[person].releasing.is_none(), Refusal::ReleaseUnderWay)?;
+        may_leave(state, person)?;
 
         // From here on the sending must succeed.
         let left_behind = booking::leave_behind(state, person);

@@ -1,6 +1,6 @@
 //! The terms of an area change.
 
-use super::{RuleResult, Verb, done, ensure};
+use super::{RuleResult, Verb, done, ensure, stands_alone};
 use crate::command::{AreaTerms, Caller};
 use crate::decision::{Event, Refusal};
 use crate::id::Area;
@@ -28,7 +28,7 @@ impl Verb for SetAreaTerms {
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
         let &SetAreaTerms { area, effective, terms } = self;
         ensure(effective >= state.now, Refusal::EffectiveInPast)?;
-        let record = state.areas.get(area).ok_or(Refusal::AreaUnknown)?;
+        let record = stands_alone(state, area)?;
         ensure(record.terms.len() < POLICIES_MAX, Refusal::PoliciesFull)?;
 
         // From here on the setting must succeed.

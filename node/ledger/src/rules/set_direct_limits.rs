@@ -1,14 +1,15 @@
 //! The donor sets the limits of direct aid.
 
-use super::{RuleResult, Verb, concerns, done, ensure, is_agency};
+use super::{RuleResult, Verb, concerns, done, ensure, ensure_none, is_agency};
 use crate::command::{Caller, DirectLimits};
 use crate::decision::{Event, Refusal};
 use crate::id::RelationId;
+use crate::money::Fen;
 use crate::state::State;
 use serde::{Deserialize, Serialize};
 
 /// Sets how much a beneficiary may draw on the donor's account. Payments of this month count against a
-/// new limit.
+/// new limit. From level 5 on, a donor who could not set a quota can only lower the limits (rule 5g.15).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SetDirectLimits {
     /// The relation.
@@ -33,6 +34,9 @@ impl Verb for SetDirectLimits {
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
         let relation = state.relation(self.relation)?;
         let record = &state.relations[relation];
+        let lifts =
+            record.direct.as_ref().is_some_and(|direct| self.lifts(direct.limits)) && state.rule_level() >= 5;
+        ensure_none(&[state.persons[record.donor].not_giving(&state.policy).filter(|_| lifts)])?;
         let is_usable = record.is_usable(&state.persons[record.donor], &state.persons[record.beneficiary]);
         ensure(is_usable, Refusal::RelationNotActive)?;
         ensure(record.direct.is_some(), Refusal::RelationKindDiffers)?;
@@ -42,5 +46,14 @@ impl Verb for SetDirectLimits {
             direct.limits = self.limits;
         }
         done(Event::DirectLimitsSet { relation: self.relation })
+    }
+}
+
+impl SetDirectLimits {
+    /// True if one of these limits is raised or removed.
+    fn lifts(&self, before: DirectLimits) -> bool {
+        let rises =
+            |old: Option<Fen>, new: Option<Fen>| old.is_some_and(|old| new.is_none_or(|new| new > old));
+        rises(before.payment_max, self.limits.payment_max) || rises(before.month_max, self.limits.month_max)
     }
 }

@@ -22,6 +22,10 @@ impl Verb for SetPolicy {
         *caller == Caller::National
     }
 
+    fn level(&self) -> u16 {
+        self.policy.rule_level()
+    }
+
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
         let &SetPolicy { effective, policy } = self;
         ensure(effective >= state.now, Refusal::EffectiveInPast)?;

@@ -7,7 +7,7 @@ use crate::decision::{Event, Refusal};
 use crate::id::RelationId;
 use crate::money::Fen;
 use crate::stamp::Stamp;
-use crate::state::{RelationNo, State};
+use crate::state::{PersonRecord, RelationNo, State};
 use serde::{Deserialize, Serialize};
 
 /// The donor freezes more money for a relation. It becomes quota at once, or an offer if the policy
@@ -86,9 +86,9 @@ impl Raise {
         ensure(record.is_usable(donor, beneficiary), Refusal::RelationNotActive)?;
         ensure(record.direct.is_none(), Refusal::RelationKindDiffers)?;
         ensure(state.open_between(donor.area, beneficiary.area), Refusal::AreaClosed)?;
-        let raises = donor.account.map_or(0, |account| account.raises_on(state.now.day()));
+
         let terms = state.province_terms(donor.area.province());
-        let raises_max = terms.raises_per_day.unwrap_or(policy.raises_per_day);
+        let (raises, raises_max) = (donor.raises_on(state.now.day()), raises_max(state, donor));
         ensure(raises_max == 0 || raises < raises_max, Refusal::RaisesExhausted)?;
         let most = terms.raise_max.unwrap_or(policy.raise_max);
         ensure(most.is_zero() || amount <= most, Refusal::RaiseTooLarge)?;
@@ -103,9 +103,12 @@ impl Raise {
     pub(super) fn freeze(&self, state: &mut State, caller: &Caller) -> Event {
         let &Raise { relation, amount, expiry } = self;
         let (donor, today) = (state.relations[relation].donor, state.now.day());
+        let record = &state.persons[donor];
+        let is_limited = raises_max(state, record) > 0 || !record.life().raises.is_empty();
+        let open = (is_limited && state.rule_level() >= 5).then(|| state.ledger().clearing);
+        state.persons[donor].count_raise(today, open);
         let account = state.persons[donor].account();
         account.freeze(amount);
-        (account.raises, account.raised_on) = (account.raises_on(today).saturating_add(1), today);
         let available = account.available;
         if state.policy.offers {
             return offer::make(state, relation, amount, expiry);
@@ -113,6 +116,11 @@ impl Raise {
         let Raised { unused, expires } = raise(state, relation, amount, expiry, caller);
         Event::QuotaSet { relation: state.relations.key(relation), amount, unused, available, expires }
     }
+}
+
+/// The number of times that a donor may set or raise quotas on one day, or 0 for no limit.
+fn raises_max(state: &State, donor: &PersonRecord) -> u16 {
+    state.province_terms(donor.area.province()).raises_per_day.unwrap_or(state.policy.raises_per_day)
 }
 
 /// The refusal if quotas cannot be set now.

@@ -1,6 +1,6 @@
 //! An area sets the price of a premium.
 
-use super::{RuleResult, Verb, done, ensure};
+use super::{RuleResult, Verb, done, ensure, stands_alone};
 use crate::command::{Caller, Premium, Tariff};
 use crate::decision::{Event, Refusal};
 use crate::id::Area;
@@ -33,7 +33,7 @@ impl Verb for SetTariff {
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
         let &SetTariff { area, premium, year, effective, tariff } = self;
         ensure(effective >= state.now, Refusal::EffectiveInPast)?;
-        ensure(state.areas.get(area).is_some(), Refusal::AreaUnknown)?;
+        stands_alone(state, area)?;
         let key = (area, premium, year);
         let kept = state.tariffs.get(key).map_or(0, |record| record.versions.len());
         ensure(kept < POLICIES_MAX, Refusal::PoliciesFull)?;

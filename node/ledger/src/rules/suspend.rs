@@ -9,7 +9,7 @@ use alloc::boxed::Box;
 use serde::{Deserialize, Serialize};
 
 /// Suspends a person or an institution, who can spend and offer nothing new. Refunds and releases
-/// stay possible.
+/// stay possible. From level 5 on, no money leaves for the party either (rule 5g.12).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Suspend {
     /// The person or institution.
@@ -33,9 +33,10 @@ impl Verb for Suspend {
         self.file.level()
     }
 
-    fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
+    fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {
         let &Suspend { party, reason, file } = self;
-        let suspension = Suspension { reason, file, since: state.now };
+        let by = (state.rule_level() >= 5).then_some(*caller);
+        let suspension = Suspension { reason, file, since: state.now, by };
         match party {
             Party::Person(person) => {
                 let person = state.person(person)?;
@@ -59,7 +60,7 @@ impl Verb for Suspend {
 /// The nation supervises everybody, and a province everybody who is insured or designated in it.
 pub(super) fn supervises(state: &State, caller: &Caller, party: &Party) -> bool {
     let area = match *party {
-        Party::Person(person) => state.persons.get(person).map(|record| record.area),
+        Party::Person(person) => state.find_person(person).map(|person| state.home(person)),
         Party::Institution(institution) => state.institutions.get(institution).map(|record| record.area),
     };
     *caller == Caller::National || area.is_some_and(|area| *caller == Caller::Province(area.province()))

@@ -34,6 +34,8 @@ impl Verb for TerminateInsurance {
         let mut events = Events::new();
         release::all(state, person, ReleaseCause::Termination, &mut events);
         state.persons[person].status = InsuranceStatus::Terminated;
+        let reason = (state.rule_level() >= 5).then_some(self.reason);
+        state.persons[person].change_life(|life| life.termination = reason);
         events.push(Event::InsuranceTerminated { person: self.person });
         Ok(events)
     }

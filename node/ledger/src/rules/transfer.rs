@@ -9,7 +9,7 @@
 //! Until the transfer ends, the account can neither freeze nor spend money. Credits and refunds are
 //! still booked.
 
-use super::{RuleResult, ensure, insures, post};
+use super::{RuleResult, ensure, post, serves};
 use crate::command::{Caller, InsuranceStatus};
 use crate::decision::{CaseStep, Event, Events, Refusal};
 use crate::id::{Area, CaseId};
@@ -26,8 +26,8 @@ pub(super) fn concerns(state: &State, case: CaseId, may: impl Fn(&CaseRecord) ->
 }
 
 /// True if the caller is the agency of the old or of the new area.
-pub(super) fn is_on_either_side(caller: &Caller, case: &CaseRecord) -> bool {
-    insures(caller, case.from) || insures(caller, case.to)
+pub(super) fn is_on_either_side(state: &State, caller: &Caller, case: &CaseRecord) -> bool {
+    serves(state, caller, case.from) || serves(state, caller, case.to)
 }
 
 /// The number of a case that is in one of these states.

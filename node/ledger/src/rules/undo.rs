@@ -2,8 +2,9 @@
 //! 5b.5).
 
 use super::give_back::named;
-use super::{RuleResult, ensure, invoice, pay, post, tally, transfer};
-use crate::decision::{Event, Refusal};
+use super::{RuleResult, ensure, invoice, is_held_back, pay, post, quota, tally, transfer};
+use crate::command::Caller;
+use crate::decision::{Event, Events, Refusal};
 use crate::id::{Area, RefundId};
 use crate::money::Fen;
 use crate::state::{
@@ -12,32 +13,37 @@ use crate::state::{
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
-/// Undoes a refund completely, or refuses. Returns none if it was undone already, or if the payment
+/// Undoes a refund completely, or refuses. Returns no event if it was undone already, or if the payment
 /// itself was reversed.
-pub(super) fn undo(state: &mut State, undoes: RefundNo) -> RuleResult<Option<Event>> {
+pub(super) fn undo(state: &mut State, caller: &Caller, undoes: RefundNo) -> RuleResult<Events> {
     let first = &state.refunds[undoes];
     let (payment, record) = (first.payment, &state.payments[first.payment]);
     if first.undone || record.reversed {
-        return Ok(None);
+        return Ok(Events::new());
     }
+    let is_held = matches!(record.payee, Payee::Institution(payee, _) if is_held_back(state, payee))
+        || matches!(*caller, Caller::Institution(heir) if is_held_back(state, heir));
+    ensure(!is_held, Refusal::InstitutionSuspended)?;
     // A premium or a bill that was refunded in full can be paid again. The undoing takes its place back.
     let is_taken = record.left().is_zero()
         && match record.payee {
-            Payee::Premium(premium, year) => {
-                state.premiums.get((record.beneficiary, premium, year)).is_some()
-            }
+            Payee::Premium(premium, year) => state.premium_paid(record.beneficiary, premium, year).is_some(),
             Payee::Institution(institution, _) => {
-                invoice::standing(state, institution, record.invoice.as_deref()).is_some()
+                invoice::standing(state, institution, record.invoice.as_deref()).next().is_some()
             }
         };
     ensure(!is_taken && is_there(state, record, first), Refusal::ReversalImpossible)?;
 
     // From here on the undoing must succeed.
     let (first, record) = (first.clone(), record.clone());
+    let mut events = Events::new();
+    for relation in unswept(state, &record, &first) {
+        quota::expire(state, relation, &mut events);
+    }
     let mut legs = Vec::with_capacity(first.legs.len());
     for part in &first.legs {
         let leg = &record.legs[usize::from(part.place)];
-        let quota = matches!(part.to, Destination::Quota(_)).then_some(leg.relation);
+        let quota = is_in_quota(state, &record, part).then_some(leg.relation);
         let donor = state.relations[leg.relation].donor;
         // From level 3 on, the month of the payment counts its use (rule 5e.2).
         match state.rule_level() {
@@ -92,8 +98,29 @@ pub(super) fn undo(state: &mut State, undoes: RefundNo) -> RuleResult<Option<Eve
     }
     state.refunds[undoes].undone = true;
     let (at, undoes) = (state.now, Some(undoes));
-    state.refunds.add(refund, RefundRecord { at, own, legs, undoes, undone: false, ..first });
-    Ok(Some(event))
+    state.refunds.add(refund, RefundRecord { at, own, legs, undoes, undone: false, recovery: None, ..first });
+    events.push(event);
+    Ok(events)
+}
+
+/// True if a donor's part must come from the quota. From level 5 on, it comes from the account once the relation has
+/// ended or the quota has expired (rule 5g.15).
+fn is_in_quota(state: &State, record: &PaymentRecord, part: &RefundPart) -> bool {
+    let quota = &state.relations[record.legs[usize::from(part.place)].relation];
+    let lives =
+        || quota.takes_back(&state.persons[quota.donor], &state.persons[record.beneficiary], state.now);
+    matches!(part.to, Destination::Quota(_)) && (state.rule_level() < 5 || lives())
+}
+
+/// The expired quotas that still have money of a refund, because no tick has released them. The undoing does that first.
+fn unswept(state: &State, record: &PaymentRecord, refund: &RefundRecord) -> Vec<RelationNo> {
+    let parts =
+        refund.legs.iter().filter(|part| matches!(part.to, Destination::Quota(_)) && state.rule_level() >= 5);
+    let waits = |relation: &RelationNo| {
+        let quota = &state.relations[*relation];
+        quota.is_active() && quota.is_expired(state.now) && !quota.swept
+    };
+    parts.map(|part| record.legs[usize::from(part.place)].relation).filter(waits).collect()
 }
 
 /// True if every part is still where it went. A quota must still be active and have enough unused
@@ -105,20 +132,26 @@ pub(super) fn undo(state: &mut State, undoes: RefundNo) -> RuleResult<Option<Eve
 fn is_there(state: &State, record: &PaymentRecord, refund: &RefundRecord) -> bool {
     let beneficiary = &state.persons[record.beneficiary];
     let mut accounts: BTreeMap<PersonNo, Fen> = BTreeMap::new();
-    accounts.extend(refund.own.iter().map(|part| (record.beneficiary, part.amount)));
+    accounts.extend(refund.own.iter().map(|part| (state.owner(record.beneficiary), part.amount)));
     for part in &refund.legs {
         let quota = &state.relations[record.legs[usize::from(part.place)].relation];
         let is_direct = quota.direct.is_some() && state.rule_level() < 3;
-        if is_direct || matches!(part.to, Destination::Quota(_)) {
+        if is_direct || is_in_quota(state, record, part) {
             let is_usable = quota.is_usable(&state.persons[quota.donor], beneficiary);
             let is_barred = is_direct && pay::not_paying(state, quota).is_some();
             if !is_usable || is_barred || pay::reach(state, quota) < part.amount {
                 return false;
             }
         } else {
-            let sum = accounts.entry(quota.donor).or_default();
+            let sum = accounts.entry(state.owner(quota.donor)).or_default();
             *sum = sum.checked_add(part.amount).expect("no more than the personal share");
         }
+    }
+    for relation in unswept(state, record, refund) {
+        let quota = &state.relations[relation];
+        accounts
+            .entry(quota.donor)
+            .and_modify(|needed| *needed = needed.checked_sub(quota.unused).unwrap_or_default());
     }
     accounts.into_iter().all(|(person, amount)| {
         let available = state.persons[person].account.map_or(Fen::ZERO, |account| account.available);
@@ -137,8 +170,9 @@ fn take(
     quota: Option<RelationNo>,
     amount: Fen,
 ) -> Destination {
+    let person = state.owner(person);
+    let keeper = state.keeper(person);
     let account = state.persons[person].account();
-    let keeper = account.area;
     let from = match quota {
         Some(relation) => {
             account.spend_frozen(amount);

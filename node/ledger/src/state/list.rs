@@ -50,6 +50,8 @@ pub(super) const KEPT: &[Listed] = &[
     Listed { number: 38, since: 5, field: &Field(|s| &s.bookings, |s| &mut s.bookings) },
     Listed { number: APPLICATIONS, since: 5, field: &Field(|s| &s.applications, |s| &mut s.applications) },
     Listed { number: 40, since: 5, field: &Field(|s| &s.moves, |s| &mut s.moves) },
+    Listed { number: 41, since: 5, field: &Field(|s| &s.aliases, |s| &mut s.aliases) },
+    Listed { number: 42, since: 5, field: &Field(|s| &s.mergers, |s| &mut s.mergers) },
 ];
 
 // The numbers of the tables whose records are in indexes.

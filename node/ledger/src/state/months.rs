@@ -5,6 +5,7 @@ use crate::id::{Area, FileNumber, Position, Province};
 use crate::money::{Fen, Sum};
 use crate::stamp::{Month, Stamp};
 use crate::{codec, digest::Digest};
+use alloc::boxed::Box;
 use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
@@ -128,6 +129,18 @@ pub struct ClearingRecord {
     pub refilled: Sum,
     /// Disputes: the time, the province, the reason and the file number.
     pub disputes: Vec<(Stamp, Province, DisputeReason, FileNumber)>,
+    /// A payment that the payer wants to take back, until the payee confirms that.
+    #[serde(with = "codec::later")]
+    pub recall: Option<Box<Recall>>,
+}
+
+/// The wish to take back a payment of a clearing line (rule 5g.14).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Recall {
+    /// The amount.
+    pub amount: Fen,
+    /// The case number.
+    pub file: FileNumber,
 }
 
 impl ClearingRecord {

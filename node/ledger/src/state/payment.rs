@@ -2,9 +2,9 @@
 
 use super::{CaseNo, HoldNo, PaymentNo, PersonNo, RefundNo, RelationNo, Use};
 use crate::codec;
-use crate::command::{Insurance, Invoice, Premium};
+use crate::command::{Caller, Insurance, Invoice, Premium};
 use crate::decision::{Refusal, Skipped};
-use crate::id::{Area, Institution, MedType, RequestId};
+use crate::id::{Area, FileNumber, Institution, MedType, RequestId};
 use crate::money::Fen;
 use crate::stamp::Stamp;
 use alloc::boxed::Box;
@@ -225,6 +225,18 @@ pub struct RefundRecord {
     pub undoes: Option<RefundNo>,
     /// True if this refund was undone.
     pub undone: bool,
+    /// Set if the payee's agency has made the refund.
+    #[serde(with = "codec::later")]
+    pub recovery: Option<Box<Recovery>>,
+}
+
+/// The grounds of a refund that the payee's agency has made (追回, rules 5g.10 and 5g.11).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Recovery {
+    /// The area or the province.
+    pub by: Caller,
+    /// The case number.
+    pub file: FileNumber,
 }
 
 /// A part of a refund.

@@ -1,6 +1,6 @@
 //! Insured persons and their accounts.
 
-use super::{Areas, CaseNo, GrantNo, MoveNo, PaymentNo, RelationNo, Suspension};
+use super::{Areas, CaseNo, GrantNo, Life, MoveNo, PaymentNo, RelationNo, Suspension};
 use crate::codec;
 use crate::command::{Insurance, InsuranceStatus, Policy};
 use crate::decision::{Refusal, ReleaseCause};
@@ -16,7 +16,7 @@ use smallvec::SmallVec;
 pub struct PersonRecord {
     /// The kind of insurance.
     pub insurance: Insurance,
-    /// The area of insurance.
+    /// The area of insurance. After a merger it counts as another one: see [`State::home`](super::State::home).
     pub area: Area,
     /// The status of the insurance.
     pub status: InsuranceStatus,
@@ -48,6 +48,9 @@ pub struct PersonRecord {
     /// The last change of the person's areas, from level 5 on.
     #[serde(with = "codec::later")]
     pub moved: Option<MoveNo>,
+    /// Later ids, the day of a death, and other facts that few persons have, from level 5 on.
+    #[serde(with = "codec::later")]
+    pub life: Option<Box<Life>>,
 }
 
 /// The newest records of a person.
@@ -117,9 +120,9 @@ impl PersonRecord {
         self.not_insured().or(frozen).or(self.not_acting()).or(resident)
     }
 
-    /// True if the own account can pay for its owner.
+    /// True if the own account can pay a bill that was accepted for its owner, who may have died (rule 5g.9).
     pub(crate) fn pays_for_itself(&self) -> bool {
-        self.not_insured().is_none() && self.status != InsuranceStatus::Frozen
+        self.life().death.map_or(self.status, |death| death.before) != InsuranceStatus::Frozen
     }
 
     /// Opens the wallet. Returns false if it was active already.
@@ -148,7 +151,7 @@ pub struct Account {
     pub held: Fen,
     /// The total of credits.
     pub credited: Fen,
-    /// The total that was paid out.
+    /// The total that was paid out, and has not come back.
     pub paid_out: Fen,
     /// The last day on which the owner set or raised a quota.
     pub raised_on: Day,
@@ -205,9 +208,18 @@ impl Account {
         self.debited = Some(debited.expect("no more than was credited"));
     }
 
-    /// The number of times that the owner has set or raised a quota on this day.
-    pub(crate) fn raises_on(&self, day: Day) -> u16 {
-        if self.raised_on == day { self.raises } else { 0 }
+    /// Takes back money that was paid out.
+    pub(crate) fn return_payout(&mut self, amount: Fen) {
+        self.paid_out = self.paid_out.checked_sub(amount).expect("checked to be paid out");
+        self.restore(amount);
+    }
+
+    /// Takes over the totals of an account without money. The credits of both must fit into one amount.
+    pub(crate) fn take_totals(&mut self, of: &Account) {
+        let both = |one: Fen, other| one.checked_add(other).expect("no more than both were credited");
+        (self.credited, self.paid_out) = (both(self.credited, of.credited), both(self.paid_out, of.paid_out));
+        self.debited =
+            of.debited.map(|debited| both(debited, self.debited.unwrap_or_default())).or(self.debited);
     }
 
     /// True if no money is left.

@@ -1,12 +1,13 @@
 //! Relations between donors and beneficiaries, with their quotas and offers.
 
-use super::{GrantNo, OfferNo, PersonNo, PersonRecord, RelationNo};
+use super::{GrantNo, OfferNo, PersonNo, PersonRecord, RelationNo, uses};
 use crate::codec;
 use crate::command::{Caller, DirectLimits, Expiry, Kinship};
 use crate::decision::{Refusal, ReleaseCause};
 use crate::money::{Fen, Sum};
 use crate::stamp::{Day, Month, Stamp};
 use alloc::boxed::Box;
+use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 use thin_vec::ThinVec;
 
@@ -91,7 +92,7 @@ pub struct Counter {
 }
 
 /// Direct aid, without a quota.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Direct {
     /// The donor's limits.
     pub limits: DirectLimits,
@@ -99,13 +100,36 @@ pub struct Direct {
     pub month: Month,
     /// The amount that was spent or held in that month, less refunds.
     pub spent: Fen,
+    /// The same for other months that are not closed, from level 5 on.
+    #[serde(with = "codec::later")]
+    pub others: Option<Vec<(Month, Fen)>>,
 }
 
 impl Direct {
+    /// The amount that was spent or held in a month, as far as it is known.
+    pub fn spent_in(&self, month: Month) -> Fen {
+        uses::of(month, (self.month, self.spent), self.others.as_deref().unwrap_or_default())
+    }
+
+    /// The same, for a change.
+    fn use_of(&mut self, month: Month) -> Option<&mut Fen> {
+        let other = self.others.iter_mut().flatten().find(|(other, _)| *other == month);
+        if self.month == month { Some(&mut self.spent) } else { other.map(|(_, spent)| spent) }
+    }
+
+    /// Goes on in a month. The use of the last one is kept, unless it is before the first `open` one.
+    pub(crate) fn turn_to(&mut self, month: Month, open: Month) {
+        if self.month != month {
+            let (spent, mut others) = (self.spent_in(month), self.others.take().unwrap_or_default());
+            uses::turn(&mut others, (self.month, self.spent), month, |other| other >= open);
+            (self.month, self.spent, self.others) = (month, spent, (!others.is_empty()).then_some(others));
+        }
+    }
+
     /// The most that another payment in this month can take. The `floor` must stay in the donor's account.
     pub(crate) fn reach(&self, month: Month, donor: &PersonRecord, floor: Fen) -> Fen {
         let available = donor.account.map_or(Fen::ZERO, |account| account.available);
-        let spent = if self.month == month { self.spent } else { Fen::ZERO };
+        let spent = self.spent_in(month);
         let most = |limit: Option<Fen>, less| limit.map_or(Fen::MAX, |limit| above(limit, less));
         above(available, floor)
             .min(most(self.limits.payment_max, Fen::ZERO))
@@ -178,17 +202,17 @@ impl RelationRecord {
         (direct.month, direct.spent) = (month, before.checked_add(amount).unwrap_or(Fen::MAX));
     }
 
-    /// Counts money again in the month of its payment, after a refund was undone. Only the last month is known.
+    /// Counts money again in the month of its payment, after a refund was undone, if its use is still known.
     pub(crate) fn redraw_in(&mut self, amount: Fen, month: Month) {
-        if self.direct.as_ref().is_some_and(|direct| direct.month == month) {
-            self.redraw(amount, month);
+        if let Some(spent) = self.direct.as_mut().and_then(|direct| direct.use_of(month)) {
+            *spent = spent.checked_add(amount).unwrap_or(Fen::MAX);
         }
     }
 
     /// Makes room again in the month of a payment that was refunded, or of a hold that ended.
     pub(crate) fn undraw(&mut self, amount: Fen, month: Month) {
-        if let Some(direct) = self.direct.as_mut().filter(|direct| direct.month == month) {
-            direct.spent = direct.spent.checked_sub(amount).unwrap_or(Fen::ZERO);
+        if let Some(spent) = self.direct.as_mut().and_then(|direct| direct.use_of(month)) {
+            *spent = above(*spent, amount);
         }
     }
 
@@ -214,6 +238,13 @@ impl RelationRecord {
     pub(crate) fn import(&mut self, amount: Fen) {
         self.imported = Some(amount);
         self.historic_until = self.used_or_held().checked_add(amount).expect("within the limit");
+    }
+
+    /// Takes back unused quota of the first wallet. If all of it goes, the relation may take some over again.
+    pub(crate) fn recall_import(&mut self, amount: Fen) {
+        self.imported = self.imported.map(|imported| above(imported, amount)).filter(|left| !left.is_zero());
+        self.historic_until = above(self.historic_until, amount);
+        self.free(amount);
     }
 
     fn take(&mut self, amount: Fen) {

@@ -4,10 +4,11 @@
 use super::{PersonNo, State};
 use crate::codec;
 use crate::command::{
-    AreaTerms, InstitutionKind, Keeping, KinshipScope, ProvinceTerms, SuspensionReason, Tariff,
+    AreaTerms, Caller, InstitutionKind, Keeping, KinshipScope, ProvinceTerms, SuspensionReason, Tariff,
 };
-use crate::id::{Area, FileNumber, Position, Province};
+use crate::id::{Area, FileNumber, Institution, Position, Province};
 use crate::stamp::{Day, Month, Stamp};
+use alloc::boxed::Box;
 use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
@@ -26,13 +27,14 @@ impl State {
     /// True if money may move between two areas now. Within a province it always may, and
     /// otherwise both areas must be open (rule 5b.4).
     pub(crate) fn open_between(&self, one: Area, other: Area) -> bool {
-        let is_open = |area| self.areas.get(area).is_some_and(|record| record.open_at(self.now));
+        let is_open =
+            |area| self.areas.get(self.area_now(area)).is_some_and(|record| record.open_at(self.now));
         one.province() == other.province() || is_open(one) && is_open(other)
     }
 
     /// The terms of an area that are in force.
     pub(crate) fn area_terms(&self, area: Area) -> AreaTerms {
-        self.areas.get(area).map(|record| record.terms_at(self.now)).unwrap_or_default()
+        self.areas.get(self.area_now(area)).map(|record| record.terms_at(self.now)).unwrap_or_default()
     }
 
     /// The terms of a province that are in force.
@@ -172,6 +174,20 @@ pub struct InstitutionRecord {
     pub wallet_open: bool,
     /// Set while a supervisor has suspended the institution.
     pub suspended: Option<Suspension>,
+    /// Set once it has moved, or has a code before or after its own.
+    #[serde(with = "codec::later")]
+    pub lineage: Option<Box<Lineage>>,
+}
+
+/// The changes of an institution.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Lineage {
+    /// The areas that it has left, each once.
+    pub left: Vec<Area>,
+    /// All codes that it has succeeded, also through others.
+    pub predecessors: Vec<Institution>,
+    /// The code that has succeeded it.
+    pub successor: Option<Institution>,
 }
 
 /// The suspension of a person or an institution.
@@ -183,6 +199,9 @@ pub struct Suspension {
     pub file: FileNumber,
     /// The moment at which it began.
     pub since: Stamp,
+    /// The nation or the province that imposed it, from level 5 on (rule 5g.12).
+    #[serde(with = "codec::later")]
+    pub by: Option<Caller>,
 }
 
 /// The days of a year that differ from their weekday.

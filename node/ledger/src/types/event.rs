@@ -1,6 +1,7 @@
 //! The events of a transaction that was done.
 
 mod parts;
+mod persons;
 
 pub use parts::{CaseStep, LegPaid, LegRefunded, Original, ReleaseCause, Skipped};
 
@@ -12,8 +13,8 @@ use crate::command::{
 };
 use crate::digest::Digest;
 use crate::id::{
-    ApplicationId, Area, CaseId, HoldId, Institution, OfferId, PaymentId, Person, Province, Reference,
-    RefundId, RelationId, RequestId,
+    ApplicationId, Area, CaseId, FileNumber, HoldId, Institution, OfferId, PaymentId, Person, Province,
+    Reference, RefundId, RelationId, RequestId,
 };
 use crate::money::{Fen, Sum};
 use crate::stamp::{Day, Month, Stamp};
@@ -417,4 +418,35 @@ pub enum Event {
     },
     /// A relation was taken over from the books of a province. The events before this one began it.
     RelationImported { relation: RelationId, since: Day },
+    /// A person has a new id. If `joined`, that id was enrolled, and the two are one person now.
+    IdReplaced { person: Person, former: Person, joined: bool, file: FileNumber },
+    /// The day of a death was set.
+    DeathDated { person: Person, day: Day, file: FileNumber },
+    /// A false death was revoked.
+    DeathRevoked { person: Person, status: InsuranceStatus, file: FileNumber },
+    /// The payee's agency has taken a payment back. The event before this one has the refund.
+    Recovered { payment: PaymentId, file: FileNumber },
+    /// An institution moved within its province.
+    InstitutionMoved { institution: Institution, from: Area, to: Area, file: FileNumber },
+    /// The code of an institution got a successor, and accepts the wallet no longer.
+    InstitutionReplaced { institution: Institution, successor: Institution, file: FileNumber },
+    /// An area counts as its pool from a month on. If both are the same, a merger was withdrawn.
+    AreaMergerSet { area: Area, pool: Area, month: Month, file: FileNumber },
+    /// Money that was paid out is in the account again.
+    PayoutReturned { person: Person, amount: Fen, available: Fen, file: FileNumber },
+    /// The payer's province has asked to take back a payment of a clearing line.
+    RecallAsked { month: Month, payer: Area, payee: Area, amount: Fen, file: FileNumber },
+    /// A payment of a clearing line was taken back, with the consent of the payee's province.
+    ClearingRecalled {
+        month: Month,
+        payer: Area,
+        payee: Area,
+        amount: Fen,
+        outstanding: Sum,
+        file: FileNumber,
+    },
+    /// A province has taken back money that it had put into its fund.
+    PrepaymentRecalled { province: Province, amount: Fen, balance: Fen, file: FileNumber },
+    /// Unused quota of the first wallet was taken back. The event before this one has the amount.
+    ImportRecalled { relation: RelationId, file: FileNumber },
 }

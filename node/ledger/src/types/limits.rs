@@ -54,6 +54,18 @@ pub const APPLICATION_SECONDS_MAX: u32 = 86_400;
 /// The last moves of a person in which a used reference is looked for.
 pub const MOVES_FOLLOWED_MAX: usize = 16;
 
+/// Changes of a person's id, together with the records that were joined to the person.
+pub const IDS_MAX: usize = 32;
+
+/// Former codes of one institution.
+pub const PREDECESSORS_MAX: usize = 16;
+
+/// Other months or days whose use of a limit is kept, in case time is set back.
+pub const USES_KEPT: usize = 12;
+
+/// The most days after a death in which its last bills may be paid.
+pub const LAST_BILL_DAYS_MAX: u16 = 365;
+
 /// Relations of a donor that the refusal of a debit looks at.
 pub const FROZEN_FOR_MAX: usize = 256;
 

@@ -2,8 +2,9 @@
 
 use crate::id::Position;
 use crate::limits::{
-    DONORS_MAX, HOLD_MS_MAX, MINUTES_PER_DAY, PREPAYMENT_MONTHS_MAX, PREPAYMENT_PERCENT_MAX,
-    PROPOSAL_DAYS_MAX, REQUEST_AHEAD_MS_MAX, REQUEST_WINDOW_MS_MAX, REQUEST_WINDOW_MS_MIN, TRANSFER_DAYS_MAX,
+    DONORS_MAX, HOLD_MS_MAX, LAST_BILL_DAYS_MAX, MINUTES_PER_DAY, PREPAYMENT_MONTHS_MAX,
+    PREPAYMENT_PERCENT_MAX, PROPOSAL_DAYS_MAX, REQUEST_AHEAD_MS_MAX, REQUEST_WINDOW_MS_MAX,
+    REQUEST_WINDOW_MS_MIN, TRANSFER_DAYS_MAX,
 };
 use crate::money::Fen;
 use serde::{Deserialize, Serialize};
@@ -73,6 +74,10 @@ pub struct Policy {
     /// True if a quota stays until its relation ends: it can only be raised. Default: false; since
     /// October 2026: true.
     pub quotas_are_final: bool,
+    /// Days after the day of a death in which the own account pays for earlier treatment, from level 5 on. None
+    /// stands for 30.
+    #[serde(with = "crate::codec::later")]
+    pub last_bill_days: Option<u16>,
 }
 
 impl Policy {
@@ -104,6 +109,7 @@ impl Policy {
         transfer_days: 15,
         donor_binds_alone: false,
         quotas_are_final: false,
+        last_bill_days: None,
     };
 
     /// The parameters of the wallet's pilot. Quotas are offers: one at a time, three a day, up
@@ -147,6 +153,17 @@ impl Policy {
             && 1 <= self.source_days
             && self.source_days <= self.transfer_days
             && self.transfer_days <= TRANSFER_DAYS_MAX
+            && self.days_for_last_bills() <= LAST_BILL_DAYS_MAX
+    }
+
+    /// The days after a death in which its last bills are paid (rule 5g.9).
+    pub(crate) fn days_for_last_bills(&self) -> u16 {
+        self.last_bill_days.unwrap_or(30)
+    }
+
+    /// The lowest level of the rules at which all nodes can read these parameters.
+    pub(crate) fn rule_level(&self) -> u16 {
+        if self.last_bill_days.is_some() { 5 } else { 1 }
     }
 
     /// The level of a fund's usage in percent.

@@ -88,10 +88,14 @@ refusals! {
     AreaExists = 307,
     /// The area is not registered.
     AreaUnknown = 308,
-    /// The kind and the area of an institution cannot change.
+    /// The area has been merged into another one, or the area that is to take it in will be.
+    AreaMerged = 315,
+    /// The kind or the area differs from that of the institution, or a code is to succeed itself.
     InstitutionDiffers = 309,
     /// The institution is not registered.
     InstitutionUnknown = 310,
+    /// The code has a successor already.
+    InstitutionReplaced = 316,
     /// The area already has the most openings.
     OpeningsFull = 311,
     /// There are already the most versions with different dates.
@@ -119,6 +123,8 @@ refusals! {
     DisputesFull = 710,
     /// The fund would exceed its agreed size.
     FundExceeded = 711,
+    /// The payer's province has not asked to take back this amount.
+    RecallDiffers = 712,
     // Persons and accounts (4xx).
     /// The amount is zero.
     AmountZero = 401,
@@ -126,6 +132,8 @@ refusals! {
     PersonUnknown = 403,
     /// The person died.
     PersonDeceased = 408,
+    /// No death of the person is registered.
+    NotDeceased = 433,
     /// The person's insurance is terminated.
     InsuranceTerminated = 409,
     /// The case cannot exist, because the log has not reached the position in its id.
@@ -142,6 +150,10 @@ refusals! {
     HoldOpen = 414,
     /// The record already has this value.
     StatusUnchanged = 415,
+    /// Both ids have money, a hold, an open transfer or a live relation, so they cannot be joined.
+    BothIdsInUse = 434,
+    /// The person or the institution already has the most former ids.
+    IdsFull = 435,
     /// A transfer requires that the insurance was stopped in the old area.
     NotStopped = 416,
     /// The insurance is in arrears.
@@ -246,6 +258,8 @@ refusals! {
     BelowFloor = 629,
     /// The donor's limits of direct aid are used up.
     DirectLimitReached = 634,
+    /// The whole quota is spent or held. A payment names the donor with this reason.
+    QuotaUsedUp = 636,
     /// The reduction is larger than the unused quota.
     QuotaExceeded = 603,
     /// The institution does not accept the wallet.
@@ -256,6 +270,8 @@ refusals! {
     CredentialNotOwn = 615,
     /// The person cannot have this insurance here.
     PremiumNotEligible = 616,
+    /// The year is neither this one nor the next, and has no tariff.
+    PremiumYearNotOpen = 637,
     /// The area does not offer this insurance.
     PremiumNotOffered = 617,
     /// The premium of this year is already paid.
@@ -291,4 +307,6 @@ refusals! {
     NotReversible = 625,
     /// The refund cannot be reversed, because its money is no longer where it went.
     ReversalImpossible = 626,
+    /// The correction is larger than what is left of the entries that it takes back.
+    CorrectionTooLarge = 638,
 }

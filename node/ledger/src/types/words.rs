@@ -2,7 +2,7 @@
 
 use crate::id::{Institution, MedType, Person, Reference};
 use crate::money::Fen;
-use crate::stamp::Stamp;
+use crate::stamp::{Day, Stamp};
 use alloc::boxed::Box;
 use serde::{Deserialize, Serialize};
 
@@ -242,8 +242,8 @@ pub struct DirectLimits {
     pub month_max: Option<Fen>,
 }
 
-/// The facts of a payment for the institution's own books. Only the number of the bill matters to the
-/// rules.
+/// The facts of a payment for the institution's own books. Only the number of the bill and the day of
+/// the treatment matter to the rules.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Invoice {
     /// The institution's own name for the payment. Several payments may have the same.
@@ -254,13 +254,16 @@ pub struct Invoice {
     pub total: Option<Fen>,
     /// The part that the insurance fund paid (`fund_pay_sumamt`).
     pub fund: Option<Fen>,
+    /// The last day of the treatment. A bill of somebody who has died needs it (rule 5g.9).
+    #[serde(with = "crate::codec::later")]
+    pub treated_on: Option<Day>,
 }
 
 impl Invoice {
     /// The lowest level of the rules at which all nodes can read these facts. Those that came with a later level
     /// return it.
     pub(crate) fn level(&self) -> u16 {
-        1
+        if self.treated_on.is_some() { 5 } else { 1 }
     }
 
     /// The reference and the bill without the sums, for a refund. So sums over payments and refunds

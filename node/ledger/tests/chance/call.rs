@@ -78,6 +78,18 @@ impl Sender {
             | Verb::DeclineApplication
             | Verb::FundQuota
             | Verb::ImportRelation => self.keep(model, ask),
+            Verb::ReplaceId
+            | Verb::DateDeath
+            | Verb::RevokeDeath
+            | Verb::Recover
+            | Verb::MoveInstitution
+            | Verb::ReplaceInstitution
+            | Verb::MergeArea
+            | Verb::ReturnPayout
+            | Verb::RecallClearing
+            | Verb::ConfirmRecall
+            | Verb::RecallPrepayment
+            | Verb::RecallImport => self.mend(model, ask),
             Verb::SetRetired
             | Verb::TerminateInsurance
             | Verb::RegisterDeath
@@ -102,6 +114,15 @@ fn older(verb: Verb) -> Verb {
         Verb::SetAccountKeeping => Verb::SetProvinceTerms,
         Verb::FundApplication | Verb::DeclineApplication | Verb::FundQuota => Verb::SetQuota,
         Verb::ImportRelation => Verb::ProposeRelation,
+        Verb::ReplaceId => Verb::EnrolPerson,
+        Verb::DateDeath | Verb::RevokeDeath => Verb::SetInsuranceStatus,
+        Verb::Recover => Verb::Refund,
+        Verb::MoveInstitution | Verb::ReplaceInstitution => Verb::RegisterInstitution,
+        Verb::MergeArea => Verb::SetAreaTerms,
+        Verb::ReturnPayout => Verb::CreditAccount,
+        Verb::RecallClearing | Verb::ConfirmRecall => Verb::PayClearing,
+        Verb::RecallPrepayment => Verb::FundPrepayment,
+        Verb::RecallImport => Verb::ReduceQuota,
         verb => verb,
     }
 }
@@ -133,6 +154,13 @@ fn first(model: &Model, verb: Verb) -> Verb {
         Verb::SendTransfer if !case(CaseState::Accepted) => Verb::AcceptTransfer,
         Verb::AcceptTransfer | Verb::AbandonTransfer if !case(CaseState::Applied) => Verb::ApplyTransfer,
         Verb::ApplyTransfer if !model.people.values().any(stopped) => Verb::SetInsuranceStatus,
+        Verb::DateDeath | Verb::RevokeDeath
+            if model.people.values().all(|human| human.status != InsuranceStatus::Deceased) =>
+        {
+            Verb::RegisterDeath
+        }
+        Verb::ConfirmRecall if model.lines.values().all(|line| line.recall.is_none()) => Verb::RecallClearing,
+        Verb::RecallClearing if model.lines.values().all(|line| line.paid.get() == 0) => Verb::PayClearing,
         Verb::PayClearing if !confirmed => Verb::ConfirmClearing,
         Verb::ConfirmClearing | Verb::DisputeClearing if model.lines.is_empty() => Verb::ClosePeriod,
         Verb::ClosePeriod if model.now.month() <= model.clearing => Verb::Settle,

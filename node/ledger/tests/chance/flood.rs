@@ -1,7 +1,8 @@
 //! Floods: so many transactions of one kind that a limit is reached.
 
 use super::Sender;
-use super::world::{area, province, shop};
+use super::insure::beside;
+use super::world::{area, file, province, shop};
 use crate::model::{Model, Phase};
 use ledger::command::{
     AreaTerms, Credential, CredentialKind, DisputeReason, Expiry, Insurance, InsuranceStatus, Invoice,
@@ -36,6 +37,8 @@ impl Sender {
             11 => return self.payments(model, pick),
             12 if pick < 128 => return self.applications(model, pick),
             12 => return (0..257).flat_map(|_| self.change_over(model, area(6))).collect(),
+            13 if pick < 128 => return self.ids(model, pick),
+            _ if pick == 110 => return self.mergers(model, pick),
             4..7 => return self.offers(model, pick),
             7..9 => return self.disputes(model, pick),
             _ => return self.relatives(model, pick),
@@ -105,6 +108,32 @@ impl Sender {
         let back = Call::ReversePayment(ReversePayment { reference });
         let calls = std::iter::repeat_n(pays, 18).chain([back]);
         calls.map(|call| self.plain(Caller::Institution(institution), call)).collect()
+    }
+
+    /// More changes of one person's id than are kept.
+    fn ids(&mut self, model: &Model, pick: u8) -> Vec<Transaction> {
+        if model.begun.is_none() {
+            return vec![];
+        }
+        let (person, file) = (self.someone(model, pick), file(pick));
+        let level = (model.rule_level < 5).then(|| Call::from(ActivateRules { level: 5 }));
+        let changes =
+            (0..34).map(|number| ReplaceId { person, new_id: Person([0x80 | number; 16]), file }.into());
+        level.into_iter().chain(changes).map(|call| self.plain(Caller::National, call)).collect()
+    }
+
+    /// Every area is to be merged into those beside it, and each merger is withdrawn.
+    fn mergers(&mut self, model: &Model, pick: u8) -> Vec<Transaction> {
+        if model.begun.is_none() {
+            return vec![];
+        }
+        let (month, file) = (model.now.month().next(), file(pick));
+        let level = (model.rule_level < 5).then(|| Call::from(ActivateRules { level: 5 }));
+        let changes = (0..10).map(area).flat_map(|area| {
+            [beside(area, 0), area, beside(area, 1), area]
+                .map(|pool| MergeArea { area, pool, month, file }.into())
+        });
+        level.into_iter().chain(changes).map(|call| self.plain(Caller::National, call)).collect()
     }
 
     fn disputes(&mut self, model: &Model, pick: u8) -> Vec<Transaction> {

@@ -9,7 +9,7 @@ use ledger::state::CaseState;
 use ledger::{Area, Call, Caller, CaseId, Person, Position, Stamp};
 
 /// Another area of the same province. Such areas are neighbours in the list.
-fn beside(place: Area, pick: u8) -> Area {
+pub(super) fn beside(place: Area, pick: u8) -> Area {
     let found: Vec<u8> = (0..10).filter(|number| area(*number).province() == place.province()).collect();
     if found.is_empty() { area(pick) } else { area(found[usize::from(pick) % found.len()]) }
 }

@@ -8,6 +8,7 @@ mod clear;
 mod flood;
 mod insure;
 mod keep;
+mod mend;
 mod nation;
 mod plain;
 mod relate;
@@ -121,6 +122,18 @@ verbs! {
     6 DeclineApplication,
     16 FundQuota,
     12 ImportRelation,
+    16 ReplaceId,
+    4 DateDeath,
+    3 RevokeDeath,
+    14 Recover,
+    4 MoveInstitution,
+    3 ReplaceInstitution,
+    4 MergeArea,
+    6 ReturnPayout,
+    8 RecallClearing,
+    8 ConfirmRecall,
+    4 RecallPrepayment,
+    8 RecallImport,
 }
 
 /// The start of a history.

@@ -4,7 +4,7 @@ use super::world::{AREAS, SHOPS, amount, area, kind, province, shop};
 use super::{Ask, Sender, Verb};
 use crate::model::Model;
 use ledger::command::{
-    AreaTerms, InstitutionKind, KinshipScope, Party, Premium, ProvinceTerms, SuspensionReason, Tariff,
+    AreaTerms, InstitutionKind, KinshipScope, Party, Policy, Premium, ProvinceTerms, SuspensionReason, Tariff,
 };
 use ledger::rules::{
     Genesis, LiftSuspension, RegisterInstitution, RegisterProvince, SetAreaOpen, SetAreaTerms, SetCalendar,
@@ -33,10 +33,14 @@ impl Sender {
                 };
                 Call::SetAreaOpen(SetAreaOpen { area: area(a), from, until })
             }
-            Verb::SetPolicy => Call::SetPolicy(SetPolicy {
-                effective: self.moment(ask.pick[6]),
-                policy: self.policy(ask.pick),
-            }),
+            Verb::SetPolicy => {
+                let days = [None, None, None, None, None, Some(0), Some(365), Some(366)][usize::from(c / 32)];
+                let policy = Policy {
+                    last_bill_days: days.filter(|_| model.rule_level >= 5),
+                    ..self.policy(ask.pick)
+                };
+                Call::SetPolicy(SetPolicy { effective: self.moment(ask.pick[6]), policy })
+            }
             Verb::RegisterInstitution => {
                 let (institution, mut place) = (shop(a), area(SHOPS[usize::from(a) % SHOPS.len()].1));
                 let mut kind = kind(institution);
@@ -63,7 +67,7 @@ impl Sender {
                     1 => Tariff::Exactly(amount(d)),
                     _ => Tariff::AnyAmount,
                 };
-                let (year, effective) = (2026 + u16::from(e % 2), self.moment(ask.pick[5]));
+                let (year, effective) = (2026 + u16::from(e % 3), self.moment(ask.pick[5]));
                 Call::SetTariff(SetTariff { area: area(a), premium, year, effective, tariff })
             }
             Verb::SetCalendar => self.calendar(model, ask),

@@ -2,7 +2,7 @@
 
 use super::world::{PERSONS, amount, area, person, policy, prelude, shop};
 use super::{Ask, Verb};
-use crate::model::{Model, Phase, at_counter};
+use crate::model::{Model, Phase, at_counter, each_person};
 use ledger::command::{InsuranceStatus, Policy};
 use ledger::rules::Reverse;
 use ledger::stamp::{DAY_MS, HOUR_MS};
@@ -160,8 +160,8 @@ impl Sender {
     pub(super) fn original(&mut self, model: &Model, pick: [u8; 8]) -> (Caller, RequestId) {
         let [a, b, c, ..] = pick;
         let undoable = |sent: &&Transaction| {
-            use Verb::{AuthoriseSpend, ConfirmSpend, PayPremium, Refund, Settle};
-            let kinds = [Settle, PayPremium, ConfirmSpend, AuthoriseSpend, Refund];
+            use Verb::{AuthoriseSpend, ConfirmSpend, PayPremium, Recover, Refund, Settle};
+            let kinds = [Settle, PayPremium, ConfirmSpend, AuthoriseSpend, Refund, Recover];
             kinds.contains(&Verb::of(&sent.call)) && model.memory.contains_key(&(sent.request, sent.caller))
         };
         let recent = self.sent.iter().rev().take(120);
@@ -193,11 +193,14 @@ impl Sender {
         let (usual, mut call) = self.call(model, ask);
         // Below level 5 no agency acts for others, so it is tried rarely.
         let is_agency = ask.caller >= if model.rule_level < 5 { 234 } else { 190 };
-        let caller = match ask.caller {
+        let mut caller = match ask.caller {
             0..238 if is_agency => agency(model, usual, &call, ask.caller),
             0..238 => usual,
             number => self.anyone(number, ask.pick[7]),
         };
+        if ask.deadline.is_multiple_of(2) {
+            each_person(&mut caller, &mut call, |id| model.present_id(id));
+        }
         let tombstone = self.tombstones.iter().rev().take(6).find(|(_, by)| *by == caller).copied();
         let (request, caller) = match (strange, old, tombstone) {
             (11..=18, Some(old), _) => (old.request, old.caller),

@@ -8,7 +8,7 @@ use ledger::rules::{
     AuthoriseSpend, ConfirmSpend, PayPremium, Refund, Reverse, ReversePayment, Settle, VoidSpend,
 };
 use ledger::state::Payee;
-use ledger::{Call, Caller, Fen, HoldId, PaymentId, Person, Position, Reference};
+use ledger::{Call, Caller, Day, Fen, HoldId, PaymentId, Person, Position, Reference};
 
 impl Sender {
     pub(super) fn spend(&mut self, model: &Model, ask: &Ask) -> (Caller, Call) {
@@ -35,7 +35,10 @@ impl Sender {
                 };
                 let bill = model.bills.get(&payment);
                 let by = match bill.map(|bill| bill.payee) {
-                    Some(Payee::Institution(shop, _)) => Caller::Institution(shop),
+                    Some(Payee::Institution(shop, _)) => {
+                        let heir = model.shops[&shop].successor().filter(|_| d.is_multiple_of(2));
+                        Caller::Institution(heir.unwrap_or(shop))
+                    }
                     Some(Payee::Premium(..)) => Caller::Person(bill.expect("it has a payee").beneficiary),
                     None => Caller::Institution(shop(b)),
                 };
@@ -87,14 +90,23 @@ impl Sender {
 
     fn counter(&self, model: &Model, ask: &Ask) -> Spend {
         let [a, b, c, d, e, f, g, h] = ask.pick;
-        let beneficiary = self.beneficiary(model, a, e);
+        let dead =
+            self.someone_who(model, a, |model, id| model.human(id).story.death.is_some()).filter(|_| e > 225);
+        let beneficiary = dead.unwrap_or_else(|| self.beneficiary(model, a, e));
+        let mut invoice = self.invoice(model, h);
+        if let Some(invoice) =
+            invoice.as_mut().filter(|_| model.rule_level >= 5 && (dead.is_some() || f < 40))
+        {
+            invoice.treated_on =
+                Some(Day(model.now.day().0 + 1 - [0, 1, 1, 2, 9, 40, 40][usize::from(f) % 7]));
+        }
         let holder = if f > 248 { person(f) } else { beneficiary };
         let kinds = [
             CredentialKind::ElectronicCode,
             CredentialKind::IdentityCard,
             CredentialKind::SocialSecurityCard,
         ];
-        let institution = shop(if g > 245 { b } else { b % 6 });
+        let institution = shop(if g > 245 || model.shops.contains_key(&shop(6)) { b } else { b % 6 });
         let usual = if institution.as_str().starts_with('P') { 1 } else { 0 };
         Spend {
             beneficiary,
@@ -105,7 +117,7 @@ impl Sender {
             use_own_account: !d.is_multiple_of(3),
             all_or_nothing: d.is_multiple_of(5),
             quota_first: h.is_multiple_of(5),
-            invoice: self.invoice(model, h),
+            invoice,
         }
     }
 
@@ -146,7 +158,7 @@ impl Sender {
         let resident =
             model.people.get(&beneficiary).is_some_and(|human| human.insurance == Insurance::Resident);
         let premium = if resident && b < 160 || b > 235 { Premium::Resident } else { Premium::Care };
-        let year = 2026 + u16::from(c % 5);
+        let year = 2026 + [0, 0, 1, 1, 1, 2, 3, 4][usize::from(c) % 8];
         let tariff = model.people.get(&beneficiary).map(|human| model.tariff(human.area, premium, year));
         let amount = match tariff {
             Some(Tariff::Exactly(asked)) if d < 220 => asked,
@@ -172,6 +184,7 @@ impl Sender {
         invoice.reference = pick.is_multiple_of(2).then(|| bill_number(pick / 16));
         invoice.bill = pick.is_multiple_of(3).then(|| bill_number(pick / 6));
         invoice.total = Some(amount(pick));
+        invoice.treated_on = None;
         invoice.fund = pick.is_multiple_of(7).then(|| amount(pick / 2));
         (pick < 230).then(|| Box::new(invoice))
     }

@@ -9,7 +9,9 @@ use ledger::rules::{
     SetQuota, SetTariff,
 };
 use ledger::stamp::DAY_MS;
-use ledger::{Area, Call, Caller, Fen, Institution, MedType, Person, Position, Province, RelationId, Stamp};
+use ledger::{
+    Area, Call, Caller, Fen, FileNumber, Institution, MedType, Person, Position, Province, RelationId, Stamp,
+};
 
 /// The areas. All but the last two are registered in the prelude. One of those two is in no known
 /// province.
@@ -80,6 +82,10 @@ pub fn shop(number: u8) -> Institution {
 
 pub fn amount(number: u8) -> Fen {
     Fen::new(AMOUNTS[usize::from(number) % AMOUNTS.len()]).expect("an amount")
+}
+
+pub fn file(number: u8) -> FileNumber {
+    FileNumber::new(if number.is_multiple_of(2) { "C-1" } else { "豫医保纠〔2026〕5号" }).expect("a number")
 }
 
 pub fn med_type(number: u8) -> MedType {

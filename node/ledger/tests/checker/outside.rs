@@ -11,7 +11,12 @@ use ledger::{Answer, CaseId, Event, Outcome, PaymentId, Person, State};
 
 /// The accounts of a state.
 pub fn accounts(state: &State) -> Vec<(Person, Account)> {
-    state.persons.iter().filter_map(|(person, record)| Some((*person, record.account?))).collect()
+    state
+        .persons
+        .iter()
+        .filter(|(_, record)| record.life().joined_to.is_none())
+        .filter_map(|(person, record)| Some((*person, record.account?)))
+        .collect()
 }
 
 /// Checks the step of one transaction, which has led from these accounts to the state.
@@ -40,7 +45,7 @@ fn arrived(state: &State, person: Person, event: &Event) -> u64 {
     let moves =
         |case: &CaseId| state.cases.get(*case).is_some_and(|case| state.persons.key(case.person) == person);
     match event {
-        Event::QuotaFunded { donor, amount, .. } if *donor == person => amount.get(),
+        Event::QuotaFunded { donor, amount, .. } if state.is_same_person(*donor, person) => amount.get(),
         Event::Refunded { payment, legs, own, .. } => share(state, person, *payment, own.get(), legs.iter()),
         Event::TransferReceived { case, amount } | Event::TransferFailed { case, returned: amount }
             if moves(case) =>
@@ -54,7 +59,9 @@ fn arrived(state: &State, person: Person, event: &Event) -> u64 {
 /// The money that an event may take from what the person has available.
 fn taken(state: &State, person: Person, event: &Event) -> u64 {
     match event {
-        Event::AccountDebited { person: owner, amount, .. } if *owner == person => amount.get(),
+        Event::AccountDebited { person: owner, amount, .. } if state.is_same_person(*owner, person) => {
+            amount.get()
+        }
         Event::RefundUndone { payment, legs, own, .. } => {
             share(state, person, *payment, own.get(), legs.iter().filter(|leg| !leg.to_quota))
         }
@@ -71,8 +78,10 @@ fn share<'a>(
     legs: impl Iterator<Item = &'a LegRefunded>,
 ) -> u64 {
     let number = state.persons.find(person);
-    let is_own = state.payments.get(payment).map(|payment| payment.beneficiary) == number;
-    let given = legs.filter(|leg| state.relations.get(leg.relation).map(|relation| relation.donor) == number);
+    let is_own = state.payments.get(payment).map(|payment| state.owner(payment.beneficiary)) == number;
+    let given = legs.filter(|leg| {
+        state.relations.get(leg.relation).map(|relation| state.owner(relation.donor)) == number
+    });
     given.map(|leg| leg.amount.get()).sum::<u64>() + if is_own { own } else { 0 }
 }
 

@@ -14,7 +14,9 @@ pub fn kin(call: &Call) -> Verb {
         Call::BookCredit(_) | Call::DebitAccount(_) => Verb::CreditAccount,
         Call::FundQuota(FundQuota { imported: true, .. }) => Verb::ImportQuota,
         Call::FundQuota(_) | Call::FundApplication(_) => Verb::SetQuota,
-        Call::ImportRelation(_) | Call::DeclineApplication(_) => Verb::Plain,
+        Call::Recover(_) => Verb::Refund,
+        Call::RecallImport(_) => Verb::ReduceQuota,
+        Call::ImportRelation(_) | Call::DeclineApplication(_) | Call::ReplaceId(_) => Verb::Plain,
         _ => Verb::of(call),
     }
 }
@@ -27,13 +29,13 @@ pub fn touched(model: &Model, call: &Call, events: &[Event]) -> Vec<RelationId> 
     for event in events.iter().filter(|event| !(moves && matches!(event, Event::HoldReleased { .. }))) {
         named(event, &mut found);
     }
-    if let Some(person) = person(model, call) {
+    if let Some(person) = person(model, call).map(|id| model.whole(id)) {
         let its =
             model.bonds.iter().rev().filter(|(_, bond)| bond.donor == person || bond.beneficiary == person);
         found.extend(its.take(12).map(|(id, _)| *id));
     }
     if let Call::SetPriority(SetPriority { beneficiary, .. }) = call {
-        let donors = model.donors(*beneficiary).into_iter();
+        let donors = model.donors(model.whole(*beneficiary)).into_iter();
         found.extend(donors.filter(|id| model.is_alive(&model.bonds[id])));
     }
     found.sort();
@@ -116,10 +118,11 @@ fn stands(verb: Verb) -> Option<(u8, u8)> {
         | SetTariff | SetCalendar | ClosePeriod | ConfirmClearing | DisputeClearing | PayClearing
         | FundPrepayment | AdjustPrepayment | SetTimeBack | SetAreaTerms | SetProvinceTerms
         | ActivateRules | SetAccountKeeping | Plain => return None,
+        DateDeath | RevokeDeath | MoveInstitution | ReplaceInstitution | MergeArea | ReturnPayout
+        | RecallClearing | ConfirmRecall | RecallPrepayment => return None,
         // These count as their kin.
-        BookCredit | DebitAccount | FundApplication | DeclineApplication | FundQuota | ImportRelation => {
-            return None;
-        }
+        BookCredit | DebitAccount | FundApplication | DeclineApplication | FundQuota | ImportRelation
+        | ReplaceId | Recover | RecallImport => return None,
         // A lapsed proposal is closed when the new one comes. A donor may bind alone.
         ProposeRelation => (WAITING, WAITING | DROPPED | FRESH | UNDRAWN),
         AcceptRelation => (WAITING, FRESH | UNDRAWN),

@@ -1,14 +1,15 @@
 //! Compares the answers of queries with the sums of the simple model.
 
 use super::{Law, Pair};
-use crate::model::{Bond, Phase, owes};
+use crate::model::{Bond, PaymentRecord, Phase, owes};
 use ledger::query::clearing::{self, Obligation, ProvincePosition};
+use ledger::query::history;
 use ledger::query::movements::{self, PageLimits};
 use ledger::query::reconcile::{self, Reconciler};
 use ledger::query::relations;
 use ledger::query::statistics::{Figure, ReportLine, report};
 use ledger::state::{ObligationRecord, RelationNo, Scope, Use};
-use ledger::{Area, Level, Month, Position, Province, Sum};
+use ledger::{Area, Level, Month, PaymentId, Position, Province, Sum};
 use std::collections::BTreeMap;
 
 fn same<T: PartialEq + std::fmt::Debug>(what: &str, is: T, should: T) -> Law {
@@ -42,6 +43,7 @@ impl Pair {
         self.recommended()?;
         self.relations()?;
         self.areas()?;
+        self.histories()?;
         [110_100, 320_100, 320_500, 410_100, 440_300]
             .into_iter()
             .filter_map(Area::new)
@@ -214,6 +216,32 @@ impl Pair {
         Ok(())
     }
 
+    /// Checks that a person who was joined from several has the payments of all, page by page.
+    fn histories(&self) -> Law {
+        let (state, model) = (&self.plain.state, &self.model);
+        for (id, _) in model
+            .people
+            .iter()
+            .filter(|(id, human)| !human.story.joined.is_empty() && model.whole(**id) == **id)
+        {
+            let person = state.find_person(*id).ok_or("a person is missing")?;
+            let should = |counts: &dyn Fn(&PaymentRecord) -> bool| -> Vec<PaymentId> {
+                model.bills.iter().rev().filter(|(_, bill)| counts(bill)).map(|(id, _)| *id).collect()
+            };
+            let key = |payment| state.payments.key(payment);
+            let is =
+                paged(|after| history::payments(state, person, after).take(2).map(key).collect(), |id| *id);
+            same("joined payments", is, should(&|bill| model.whole(bill.beneficiary) == *id))?;
+            let is = paged(|after| history::aid(state, person, after).take(2).map(key).collect(), |id| *id);
+            same(
+                "joined aid",
+                is,
+                should(&|bill| bill.legs.iter().any(|leg| model.whole(leg.donor) == *id)),
+            )?;
+        }
+        Ok(())
+    }
+
     /// Checks the payments and refunds of the last day with any.
     fn day(&self, area: Area) -> Law {
         let model = &self.model;
@@ -223,7 +251,7 @@ impl Pair {
             should.insert(id.0, bill.amount.get().into());
         }
         for (id, refund) in model.refunds.iter().filter(|(id, _)| id.0.index >= *first) {
-            if model.bills[&refund.payment].area == area {
+            if self.plain.state.area_in(model.bills[&refund.payment].area, refund.at.month()) == area {
                 let back = i128::from(refund.amount.get());
                 should.insert(id.0, if refund.undoes.is_none() { -back } else { back });
             }

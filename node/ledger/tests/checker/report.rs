@@ -4,11 +4,12 @@ use super::pairs::{RARE, is_possible, kin, touched};
 use crate::chance::Verb;
 use crate::model::{Model, at_counter};
 use crate::variants::{name_of, variants};
+use ledger::state::Payee;
 use ledger::{Answer, Caller, Event, Outcome, Refusal, RelationId, Transaction};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Cases of level 5 that no event, verb or refusal shows by itself. Each is an event with the verb that brings it.
-const CASES: [(Verb, &str); 12] = [
+const CASES: [(Verb, &str); 18] = [
     (Verb::EnrolPerson, "AccountDebited"),
     (Verb::SendTransfer, "AccountDebited"),
     (Verb::Tick, "ApplicationLapsed"),
@@ -21,6 +22,12 @@ const CASES: [(Verb, &str); 12] = [
     (Verb::Settle, "skipped AccountOutside"),
     (Verb::EnrolPerson, "by the nation"),
     (Verb::SetAccountKeeping, "back inside"),
+    (Verb::ReplaceId, "joined"),
+    (Verb::MergeArea, "withdrawn"),
+    (Verb::Settle, "last bill"),
+    (Verb::Refund, "by a successor"),
+    (Verb::Refund, "after a merger"),
+    (Verb::Refund, "of a joined person"),
 ];
 const OWN_SKIPPED: &str = "own account skipped";
 
@@ -69,7 +76,7 @@ impl Report {
                 *self.done.entry(verb).or_default() += 1;
                 for event in events {
                     *self.events.entry(name_of(event)).or_default() += 1;
-                    self.note_cases(verb, &asked.caller, event);
+                    self.note_cases(model, verb, &asked.caller, event);
                 }
                 if at_counter(&asked.call) && !matches!(asked.caller, Caller::Person(_)) {
                     self.at_counter.insert(verb);
@@ -87,10 +94,27 @@ impl Report {
         }
     }
 
-    fn note_cases(&mut self, verb: Verb, caller: &Caller, event: &Event) {
+    fn note_cases(&mut self, model: &Model, verb: Verb, caller: &Caller, event: &Event) {
         let mut cases = vec![name_of(event)];
         match event {
-            Event::Settled { skipped, own_skipped, .. } => {
+            Event::IdReplaced { joined: true, .. } => cases.push("joined".to_owned()),
+            Event::AreaMergerSet { area, pool, .. } if area == pool => cases.push("withdrawn".to_owned()),
+            Event::Refunded { payment, .. } => {
+                let bill = &model.bills[payment];
+                let found = [
+                    (
+                        matches!(bill.payee, Payee::Institution(shop, _) if *caller != Caller::Institution(shop)),
+                        "by a successor",
+                    ),
+                    (model.counts_as(bill.area) != bill.area, "after a merger"),
+                    (model.whole(bill.beneficiary) != bill.beneficiary, "of a joined person"),
+                ];
+                cases.extend(found.into_iter().filter(|(is, _)| *is).map(|(_, case)| case.to_owned()));
+            }
+            Event::Settled { payment, skipped, own_skipped, .. } => {
+                cases.extend(
+                    model.human(model.bills[payment].beneficiary).story.death.map(|_| "last bill".to_owned()),
+                );
                 self.skipped.extend(skipped.iter().map(|one| one.reason));
                 cases.extend(skipped.iter().map(|one| format!("skipped {}", one.reason.name())));
                 cases.extend(own_skipped.map(|_| OWN_SKIPPED.to_owned()));
@@ -116,8 +140,8 @@ impl Report {
     /// Verbs that were never done, refusals that were never given, and events that never happened.
     pub fn never(&self) -> Vec<String> {
         let verbs = Verb::ALL.iter().filter(|(verb, frequency)| *frequency > 0 && self.done(*verb) == 0);
-        // Nothing is refused for these two reasons.
-        let only_skips = [Refusal::QuotaClosed, Refusal::DirectLimitReached];
+        // Nothing is refused for these reasons.
+        let only_skips = [Refusal::QuotaClosed, Refusal::DirectLimitReached, Refusal::QuotaUsedUp];
         let given = |refusal| {
             self.refused(refusal) > 0 || only_skips.contains(&refusal) && self.skipped.contains(&refusal)
         };

@@ -122,8 +122,9 @@ impl<'de, S: Source> Deserializer<'de> for Field<'_, S> {
 
     /// Institutions are stored as two numbers, and other codes as their bytes.
     fn deserialize_tuple<V: Visitor<'de>>(self, length: usize, visitor: V) -> Result<V::Value> {
-        let is_institution =
-            [self.name, self.kind].iter().any(|name| name.eq_ignore_ascii_case("institution"));
+        let is_institution = [self.name, self.kind]
+            .iter()
+            .any(|name| name.eq_ignore_ascii_case("institution") || *name == "successor");
         if length == 2 && !is_institution {
             return visitor
                 .visit_seq(Items { from: self.from, names: std::iter::repeat_n(self.name, length) });

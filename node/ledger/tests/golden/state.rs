@@ -10,7 +10,7 @@ use ledger::decision::{LegPaid, Outcome, Refusal, ReleaseCause, Skipped};
 use ledger::digest::Digest;
 use ledger::stamp::{Day, Month};
 use ledger::state::*;
-use ledger::{ApplicationId, Caller, Event, MedType, Position, Reference, Stamp};
+use ledger::{ApplicationId, Caller, Event, MedType, Person, Position, Reference, Stamp};
 
 const MONTH: Month = Month { year: 2026, month: 3 };
 
@@ -33,7 +33,7 @@ pub fn state() -> State {
 }
 
 fn suspension() -> Suspension {
-    Suspension { reason: SuspensionReason::Impersonation, file: file(), since: AT }
+    Suspension { reason: SuspensionReason::Impersonation, file: file(), since: AT, by: None }
 }
 
 fn registers(state: &mut State) {
@@ -56,7 +56,9 @@ fn registers(state: &mut State) {
     let openings = vec![(Stamp(1), None), (Stamp(2), Some(Stamp(3)))];
     state.areas.set(area, AreaRecord { openings, terms: vec![(AT, area_terms())] });
     let (kind, suspended) = (InstitutionKind::Pharmacy, Some(suspension()));
-    state.institutions.add(shop(), InstitutionRecord { kind, area, wallet_open: true, suspended });
+    state
+        .institutions
+        .add(shop(), InstitutionRecord { kind, area, wallet_open: true, suspended, lineage: None });
     state.calendars.at(2026).holidays.push(Day(1));
     let versions = vec![(AT, Tariff::NotOffered), (AT, Tariff::Exactly(fen(1)))];
     state.tariffs.set((area, Premium::Care, 2026), TariffRecord { versions });
@@ -93,6 +95,7 @@ fn persons(state: &mut State) -> (PersonNo, PersonNo) {
         donors: Default::default(),
         last: Default::default(),
         moved: None,
+        life: None,
     };
     let beneficiary = PersonRecord { suspended: None, releasing: None, account: None, ..donor.clone() };
     (state.persons.add(DONOR, donor), state.persons.add(USER, beneficiary))
@@ -118,7 +121,7 @@ fn relation(state: &mut State, donor: PersonNo, beneficiary: PersonNo) -> Relati
         historic_until: fen(500),
         returned: sum(6),
         raised: Some(Stamp(4)),
-        direct: Some(Box::new(Direct { limits, month: MONTH, spent: fen(7) })),
+        direct: Some(Box::new(Direct { limits, month: MONTH, spent: fen(7), others: None })),
         counter: None,
     };
     let relation = state.relations.add(RELATION, record);
@@ -214,6 +217,7 @@ fn spending(state: &mut State, beneficiary: PersonNo, relation: RelationNo, case
         legs: vec![part(1, Destination::Transit(case)), part(0, Destination::Quota(area(320_500)))],
         undoes: None,
         undone: true,
+        recovery: None,
     };
     let refund = state.refunds.add(REFUND, refund);
     state.refunds[refund].undoes = Some(refund);
@@ -242,6 +246,7 @@ fn clearing(state: &mut State) {
         paid: sum(3),
         refilled: sum(4),
         disputes: vec![(AT, province, DisputeReason::SumDiffers, file())],
+        recall: None,
     };
     state.lines.set((MONTH, payer, payee), line);
     let fund =
@@ -254,7 +259,7 @@ fn clearing(state: &mut State) {
     state.usages.set((MONTH, province), charged);
 }
 
-/// Bookings with both kinds of names, an application, and a move.
+/// Bookings with both kinds of names, an application, a move, a later id, and a merger.
 fn books(state: &mut State, person: PersonNo, relation: RelationNo) {
     let debit = Booked::Debit(DebitReason::Returned);
     let booking = BookingRecord { person, booked: debit, amount: fen(11), position: CASE.0, at: AT };
@@ -273,6 +278,8 @@ fn books(state: &mut State, person: PersonNo, relation: RelationNo) {
     state.applications.add(ApplicationId(HOLD.0), application);
     let left = Areas { insurance: area(410_100), account: area(410_300) };
     state.moves.add(REFUND.0, MoveRecord { person, left, previous: None });
+    state.aliases.add(Person([0xa1; 16]), AliasRecord { person });
+    state.mergers.set(area(320_700), MergerRecord { pool: area(320_500), month: MONTH });
 }
 
 /// A remembered answer. It is decoded from bytes, because only the ledger can create one.

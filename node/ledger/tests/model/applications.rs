@@ -1,7 +1,7 @@
 //! Applications, and quotas that a province funds from its own book.
 
+use super::rights::office;
 use super::terms::kept_in;
-use super::verbs::office;
 use super::{Model, Pocket, Reasons, RuleResult, fen};
 use ledger::command::{DeclineReason, Expiry};
 use ledger::rules::FundQuota;

@@ -1,7 +1,7 @@
 //! Relations: proposals, answers, priorities, and their end.
 
+use super::rights::office;
 use super::terms::kept_in;
-use super::verbs::office;
 use super::{Aid, Bond, Human, Model, Phase, Pocket, Reasons, RuleResult, fen, in_force};
 use ledger::command::{Insurance, Kinship, KinshipScope};
 use ledger::decision::ReleaseCause;
@@ -89,6 +89,9 @@ impl Model {
         } else {
             reasons.acting(donor_record);
             reasons.acting(beneficiary_record);
+            if self.rule_level >= 5 {
+                reasons.giving(donor_record, &self.policy());
+            }
         }
         let barred = direct.is_some() && !self.may_draw(donor_record, beneficiary_record);
         reasons.when(barred, Refusal::DirectNotAllowed);
@@ -182,6 +185,7 @@ impl Model {
             used: 0,
             aid: direct.map(|limits| Aid { limits, month: self.now.month() }),
             counter: Counter { proposed: office(caller), ..Counter::default() },
+            months: vec![],
         };
         self.bonds.insert(relation, bond);
         events.push(Event::RelationProposed { relation, donor, beneficiary });
@@ -192,7 +196,8 @@ impl Model {
         let mut reasons = Reasons::new();
         let Some(bond) = self.bonds.get(&id) else { return reasons.stop(Refusal::RelationUnknown) };
         reasons.when(!self.waits(bond), Refusal::RelationNotPending);
-        let (donor, beneficiary, direct) = (bond.donor, bond.beneficiary, bond.aid.map(|aid| aid.limits));
+        let (donor, beneficiary, direct) =
+            (self.whole(bond.donor), self.whole(bond.beneficiary), bond.aid.map(|aid| aid.limits));
         let wish = ProposeRelation { donor, beneficiary, kinship: bond.kin, direct };
         self.suits(&mut reasons, &wish, Consent::Both, Some(id))?;
         reasons.end()?;

@@ -29,6 +29,7 @@ impl Model {
         reasons.when(human.area.province() == to.province(), Refusal::SameProvince);
         let account = human.account.filter(|_| human.insurance == Insurance::Employee);
         reasons.when(account.is_none(), Refusal::AccountMissing);
+        reasons.when(self.rule_level >= 5 && human.suspended.is_some(), Refusal::PersonSuspended);
         reasons.end()?;
         let (case, from) = (CaseId(at), human.area);
         let record = CaseRecord {
@@ -83,6 +84,10 @@ impl Model {
         let mut reasons = Reasons::new();
         let record = self.case(&mut reasons, case, &[CaseState::Accepted])?;
         reasons.when(self.human(record.person).releasing.is_some(), Refusal::ReleaseUnderWay);
+        reasons.when(
+            self.rule_level >= 5 && self.human(record.person).suspended.is_some(),
+            Refusal::PersonSuspended,
+        );
         reasons.end()?;
         let mut events = self.leave_behind(at, record.person);
         let amount = self.pour(Pocket::Available(record.person), Pocket::Transit(case));
@@ -100,6 +105,7 @@ impl Model {
         let human = self.human_mut(person);
         human.area = to;
         human.account = Some(to);
+        human.filed = (to, Some(to));
         Ok(vec![Event::TransferReceived { case, amount: fen(amount) }])
     }
 

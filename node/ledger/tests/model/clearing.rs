@@ -127,7 +127,7 @@ impl Model {
         events
     }
 
-    fn line(&self, reasons: &mut Reasons, line: Line) -> Result<ClearingRecord, Refusal> {
+    pub(super) fn line(&self, reasons: &mut Reasons, line: Line) -> Result<ClearingRecord, Refusal> {
         let closed = self.periods.get(&line.0).is_some_and(|period| period.closed.is_some());
         if !closed {
             return reasons.stop(Refusal::PeriodOpen);

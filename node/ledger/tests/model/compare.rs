@@ -6,9 +6,9 @@ use super::records::{Destination, HeldLeg, RefundPart};
 use super::{Aid, Bond, HoldState, Human, Leg, Model, PaymentRecord, Phase, Pocket, by_date, fen, owes};
 use ledger::stamp::{Day, Month};
 use ledger::state::{
-    self, Account, ApplicationRecord, AreaRecord, BookingName, BookingRecord, Counter, Direct, InvoiceRecord,
-    LedgerRecord, MoveRecord, ObligationRecord, OfferState, PersonRecord, ProvinceRecord, RelationRecord,
-    RelationState, Spent, State, TallyRecord, TariffRecord, Use,
+    self, Account, AliasRecord, ApplicationRecord, AreaRecord, BookingName, BookingRecord, Counter, Direct,
+    InvoiceRecord, LedgerRecord, Life, MergerRecord, MoveRecord, ObligationRecord, OfferState, PersonRecord,
+    ProvinceRecord, RelationRecord, RelationState, Spent, State, TallyRecord, TariffRecord, Use,
 };
 use ledger::{
     ApplicationId, Area, CaseId, HoldId, Institution, OfferId, PaymentId, Person, Position, Reference,
@@ -151,6 +151,13 @@ impl Model {
             let previous = self.move_before(at, person).and_then(|at| state.moves.find(at));
             Some(MoveRecord { person: state.persons.find(person)?, left, previous })
         });
+        same!(aliases, self.aliases.len(), |id| Some(AliasRecord {
+            person: state.persons.find(*self.aliases.get(&id)?)?
+        }));
+        same!(mergers, self.mergers.len(), |area| self
+            .mergers
+            .get(&area)
+            .map(|&(pool, month)| MergerRecord { pool, month }));
         same!(days, self.days.len(), |day| self.days.get(&day).copied());
         // The model does not calculate fingerprints.
         let memory = |id| self.memory.get(&id).map(|memo| (memo.first.clone(), memo.at));
@@ -161,11 +168,21 @@ impl Model {
     // The expected records, with the numbers of the real state in place of ids.
 
     fn person_in(&self, state: &State, id: Person, human: &Human) -> PersonRecord {
-        let raised_on = human.raises.last().copied().unwrap_or(Day(0));
-        let raises = human.raises.iter().filter(|day| **day == raised_on).count() as u16;
+        let story = &human.story;
+        let raises_on = |day: Day| (day, human.raises.iter().filter(|one| **one == day).count() as u16);
+        let last = human.raises.last().copied().filter(|_| story.joined_to.is_none());
+        let (raised_on, raises) = raises_on(last.unwrap_or(Day(0)));
+        let life = Life {
+            ids: story.ids.clone(),
+            joined: story.joined.iter().filter_map(|id| state.persons.find(*id)).collect(),
+            raises: story.days.iter().copied().map(raises_on).collect(),
+            joined_to: story.joined_to.and_then(|(at, id)| Some((at, state.persons.find(id)?))),
+            termination: story.termination,
+            death: story.death,
+        };
         let offers = self.offers.values().filter(|offer| offer.state == OfferState::Open);
         let offers = offers.filter(|offer| self.bonds[&offer.relation].donor == id).count() as u16;
-        let account = human.account.map(|area| Account {
+        let account = human.filed.1.map(|area| Account {
             area,
             available: fen(self.available(id)),
             reserved: fen(self.reserved(id)),
@@ -180,7 +197,7 @@ impl Model {
         let moved = self.move_before(Position { index: u64::MAX, offset: 0 }, id);
         PersonRecord {
             insurance: human.insurance,
-            area: human.area,
+            area: human.filed.0,
             status: human.status,
             retired: human.retired,
             wallet_active: human.wallet,
@@ -194,6 +211,7 @@ impl Model {
             donors: self.donors(id).into_iter().filter_map(|id| state.relations.find(id)).collect(),
             last: self.last_in(state, id),
             moved: moved.and_then(|at| state.moves.find(at)),
+            life: (life != Life::default()).then(|| Box::new(life)),
         }
     }
 
@@ -242,7 +260,9 @@ impl Model {
             offers: self.open_offers(id).into_iter().filter_map(|id| state.offers.find(id)).collect(),
             raised: bond.raised,
             direct: bond.aid.map(|Aid { limits, month }| {
-                Box::new(Direct { limits, month, spent: fen(self.drawn(id, month)) })
+                let others = bond.months.iter().map(|month| (*month, fen(self.drawn(id, *month))));
+                let others = (!bond.months.is_empty()).then(|| others.collect());
+                Box::new(Direct { limits, month, spent: fen(self.drawn(id, month)), others })
             }),
             counter: (bond.counter != Counter::default()).then(|| Box::new(bond.counter)),
         })
@@ -351,6 +371,7 @@ impl Model {
             legs: record.legs.iter().map(part).collect::<Option<_>>()?,
             undoes: record.undoes.and_then(|id| state.refunds.find(id)),
             undone: record.undone,
+            recovery: record.recovery.map(Box::new),
         })
     }
 

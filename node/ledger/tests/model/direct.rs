@@ -14,6 +14,15 @@ pub struct Aid {
     pub month: Month,
 }
 
+/// Notes the month or the day that is left for another. The ledger keeps the use of twelve that are not closed.
+pub(super) fn turn<P: Copy + Eq>(kept: &mut Vec<P>, left: P, to: P, is_open: impl Fn(P) -> bool) {
+    if left != to {
+        kept.push(left);
+        kept.retain(|one| *one != to && is_open(*one));
+        kept.drain(..kept.len().saturating_sub(12));
+    }
+}
+
 impl Model {
     /// True if both persons belong to one province that allows direct aid, and the ledger keeps its accounts.
     pub(super) fn may_draw(&self, donor: &Human, beneficiary: &Human) -> bool {
@@ -73,10 +82,29 @@ impl Model {
         })
     }
 
+    /// The reason for which a relation gives no more than this part, although its donor may pay.
+    pub(super) fn falls_short(&self, id: RelationId, part: u64) -> Option<Refusal> {
+        let bond = &self.bonds[&id];
+        match bond.aid {
+            None if part > 0 => None,
+            None if self.is_expired(bond) => Some(Refusal::QuotaExpired),
+            None => (bond.used + self.held(id) > 0).then_some(Refusal::QuotaUsedUp),
+            Some(_) if part == 0 => None,
+            Some(_) if part == self.available(bond.donor) => Some(Refusal::BalanceExceeded),
+            Some(_) if part == self.above_floor(bond.donor) => Some(Refusal::BelowFloor),
+            Some(_) => Some(Refusal::DirectLimitReached),
+        }
+    }
+
     /// Takes money that a relation gives.
     pub(super) fn draw(&mut self, id: RelationId, amount: u64, to: Pocket) {
         let (donor, month) = (self.bonds[&id].donor, self.now.month());
-        if let Some(aid) = &mut self.bond_mut(id).aid {
+        let (open, keeps) = (self.clearing, self.rule_level >= 5);
+        let bond = self.bond_mut(id);
+        if let Some(aid) = &mut bond.aid {
+            if keeps {
+                turn(&mut bond.months, aid.month, month, |other| other >= open);
+            }
             aid.month = month;
             return self.shift(amount, Pocket::Available(donor), to);
         }
@@ -88,6 +116,13 @@ impl Model {
         let Some(bond) = self.bonds.get(&id) else { return reasons.stop(Refusal::RelationUnknown) };
         reasons.when(!self.is_alive(bond), Refusal::RelationNotActive);
         let Some(aid) = bond.aid else { return reasons.stop(Refusal::RelationKindDiffers) };
+        let most = |limits: DirectLimits| {
+            [limits.payment_max, limits.month_max].map(|most| most.map_or(u64::MAX, Fen::get))
+        };
+        if self.rule_level >= 5 && most(limits).into_iter().zip(most(aid.limits)).any(|(new, old)| new > old)
+        {
+            reasons.giving(self.human(bond.donor), &self.policy());
+        }
         reasons.end()?;
         self.bond_mut(id).aid = Some(Aid { limits, ..aid });
         Ok(vec![Event::DirectLimitsSet { relation: id }])

@@ -1,14 +1,15 @@
 //! The beginning, the status and the end of an insurance.
 
 use super::bonds::RELEASES;
-use super::{Human, Model, Reasons, RuleResult};
-use ledger::command::{Insurance, InsuranceStatus};
+use super::{Human, Model, Reasons, RuleResult, Story};
+use ledger::command::{Insurance, InsuranceStatus, Termination};
 use ledger::decision::ReleaseCause;
+use ledger::state::Death;
 use ledger::{Area, Event, Person, Position, Refusal};
 
 impl Model {
     /// True if there is money in the account: available, frozen or held.
-    fn has_money(&self, person: Person) -> bool {
+    pub(super) fn has_money(&self, person: Person) -> bool {
         self.available(person) + self.reserved(person) + self.held_own(person) > 0
     }
 
@@ -41,6 +42,8 @@ impl Model {
                 account: new_account,
                 raises: vec![],
                 preferred: vec![],
+                filed: (area, new_account),
+                story: Story::default(),
             };
             self.people.insert(person, fresh);
             return Ok(vec![said]);
@@ -80,6 +83,8 @@ impl Model {
         human.failed = None;
         human.retired = retired;
         human.account = new_account.or(human.account);
+        human.filed = (area, new_account.or(human.filed.1));
+        human.story.termination = None;
         events.push(said);
         Ok(events)
     }
@@ -116,11 +121,12 @@ impl Model {
         Ok(vec![Event::RetiredSet { person, retired }])
     }
 
-    pub(super) fn terminate(&mut self, person: Person) -> RuleResult {
+    pub(super) fn terminate(&mut self, person: Person, reason: Termination) -> RuleResult {
         let (reasons, _) = self.lasting(person)?;
         reasons.end()?;
         let mut events = self.release_all(person, ReleaseCause::Termination);
         self.human_mut(person).status = InsuranceStatus::Terminated;
+        self.human_mut(person).story.termination = (self.rule_level >= 5).then_some(reason);
         events.push(Event::InsuranceTerminated { person });
         Ok(events)
     }
@@ -135,6 +141,8 @@ impl Model {
             events.push(self.cut_short(at, case));
         }
         events.extend(self.release_all(person, ReleaseCause::Death));
+        let death = Death { day: self.now.day(), before: self.human(person).status };
+        self.human_mut(person).story.death = (self.rule_level >= 5).then_some(death);
         self.human_mut(person).status = InsuranceStatus::Deceased;
         events.push(Event::DeathRegistered { person });
         Ok(events)

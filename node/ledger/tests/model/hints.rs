@@ -88,7 +88,7 @@ impl Model {
                 }
             }
             (Call::PayPremium(wish), Refusal::PremiumPaid) => {
-                let paid = self.premiums[&(wish.beneficiary, wish.premium, wish.year)];
+                let paid = self.premium_paid(wish.beneficiary, wish.premium, wish.year)?;
                 Some(Hint::Earlier(vec![paid.0]))
             }
             (Call::PayPremium(wish), Refusal::PremiumNotOffered) => {
@@ -107,9 +107,10 @@ impl Model {
             (Call::ConfirmSpend(ConfirmSpend { hold, .. }), Refusal::HoldExceeded) => {
                 Some(Hint::AtMost(self.holds[hold].amount))
             }
-            (Call::Refund(Refund { payment, .. }), Refusal::RefundExceedsPayment) => {
-                at_most(left(&self.bills[payment]))
-            }
+            (
+                Call::Refund(Refund { payment, .. }) | Call::Recover(Recover { payment, .. }),
+                Refusal::RefundExceedsPayment,
+            ) => at_most(left(&self.bills[payment])),
             (Call::Payout(Payout { person, reason, .. }), Refusal::PayoutExceedsBalance) => {
                 match (self.available(*person), reason) {
                     (1.., PayoutReason::Estate) => Some(Hint::Exactly(fen(self.available(*person)))),
@@ -130,6 +131,12 @@ impl Model {
                         as u64,
                 )
             }
+            (_, Refusal::CorrectionTooLarge) => at_most(self.correctable(call)),
+            (Call::ConfirmRecall(wish), Refusal::RecallDiffers) => self.lines
+                [&(wish.month, wish.payer, wish.payee)]
+                .recall
+                .as_ref()
+                .map(|asked| Hint::Exactly(asked.amount)),
             (Call::ClosePeriod(ClosePeriod { month }), Refusal::PeriodNotOver) => {
                 Some(Hint::From(month.next().start()))
             }
@@ -153,10 +160,10 @@ impl Model {
         match refusal {
             Refusal::BillPaid => {
                 let earlier = self.claimed(spend.institution, spend.invoice.as_deref());
-                earlier.map(|at| Hint::Earlier(vec![at]))
+                earlier.first().map(|at| Hint::Earlier(vec![*at]))
             }
             Refusal::NotCovered => {
-                let area = self.shops[&spend.institution].area;
+                let area = self.counts_as(self.shops[&spend.institution].area);
                 Some(missing(self.split(&Wish::counter(spend, area))))
             }
             _ => None,

@@ -1,6 +1,6 @@
 //! The history of each person: the newest grants and payments, found by looking at all of them.
 
-use super::verbs::office;
+use super::rights::office;
 use super::{Model, PaymentRecord};
 use ledger::state::{GrantRecord, Last, State};
 use ledger::{Caller, Event, Fen, PaymentId, Person, Position, RelationId, Stamp};

@@ -2,10 +2,10 @@
 
 use super::undo::left;
 use super::{Memo, Model, PaymentRecord, Reasons, RuleResult};
-use ledger::command::Invoice;
+use ledger::command::{Invoice, Premium};
 use ledger::decision::Original;
 use ledger::state::Payee;
-use ledger::{Caller, Event, Institution, PaymentId, Position, Reference, Refusal, RequestId};
+use ledger::{Caller, Event, Institution, PaymentId, Person, Position, Reference, Refusal, RequestId};
 use std::collections::BTreeSet;
 
 /// The most payments that are found by one reference.
@@ -50,12 +50,27 @@ impl Model {
         }
     }
 
-    /// The last payment or hold that took a bill, if it still stands.
-    pub(super) fn claimed(&self, shop: Institution, noted: Option<&Invoice>) -> Option<Position> {
-        let last = *self.claims.get(&(shop, noted?.bill?))?;
-        let is_paid = self.bills.get(&PaymentId(last)).is_some_and(|bill| left(bill) > 0);
-        let is_held = self.open_holds().any(|hold| hold.0 == last && self.now < self.holds[&hold].expires);
-        (is_paid || is_held).then_some(last)
+    /// The last payment or hold that took a bill under each code of an institution, if it still stands.
+    pub(super) fn claimed(&self, shop: Institution, noted: Option<&Invoice>) -> Vec<Position> {
+        let Some(name) = noted.and_then(|noted| noted.bill) else { return vec![] };
+        let stands = |last: &Position| {
+            let is_paid = self.bills.get(&PaymentId(*last)).is_some_and(|bill| left(bill) > 0);
+            is_paid || self.open_holds().any(|hold| hold.0 == *last && self.now < self.holds[&hold].expires)
+        };
+        self.namesakes(shop)
+            .into_iter()
+            .filter_map(|shop| self.claims.get(&(shop, name)).copied())
+            .filter(stands)
+            .collect()
+    }
+
+    /// The payment of a premium, under any id of the person.
+    pub(super) fn premium_paid(&self, person: Person, premium: Premium, year: u16) -> Option<PaymentId> {
+        let person = self.whole(person);
+        [person]
+            .iter()
+            .chain(&self.human(person).story.joined)
+            .find_map(|id| self.premiums.get(&(*id, premium, year)).copied())
     }
 
     /// The payments with this reference that have something left to refund.

@@ -50,13 +50,23 @@ impl Model {
     }
 
     /// The booking that has used a reference: one of the area that keeps the account, or one of this person in an area
-    /// of the same province that the account has left.
+    /// of the same province that the account has left, or in which it was before a merger or under another id.
     pub(super) fn booked_as(&self, person: Person, reference: Reference) -> Option<Position> {
+        let person = self.whole(person);
         let here = kept_in(self.human(person));
         let named = || self.bookings.iter().filter(|(_, booking)| booking.reference == Some(reference));
-        let moves = self.moves.values().rev().filter(|(mover, _)| *mover == person).take(FOLLOWED);
-        let mut left = moves.map(|(_, left)| left.account).filter(|left| left.province() == here.province());
-        let own = |area| named().find(|(_, booking)| booking.area == area && booking.person == person);
+        let mut known = vec![];
+        for id in [person].iter().chain(&self.human(person).story.joined) {
+            let moves = self.moves.values().rev().filter(|(mover, _)| mover == id).take(FOLLOWED);
+            for area in [self.areas_of(*id).account].into_iter().chain(moves.map(|(_, left)| left.account)) {
+                known.extend(std::iter::successors(Some(area), |area| {
+                    self.mergers.get(area).map(|(pool, _)| *pool)
+                }));
+            }
+        }
+        let mut left = known.into_iter().filter(|left| left.province() == here.province());
+        let own =
+            |area| named().find(|(_, booking)| booking.area == area && self.whole(booking.person) == person);
         let found = named().find(|(_, booking)| booking.area == here).or_else(|| left.find_map(own));
         found.map(|(at, _)| *at)
     }
@@ -121,8 +131,8 @@ impl Model {
     }
 
     fn areas_of(&self, person: Person) -> Areas {
-        let human = self.human(person);
-        Areas { insurance: human.area, account: kept_in(human) }
+        let (insurance, account) = self.human(person).filed;
+        Areas { insurance, account: account.unwrap_or(insurance) }
     }
 
     /// The areas of all persons, if the rules in force remember them.

@@ -14,18 +14,23 @@ mod books;
 mod cases;
 mod clearing;
 mod compare;
+mod corrections;
 mod direct;
 mod enrolment;
 mod hints;
 mod history;
+mod holds;
+mod ids;
 mod invoices;
 mod keeping;
+mod mergers;
 mod people;
 mod pockets;
 mod quotas;
 mod reasons;
 mod records;
 mod registers;
+mod rights;
 mod spending;
 mod terms;
 mod tick;
@@ -53,10 +58,11 @@ use std::collections::BTreeMap;
 
 pub use books::{Books, Tallies, owes};
 pub use direct::Aid;
+pub use ids::{Story, each_person};
 pub use pockets::Pocket;
 pub use reasons::Reasons;
 pub use records::{HoldRecord, HoldState, Leg, PaymentRecord};
-pub use verbs::at_counter;
+pub use rights::at_counter;
 
 /// The result of a verb: its events, or the reason for a refusal.
 pub type RuleResult = Result<Vec<Event>, Refusal>;
@@ -86,6 +92,9 @@ pub struct Human {
     pub raises: Vec<Day>,
     /// The last order of donors that the person has set.
     pub preferred: Vec<RelationId>,
+    /// The areas of the insurance and of the account as they were last set. After a merger, they count as others.
+    pub filed: (Area, Option<Area>),
+    pub story: Story,
 }
 
 impl Human {
@@ -126,6 +135,8 @@ pub struct Bond {
     pub aid: Option<Aid>,
     /// The agencies that have acted for the parties.
     pub counter: Counter,
+    /// The months before the last one in which direct aid was used, as far as the ledger keeps their use.
+    pub months: Vec<Month>,
 }
 
 /// Openings from and until, in the order in which they were set.
@@ -167,6 +178,10 @@ pub struct Model {
     pub applications: BTreeMap<ApplicationId, applications::Application>,
     /// Persons whose areas have changed, with the areas that they have left.
     pub moves: BTreeMap<Position, (Person, Areas)>,
+    /// Later ids, with the first id of the person who got each.
+    pub aliases: BTreeMap<Person, Person>,
+    /// Areas with their pools, and the first month of the merger.
+    pub mergers: BTreeMap<Area, (Area, Month)>,
     pub shops: BTreeMap<Institution, InstitutionRecord>,
     pub tariffs: BTreeMap<(Area, Premium, u16), Vec<(Stamp, Tariff)>>,
     pub calendars: BTreeMap<u16, CalendarRecord>,
@@ -216,6 +231,8 @@ impl Model {
             bookings: BTreeMap::new(),
             applications: BTreeMap::new(),
             moves: BTreeMap::new(),
+            aliases: BTreeMap::new(),
+            mergers: BTreeMap::new(),
             shops: BTreeMap::new(),
             tariffs: BTreeMap::new(),
             calendars: BTreeMap::new(),
@@ -248,6 +265,7 @@ impl Model {
         if self.begun.is_some() {
             self.now = self.now.max(Stamp(stamp));
             self.move_edge();
+            self.regroup();
         } else {
             self.now = Stamp(stamp);
         }
@@ -299,14 +317,17 @@ impl Model {
         }
         let census = self.census();
         let answer = match self.decide(position, asked) {
-            Ok(events) => {
+            Ok(mut events) => {
+                self.regroup();
+                events.iter_mut().for_each(|event| self.name_persons(event));
                 events.iter().for_each(|event| self.note_grant(position, &asked.caller, event));
                 self.note_moves(position, census);
                 self.requests.insert(position, asked.request);
                 Answer::new(position, Outcome::Done(events.into()))
             }
             Err(reason) => {
-                let hint = self.hint(&asked.caller, &asked.call, reason);
+                let (caller, call) = self.by_first_ids(asked);
+                let hint = self.hint(&caller, &call, reason);
                 Answer::new(position, Outcome::Refused(reason, hint))
             }
         };

@@ -1,9 +1,9 @@
 //! Persons and their accounts: credits, wallets, payouts, moves and suspensions.
 
 use super::{Model, Pocket, Reasons, RuleResult, fen};
-use ledger::command::{Insurance, InsuranceStatus, Party, PayoutReason, SuspensionReason};
+use ledger::command::{Insurance, InsuranceStatus, Party, PayoutReason, SuspensionReason, Termination};
 use ledger::state::{CaseState, Suspension};
-use ledger::{Area, CaseId, Event, FileNumber, Person, Reference, Refusal};
+use ledger::{Area, Caller, CaseId, Event, FileNumber, Institution, Person, Reference, Refusal};
 
 impl Model {
     /// The person's transfer, if its balance was sent and not received.
@@ -66,7 +66,10 @@ impl Model {
         let dead = human.status == InsuranceStatus::Deceased;
         let fits = match reason {
             PayoutReason::Estate => dead,
-            PayoutReason::Emigration => human.status == InsuranceStatus::Terminated,
+            PayoutReason::Emigration => {
+                human.status == InsuranceStatus::Terminated
+                    && human.story.termination.is_none_or(|reason| reason == Termination::Emigration)
+            }
             PayoutReason::Resettled => {
                 let stays = [InsuranceStatus::Normal, InsuranceStatus::Stopped].contains(&human.status);
                 human.retired && stays && human.insurance == Insurance::Employee
@@ -74,6 +77,7 @@ impl Model {
             PayoutReason::TransferImpossible => human.failed.is_some() && !dead,
         };
         reasons.when(!fits, Refusal::PayoutNotAllowed);
+        reasons.when(self.rule_level >= 5 && human.suspended.is_some(), Refusal::PersonSuspended);
         let available = self.available(person);
         let amount = wish.unwrap_or(available);
         reasons.when(available == 0 || amount > available, Refusal::PayoutExceedsBalance);
@@ -97,9 +101,23 @@ impl Model {
         events.extend(self.give_late(|_, donor| donor == person));
         let human = self.human_mut(person);
         human.area = to;
+        human.filed = (to, if human.account == Some(from) { Some(to) } else { human.filed.1 });
         human.account = human.account.map(|kept| if kept == from { to } else { kept });
         events.push(Event::PersonMoved { person, from, to });
         Ok(events)
+    }
+
+    /// The caller who has suspended a party, if that is known.
+    pub(super) fn imposer(&self, party: Party) -> Option<Caller> {
+        match party {
+            Party::Person(person) => self.people.get(&person)?.suspended?.by,
+            Party::Institution(shop) => self.shops.get(&shop)?.suspended?.by,
+        }
+    }
+
+    /// True if an institution is suspended, and gets no money under the rules in force.
+    pub(super) fn gets_nothing(&self, shop: Institution) -> bool {
+        self.rule_level >= 5 && self.shops.get(&shop).is_some_and(|shop| shop.suspended.is_some())
     }
 
     /// The suspension of a party.
@@ -119,13 +137,19 @@ impl Model {
         self.rule_level >= 4 || !file.as_str().ends_with('号')
     }
 
-    pub(super) fn suspend(&mut self, party: Party, reason: SuspensionReason, file: FileNumber) -> RuleResult {
-        let since = self.now;
+    pub(super) fn suspend(
+        &mut self,
+        caller: &Caller,
+        party: Party,
+        reason: SuspensionReason,
+        file: FileNumber,
+    ) -> RuleResult {
+        let (since, by) = (self.now, (self.rule_level >= 5).then_some(*caller));
         let place = self.suspension(party)?;
         if place.is_some() {
             return Err(Refusal::AlreadySuspended);
         }
-        *place = Some(Suspension { reason, file, since });
+        *place = Some(Suspension { reason, file, since, by });
         Ok(vec![Event::Suspended { party }])
     }
 

@@ -1,5 +1,6 @@
 //! Quotas and offers.
 
+use super::direct::turn;
 use super::records::OfferRecord;
 use super::{Bond, Model, Pocket, Reasons, RuleResult, fen};
 use ledger::command::{Expiry, Policy};
@@ -120,7 +121,14 @@ impl Model {
     pub(super) fn freeze(&mut self, at: Position, id: RelationId, amount: u64, expiry: Expiry) -> Event {
         let (policy, now, donor) = (self.policy(), self.now, self.bonds[&id].donor);
         let account = Pocket::Available(donor);
-        self.human_mut(donor).raises.push(now.day());
+        let times =
+            self.terms_of(self.human(donor).area.province()).raises_per_day.unwrap_or(policy.raises_per_day);
+        let (open, keeps) = (self.clearing, self.rule_level >= 5 && times > 0);
+        let human = self.human_mut(donor);
+        if let Some(last) = human.raises.last().filter(|_| keeps || !human.story.days.is_empty()) {
+            turn(&mut human.story.days, *last, now.day(), |day| day.month() >= open);
+        }
+        human.raises.push(now.day());
         if policy.offers {
             let (offer, returns) = (OfferId(at), next_at(now, policy.offer_return_minute));
             self.shift(amount, account, Pocket::Offer(offer));
@@ -262,14 +270,14 @@ impl Model {
             }
         }
         over.sort();
-        let mut events = vec![];
-        for (_, relation) in over {
-            let donor = self.bonds[&relation].donor;
-            let returned = fen(self.pour_quota(relation, Pocket::Available(donor)));
-            self.bond_mut(relation).swept = true;
-            events.push(Event::QuotaExpired { relation, returned });
-        }
-        events
+        over.into_iter().map(|(_, relation)| self.expire(relation)).collect()
+    }
+
+    pub(super) fn expire(&mut self, relation: RelationId) -> Event {
+        let donor = self.bonds[&relation].donor;
+        let returned = fen(self.pour_quota(relation, Pocket::Available(donor)));
+        self.bond_mut(relation).swept = true;
+        Event::QuotaExpired { relation, returned }
     }
 
     /// Returns expired offers, in a tick.

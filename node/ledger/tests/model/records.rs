@@ -3,7 +3,7 @@
 use ledger::command::{Expiry, Insurance, Invoice};
 use ledger::decision::Skipped;
 use ledger::stamp::Day;
-use ledger::state::{CaseState, OfferState, OwnPart, Payee, Use};
+use ledger::state::{CaseState, OfferState, OwnPart, Payee, Recovery, Use};
 use ledger::{
     Area, CaseId, Fen, Institution, MedType, PaymentId, Person, RefundId, Refusal, RelationId, Stamp,
 };
@@ -99,6 +99,7 @@ pub struct RefundRecord {
     /// True if it undoes a refund by the rules before level 3.
     pub anew: bool,
     pub undone: bool,
+    pub recovery: Option<Recovery>,
 }
 
 #[derive(Clone, Copy)]

@@ -32,6 +32,7 @@ fn sound(policy: &Policy) -> bool {
         policy.source_days >= 1,
         policy.transfer_days >= policy.source_days,
         policy.transfer_days <= 100,
+        policy.last_bill_days <= Some(365),
     ]
     .iter()
     .all(|holds| *holds)
@@ -80,6 +81,7 @@ impl Model {
         let mut reasons = Reasons::new();
         reasons.when(from < self.now, Refusal::EffectiveInPast);
         reasons.when(until.is_some_and(|until| until <= from), Refusal::PeriodEmpty);
+        reasons.when(self.counts_as(area) != area, Refusal::AreaMerged);
         reasons.when(!self.areas.contains_key(&area), Refusal::AreaUnknown);
         reasons
             .when(self.areas.get(&area).is_some_and(|known| known.len() >= VERSIONS), Refusal::OpeningsFull);
@@ -124,6 +126,7 @@ impl Model {
         let mut reasons = Reasons::new();
         reasons.when(effective < self.now, Refusal::EffectiveInPast);
         reasons.when(!self.areas.contains_key(&area), Refusal::AreaUnknown);
+        reasons.when(self.counts_as(area) != area, Refusal::AreaMerged);
         reasons.when(self.tariffs.get(&key).map_or(0, Vec::len) >= VERSIONS, Refusal::PoliciesFull);
         reasons.end()?;
         self.tariffs.entry(key).or_default().push((effective, tariff));
@@ -188,12 +191,12 @@ impl Model {
         let mut reasons = Reasons::new();
         reasons.when(!self.areas.contains_key(&area), Refusal::AreaUnknown);
         reasons.when(
-            known.is_some_and(|shop| shop.kind != kind || shop.area != area),
+            known.is_some_and(|shop| shop.kind != kind || self.counts_as(shop.area) != area),
             Refusal::InstitutionDiffers,
         );
         reasons.end()?;
-        let suspended = known.and_then(|shop| shop.suspended);
-        self.shops.insert(institution, InstitutionRecord { kind, area, wallet_open, suspended });
+        let new = InstitutionRecord { kind, area, wallet_open, suspended: None, lineage: None };
+        self.shops.entry(institution).or_insert(new).wallet_open = wallet_open;
         Ok(vec![Event::InstitutionRegistered { institution, kind, wallet_open }])
     }
 }

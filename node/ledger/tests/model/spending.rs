@@ -3,12 +3,14 @@
 use super::books::{Side, owes};
 use super::records::HeldLeg;
 use super::terms::kept_in;
-use super::{HoldRecord, HoldState, Human, Leg, Model, PaymentRecord, Pocket, Reasons, RuleResult, fen};
+use super::{
+    HoldRecord, HoldState, Human, Leg, Model, PaymentRecord, Pocket, Reasons, RuleResult, fen, in_force,
+};
 use ledger::command::{InstitutionKind, Insurance, InsuranceStatus, Premium, Spend, Tariff};
-use ledger::decision::{LegPaid, LegRefunded, Skipped};
+use ledger::decision::{LegPaid, Skipped};
 use ledger::rules::PayPremium;
 use ledger::state::{InstitutionRecord, OwnPart, Payee, Use};
-use ledger::{Area, Event, HoldId, MedType, PaymentId, Person, Position, Refusal, RelationId, Stamp};
+use ledger::{Area, Event, HoldId, MedType, PaymentId, Person, Position, Refusal, RelationId};
 
 /// A payment that somebody asks for.
 pub struct Wish {
@@ -122,7 +124,8 @@ impl Model {
     pub(super) fn split(&self, wish: &Wish) -> Split {
         let human = self.human(wish.person);
         let own_first = self.policy().own_account_first && !wish.quota_first;
-        let usable = wish.use_own && human.account.is_some() && human.status != InsuranceStatus::Frozen;
+        let status = human.story.death.map_or(human.status, |death| death.before);
+        let usable = wish.use_own && human.account.is_some() && status != InsuranceStatus::Frozen;
         let is_outside = wish.use_own && self.is_outside(wish.person);
         let reach = if usable && !is_outside { self.available(wish.person) } else { 0 };
         let mut rest = wish.amount;
@@ -131,15 +134,16 @@ impl Model {
             own = reach.min(rest);
             rest -= own;
         }
-        let (mut legs, mut skipped) = (vec![], vec![]);
+        let (mut legs, mut skipped, mut short) = (vec![], vec![], vec![]);
         // The own part counts against the fund of its province, too.
         let mut taken = vec![(kept_in(human), own)];
-        for id in self.donors(wish.person) {
+        for id in self.donors(wish.person).into_iter().filter(|_| human.lasts()) {
             let part = if rest > 0 { self.reach(id).min(rest) } else { 0 };
             if part == 0 {
                 let names = rest > 0 && self.rule_level >= 3;
                 let reason = if names { self.exhausted(id) } else { None };
                 skipped.extend(reason.map(|reason| Skipped { relation: id, reason }));
+                short.push((id, 0));
                 continue;
             }
             if let Some(reason) = self.passed_over(id, wish, part, &taken) {
@@ -147,6 +151,7 @@ impl Model {
                 continue;
             }
             rest -= part;
+            short.push((id, part));
             let donor = self.bonds[&id].donor;
             legs.push((id, donor, part));
             taken.push((kept_in(self.human(donor)), part));
@@ -154,6 +159,9 @@ impl Model {
         if !own_first {
             own = reach.min(rest);
             rest -= own;
+        }
+        for (relation, part) in short.into_iter().filter(|_| rest > 0 && self.rule_level >= 5) {
+            skipped.extend(self.falls_short(relation, part).map(|reason| Skipped { relation, reason }));
         }
         // The own account had its turn if it comes first, or if the quotas have left something.
         let own_skipped = (is_outside && (own_first || rest > 0)).then_some(Refusal::AccountOutside);
@@ -164,22 +172,25 @@ impl Model {
     fn at_counter(&self, spend: &Spend) -> Result<(InstitutionRecord, Split), Refusal> {
         let mut reasons = Reasons::new();
         reasons.when(spend.amount.is_zero(), Refusal::AmountZero);
+        let treated = spend.invoice.as_ref().and_then(|invoice| invoice.treated_on);
+        reasons.when(treated > Some(self.now.day()), Refusal::DateInFuture);
         let Some(shop) = self.shops.get(&spend.institution) else {
             return reasons.stop(Refusal::InstitutionUnknown);
         };
         let Some(human) = self.people.get(&spend.beneficiary) else {
             return reasons.stop(Refusal::PersonUnknown);
         };
-        reasons.acting(human);
+        let shop = InstitutionRecord { area: self.counts_as(shop.area), ..shop.clone() };
+        self.against_patient(&mut reasons, human, spend);
         reasons.when(!shop.wallet_open, Refusal::InstitutionClosed);
         reasons.when(shop.suspended.is_some(), Refusal::InstitutionSuspended);
         reasons.when(spend.credential.holder != spend.beneficiary, Refusal::CredentialNotOwn);
         let claimed = self.claimed(spend.institution, spend.invoice.as_deref());
-        reasons.when(claimed.is_some(), Refusal::BillPaid);
+        reasons.when(!claimed.is_empty(), Refusal::BillPaid);
         let split = self.split(&Wish::counter(spend, shop.area));
         reasons.when(spend.all_or_nothing && split.cash > 0, Refusal::NotCovered);
         reasons.end()?;
-        Ok((shop.clone(), split))
+        Ok((shop, split))
     }
 
     /// A payment without any parts.
@@ -278,7 +289,11 @@ impl Model {
             Tariff::AnyAmount => {}
             Tariff::Exactly(asked) => reasons.when(amount != asked, Refusal::PremiumDiffers),
         }
-        reasons.when(self.premiums.contains_key(&(person, premium, year)), Refusal::PremiumPaid);
+        reasons.when(self.premium_paid(person, premium, year).is_some(), Refusal::PremiumPaid);
+        let priced =
+            self.tariffs.get(&(human.area, premium, year)).and_then(|prices| in_force(prices, self.now));
+        let is_far = ![0, 1].map(|ahead| self.now.month().year + ahead).contains(&year) && priced.is_none();
+        reasons.when(is_far && self.rule_level >= 5, Refusal::PremiumYearNotOpen);
         let area = human.area;
         let split = self.split(&Wish::premium(wish, area));
         reasons.when(wish.all_or_nothing && split.cash > 0, Refusal::NotCovered);
@@ -350,7 +365,8 @@ impl Model {
         reasons.when(wish.is_some_and(|wish| wish > record.amount.get()), Refusal::HoldExceeded);
         let is_open = record.state == HoldState::Held && self.now < record.expires;
         let claimed = self.claimed(record.institution, record.invoice.as_deref());
-        reasons.when(is_open && claimed.is_some_and(|other| other != hold.0), Refusal::BillPaid);
+        reasons.when(is_open && claimed.iter().any(|other| *other != hold.0), Refusal::BillPaid);
+        reasons.when(self.gets_nothing(record.institution), Refusal::InstitutionSuspended);
         reasons.end()?;
         // The first parts in the order of deduction stay.
         let amount = wish.unwrap_or(record.amount.get());
@@ -370,7 +386,8 @@ impl Model {
         let split = Split { own, own_first: record.own_first, legs, cash, skipped, own_skipped };
 
         let payee = Payee::Institution(record.institution, record.med_type);
-        let mut bill = self.blank(record.beneficiary, payee, record.area, record.usage, amount);
+        let mut bill =
+            self.blank(record.beneficiary, payee, self.counts_as(record.area), record.usage, amount);
         bill.authorised = record.at;
         bill.invoice = record.invoice.clone();
         let payment = PaymentId(at);
@@ -389,66 +406,6 @@ impl Model {
         let record = self.open_hold(&mut reasons, hold)?;
         reasons.end()?;
         Ok(self.give_back_hold(hold, record.amount.get(), HoldState::Voided))
-    }
-
-    /// Releases the rest of a hold, to the quota if it can take it, and otherwise to the donor.
-    pub(super) fn give_back_hold(&mut self, hold: HoldId, amount: u64, state: HoldState) -> Vec<Event> {
-        let record = self.holds[&hold].clone();
-        let own = fen(self.pour(Pocket::HeldOwn(hold), Pocket::Available(record.beneficiary)));
-        let mut legs = vec![];
-        for leg in &record.legs {
-            let to_quota = self.quota_lives(leg.relation);
-            let to = if to_quota { Pocket::Quota(leg.relation) } else { Pocket::Available(leg.donor) };
-            let amount = fen(self.pour(Pocket::HeldLeg(hold, leg.relation), to));
-            let bond = self.bond_mut(leg.relation);
-            if to_quota {
-                self.limit_historic(leg.relation);
-            } else {
-                bond.historic_until = bond.historic_until.saturating_sub(amount.get());
-            }
-            if !amount.is_zero() {
-                legs.push(LegRefunded { relation: leg.relation, amount, to_quota });
-            }
-        }
-        self.holds.get_mut(&hold).expect("known").state = state;
-        if amount == 0 {
-            return vec![];
-        }
-        vec![Event::HoldReleased { hold, amount: fen(amount), own, legs: legs.into() }]
-    }
-
-    /// True if the person is party to a hold that stands in the way of a move. Before level 3, one past its time
-    /// did so until a tick came.
-    pub(super) fn is_held(&self, person: Person) -> bool {
-        let open = |hold: &HoldId| self.rule_level < 3 || self.now < self.holds[hold].expires;
-        self.open_holds().any(|hold| open(&hold) && self.is_party(hold, person))
-    }
-
-    fn is_party(&self, hold: HoldId, person: Person) -> bool {
-        let record = &self.holds[&hold];
-        record.beneficiary == person || record.legs.iter().any(|leg| leg.donor == person)
-    }
-
-    /// Releases expired holds, in a tick.
-    pub(super) fn sweep_holds(&mut self) -> Vec<Event> {
-        self.sweep_some_holds(|_, _| true)
-    }
-
-    /// Releases the expired holds of a person who moves.
-    pub(super) fn sweep_holds_of(&mut self, person: Person) -> Vec<Event> {
-        self.sweep_some_holds(|model, hold| model.is_party(hold, person))
-    }
-
-    fn sweep_some_holds(&mut self, chosen: impl Fn(&Model, HoldId) -> bool) -> Vec<Event> {
-        let over = self.open_holds().filter(|id| self.holds[id].expires <= self.now && chosen(self, *id));
-        let mut over: Vec<(Stamp, HoldId)> = over.map(|id| (self.holds[&id].expires, id)).collect();
-        over.sort();
-        let mut events = vec![];
-        for (_, id) in over {
-            let amount = self.holds[&id].amount.get();
-            events.extend(self.give_back_hold(id, amount, HoldState::TimedOut));
-        }
-        events
     }
 }
 

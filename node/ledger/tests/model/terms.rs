@@ -17,6 +17,7 @@ impl Model {
         let mut reasons = Reasons::new();
         reasons.when(effective < self.now, Refusal::EffectiveInPast);
         reasons.when(!self.areas.contains_key(&area), Refusal::AreaUnknown);
+        reasons.when(self.counts_as(area) != area, Refusal::AreaMerged);
         reasons.when(self.area_terms.get(&area).map_or(0, Vec::len) >= VERSIONS, Refusal::PoliciesFull);
         reasons.end()?;
         self.area_terms.entry(area).or_default().push((effective, terms));

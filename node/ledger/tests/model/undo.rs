@@ -3,7 +3,8 @@
 use super::books::{Side, aid_is_back};
 use super::invoices::payee;
 use super::records::{Destination, RefundPart, RefundRecord};
-use super::{HoldState, Memo, Model, PaymentRecord, Pocket, Reasons, RuleResult, fen};
+use super::{HoldState, Memo, Model, PaymentRecord, Phase, Pocket, Reasons, RuleResult, fen};
+use ledger::command::InsuranceStatus;
 use ledger::decision::{First, LegRefunded, Original};
 use ledger::stamp::{DAY_MS, Day};
 use ledger::state::Payee;
@@ -11,6 +12,7 @@ use ledger::{
     Area, Caller, Event, HoldId, Outcome, PaymentId, Person, Position, RefundId, Refusal, RelationId,
     RequestId, Stamp,
 };
+use std::collections::BTreeMap;
 
 /// The same date and time a year later.
 fn year_on(at: Stamp) -> Stamp {
@@ -40,6 +42,11 @@ impl Model {
         reasons.when(wish == Some(0), Refusal::AmountZero);
         let Some(bill) = self.bills.get(&id) else { return reasons.stop(Refusal::PaymentUnknown) };
         reasons.when(self.is_old(bill), Refusal::RefundTooLate);
+        if let (Payee::Premium(_, year), true) = (bill.payee, self.rule_level >= 5) {
+            let status = self.human(self.whole(bill.beneficiary)).status;
+            reasons.when(status == InsuranceStatus::Deceased, Refusal::PersonDeceased);
+            reasons.when(year <= self.now.month().year, Refusal::RefundTooLate);
+        }
         let left = left(bill);
         reasons.when(left == 0 || wish.is_some_and(|wish| wish > left), Refusal::RefundExceedsPayment);
         reasons.end()?;
@@ -53,7 +60,7 @@ impl Model {
     }
 
     /// Refunds cash first, then the part that was deducted last.
-    fn give_back(&mut self, at: Position, id: PaymentId, amount: u64) -> Event {
+    pub(super) fn give_back(&mut self, at: Position, id: PaymentId, amount: u64) -> Event {
         let bill = self.bills[&id].clone();
         let mut order: Vec<Part> = (0..bill.legs.len()).map(Part::Leg).collect();
         order.insert(if bill.own_first { 0 } else { order.len() }, Part::Own);
@@ -101,6 +108,7 @@ impl Model {
             undoes: None,
             anew: false,
             undone: false,
+            recovery: None,
         };
         self.refunds.insert(refund, record);
         let bill = self.bills[&id].clone();
@@ -142,7 +150,7 @@ impl Model {
         let bill = self.bills[&id].clone();
         let leg = bill.legs[place];
         let pocket = Pocket::Spent(id, Some(leg.relation));
-        if !self.quota_lives(leg.relation) {
+        if !self.quota_lives(leg.relation) || share > self.bonds[&leg.relation].used {
             return self.back_to_account(leg.donor, leg.area, &bill, share, pocket);
         }
         self.shift(share, pocket, Pocket::Quota(leg.relation));
@@ -168,6 +176,7 @@ impl Model {
         share: u64,
         pocket: Pocket,
     ) -> Destination {
+        let owner = self.whole(owner);
         self.book(Side::Refunded, paid, bill.area, bill.usage, share);
         self.shift(share, pocket, self.inbox(owner));
         if let Some(id) = self.under_way(owner) {
@@ -189,8 +198,14 @@ impl Model {
     /// True if every part of a refund is still where it went.
     fn is_there(&self, record: &RefundRecord) -> bool {
         let bill = &self.bills[&record.payment];
-        let in_account =
-            |owner: Person, amount: u64| self.under_way(owner).is_none() && self.available(owner) >= amount;
+        // Two parts may come from one account, if its owner had two ids.
+        let mut taken: BTreeMap<Person, u64> = BTreeMap::new();
+        let mut in_account = |owner: Person, amount: u64, freed: u64| {
+            let owner = self.whole(owner);
+            let taken = taken.entry(owner).or_default();
+            *taken += amount;
+            self.under_way(owner).is_none() && self.available(owner) + freed >= *taken
+        };
         let legs = record.legs.iter().all(|part| {
             let leg = bill.legs[usize::from(part.place)];
             let bond = &self.bonds[&leg.relation];
@@ -201,41 +216,54 @@ impl Model {
                 return self.is_alive(bond) && gives && part.amount.get() <= self.reach(leg.relation);
             }
             match part.to {
-                Destination::Quota(_) => {
+                Destination::Quota(_) if self.rule_level < 5 || self.quota_lives(leg.relation) => {
                     self.quota_lives(leg.relation) && self.unused(leg.relation) >= part.amount.get()
                 }
-                _ => in_account(leg.donor, part.amount.get()),
+                Destination::Quota(_) if self.is_expired(bond) => {
+                    in_account(leg.donor, part.amount.get(), self.unused(leg.relation))
+                }
+                _ => in_account(leg.donor, part.amount.get(), 0),
             }
         });
-        legs && record.own.is_none_or(|part| in_account(bill.beneficiary, part.amount.get()))
+        legs && record.own.is_none_or(|part| in_account(bill.beneficiary, part.amount.get(), 0))
     }
 
-    fn undo_refund(&mut self, at: Position, id: RefundId) -> Result<Option<Event>, Refusal> {
+    fn undo_refund(&mut self, at: Position, caller: &Caller, id: RefundId) -> RuleResult {
         let first = self.refunds[&id].clone();
         if first.undone {
-            return Ok(None);
+            return Ok(vec![]);
         }
         let bill = self.bills[&first.payment].clone();
         if bill.reversed {
-            return Ok(None);
+            return Ok(vec![]);
+        }
+        let asker = if let Caller::Institution(shop) = caller { Some(*shop) } else { None };
+        if payee(&bill).into_iter().chain(asker).any(|shop| self.gets_nothing(shop)) {
+            return Err(Refusal::InstitutionSuspended);
         }
         let slot = match bill.payee {
             Payee::Premium(premium, year) if left(&bill) == 0 => Some((bill.beneficiary, premium, year)),
             _ => None,
         };
-        let taken = slot.is_some_and(|slot| self.premiums.contains_key(&slot))
+        let taken = slot
+            .is_some_and(|(person, premium, year)| self.premium_paid(person, premium, year).is_some())
             || left(&bill) == 0
-                && payee(&bill).is_some_and(|shop| self.claimed(shop, bill.invoice.as_deref()).is_some());
+                && payee(&bill).is_some_and(|shop| !self.claimed(shop, bill.invoice.as_deref()).is_empty());
         if taken || !self.is_there(&first) {
             return Err(Refusal::ReversalImpossible);
         }
         let was_back = aid_is_back(&bill);
-        let (mut legs, mut said) = (vec![], vec![]);
+        let (mut legs, mut said, mut events) = (vec![], vec![], vec![]);
         for part in &first.legs {
             let place = usize::from(part.place);
             let (leg, share) = (bill.legs[place], part.amount.get());
-            let keeper = self.human(leg.donor).account.expect("a donor has an account");
-            let to_quota = matches!(part.to, Destination::Quota(_));
+            let donor = self.whole(leg.donor);
+            let keeper = self.human(donor).account.expect("a donor has an account");
+            let (bond, was_quota) = (&self.bonds[&leg.relation], matches!(part.to, Destination::Quota(_)));
+            let to_quota = was_quota && self.quota_lives(leg.relation);
+            if was_quota && bond.phase == Phase::Living && self.is_expired(bond) && !bond.swept {
+                events.push(self.expire(leg.relation));
+            }
             let spent = Pocket::Spent(first.payment, Some(leg.relation));
             let to = if to_quota {
                 self.draw(leg.relation, share, spent);
@@ -244,7 +272,7 @@ impl Model {
             } else {
                 match self.bonds[&leg.relation].aid {
                     Some(_) if self.rule_level < 3 => self.draw(leg.relation, share, spent),
-                    _ => self.shift(share, Pocket::Available(leg.donor), spent),
+                    _ => self.shift(share, Pocket::Available(donor), spent),
                 }
                 Destination::Account(keeper)
             };
@@ -256,8 +284,9 @@ impl Model {
         }
         let own = first.own.map(|part| {
             let share = part.amount.get();
-            let keeper = self.human(bill.beneficiary).account.expect("who paid has an account");
-            self.shift(share, Pocket::Available(bill.beneficiary), Pocket::Spent(first.payment, None));
+            let owner = self.whole(bill.beneficiary);
+            let keeper = self.human(owner).account.expect("who paid has an account");
+            self.shift(share, Pocket::Available(owner), Pocket::Spent(first.payment, None));
             self.book(Side::Charged, bill.own.area, bill.area, bill.usage, share);
             self.book(Side::Refunded, bill.own.area, keeper, bill.usage, share);
             self.note_back(first.payment, Part::Own, -(share as i128));
@@ -280,11 +309,19 @@ impl Model {
             self.tally_count(&bill, 2);
         }
         let anew = self.rule_level < 3;
-        let record =
-            RefundRecord { at: self.now, own, legs, undoes: Some(id), anew, undone: false, ..first.clone() };
+        let record = RefundRecord {
+            at: self.now,
+            own,
+            legs,
+            undoes: Some(id),
+            anew,
+            undone: false,
+            recovery: None,
+            ..first.clone()
+        };
         let refund = RefundId(at);
         self.refunds.insert(refund, record);
-        Ok(Some(Event::RefundUndone {
+        events.push(Event::RefundUndone {
             refund,
             undoes: id,
             payment: first.payment,
@@ -292,7 +329,8 @@ impl Model {
             cash: first.cash,
             legs: said.into(),
             own: own.map_or(fen(0), |part| part.amount),
-        }))
+        });
+        Ok(events)
     }
 
     pub(super) fn reverse(
@@ -323,13 +361,17 @@ impl Model {
         if let Outcome::Done(events) = &first.outcome {
             // The last event is the effect that can be reversed, or says that the
             // request was a reversal itself.
-            undone = match events.last().ok_or(Refusal::NotReversible)? {
+            undone = match events
+                .iter()
+                .rfind(|event| !matches!(event, Event::Recovered { .. }))
+                .ok_or(Refusal::NotReversible)?
+            {
                 Event::Settled { payment, .. } => self.unpay(at, *payment),
                 Event::SpendAuthorised { hold, .. } => self.unhold(*hold)?,
                 Event::Refunded { refund, .. } => {
-                    let undone = self.undo_refund(at, *refund)?;
-                    stands = undone.is_none();
-                    undone.into_iter().collect()
+                    let undone = self.undo_refund(at, caller, *refund)?;
+                    stands = undone.is_empty();
+                    undone
                 }
                 _ => return Err(Refusal::NotReversible),
             };

@@ -1,15 +1,10 @@
-//! Each verb, as the model knows it: who may send it (rule 5b.26), and the function that decides it.
+//! Each verb, with the function that decides it. `rights` says who may send it.
 
-use super::terms::kept_in;
-use super::{Bond, Model, Phase, RuleResult};
-use ledger::command::{InsuranceStatus, Party};
+use super::rights::{at_counter, is_office, kind_may};
+use super::{Model, RuleResult};
 use ledger::rules::*;
 use ledger::stamp::Month;
-use ledger::state::Payee;
-use ledger::{
-    Area, Call, Caller, CaseId, Event, Fen, HoldId, OfferId, PaymentId, Person, Position, Refusal,
-    RelationId, Transaction,
-};
+use ledger::{Area, Call, Caller, Event, Fen, Position, Refusal, Transaction};
 
 /// A clearing line.
 pub type Line = (Month, Area, Area);
@@ -36,11 +31,12 @@ impl Model {
         if self.begun.is_none() && !matches!(asked.call, Call::Genesis(_)) {
             return Err(Refusal::NotBegun);
         }
-        if !self.concerns(at, &asked.caller, &asked.call) {
+        let (caller, call) = self.by_first_ids(asked);
+        if !self.concerns(at, &caller, &call) {
             return Err(Refusal::NotPermitted);
         }
-        let caller = &asked.caller;
-        match asked.call.clone() {
+        let caller = &caller;
+        match call {
             Call::Genesis(Genesis { cluster, policy }) => self.genesis(cluster, policy),
             Call::RegisterProvince(RegisterProvince { province, kinship, effective }) => {
                 self.register_province(province, kinship, effective)
@@ -55,10 +51,10 @@ impl Model {
                 self.set_calendar(year, holidays, workdays)
             }
             Call::RegisterInstitution(RegisterInstitution { institution, kind, area, wallet_open }) => {
-                self.register_shop(institution, kind, area, wallet_open)
+                self.register_shop(institution, kind, self.counts_as(area), wallet_open)
             }
             Call::EnrolPerson(EnrolPerson { person, insurance, area, retired }) => {
-                self.enrol(at, person, insurance, area, retired)
+                self.enrol(at, person, insurance, self.counts_as(area), retired)
             }
             Call::CreditAccount(CreditAccount { person, amount, .. }) => {
                 self.credit(person, amount.get(), None)
@@ -78,20 +74,24 @@ impl Model {
                 self.set_status(person, status)
             }
             Call::SetRetired(SetRetired { person, retired }) => self.set_retired(person, retired),
-            Call::TerminateInsurance(TerminateInsurance { person, .. }) => self.terminate(person),
+            Call::TerminateInsurance(TerminateInsurance { person, reason }) => self.terminate(person, reason),
             Call::RegisterDeath(RegisterDeath { person }) => self.death(at, person),
             Call::Payout(Payout { person, reason, amount }) => {
                 self.payout(person, reason, amount.map(Fen::get))
             }
-            Call::MoveWithinProvince(MoveWithinProvince { person, to }) => self.relocate(person, to),
-            Call::ApplyTransfer(ApplyTransfer { person, to }) => self.apply_transfer(at, person, to),
+            Call::MoveWithinProvince(MoveWithinProvince { person, to }) => {
+                self.relocate(person, self.counts_as(to))
+            }
+            Call::ApplyTransfer(ApplyTransfer { person, to }) => {
+                self.apply_transfer(at, person, self.counts_as(to))
+            }
             Call::AcceptTransfer(AcceptTransfer { case }) => self.accept_transfer(case),
             Call::SendTransfer(SendTransfer { case }) => self.send_transfer(at, case),
             Call::ReceiveTransfer(ReceiveTransfer { case }) => self.receive_transfer(case),
             Call::CompleteTransfer(CompleteTransfer { case }) => self.complete_transfer(at, case),
             Call::AbandonTransfer(AbandonTransfer { case }) => self.abandon_transfer(at, case),
             Call::FailTransfer(FailTransfer { case }) => self.fail_transfer(at, case),
-            Call::Suspend(Suspend { party, reason, file }) => self.suspend(party, reason, file),
+            Call::Suspend(Suspend { party, reason, file }) => self.suspend(caller, party, reason, file),
             Call::LiftSuspension(LiftSuspension { party, .. }) => self.lift(party),
             Call::ActivateWallet(ActivateWallet { person }) => self.activate(person),
             Call::DeactivateWallet(DeactivateWallet { person }) => self.deactivate(person),
@@ -109,7 +109,7 @@ impl Model {
             Call::VoidSpend(VoidSpend { hold }) => self.void(hold),
             Call::PayPremium(wish) => self.pay_premium(at, &wish),
             Call::Refund(Refund { payment, amount }) => self.refund(at, payment, amount.map(Fen::get)),
-            Call::Reverse(Reverse { original }) => self.reverse(at, caller, asked.request, original),
+            Call::Reverse(Reverse { original }) => self.reverse(at, &asked.caller, asked.request, original),
             Call::ReleaseRelation(ReleaseRelation { relation }) => self.release(caller, relation),
             Call::ClosePeriod(ClosePeriod { month }) => self.close_period(at, month),
             Call::ConfirmClearing(ConfirmClearing { month, payer, payee, amount }) => {
@@ -138,270 +138,24 @@ impl Model {
                 self.set_direct_limits(relation, limits)
             }
             Call::ReversePayment(ReversePayment { reference }) => self.reverse_payment(at, caller, reference),
+            Call::ReplaceId(wish) => self.replace_id(at, caller, &wish),
+            Call::DateDeath(wish) => self.date_death(&wish),
+            Call::RevokeDeath(wish) => self.revoke_death(&wish),
+            Call::Recover(wish) => self.recover(at, caller, &wish),
+            Call::MoveInstitution(wish) => self.move_shop(&wish),
+            Call::ReplaceInstitution(wish) => self.replace_shop(&wish),
+            Call::MergeArea(wish) => self.merge_area(&wish),
+            Call::ReturnPayout(wish) => self.return_payout(&wish),
+            Call::RecallClearing(wish) => self.recall_clearing(&wish),
+            Call::ConfirmRecall(wish) => self.confirm_recall(&wish),
+            Call::RecallPrepayment(wish) => self.recall_prepayment(&wish),
+            Call::RecallImport(wish) => self.recall_import(&wish),
             Call::Tick(Tick) => Ok(self.tick()),
             Call::SetTimeBack(SetTimeBack) => self.set_time_back(at),
             Call::ActivateRules(ActivateRules { level }) => {
                 self.rule_level = self.rule_level.max(level);
                 Ok(vec![Event::RulesActivated { level: self.rule_level }])
             }
-        }
-    }
-}
-
-/// An agency acts for its area, a province for its areas.
-fn acts_for(caller: &Caller, area: Area) -> bool {
-    match caller {
-        Caller::Agency(own) => *own == area,
-        Caller::Province(own) => area.province() == *own,
-        _ => false,
-    }
-}
-
-fn is_office(caller: &Caller) -> bool {
-    matches!(caller, Caller::Agency(_) | Caller::Province(_))
-}
-
-/// The caller, if it is an agency or a province.
-pub(super) fn office(caller: &Caller) -> Option<Caller> {
-    is_office(caller).then_some(*caller)
-}
-
-/// True for the requests of persons about wallets, relations and quotas. Agencies take them at their counters.
-pub fn at_counter(call: &Call) -> bool {
-    matches!(
-        call,
-        Call::ActivateWallet(_)
-            | Call::DeactivateWallet(_)
-            | Call::ProposeRelation(_)
-            | Call::AcceptRelation(_)
-            | Call::DeclineRelation(_)
-            | Call::ReleaseRelation(_)
-            | Call::SetPriority(_)
-            | Call::SetQuota(_)
-            | Call::ReduceQuota(_)
-            | Call::SetDirectLimits(_)
-            | Call::AcceptOffer(_)
-            | Call::DeclineOffer(_)
-    )
-}
-
-/// True if this kind of caller may send the call, as far as the call itself shows.
-fn kind_may(caller: &Caller, call: &Call) -> bool {
-    let is_person = matches!(caller, Caller::Person(_));
-    let is_shop = matches!(caller, Caller::Institution(_));
-    match call {
-        Call::Genesis(_)
-        | Call::RegisterProvince(_)
-        | Call::RegisterArea(_)
-        | Call::SetAreaOpen(_)
-        | Call::SetPolicy(_)
-        | Call::SetTariff(_)
-        | Call::SetCalendar(_)
-        | Call::ClosePeriod(_)
-        | Call::AdjustPrepayment(_)
-        | Call::ActivateRules(_)
-        | Call::SetTimeBack(SetTimeBack) => *caller == Caller::National,
-        Call::RegisterInstitution(RegisterInstitution { institution, area, .. }) => {
-            let own_code = institution.as_str()[1..].starts_with(&area.province().to_string());
-            own_code && *caller == Caller::Province(area.province())
-        }
-        Call::FundPrepayment(FundPrepayment { province, .. }) => *caller == Caller::Province(*province),
-        Call::SetAreaTerms(SetAreaTerms { area, .. }) => {
-            [Caller::National, Caller::Province(area.province())].contains(caller)
-        }
-        Call::SetProvinceTerms(SetProvinceTerms { province, .. })
-        | Call::SetAccountKeeping(SetAccountKeeping { province, .. }) => {
-            [Caller::National, Caller::Province(*province)].contains(caller)
-        }
-        Call::EnrolPerson(EnrolPerson { area, .. }) => acts_for(caller, *area),
-        Call::SetInsuranceStatus(SetInsuranceStatus { status, .. }) => {
-            is_office(caller) && !matches!(status, InsuranceStatus::Terminated | InsuranceStatus::Deceased)
-        }
-        Call::CreditAccount(_)
-        | Call::BookCredit(_)
-        | Call::DebitAccount(_)
-        | Call::FundApplication(_)
-        | Call::DeclineApplication(_)
-        | Call::FundQuota(_)
-        | Call::ImportRelation(_)
-        | Call::ImportQuota(_)
-        | Call::SetRetired(_)
-        | Call::TerminateInsurance(_)
-        | Call::RegisterDeath(_)
-        | Call::Payout(_)
-        | Call::MoveWithinProvince(_)
-        | Call::AcceptTransfer(_)
-        | Call::SendTransfer(_)
-        | Call::ReceiveTransfer(_)
-        | Call::CompleteTransfer(_)
-        | Call::FailTransfer(_) => is_office(caller),
-        Call::ApplyTransfer(ApplyTransfer { person, .. }) => {
-            is_office(caller) || *caller == Caller::Person(*person)
-        }
-        Call::AbandonTransfer(_) => is_office(caller) || is_person,
-        Call::Suspend(_) | Call::LiftSuspension(_) => {
-            matches!(caller, Caller::National | Caller::Province(_))
-        }
-        Call::ActivateWallet(ActivateWallet { person })
-        | Call::DeactivateWallet(DeactivateWallet { person }) => *caller == Caller::Person(*person),
-        Call::SetPriority(SetPriority { beneficiary, .. })
-        | Call::PayPremium(PayPremium { beneficiary, .. }) => *caller == Caller::Person(*beneficiary),
-        Call::ProposeRelation(ProposeRelation { donor, beneficiary, .. }) => {
-            [Caller::Person(*donor), Caller::Person(*beneficiary)].contains(caller)
-        }
-        Call::AcceptRelation(_)
-        | Call::DeclineRelation(_)
-        | Call::SetQuota(_)
-        | Call::ReduceQuota(_)
-        | Call::SetDirectLimits(_)
-        | Call::AcceptOffer(_)
-        | Call::DeclineOffer(_)
-        | Call::ReleaseRelation(_) => is_person,
-        Call::Settle(Settle(spend)) | Call::AuthoriseSpend(AuthoriseSpend(spend)) => {
-            *caller == Caller::Institution(spend.institution)
-        }
-        Call::ConfirmSpend(_) | Call::VoidSpend(_) | Call::ReversePayment(_) => is_shop,
-        Call::Refund(_) => is_shop || is_person,
-        Call::Reverse(_) => !matches!(caller, Caller::Auditor | Caller::Node),
-        Call::ConfirmClearing(ConfirmClearing { payer, payee, .. })
-        | Call::DisputeClearing(DisputeClearing { payer, payee, .. }) => {
-            [Caller::Province(payer.province()), Caller::Province(payee.province())].contains(caller)
-        }
-        Call::PayClearing(PayClearing { payer, .. }) => *caller == Caller::Province(payer.province()),
-        Call::Tick(Tick) => *caller == Caller::Node,
-    }
-}
-
-impl Model {
-    /// True if the person, relation, payment or case belongs to the caller. Ids that the log
-    /// has not reached belong to anybody.
-    fn concerns(&self, at: Position, caller: &Caller, call: &Call) -> bool {
-        match call {
-            Call::CreditAccount(CreditAccount { person, .. })
-            | Call::BookCredit(BookCredit { person, .. })
-            | Call::DebitAccount(DebitAccount { person, .. })
-            | Call::Payout(Payout { person, .. }) => {
-                self.people.get(person).is_some_and(|human| acts_for(caller, kept_in(human)))
-            }
-            Call::SetInsuranceStatus(SetInsuranceStatus { person, .. })
-            | Call::SetRetired(SetRetired { person, .. })
-            | Call::TerminateInsurance(TerminateInsurance { person, .. })
-            | Call::RegisterDeath(RegisterDeath { person })
-            | Call::ImportRelation(ImportRelation { donor: person, .. })
-            | Call::MoveWithinProvince(MoveWithinProvince { person, .. }) => self.insures(caller, *person),
-            Call::ActivateWallet(ActivateWallet { person })
-            | Call::DeactivateWallet(DeactivateWallet { person })
-            | Call::SetPriority(SetPriority { beneficiary: person, .. }) => self.speaks_for(caller, *person),
-            Call::ProposeRelation(ProposeRelation { donor, beneficiary, .. }) => {
-                self.speaks_for(caller, *donor) || self.speaks_for(caller, *beneficiary)
-            }
-            Call::ApplyTransfer(ApplyTransfer { person, .. }) => {
-                matches!(caller, Caller::Person(_)) || self.insures(caller, *person)
-            }
-            Call::AcceptTransfer(AcceptTransfer { case })
-            | Call::ReceiveTransfer(ReceiveTransfer { case })
-            | Call::CompleteTransfer(CompleteTransfer { case }) => {
-                self.of_case(at, *case, caller, false, true, false)
-            }
-            Call::SendTransfer(SendTransfer { case }) => self.of_case(at, *case, caller, true, false, false),
-            Call::FailTransfer(FailTransfer { case }) => self.of_case(at, *case, caller, true, true, false),
-            Call::AbandonTransfer(AbandonTransfer { case }) => {
-                self.of_case(at, *case, caller, true, true, true)
-            }
-            Call::Suspend(Suspend { party, .. }) | Call::LiftSuspension(LiftSuspension { party, .. }) => {
-                let area = match party {
-                    Party::Person(person) => self.people.get(person).map(|human| human.area),
-                    Party::Institution(shop) => self.shops.get(shop).map(|shop| shop.area),
-                };
-                *caller == Caller::National || area.is_some_and(|area| acts_for(caller, area))
-            }
-            Call::AcceptRelation(AcceptRelation { relation }) => {
-                self.of_bond(at, *relation, caller, |bond, who| {
-                    let answers = bond.phase != Phase::Waiting || bond.by != who;
-                    answers && (bond.donor == who || bond.beneficiary == who)
-                })
-            }
-            Call::DeclineRelation(DeclineRelation { relation })
-            | Call::ReleaseRelation(ReleaseRelation { relation }) => {
-                self.of_bond(at, *relation, caller, |bond, who| bond.donor == who || bond.beneficiary == who)
-            }
-            Call::ImportQuota(ImportQuota { relation, .. }) | Call::FundQuota(FundQuota { relation, .. }) => {
-                self.keeps_donor(at, *relation, caller)
-            }
-            Call::FundApplication(FundApplication { application, .. })
-            | Call::DeclineApplication(DeclineApplication { application, .. }) => {
-                match self.applications.get(application) {
-                    Some(one) => self.keeps_donor(at, one.relation, caller),
-                    None => application.0 >= at,
-                }
-            }
-            Call::SetQuota(SetQuota { relation, .. })
-            | Call::SetDirectLimits(SetDirectLimits { relation, .. })
-            | Call::ReduceQuota(ReduceQuota { relation, .. }) => {
-                self.of_bond(at, *relation, caller, |bond, who| bond.donor == who)
-            }
-            Call::AcceptOffer(AcceptOffer { offer }) => {
-                self.of_offer(at, *offer, caller, |bond, who| bond.beneficiary == who)
-            }
-            Call::DeclineOffer(DeclineOffer { offer }) => {
-                self.of_offer(at, *offer, caller, |bond, who| bond.donor == who || bond.beneficiary == who)
-            }
-            // A position cannot be both a hold and a payment, and either may be meant.
-            Call::ConfirmSpend(ConfirmSpend { hold: HoldId(place), .. })
-            | Call::VoidSpend(VoidSpend { hold: HoldId(place) })
-            | Call::Refund(Refund { payment: PaymentId(place), .. }) => {
-                let held = self.holds.get(&HoldId(*place)).map(|hold| Caller::Institution(hold.institution));
-                let paid = self.bills.get(&PaymentId(*place)).map(|bill| match bill.payee {
-                    Payee::Institution(shop, _) => Caller::Institution(shop),
-                    Payee::Premium(..) => Caller::Person(bill.beneficiary),
-                });
-                held.or(paid).map_or(*place >= at, |owner| owner == *caller)
-            }
-            _ => true,
-        }
-    }
-
-    fn insures(&self, caller: &Caller, person: Person) -> bool {
-        self.people.get(&person).is_some_and(|human| acts_for(caller, human.area))
-    }
-
-    /// True for the person, and for the agencies that insure the person.
-    pub(super) fn speaks_for(&self, caller: &Caller, person: Person) -> bool {
-        *caller == Caller::Person(person) || self.insures(caller, person)
-    }
-
-    fn keeps_donor(&self, at: Position, id: RelationId, caller: &Caller) -> bool {
-        self.bonds.get(&id).map_or(id.0 >= at, |bond| acts_for(caller, kept_in(self.human(bond.donor))))
-    }
-
-    fn of_case(&self, at: Position, id: CaseId, caller: &Caller, old: bool, new: bool, own: bool) -> bool {
-        let Some(case) = self.cases.get(&id) else { return id.0 >= at };
-        old && acts_for(caller, case.from)
-            || new && acts_for(caller, case.to)
-            || own && *caller == Caller::Person(case.person)
-    }
-
-    fn of_bond(
-        &self,
-        at: Position,
-        id: RelationId,
-        caller: &Caller,
-        may: impl Fn(&Bond, Person) -> bool,
-    ) -> bool {
-        let Some(bond) = self.bonds.get(&id) else { return id.0 >= at };
-        [bond.donor, bond.beneficiary].into_iter().any(|who| self.speaks_for(caller, who) && may(bond, who))
-    }
-
-    fn of_offer(
-        &self,
-        at: Position,
-        id: OfferId,
-        caller: &Caller,
-        may: impl Fn(&Bond, Person) -> bool,
-    ) -> bool {
-        match self.offers.get(&id) {
-            Some(offer) => self.of_bond(at, offer.relation, caller, may),
-            None => id.0 >= at,
         }
     }
 }

@@ -227,7 +227,7 @@ pub const RULINGS: &[(&str, &str)] = &[
     ),
     (
         "5d.7",
-        "Undoing a refund takes the money back wherever it went, but from a balance under way; direct aid pays again only what it could pay now; a premium paid again stays refunded, and so does a payment that was reversed.",
+        "Undoing a refund takes the money back wherever it went, but from a balance under way; below level 3, direct aid pays again only what it could pay now; a premium paid again stays refunded, and so does a payment that was reversed.",
     ),
     (
         "5d.8",
@@ -284,6 +284,38 @@ pub const RULINGS: &[(&str, &str)] = &[
     (
         "5g.7",
         "The ledger remembers the areas that a person has left, so that each event belongs to the areas of its moment.",
+    ),
+    (
+        "5g.8",
+        "A person gets a new id, and all former ids still lead there. An id that is enrolled is joined if one of the two has no money, hold, open transfer or live relation; both histories then belong to the person.",
+    ),
+    (
+        "5g.9",
+        "A death has a day, at first that of its registration. For 30 days after it, unless the policy says otherwise, the own account pays for treatment up to that day. The province revokes a false death; relations stay ended.",
+    ),
+    (
+        "5g.10",
+        "The area that was paid, or its province, recovers a payment, also of a suspended or closed institution, which cannot undo that.",
+    ),
+    (
+        "5g.11",
+        "A premium is for this year, the next, or one with a tariff. The area that was paid refunds it; the insured may only while alive, and before its year begins.",
+    ),
+    (
+        "5g.12",
+        "A suspended institution confirms no hold, and no refund of its payments is undone. A suspended person is neither paid out nor transferred. Only who imposed a suspension, or the nation, lifts it. A payout for emigration needs a termination for that reason.",
+    ),
+    (
+        "5g.13",
+        "An institution moves within its province, or gets a successor, which may refund its payments and cannot settle its bills again. A merged area counts as its pool from the first day of a month on, and so do later refunds.",
+    ),
+    (
+        "5g.14",
+        "A payout, a payment of clearing, money in a fund and unused quota of the first wallet are taken back by an opposite entry. The payee confirms that of clearing.",
+    ),
+    (
+        "5g.15",
+        "A donor who cannot set a quota neither binds nor lifts a limit. After a release or an expiry, a refund is undone from the donor's available money. If cash is left, donors who could give no more are named. Setting time back forgets no use of a limit.",
     ),
 ];
 
@@ -366,6 +398,18 @@ pub const CALLS: &[(&str, &str)] = &[
     ("5.DeclineApplication", "The province declines an application, with a reason for the donor."),
     ("5.FundQuota", "The province funds a quota without an application, also one of the first wallet."),
     ("5.ImportRelation", "A binding of the province's books becomes an active relation."),
+    ("5.ReplaceId", "A person gets a new id, or two ids are joined."),
+    ("5.DateDeath", "The day of a registered death is set."),
+    ("5.RevokeDeath", "A false death is revoked."),
+    ("5.Recover", "The payee's agency refunds a payment."),
+    ("5.MoveInstitution", "An institution moves within its province."),
+    ("5.ReplaceInstitution", "A code gets a successor."),
+    ("5.MergeArea", "An area is merged into another one from a month on."),
+    ("5.ReturnPayout", "A payout comes back into the account."),
+    ("5.RecallClearing", "The payer's province asks to take back a payment of a line."),
+    ("5.ConfirmRecall", "The payee's province confirms that, and the amount is outstanding again."),
+    ("5.RecallPrepayment", "A province takes money back from its fund."),
+    ("5.RecallImport", "Unused quota of the first wallet returns to the donor."),
 ];
 
 /// Rules that no script can cover, each with the test that does.

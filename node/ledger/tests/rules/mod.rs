@@ -57,5 +57,6 @@ lines of the scripts; `UPDATE_GOLDENFILES=1` rewrites it.
 const RIGHTS: &str = "Who may ask what, found out by asking: every call by every kind of caller, on a stage where all that is \
 meant exists. A word says which one of its kind; an empty cell is refused as not permitted. A province may do what the \
 agencies of its areas may; a reversal is of the caller's own requests. The table is that of level 5. Below it, the \
-nation enrols nobody, and no agency acts for a person in wallets, relations and quotas, except by `ImportQuota`.
+nation enrols nobody, and no agency acts for a person in wallets, relations and quotas, except by `ImportQuota`. A successor \
+refunds the payments of the codes that it has replaced. A suspension is lifted by who imposed it, or by the nation.
 ";

@@ -142,6 +142,18 @@ fn rows() -> Vec<(String, Roles)> {
         ("fund-application application=A reference=F".into(), KEEPER),
         ("decline-application application=A".into(), KEEPER),
         ("fund-quota relation=R amount=1 reference=F".into(), KEEPER),
+        (of("replace-id", "new-id=new"), INSURED),
+        (of("date-death", "day=2026-03-01"), INSURED),
+        (of("revoke-death", ""), INSURED),
+        ("recover payment=P".into(), &[("41", "of the payee"), ("zhengzhou", "of the payee")]),
+        ("move-institution institution=hospital area=luoyang".into(), &[("41", "its own")]),
+        ("replace-institution institution=pharmacy successor=kiosk".into(), &[("41", "its own")]),
+        ("merge-area area=suzhou pool=lianyungang month=2026-04".into(), &[("32", "its own")]),
+        (of("return-payout", "amount=1"), INSURED),
+        (line("recall-clearing", "amount=1"), &[("32", "payer")]),
+        (line("confirm-recall", "amount=1"), &[("41", "payee")]),
+        ("recall-prepayment province=32 amount=1".into(), &[("32", "its own")]),
+        ("recall-import relation=R".into(), KEEPER),
         ("import-relation donor=son beneficiary=father kinship=parent since=2025-01-01".into(), KEEPER),
     ]
 }

@@ -24,6 +24,8 @@
 //! premiums                   all premiums that were paid
 //! calendar YEAR              the holidays and extra working days
 //! history NAME               the grants and payments of a person, the newest first
+//! feed NAME                  the parties and postings of the transaction with this name
+//! movements MONTH            the changes of debts between areas
 //! areas NAME RECORD          the areas of a person before the transaction with this name
 //! report MONTH, positions MONTH, usage PROVINCE MONTH, reconcile AREA|INSTITUTION DATE    the queries
 //! again ID                   sends the transaction with this `id=` again
@@ -46,6 +48,7 @@
 
 #[path = "../fields/mod.rs"]
 pub mod fields;
+
 mod list;
 pub mod names;
 mod print;
@@ -53,6 +56,8 @@ pub mod read;
 mod show;
 mod views;
 
+use ledger::decision::Events;
+use ledger::query::feed::Occasion;
 use ledger::{Answer, At, Caller, Outcome, Position, RequestId, Stamp, State, Transaction, apply, audit};
 use names::{Result, WORLD, area, institution, moment, person, position, span};
 use std::collections::BTreeMap;
@@ -69,6 +74,8 @@ pub struct Stage {
     pub sent: BTreeMap<RequestId, Transaction>,
     /// The positions by name. The id of a record is the position of its transaction.
     pub named: BTreeMap<String, Position>,
+    /// The transactions with a name that were done.
+    pub done: BTreeMap<Position, (Occasion, Events)>,
     /// True between the commands of `steps`. Only the last one is audited.
     silent: bool,
 }
@@ -89,6 +96,7 @@ impl Stage {
             ids: BTreeMap::new(),
             sent: BTreeMap::new(),
             named: BTreeMap::new(),
+            done: BTreeMap::new(),
             silent: false,
         }
     }
@@ -190,9 +198,12 @@ impl Stage {
         let (transactions, names): (Vec<_>, Vec<_>) =
             asked.into_iter().map(|asked| (asked.transaction, asked.name)).unzip();
         let answers = apply(&mut self.state, at, &transactions);
-        for (answer, name) in answers.iter().zip(names) {
-            if let (Some(name), Outcome::Done(_), false) = (name, &answer.outcome, answer.repeated) {
+        for ((answer, name), asked) in answers.iter().zip(names).zip(&transactions) {
+            if let (Some(name), Outcome::Done(events), false) = (name, &answer.outcome, answer.repeated) {
                 self.named.insert(name, answer.position);
+                let occasion =
+                    Occasion { position: answer.position, at: self.state.time(), caller: asked.caller };
+                self.done.insert(answer.position, (occasion, events.clone()));
             }
             self.say(answer, out);
         }

@@ -158,7 +158,7 @@ pub fn refusal(stage: &Stage, refusal: Refusal, hint: Option<&Hint>) -> String {
 
 pub fn event(stage: &Stage, event: &Event) -> String {
     let made = |position| made(stage, position);
-    #[allow(unreachable_patterns)] // until there is an event without words of its own
+
     match event {
         Event::LedgerBegun { .. } => "ledger begun".to_string(),
         Event::ProvinceRegistered { province } => format!("province {province} registered"),
@@ -388,6 +388,48 @@ pub fn event(stage: &Stage, event: &Event) -> String {
         Event::RelationImported { relation, since } => {
             format!("{} imported, since {}", made(relation.0), date(*since))
         }
-        other => format!("{other:?}"),
+        other => correction(stage, other),
     }
+}
+
+/// Describes the events of corrections, and those without words of their own.
+fn correction(stage: &Stage, event: &Event) -> String {
+    let (text, file) = match *event {
+        Event::IdReplaced { person, former, joined, file } => (
+            format!("{} is now {}{}", name(former), name(person), if joined { ", joined" } else { "" }),
+            file,
+        ),
+        Event::DeathDated { person, day, file } => (format!("{} died on {}", name(person), date(day)), file),
+        Event::DeathRevoked { person, status, file } => {
+            (format!("{} lives, and is {}", name(person), lower(status)), file)
+        }
+        Event::Recovered { payment, file } => (format!("{} recovered", made(stage, payment.0)), file),
+        Event::InstitutionMoved { institution, from, to, file } => {
+            (format!("{} moved from {} to {}", shop(institution), place(from), place(to)), file)
+        }
+        Event::InstitutionReplaced { institution, successor, file } => {
+            (format!("{} succeeds {}", shop(successor), shop(institution)), file)
+        }
+        Event::AreaMergerSet { area, pool, month, file } => {
+            (format!("{} counts as {} from {}", place(area), place(pool), span_of(month)), file)
+        }
+        Event::PayoutReturned { person, amount, available, file } => {
+            (format!("{} got {} back, available {}", name(person), amount.get(), available.get()), file)
+        }
+        Event::RecallAsked { month, payer, payee, amount, file } => {
+            (format!("{}: {} asked back", line(month, payer, payee), amount.get()), file)
+        }
+        Event::ClearingRecalled { month, payer, payee, amount, outstanding, file } => {
+            let line = line(month, payer, payee);
+            (format!("{line}: {} taken back, {} outstanding", amount.get(), outstanding.get()), file)
+        }
+        Event::PrepaymentRecalled { province, amount, balance, file } => {
+            (format!("fund of {province} -{}, balance {}", amount.get(), balance.get()), file)
+        }
+        Event::ImportRecalled { relation, file } => {
+            (format!("import of {} taken back", made(stage, relation.0)), file)
+        }
+        _ => return format!("{event:?}"),
+    };
+    format!("{text} ({})", file.as_str())
 }

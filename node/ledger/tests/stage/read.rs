@@ -124,7 +124,7 @@ impl Words<'_, '_> {
         };
         let found = match field {
             "relation" | "order" | "application" => relation.map_or(vec![], |record| {
-                let agency = Caller::Agency(state.persons[record.donor].paying_area());
+                let agency = Caller::Agency(state.keeper(record.donor));
                 vec![who(record.donor), who(record.beneficiary), agency]
             }),
             "offer" => relation.map_or(vec![], |record| vec![who(record.beneficiary), who(record.donor)]),
@@ -135,8 +135,10 @@ impl Words<'_, '_> {
                 state.holds.get(HoldId(at)).map_or(vec![], |hold| vec![Caller::Institution(hold.institution)])
             }
             "payment" => state.payments.get(PaymentId(at)).map_or(vec![], |paid| match paid.payee {
-                Payee::Institution(institution, _) => vec![Caller::Institution(institution)],
-                Payee::Premium(..) => vec![who(paid.beneficiary)],
+                Payee::Institution(institution, _) => {
+                    vec![Caller::Institution(institution), Caller::Agency(state.area_now(paid.area))]
+                }
+                Payee::Premium(..) => vec![who(paid.beneficiary), Caller::Agency(state.area_now(paid.area))],
             }),
             _ => vec![],
         };
@@ -145,8 +147,9 @@ impl Words<'_, '_> {
 
     fn add_person(&mut self, id: Person) {
         self.parties.push(Caller::Person(id));
-        if let Some(record) = self.stage.state.persons.get(id) {
-            self.parties.extend([record.area, record.paying_area()].map(Caller::Agency));
+        let state = &self.stage.state;
+        if let Some(person) = state.find_person(id) {
+            self.parties.extend([state.home(person), state.keeper(person)].map(Caller::Agency));
         }
     }
 }
@@ -211,7 +214,7 @@ impl Source for Words<'_, '_> {
             ("u8", "province") => plain.inspect(|code| {
                 self.parties.extend(Province::new(*code as u8).map(Caller::Province));
             }),
-            ("u32", "area" | "to" | "payer" | "payee") => area(word).map(|area| {
+            ("u32", "area" | "pool" | "to" | "payer" | "payee") => area(word).map(|area| {
                 self.parties.extend([Caller::Agency(area), Caller::Province(area.province())]);
                 area.code().into()
             }),

@@ -25,7 +25,7 @@ pub fn show(stage: &Stage, what: &str, out: &mut String) -> Result<()> {
             .or_else(|| state.payments.get(PaymentId(at)).map(|record| payment(stage, record)))
             .or_else(|| state.refunds.get(RefundId(at)).map(|record| refund(stage, record)))
             .or_else(|| state.cases.get(CaseId(at)).map(|record| case(stage, record))),
-        Err(_) => state.persons.get(person(what)).map(|record| insured(stage, record)),
+        Err(_) => state.find_person(person(what)).map(|person| insured(stage, &state.persons[person])),
     };
     writeln!(out, "{what}: {}", line.ok_or_else(|| format!("nothing is called `{what}`"))?)
         .expect("strings take text");
@@ -33,16 +33,19 @@ pub fn show(stage: &Stage, what: &str, out: &mut String) -> Result<()> {
 }
 
 fn insured(stage: &Stage, record: &PersonRecord) -> String {
-    let mut line = format!("{} in {}", record.insurance as u16, place(record.area));
+    let mut line = format!("{} in {}", record.insurance as u16, place(stage.state.area_now(record.area)));
     let mut add = |text: String| line += &format!(", {text}");
     if record.status != InsuranceStatus::Normal {
         add(lower(record.status));
+    }
+    if let Some(death) = record.life().death {
+        add(format!("since {}", date(death.day)));
     }
     if record.retired {
         add("retired".to_string());
     }
     if let Some(account) = &record.account {
-        if account.area != record.area {
+        if stage.state.area_now(account.area) != stage.state.area_now(record.area) {
             add(format!("account in {}", place(account.area)));
         }
         add(format!("available {}, reserved {}", account.available.get(), account.reserved.get()));
@@ -203,6 +206,9 @@ fn refund(stage: &Stage, record: &RefundRecord) -> String {
     }
     if let Some(own) = &record.own {
         write!(line, ", own: {}", part(own)).expect("text");
+    }
+    if let Some(recovery) = &record.recovery {
+        line += &format!("{} ({})", acted("recovered", Some(recovery.by)), recovery.file.as_str());
     }
     if record.undone {
         line += ", undone";

@@ -3,28 +3,40 @@
 
 use super::Stage;
 use super::names::{Result, area, day, institution, month, person, province};
-use super::print::{acted, clock, lower, made, place, span_of};
+use super::print::{acted, clock, lower, made, name, place, span_of};
 use ledger::query::clearing::{fund_usage, positions, recommended_fund};
+use ledger::query::feed::concerned;
 use ledger::query::history;
+use ledger::query::movements::{PageLimits, page};
 use ledger::query::reconcile::{Parts, Reconciler, reconcile};
 use ledger::query::statistics::{ReportLine, report};
 use std::fmt::Write;
 
 /// The commands of this module, with the number of their arguments.
-pub const VIEWS: &[(&str, usize)] =
-    &[("areas", 2), ("history", 1), ("report", 1), ("reconcile", 2), ("positions", 1), ("usage", 2)];
+pub const VIEWS: &[(&str, usize)] = &[
+    ("areas", 2),
+    ("feed", 1),
+    ("movements", 1),
+    ("history", 1),
+    ("report", 1),
+    ("reconcile", 2),
+    ("positions", 1),
+    ("usage", 2),
+];
 
 pub fn view(stage: &Stage, words: &[&str], out: &mut String) -> Result<()> {
     match words {
         ["history", who] => history(stage, who, out),
         ["areas", who, before] => {
-            let person = stage.state.persons.find(person(who)).ok_or("nobody has this name")?;
+            let person = stage.state.find_person(person(who)).ok_or("nobody has this name")?;
             let areas = stage.state.areas_before(person, stage.position(before)?);
             let (insurance, account) = (place(areas.insurance), place(areas.account));
             writeln!(out, "{who} before {before}: insured in {insurance}, account in {account}")
                 .expect("text");
             Ok(())
         }
+        ["feed", of] => feed(stage, of, out),
+        ["movements", of] => moved(stage, of, out),
         ["report", until] => published(stage, until, out),
         ["reconcile", who, date] => reconciled(stage, who, date, out),
         ["positions", of] => {
@@ -53,6 +65,45 @@ pub fn view(stage: &Stage, words: &[&str], out: &mut String) -> Result<()> {
         }
         _ => Err("no such view".to_string()),
     }
+}
+
+/// The parties and the postings of each event of a transaction.
+fn feed(stage: &Stage, of: &str, out: &mut String) -> Result<()> {
+    let (occasion, events) =
+        stage.done.get(&stage.position(of)?).ok_or("nothing was done under this name")?;
+    for event in concerned(&stage.state, *occasion, events).ok_or("a record is missing")? {
+        let parties = event
+            .parties
+            .iter()
+            .map(|party| format!("{} in {}", name(party.person), place(party.areas.account)));
+        let postings = event.postings.iter().map(|posting| {
+            let (kind, outside) = (lower(posting.kind), if posting.outside { " outside" } else { "" });
+            format!(
+                "; {kind} {} for {} in {}{outside}",
+                posting.amount.get(),
+                name(posting.person),
+                place(posting.area)
+            )
+        });
+        writeln!(
+            out,
+            "{of} concerns {}{}",
+            parties.collect::<Vec<_>>().join(", "),
+            postings.collect::<String>()
+        )
+        .expect("text");
+    }
+    Ok(())
+}
+
+fn moved(stage: &Stage, of: &str, out: &mut String) -> Result<()> {
+    let all = PageLimits { transactions: usize::MAX, rows: usize::MAX };
+    for row in page(&stage.state, month(of)?, None, None, all).rows {
+        let (id, kind) = (made(stage, row.position), lower(row.kind));
+        writeln!(out, "{of} {id} {kind}: {} owes {} {}", place(row.payer), place(row.payee), row.fen)
+            .expect("text");
+    }
+    Ok(())
 }
 
 fn published(stage: &Stage, until: &str, out: &mut String) -> Result<()> {
@@ -92,7 +143,7 @@ fn published(stage: &Stage, until: &str, out: &mut String) -> Result<()> {
 /// Everything in a person's history. Each item is asked for with the one before it.
 fn history(stage: &Stage, who: &str, out: &mut String) -> Result<()> {
     let state = &stage.state;
-    let person = state.persons.find(person(who)).ok_or("nobody has this name")?;
+    let person = state.find_person(person(who)).ok_or("nobody has this name")?;
     let mut after = None;
     while let Some(grant) = history::grants(state, person, after).next() {
         let (at, record) = (state.grants.key(grant), &state.grants[grant]);

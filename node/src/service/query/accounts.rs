@@ -129,8 +129,8 @@ async fn send_accounts(
             let mut rows = Vec::new();
             still.read(|state| {
                 for (person, account) in accounts(state, keeper, first..persons.min(first + STEP)) {
-                    sums.add(account);
-                    rows.extend((!totals_only).then(|| wire::account_row_to_proto(person, account)));
+                    sums.add(&account);
+                    rows.extend((!totals_only).then(|| wire::account_row_to_proto(person, &account)));
                 }
             });
             (still, sums, rows)

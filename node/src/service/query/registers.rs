@@ -27,7 +27,7 @@ impl QueryCall<'_> {
         let area = wire::area_from_proto("area", &asked.area).map_err(bad)?;
         let (reader, header) = self.state(asked.consistency).await?;
         let record = reader.areas.get(area).ok_or_else(|| absent("the area is not registered"))?;
-        let area = Some(wire::area_to_proto(area, record, reader.time()));
+        let area = Some(wire::area_to_proto(area, record, reader.mergers.get(area), reader.time()));
         Ok(pb::GetAreaResponse { header, area })
     }
 

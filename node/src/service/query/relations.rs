@@ -70,7 +70,7 @@ impl QueryCall<'_> {
 
     /// Finds a person whom the viewer may see.
     pub fn seen(&self, state: &State, person: Person) -> Answered<PersonNo> {
-        let found = state.persons.find(person).filter(|person| self.viewer.sees(state, *person));
+        let found = state.find_person(person).filter(|person| self.viewer.sees(state, *person));
         found.ok_or_else(|| absent("the person is not enrolled"))
     }
 }

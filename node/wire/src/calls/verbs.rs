@@ -81,6 +81,20 @@ pub fn call_from_proto(call: &PbCall) -> Result<Call, BadField> {
         }
         PbCall::FundQuota(it) => ("fund_quota", Read::read(it).map(Call::FundQuota)),
         PbCall::ImportRelation(it) => ("import_relation", Read::read(it).map(Call::ImportRelation)),
+        PbCall::ReplaceId(it) => ("replace_id", Read::read(it).map(Call::ReplaceId)),
+        PbCall::DateDeath(it) => ("date_death", Read::read(it).map(Call::DateDeath)),
+        PbCall::RevokeDeath(it) => ("revoke_death", Read::read(it).map(Call::RevokeDeath)),
+        PbCall::Recover(it) => ("recover", Read::read(it).map(Call::Recover)),
+        PbCall::MoveInstitution(it) => ("move_institution", Read::read(it).map(Call::MoveInstitution)),
+        PbCall::ReplaceInstitution(it) => {
+            ("replace_institution", Read::read(it).map(Call::ReplaceInstitution))
+        }
+        PbCall::MergeArea(it) => ("merge_area", Read::read(it).map(Call::MergeArea)),
+        PbCall::ReturnPayout(it) => ("return_payout", Read::read(it).map(Call::ReturnPayout)),
+        PbCall::RecallClearing(it) => ("recall_clearing", Read::read(it).map(Call::RecallClearing)),
+        PbCall::ConfirmRecall(it) => ("confirm_recall", Read::read(it).map(Call::ConfirmRecall)),
+        PbCall::RecallPrepayment(it) => ("recall_prepayment", Read::read(it).map(Call::RecallPrepayment)),
+        PbCall::RecallImport(it) => ("recall_import", Read::read(it).map(Call::RecallImport)),
     };
     read.map_err(|bad| bad.within(name))
 }
@@ -152,6 +166,18 @@ pub fn call_to_proto(call: &Call) -> PbCall {
         Call::DeclineApplication(verb) => PbCall::DeclineApplication(verb.write()),
         Call::FundQuota(verb) => PbCall::FundQuota(verb.write()),
         Call::ImportRelation(verb) => PbCall::ImportRelation(verb.write()),
+        Call::ReplaceId(verb) => PbCall::ReplaceId(verb.write()),
+        Call::DateDeath(verb) => PbCall::DateDeath(verb.write()),
+        Call::RevokeDeath(verb) => PbCall::RevokeDeath(verb.write()),
+        Call::Recover(verb) => PbCall::Recover(verb.write()),
+        Call::MoveInstitution(verb) => PbCall::MoveInstitution(verb.write()),
+        Call::ReplaceInstitution(verb) => PbCall::ReplaceInstitution(verb.write()),
+        Call::MergeArea(verb) => PbCall::MergeArea(verb.write()),
+        Call::ReturnPayout(verb) => PbCall::ReturnPayout(verb.write()),
+        Call::RecallClearing(verb) => PbCall::RecallClearing(verb.write()),
+        Call::ConfirmRecall(verb) => PbCall::ConfirmRecall(verb.write()),
+        Call::RecallPrepayment(verb) => PbCall::RecallPrepayment(verb.write()),
+        Call::RecallImport(verb) => PbCall::RecallImport(verb.write()),
     }
 }
 
@@ -209,6 +235,18 @@ twins! {
     FundApplication { application, reference }
     DeclineApplication { application, reason }
     ImportRelation { donor, beneficiary, kinship, since, direct }
+    ReplaceId { person, new_id, file }
+    DateDeath { person, day, file }
+    RevokeDeath { person, file }
+    Recover { payment, amount, file }
+    MoveInstitution { institution, area, file }
+    ReplaceInstitution { institution, successor, file }
+    MergeArea { area, pool, month, file }
+    ReturnPayout { person, amount, file }
+    RecallClearing { month, payer, payee, amount, file }
+    ConfirmRecall { month, payer, payee, amount }
+    RecallPrepayment { province, amount, file }
+    RecallImport { relation, amount, file }
 }
 
 /// A random call of each verb.
@@ -279,5 +317,17 @@ pub fn random_calls(from: &mut Chance) -> Vec<Call> {
         Call::DeclineApplication(Random::random(from)),
         Call::FundQuota(Random::random(from)),
         Call::ImportRelation(Random::random(from)),
+        Call::ReplaceId(Random::random(from)),
+        Call::DateDeath(Random::random(from)),
+        Call::RevokeDeath(Random::random(from)),
+        Call::Recover(Random::random(from)),
+        Call::MoveInstitution(Random::random(from)),
+        Call::ReplaceInstitution(Random::random(from)),
+        Call::MergeArea(Random::random(from)),
+        Call::ReturnPayout(Random::random(from)),
+        Call::RecallClearing(Random::random(from)),
+        Call::ConfirmRecall(Random::random(from)),
+        Call::RecallPrepayment(Random::random(from)),
+        Call::RecallImport(Random::random(from)),
     ]
 }

@@ -368,6 +368,80 @@ pub fn kind(event: &Event) -> Kind {
         Event::RelationImported { relation, since } => {
             Kind::RelationImported(pb::RelationImported { relation: relation.write(), since: since.write() })
         }
+        Event::IdReplaced { person, former, joined, file } => Kind::IdReplaced(pb::IdReplaced {
+            person: person.write(),
+            former: former.write(),
+            joined: joined.write(),
+            file: file.write(),
+        }),
+        Event::DeathDated { person, day, file } => {
+            Kind::DeathDated(pb::DeathDated { person: person.write(), day: day.write(), file: file.write() })
+        }
+        Event::DeathRevoked { person, status, file } => Kind::DeathRevoked(pb::DeathRevoked {
+            person: person.write(),
+            status: status.write(),
+            file: file.write(),
+        }),
+        Event::Recovered { payment, file } => {
+            Kind::Recovered(pb::Recovered { payment: payment.write(), file: file.write() })
+        }
+        Event::InstitutionMoved { institution, from, to, file } => {
+            Kind::InstitutionMoved(pb::InstitutionMoved {
+                institution: institution.write(),
+                from: from.write(),
+                to: to.write(),
+                file: file.write(),
+            })
+        }
+        Event::InstitutionReplaced { institution, successor, file } => {
+            Kind::InstitutionReplaced(pb::InstitutionReplaced {
+                institution: institution.write(),
+                successor: successor.write(),
+                file: file.write(),
+            })
+        }
+        Event::AreaMergerSet { area, pool, month, file } => Kind::AreaMergerSet(pb::AreaMergerSet {
+            area: area.write(),
+            pool: pool.write(),
+            month: month.write(),
+            file: file.write(),
+        }),
+        Event::PayoutReturned { person, amount, available, file } => {
+            Kind::PayoutReturned(pb::PayoutReturned {
+                person: person.write(),
+                amount: amount.write(),
+                available: available.write(),
+                file: file.write(),
+            })
+        }
+        Event::RecallAsked { month, payer, payee, amount, file } => Kind::RecallAsked(pb::RecallAsked {
+            month: month.write(),
+            payer: payer.write(),
+            payee: payee.write(),
+            amount: amount.write(),
+            file: file.write(),
+        }),
+        Event::ClearingRecalled { month, payer, payee, amount, outstanding, file } => {
+            Kind::ClearingRecalled(pb::ClearingRecalled {
+                month: month.write(),
+                payer: payer.write(),
+                payee: payee.write(),
+                amount: amount.write(),
+                outstanding: outstanding.write(),
+                file: file.write(),
+            })
+        }
+        Event::PrepaymentRecalled { province, amount, balance, file } => {
+            Kind::PrepaymentRecalled(pb::PrepaymentRecalled {
+                province: province.write(),
+                amount: amount.write(),
+                balance: balance.write(),
+                file: file.write(),
+            })
+        }
+        Event::ImportRecalled { relation, file } => {
+            Kind::ImportRecalled(pb::ImportRecalled { relation: relation.write(), file: file.write() })
+        }
     }
 }
 
@@ -637,5 +711,67 @@ pub fn random_events(from: &mut Chance) -> Vec<Event> {
             reference: Random::random(from),
         },
         Event::RelationImported { relation: Random::random(from), since: Random::random(from) },
+        Event::IdReplaced {
+            person: Random::random(from),
+            former: Random::random(from),
+            joined: Random::random(from),
+            file: Random::random(from),
+        },
+        Event::DeathDated {
+            person: Random::random(from),
+            day: Random::random(from),
+            file: Random::random(from),
+        },
+        Event::DeathRevoked {
+            person: Random::random(from),
+            status: Random::random(from),
+            file: Random::random(from),
+        },
+        Event::Recovered { payment: Random::random(from), file: Random::random(from) },
+        Event::InstitutionMoved {
+            institution: Random::random(from),
+            from: Random::random(from),
+            to: Random::random(from),
+            file: Random::random(from),
+        },
+        Event::InstitutionReplaced {
+            institution: Random::random(from),
+            successor: Random::random(from),
+            file: Random::random(from),
+        },
+        Event::AreaMergerSet {
+            area: Random::random(from),
+            pool: Random::random(from),
+            month: Random::random(from),
+            file: Random::random(from),
+        },
+        Event::PayoutReturned {
+            person: Random::random(from),
+            amount: Random::random(from),
+            available: Random::random(from),
+            file: Random::random(from),
+        },
+        Event::RecallAsked {
+            month: Random::random(from),
+            payer: Random::random(from),
+            payee: Random::random(from),
+            amount: Random::random(from),
+            file: Random::random(from),
+        },
+        Event::ClearingRecalled {
+            month: Random::random(from),
+            payer: Random::random(from),
+            payee: Random::random(from),
+            amount: Random::random(from),
+            outstanding: Random::random(from),
+            file: Random::random(from),
+        },
+        Event::PrepaymentRecalled {
+            province: Random::random(from),
+            amount: Random::random(from),
+            balance: Random::random(from),
+            file: Random::random(from),
+        },
+        Event::ImportRecalled { relation: Random::random(from), file: Random::random(from) },
     ]
 }

@@ -11,6 +11,7 @@ impl Books for pb::Settle {
             bill: fact("bill", &self.bill)?,
             total: fact("total", &self.total)?,
             fund: fact("fund", &self.fund)?,
+            treated_on: fact("treated_on", &self.treated_on)?,
             ..Invoice::default()
         }))
     }
@@ -21,6 +22,7 @@ impl Books for pb::Settle {
             self.bill = invoice.bill.write();
             self.total = invoice.total.write();
             self.fund = invoice.fund.write();
+            self.treated_on = invoice.treated_on.write();
         }
         self
     }
@@ -33,6 +35,7 @@ impl Books for pb::AuthoriseSpend {
             bill: fact("bill", &self.bill)?,
             total: fact("total", &self.total)?,
             fund: fact("fund", &self.fund)?,
+            treated_on: fact("treated_on", &self.treated_on)?,
             ..Invoice::default()
         }))
     }
@@ -43,6 +46,7 @@ impl Books for pb::AuthoriseSpend {
             self.bill = invoice.bill.write();
             self.total = invoice.total.write();
             self.fund = invoice.fund.write();
+            self.treated_on = invoice.treated_on.write();
         }
         self
     }
@@ -77,6 +81,7 @@ impl Books for pb::Payment {
             bill: fact("bill", &self.bill)?,
             total: fact("total", &self.total)?,
             fund: fact("fund", &self.fund)?,
+            treated_on: fact("treated_on", &self.treated_on)?,
             ..Invoice::default()
         }))
     }
@@ -87,6 +92,7 @@ impl Books for pb::Payment {
             self.bill = invoice.bill.write();
             self.total = invoice.total.write();
             self.fund = invoice.fund.write();
+            self.treated_on = invoice.treated_on.write();
         }
         self
     }
@@ -159,4 +165,4 @@ impl Books for pb::ReconcileRow {
 }
 
 #[cfg(test)]
-crate::tests::values::random_structs! { Invoice { reference, bill, total, fund } }
+crate::tests::values::random_structs! { Invoice { reference, bill, total, fund, treated_on } }

@@ -48,7 +48,7 @@ pub fn booking_to_proto(
     pb::Booking {
         area: of_area(area),
         reference: of_reference(Some(reference)),
-        person: of_person(state.persons.key(record.person)),
+        person: of_person(state.id_of(record.person)),
         kind: kind as i32,
         credit_kind,
         debit_reason,

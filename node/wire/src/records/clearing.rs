@@ -58,6 +58,7 @@ pub fn line_to_proto(month: Month, line: &ClearingLine) -> pb::ClearingLine {
         refilled: of_sum(record.refilled),
         outstanding: of_sum(record.outstanding()),
         disputes: disputes.collect(),
+        recall: record.recall.as_ref().map(|recall| of_yuan(recall.amount)),
     }
 }
 

@@ -12,15 +12,17 @@ use ledger::state::{
 };
 use ledger::{Day, Fen, Month, Stamp, State, Sum};
 use proto::v1::{self as pb, offer};
+use std::collections::BTreeSet;
 
 /// An insured person.
 pub fn person_to_proto(state: &State, person: PersonNo) -> pb::Person {
     let record = &state.persons[person];
+    let former: BTreeSet<_> = state.ids_of(person).filter(|id| *id != state.id_of(person)).collect();
     let case = |case: Option<CaseNo>| case.map(|case| of_case(state.cases.key(case))).unwrap_or_default();
     pb::Person {
-        person: of_person(state.persons.key(person)),
+        person: of_person(state.id_of(person)),
         insurance: of_insurance(record.insurance),
-        area: of_area(record.area),
+        area: of_area(state.home(person)),
         wallet_active: record.wallet_active,
         account: record.account.as_ref().map(|account| account_to_proto(state, account)),
         donors: record.donors.iter().map(|relation| of_relation(state.relations.key(*relation))).collect(),
@@ -32,6 +34,8 @@ pub fn person_to_proto(state: &State, person: PersonNo) -> pb::Person {
         releasing: record.releasing.map(of_release_cause).unwrap_or_default(),
         holds: record.holds,
         returning: returning(state, person),
+        died_on: record.life().death.map(|death| death.day).write(),
+        former_ids: former.into_iter().map(of_person).collect(),
     }
 }
 
@@ -56,7 +60,7 @@ fn account_to_proto(state: &State, account: &Account) -> pb::Account {
         available: of_yuan(account.available),
         reserved: of_yuan(account.reserved),
         credited: of_yuan(account.credited),
-        area: of_area(account.area),
+        area: of_area(state.area_now(account.area)),
         held: of_yuan(account.held),
         paid_out: of_yuan(account.paid_out),
         raised_on: raised_on.map(of_day).unwrap_or_default(),
@@ -72,6 +76,7 @@ fn suspension_to_proto(suspension: Suspension) -> pb::Suspension {
         reason: of_suspension_reason(suspension.reason),
         file: of_file(suspension.file),
         since: Some(stamp_to_proto(suspension.since)),
+        imposed_by: suspension.by.map(caller_to_proto),
     }
 }
 
@@ -81,7 +86,9 @@ pub fn institution_to_proto(state: &State, institution: RecordNo<InstitutionReco
     pb::Institution {
         institution: of_institution(state.institutions.key(institution)),
         kind: of_institution_kind(record.kind),
-        area: of_area(record.area),
+        area: of_area(state.area_now(record.area)),
+        successor: record.successor().write(),
+        predecessors: record.predecessors().iter().copied().map(of_institution).collect(),
         wallet_open: record.wallet_open,
         suspension: record.suspended.map(suspension_to_proto),
     }
@@ -108,7 +115,7 @@ pub fn balances_to_proto<'a>(
         received_relations += 1;
     }
     pb::Balances {
-        person: of_person(state.persons.key(person)),
+        person: of_person(state.id_of(person)),
         available: of_yuan(available),
         reserved: of_yuan(reserved),
         total: of_sum([available, reserved, held, in_transit].into_iter().fold(Sum::ZERO, Sum::plus)),
@@ -137,11 +144,11 @@ pub fn relation_to_proto(state: &State, relation: RelationNo) -> pb::Relation {
         state.applications_of(relation).map(|open| of_application(state.applications.key(open)));
     pb::Relation {
         relation: of_relation(state.relations.key(relation)),
-        donor: of_person(state.persons.key(record.donor)),
-        beneficiary: of_person(state.persons.key(record.beneficiary)),
+        donor: of_person(state.id_of(record.donor)),
+        beneficiary: of_person(state.id_of(record.beneficiary)),
         kinship: of_kinship(record.kinship),
         state: relation_state as i32,
-        proposed_by: proposed.map(|(by, _)| of_person(state.persons.key(by))).unwrap_or_default(),
+        proposed_by: proposed.map(|(by, _)| of_person(state.id_of(by))).unwrap_or_default(),
         lapses_at: proposed.map(|(_, lapses)| stamp_to_proto(lapses)),
         sequence: record.sequence,
         limit: of_yuan(record.limit),
@@ -165,7 +172,7 @@ pub fn relation_to_proto(state: &State, relation: RelationNo) -> pb::Relation {
 
 /// Direct aid, with the amount that was spent in the current month.
 fn direct_to_proto(direct: &Direct, month: Month) -> pb::DirectAid {
-    let spent = if direct.month == month { direct.spent } else { Fen::ZERO };
+    let spent = direct.spent_in(month);
     pb::DirectAid { limits: (direct.limits).write(), spent_this_month: of_yuan(spent) }
 }
 
@@ -235,7 +242,7 @@ pub fn case_to_proto(state: &State, case: CaseNo) -> pb::Case {
     });
     pb::Case {
         case: of_case(state.cases.key(case)),
-        person: of_person(state.persons.key(record.person)),
+        person: of_person(state.id_of(record.person)),
         from: of_area(record.from),
         to: of_area(record.to),
         state: of_case_state(record.state),

@@ -5,7 +5,7 @@ use super::super::text::*;
 use super::super::twin::Write;
 use super::super::{policy_to_proto, stamp_to_proto};
 use ledger::command::Tariff;
-use ledger::state::{AreaRecord, CalendarRecord, ProvinceRecord, TariffRecord};
+use ledger::state::{AreaRecord, CalendarRecord, MergerRecord, ProvinceRecord, TariffRecord};
 use ledger::{Area, Policy, Province, Stamp};
 use proto::v1::{self as pb, tariff_version};
 
@@ -45,7 +45,7 @@ pub fn province_to_proto(province: Province, record: &ProvinceRecord, now: Stamp
 }
 
 /// An area, as of a certain time.
-pub fn area_to_proto(area: Area, record: &AreaRecord, now: Stamp) -> pb::Area {
+pub fn area_to_proto(area: Area, record: &AreaRecord, merger: Option<&MergerRecord>, now: Stamp) -> pb::Area {
     let openings = record.openings.iter().map(|(from, until)| pb::Opening {
         from: Some(stamp_to_proto(*from)),
         until: until.map(stamp_to_proto),
@@ -57,6 +57,8 @@ pub fn area_to_proto(area: Area, record: &AreaRecord, now: Stamp) -> pb::Area {
     pb::Area {
         area: of_area(area),
         open: record.open_at(now),
+        pool: merger.map(|merger| merger.pool).write(),
+        merged_from: merger.map(|merger| merger.month).write(),
         openings: openings.collect(),
         terms: (record.terms_at(now)).write(),
         terms_versions: terms.collect(),

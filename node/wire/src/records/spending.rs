@@ -5,7 +5,7 @@ use super::super::events::skipped_to_proto;
 use super::super::invoice::Books;
 use super::super::text::*;
 use super::super::twin::Write;
-use super::super::{request_id_to_proto, stamp_to_proto};
+use super::super::{caller_to_proto, request_id_to_proto, stamp_to_proto};
 use ledger::state::{Destination, HoldNo, HoldState, Payee, PaymentNo, RefundNo, RefundPart};
 use ledger::{Fen, RequestId, State};
 use proto::v1::{self as pb, refund_part};
@@ -44,7 +44,7 @@ pub fn payment_to_proto(state: &State, payment: PaymentNo) -> pb::Payment {
     let refunded = record.amount.checked_sub(record.left()).unwrap_or(Fen::ZERO);
     pb::Payment {
         payment: of_payment(state.payments.key(payment)),
-        beneficiary: of_person(state.persons.key(record.beneficiary)),
+        beneficiary: of_person(state.id_of(record.beneficiary)),
         institution,
         area: of_area(record.area),
         at: Some(stamp_to_proto(record.at)),
@@ -60,7 +60,7 @@ pub fn payment_to_proto(state: &State, payment: PaymentNo) -> pb::Payment {
             .iter()
             .map(|leg| pb::Leg {
                 relation: of_relation(state.relations.key(leg.relation)),
-                donor: of_person(state.persons.key(state.relations[leg.relation].donor)),
+                donor: of_person(state.id_of(state.relations[leg.relation].donor)),
                 area: of_area(leg.area),
                 amount: of_yuan(leg.amount),
                 refunded: of_yuan(leg.refunded),
@@ -107,6 +107,8 @@ pub fn refund_to_proto(state: &State, refund: RefundNo) -> pb::RefundRecord {
         legs: record.legs.iter().map(|part| part_to_proto(state, part)).collect(),
         undoes: record.undoes.map(|undone| of_refund(state.refunds.key(undone))).unwrap_or_default(),
         undone: record.undone,
+        recovered_by: record.recovery.as_ref().map(|recovery| caller_to_proto(recovery.by)),
+        file: record.recovery.as_ref().map(|recovery| recovery.file).write(),
     }
 }
 
@@ -133,7 +135,7 @@ pub fn hold_to_proto(state: &State, hold: HoldNo) -> pb::Hold {
     };
     pb::Hold {
         hold: of_hold(state.holds.key(hold)),
-        beneficiary: of_person(state.persons.key(record.beneficiary)),
+        beneficiary: of_person(state.id_of(record.beneficiary)),
         institution: of_institution(record.institution),
         med_type: of_med_type(record.med_type),
         area: of_area(record.area),
@@ -147,7 +149,7 @@ pub fn hold_to_proto(state: &State, hold: HoldNo) -> pb::Hold {
             .iter()
             .map(|leg| pb::HeldLeg {
                 relation: of_relation(state.relations.key(leg.relation)),
-                donor: of_person(state.persons.key(state.relations[leg.relation].donor)),
+                donor: of_person(state.id_of(state.relations[leg.relation].donor)),
                 amount: of_yuan(leg.amount),
             })
             .collect(),

@@ -69,6 +69,7 @@ pub fn detail_to_proto(detail: &Detail) -> pb::ReconcileRow {
         is_refund: detail.group.refund,
         parts: Some(parts_to_proto(&detail.parts)),
         skipped: skipped_to_proto(&detail.skipped),
+        file: detail.file.map(of_file),
         ..Default::default()
     }
     .with_invoice(detail.invoice.as_ref())

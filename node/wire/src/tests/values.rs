@@ -255,7 +255,10 @@ impl Random for PayPremium {
             use_own_account: Random::random(from),
             all_or_nothing: Random::random(from),
             quota_first: Random::random(from),
-            invoice: invoice(from),
+            // A premium has no treatment.
+            invoice: invoice(from)
+                .map(|facts| Box::new(Invoice { treated_on: None, ..*facts }))
+                .filter(|facts| **facts != Invoice::default()),
         }
     }
 }

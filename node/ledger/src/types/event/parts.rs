@@ -35,7 +35,7 @@ pub enum Original {
     NotArrived = 3,
 }
 
-/// A relation with money that was skipped in a payment.
+/// A relation that was skipped in a payment, or that paid only a part of what was left.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Skipped {
     /// The relation.

@@ -1,0 +1,92 @@
+//! `gongji person`: the national key, and the ids that follow from it. No node is asked.
+
+use crate::book::read_key;
+use crate::cli_error::{CliError, Exit};
+use crate::person_key;
+use anyhow::Result;
+use serde_json::json;
+use std::io::{self, BufRead, BufWriter, Write};
+use std::path::PathBuf;
+
+/// The type of a resident's identity card (`psn_cert_type`).
+const IDENTITY_CARD: &str = "01";
+
+#[derive(Debug, clap::Subcommand)]
+pub enum PersonCommand {
+    /// Makes a new key for persons, and prints its fingerprint
+    NewKey {
+        /// The file for the key, which must not exist
+        #[arg(long, value_name = "FILE")]
+        out: PathBuf,
+    },
+    /// Prints the fingerprint of a key, which is the same at all agencies and gateways
+    Fingerprint(PersonKeyArgs),
+    /// Prints the id for each line of the standard input: NUMBER for an identity card, or TYPE,NUMBER
+    Ids(PersonKeyArgs),
+    /// Prints the transactions that give the persons of the standard input their ids under a new key
+    ChangeKey {
+        #[command(flatten)]
+        old: PersonKeyArgs,
+        /// The file with the new key
+        #[arg(long, value_name = "FILE")]
+        new_key: PathBuf,
+        /// The province that insures these persons. Without it, the nation sends the transactions
+        #[arg(long, value_name = "CODE")]
+        province: Option<String>,
+        /// The case number of the decision
+        #[arg(long, value_name = "NUMBER")]
+        case_number: String,
+    },
+}
+
+#[derive(Debug, clap::Args)]
+pub struct PersonKeyArgs {
+    /// The file with the national key for persons
+    #[arg(long, value_name = "FILE")]
+    person_key: PathBuf,
+}
+
+pub fn run(command: PersonCommand) -> Result<Exit> {
+    match command {
+        PersonCommand::NewKey { out } => {
+            let named =
+                |why| CliError::new(Exit::InputOutput, tr!("cannot write {}", out.display())).because(why);
+            println!("{}", person_key::create(&out).map_err(named)?.fingerprint());
+        }
+        PersonCommand::Fingerprint(args) => println!("{}", read_key(&args.person_key)?.fingerprint()),
+        PersonCommand::Ids(args) => {
+            let key = read_key(&args.person_key)?;
+            each_certificate(|kind, number| key.person(kind, number))?;
+        }
+        PersonCommand::ChangeKey { old, new_key, province, case_number } => {
+            let (old, new) = (read_key(&old.person_key)?, read_key(&new_key)?);
+            let caller = province.map_or_else(|| json!({"national": {}}), |code| json!({"province": code}));
+            each_certificate(|kind, number| {
+                let [person, new_id] = [&old, &new].map(|key| key.person(kind, number));
+                json!({"caller": caller, "replace_id": {"person": person, "new_id": new_id, "file": case_number}}).to_string()
+            })?;
+        }
+    }
+    Ok(Exit::Done)
+}
+
+/// Prints one line for each line of the standard input. Numbers are no arguments, because other users can see those.
+fn each_certificate(answer: impl Fn(&str, &str) -> String) -> Result<()> {
+    let mut out = BufWriter::new(io::stdout().lock());
+    for (line, text) in (1_u64..).zip(io::stdin().lock().lines()) {
+        let text = text?;
+        let text = text.trim_start_matches('\u{feff}');
+        let (kind, number) =
+            text.split_once(',').map_or((IDENTITY_CARD, text), |(kind, number)| (kind.trim(), number));
+        let is_type = kind.len() == 2 && kind.bytes().all(|byte| byte.is_ascii_digit());
+        if !is_type || number.trim().is_empty() || number.contains([',', '，', '"']) {
+            return Err(CliError::usage(tr!(
+                "line {line} is neither NUMBER nor TYPE,NUMBER with a type of two digits",
+                line
+            ))
+            .into());
+        }
+        writeln!(out, "{}", answer(kind, number))?;
+    }
+    Ok(out.flush()?)
+}

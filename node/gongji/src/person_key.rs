@@ -1,0 +1,51 @@
+//! The file with the national key for persons.
+
+use gateway::PersonKey;
+use std::fs::{self, File, OpenOptions};
+use std::io::{self, Read, Write};
+use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
+use std::path::Path;
+
+/// The length below which a key may be guessed.
+const SHORT: usize = 32;
+
+/// A key as it was read.
+pub struct KeyFile {
+    pub key: PersonKey,
+    /// The texts that say why it is not safe.
+    pub warnings: Vec<String>,
+}
+
+/// Reads a key. A byte order mark and white space around it are no part of it.
+pub fn read(path: &Path) -> Result<KeyFile, String> {
+    let text = fs::read_to_string(path).map_err(|why| why.to_string())?;
+    let text = text.trim_start_matches('\u{feff}').trim();
+    if text.is_empty() {
+        return Err(tr!("it is empty"));
+    }
+    let (mut warnings, file) = (Vec::new(), path.display());
+    if text.len() < SHORT {
+        warnings.push(tr!(
+            "warning: the key for persons in {file} is short enough to be guessed; see docs/persons.md",
+            file
+        ));
+    }
+    if fs::metadata(path).is_ok_and(|about| about.permissions().mode() & 0o007 != 0) {
+        warnings.push(tr!(
+            "warning: the key for persons in {file} is open to other users; run chmod o= on it",
+            file
+        ));
+    }
+    Ok(KeyFile { key: PersonKey::new(text), warnings })
+}
+
+/// Writes a key of 256 random bits into a new file, which only its owner can read.
+pub fn create(path: &Path) -> io::Result<PersonKey> {
+    let mut bytes = [0_u8; 32];
+    File::open("/dev/urandom")?.read_exact(&mut bytes)?;
+    let text: String = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
+    let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(path)?;
+    writeln!(file, "{text}")?;
+    file.sync_all()?;
+    Ok(PersonKey::new(text))
+}

@@ -1,0 +1,91 @@
+//! `gongji person`: the key for persons, and the ids that follow from it.
+
+use crate::program::{Ran, text};
+use serde_json::{Value, json};
+use std::fs::{self, File, Permissions};
+use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
+use std::process::Command;
+
+/// The id of the identity card `TEST-ID-000X` under the key `made-up-key`.
+const ID: &str = "5477aa43-fad6-86de-8078-92fa4f49a8eb";
+
+/// Runs `gongji person` in a folder, with this standard input.
+fn person(dir: &Path, arguments: &[&str], input: &str) -> Ran {
+    let file = dir.join("input");
+    fs::write(&file, input).expect("a file");
+    let mut command = Command::new(env!("CARGO_BIN_EXE_gongji"));
+    command.arg("person").args(arguments).current_dir(dir).env("GONGJI_LANG", "en");
+    let output = command.stdin(File::open(file).expect("a file")).output().expect("the program runs");
+    let [out, err] = [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).expect("UTF-8"));
+    Ran { code: output.status.code().expect("no signal ended it"), out, err }
+}
+
+/// A folder with the short key `weak`, which everybody can read.
+fn with_a_weak_key() -> tempfile::TempDir {
+    let dir = tempfile::tempdir().expect("a folder");
+    let file = dir.path().join("weak");
+    fs::write(&file, "\u{feff}made-up-key\r\n").expect("a file");
+    fs::set_permissions(file, Permissions::from_mode(0o644)).expect("a mode");
+    dir
+}
+
+#[test]
+fn a_new_key_is_private_and_replaces_no_file() {
+    let dir = tempfile::tempdir().expect("a folder");
+    let (dir, key) = (dir.path(), dir.path().join("key"));
+    let made = person(dir, &["new-key", "--out", text(&key)], "").done("");
+    assert_eq!(fs::metadata(&key).expect("the key").permissions().mode() & 0o777, 0o600);
+    assert_ne!(person(dir, &["new-key", "--out", "other"], "").done("").out, made.out);
+    assert_ne!(person(dir, &["new-key", "--out", text(&key)], "").code, 0);
+
+    let read = person(dir, &["fingerprint", "--person-key", text(&key)], "");
+    assert_eq!((read.code, read.out, read.err), (0, made.out, String::new()));
+}
+
+#[test]
+fn a_weak_key_gives_its_ids_with_warnings() {
+    let dir = with_a_weak_key();
+    let ran = person(
+        dir.path(),
+        &["ids", "--person-key", "weak"],
+        "TEST-ID-000X\r\n01, test-id-000x\n04,TEST-ID-000X\n",
+    );
+    let ids: Vec<&str> = ran.out.lines().collect();
+    assert!(matches!(ids[..], [ID, ID, other] if other != ID), "{ran:?}");
+    assert!(
+        ran.code == 0 && ran.err.contains("guessed") && ran.err.contains("open to other users"),
+        "{ran:?}"
+    );
+}
+
+#[test]
+fn a_bad_line_is_named_without_its_number() {
+    let dir = with_a_weak_key();
+    let ran = person(dir.path(), &["ids", "--person-key", "weak"], "TEST-ID-000X\nTEST-ID-0002,01\n");
+    assert!(!ran.err.contains("TEST-ID"), "{ran:?}");
+    ran.failed(2, "line 2");
+}
+
+#[test]
+fn a_change_of_the_key_leads_from_the_old_id_to_the_new() {
+    let dir = with_a_weak_key();
+    let dir = dir.path();
+    person(dir, &["new-key", "--out", "new"], "").done("");
+    let new_id = person(dir, &["ids", "--person-key", "new"], "TEST-ID-000X\n").done("-").out;
+
+    let arguments = [
+        "change-key",
+        "--person-key",
+        "weak",
+        "--new-key",
+        "new",
+        "--province",
+        "13",
+        "--case-number",
+        "K-1",
+    ];
+    let line: Value = person(dir, &arguments, "TEST-ID-000X\n").json(0);
+    let replace = json!({"person": ID, "new_id": new_id.trim(), "file": "K-1"});
+    assert_eq!(line, json!({"caller": {"province": "13"}, "replace_id": replace}));
+}

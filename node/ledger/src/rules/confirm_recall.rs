@@ -1,0 +1,53 @@
+//! The payee's province confirms that a payment of a clearing line is taken back.
+
+use super::confirm_clearing::line;
+use super::recall_clearing::most;
+use super::{RuleResult, Verb, done, ensure};
+use crate::command::Caller;
+use crate::decision::{Event, Refusal};
+use crate::id::Area;
+use crate::money::{Fen, Sum};
+use crate::stamp::Month;
+use crate::state::State;
+use serde::{Deserialize, Serialize};
+
+/// Takes back the payment that the payer's province has asked for. The amount is outstanding again. What reached the
+/// payee goes first, and then the fund advances again what had refilled it (rule 5g.14).
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ConfirmRecall {
+    /// The month.
+    pub month: Month,
+    /// The area that owes.
+    pub payer: Area,
+    /// The area that is owed.
+    pub payee: Area,
+    /// The amount that the payer's province has asked for.
+    pub amount: Fen,
+}
+
+impl Verb for ConfirmRecall {
+    fn permits(&self, caller: &Caller) -> bool {
+        *caller == Caller::Province(self.payee.province())
+    }
+
+    fn level(&self) -> u16 {
+        5
+    }
+
+    fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
+        let &ConfirmRecall { month, payer, payee, amount } = self;
+        let asked = line(state, month, payer, payee)?.recall.filter(|recall| recall.amount == amount);
+        let file = asked.ok_or(Refusal::RecallDiffers)?.file;
+        ensure(amount <= most(state, (month, payer, payee)), Refusal::CorrectionTooLarge)?;
+
+        // From here on it must succeed.
+        let record = state.lines.at((month, payer, payee));
+        (record.paid, record.recall) = (record.paid.less(Sum::ZERO.plus(amount)), None);
+        let (again, outstanding) = (record.refilled.less(record.paid), record.outstanding());
+        record.refilled = record.refilled.less(again);
+        if again != Sum::ZERO {
+            state.funds.get_mut(payer.province()).expect("it has advanced the line").advance(again);
+        }
+        done(Event::ClearingRecalled { month, payer, payee, amount, outstanding, file })
+    }
+}

@@ -1,0 +1,48 @@
+//! The day of a death is set.
+
+use super::{RuleResult, Verb, done, ensure, insured_by, is_agency};
+use crate::command::{Caller, InsuranceStatus};
+use crate::decision::{Event, Refusal};
+use crate::id::{FileNumber, Person};
+use crate::stamp::Day;
+use crate::state::{Death, State};
+use serde::{Deserialize, Serialize};
+
+/// Sets the day of a registered death. The last bills are those of treatment up to that day (rule 5g.9). Payments that
+/// were made since then stay.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DateDeath {
+    /// The person.
+    pub person: Person,
+    /// The day on which the person died.
+    pub day: Day,
+    /// The case number.
+    pub file: FileNumber,
+}
+
+impl Verb for DateDeath {
+    fn permits(&self, caller: &Caller) -> bool {
+        is_agency(caller)
+    }
+
+    fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
+        insured_by(state, caller, self.person)
+    }
+
+    fn level(&self) -> u16 {
+        5
+    }
+
+    fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
+        let &DateDeath { person: id, day, file } = self;
+        ensure(day <= state.now.day(), Refusal::DateInFuture)?;
+        let person = state.person(id)?;
+        ensure(state.persons[person].status == InsuranceStatus::Deceased, Refusal::NotDeceased)?;
+
+        // From here on it must succeed.
+        let record = &mut state.persons[person];
+        let before = record.status_before_death();
+        record.change_life(|life| life.death = Some(Death { day, before }));
+        done(Event::DeathDated { person: id, day, file })
+    }
+}

@@ -1,0 +1,53 @@
+//! A pooling area is merged into another one of its province.
+
+use super::{RuleResult, Verb, done, ensure};
+use crate::command::Caller;
+use crate::decision::{Event, Refusal};
+use crate::id::{Area, FileNumber};
+use crate::stamp::Month;
+use crate::state::{MergerRecord, State};
+use serde::{Deserialize, Serialize};
+
+/// From the first day of a month on, the persons and institutions of an area count as the pool's, and so do later
+/// refunds. The pool's openings, terms and tariffs apply to them (rule 5g.13). Until then, the merger can be changed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MergeArea {
+    /// The area that ends.
+    pub area: Area,
+    /// The area that takes it in. The area itself withdraws a merger that has not begun.
+    pub pool: Area,
+    /// The first month of the merger. Ledger time must never have reached it.
+    pub month: Month,
+    /// The case number.
+    pub file: FileNumber,
+}
+
+impl Verb for MergeArea {
+    fn permits(&self, caller: &Caller) -> bool {
+        *caller == Caller::National || *caller == Caller::Province(self.area.province())
+    }
+
+    fn level(&self) -> u16 {
+        5
+    }
+
+    fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
+        let &MergeArea { area, pool, month, file } = self;
+        let latest = state.latest_month();
+        ensure(month > latest, Refusal::EffectiveInPast)?;
+        ensure(state.areas.get(area).and(state.areas.get(pool)).is_some(), Refusal::AreaUnknown)?;
+        let planned = state.mergers.get(area);
+        ensure(planned.is_none_or(|merger| merger.month > latest), Refusal::AreaMerged)?;
+        // A pool has no merger of its own yet, so mergers form no circle.
+        ensure(pool == area || state.mergers.get(pool).is_none(), Refusal::AreaMerged)?;
+        ensure(pool != area || planned.is_some(), Refusal::SameArea)?;
+        ensure(pool.province() == area.province(), Refusal::OtherProvince)?;
+
+        // From here on the merger must succeed.
+        match pool == area {
+            true => state.mergers.remove(area),
+            false => state.mergers.set(area, MergerRecord { pool, month }),
+        }
+        done(Event::AreaMergerSet { area, pool, month, file })
+    }
+}

@@ -1,0 +1,56 @@
+//! The payer's province asks to take back a payment of a clearing line.
+
+use super::confirm_clearing::line;
+use super::{RuleResult, Verb, done, ensure};
+use crate::command::Caller;
+use crate::decision::{Event, Refusal};
+use crate::id::{Area, FileNumber};
+use crate::money::Fen;
+use crate::stamp::Month;
+use crate::state::{Recall, State, within};
+use alloc::boxed::Box;
+use serde::{Deserialize, Serialize};
+
+/// Asks to take back what was paid of a line, or a part. Nothing moves until the payee's province confirms it. This
+/// replaces an earlier wish for the line (rule 5g.14).
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RecallClearing {
+    /// The month.
+    pub month: Month,
+    /// The area that owes.
+    pub payer: Area,
+    /// The area that is owed.
+    pub payee: Area,
+    /// The amount.
+    pub amount: Fen,
+    /// The case number.
+    pub file: FileNumber,
+}
+
+impl Verb for RecallClearing {
+    fn permits(&self, caller: &Caller) -> bool {
+        *caller == Caller::Province(self.payer.province())
+    }
+
+    fn level(&self) -> u16 {
+        5
+    }
+
+    fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
+        let &RecallClearing { month, payer, payee, amount, file } = self;
+        line(state, month, payer, payee)?;
+        ensure(!amount.is_zero(), Refusal::AmountZero)?;
+        ensure(amount <= most(state, (month, payer, payee)), Refusal::CorrectionTooLarge)?;
+
+        // From here on it must succeed.
+        state.lines.at((month, payer, payee)).recall = Some(Box::new(Recall { amount, file }));
+        done(Event::RecallAsked { month, payer, payee, amount, file })
+    }
+}
+
+/// The most that can be taken back of a line: what reached the payee, and what refilled the fund and is still there.
+pub(super) fn most(state: &State, key @ (_, payer, _): (Month, Area, Area)) -> Fen {
+    let record = state.lines.get(key).unwrap_or_default();
+    let balance = state.funds.get(payer.province()).map_or(Fen::ZERO, |fund| fund.balance);
+    within(Fen::MAX, record.paid.less(record.refilled).plus(within(balance, record.refilled)))
+}

@@ -1,0 +1,50 @@
+//! The payee's agency takes a payment back (追回).
+
+use super::give_back::{Window, give_back};
+use super::{RuleResult, Verb, ensure, is_agency, serves};
+use crate::command::Caller;
+use crate::decision::{Event, Refusal};
+use crate::id::{FileNumber, PaymentId};
+use crate::money::Fen;
+use crate::state::{Recovery, State};
+use alloc::boxed::Box;
+use serde::{Deserialize, Serialize};
+
+/// The area that was paid, or its province, refunds a payment of an institution or a premium. The institution may be
+/// suspended or closed, and the policy's time limit for refunds does not apply (rules 5g.10 and 5g.11).
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Recover {
+    /// The payment.
+    pub payment: PaymentId,
+    /// The amount of the personal share. None refunds all that is left.
+    pub amount: Option<Fen>,
+    /// The case number.
+    pub file: FileNumber,
+}
+
+impl Verb for Recover {
+    fn permits(&self, caller: &Caller) -> bool {
+        is_agency(caller)
+    }
+
+    fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
+        state
+            .payments
+            .get(self.payment)
+            .map_or(state.is_ahead(self.payment.0), |paid| serves(state, caller, paid.area))
+    }
+
+    fn level(&self) -> u16 {
+        5
+    }
+
+    fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {
+        let &Recover { payment: id, amount, file } = self;
+        ensure(amount != Some(Fen::ZERO), Refusal::AmountZero)?;
+        let payment = state.payments.find(id).ok_or(Refusal::PaymentUnknown)?;
+        let refund = state.refunds.next();
+        let refunded = give_back(state, payment, amount, Window::Ignored)?;
+        state.refunds[refund].recovery = Some(Box::new(Recovery { by: *caller, file }));
+        Ok([refunded, Event::Recovered { payment: id, file }].into_iter().collect())
+    }
+}

@@ -1,0 +1,141 @@
+//! A person gets a new id, or two ids of one person are joined.
+
+use super::resolve::{none_open, sweep};
+use super::{RuleResult, Verb, ensure, insured_by, is_agency, release};
+use crate::command::{Caller, InsuranceStatus};
+use crate::decision::{Event, Events, Refusal, ReleaseCause};
+use crate::id::{FileNumber, Person};
+use crate::limits::IDS_MAX;
+use crate::money::Fen;
+use crate::state::{Account, AliasRecord, HoldNo, PersonNo, State};
+use alloc::vec::Vec;
+use serde::{Deserialize, Serialize};
+
+/// Gives a person a new id. Everything stays with the person, and all former ids still lead there (rule 5g.8).
+///
+/// If the new id is enrolled, the two records are joined. One of them must be idle, and the insurance of the other one
+/// goes on. If both are idle, that of `person` does. The caller must insure both, or be the nation.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ReplaceId {
+    /// The person, by any id.
+    pub person: Person,
+    /// The id from now on.
+    pub new_id: Person,
+    /// The case number.
+    pub file: FileNumber,
+}
+
+impl Verb for ReplaceId {
+    fn permits(&self, caller: &Caller) -> bool {
+        is_agency(caller) || *caller == Caller::National
+    }
+
+    fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
+        may_change(state, caller, self.person)
+    }
+
+    fn level(&self) -> u16 {
+        5
+    }
+
+    fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {
+        let &ReplaceId { person, new_id, file } = self;
+        let person = state.person(person)?;
+        let (former, known) = (state.id_of(person), state.find_person(new_id));
+        let other = known.filter(|other| *other != person);
+        ensure(new_id != former, Refusal::StatusUnchanged)?;
+        let join = other.map(|other| self.check_join(state, caller, person, other)).transpose()?;
+        ensure(changes(state, person) < IDS_MAX, Refusal::IdsFull)?;
+
+        // From here on the change must succeed.
+        let mut events = join.map(|join| join.carry_out(state)).unwrap_or_default();
+        let (person, position) = (state.owner(person), state.position);
+        if known.is_none() {
+            state.aliases.add(new_id, AliasRecord { person });
+        }
+        if state.id_of(person) != new_id {
+            state.persons[person].change_life(|life| life.ids.push((position, new_id)));
+        }
+        events.push(Event::IdReplaced { person: new_id, former, joined: other.is_some(), file });
+        Ok(events)
+    }
+}
+
+impl ReplaceId {
+    /// Checks that the record of the new id can be joined with the person's.
+    fn check_join(
+        &self,
+        state: &State,
+        caller: &Caller,
+        person: PersonNo,
+        other: PersonNo,
+    ) -> RuleResult<Join> {
+        // A former id of somebody else is never given away.
+        ensure(
+            may_change(state, caller, self.new_id) && state.id_of(other) == self.new_id,
+            Refusal::PersonEnrolled,
+        )?;
+        let both = [&state.persons[person], &state.persons[other]];
+        ensure(
+            both.iter().all(|record| record.status != InsuranceStatus::Deceased),
+            Refusal::PersonDeceased,
+        )?;
+        let join = |ends, stays| Some(Join { ends, stays, over: idle(state, ends)? });
+        let join = join(other, person).or_else(|| join(person, other)).ok_or(Refusal::BothIdsInUse)?;
+        ensure(changes(state, person) + changes(state, other) < IDS_MAX, Refusal::IdsFull)?;
+        let [one, two] = both.map(|record| record.account.map_or(Fen::ZERO, |account| account.credited));
+        ensure(one.checked_add(two).is_some(), Refusal::AmountOverflow)?;
+        // The suspension would end with its record.
+        ensure(state.persons[join.ends].suspended.is_none(), Refusal::PersonSuspended)?;
+        Ok(join)
+    }
+}
+
+fn may_change(state: &State, caller: &Caller, person: Person) -> bool {
+    *caller == Caller::National || insured_by(state, caller, person)
+}
+
+/// The number of a person's changes of id and joined records.
+fn changes(state: &State, person: PersonNo) -> usize {
+    let life = state.persons[person].life();
+    life.ids.len() + life.joined.len()
+}
+
+/// The holds that are past their time, if a record has no money, open hold, open transfer or live relation.
+fn idle(state: &State, person: PersonNo) -> Option<Vec<HoldNo>> {
+    let record = &state.persons[person];
+    let is_still =
+        record.transfer.is_none() && record.releasing.is_none() && release::none_lives(state, person);
+    none_open(state, person)
+        .ok()
+        .filter(|_| is_still && record.account.is_none_or(|account| account.is_empty()))
+}
+
+/// Two records of one person.
+struct Join {
+    /// The idle one.
+    ends: PersonNo,
+    stays: PersonNo,
+    /// The holds of the idle one that no tick has released yet.
+    over: Vec<HoldNo>,
+}
+
+impl Join {
+    fn carry_out(self, state: &mut State) -> Events {
+        let Join { ends, stays, over } = self;
+        let mut events = sweep(state, over);
+        release::all(state, ends, ReleaseCause::InsuranceChange, &mut events);
+
+        // Refunds of its payments will reach the other account, so their credits go there, too.
+        if let Some(account) = state.persons[ends].account {
+            let left = state.persons[stays].areas();
+            state.persons[ends].account = Some(Account::empty(account.area));
+            state.persons[stays].account.get_or_insert(Account::empty(account.area)).take_totals(&account);
+            state.note_move(stays, left);
+        }
+        let (position, records): (_, Vec<PersonNo>) = (state.position, state.records_of(ends).collect());
+        state.persons[stays].change_life(|life| life.joined.extend(records));
+        state.persons[ends].change_life(|life| life.joined_to = Some((position, stays)));
+        events
+    }
+}

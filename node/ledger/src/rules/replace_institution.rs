@@ -1,0 +1,51 @@
+//! The code of an institution gets a successor.
+
+use super::{RuleResult, Verb, done, ensure};
+use crate::command::Caller;
+use crate::decision::{Event, Refusal};
+use crate::id::{FileNumber, Institution};
+use crate::limits::PREDECESSORS_MAX;
+use crate::state::State;
+use serde::{Deserialize, Serialize};
+
+/// Names the successor of a code, which stops accepting the wallet. The successor may refund its payments, and a bill
+/// is paid once under both codes (rule 5g.13).
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ReplaceInstitution {
+    /// The old code.
+    pub institution: Institution,
+    /// A registered institution of the same kind and province.
+    pub successor: Institution,
+    /// The case number.
+    pub file: FileNumber,
+}
+
+impl Verb for ReplaceInstitution {
+    fn permits(&self, caller: &Caller) -> bool {
+        [self.institution, self.successor]
+            .iter()
+            .all(|code| code.province().map(Caller::Province) == Some(*caller))
+    }
+
+    fn level(&self) -> u16 {
+        5
+    }
+
+    fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
+        let &ReplaceInstitution { institution, successor, file } = self;
+        let find = |code| state.institutions.find(code).ok_or(Refusal::InstitutionUnknown);
+        let (old, new) = (find(institution)?, find(successor)?);
+        let (before, after) = (&state.institutions[old], &state.institutions[new]);
+        ensure(old != new && before.kind == after.kind, Refusal::InstitutionDiffers)?;
+        ensure(before.successor().or(after.successor()).is_none(), Refusal::InstitutionReplaced)?;
+        let predecessors = [after.predecessors(), &[institution], before.predecessors()].concat();
+        ensure(predecessors.len() <= PREDECESSORS_MAX, Refusal::IdsFull)?;
+
+        // From here on it must succeed.
+        state.institutions[new].lineage.get_or_insert_default().predecessors = predecessors;
+        let record = &mut state.institutions[old];
+        record.wallet_open = false;
+        record.lineage.get_or_insert_default().successor = Some(successor);
+        done(Event::InstitutionReplaced { institution, successor, file })
+    }
+}

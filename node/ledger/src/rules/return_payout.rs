@@ -1,0 +1,49 @@
+//! Money that was paid out comes back, for example from the bank.
+
+use super::{RuleResult, Verb, done, ensure, is_agency, kept_by};
+use crate::command::Caller;
+use crate::decision::{Event, Refusal};
+use crate::id::{FileNumber, Person};
+use crate::money::Fen;
+use crate::state::State;
+use serde::{Deserialize, Serialize};
+
+/// Puts money that was paid out into the account again, whatever the status of the insurance (rule 5g.14).
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ReturnPayout {
+    /// The account's owner.
+    pub person: Person,
+    /// The amount, which cannot exceed what was paid out.
+    pub amount: Fen,
+    /// The case number.
+    pub file: FileNumber,
+}
+
+impl Verb for ReturnPayout {
+    fn permits(&self, caller: &Caller) -> bool {
+        is_agency(caller)
+    }
+
+    fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
+        kept_by(state, caller, self.person)
+    }
+
+    fn level(&self) -> u16 {
+        5
+    }
+
+    fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
+        let &ReturnPayout { person: id, amount, file } = self;
+        ensure(!amount.is_zero(), Refusal::AmountZero)?;
+        let person = state.person(id)?;
+        ensure(state.persons[person].transfer.is_none(), Refusal::CaseOpen)?;
+        let paid_out = state.persons[person].account.ok_or(Refusal::AccountMissing)?.paid_out;
+        ensure(!state.is_outside(person), Refusal::AccountOutside)?;
+        ensure(amount <= paid_out, Refusal::CorrectionTooLarge)?;
+
+        // From here on it must succeed.
+        let account = state.persons[person].account();
+        account.return_payout(amount);
+        done(Event::PayoutReturned { person: id, amount, available: account.available, file })
+    }
+}

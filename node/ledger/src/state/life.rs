@@ -1,0 +1,44 @@
+//! The facts that few persons have. They lie apart, so that the records of all others stay small.
+
+use super::PersonNo;
+use crate::command::{InsuranceStatus, Termination};
+use crate::id::{Person, Position};
+use crate::stamp::Day;
+use alloc::vec::Vec;
+use serde::{Deserialize, Serialize};
+
+/// The rare facts of a person, from level 5 on.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Life {
+    /// The changes of the id, the oldest first (rule 5g.8).
+    pub ids: Vec<(Position, Person)>,
+    /// All records that were joined to this one, or to one of them.
+    pub joined: Vec<PersonNo>,
+    /// Other days on which the person set quotas under a daily limit, with the number of times (rule 5g.15).
+    pub raises: Vec<(Day, u16)>,
+    /// The record to which this one was joined. Then no rule changes this one any more.
+    pub joined_to: Option<(Position, PersonNo)>,
+    /// The reason for which the insurance is terminated (rule 5g.12).
+    pub termination: Option<Termination>,
+    /// The death (rule 5g.9).
+    pub death: Option<Death>,
+}
+
+/// The facts of everybody else.
+pub(super) static NOTHING: Life = Life {
+    ids: Vec::new(),
+    joined: Vec::new(),
+    raises: Vec::new(),
+    joined_to: None,
+    termination: None,
+    death: None,
+};
+
+/// A registered death.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Death {
+    /// The day on which the person died.
+    pub day: Day,
+    /// The status of the insurance before the registration.
+    pub before: InsuranceStatus,
+}

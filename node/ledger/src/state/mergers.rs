@@ -1,0 +1,61 @@
+//! Areas that are merged into others (rule 5g.13).
+//!
+//! A merger changes no person and no institution. Their records keep the old area, and whoever reads one asks which
+//! area it counts as. A merger begins with a month in which nothing was decided yet. So the answer for a month with
+//! decisions never changes.
+
+use super::{Areas, PersonNo, State};
+use crate::id::Area;
+use crate::stamp::Month;
+use core::iter::successors;
+use serde::{Deserialize, Serialize};
+
+/// The merger of an area.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MergerRecord {
+    /// The area of the same province that takes it in.
+    pub pool: Area,
+    /// The first month in which it counts as that one.
+    pub month: Month,
+}
+
+impl State {
+    /// The area as which another one counts in a month.
+    pub fn area_in(&self, area: Area, month: Month) -> Area {
+        self.mergers_from(area)
+            .take_while(|merger| merger.month <= month)
+            .last()
+            .map_or(area, |merger| merger.pool)
+    }
+
+    /// The area as which another one counts now.
+    pub fn area_now(&self, area: Area) -> Area {
+        if self.mergers.is_empty() { area } else { self.area_in(area, self.time().month()) }
+    }
+
+    /// An area, and all as which it counts at some time.
+    pub(crate) fn pools_of(&self, area: Area) -> impl Iterator<Item = Area> {
+        core::iter::once(area).chain(self.mergers_from(area).map(|merger| merger.pool))
+    }
+
+    /// The merger of an area, that of its pool, and so on. The audit asks this of damaged states, too, so it ends in
+    /// a circle.
+    fn mergers_from(&self, area: Area) -> impl Iterator<Item = &MergerRecord> {
+        successors(self.mergers.get(area), |merger| self.mergers.get(merger.pool)).take(self.mergers.len())
+    }
+
+    /// The area that insures a person now.
+    pub fn home(&self, person: PersonNo) -> Area {
+        self.area_now(self.persons[person].area)
+    }
+
+    /// The area that keeps a person's account now, or that of the insurance if there is no account.
+    pub fn keeper(&self, person: PersonNo) -> Area {
+        self.area_now(self.persons[person].paying_area())
+    }
+
+    /// The areas as which those of a person count in a month.
+    pub(crate) fn areas_in(&self, areas: Areas, month: Month) -> Areas {
+        Areas { insurance: self.area_in(areas.insurance, month), account: self.area_in(areas.account, month) }
+    }
+}

@@ -1,0 +1,44 @@
+//! Reads and changes the rare facts of a person's record.
+
+use super::life::NOTHING;
+use super::{Life, PersonRecord, uses};
+use crate::command::InsuranceStatus;
+use crate::stamp::{Day, Month};
+use alloc::boxed::Box;
+
+impl PersonRecord {
+    /// The rare facts.
+    pub fn life(&self) -> &Life {
+        self.life.as_deref().unwrap_or(&NOTHING)
+    }
+
+    /// Changes the rare facts. Nothing is stored if there are none.
+    pub(crate) fn change_life(&mut self, change: impl FnOnce(&mut Life)) {
+        let mut life = self.life.take().map(|life| *life).unwrap_or_default();
+        change(&mut life);
+        self.life = (life != NOTHING).then(|| Box::new(life));
+    }
+
+    /// The status that a deceased person had. That of a death below level 5 is not known, and counts as stopped.
+    pub(crate) fn status_before_death(&self) -> InsuranceStatus {
+        self.life().death.map_or(InsuranceStatus::Stopped, |death| death.before)
+    }
+
+    /// The number of times that the person has set or raised a quota on this day.
+    pub(crate) fn raises_on(&self, day: Day) -> u16 {
+        self.account
+            .map_or(0, |account| uses::of(day, (account.raised_on, account.raises), &self.life().raises))
+    }
+
+    /// Counts that the person sets or raises a quota today. With `open`, the count of the last such day is kept until
+    /// its month is before that one.
+    pub(crate) fn count_raise(&mut self, today: Day, open: Option<Month>) {
+        let times = self.raises_on(today).saturating_add(1);
+        let account = self.account();
+        let left = (account.raised_on, account.raises);
+        (account.raised_on, account.raises) = (today, times);
+        if let Some(open) = open.filter(|_| left.0 != today) {
+            self.change_life(|life| uses::turn(&mut life.raises, left, today, |day| day.month() >= open));
+        }
+    }
+}

@@ -1,0 +1,67 @@
+//! Holds that end without a payment.
+
+use super::{HoldState, Model, Pocket, fen};
+use ledger::decision::LegRefunded;
+use ledger::{Event, HoldId, Person, Stamp};
+
+impl Model {
+    /// Releases the rest of a hold, to the quota if it can take it, and otherwise to the donor.
+    pub(super) fn give_back_hold(&mut self, hold: HoldId, amount: u64, state: HoldState) -> Vec<Event> {
+        let record = self.holds[&hold].clone();
+        let own = fen(self.pour(Pocket::HeldOwn(hold), Pocket::Available(record.beneficiary)));
+        let mut legs = vec![];
+        for leg in &record.legs {
+            let to_quota = self.quota_lives(leg.relation);
+            let to = if to_quota { Pocket::Quota(leg.relation) } else { Pocket::Available(leg.donor) };
+            let amount = fen(self.pour(Pocket::HeldLeg(hold, leg.relation), to));
+            let bond = self.bond_mut(leg.relation);
+            if to_quota {
+                self.limit_historic(leg.relation);
+            } else {
+                bond.historic_until = bond.historic_until.saturating_sub(amount.get());
+            }
+            if !amount.is_zero() {
+                legs.push(LegRefunded { relation: leg.relation, amount, to_quota });
+            }
+        }
+        self.holds.get_mut(&hold).expect("known").state = state;
+        if amount == 0 {
+            return vec![];
+        }
+        vec![Event::HoldReleased { hold, amount: fen(amount), own, legs: legs.into() }]
+    }
+
+    /// True if the person is party to a hold that stands in the way of a move. Before level 3, one past its time
+    /// did so until a tick came.
+    pub(super) fn is_held(&self, person: Person) -> bool {
+        let open = |hold: &HoldId| self.rule_level < 3 || self.now < self.holds[hold].expires;
+        self.open_holds().any(|hold| open(&hold) && self.is_party(hold, person))
+    }
+
+    fn is_party(&self, hold: HoldId, person: Person) -> bool {
+        let record = &self.holds[&hold];
+        record.beneficiary == person || record.legs.iter().any(|leg| leg.donor == person)
+    }
+
+    /// Releases expired holds, in a tick.
+    pub(super) fn sweep_holds(&mut self) -> Vec<Event> {
+        self.sweep_some_holds(|_, _| true)
+    }
+
+    /// Releases the expired holds of a person who moves.
+    pub(super) fn sweep_holds_of(&mut self, person: Person) -> Vec<Event> {
+        self.sweep_some_holds(|model, hold| model.is_party(hold, person))
+    }
+
+    fn sweep_some_holds(&mut self, chosen: impl Fn(&Model, HoldId) -> bool) -> Vec<Event> {
+        let over = self.open_holds().filter(|id| self.holds[id].expires <= self.now && chosen(self, *id));
+        let mut over: Vec<(Stamp, HoldId)> = over.map(|id| (self.holds[&id].expires, id)).collect();
+        over.sort();
+        let mut events = vec![];
+        for (_, id) in over {
+            let amount = self.holds[&id].amount.get();
+            events.extend(self.give_back_hold(id, amount, HoldState::TimedOut));
+        }
+        events
+    }
+}

@@ -1,0 +1,305 @@
+//! The callers who may send each verb (rule 5b.26).
+
+use super::terms::kept_in;
+use super::{Bond, Model, Phase};
+use ledger::command::{InsuranceStatus, Party};
+use ledger::rules::*;
+use ledger::state::Payee;
+use ledger::{Area, Call, Caller, CaseId, HoldId, OfferId, PaymentId, Person, Position, RelationId};
+
+/// An agency acts for its area, a province for its areas.
+fn acts_for(caller: &Caller, area: Area) -> bool {
+    match caller {
+        Caller::Agency(own) => *own == area,
+        Caller::Province(own) => area.province() == *own,
+        _ => false,
+    }
+}
+
+pub(super) fn is_office(caller: &Caller) -> bool {
+    matches!(caller, Caller::Agency(_) | Caller::Province(_))
+}
+
+/// The caller, if it is an agency or a province.
+pub(super) fn office(caller: &Caller) -> Option<Caller> {
+    is_office(caller).then_some(*caller)
+}
+
+/// True for the requests of persons about wallets, relations and quotas. Agencies take them at their counters.
+pub fn at_counter(call: &Call) -> bool {
+    matches!(
+        call,
+        Call::ActivateWallet(_)
+            | Call::DeactivateWallet(_)
+            | Call::ProposeRelation(_)
+            | Call::AcceptRelation(_)
+            | Call::DeclineRelation(_)
+            | Call::ReleaseRelation(_)
+            | Call::SetPriority(_)
+            | Call::SetQuota(_)
+            | Call::ReduceQuota(_)
+            | Call::SetDirectLimits(_)
+            | Call::AcceptOffer(_)
+            | Call::DeclineOffer(_)
+    )
+}
+
+/// True if this kind of caller may send the call, as far as the call itself shows.
+pub(super) fn kind_may(caller: &Caller, call: &Call) -> bool {
+    let is_person = matches!(caller, Caller::Person(_));
+    let is_shop = matches!(caller, Caller::Institution(_));
+    match call {
+        Call::Genesis(_)
+        | Call::RegisterProvince(_)
+        | Call::RegisterArea(_)
+        | Call::SetAreaOpen(_)
+        | Call::SetPolicy(_)
+        | Call::SetTariff(_)
+        | Call::SetCalendar(_)
+        | Call::ClosePeriod(_)
+        | Call::AdjustPrepayment(_)
+        | Call::ActivateRules(_)
+        | Call::SetTimeBack(SetTimeBack) => *caller == Caller::National,
+        Call::RegisterInstitution(RegisterInstitution { institution, area, .. })
+        | Call::MoveInstitution(MoveInstitution { institution, area, .. }) => {
+            let own_code = institution.as_str()[1..].starts_with(&area.province().to_string());
+            own_code && *caller == Caller::Province(area.province())
+        }
+        Call::ReplaceInstitution(ReplaceInstitution { institution, successor, .. }) => {
+            let Caller::Province(own) = caller else { return false };
+            [institution, successor].iter().all(|code| code.as_str()[1..].starts_with(&own.to_string()))
+        }
+        Call::ReplaceId(_) => is_office(caller) || *caller == Caller::National,
+        Call::RevokeDeath(_) => matches!(caller, Caller::Province(_)),
+        Call::ConfirmRecall(ConfirmRecall { payee, .. }) => *caller == Caller::Province(payee.province()),
+        Call::RecallPrepayment(RecallPrepayment { province, .. })
+        | Call::FundPrepayment(FundPrepayment { province, .. }) => *caller == Caller::Province(*province),
+        Call::SetAreaTerms(SetAreaTerms { area, .. }) | Call::MergeArea(MergeArea { area, .. }) => {
+            [Caller::National, Caller::Province(area.province())].contains(caller)
+        }
+        Call::SetProvinceTerms(SetProvinceTerms { province, .. })
+        | Call::SetAccountKeeping(SetAccountKeeping { province, .. }) => {
+            [Caller::National, Caller::Province(*province)].contains(caller)
+        }
+        Call::EnrolPerson(EnrolPerson { area, .. }) => acts_for(caller, *area),
+        Call::SetInsuranceStatus(SetInsuranceStatus { status, .. }) => {
+            is_office(caller) && !matches!(status, InsuranceStatus::Terminated | InsuranceStatus::Deceased)
+        }
+        Call::CreditAccount(_)
+        | Call::BookCredit(_)
+        | Call::DebitAccount(_)
+        | Call::FundApplication(_)
+        | Call::DeclineApplication(_)
+        | Call::FundQuota(_)
+        | Call::ImportRelation(_)
+        | Call::ImportQuota(_)
+        | Call::DateDeath(_)
+        | Call::Recover(_)
+        | Call::ReturnPayout(_)
+        | Call::RecallImport(_)
+        | Call::SetRetired(_)
+        | Call::TerminateInsurance(_)
+        | Call::RegisterDeath(_)
+        | Call::Payout(_)
+        | Call::MoveWithinProvince(_)
+        | Call::AcceptTransfer(_)
+        | Call::SendTransfer(_)
+        | Call::ReceiveTransfer(_)
+        | Call::CompleteTransfer(_)
+        | Call::FailTransfer(_) => is_office(caller),
+        Call::ApplyTransfer(ApplyTransfer { person, .. }) => {
+            is_office(caller) || *caller == Caller::Person(*person)
+        }
+        Call::AbandonTransfer(_) => is_office(caller) || is_person,
+        Call::Suspend(_) | Call::LiftSuspension(_) => {
+            matches!(caller, Caller::National | Caller::Province(_))
+        }
+        Call::ActivateWallet(ActivateWallet { person })
+        | Call::DeactivateWallet(DeactivateWallet { person }) => *caller == Caller::Person(*person),
+        Call::SetPriority(SetPriority { beneficiary, .. })
+        | Call::PayPremium(PayPremium { beneficiary, .. }) => *caller == Caller::Person(*beneficiary),
+        Call::ProposeRelation(ProposeRelation { donor, beneficiary, .. }) => {
+            [Caller::Person(*donor), Caller::Person(*beneficiary)].contains(caller)
+        }
+        Call::AcceptRelation(_)
+        | Call::DeclineRelation(_)
+        | Call::SetQuota(_)
+        | Call::ReduceQuota(_)
+        | Call::SetDirectLimits(_)
+        | Call::AcceptOffer(_)
+        | Call::DeclineOffer(_)
+        | Call::ReleaseRelation(_) => is_person,
+        Call::Settle(Settle(spend)) | Call::AuthoriseSpend(AuthoriseSpend(spend)) => {
+            *caller == Caller::Institution(spend.institution)
+        }
+        Call::ConfirmSpend(_) | Call::VoidSpend(_) | Call::ReversePayment(_) => is_shop,
+        Call::Refund(_) => is_shop || is_person,
+        Call::Reverse(_) => !matches!(caller, Caller::Auditor | Caller::Node),
+        Call::ConfirmClearing(ConfirmClearing { payer, payee, .. })
+        | Call::DisputeClearing(DisputeClearing { payer, payee, .. }) => {
+            [Caller::Province(payer.province()), Caller::Province(payee.province())].contains(caller)
+        }
+        Call::PayClearing(PayClearing { payer, .. }) | Call::RecallClearing(RecallClearing { payer, .. }) => {
+            *caller == Caller::Province(payer.province())
+        }
+        Call::Tick(Tick) => *caller == Caller::Node,
+    }
+}
+
+impl Model {
+    /// True if the person, relation, payment or case belongs to the caller. Ids that the log
+    /// has not reached belong to anybody.
+    pub(super) fn concerns(&self, at: Position, caller: &Caller, call: &Call) -> bool {
+        match call {
+            Call::CreditAccount(CreditAccount { person, .. })
+            | Call::BookCredit(BookCredit { person, .. })
+            | Call::DebitAccount(DebitAccount { person, .. })
+            | Call::ReturnPayout(ReturnPayout { person, .. })
+            | Call::Payout(Payout { person, .. }) => {
+                self.people.get(person).is_some_and(|human| acts_for(caller, kept_in(human)))
+            }
+            Call::SetInsuranceStatus(SetInsuranceStatus { person, .. })
+            | Call::SetRetired(SetRetired { person, .. })
+            | Call::TerminateInsurance(TerminateInsurance { person, .. })
+            | Call::RegisterDeath(RegisterDeath { person })
+            | Call::DateDeath(DateDeath { person, .. })
+            | Call::RevokeDeath(RevokeDeath { person, .. })
+            | Call::ImportRelation(ImportRelation { donor: person, .. })
+            | Call::MoveWithinProvince(MoveWithinProvince { person, .. }) => self.insures(caller, *person),
+            Call::ActivateWallet(ActivateWallet { person })
+            | Call::DeactivateWallet(DeactivateWallet { person })
+            | Call::SetPriority(SetPriority { beneficiary: person, .. }) => self.speaks_for(caller, *person),
+            Call::ProposeRelation(ProposeRelation { donor, beneficiary, .. }) => {
+                self.speaks_for(caller, *donor) || self.speaks_for(caller, *beneficiary)
+            }
+            Call::ApplyTransfer(ApplyTransfer { person, .. }) => {
+                matches!(caller, Caller::Person(_)) || self.insures(caller, *person)
+            }
+            Call::AcceptTransfer(AcceptTransfer { case })
+            | Call::ReceiveTransfer(ReceiveTransfer { case })
+            | Call::CompleteTransfer(CompleteTransfer { case }) => {
+                self.of_case(at, *case, caller, false, true, false)
+            }
+            Call::SendTransfer(SendTransfer { case }) => self.of_case(at, *case, caller, true, false, false),
+            Call::FailTransfer(FailTransfer { case }) => self.of_case(at, *case, caller, true, true, false),
+            Call::AbandonTransfer(AbandonTransfer { case }) => {
+                self.of_case(at, *case, caller, true, true, true)
+            }
+            Call::EnrolPerson(EnrolPerson { area, .. }) => {
+                *caller == Caller::National || acts_for(caller, self.counts_as(*area))
+            }
+            Call::ReplaceId(ReplaceId { person, .. }) => {
+                *caller == Caller::National || self.insures(caller, *person)
+            }
+            Call::Recover(Recover { payment, .. }) => self
+                .bills
+                .get(payment)
+                .map_or(payment.0 >= at, |bill| acts_for(caller, self.counts_as(bill.area))),
+            Call::LiftSuspension(LiftSuspension { party, .. }) if self.imposer(*party).is_some() => {
+                *caller == Caller::National || self.imposer(*party) == Some(*caller)
+            }
+            Call::Suspend(Suspend { party, .. }) | Call::LiftSuspension(LiftSuspension { party, .. }) => {
+                let area = match party {
+                    Party::Person(person) => self.people.get(person).map(|human| human.area),
+                    Party::Institution(shop) => self.shops.get(shop).map(|shop| shop.area),
+                };
+                *caller == Caller::National || area.is_some_and(|area| acts_for(caller, area))
+            }
+            Call::AcceptRelation(AcceptRelation { relation }) => {
+                self.of_bond(at, *relation, caller, |bond, who| {
+                    let answers = bond.phase != Phase::Waiting || bond.by != who;
+                    answers && (bond.donor == who || bond.beneficiary == who)
+                })
+            }
+            Call::DeclineRelation(DeclineRelation { relation })
+            | Call::ReleaseRelation(ReleaseRelation { relation }) => {
+                self.of_bond(at, *relation, caller, |bond, who| bond.donor == who || bond.beneficiary == who)
+            }
+            Call::ImportQuota(ImportQuota { relation, .. })
+            | Call::FundQuota(FundQuota { relation, .. })
+            | Call::RecallImport(RecallImport { relation, .. }) => self.keeps_donor(at, *relation, caller),
+            Call::FundApplication(FundApplication { application, .. })
+            | Call::DeclineApplication(DeclineApplication { application, .. }) => {
+                match self.applications.get(application) {
+                    Some(one) => self.keeps_donor(at, one.relation, caller),
+                    None => application.0 >= at,
+                }
+            }
+            Call::SetQuota(SetQuota { relation, .. })
+            | Call::SetDirectLimits(SetDirectLimits { relation, .. })
+            | Call::ReduceQuota(ReduceQuota { relation, .. }) => {
+                self.of_bond(at, *relation, caller, |bond, who| bond.donor == who)
+            }
+            Call::AcceptOffer(AcceptOffer { offer }) => {
+                self.of_offer(at, *offer, caller, |bond, who| bond.beneficiary == who)
+            }
+            Call::DeclineOffer(DeclineOffer { offer }) => {
+                self.of_offer(at, *offer, caller, |bond, who| bond.donor == who || bond.beneficiary == who)
+            }
+            // A position cannot be both a hold and a payment, and either may be meant.
+            Call::ConfirmSpend(ConfirmSpend { hold: HoldId(place), .. })
+            | Call::VoidSpend(VoidSpend { hold: HoldId(place) })
+            | Call::Refund(Refund { payment: PaymentId(place), .. }) => {
+                let held = self
+                    .holds
+                    .get(&HoldId(*place))
+                    .map(|hold| *caller == Caller::Institution(hold.institution));
+                let paid = self.bills.get(&PaymentId(*place)).map(|bill| match bill.payee {
+                    Payee::Institution(shop, _) => {
+                        matches!(*caller, Caller::Institution(heir) if self.inherits(heir, shop))
+                    }
+                    Payee::Premium(..) => *caller == Caller::Person(self.whole(bill.beneficiary)),
+                });
+                held.or(paid).unwrap_or(*place >= at)
+            }
+            _ => true,
+        }
+    }
+
+    pub(super) fn insures(&self, caller: &Caller, person: Person) -> bool {
+        self.people.get(&person).is_some_and(|human| acts_for(caller, human.area))
+    }
+
+    /// True for the person, and for the agencies that insure the person.
+    pub(super) fn speaks_for(&self, caller: &Caller, person: Person) -> bool {
+        let person = self.whole(person);
+        *caller == Caller::Person(person) || self.insures(caller, person)
+    }
+
+    fn keeps_donor(&self, at: Position, id: RelationId, caller: &Caller) -> bool {
+        self.bonds
+            .get(&id)
+            .map_or(id.0 >= at, |bond| acts_for(caller, kept_in(self.human(self.whole(bond.donor)))))
+    }
+
+    fn of_case(&self, at: Position, id: CaseId, caller: &Caller, old: bool, new: bool, own: bool) -> bool {
+        let Some(case) = self.cases.get(&id) else { return id.0 >= at };
+        old && acts_for(caller, self.counts_as(case.from))
+            || new && acts_for(caller, self.counts_as(case.to))
+            || own && *caller == Caller::Person(self.whole(case.person))
+    }
+
+    fn of_bond(
+        &self,
+        at: Position,
+        id: RelationId,
+        caller: &Caller,
+        may: impl Fn(&Bond, Person) -> bool,
+    ) -> bool {
+        let Some(bond) = self.bonds.get(&id) else { return id.0 >= at };
+        [bond.donor, bond.beneficiary].into_iter().any(|who| self.speaks_for(caller, who) && may(bond, who))
+    }
+
+    fn of_offer(
+        &self,
+        at: Position,
+        id: OfferId,
+        caller: &Caller,
+        may: impl Fn(&Bond, Person) -> bool,
+    ) -> bool {
+        match self.offers.get(&id) {
+            Some(offer) => self.of_bond(at, offer.relation, caller, may),
+            None => id.0 >= at,
+        }
+    }
+}
