@@ -357,7 +357,7 @@ mod tests {
         for verb in verbs {
             let line = example(&verb).unwrap_or_else(|problem| panic!("submit/examples.jsonl: {problem}"));
             let read = crate::json::read::<v1::Transaction>(&line);
-            assert!(read.is_ok(), "{line}: {read:?}");
+            assert!(read.is_ok() && !line.contains(":null"), "{line}: {read:?}");
         }
         let made = made("settle").expect("a verb");
         assert!(crate::json::read::<v1::Transaction>(&made).is_ok_and(|read| read.call.is_some()), "{made}");
