@@ -8,6 +8,7 @@ use crate::store::Store;
 use ledger::state::{PartName, Storage, StoredKey};
 use platform::Worker;
 use platform::fault::Fault;
+use std::panic::resume_unwind;
 use std::sync::mpsc::channel;
 use std::sync::{Arc, LazyLock};
 
@@ -53,8 +54,11 @@ impl Disk {
         self.must(noted(read, || self.store.keys.discard()))
     }
 
+    /// Unwinds the rule that waits. The fault is logged where it is stored, and a panic would be logged as a bug.
     fn must<T>(&self, read: Result<T, Fault>) -> T {
-        self.poison.guard(read).unwrap_or_else(|fault| panic!("records cannot be read: {fault}"))
+        let unwind =
+            |fault: Fault| -> T { resume_unwind(Box::new(format!("records cannot be read: {fault}"))) };
+        self.poison.guard(read).unwrap_or_else(unwind)
     }
 }
 
