@@ -346,7 +346,13 @@ impl Node {
 
     /// Returns the fault when the node must stop.
     pub fn failed(&self) -> BoxFuture<'_, Fault> {
-        Box::pin(self.fatal.reported())
+        Box::pin(async {
+            match self.fatal.reported().await {
+                // A task that meets damage ends at once, and may report that before the damage is.
+                ended @ Fault::Stopped { .. } => self.shared.state.fault().borrow().clone().unwrap_or(ended),
+                fault => fault,
+            }
+        })
     }
 
     /// Stops the node in good order: hands over leadership, finishes open calls, leaves consensus,
