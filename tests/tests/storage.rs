@@ -97,6 +97,19 @@ fn damage_state(image: &Path, rng: &mut SmallRng) {
     }
 }
 
+/// Checks a storage with a damaged state. Parts are read when they are needed, so the damage may be met after the start.
+/// Then the node starts once more, as the fault advises.
+fn check_damaged(script: &Script, path: &Path, promised: &Promised) -> Result<CheckedStorage, CheckError> {
+    match check(script, path, promised, false) {
+        Err(CheckError::Reported { said, .. }) if said.contains("next: start the node again") => {
+            // The first check may have applied the whole log.
+            let applied = promised.applied.max(promised.written);
+            check(script, path, &Promised { applied, ..promised.clone() }, false)
+        }
+        checked => checked,
+    }
+}
+
 /// Creates a host that checks every image. A violation panics with the seed and the crash point.
 fn watched(
     script: &Arc<Script>,
@@ -126,7 +139,7 @@ fn watched(
         if image.operation.is_none() && count.images.is_multiple_of(4) {
             copy_folder(image.path, &spare);
             damage_state(&spare, &mut random);
-            match check(&script, &spare, &image.promised, false) {
+            match check_damaged(&script, &spare, &image.promised) {
                 Ok(CheckedStorage { notes, .. }) => count.rebuilt += u64::from(!notes.is_empty()),
                 Err(broken) => {
                     panic!("{}, state lost or torn: {broken:?}; {:?}; {again}", image.point, image.promised)
