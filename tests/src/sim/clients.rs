@@ -6,7 +6,7 @@ use crate::sim::checker::api;
 use crate::sim::config::SimConfig;
 use crate::sim::history::Trace;
 use crate::sim::net::Net;
-use crate::sim::nodes::{BEGIN, SimNodes};
+use crate::sim::nodes::{BEGIN, SimNodes, read_state};
 use crate::sim::workload::{Workload, of_ledger};
 use client::v1::{self, transaction::Call};
 use client::{Error, Outcome};
@@ -116,10 +116,12 @@ impl SharedClientState {
             let (node, machine) = self.nodes.node(id)?;
             let read = async move {
                 node.reads().wait(Freshness::Linearizable).await.ok()?;
-                let reader = node.state().reader().ok()?;
-                // Every record exists, so a value without contents is wrong.
-                let shown = value_in(&reader, &record).expect("a valid id").unwrap_or(record);
-                Some((reader.applied().index(), shown))
+                let read = read_state(node.state(), |reader| {
+                    // Every record exists, so a value without contents is wrong.
+                    let shown = value_in(reader, &record).expect("a valid id").unwrap_or(record);
+                    (reader.applied().index(), shown)
+                });
+                read.ok()
             };
             let found = machine.run(read).await??;
             self.delay().await;

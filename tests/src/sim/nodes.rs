@@ -2,7 +2,7 @@
 
 mod damage;
 
-pub use damage::FlippedBit;
+pub use damage::{FlippedBit, read_state};
 
 use crate::corruption;
 use crate::note;

@@ -7,6 +7,8 @@ use crate::sim::coverage::{self, Phase};
 use crate::sim::machine::Machine;
 use node::platform::fault::Fault;
 use node::raft::NodeId;
+use node::state::{Reader, State};
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::path::{Path, PathBuf};
 
 impl SimNode {
@@ -49,6 +51,13 @@ impl FlippedBit {
     pub(super) fn is_in(&self, folder: &Path) -> bool {
         std::fs::read(folder.join(&self.file)).is_ok_and(|bytes| bytes.get(self.at) == Some(&self.byte))
     }
+}
+
+/// Reads from the ledger of a node. A reader that meets damage is unwound, and gets the fault that has ended the state.
+pub fn read_state<T>(state: &State, read: impl FnOnce(&Reader<'_>) -> T) -> Result<T, Fault> {
+    let reader = state.reader()?;
+    catch_unwind(AssertUnwindSafe(|| read(&reader)))
+        .map_err(|panic| state.fault().borrow().clone().unwrap_or_else(|| resume_unwind(panic)))
 }
 
 /// Returns true if the damage to its disk explains that a node stops or does not start. `full`: a

@@ -5,6 +5,7 @@ use crate::note;
 use crate::read_values::ReadValueChecker;
 use crate::replay::{content, replay};
 use crate::sim::checker::{Violations, api, audit, journals};
+use crate::sim::nodes::read_state;
 use client::Outcome;
 use std::sync::atomic::Ordering;
 use testbed::checker::{self, ReadTime};
@@ -21,12 +22,14 @@ impl Simulation {
             let Some((node, machine)) = self.nodes().node(id) else { continue };
             let reread =
                 async move { node.state().reread(&|_| true).map(|again| again.map(|again| again.different)) };
-            let different = machine.run(reread).await;
-            if !matches!(different, Some(Ok(Some(0)))) {
-                self.report_violation(
+            match machine.run(reread).await {
+                Some(Ok(Some(0))) => {}
+                // Nobody may have needed a flipped bit until now.
+                Some(Err(fault)) => self.nodes().check_fault(id, &machine, &fault, "cannot be read again"),
+                different => self.report_violation(
                     "digests",
                     &format!("memory and disk of node {id} differ: {different:?}"),
-                );
+                ),
             }
         }
         for id in self.nodes().up() {
@@ -71,15 +74,18 @@ impl Simulation {
             add("streams", checker::stream_in_order(&name, &stream.entries));
             add("streams", checker::streams_equal((&name, &stream.entries), ("the log", due), 1));
         }
-        for id in self.nodes().all() {
-            let unexplained =
-                self.nodes().with_node(id, |sim_node| std::mem::take(&mut sim_node.unexplained));
-            add("nodes", unexplained.unwrap_or_default());
-        }
         let mut members = None;
         for id in self.nodes().up() {
-            let Some((node, _)) = self.nodes().node(id) else { continue };
+            let Some((node, machine)) = self.nodes().node(id) else { continue };
             let name = format!("node {id}");
+            let read = read_state(node.state(), |reader| (content(reader), audit::check(&name, reader)));
+            let (content, findings) = match read {
+                Ok(read) => read,
+                Err(fault) => {
+                    self.nodes().check_fault(id, &machine, &fault, "cannot be read");
+                    continue;
+                }
+            };
             let applied = node.state().applied();
             let was_sent = |index| self.client_state.net.sent_snapshot(id, index);
             let (incarnation, removed_until, damaged) = self
@@ -97,14 +103,15 @@ impl Simulation {
             let same = applied.index() != last || *members.get_or_insert(known.clone()) == known;
             let said = (!same).then(|| format!("{name} has the members {known:?}, another node {members:?}"));
             add("members", said.into_iter().collect());
-            let Ok(reader) = node.state().reader() else {
-                add("nodes", vec![format!("{name} cannot be read")]);
-                continue;
-            };
-            if applied.index() == last && Some(content(&reader)) != last_content {
+            if applied.index() == last && Some(content) != last_content {
                 add("digests", vec![format!("{name} ends with another state than the reference ledger")]);
             }
-            add("audit", audit::check(&name, &reader));
+            add("audit", findings);
+        }
+        for id in self.nodes().all() {
+            let unexplained =
+                self.nodes().with_node(id, |sim_node| std::mem::take(&mut sim_node.unexplained));
+            add("nodes", unexplained.unwrap_or_default());
         }
         for violation in &violations {
             note!(self.trace(), "VIOLATION: {violation}");
