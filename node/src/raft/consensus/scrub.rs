@@ -26,7 +26,8 @@ const POLLS: usize = 50;
 impl Consensus {
     /// The files of the log, with their sizes.
     pub(crate) fn log_files(&self) -> Vec<(PathBuf, u64)> {
-        let found = log_files(&self.log.folder).unwrap_or_default().into_iter();
+        let tell = |fault: &Fault| tracing::error!(%fault, "the Raft log cannot be scrubbed");
+        let found = log_files(&self.log.folder).inspect_err(tell).unwrap_or_default().into_iter();
         found.filter_map(|(_, path)| path.metadata().ok().map(|about| (path, about.len()))).collect()
     }
 
