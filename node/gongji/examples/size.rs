@@ -6,6 +6,7 @@
 //! size pay DIR MIB PERSONS ENTRIES            applies entries of 1000 payments, and takes a snapshot
 //! size audit DIR MIB                          audits it
 //! size load ADDRESS PERSONS RATE SECONDS      sends payments to a running cluster
+//! size aid ADDRESS PERSONS RATE SECONDS       the same, with aid
 //! ```
 //!
 //! 95 % of the payments are those of a tenth of the persons, who are scattered among the others. Their own accounts pay, except
@@ -217,14 +218,14 @@ fn pay(state: &State, persons: u64, entries: u64) -> Result<()> {
 
 /// Sends payments on a fixed schedule. A payment's time counts from the moment at which it was due.
 #[tokio::main]
-async fn load(address: &str, persons: u64, rate: u64, seconds: u64) -> Result<()> {
+async fn load(address: &str, persons: u64, rate: u64, seconds: u64, kind: fn(Ask) -> Ask) -> Result<()> {
     let submitter = Client::connect(address.split(',')).await?.within(Duration::from_secs(60)).submitter();
     let (mut rng, begun, mut calls) = (SmallRng::seed_from_u64(clock::now().0), Instant::now(), Vec::new());
     for number in 0..rate * seconds {
         let due = begun + Duration::from_secs_f64(number as f64 / rate as f64);
         tokio::time::sleep_until(due.into()).await;
         let (submitter, asked) =
-            (submitter.clone(), Prepared::new(&country::transaction(payment(&mut rng, persons)))?);
+            (submitter.clone(), Prepared::new(&country::transaction(kind(payment(&mut rng, persons))))?);
         calls.push(tokio::spawn(async move {
             (matches!(submitter.submit(asked).await, Ok(Outcome::Done(_))), due.elapsed())
         }));
@@ -258,7 +259,8 @@ fn main() -> Result<()> {
             ensure!(report.findings.is_empty(), "{:?}", report.findings[0]);
             Ok(())
         }
-        ("load", &[persons, rate, seconds]) => load(place, persons, rate, seconds),
+        ("load", &[persons, rate, seconds]) => load(place, persons, rate, seconds, |own| own),
+        ("aid", &[persons, rate, seconds]) => load(place, persons, rate, seconds, with_aid),
         _ => bail!("see the head of this example's source"),
     }
 }
