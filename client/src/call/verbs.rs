@@ -457,3 +457,9 @@ impl Verb for pb::RecallImport {
         PbCall::RecallImport(self)
     }
 }
+
+impl Verb for pb::TrackCancellation {
+    fn into_call(self) -> PbCall {
+        PbCall::TrackCancellation(self)
+    }
+}

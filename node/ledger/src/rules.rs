@@ -120,6 +120,7 @@ mod settle;
 mod suspend;
 mod terminate_insurance;
 mod tick;
+mod track_cancellation;
 mod void_spend;
 
 pub(crate) use hint::hint;
@@ -293,6 +294,7 @@ verbs! {
     ConfirmRecall in confirm_recall,
     RecallPrepayment in recall_prepayment,
     RecallImport in recall_import,
+    TrackCancellation in track_cancellation,
 }
 
 /// Refuses unless the condition holds.

@@ -60,8 +60,8 @@ pub use months::{
     ClearingRecord, ObligationRecord, PeriodRecord, PrepaymentRecord, Recall, Scope, TallyRecord, Use,
 };
 pub use payment::{
-    Destination, HeldLeg, HoldRecord, HoldState, InvoiceRecord, Leg, OwnPart, Payee, PaymentRecord, Recovery,
-    RefundPart, RefundRecord, Spent,
+    Cancellation, Cancellations, Destination, HeldLeg, HoldRecord, HoldState, InvoiceRecord, Leg, OwnPart,
+    Payee, PaymentRecord, Recovery, RefundPart, RefundRecord, Spent,
 };
 pub use person::{Account, Last, PersonRecord};
 pub use relation::{Counter, Direct, GrantRecord, OfferRecord, OfferState, RelationRecord, RelationState};

@@ -123,7 +123,18 @@ fn later() -> Vec<(String, Vec<u8>)> {
     let ended = Some(Caller::Province(province(41)));
     let counter = Some(Box::new(Counter { since: Some(Day(9)), proposed: agency, accepted: None, ended }));
     let keeping = Some(vec![(AT, Keeping { outside: true, application_seconds: 600, set: RELATION.0 })]);
+    let cancellation = ledger::state::Cancellation {
+        reference: ledger::Reference::new("C-1").expect("a reference"),
+        number: ledger::Reference::new("R-1"),
+        booked_on: Some(Day(9)),
+        unanswered: 2,
+        confirmed: true,
+        reversed: false,
+    };
+    let (refund, all) = (state.refunds.numbers().next(), [cancellation].into_iter().collect());
+    let cancellations = Some(Box::new(ledger::state::Cancellations { refund, all }));
     vec![
+        ("payment.cancellations".into(), encode(&PaymentRecord { cancellations, ..payment.clone() })),
         ("payment".into(), encode(&PaymentRecord { skipped: skipped.clone(), ..payment.clone() })),
         ("hold".into(), encode(&HoldRecord { skipped, ..hold.clone() })),
         ("payment.own_skipped".into(), encode(&PaymentRecord { own_skipped, ..payment.clone() })),

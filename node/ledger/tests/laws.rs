@@ -234,9 +234,9 @@ fn rename(call: &mut Call, moved: &BTreeMap<Position, Position>) {
         | Call::DeclineApplication(DeclineApplication { application, .. }) => {
             *application = ApplicationId(new(application.0))
         }
-        Call::Refund(Refund { payment, .. }) | Call::Recover(Recover { payment, .. }) => {
-            *payment = PaymentId(new(payment.0))
-        }
+        Call::Refund(Refund { payment, .. })
+        | Call::Recover(Recover { payment, .. })
+        | Call::TrackCancellation(TrackCancellation { payment, .. }) => *payment = PaymentId(new(payment.0)),
         Call::AcceptTransfer(AcceptTransfer { case })
         | Call::SendTransfer(SendTransfer { case })
         | Call::ReceiveTransfer(ReceiveTransfer { case })

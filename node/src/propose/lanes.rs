@@ -62,6 +62,7 @@ fn is_at_counter(call: &Call) -> bool {
             | Call::Refund(_)
             | Call::Reverse(_)
             | Call::ReversePayment(_)
+            | Call::TrackCancellation(_)
     )
 }
 

@@ -2,8 +2,8 @@
 
 use super::BadField;
 use ledger::command::{
-    CredentialKind, CreditKind, DebitReason, DeclineReason, DisputeReason, InstitutionKind, Insurance,
-    InsuranceStatus, Kinship, KinshipScope, PayoutReason, Premium, SuspensionReason, Termination,
+    CancellationStep, CredentialKind, CreditKind, DebitReason, DeclineReason, DisputeReason, InstitutionKind,
+    Insurance, InsuranceStatus, Kinship, KinshipScope, PayoutReason, Premium, SuspensionReason, Termination,
 };
 use ledger::decision::{CaseStep, Original, ReleaseCause};
 use ledger::state::{CaseState, OfferState, Use};
@@ -58,6 +58,7 @@ twins! {
     insurance_status, of_insurance_status: InsuranceStatus {
         Normal, Stopped, Arrears, Frozen, Terminated, Deceased,
     }
+    cancellation_step, of_cancellation_step: CancellationStep { Sent, Failed, Confirmed, Withdrawn, Reversed }
     termination, of_termination: Termination { Emigration, Other }
     payout_reason, of_payout_reason: PayoutReason { Estate, Emigration, Resettled, TransferImpossible }
     premium, of_premium: Premium { Resident, Care }

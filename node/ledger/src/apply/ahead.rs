@@ -88,6 +88,7 @@ fn stored<'a>(
     let calls = transactions.iter().map(|transaction| &transaction.call);
     let payments = state.payments.read_ahead(calls.clone().filter_map(|call| match call {
         Call::Refund(refund) => Some(refund.payment),
+        Call::TrackCancellation(step) => Some(step.payment),
         _ => None,
     }));
     let relations = state.relations.read_ahead(calls.filter_map(|call| match call {

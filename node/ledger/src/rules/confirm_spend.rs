@@ -64,6 +64,7 @@ impl Verb for ConfirmSpend {
             previous: None,
             skipped: record.skipped.clone(),
             own_skipped: record.own_skipped,
+            cancellations: None,
         };
         let ended = HoldState::Confirmed(state.payments.next());
         let Resolved { own, legs, cash, paid, released } = resolve(state, hold, amount, ended);

@@ -362,6 +362,7 @@ pub(super) fn pay(state: &mut State, bill: Bill, plan: Plan) -> Event {
         previous: None,
         skipped: remembered(state, &skipped),
         own_skipped,
+        cancellations: None,
     };
     book(state, record, None, paid, skipped)
 }

@@ -46,8 +46,11 @@ impl Verb for Reverse {
                 Reversible::Held(hold) => unhold(state, hold)?.into_iter().collect(),
                 Reversible::Refunded(refund) => {
                     let refund = state.refunds.find(refund).expect("refunds are kept");
-                    let undone = undo(state, caller, refund)?;
-                    stands = undone.is_empty(); // the payment itself was reversed, so its refund stays
+                    let undone = match state.payments[state.refunds[refund].payment].is_cancelled() {
+                        true => Events::new(),
+                        false => undo(state, caller, refund)?,
+                    };
+                    stands = undone.is_empty(); // the payment was reversed or cancelled, so its refund stays
                     undone
                 }
             },

@@ -4,9 +4,9 @@ use super::{CaseNo, HoldNo, PaymentNo, PersonNo, RefundNo, RelationNo, Use};
 use crate::codec;
 use crate::command::{Caller, Insurance, Invoice, Premium};
 use crate::decision::{Refusal, Skipped};
-use crate::id::{Area, FileNumber, Institution, MedType, RequestId};
+use crate::id::{Area, FileNumber, Institution, MedType, Reference, RequestId};
 use crate::money::Fen;
-use crate::stamp::Stamp;
+use crate::stamp::{Day, Stamp};
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
@@ -62,6 +62,43 @@ pub struct PaymentRecord {
     /// The reason for which the own account was passed over.
     #[serde(with = "codec::later")]
     pub own_skipped: Option<Refusal>,
+    /// The cancellations that a platform decides, from level 5 on.
+    #[serde(with = "codec::later")]
+    pub cancellations: Option<Box<Cancellations>>,
+}
+
+/// The cancellations of a payment (rule 5g.16).
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Cancellations {
+    /// The refund that they have made. It is undone when none of them stands.
+    pub refund: Option<RefundNo>,
+    /// The cancellations, the oldest first.
+    #[serde(deserialize_with = "codec::list")]
+    pub all: ThinVec<Cancellation>,
+}
+
+/// A cancellation with all its copies.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Cancellation {
+    /// The institution's own name for it.
+    pub reference: Reference,
+    /// The platform's id of it.
+    pub number: Option<Reference>,
+    /// The day on which the platform counts it.
+    pub booked_on: Option<Day>,
+    /// The number of its copies that have no answer.
+    pub unanswered: u16,
+    /// True if the platform has cancelled the settlement, and no reversal has begun.
+    pub confirmed: bool,
+    /// True if the platform has reversed it.
+    pub reversed: bool,
+}
+
+impl Cancellation {
+    /// True if the platform has cancelled the settlement, or may have.
+    pub fn stands(&self) -> bool {
+        self.confirmed || self.unanswered > 0
+    }
 }
 
 /// The payments and holds of an institution with one reference or one bill.
@@ -105,6 +142,11 @@ pub struct OwnPart {
 }
 
 impl PaymentRecord {
+    /// True if one of its cancellations stands. Then none of its refunds is undone.
+    pub fn is_cancelled(&self) -> bool {
+        self.cancellations.as_ref().is_some_and(|noted| noted.all.iter().any(Cancellation::stands))
+    }
+
     /// The part of the personal share that is not refunded yet.
     pub fn left(&self) -> Fen {
         let mut left = self.amount;

@@ -2,9 +2,9 @@
 
 pub use super::parameters::{AreaTerms, Keeping, Level, Policy, ProvinceTerms};
 pub use super::words::{
-    Credential, CredentialKind, CreditKind, DebitReason, DeclineReason, DirectLimits, DisputeReason, Expiry,
-    InstitutionKind, Insurance, InsuranceStatus, Invoice, Kinship, KinshipScope, Party, PayoutReason,
-    Premium, Spend, SuspensionReason, Tariff, Termination,
+    CancellationStep, Credential, CredentialKind, CreditKind, DebitReason, DeclineReason, DirectLimits,
+    DisputeReason, Expiry, InstitutionKind, Insurance, InsuranceStatus, Invoice, Kinship, KinshipScope,
+    Party, PayoutReason, Premium, Spend, SuspensionReason, Tariff, Termination,
 };
 
 use crate::id::{Area, Institution, Person, Province};

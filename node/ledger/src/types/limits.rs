@@ -73,6 +73,9 @@ pub const FROZEN_FOR_MAX: usize = 256;
 /// reversed by their reference.
 pub const REFERENCES_MAX: usize = 16;
 
+/// Cancellations that a payment remembers. One that does not stand makes room for another.
+pub const CANCELLATIONS_MAX: usize = 16;
+
 /// Disputes of one clearing line.
 pub const DISPUTES_MAX: usize = 16;
 

@@ -88,6 +88,22 @@ pub enum Termination {
     Other = 2,
 }
 
+/// A step of a cancellation that a platform decides (rule 5g.16).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[repr(u8)]
+pub enum CancellationStep {
+    /// A copy is about to be sent to the platform.
+    Sent = 1,
+    /// The platform has refused a copy, or has certainly not received it.
+    Failed = 2,
+    /// The platform has cancelled the settlement.
+    Confirmed = 3,
+    /// A reversal of the cancellation is about to be sent to the platform.
+    Withdrawn = 4,
+    /// The platform has reversed the cancellation.
+    Reversed = 5,
+}
+
 /// The kind of a credit (rule 5g.1).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[repr(u8)]
@@ -257,19 +273,25 @@ pub struct Invoice {
     /// The last day of the treatment. A bill of somebody who has died needs it (rule 5g.9).
     #[serde(with = "crate::codec::later")]
     pub treated_on: Option<Day>,
+    /// The class in which the institution's books count the payment.
+    #[serde(with = "crate::codec::later")]
+    pub booked_as: Option<Reference>,
+    /// The day on which they count it.
+    #[serde(with = "crate::codec::later")]
+    pub booked_on: Option<Day>,
 }
 
 impl Invoice {
     /// The lowest level of the rules at which all nodes can read these facts. Those that came with a later level
     /// return it.
     pub(crate) fn level(&self) -> u16 {
-        if self.treated_on.is_some() { 5 } else { 1 }
+        if self.treated_on.is_some() || self.booked_as.is_some() || self.booked_on.is_some() { 5 } else { 1 }
     }
 
     /// The reference and the bill without the sums, for a refund. So sums over payments and refunds
     /// count each fee once.
     pub(crate) fn names(&self) -> Invoice {
-        Invoice { total: None, fund: None, ..*self }
+        Invoice { total: None, fund: None, booked_on: None, ..*self }
     }
 }
 

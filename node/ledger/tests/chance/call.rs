@@ -64,6 +64,7 @@ impl Sender {
             | Verb::PayPremium
             | Verb::Refund
             | Verb::ReversePayment
+            | Verb::TrackCancellation
             | Verb::Reverse => self.spend(model, ask),
             Verb::ClosePeriod
             | Verb::ConfirmClearing
@@ -116,7 +117,7 @@ fn older(verb: Verb) -> Verb {
         Verb::ImportRelation => Verb::ProposeRelation,
         Verb::ReplaceId => Verb::EnrolPerson,
         Verb::DateDeath | Verb::RevokeDeath => Verb::SetInsuranceStatus,
-        Verb::Recover => Verb::Refund,
+        Verb::Recover | Verb::TrackCancellation => Verb::Refund,
         Verb::MoveInstitution | Verb::ReplaceInstitution => Verb::RegisterInstitution,
         Verb::MergeArea => Verb::SetAreaTerms,
         Verb::ReturnPayout => Verb::CreditAccount,

@@ -134,6 +134,7 @@ verbs! {
     8 ConfirmRecall,
     4 RecallPrepayment,
     8 RecallImport,
+    20 TrackCancellation,
 }
 
 /// The start of a history.

@@ -3,9 +3,12 @@
 use super::world::{amount, med_type, person, shop};
 use super::{Ask, Sender, Verb};
 use crate::model::{HoldRecord, HoldState, Leg, Model, PaymentRecord, Phase};
-use ledger::command::{Credential, CredentialKind, Insurance, Invoice, Premium, Spend, Tariff};
+use ledger::command::{
+    CancellationStep, Credential, CredentialKind, Insurance, Invoice, Premium, Spend, Tariff,
+};
 use ledger::rules::{
-    AuthoriseSpend, ConfirmSpend, PayPremium, Refund, Reverse, ReversePayment, Settle, VoidSpend,
+    AuthoriseSpend, ConfirmSpend, PayPremium, Refund, Reverse, ReversePayment, Settle, TrackCancellation,
+    VoidSpend,
 };
 use ledger::state::Payee;
 use ledger::{Call, Caller, Day, Fen, HoldId, PaymentId, Person, Position, Reference};
@@ -57,6 +60,7 @@ impl Sender {
                 };
                 (Caller::Institution(shop), Call::ReversePayment(ReversePayment { reference }))
             }
+            Verb::TrackCancellation => cancellation(model, ask),
             Verb::Reverse => {
                 let (by, original) = self.original(model, ask.pick);
                 (by, Call::Reverse(Reverse { original }))
@@ -99,6 +103,8 @@ impl Sender {
         {
             invoice.treated_on =
                 Some(Day(model.now.day().0 + 1 - [0, 1, 1, 2, 9, 40, 40][usize::from(f) % 7]));
+            invoice.booked_as = g.is_multiple_of(2).then(|| bill_number(g / 2));
+            invoice.booked_on = g.is_multiple_of(3).then(|| model.now.day());
         }
         let holder = if f > 248 { person(f) } else { beneficiary };
         let kinds = [
@@ -184,10 +190,32 @@ impl Sender {
         invoice.reference = pick.is_multiple_of(2).then(|| bill_number(pick / 16));
         invoice.bill = pick.is_multiple_of(3).then(|| bill_number(pick / 6));
         invoice.total = Some(amount(pick));
-        invoice.treated_on = None;
+        (invoice.treated_on, invoice.booked_as, invoice.booked_on) = (None, None, None);
         invoice.fund = pick.is_multiple_of(7).then(|| amount(pick / 2));
         (pick < 230).then(|| Box::new(invoice))
     }
+}
+
+/// A step of a cancellation, usually for a payment that has one already.
+fn cancellation(model: &Model, ask: &Ask) -> (Caller, Call) {
+    use CancellationStep::{Confirmed, Failed, Reversed, Sent, Withdrawn};
+    let [a, b, c, d, e, ..] = ask.pick;
+    let newest = || model.bills.iter().rev();
+    let begun = newest().find(|(_, bill)| !bill.cancellations.is_empty()).filter(|_| a < 170);
+    let found = begun.or_else(|| newest().nth(usize::from(b) % 6));
+    let payment = found.map_or(PaymentId(Position { index: u64::MAX, offset: 0 }), |(id, _)| *id);
+    let by = match found.map(|(_, bill)| bill.payee) {
+        Some(Payee::Institution(shop, _)) => shop,
+        _ => shop(b),
+    };
+    let call = TrackCancellation {
+        payment,
+        reference: bill_number(u8::from(c > 200)),
+        step: [Sent, Sent, Failed, Confirmed, Confirmed, Withdrawn, Reversed][usize::from(d) % 7],
+        number: (e < 220).then(|| bill_number(e % 3)),
+        booked_on: e.is_multiple_of(2).then(|| model.now.day()),
+    };
+    (Caller::Institution(by), call.into())
 }
 
 /// One of 16 names. They are both numbers of bills and references.

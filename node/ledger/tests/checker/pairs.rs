@@ -16,7 +16,10 @@ pub fn kin(call: &Call) -> Verb {
         Call::FundQuota(_) | Call::FundApplication(_) => Verb::SetQuota,
         Call::Recover(_) => Verb::Refund,
         Call::RecallImport(_) => Verb::ReduceQuota,
-        Call::ImportRelation(_) | Call::DeclineApplication(_) | Call::ReplaceId(_) => Verb::Plain,
+        Call::ImportRelation(_)
+        | Call::DeclineApplication(_)
+        | Call::ReplaceId(_)
+        | Call::TrackCancellation(_) => Verb::Plain,
         _ => Verb::of(call),
     }
 }
@@ -122,7 +125,7 @@ fn stands(verb: Verb) -> Option<(u8, u8)> {
         | RecallClearing | ConfirmRecall | RecallPrepayment => return None,
         // These count as their kin.
         BookCredit | DebitAccount | FundApplication | DeclineApplication | FundQuota | ImportRelation
-        | ReplaceId | Recover | RecallImport => return None,
+        | ReplaceId | Recover | RecallImport | TrackCancellation => return None,
         // A lapsed proposal is closed when the new one comes. A donor may bind alone.
         ProposeRelation => (WAITING, WAITING | DROPPED | FRESH | UNDRAWN),
         AcceptRelation => (WAITING, FRESH | UNDRAWN),

@@ -9,7 +9,7 @@ use ledger::{Answer, Caller, Event, Outcome, Refusal, RelationId, Transaction};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Cases of level 5 that no event, verb or refusal shows by itself. Each is an event with the verb that brings it.
-const CASES: [(Verb, &str); 18] = [
+const CASES: [(Verb, &str); 20] = [
     (Verb::EnrolPerson, "AccountDebited"),
     (Verb::SendTransfer, "AccountDebited"),
     (Verb::Tick, "ApplicationLapsed"),
@@ -28,6 +28,8 @@ const CASES: [(Verb, &str); 18] = [
     (Verb::Refund, "by a successor"),
     (Verb::Refund, "after a merger"),
     (Verb::Refund, "of a joined person"),
+    (Verb::TrackCancellation, "Refunded"),
+    (Verb::TrackCancellation, "RefundUndone"),
 ];
 const OWN_SKIPPED: &str = "own account skipped";
 

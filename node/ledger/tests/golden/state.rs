@@ -180,6 +180,7 @@ fn spending(state: &mut State, beneficiary: PersonNo, relation: RelationNo, case
         previous: None,
         skipped: None,
         own_skipped: None,
+        cancellations: None,
     };
     let payment = state.payments.add(PAYMENT, payment);
     state.persons[beneficiary].last.payment = Some(payment);

@@ -333,6 +333,10 @@ impl Model {
             invoice: record.invoice.clone(),
             skipped: (!record.skipped.is_empty()).then(|| record.skipped.as_slice().into()),
             own_skipped: record.own_skipped,
+            cancellations: (!record.cancellations.is_empty()).then(|| {
+                let refund = record.cancelled_by.and_then(|refund| state.refunds.find(refund));
+                Box::new(state::Cancellations { refund, all: record.cancellations.iter().copied().collect() })
+            }),
             previous: find(self.payment_before(id, |bill| bill.beneficiary == record.beneficiary)),
         })
     }

@@ -30,7 +30,7 @@ impl Model {
 
     /// The names of all bills and references that were ever used.
     pub fn invoiced(&self) -> BTreeSet<(Institution, Reference)> {
-        let mut names = BTreeSet::new();
+        let mut names: BTreeSet<_> = self.claims.keys().copied().collect();
         for bill in self.bills.values() {
             if let (Some(shop), Some(noted)) = (payee(bill), &bill.invoice) {
                 names.extend(noted.reference.iter().chain(&noted.bill).map(|name| (shop, *name)));

@@ -11,6 +11,7 @@
 mod applications;
 mod bonds;
 mod books;
+mod cancellations;
 mod cases;
 mod clearing;
 mod compare;

@@ -76,6 +76,9 @@ pub struct PaymentRecord {
     /// The donors who were passed over, from level 3 on.
     pub skipped: Vec<Skipped>,
     pub own_skipped: Option<Refusal>,
+    pub cancellations: Vec<ledger::state::Cancellation>,
+    /// The refund that its cancellations have made.
+    pub cancelled_by: Option<RefundId>,
 }
 
 #[derive(Clone, Copy)]

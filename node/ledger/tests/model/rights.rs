@@ -132,7 +132,9 @@ pub(super) fn kind_may(caller: &Caller, call: &Call) -> bool {
         Call::Settle(Settle(spend)) | Call::AuthoriseSpend(AuthoriseSpend(spend)) => {
             *caller == Caller::Institution(spend.institution)
         }
-        Call::ConfirmSpend(_) | Call::VoidSpend(_) | Call::ReversePayment(_) => is_shop,
+        Call::ConfirmSpend(_) | Call::VoidSpend(_) | Call::ReversePayment(_) | Call::TrackCancellation(_) => {
+            is_shop
+        }
         Call::Refund(_) => is_shop || is_person,
         Call::Reverse(_) => !matches!(caller, Caller::Auditor | Caller::Node),
         Call::ConfirmClearing(ConfirmClearing { payer, payee, .. })
@@ -239,6 +241,7 @@ impl Model {
             // A position cannot be both a hold and a payment, and either may be meant.
             Call::ConfirmSpend(ConfirmSpend { hold: HoldId(place), .. })
             | Call::VoidSpend(VoidSpend { hold: HoldId(place) })
+            | Call::TrackCancellation(TrackCancellation { payment: PaymentId(place), .. })
             | Call::Refund(Refund { payment: PaymentId(place), .. }) => {
                 let held = self
                     .holds

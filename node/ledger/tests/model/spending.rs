@@ -216,6 +216,8 @@ impl Model {
             invoice: None,
             skipped: vec![],
             own_skipped: None,
+            cancellations: vec![],
+            cancelled_by: None,
         }
     }
 

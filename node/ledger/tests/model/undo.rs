@@ -1,6 +1,7 @@
 //! Refunds, undone refunds, and reversals.
 
 use super::books::{Side, aid_is_back};
+use super::cancellations::may_be_done;
 use super::invoices::payee;
 use super::records::{Destination, RefundPart, RefundRecord};
 use super::{HoldState, Memo, Model, PaymentRecord, Phase, Pocket, Reasons, RuleResult, fen};
@@ -228,7 +229,7 @@ impl Model {
         legs && record.own.is_none_or(|part| in_account(bill.beneficiary, part.amount.get(), 0))
     }
 
-    fn undo_refund(&mut self, at: Position, caller: &Caller, id: RefundId) -> RuleResult {
+    pub(super) fn undo_refund(&mut self, at: Position, caller: &Caller, id: RefundId) -> RuleResult {
         let first = self.refunds[&id].clone();
         if first.undone {
             return Ok(vec![]);
@@ -368,8 +369,9 @@ impl Model {
             {
                 Event::Settled { payment, .. } => self.unpay(at, *payment),
                 Event::SpendAuthorised { hold, .. } => self.unhold(*hold)?,
-                Event::Refunded { refund, .. } => {
-                    let undone = self.undo_refund(at, caller, *refund)?;
+                Event::Refunded { refund, payment, .. } => {
+                    let is_cancelled = self.bills[payment].cancellations.iter().any(may_be_done);
+                    let undone = if is_cancelled { vec![] } else { self.undo_refund(at, caller, *refund)? };
                     stands = undone.is_empty();
                     undone
                 }

@@ -150,6 +150,7 @@ impl Model {
             Call::ConfirmRecall(wish) => self.confirm_recall(&wish),
             Call::RecallPrepayment(wish) => self.recall_prepayment(&wish),
             Call::RecallImport(wish) => self.recall_import(&wish),
+            Call::TrackCancellation(wish) => self.track_cancellation(at, caller, &wish),
             Call::Tick(Tick) => Ok(self.tick()),
             Call::SetTimeBack(SetTimeBack) => self.set_time_back(at),
             Call::ActivateRules(ActivateRules { level }) => {

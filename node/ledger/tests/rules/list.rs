@@ -317,6 +317,10 @@ pub const RULINGS: &[(&str, &str)] = &[
         "5g.15",
         "A donor who cannot set a quota neither binds nor lifts a limit. After a release or an expiry, a refund is undone from the donor's available money. If cash is left, donors who could give no more are named. Setting time back forgets no use of a limit.",
     ),
+    (
+        "5g.16",
+        "A payment is refunded while one of its cancellations is confirmed by the platform, or has a copy without an answer. Meanwhile, none of its refunds is undone. When no such cancellation is left, their refund is undone.",
+    ),
 ];
 
 /// The requests, the queries, and the work of ticks.
@@ -410,6 +414,7 @@ pub const CALLS: &[(&str, &str)] = &[
     ("5.ConfirmRecall", "The payee's province confirms that, and the amount is outstanding again."),
     ("5.RecallPrepayment", "A province takes money back from its fund."),
     ("5.RecallImport", "Unused quota of the first wallet returns to the donor."),
+    ("5.TrackCancellation", "A step of a cancellation at a platform is noted."),
 ];
 
 /// Rules that no script can cover, each with the test that does.

@@ -145,6 +145,7 @@ fn rows() -> Vec<(String, Roles)> {
         (of("replace-id", "new-id=new"), INSURED),
         (of("date-death", "day=2026-03-01"), INSURED),
         (of("revoke-death", ""), INSURED),
+        ("track-cancellation payment=P reference=C1 step=sent".into(), &[("hospital", "payee")]),
         ("recover payment=P".into(), &[("41", "of the payee"), ("zhengzhou", "of the payee")]),
         ("move-institution institution=hospital area=luoyang".into(), &[("41", "its own")]),
         ("replace-institution institution=pharmacy successor=kiosk".into(), &[("41", "its own")]),

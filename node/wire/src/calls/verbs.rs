@@ -95,6 +95,7 @@ pub fn call_from_proto(call: &PbCall) -> Result<Call, BadField> {
         PbCall::ConfirmRecall(it) => ("confirm_recall", Read::read(it).map(Call::ConfirmRecall)),
         PbCall::RecallPrepayment(it) => ("recall_prepayment", Read::read(it).map(Call::RecallPrepayment)),
         PbCall::RecallImport(it) => ("recall_import", Read::read(it).map(Call::RecallImport)),
+        PbCall::TrackCancellation(it) => ("track_cancellation", Read::read(it).map(Call::TrackCancellation)),
     };
     read.map_err(|bad| bad.within(name))
 }
@@ -178,6 +179,7 @@ pub fn call_to_proto(call: &Call) -> PbCall {
         Call::ConfirmRecall(verb) => PbCall::ConfirmRecall(verb.write()),
         Call::RecallPrepayment(verb) => PbCall::RecallPrepayment(verb.write()),
         Call::RecallImport(verb) => PbCall::RecallImport(verb.write()),
+        Call::TrackCancellation(verb) => PbCall::TrackCancellation(verb.write()),
     }
 }
 
@@ -247,6 +249,7 @@ twins! {
     ConfirmRecall { month, payer, payee, amount }
     RecallPrepayment { province, amount, file }
     RecallImport { relation, amount, file }
+    TrackCancellation { payment, reference, step, number, booked_on }
 }
 
 /// A random call of each verb.
@@ -329,5 +332,6 @@ pub fn random_calls(from: &mut Chance) -> Vec<Call> {
         Call::ConfirmRecall(Random::random(from)),
         Call::RecallPrepayment(Random::random(from)),
         Call::RecallImport(Random::random(from)),
+        Call::TrackCancellation(Random::random(from)),
     ]
 }

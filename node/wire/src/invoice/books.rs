@@ -12,6 +12,8 @@ impl Books for pb::Settle {
             total: fact("total", &self.total)?,
             fund: fact("fund", &self.fund)?,
             treated_on: fact("treated_on", &self.treated_on)?,
+            booked_as: fact("booked_as", &self.booked_as)?,
+            booked_on: fact("booked_on", &self.booked_on)?,
             ..Invoice::default()
         }))
     }
@@ -23,6 +25,8 @@ impl Books for pb::Settle {
             self.total = invoice.total.write();
             self.fund = invoice.fund.write();
             self.treated_on = invoice.treated_on.write();
+            self.booked_as = invoice.booked_as.write();
+            self.booked_on = invoice.booked_on.write();
         }
         self
     }
@@ -36,6 +40,8 @@ impl Books for pb::AuthoriseSpend {
             total: fact("total", &self.total)?,
             fund: fact("fund", &self.fund)?,
             treated_on: fact("treated_on", &self.treated_on)?,
+            booked_as: fact("booked_as", &self.booked_as)?,
+            booked_on: fact("booked_on", &self.booked_on)?,
             ..Invoice::default()
         }))
     }
@@ -47,6 +53,8 @@ impl Books for pb::AuthoriseSpend {
             self.total = invoice.total.write();
             self.fund = invoice.fund.write();
             self.treated_on = invoice.treated_on.write();
+            self.booked_as = invoice.booked_as.write();
+            self.booked_on = invoice.booked_on.write();
         }
         self
     }
@@ -82,6 +90,8 @@ impl Books for pb::Payment {
             total: fact("total", &self.total)?,
             fund: fact("fund", &self.fund)?,
             treated_on: fact("treated_on", &self.treated_on)?,
+            booked_as: fact("booked_as", &self.booked_as)?,
+            booked_on: fact("booked_on", &self.booked_on)?,
             ..Invoice::default()
         }))
     }
@@ -93,6 +103,8 @@ impl Books for pb::Payment {
             self.total = invoice.total.write();
             self.fund = invoice.fund.write();
             self.treated_on = invoice.treated_on.write();
+            self.booked_as = invoice.booked_as.write();
+            self.booked_on = invoice.booked_on.write();
         }
         self
     }
@@ -165,4 +177,4 @@ impl Books for pb::ReconcileRow {
 }
 
 #[cfg(test)]
-crate::tests::values::random_structs! { Invoice { reference, bill, total, fund, treated_on } }
+crate::tests::values::random_structs! { Invoice { reference, bill, total, fund, treated_on, booked_as, booked_on } }

@@ -6,7 +6,7 @@ use super::super::invoice::Books;
 use super::super::text::*;
 use super::super::twin::Write;
 use super::super::{caller_to_proto, request_id_to_proto, stamp_to_proto};
-use ledger::state::{Destination, HoldNo, HoldState, Payee, PaymentNo, RefundNo, RefundPart};
+use ledger::state::{Cancellation, Destination, HoldNo, HoldState, Payee, PaymentNo, RefundNo, RefundPart};
 use ledger::{Fen, RequestId, State};
 use proto::v1::{self as pb, refund_part};
 
@@ -81,9 +81,26 @@ pub fn payment_to_proto(state: &State, payment: PaymentNo) -> pb::Payment {
         request_id: paid_by(state, payment).map_or_else(String::new, request_id_to_proto),
         skipped: skipped_to_proto(&record.skipped),
         own_skipped: record.own_skipped.write(),
+        cancellations: record
+            .cancellations
+            .iter()
+            .flat_map(|noted| &noted.all)
+            .map(cancellation_to_proto)
+            .collect(),
         ..Default::default()
     }
     .with_invoice(record.invoice.as_deref())
+}
+
+fn cancellation_to_proto(cancellation: &Cancellation) -> pb::Cancellation {
+    pb::Cancellation {
+        reference: cancellation.reference.write(),
+        number: cancellation.number.write(),
+        booked_on: cancellation.booked_on.write(),
+        unanswered: cancellation.unanswered.into(),
+        confirmed: cancellation.confirmed,
+        reversed: cancellation.reversed,
+    }
 }
 
 /// The request that paid. Only payments with a reference remember it.

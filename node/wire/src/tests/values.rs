@@ -255,9 +255,11 @@ impl Random for PayPremium {
             use_own_account: Random::random(from),
             all_or_nothing: Random::random(from),
             quota_first: Random::random(from),
-            // A premium has no treatment.
+            // A premium has no treatment, and is in the books of no institution.
             invoice: invoice(from)
-                .map(|facts| Box::new(Invoice { treated_on: None, ..*facts }))
+                .map(|facts| {
+                    Box::new(Invoice { treated_on: None, booked_as: None, booked_on: None, ..*facts })
+                })
                 .filter(|facts| **facts != Invoice::default()),
         }
     }
