@@ -6,7 +6,11 @@ use crate::counter::{Counter, fen};
 use crate::failure::Failure;
 use crate::fields::Fields;
 use client::v1::{Payment, ReconcileRow};
+use futures::{StreamExt, TryStreamExt, stream};
 use std::collections::BTreeMap;
+
+/// The payments that are looked up at the same time.
+pub const LOOK_UPS: usize = 64;
 
 /// A payment or a refund.
 #[derive(Clone, Debug, Default)]
@@ -37,11 +41,17 @@ pub fn clr_type(med_type: &str) -> &'static str {
     }
 }
 
-/// Returns the rows for the days between two fields of `data`, and for the kinds that `data` names.
-pub async fn rows(counter: &Counter, data: &Fields, days: [&str; 2]) -> Result<Vec<BookRow>, Failure> {
-    let (from, to) = (data.needed(days[0])?, data.needed(days[1])?);
-    let days = clock::days(&from, &to)
-        .ok_or_else(|| Failure::wrong(&days.join("、"), "应为 yyyy-MM-dd，且最多 31 天"))?;
+/// The days between two fields of `data`.
+pub fn period(data: &Fields, names: [&str; 2]) -> Result<Vec<String>, Failure> {
+    let (from, to) = (data.needed(names[0])?, data.needed(names[1])?);
+    clock::days(&from, &to).ok_or_else(|| Failure::wrong(&names.join("、"), "应为 yyyy-MM-dd，且最多 31 天"))
+}
+
+/// The ledger's rows of some days, by their payments. A refund that was reversed is left out.
+pub async fn read(
+    counter: &Counter,
+    days: Vec<String>,
+) -> Result<BTreeMap<String, Vec<ReconcileRow>>, Failure> {
     let mut payments: BTreeMap<String, Vec<ReconcileRow>> = BTreeMap::new();
     for day in days {
         // Payments without a reference did not come through a gateway, and neither did recoveries by an agency.
@@ -52,14 +62,30 @@ pub async fn rows(counter: &Counter, data: &Fields, days: [&str; 2]) -> Result<V
             match row.is_refund || row.refund.is_empty() {
                 true => rows.push(row),
                 // A refund was reversed.
-                false => _ = rows.pop(),
+                false => _ = rows.pop_if(|last| last.is_refund),
             }
         }
     }
+    Ok(payments)
+}
+
+/// Looks up payments, and leaves out those that were reversed.
+pub async fn payments(counter: &Counter, ids: Vec<String>) -> Result<Vec<Payment>, Failure> {
+    let found = stream::iter(ids).map(async |id| counter.payment(&id).await).buffered(LOOK_UPS);
+    let found: Vec<Option<Payment>> = found.try_collect().await?;
+    Ok(found.into_iter().flatten().filter(|payment| !payment.reversed).collect())
+}
+
+/// Reads which rows `data` asks for: refunds, payments, or both if it is none.
+pub fn wants_refunds(data: &Fields) -> Option<bool> {
+    data.text("refd_setl_flag").map(|flag| is_set(&flag))
+}
+
+/// Returns the rows for the days between two fields of `data`, and for the ledger's own kinds that `data` names.
+pub async fn rows(counter: &Counter, data: &Fields, days: [&str; 2]) -> Result<Vec<BookRow>, Failure> {
+    let payments = read(counter, period(data, days)?).await?;
     let wanted = |name: &str, found: i32| data.text(name).is_none_or(|text| text == found.to_string());
-    // Some programs write this name in capitals, because the documents of the interface do.
-    let refunds = data.text("refd_setl_flag").or_else(|| data.text("REFD_SETL_FLAG"));
-    let refunds = refunds.map(|flag| is_set(&flag));
+    let refunds = wants_refunds(data);
     let mut rows = Vec::new();
     for (payment, found) in payments {
         let refunded = match found.iter().any(|row| row.is_refund) {

@@ -3,6 +3,8 @@
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use time::{Date, Month, OffsetDateTime, PrimitiveDateTime, Time, UtcOffset};
 
+const DAY: Duration = Duration::from_secs(24 * 60 * 60);
+
 /// The time of this machine.
 pub fn now() -> SystemTime {
     SystemTime::now()
@@ -50,10 +52,25 @@ pub fn from_digits(text: &str) -> Option<SystemTime> {
     u64::try_from(at.unix_timestamp()).ok().map(|seconds| UNIX_EPOCH + Duration::from_secs(seconds))
 }
 
+/// Reads the date of a time in this century, with or without signs between its digits.
+pub fn date_of(text: &str) -> Option<String> {
+    let digits: String = text.chars().filter(char::is_ascii_digit).take(8).collect();
+    from_digits(&format!("{digits}000000"))
+        .filter(|_| digits.len() == 8 && digits.starts_with("20"))
+        .map(date)
+}
+
+/// The day before a date, and the day after another one.
+pub fn around(first: &str, last: &str) -> Option<[String; 2]> {
+    Some([date(midnight(first)? - DAY), date(midnight(last)? + DAY)])
+}
+
+fn midnight(text: &str) -> Option<SystemTime> {
+    from_digits(&format!("{}000000", text.get(..10)?.replace('-', "")))
+}
+
 /// The days from one date to another, at most 31. Times behind the dates do not count.
 pub fn days(from: &str, to: &str) -> Option<Vec<String>> {
-    const DAY: Duration = Duration::from_secs(24 * 60 * 60);
-    let midnight = |text: &str| from_digits(&format!("{}000000", text.get(..10)?.replace('-', "")));
     let (mut at, last) = (midnight(from)?, midnight(to)?);
     let mut days = Vec::new();
     while at <= last && days.len() < 31 {

@@ -1,9 +1,10 @@
 //! The counter of an institution: payments in the ledger, and their undoing.
 
+use crate::clock;
 use crate::failure::{Failure, done};
 use crate::ids;
 use crate::message::{Money, SETTLEMENTS};
-use client::v1::{Original, Payment, ReconcileRow, Settle, Settled};
+use client::v1::{Original, Payment, ReconcileRow, Settle, Settled, TrackCancellation};
 use client::{Call, Caller, Client, Outcome, Payee, Reason, Receipt, RequestId, Yuan};
 use std::time::Duration;
 
@@ -29,6 +30,10 @@ pub struct Share {
     pub med_type: Option<String>,
     /// The number of the bill, which is paid once.
     pub bill: Option<String>,
+    /// The platform's classes of the settlement. Empty in a sandbox.
+    pub booked_as: String,
+    /// The platform's day of the settlement, if it is known.
+    pub booked_on: Option<String>,
 }
 
 /// The parts of a payment, in fen.
@@ -61,6 +66,11 @@ pub fn fen(amount: &str) -> i64 {
 /// True if something is left of a payment.
 pub fn is_standing(payment: &Payment) -> bool {
     fen(&payment.refunded) < fen(&payment.amount)
+}
+
+/// True if the nodes do not take a transaction, because their rules are older than level 5.
+fn is_too_new(sent: &Result<Outcome, client::Error>) -> bool {
+    matches!(sent, Err(client::Error::Malformed { field, .. }) if field.rsplit('.').next() == Some("call"))
 }
 
 impl From<&Settled> for Parts {
@@ -99,6 +109,8 @@ pub struct Counter {
     patient: String,
     /// The most time for reading.
     patience: Option<Duration>,
+    /// True if the time in a message's id must be right.
+    is_strict: bool,
 }
 
 impl Counter {
@@ -110,6 +122,7 @@ impl Counter {
             institution: institution.to_owned(),
             patient: String::new(),
             patience: None,
+            is_strict: false,
         }
     }
 
@@ -128,14 +141,46 @@ impl Counter {
         Counter { patient: patient.unwrap_or_default(), ..self }
     }
 
-    /// The request id of a message.
-    pub fn request(&self, infno: &str, msgid: &str) -> Result<RequestId, Failure> {
-        ids::request(&self.institution, infno, msgid, &self.patient)
+    /// Lets the ledger refuse a message whose id has the national form and a wrong time, as a platform does.
+    pub fn strict(self) -> Counter {
+        Counter { is_strict: true, ..self }
+    }
+
+    /// The hash that tells a message from all others.
+    pub fn hash(&self, infno: &str, msgid: &str) -> [u8; 10] {
+        ids::hash(&self.institution, infno, msgid, &self.patient)
+    }
+
+    /// The request ids that a message may have. The first one is for sending it now.
+    fn requests(&self, infno: &str, msgid: &str) -> Vec<RequestId> {
+        let moments = match ids::moment(msgid) {
+            Some(own) if self.is_strict && msgid.contains(&self.institution) => vec![own],
+            _ => ids::moments(msgid, clock::now()),
+        };
+        let hash = self.hash(infno, msgid);
+        moments.into_iter().map(|at| ids::request(&hash, at)).collect()
+    }
+
+    /// The request id of a message that is sent now.
+    pub fn request(&self, infno: &str, msgid: &str) -> RequestId {
+        self.requests(infno, msgid)[0]
+    }
+
+    /// The request id with which a message has paid before, or else that for now. They differ if it has the gateway's
+    /// time.
+    pub async fn first_request(&self, infno: &str, msgid: &str) -> Result<RequestId, Failure> {
+        let requests = self.requests(infno, msgid);
+        if requests.len() == 1 {
+            return Ok(requests[0]);
+        }
+        let (hash, paid) = (self.hash(infno, msgid), self.find(&ids::reference(msgid)).await?);
+        let first = paid.iter().find(|payment| ids::is_of(&payment.request_id, &hash));
+        Ok(first.and_then(|payment| payment.request_id.parse().ok()).unwrap_or(requests[0]))
     }
 
     fn call(&self, request: RequestId, share: &Share) -> Call<Settle> {
         let call = self.client.settle(&share.person, &self.institution, share.amount);
-        let mut call = call.with_request_id(request).reference(&share.msgid);
+        let mut call = call.with_request_id(request).reference(ids::reference(&share.msgid));
         if let Some(total) = share.total {
             call = call.total(total);
         }
@@ -153,7 +198,15 @@ impl Counter {
 
     /// Pays a share. Returns the payment and its parts.
     pub async fn settle(&self, request: RequestId, share: &Share) -> Result<(String, Parts), Failure> {
-        let receipt = done(self.call(request, share).send().await)?;
+        let booked = self.call(request, share).with(|settle| {
+            settle.booked_as.clone_from(&share.booked_as);
+            settle.booked_on.clone_from(&share.booked_on);
+        });
+        let mut sent = booked.send().await;
+        if is_too_new(&sent) {
+            sent = self.call(request, share).send().await;
+        }
+        let receipt = done(sent)?;
         let settled = receipt.settled().ok_or(Failure::Unknown)?;
         Ok((settled.payment.clone(), settled.into()))
     }
@@ -162,13 +215,13 @@ impl Counter {
     /// ledger has said to this one, and comes back if there is none.
     pub async fn earlier(&self, share: &Share, refusal: Failure) -> Result<Payment, Failure> {
         let reference = match (&refusal, &share.bill) {
-            (refusal, Some(bill)) if refusal.is(Reason::BillPaid) => bill,
+            (refusal, Some(bill)) if refusal.is(Reason::BillPaid) => bill.clone(),
             (refusal, _) if refusal.is(Reason::RequestExpired) || refusal.is(Reason::RequestReused) => {
-                &share.msgid
+                ids::reference(&share.msgid)
             }
             _ => return Err(refusal),
         };
-        let mut found = self.find(reference).await?.into_iter();
+        let mut found = self.find(&reference).await?.into_iter();
         found.find(|payment| is_standing(payment) && share.is_paid_by(payment)).ok_or(refusal)
     }
 
@@ -203,8 +256,8 @@ impl Counter {
     pub async fn find(&self, reference: &str) -> Result<Vec<Payment>, Failure> {
         match self.reader().find_payment(&self.institution, reference).await {
             Ok(read) => Ok(read.value),
-            // The ledger does not know the institution.
-            Err(client::Error::Absent { .. }) => Ok(Vec::new()),
+            // The ledger does not know the institution, or has none with such a code.
+            Err(client::Error::Absent { .. } | client::Error::Malformed { .. }) => Ok(Vec::new()),
             Err(error) => Err(error.into()),
         }
     }
@@ -219,23 +272,34 @@ impl Counter {
         }
     }
 
+    /// Notes a step of a cancellation. Returns none if the rules in force are older than level 5.
+    pub async fn track(
+        &self,
+        request: RequestId,
+        step: TrackCancellation,
+    ) -> Result<Option<Receipt>, Failure> {
+        let sent = self.client.call(step).with_request_id(request).send().await;
+        if is_too_new(&sent) { Ok(None) } else { done(sent).map(Some) }
+    }
+
     /// The payments of a message, the newest first. Another patient's message may have the same id.
     pub async fn paid_by(&self, msgid: &str) -> Result<Vec<Payment>, Failure> {
         // Programs may leave out `psn_no` in one of two messages, or name another kind of settlement.
-        let mut ids = Vec::new();
-        for counter in [self, &self.clone().about(None)] {
-            for infno in SETTLEMENTS {
-                ids.push(counter.request(infno, msgid)?.to_string());
-            }
-        }
+        let hashes = [self, &self.clone().about(None)]
+            .map(|counter| SETTLEMENTS.map(|infno| counter.hash(infno, msgid)));
+        let reference = ids::reference(msgid);
         let is_ours = |payment: &Payment| {
+            let is_of = |hash| ids::is_of(&payment.request_id, hash);
             // Nodes may be older than the gateway, and not tell the request.
-            self.patient.is_empty() || payment.request_id.is_empty() || ids.contains(&payment.request_id)
+            payment.reference == reference
+                && (self.patient.is_empty()
+                    || payment.request_id.is_empty()
+                    || hashes.iter().flatten().any(is_of))
         };
-        Ok(self.find(msgid).await?.into_iter().filter(is_ours).collect())
+        Ok(self.find(&reference).await?.into_iter().filter(is_ours).collect())
     }
 
-    /// Makes the refund of a payment final, so that a reversal of the message that has refunded it takes no
+    /// Makes the refund of a payment final below rule level 5, so that a reversal of the message that has refunded it takes no
     /// money. The request cannot be reversed. A message that has refunded the payment itself changes nothing,
     /// because its id has been used.
     pub async fn keep_refunded(&self, request: RequestId, payment: &Payment) -> Result<(), Failure> {
@@ -264,25 +328,27 @@ impl Counter {
     /// the hospital.
     pub async fn reverse(&self, infno: &str, original: &str) -> Result<(), Failure> {
         let has_paid = Money::of(infno) == Some(Money::Settle);
-        let request = self.request(infno, original);
-        let request = request.map_err(|_| Failure::wrong("omsgid", "应为原交易的 msgid"))?;
-        match done(self.take_back(request).await) {
-            Ok(receipt) => {
-                let found = receipt.reversed().map(|reversed| reversed.found());
-                if found != Some(Original::NotArrived) {
+        let mut too_old = None;
+        for request in self.requests(infno, original) {
+            match done(self.take_back(request).await) {
+                Ok(receipt) if receipt.reversed().is_some_and(|it| it.found() == Original::Undone) => {
                     return Ok(());
                 }
+                Ok(_) => {}
+                Err(failure) if failure.is(Reason::OriginalOutOfWindow) => too_old = Some(failure),
+                // See `keep_refunded`.
+                Err(failure) if failure.is(Reason::NotReversible) => {
+                    let text = "该结算已撤销，共济支付已退回，不能恢复。如仍需收费，请重新结算".to_owned();
+                    return Err(Failure::Refused { reason: Reason::NotReversible, text });
+                }
+                Err(failure) => return Err(failure),
             }
-            Err(failure) if failure.is(Reason::OriginalOutOfWindow) && has_paid => {}
-            // See `keep_refunded`.
-            Err(failure) if failure.is(Reason::NotReversible) => {
-                return Err(Failure::refused(
-                    "该结算已撤销，共济支付已退回，不能恢复。如仍需收费，请重新结算",
-                ));
-            }
-            Err(failure) => return Err(failure),
         }
-        if has_paid { self.refund_message(original).await } else { Ok(()) }
+        match too_old {
+            _ if has_paid => self.refund_message(original).await,
+            Some(failure) => Err(failure),
+            None => Ok(()),
+        }
     }
 
     /// Refunds what a message has paid under another request id.
@@ -292,9 +358,19 @@ impl Counter {
         match &paid[..] {
             [] => Ok(()),
             [payment] if self.is_only(payment).await? => {
-                done(self.client.reverse_payment(original).send().await).map(drop)
+                done(self.client.reverse_payment(&payment.reference).send().await).map(drop)
             }
-            [payment] => done(self.client.refund(&payment.payment).send().await).map(drop),
+            [payment] => {
+                let reversed = match payment.request_id.parse() {
+                    Ok(request) => done(self.take_back(request).await).is_ok(),
+                    Err(_) => false,
+                };
+                if reversed {
+                    Ok(())
+                } else {
+                    done(self.client.refund(&payment.payment).send().await).map(drop)
+                }
+            }
             _ => Err(Failure::wrong("psn_no", "不能为空：不止一名患者的结算使用了该 msgid")),
         }
     }

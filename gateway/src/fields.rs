@@ -20,9 +20,15 @@ impl Fields {
         serde_json::from_str(text).ok()
     }
 
-    /// The value of a field as it was written. If a field occurs twice, the last one counts.
+    /// The place of a field. If it occurs twice, the last one counts. Programs in Go and C# write names with capitals.
+    fn place(&self, name: &str) -> Option<usize> {
+        let exact = self.0.iter().rposition(|(found, _)| found == name);
+        exact.or_else(|| self.0.iter().rposition(|(found, _)| found.eq_ignore_ascii_case(name)))
+    }
+
+    /// The value of a field as it was written.
     fn raw(&self, name: &str) -> Option<&str> {
-        self.0.iter().rev().find(|(found, _)| found == name).map(|(_, value)| value.get())
+        self.place(name).map(|place| self.0[place].1.get())
     }
 
     /// The text or the number in a field. Null and empty texts count as absent.
@@ -66,7 +72,7 @@ impl Fields {
         }
     }
 
-    /// The amount in a field, in fen: `9`, `"69.6"`, `1200.00`, `-1200.00`, `1E+2`. Zero if it is absent.
+    /// The amount in a field, in fen: `9`, `"69.6"`, `1200.00`, `-1200.00`, `1E+2`, `".50"`. Zero if it is absent.
     pub fn fen(&self, name: &str) -> Result<i64, Failure> {
         let Some(raw) = self.raw(name) else { return Ok(0) };
         let fen = match self.text(name) {
@@ -86,8 +92,8 @@ impl Fields {
     /// Sets a field, in its old place if there is one.
     pub fn set(&mut self, name: &str, value: impl Serialize) {
         let raw = to_raw_value(&value).expect("texts, numbers and objects can be written");
-        match self.0.iter_mut().rev().find(|(found, _)| found == name) {
-            Some((_, old)) => *old = raw,
+        match self.place(name) {
+            Some(place) => self.0[place].1 = raw,
             None => self.0.push((name.to_owned(), raw)),
         }
     }
@@ -150,7 +156,7 @@ pub fn yuan(fen: i64) -> String {
 pub fn fen_of(text: &str) -> Option<i64> {
     let (sign, digits) = match text.strip_prefix('-') {
         Some(rest) => (-1, rest),
-        None => (1, text),
+        None => (1, text.strip_prefix('+').unwrap_or(text)),
     };
     let fen = written_out(digits).or_else(|| calculated(digits))?;
     Some(sign * fen)
@@ -161,7 +167,12 @@ fn written_out(text: &str) -> Option<i64> {
     let (whole, decimals) = text.split_once('.').unwrap_or((text, "0"));
     let decimals = decimals.trim_end_matches('0');
     let digits = |part: &str| part.bytes().all(|byte| byte.is_ascii_digit());
-    if whole.is_empty() || whole.len() > 14 || !digits(whole) || !digits(decimals) || decimals.len() > 2 {
+    if matches!(text, "" | ".")
+        || whole.len() > 14
+        || !digits(whole)
+        || !digits(decimals)
+        || decimals.len() > 2
+    {
         return None;
     }
     format!("{whole}{decimals:0<2}").parse().ok()
@@ -238,6 +249,9 @@ mod tests {
             (r#"" ""#, 0),
             ("null", 0),
             ("-1.5", -150),
+            (r#"".00""#, 0),
+            (r#""-.5""#, -50),
+            (r#""+5.""#, 500),
             (r#""1.100""#, 110),
             ("1e3", 100_000),
             ("1E+2", 10_000),
@@ -251,9 +265,19 @@ mod tests {
         ] {
             assert_eq!(read(value), Some(fen), "{value}");
         }
-        for wrong in
-            ["0.001", "98.605", "1e-3", "1E+99", r#""1,029.53""#, r#""inf""#, r#""--1""#, "true", "[9]", "{}"]
-        {
+        for wrong in [
+            "0.001",
+            "98.605",
+            "1e-3",
+            "1E+99",
+            r#""1,029.53""#,
+            r#""inf""#,
+            r#""--1""#,
+            r#""-.""#,
+            "true",
+            "[9]",
+            "{}",
+        ] {
             assert_eq!(read(wrong), None, "{wrong}");
         }
         assert!(Fields::parse(r#"{"a":-1}"#).expect("an object").amount("a").is_err());
@@ -266,6 +290,14 @@ mod tests {
         fields.set_fen("balc2", -5);
         assert_eq!(fields.to_string(), text.replace(":0}", ":-0.05}"));
         assert!(!format!("{fields:?}").contains("测试"));
+    }
+
+    #[test]
+    fn a_name_may_have_capitals() {
+        let mut fields = Fields::parse(r#"{"Input":1,"a":2,"A":3}"#).expect("an object");
+        assert_eq!([fields.text("input"), fields.text("a")], [Some("1".into()), Some("2".into())]);
+        fields.set("input", 4);
+        assert_eq!(fields.to_string(), r#"{"Input":4,"a":2,"A":3}"#);
     }
 
     #[test]

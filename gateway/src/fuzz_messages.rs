@@ -31,7 +31,8 @@ fn fuzz_hospital_messages() {
             Ok(request) => request,
             Err(failure) => return Read::Refused(format!("{failure:?}")),
         };
-        ids::request(&request.institution, &request.infno, &request.msgid, "").ok();
+        let hash = ids::hash(&request.institution, &request.infno, &request.msgid, "");
+        ids::moment(&request.msgid).map(|at| ids::request(&hash, at));
         if let Ok(data) = request.input(&["data", "signIn"]) {
             for name in ["medfee_sumamt", "psn_no", "setl_id", "in"] {
                 let (fen, text) = (data.fen(name), data.text(name));

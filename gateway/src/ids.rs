@@ -4,45 +4,100 @@
 //! reversal needs no memory of the payment.
 
 use crate::clock;
-use crate::failure::Failure;
 use client::RequestId;
 use ring::digest;
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use uuid::Builder;
 
 /// The length of an institution's code at the beginning of a message's id.
 const CODE: usize = 12;
-/// The longest id of a message. The ledger keeps it, so there is no room for a certificate number.
+/// The longest id of a message that the ledger keeps as it is. So there is no room for a certificate number.
 const MSGID_MAX: usize = 30;
+/// The longest name in the ledger.
+const NAME_MAX: usize = 64;
+/// The step of the gateway's own time in request ids. No request is on its way for longer.
+const SLOT: Duration = Duration::from_secs(10 * 60);
+/// The most age and lead of a message's time in a request id. The ledger takes a day and an hour.
+const AGE_MAX: Duration = Duration::from_secs(23 * 60 * 60);
+const LEAD_MAX: Duration = Duration::from_secs(50 * 60);
 
 /// The time in a message's id. It has one of two forms: `H41010000001`, 14 digits and a number, or 12
 /// digits, `-H41010000001-` and a number.
-fn moment(msgid: &str) -> Option<SystemTime> {
+pub fn moment(msgid: &str) -> Option<SystemTime> {
     match msgid.split_once('-') {
+        _ if msgid.len() > MSGID_MAX => None,
         Some((digits, _)) => clock::from_digits(digits),
         None => clock::from_digits(msgid.get(CODE..CODE + 14)?),
     }
 }
 
-/// The request id of a message. `infno` is the number of its transaction without a letter. `patient` is its
-/// `psn_no`, or empty.
-pub fn request(institution: &str, infno: &str, msgid: &str, patient: &str) -> Result<RequestId, Failure> {
-    let millis = Some(msgid)
-        .filter(|msgid| msgid.len() <= MSGID_MAX)
-        .and_then(moment)
-        .and_then(|moment| moment.duration_since(UNIX_EPOCH).ok())
-        .and_then(|since| u64::try_from(since.as_millis()).ok())
-        .ok_or_else(|| {
-            Failure::refused("报文不正确：msgid 应为定点医药机构编号(12)+时间(14)+顺序号(4)，如 H41010000001202611231015300001")
-        })?;
+/// The institution in a message's id, if that has one of the two forms.
+pub fn institution(msgid: &str) -> Option<&str> {
+    moment(msgid)?;
+    let code = msgid.split('-').nth(1).or_else(|| msgid.get(..CODE))?;
+    let (first, digits) = code.as_bytes().split_first()?;
+    (code.len() == CODE && b"HP".contains(first) && digits.iter().all(u8::is_ascii_digit)).then_some(code)
+}
+
+/// The times that the request id of a message may have. The first one is for sending it now. A reversal needs all.
+///
+/// It is the message's own time if the ledger takes that. Otherwise, it is the gateway's, in steps of ten minutes.
+pub fn moments(msgid: &str, now: SystemTime) -> Vec<SystemTime> {
+    let own = moment(msgid);
+    let fits = |margin| own.is_some_and(|at| now - AGE_MAX + margin <= at && at <= now + LEAD_MAX - margin);
+    let slot = UNIX_EPOCH + Duration::from_secs(clock::seconds(now) / SLOT.as_secs() * SLOT.as_secs());
+    let slots = [slot, slot - SLOT, slot + SLOT];
+    match (fits(SLOT), fits(Duration::ZERO)) {
+        (true, _) => own.into_iter().collect(),
+        (false, true) => own.into_iter().chain(slots).collect(),
+        (false, false) => slots.into_iter().chain(own).collect(),
+    }
+}
+
+/// The hash of a message. `infno` is the number of its transaction without a letter. `patient` is its `psn_no`, or
+/// empty.
+pub fn hash(institution: &str, infno: &str, msgid: &str, patient: &str) -> [u8; 10] {
     let mut text = ["gongji/his/1", institution, infno, msgid].join("\0");
     if !patient.is_empty() {
         text = [&text, patient].join("\0");
     }
-    let hash = digest::digest(&digest::SHA256, text.as_bytes());
-    let random: &[u8; 10] = hash.as_ref().first_chunk().expect("a hash is longer");
-    let id = Builder::from_unix_timestamp_millis(millis, random).into_uuid();
-    Ok(id.to_string().parse().expect("an id of version 7"))
+    *digest::digest(&digest::SHA256, text.as_bytes()).as_ref().first_chunk().expect("a hash is longer")
+}
+
+/// The request id of a message with this hash.
+pub fn request(hash: &[u8; 10], at: SystemTime) -> RequestId {
+    let id = Builder::from_unix_timestamp_millis(clock::seconds(at) * 1_000, hash).into_uuid();
+    id.to_string().parse().expect("an id of version 7")
+}
+
+/// True if a request id belongs to a message with this hash, whatever its time is.
+pub fn is_of(request_id: &str, hash: &[u8; 10]) -> bool {
+    const TIME: usize = "01a2062f-ddd0".len();
+    request_id.get(TIME..) == request(hash, UNIX_EPOCH).to_string().get(TIME..)
+}
+
+/// Writes bytes in hex.
+pub fn hex(bytes: &[u8]) -> String {
+    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
+}
+
+/// A text as the ledger can keep it: the text itself, or else its hash.
+fn name(text: &str, most: usize) -> String {
+    let is_plain = text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_./:".contains(&byte));
+    match is_plain && text.len() <= most {
+        true => text.to_owned(),
+        false => format!("sha256:{}", hex(&digest::digest(&digest::SHA256, text.as_bytes()).as_ref()[..16])),
+    }
+}
+
+/// The reference in the ledger for a message's id.
+pub fn reference(msgid: &str) -> String {
+    name(msgid, MSGID_MAX)
+}
+
+/// The name in the ledger for an id of the platform.
+pub fn bill(setl_id: &str) -> String {
+    name(setl_id, NAME_MAX)
 }
 
 /// The id of a settlement or of a refund in messages: the area, a letter, and its place in the log.
@@ -66,18 +121,18 @@ mod tests {
 
     #[test]
     fn a_request_id_follows_from_the_message() {
-        let id = |msgid: &str| request("H41010000001", "2207", msgid, "").map(|id| id.to_string());
-        assert_eq!(
-            id("H41010000001202611231015300001").as_deref(),
-            Ok("01a2062f-ddd0-7737-add9-7023088b2c04")
-        );
-        assert_eq!(
-            id("261123101530-H41010000001-0001").as_deref(),
-            Ok("01a2062f-ddd0-7b60-9763-7e6be9b1ad67")
-        );
-        let about = |patient| request("H41010000001", "2207", "261123101530-H41010000001-0001", patient);
-        assert!(about("1") != about("2") && about("1") != about(""));
-        for wrong in [
+        let about = |msgid: &str, patient: &str| {
+            let at = moment(msgid).expect("a time");
+            request(&hash("H41010000001", "2207", msgid, patient), at).to_string()
+        };
+        let (long, short) = ("H41010000001202611231015300001", "261123101530-H41010000001-0001");
+        assert_eq!(about(long, ""), "01a2062f-ddd0-7737-add9-7023088b2c04");
+        assert_eq!(about(short, ""), "01a2062f-ddd0-7b60-9763-7e6be9b1ad67");
+        assert!(about(short, "1") != about(short, "2") && about(short, "1") != about(short, ""));
+        let hashed = hash("H41010000001", "2207", long, "");
+        assert!(is_of(&about(long, ""), &hashed) && !is_of(&about(long, "1"), &hashed));
+        assert_eq!([institution(long), institution(short)], [Some("H41010000001"); 2]);
+        for odd in [
             "",
             "1",
             "H41010000001",
@@ -85,7 +140,33 @@ mod tests {
             "H410100000012026112310153000001",
             "测试测试测试测试测试测试测试",
         ] {
-            assert!(id(wrong).is_err(), "{wrong}");
+            assert_eq!((moment(odd), institution(odd)), (None, None), "{odd}");
+        }
+    }
+
+    /// The clocks of two gateways may differ, and a message's time may become too old in between.
+    #[test]
+    fn a_reversal_knows_the_id_of_a_request_on_its_way() {
+        let timed = "H41010000001202611231015300001";
+        let written = moment(timed).expect("a time");
+        for msgid in [timed, "9F86D081884C7D659A2FEAA0C55AD015"] {
+            for minutes in 0..30 * 60 {
+                let sent = written - 3 * LEAD_MAX + Duration::from_secs(minutes * 60);
+                let at = moments(msgid, sent)[0];
+                assert!(sent - AGE_MAX <= at && at <= sent + LEAD_MAX);
+                for reversed in [sent - SLOT / 2, sent + SLOT / 2] {
+                    assert!(moments(msgid, reversed).contains(&at), "{msgid} {minutes}");
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn every_id_has_a_name_in_the_ledger() {
+        assert_eq!(reference("H41010000001202611231015300001"), "H41010000001202611231015300001");
+        for odd in ["9F86D081884C7D659A2FEAA0C55AD015", "测试 1", "{1}"] {
+            let name = reference(odd);
+            assert!(name.starts_with("sha256:") && bill(&name) == name, "{name}");
         }
     }
 

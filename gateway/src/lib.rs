@@ -21,6 +21,7 @@ mod front;
 #[cfg(test)]
 mod fuzz_messages;
 mod ids;
+mod incidents;
 mod message;
 mod person;
 mod sandbox;
@@ -30,5 +31,6 @@ mod turns;
 mod upstream;
 
 pub use door::{Gateway, example};
+pub use incidents::counts as incident_counts;
 pub use person::PersonKey;
 pub use settings::{BadSettings, Settings};

@@ -3,6 +3,7 @@
 use crate::clock;
 use crate::failure::Failure;
 use crate::fields::Fields;
+use crate::ids;
 use encoding_rs::{GB18030, UTF_8};
 use std::borrow::Cow;
 use std::time::SystemTime;
@@ -119,9 +120,9 @@ fn not_json(text: &str) -> Failure {
 pub struct Request {
     /// The number of the transaction without a letter behind it: "2207".
     pub infno: String,
-    /// The sender's id of the message.
+    /// The sender's id of the message. Empty if it has none.
     pub msgid: String,
-    /// The code of the hospital or pharmacy.
+    /// The code of the hospital or pharmacy. Empty if the message names none.
     pub institution: String,
     /// The area in which the person is treated.
     pub area: String,
@@ -140,14 +141,26 @@ impl Request {
             let is_code = code.len() <= CODE_MAX && code.bytes().all(|byte| byte.is_ascii_alphanumeric());
             if is_code { Ok(code) } else { Err(Failure::wrong(name, "应为字母和数字")) }
         };
+        let (infno, msgid) = (plain(&code("infno")?).to_owned(), head.text("msgid").unwrap_or_default());
+        let institution = match head.text("fixmedins_code") {
+            Some(_) => code("fixmedins_code")?,
+            None => ids::institution(&msgid).unwrap_or_default().to_owned(),
+        };
         Ok(Request {
-            infno: plain(&code("infno")?).to_owned(),
-            msgid: head.needed("msgid")?,
-            institution: code("fixmedins_code")?,
+            infno,
+            msgid,
+            institution,
             area: head.text("mdtrtarea_admvs").unwrap_or_default(),
             sign_no: head.text("sign_no"),
             input: head.object("input").unwrap_or_default(),
         })
+    }
+
+    /// Refuses a request without an id or an institution.
+    pub fn check_head(&self) -> Result<(), Failure> {
+        let needed = [("msgid", &self.msgid), ("fixmedins_code", &self.institution)];
+        let missing = needed.into_iter().find(|(_, value)| value.is_empty());
+        missing.map_or(Ok(()), |(name, _)| Err(Failure::wrong(name, "不能为空")))
     }
 
     /// The object in `input` with one of these names.
@@ -168,6 +181,8 @@ impl Request {
 pub struct Done {
     /// The field `output`. None if it is null.
     pub output: Option<Fields>,
+    /// The rows of a query whose `output` is a list instead.
+    pub rows: Option<Vec<Fields>>,
     /// The field `warn_msg`.
     pub warning: Option<String>,
 }
@@ -175,7 +190,7 @@ pub struct Done {
 impl Done {
     /// A result with one object in `output`.
     pub fn with(name: &str, value: Fields) -> Done {
-        Done { output: Some(Fields::default().with(name, value)), warning: None }
+        Done { output: Some(Fields::default().with(name, value)), ..Done::default() }
     }
 }
 
@@ -194,7 +209,10 @@ pub fn answer(
     let number = uuid::Uuid::now_v7().as_u128() % 10_000_000_000;
     let id = done.as_ref().map(|_| format!("{area:0<6}{}{number:010}", &clock::digits(now)[..14]));
     let done = done.unwrap_or_default();
-    let fields = Fields::default().with("output", done.output);
+    let fields = match done.rows {
+        Some(rows) => Fields::default().with("output", rows),
+        None => Fields::default().with("output", done.output),
+    };
     let fields = match habits.infcode_as_text {
         true => fields.with("infcode", code.to_string()),
         false => fields.with("infcode", code),
@@ -230,8 +248,10 @@ mod tests {
         let request = Request::read(text).expect("a request");
         assert_eq!((request.infno.as_str(), request.sign_no), ("2207", None));
         assert!(Request::read(&text.replace("H41010000001", "测试医院")).is_err());
-        let missing = Request::read(&text.replace("msgid", "id")).expect_err("no msgid");
-        assert_eq!(missing, Failure::refused("报文不正确：msgid 不能为空"));
+        let missing = Request::read(&text.replace("msgid", "id")).expect("a request").check_head();
+        assert_eq!(missing, Err(Failure::refused("报文不正确：msgid 不能为空")));
+        let named = Request::read(r#"{"infno":"9001","msgid":"H41010000001202611231015300001"}"#);
+        assert_eq!(named.expect("a request").institution, "H41010000001");
     }
 
     #[test]

@@ -12,6 +12,7 @@ mod books;
 mod keeping;
 mod patience;
 mod pay;
+mod sums;
 mod unaided;
 mod undo;
 
@@ -19,6 +20,7 @@ use crate::clock;
 use crate::counter::Counter;
 use crate::failure::Failure;
 use crate::fields::Fields;
+use crate::incidents::{Incident, note};
 use crate::message::{Charset, Habits, Money, Request};
 use crate::person::Persons;
 use crate::settings::Member;
@@ -31,7 +33,11 @@ use bytes::Bytes;
 use client::Client;
 use keeping::Keeping;
 use patience::{LEDGER, Patience};
+use std::time::Duration;
 use unaided::Unaided;
+
+/// The time between two attempts of work that waits for the ledger.
+const AGAIN: Duration = Duration::from_secs(10);
 
 /// A platform with the ledger behind it.
 #[derive(Debug)]
@@ -132,15 +138,39 @@ impl Front {
         head: &Parts,
         body: Bytes,
     ) -> Result<Answer, Failure> {
+        let answer = self.pass(request, member, head, body).await;
+        if let Err(failure @ (Failure::Unknown | Failure::NotSent)) = &answer {
+            note(Incident::OutcomeUnknown, request, "the hospital gets no outcome", Some(failure));
+        }
+        answer
+    }
+
+    async fn pass(
+        &self,
+        request: &Request,
+        member: Option<&Member>,
+        head: &Parts,
+        body: Bytes,
+    ) -> Result<Answer, Failure> {
         self.keeping.note(&request.institution);
-        let data = request.input(&["data", "druginfo"]).unwrap_or_default();
+        let read = request.check_head().and_then(|()| request.input(&["data", "druginfo"]));
+        let (is_read, data) = (read.is_ok(), read.unwrap_or_default());
         let counter = Counter::new(&self.client, &request.institution).about(data.text("psn_no"));
         let counter = counter.with_patience(self.patience.get());
         let passage = Passage { request, data, head, body, member, counter };
         let money = Money::of(&request.infno);
         let is_reversal = request.infno == "2601";
         let moves_money = is_reversal || matches!(money, Some(Money::Settle | Money::Cancel));
+        // A settlement that cannot be read gets no aid, because its cancellation could not return it.
+        if !is_read
+            && (moves_money || money.is_some() || matches!(request.infno.as_str(), "3201" | "3202" | "3203"))
+        {
+            return self.unexamined(&passage).await;
+        }
         let _turn = if moves_money { Some(self.turns.take(request).await?) } else { None };
+        if money == Some(Money::Settle) {
+            self.unaided.begin(passage.counter.hash(&request.infno, &request.msgid));
+        }
         match (money, request.infno.as_str()) {
             (Some(Money::Cancel), _) => self.cancel(&passage).await,
             (_, "2601") => self.reverse(&passage).await,
@@ -163,6 +193,17 @@ impl Front {
         }
     }
 
+    /// Sends a request about money to the platform, though the gateway cannot read it.
+    async fn unexamined(&self, passage: &Passage<'_>) -> Result<Answer, Failure> {
+        note(
+            Incident::Unexamined,
+            passage.request,
+            "a message that cannot be read passes without the ledger",
+            None,
+        );
+        self.forward(passage).await
+    }
+
     /// Sends a request to the platform as it is. Nothing has been done before.
     async fn forward(&self, passage: &Passage<'_>) -> Result<Answer, Failure> {
         self.send(passage).await.map_err(not_done)
@@ -180,4 +221,17 @@ fn not_done(failure: Failure) -> Failure {
         Failure::NotSent => Failure::refused("医保平台无法连接，本次未办理，请稍后重试"),
         failure => failure,
     }
+}
+
+/// Repeats some work in the background until it returns true.
+fn later<F: Future<Output = bool> + Send>(work: impl Fn() -> F + Send + 'static) {
+    tokio::spawn(async move {
+        loop {
+            let attempt = work();
+            if attempt.await {
+                return;
+            }
+            tokio::time::sleep(AGAIN).await;
+        }
+    });
 }

@@ -1,115 +1,379 @@
 //! Settlements are cancelled, and messages are reversed. The ledger goes first.
+//!
+//! The gateway tells the ledger each step of a cancellation, and the ledger decides where the aid is. So copies may
+//! pass several gateways at once. Below rule level 5, the gateway refunds, and takes the refund back.
 
-use super::pay::{settlement, with_aid};
-use super::{Front, Passage, not_done};
-use crate::counter::{Parts, is_standing};
+use super::patience::LEDGER;
+use super::pay::{settlement, show_aid};
+use super::{Front, Passage, later, not_done, sums};
+use crate::counter::{Counter, Parts, is_standing};
 use crate::failure::Failure;
-use crate::fields::yuan;
-use crate::message::{Money, plain};
+use crate::fields::{Fields, yuan};
+use crate::ids;
+use crate::incidents::{Incident, note};
+use crate::message::{Money, Request, plain};
 use crate::upstream::Answer;
-use client::v1::Payment;
-use client::{Outcome, RequestId};
+use client::v1::{CancellationStep as Step, Payment, TrackCancellation};
+use client::{Outcome, Reason, RequestId};
+
+/// A cancellation of a payment in the ledger.
+#[derive(Clone)]
+struct Tracked {
+    counter: Counter,
+    step: TrackCancellation,
+}
+
+impl Tracked {
+    /// The name of a cancellation. Two patients' messages may have the same id.
+    fn name(counter: &Counter, msgid: &str) -> String {
+        format!("{}/{}", ids::reference(msgid), ids::hex(&counter.hash("cancel", msgid)[..4]))
+    }
+
+    fn new(counter: &Counter, payment: &Payment, msgid: &str) -> Tracked {
+        let (payment, reference) = (payment.payment.clone(), Tracked::name(counter, msgid));
+        Tracked {
+            counter: counter.clone(),
+            step: TrackCancellation { payment, reference, ..Default::default() },
+        }
+    }
+
+    /// Adds the platform's id and day of the cancellation.
+    fn answered(mut self, info: &Fields) -> Tracked {
+        self.step.number = info.text("setl_id").map(|id| ids::bill(&id)).unwrap_or_default();
+        self.step.booked_on = sums::booked_on(info);
+        self
+    }
+
+    /// Notes a step with a request id. Returns false if the rules in force are older than level 5.
+    async fn note_as(&self, request: RequestId, step: Step) -> Result<bool, Failure> {
+        let step = TrackCancellation { step: step.into(), ..self.step.clone() };
+        Ok(self.counter.track(request, step).await?.is_some())
+    }
+
+    async fn note(&self, step: Step) -> Result<bool, Failure> {
+        self.note_as(RequestId::fresh(), step).await
+    }
+
+    /// The payment, if its aid has gone back.
+    async fn returned(&self) -> Result<Option<Payment>, Failure> {
+        Ok(self.counter.payment(&self.step.payment).await?.filter(|payment| !is_standing(payment)))
+    }
+}
+
+/// The payment of a settlement, unless it was reversed.
+async fn paid(counter: &Counter, bill: &str) -> Result<Option<Payment>, Failure> {
+    Ok(counter.find(bill).await?.into_iter().find(|payment| payment.bill == bill && !payment.reversed))
+}
+
+fn is_unreachable(failure: &Failure) -> bool {
+    matches!(failure, Failure::NotSent | Failure::Unknown)
+}
+
+/// Turns a refusal of the ledger into an incident, because the platform has decided already.
+fn after_platform(request: &Request, noted: Result<bool, Failure>) -> Result<(), Failure> {
+    match noted {
+        Err(failure) if is_unreachable(&failure) => return Err(Failure::Unknown),
+        Err(failure) => {
+            note(Incident::AidAstray, request, "the ledger does not follow the platform", Some(&failure))
+        }
+        Ok(_) => {}
+    }
+    Ok(())
+}
+
+/// True if the platform has certainly not done a message.
+fn has_failed(sent: &Result<Answer, Failure>) -> bool {
+    sent.as_ref().map_or_else(|failure| *failure == Failure::NotSent, Answer::is_refused)
+}
 
 impl Front {
     /// Refunds the aid, and cancels the settlement. If the platform refuses, the refund is undone.
     pub(super) async fn cancel(&self, passage: &Passage<'_>) -> Result<Answer, Failure> {
         let (request, counter) = (passage.request, &passage.counter);
-        let setl_id = passage.data.needed("setl_id")?;
-        let id = counter.request(&request.infno, &request.msgid);
-        let mut payments = match counter.find(&setl_id).await {
-            Err(Failure::NotSent | Failure::Unknown) if self.unaided.has(&settlement(passage, &setl_id)) => {
-                if let Ok(id) = &id {
-                    self.unaided.note(id.to_string(), true);
-                }
-                return self.forward(passage).await;
-            }
-            found => found?,
+        let Some(bill) = passage.data.text("setl_id").map(|setl_id| ids::bill(&setl_id)) else {
+            return self.unexamined(passage).await;
         };
-        payments.retain(|payment| payment.bill == setl_id);
-        let refund = match payments.iter().find(|payment| is_standing(payment)) {
-            Some(payment) => {
-                let id = id.clone()?;
-                counter.refund(id, &payment.payment).await?;
-                Some((id, payment))
+        let message = counter.hash(&request.infno, &request.msgid);
+        self.unaided.begin(message);
+        let found = paid(counter, &bill).await;
+        self.patience.note(!found.as_ref().is_err_and(is_unreachable));
+        let payment = match found {
+            Ok(Some(payment)) => payment,
+            Ok(None) => return self.forward(passage).await,
+            Err(_) if self.unaided.has(settlement(counter, &bill)) => {
+                return self.cancel_alone(passage, bill).await;
             }
-            None => None,
+            Err(failure) => {
+                note(
+                    Incident::CancellationWaits,
+                    request,
+                    "a cancellation is refused, because the ledger does not tell its aid",
+                    Some(&failure),
+                );
+                return Err(Failure::refused(
+                    "共济账本暂时无法连接，不能确定该结算的共济支付，本次未办理，请稍后重试",
+                ));
+            }
         };
+        self.unaided.note(message, false);
+        let (tracked, id) = (
+            Tracked::new(counter, &payment, &request.msgid),
+            counter.request(&request.infno, &request.msgid),
+        );
+        // The first copy has the message's own request id, so that a reversal can keep it out.
+        let is_first = payment.cancellations.iter().all(|one| one.reference != tracked.step.reference);
+        let is_tracked =
+            match tracked.note_as(if is_first { id } else { RequestId::fresh() }, Step::Sent).await {
+                Err(failure) if failure.is(Reason::RequestReused) => tracked.note(Step::Sent).await?,
+                noted => noted?,
+            };
+        if !is_tracked {
+            return self.cancel_untracked(passage, id, &payment).await;
+        }
         let sent = self.send(passage).await;
-        let is_refused = match &sent {
-            Ok(answer) => answer.is_refused(),
-            Err(failure) => *failure == Failure::NotSent,
-        };
-        let returned = match (is_refused, refund) {
-            (false, _) => None,
-            (true, Some((id, payment))) => match counter.take_back(id).await {
-                Ok(Outcome::Done(_) | Outcome::Reversed { .. }) => None,
-                Ok(Outcome::Refused(_)) => Some(payment),
-                Ok(Outcome::Unknown(_)) | Err(_) => return Err(Failure::Unknown),
-            },
-            // An earlier message has refunded it. The platform may not have received that one.
-            (true, None) => payments.first(),
-        };
-        let mut answer = match sent {
-            Err(failure) if returned.is_none() => return Err(not_done(failure)),
-            sent => sent?,
-        };
-        say_returned(&mut answer, returned);
-        if answer.is_done()
-            && let Some(payment) = payments.first()
-        {
-            if refund.is_none() {
+        if has_failed(&sent) {
+            after_platform(request, tracked.note(Step::Failed).await)?;
+            return refused(sent, tracked.returned().await.map_err(|_| Failure::Unknown)?.as_ref());
+        }
+        let mut answer = sent?;
+        if answer.is_done() {
+            let tracked = tracked.answered(&answer.output("setlinfo").unwrap_or_default());
+            after_platform(request, tracked.note(Step::Confirmed).await)?;
+            show_aid(passage, &mut answer, &payment, true);
+        }
+        Ok(answer)
+    }
+
+    /// Cancels a settlement with aid below rule level 5.
+    async fn cancel_untracked(
+        &self,
+        passage: &Passage<'_>,
+        id: RequestId,
+        payment: &Payment,
+    ) -> Result<Answer, Failure> {
+        let (counter, refunds) = (&passage.counter, is_standing(payment));
+        if refunds {
+            counter.refund(id, &payment.payment).await?;
+        }
+        let sent = self.send(passage).await;
+        if has_failed(&sent) {
+            // An earlier message may have refunded it. The platform may not have received that one.
+            let is_returned = !refunds
+                || match counter.take_back(id).await {
+                    Ok(Outcome::Done(_) | Outcome::Reversed { .. }) => false,
+                    Ok(Outcome::Refused(_)) => true,
+                    Ok(Outcome::Unknown(_)) | Err(_) => return Err(Failure::Unknown),
+                };
+            return refused(sent, Some(payment).filter(|_| is_returned));
+        }
+        let mut answer = sent?;
+        if answer.is_done() {
+            if !refunds {
                 // An earlier message has refunded it. If that is reversed, this one has still cancelled it.
-                counter.keep_refunded(id.unwrap_or_else(|_| RequestId::fresh()), payment).await?;
+                counter.keep_refunded(id, payment).await?;
             }
-            if let Some(info) = answer.output("setlinfo") {
-                let aid = -Parts::from(payment).aid;
-                answer.set_output("setlinfo", with_aid(info, aid, passage.habits()));
-            }
+            show_aid(passage, &mut answer, payment, true);
+        }
+        Ok(answer)
+    }
+
+    /// Cancels a settlement without aid while the ledger cannot be reached. If another gateway has given aid to a copy
+    /// of the settlement, that goes back later.
+    async fn cancel_alone(&self, passage: &Passage<'_>, bill: String) -> Result<Answer, Failure> {
+        note(
+            Incident::Unexamined,
+            passage.request,
+            "a cancellation without aid passes while the ledger cannot be reached",
+            None,
+        );
+        let answer = self.forward(passage).await?;
+        if answer.is_done() {
+            let counter = passage.counter.clone().with_patience(LEDGER);
+            let kept =
+                (counter, bill, passage.request.clone(), answer.output("setlinfo").unwrap_or_default());
+            later(move || {
+                let (counter, bill, request, info) = kept.clone();
+                async move {
+                    let done = async {
+                        let Some(payment) = paid(&counter, &bill).await?.filter(is_standing) else {
+                            return Ok(());
+                        };
+                        if !Tracked::new(&counter, &payment, &request.msgid)
+                            .answered(&info)
+                            .note(Step::Confirmed)
+                            .await?
+                        {
+                            counter.refund(RequestId::fresh(), &payment.payment).await?;
+                        }
+                        note(
+                            Incident::AidAstray,
+                            &request,
+                            "aid has gone back that the hospital saw as cash",
+                            None,
+                        );
+                        Ok(())
+                    };
+                    is_over(&request, done.await)
+                }
+            });
         }
         Ok(answer)
     }
 
     /// Reverses a transaction in the ledger, and then at the platform.
     pub(super) async fn reverse(&self, passage: &Passage<'_>) -> Result<Answer, Failure> {
-        let counter = &passage.counter;
-        let (original, infno) = (passage.data.needed("omsgid")?, passage.data.needed("oinfno")?);
-        let (infno, money) = (plain(&infno), Money::of(plain(&infno)));
-        // The ledger has nothing of other transactions, or of messages whose id has no time.
-        let mut id = counter.request(infno, &original).ok().filter(|_| money.is_some());
-        if let Some(request) = id {
-            match counter.reverse(infno, &original).await {
-                Err(Failure::NotSent | Failure::Unknown) if self.unaided.has(&request.to_string()) => {
-                    id = None;
+        let (request, counter) = (passage.request, &passage.counter);
+        let Some((original, infno)) = passage.data.text("omsgid").zip(passage.data.text("oinfno")) else {
+            return self.unexamined(passage).await;
+        };
+        let infno = plain(&infno);
+        // The ledger has nothing of other transactions.
+        let Some(money @ (Money::Settle | Money::Cancel)) = Money::of(infno) else {
+            return self.forward(passage).await;
+        };
+        let reversed = counter.reverse(infno, &original).await;
+        match reversed {
+            Err(failure) if is_unreachable(&failure) && self.unaided.has(counter.hash(infno, &original)) => {
+                note(
+                    Incident::Unexamined,
+                    request,
+                    "a reversal without aid passes while the ledger cannot be reached",
+                    None,
+                );
+                if money == Money::Settle {
+                    // Another gateway may have given aid to a copy.
+                    let kept =
+                        (counter.clone().with_patience(LEDGER), request.clone(), infno.to_owned(), original);
+                    later(move || {
+                        let (counter, request, infno, original) = kept.clone();
+                        async move { is_over(&request, counter.reverse(&infno, &original).await) }
+                    });
                 }
-                reversed => reversed?,
+                self.send_reversal(passage).await
             }
+            Err(failure) if is_unreachable(&failure) => Err(failure),
+            reversed if money == Money::Settle => self.reverse_settlement(passage, &original, reversed).await,
+            reversed => self.reverse_cancellation(passage, &original, reversed).await,
         }
-        let sent = self.send(passage).await;
-        // The ledger has undone its part, so the hospital must ask again.
-        let mut answer = sent.map_err(|failure| match failure {
-            Failure::NotSent => Failure::Unknown,
-            failure => failure,
-        })?;
-        if answer.is_refused() && id.is_some() && money == Some(Money::Settle) {
-            say_returned(&mut answer, counter.paid_by(&original).await?.first());
+    }
+
+    /// Sends a reversal. The ledger has undone its part, so the hospital must ask until the platform answers.
+    async fn send_reversal(&self, passage: &Passage<'_>) -> Result<Answer, Failure> {
+        self.send(passage).await.map_err(|_| Failure::Unknown)
+    }
+
+    /// Reverses a settlement at the platform. `reversed` is the ledger's answer.
+    async fn reverse_settlement(
+        &self,
+        passage: &Passage<'_>,
+        original: &str,
+        reversed: Result<(), Failure>,
+    ) -> Result<Answer, Failure> {
+        let counter = &passage.counter;
+        if let Err(refusal) = reversed {
+            if counter.paid_by(original).await?.iter().any(is_standing) {
+                return Err(refusal);
+            }
+            note(
+                Incident::Unexamined,
+                passage.request,
+                "a reversal without aid passes, though the ledger refuses it",
+                Some(&refusal),
+            );
+        }
+        let mut answer = self.send_reversal(passage).await?;
+        if answer.is_refused() {
+            say_returned(&mut answer, counter.paid_by(original).await?.first());
         }
         // The platform may have found the settlement by `omsgid` alone.
         if answer.is_done()
-            && id.is_some()
-            && money == Some(Money::Settle)
-            && counter.find(&original).await.is_ok_and(|payments| payments.iter().any(is_standing))
+            && counter
+                .find(&ids::reference(original))
+                .await
+                .is_ok_and(|payments| payments.iter().any(is_standing))
         {
             answer.say("warn_msg", "另一位患者的共济支付也使用此 msgid，未冲正。请核对 psn_no");
         }
         Ok(answer)
     }
+
+    /// Reverses a cancellation. `reversed` is the ledger's answer to the reversal of its request.
+    async fn reverse_cancellation(
+        &self,
+        passage: &Passage<'_>,
+        original: &str,
+        reversed: Result<(), Failure>,
+    ) -> Result<Answer, Failure> {
+        let (request, counter) = (passage.request, &passage.counter);
+        let name = Tracked::name(counter, original);
+        let found = counter.find(&name).await?.into_iter().find_map(|payment| {
+            let before = payment.cancellations.iter().find(|one| one.reference == name)?.clone();
+            Some((Tracked::new(counter, &payment, original), before))
+        });
+        let Some((mut tracked, before)) = found else {
+            match reversed {
+                // Below rule level 5, the ledger has forgotten if it was a refund.
+                Err(refusal)
+                    if refusal.is(Reason::OriginalOutOfWindow) || refusal.is(Reason::Unspecified) =>
+                {
+                    note(
+                        Incident::Unexamined,
+                        request,
+                        "the reversal of a cancellation that the ledger does not know passes",
+                        Some(&refusal),
+                    );
+                }
+                reversed => reversed?,
+            }
+            return self.send_reversal(passage).await;
+        };
+        tracked.note(Step::Withdrawn).await?;
+        let mut answer = self.send_reversal(passage).await?;
+        if answer.is_done() {
+            after_platform(request, tracked.note(Step::Reversed).await)?;
+            if let Some(payment) = tracked.returned().await.map_err(|_| Failure::Unknown)? {
+                note(
+                    Incident::AidAstray,
+                    request,
+                    "a settlement stands again, and its aid stays refunded",
+                    None,
+                );
+                answer.say("warn_msg", &returned(&payment));
+            }
+        } else if answer.is_refused() && before.confirmed {
+            (tracked.step.number, tracked.step.booked_on) = (before.number, before.booked_on);
+            after_platform(request, tracked.note(Step::Confirmed).await)?;
+        } else if answer.is_refused() && !before.reversed && !before.number.is_empty() {
+            note(
+                Incident::OutcomeUnknown,
+                request,
+                "an earlier reversal had no answer, and counts as done",
+                None,
+            );
+        }
+        Ok(answer)
+    }
+}
+
+/// True if work in the background needs no further attempt.
+fn is_over(request: &Request, done: Result<(), Failure>) -> bool {
+    after_platform(request, done.map(|()| true)).is_ok()
+}
+
+/// The answer to a cancellation that was not done. `payment` is there if its aid has gone back all the same.
+fn refused(sent: Result<Answer, Failure>, payment: Option<&Payment>) -> Result<Answer, Failure> {
+    let mut answer = sent.map_err(|failure| if payment.is_none() { not_done(failure) } else { failure })?;
+    say_returned(&mut answer, payment);
+    Ok(answer)
 }
 
 /// Says that the aid of a payment has gone back, because its settlement may stand.
 fn say_returned(answer: &mut Answer, payment: Option<&Payment>) {
-    let aid = payment.map_or(0, |payment| Parts::from(payment).aid);
-    if aid > 0 {
-        let text = format!("共济支付 {} 元已退回，如结算仍有效，此部分应收现金", yuan(aid));
-        answer.say("err_msg", &text);
+    if let Some(payment) = payment.filter(|payment| Parts::from(*payment).aid > 0) {
+        answer.say("err_msg", &returned(payment));
     }
+}
+
+fn returned(payment: &Payment) -> String {
+    format!("共济支付 {} 元已退回，如结算仍有效，此部分应收现金", yuan(Parts::from(payment).aid))
 }

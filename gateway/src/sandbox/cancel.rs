@@ -29,7 +29,7 @@ pub(super) async fn cancel(visit: &Visit<'_>) -> Result<Done, Failure> {
     if !is_pharmacy && data.text("mdtrt_id").as_deref().is_some_and(is_other) {
         return Err(Failure::refused("mdtrt_id 与该结算信息的就诊不符"));
     }
-    let request = visit.counter.request(&visit.request.infno, &visit.request.msgid)?;
+    let request = visit.counter.request(&visit.request.infno, &visit.request.msgid);
     let receipt = visit.counter.refund(request, &payment.payment).await.map_err(|failure| {
         let is_refunded = failure.is(Reason::RefundExceedsPayment);
         if is_refunded {

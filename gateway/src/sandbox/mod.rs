@@ -74,10 +74,13 @@ impl Sandbox {
 
     /// Answers a request.
     pub async fn answer(&self, request: &Request, habits: Habits, now: SystemTime) -> Reply {
+        if let Err(failure) = request.check_head() {
+            return Reply::Message(Err(failure), None);
+        }
         let visit = Visit {
             request,
             habits,
-            counter: Counter::new(&self.client, &request.institution),
+            counter: Counter::new(&self.client, &request.institution).strict(),
             client: &self.client,
             people: &self.people,
             files: &self.files,
@@ -91,7 +94,7 @@ impl Sandbox {
             "2201" | "2401" => visit::register(&visit),
             // Some programs take an `output` of null for a failure.
             "2202" | "2203" | "2205" | "2302" | "2402" | "2403" | "2404" | "2405" => {
-                Ok(Done { output: Some(Fields::default()), warning: None })
+                Ok(Done { output: Some(Fields::default()), ..Done::default() })
             }
             "2204" | "2301" => visit::fees(&visit),
             "2601" => reverse::reverse(&visit).await,
@@ -99,6 +102,7 @@ impl Sandbox {
             "3202" => statement::rows(&visit).await,
             "3203" => statement::apply(&visit).await,
             "5203" => query::settlement_query(&visit).await,
+            "5204" => query::fees_query(&visit).await,
             "9101" => statement::upload(&visit),
             "9102" => match statement::download(&visit) {
                 Ok(file) => return Reply::File(file),

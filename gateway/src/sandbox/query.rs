@@ -1,4 +1,4 @@
-//! 1101 and 5203: a person and a settlement are looked up (人员信息、结算信息查询).
+//! 1101, 5203 and 5204: a person, a settlement and its fees are looked up (人员信息、结算信息、费用明细查询).
 
 use super::people::Patient;
 use super::settle::{aid_left, settlement};
@@ -8,6 +8,7 @@ use crate::failure::Failure;
 use crate::fields::Fields;
 use crate::ids;
 use crate::message::Done;
+use client::v1::Payment;
 
 /// Returns a person with the insurance and the balances.
 pub(super) async fn person(visit: &Visit<'_>) -> Result<Done, Failure> {
@@ -35,18 +36,45 @@ pub(super) async fn person(visit: &Visit<'_>) -> Result<Done, Failure> {
         .with("insuplc_admdvs", AREA);
     let output =
         Fields::default().with("baseinfo", base).with("insuinfo", [insurance]).with("idetinfo", [(); 0]);
-    Ok(Done { output: Some(output), warning: None })
+    Ok(Done { output: Some(output), ..Done::default() })
 }
 
-/// Returns a settlement. Two amounts have other names than in the settlement itself.
-pub(super) async fn settlement_query(visit: &Visit<'_>) -> Result<Done, Failure> {
+/// Finds the settlement that a query names.
+async fn asked(visit: &Visit<'_>) -> Result<(Fields, Payment), Failure> {
     let data = visit.request.input(&["data"])?;
     let payment = match ids::position(&data.needed("setl_id")?) {
         Some(payment) => visit.counter.payment(&payment).await?,
         None => None,
     };
     let payment = payment.ok_or_else(|| Failure::refused("未找到该结算信息"))?;
-    let mut info = settlement(visit, &data, Patient::of(&data).ok().as_ref(), &payment, &payment.payment, 1);
+    Ok((settlement(visit, &data, Patient::of(&data).ok().as_ref(), &payment, &payment.payment, 1), payment))
+}
+
+/// Returns the fees of a settlement. The sandbox keeps no single ones, so one line has the whole fee.
+pub(super) async fn fees_query(visit: &Visit<'_>) -> Result<Done, Failure> {
+    let (info, _) = asked(visit).await?;
+    let mut line = Fields::default()
+        .with("feedetl_sn", "1")
+        .with("fee_ocur_time", info.text("setl_time"))
+        .with("cnt", 1);
+    for name in ["mdtrt_id", "setl_id", "med_type"] {
+        line.set(name, info.text(name));
+    }
+    for name in ["pric", "det_item_fee_sumamt", "pric_uplmt_amt", "inscp_scp_amt"] {
+        line.set_fen(name, info.fen("medfee_sumamt")?);
+    }
+    for name in ["selfpay_prop", "fulamt_ownpay_amt", "overlmt_amt", "preselfpay_amt"] {
+        line.set_fen(name, 0);
+    }
+    Ok(Done {
+        rows: Some(vec![line.with("chrgitm_lv", "01").with("med_chrgitm_type", "14")]),
+        ..Done::default()
+    })
+}
+
+/// Returns a settlement. Two amounts have other names than in the settlement itself.
+pub(super) async fn settlement_query(visit: &Visit<'_>) -> Result<Done, Failure> {
+    let (mut info, payment) = asked(visit).await?;
     info.set("medins_setl_id", &payment.reference);
     for (from, to) in [("psn_part_amt", "psn_pay"), ("psn_cash_pay", "cash_payamt")] {
         info.set_fen(to, info.fen(from)?);

@@ -4,6 +4,7 @@ use super::Visit;
 use super::people::Patient;
 use crate::counter::fen;
 use crate::failure::Failure;
+use crate::ids;
 use crate::message::{Done, Money, SETTLEMENTS, plain};
 
 /// Reverses a transaction. It may be repeated, and may come before the transaction that it reverses.
@@ -19,12 +20,12 @@ pub(super) async fn reverse(visit: &Visit<'_>) -> Result<Done, Failure> {
         return Err(Failure::wrong("oinfno", "不是可以冲正的交易"));
     };
     if money == Money::Settle {
-        let payments = visit.counter.find(&original).await?;
-        let others = SETTLEMENTS.into_iter().filter(|other| *other != infno);
-        let others: Vec<String> = others
-            .filter_map(|other| Some(visit.counter.request(other, &original).ok()?.to_string()))
-            .collect();
-        if payments.iter().any(|payment| others.contains(&payment.request_id)) {
+        let payments = visit.counter.find(&ids::reference(&original)).await?;
+        let mut others = SETTLEMENTS
+            .into_iter()
+            .filter(|other| *other != infno)
+            .map(|other| visit.counter.hash(other, &original));
+        if others.any(|other| payments.iter().any(|payment| ids::is_of(&payment.request_id, &other))) {
             return Err(Failure::wrong("oinfno", "与原交易的编号不符"));
         }
         let patient = Patient::of(&data).ok().map(|patient| patient.id());

@@ -24,6 +24,12 @@ async fn share(visit: &Visit<'_>) -> Result<(Patient, Share, Fields), Failure> {
     if patient.needs_sign_in() && !sign::is_fresh(visit.request, visit.now) {
         return Err(Failure::refused("签到已失效，请重新签到（9001）"));
     }
+    let insurance = (patient.insurance() as i32).to_string();
+    if data.text("insutype").is_some_and(|asked| asked != insurance) {
+        return Err(Failure::refused(format!(
+            "该人员没有此险种的参保信息：insutype 应为 1101 返回的 {insurance}"
+        )));
+    }
     visit.people.enrol(visit.client, &patient).await?;
     let total = data.amount("medfee_sumamt")?;
     if total == Yuan::ZERO {
@@ -47,6 +53,8 @@ async fn share(visit: &Visit<'_>) -> Result<(Patient, Share, Fields), Failure> {
         // Messages about inpatients do not have it.
         med_type: data.text("med_type").or_else(|| is_inpatient.then(|| "21".to_owned())),
         bill: bill(&visit.request.infno, &data)?,
+        booked_as: String::new(),
+        booked_on: None,
     };
     Ok((patient, share, data))
 }
@@ -80,7 +88,7 @@ fn bill(infno: &str, data: &Fields) -> Result<Option<String>, Failure> {
 /// Returns the parts that the settlement would have now.
 pub(super) async fn forecast(visit: &Visit<'_>) -> Result<Done, Failure> {
     let (patient, share, data) = share(visit).await?;
-    let request = visit.counter.request(&visit.request.infno, &visit.request.msgid)?;
+    let request = visit.counter.request(&visit.request.infno, &visit.request.msgid);
     let parts = visit.counter.forecast(request, &share).await.map_err(explained)?;
     let [total, fund] =
         [share.total, share.fund].map(|amount| amount.unwrap_or_default().fen().cast_signed());
@@ -91,7 +99,7 @@ pub(super) async fn forecast(visit: &Visit<'_>) -> Result<Done, Failure> {
 /// Settles a fee.
 pub(super) async fn settle(visit: &Visit<'_>, fault: &mut Option<Fault>) -> Result<Done, Failure> {
     let (patient, share, data) = share(visit).await?;
-    let request = visit.counter.request(&visit.request.infno, &visit.request.msgid)?;
+    let request = visit.counter.first_request(&visit.request.infno, &visit.request.msgid).await?;
     let payment = match visit.counter.settle(request, &share).await {
         Ok((payment, _)) => visit.counter.payment(&payment).await?.ok_or(Failure::Unknown)?,
         Err(refusal) if refusal.is(Reason::BillPaid) => return Err(explained(refusal)),
@@ -109,8 +117,15 @@ pub(super) async fn settle(visit: &Visit<'_>, fault: &mut Option<Fault>) -> Resu
         .with("exp_content", aid_left(&balances));
     let output = Fields::default().with("setlinfo", info).with("setldetail", [(); 0]);
     let again = share.bill.is_none().then(|| "没有 invono（发票号），重复提交会再次扣款".to_owned());
-    let warnings: Vec<String> = again.into_iter().chain(Parts::from(&payment).notice()).collect();
-    Ok(Done { output: Some(output), warning: (!warnings.is_empty()).then(|| warnings.join("；")) })
+    let form = ids::institution(&share.msgid)
+        .is_none()
+        .then(|| "msgid 不是机构编号(12)+时间(14)+顺序号(4)，医保平台可能拒绝".to_owned());
+    let warnings: Vec<String> = again.into_iter().chain(form).chain(Parts::from(&payment).notice()).collect();
+    Ok(Done {
+        output: Some(output),
+        rows: None,
+        warning: (!warnings.is_empty()).then(|| warnings.join("；")),
+    })
 }
 
 /// The money that is left in the quotas of relatives. The interface has no field of its own for it.
@@ -176,7 +191,9 @@ fn head(data: &Fields, patient: Option<&Patient>) -> Fields {
         .with("psn_cert_type", "01")
         .with("certno", &patient.number)
         .with("gend", "2")
+        .with("naty", "01")
         .with("brdy", "1965-01-01")
+        .with("age", 61.0)
         .with("insutype", (patient.insurance() as i32).to_string())
         .with("psn_type", "1101")
         .with("cvlserv_flag", "0")
@@ -199,6 +216,7 @@ fn money(info: Fields, total: i64, fund: i64, parts: Parts, sign: i64, habits: H
         ("hifmi_pay", 0),
         ("hifob_pay", 0),
         ("maf_pay", 0),
+        ("hifdm_pay", 0),
         ("oth_pay", 0),
         ("fund_pay_sumamt", fund),
         ("psn_part_amt", parts.own + parts.aid + parts.cash),
@@ -207,5 +225,8 @@ fn money(info: Fields, total: i64, fund: i64, parts: Parts, sign: i64, habits: H
         ("psn_cash_pay", parts.cash),
         ("hosp_part_amt", 0),
     ];
+    // The fund's share has two decimals, as an amount has.
+    let info =
+        info.with_fen("pool_prop_selfpay", if fund == 0 { 0 } else { 100 / FUND_DIVISOR.cast_signed() });
     amounts.into_iter().fold(info, |info, (name, fen)| info.with_fen(name, sign * fen))
 }

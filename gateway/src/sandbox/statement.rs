@@ -106,6 +106,10 @@ impl Row {
 
 /// The rows of the ledger for the days and kinds of a request.
 async fn ours(visit: &Visit<'_>, data: &Fields) -> Result<Vec<Row>, Failure> {
+    // One agency clears all settlements here.
+    if data.text("setl_optins").is_some_and(|agency| agency != AREA) {
+        return Ok(Vec::new());
+    }
     let rows = book::rows(&visit.counter, data, ["stmt_begndate", "stmt_enddate"]).await?;
     Ok(rows.iter().map(|row| Row::of(row, visit.habits)).collect())
 }
@@ -237,7 +241,7 @@ pub(super) fn upload(visit: &Visit<'_>) -> Result<Done, Failure> {
         .with("file_qury_no", visit.files.add(&visit.request.institution, file))
         .with("filename", data.text("filename"))
         .with("fixmedins_code", &visit.request.institution);
-    Ok(Done { output: Some(output), warning: None })
+    Ok(Done { output: Some(output), ..Done::default() })
 }
 
 /// Returns a file.

@@ -37,5 +37,5 @@ pub(super) fn fees(visit: &Visit<'_>) -> Result<Done, Failure> {
         Ok(line.with_fen("inscp_scp_amt", fen).with_fen("fulamt_ownpay_amt", 0).with("chrgitm_lv", "01"))
     });
     let checked = checked.collect::<Result<Vec<Fields>, Failure>>()?;
-    Ok(Done { output: Some(Fields::default().with("result", checked)), warning: None })
+    Ok(Done { output: Some(Fields::default().with("result", checked)), ..Done::default() })
 }

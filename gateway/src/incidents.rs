@@ -1,0 +1,55 @@
+//! Cases that an operator must hear of. Each one is logged and counted.
+
+use crate::failure::Failure;
+use crate::ids;
+use crate::message::Request;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+/// A kind of incident.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Incident {
+    /// A share stays cash, though the patient may have relatives who help.
+    AidLost,
+    /// The aid of a settlement is not where the platform's answer puts it.
+    AidAstray,
+    /// A message about money went to the platform without the ledger.
+    Unexamined,
+    /// The hospital was told that the outcome is unknown.
+    OutcomeUnknown,
+    /// An amount could not be read.
+    AmountUnreadable,
+    /// Sums or rows may still contain aid, or lack it.
+    BooksUncertain,
+    /// A cancellation was refused, because the ledger could not be asked.
+    CancellationWaits,
+}
+
+/// The names of the kinds, in their order.
+const NAMES: [&str; 7] = [
+    "aid_lost",
+    "aid_astray",
+    "unexamined",
+    "outcome_unknown",
+    "amount_unreadable",
+    "books_uncertain",
+    "cancellation_waits",
+];
+
+static COUNTS: [AtomicU64; NAMES.len()] = [const { AtomicU64::new(0) }; NAMES.len()];
+
+/// Logs and counts an incident. Of a `cause`, only its kind is logged, because a text may quote a field.
+pub(crate) fn note(kind: Incident, request: &Request, what: &'static str, cause: Option<&Failure>) {
+    COUNTS[kind as usize].fetch_add(1, Ordering::Relaxed);
+    let cause = cause.map(|cause| match cause {
+        Failure::Refused { reason, .. } => reason.as_str_name(),
+        Failure::NotSent => "not sent",
+        Failure::Unknown => "no answer",
+    });
+    let (infno, institution, msgid) = (&request.infno, &request.institution, ids::bill(&request.msgid));
+    tracing::warn!(incident = NAMES[kind as usize], %infno, %institution, %msgid, cause, "{what}");
+}
+
+/// The number of incidents of each kind since the process has started.
+pub fn counts() -> Vec<(&'static str, u64)> {
+    NAMES.into_iter().zip(&COUNTS).map(|(name, count)| (name, count.load(Ordering::Relaxed))).collect()
+}
