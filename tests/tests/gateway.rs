@@ -1,6 +1,7 @@
 //! Hospitals use the ledger through the national platform's interface.
 
 mod again;
+mod books;
 mod cancelled;
 mod day;
 mod hospital;
@@ -8,7 +9,9 @@ mod killed;
 mod messages;
 mod national;
 mod outage;
+mod passing;
 mod platform;
+mod programs;
 mod random;
 mod vendor;
 

@@ -55,11 +55,38 @@ fn a_reversal_spares_the_cancellation_of_another_message() {
         let data = cancelled_in_vain(&town, &paid, &first).await;
         let done = town.send("2208", &second, data).await;
         assert!(done.contains(r#""infcode":0"#), "{done}");
-        for (number, original) in [(4, &first), (5, &second)] {
-            let reversal = json!({"omsgid": original, "oinfno": "2208"});
-            let refused = town.send("2601", &msgid(number), reversal).await;
-            assert!(refused.contains(r#""infcode":-1"#), "{refused}");
-            assert_eq!((standing(&town.client, &paid).await, town.platform.stands(&paid)), (0, false));
+        let reversal = |original: &str| json!({"omsgid": original, "oinfno": "2208"});
+        let refused = town.send("2601", &msgid(4), reversal(&first)).await;
+        assert!(refused.contains(r#""infcode":-1"#), "{refused}");
+        assert_eq!((standing(&town.client, &paid).await, town.platform.stands(&paid)), (0, false));
+        town.send("2601", &msgid(5), reversal(&second)).await;
+        assert_eq!((standing(&town.client, &paid).await, town.platform.stands(&paid)), (2_000, true));
+    });
+}
+
+/// Two gateways get the same message, or the message and its reversal. One is held up on its way to the platform.
+#[test]
+fn copies_at_two_gateways_cost_no_donor_money() {
+    run(async |_| {
+        let town = Town::start().await;
+        let slow = front(&town.client, &format!("{}/late", town.upstream));
+        for (number, infno) in [(10, "2208"), (20, "2601")] {
+            let ([paid, cancel, reversal], visit) =
+                ([1, 2, 3].map(|one| msgid(number + one)), format!("M{number}"));
+            assert!(town.settle(&paid, "TEST-ID-1", &visit).await);
+            let data = json!({"setl_id": visit, "omsgid": cancel, "oinfno": "2208"});
+            let overtakes = async {
+                let went_back = async || (standing(&town.client, &paid).await == 0).then_some(());
+                poll(CONVERGE_MAX, went_back).await.expect("the first copy refunds the aid");
+                town.send(infno, if infno == "2208" { &cancel } else { &reversal }, data.clone()).await;
+                town.platform.late.notify_one();
+            };
+            join(ask(&slow, &message("2208", &cancel, &data)), overtakes).await;
+            assert_eq!(
+                (standing(&town.client, &paid).await, town.platform.stands(&paid)),
+                (0, false),
+                "{infno}"
+            );
         }
     });
 }

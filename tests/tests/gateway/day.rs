@@ -1,9 +1,11 @@
-//! A day of five hospitals whose programs follow different habits. The gateway, a node and the platform are killed
-//! or slow at random. At the end, the books of all hospitals, of the platform and of the ledger agree.
+//! A day of five hospitals whose programs follow different habits, with two agencies, three kinds of insurance, equal
+//! fees, and bills on both sides of midnight. Two gateways, the nodes and the platform are killed or slow at random, and
+//! once the ledger is out of reach. At the end, the books of all hospitals, of the platform and of the ledger agree.
 
+use super::books::{Row, groups};
 use super::hospital::{aid, enrol, killed_after, settings, started};
 use super::messages::{folder, packed, unpacked};
-use super::national::{National, Numbers, SECRET, Settlement, fen, style};
+use super::national::{National, SECRET, Settlement, day, fen, style};
 use super::{message_time, signed};
 use axum::body::to_bytes;
 use axum::http::Request;
@@ -19,7 +21,9 @@ use serde_json::{Value, json};
 use std::collections::HashSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
+use testbed::cluster::CONVERGE_MAX;
+use testbed::poll;
 use testbed::setup::register;
 use tests::cluster::{Cluster, Options};
 use tests::harness::{number_from_env, rng, run};
@@ -43,14 +47,21 @@ struct Entry {
     amounts: [i64; 5],
     /// The id of the refund, if it was cancelled.
     refund: Option<String>,
+    /// The answers about it.
+    rows: Vec<Row>,
 }
 
 /// The town that the hospitals share.
 struct Town {
     settings: Settings,
     client: Client,
-    /// The gateway, until it is killed.
-    gateway: Mutex<Arc<Gateway>>,
+    /// The gateways, until they are killed. Each message goes to any of them.
+    gateways: [Mutex<Arc<Gateway>>; 2],
+    platform: National,
+    /// The days on which the platform books. The ledger's is the second one.
+    days: [String; 2],
+    /// The number of settlements that stayed cash, because the ledger could not be reached.
+    without_ledger: AtomicU32,
     /// Ids of messages that a patient has already.
     used: Mutex<HashSet<[String; 2]>>,
     killed: AtomicU32,
@@ -118,11 +129,13 @@ impl Window<'_> {
             true => signed(&XCa, SECRET, &body),
             false => Request::post("/").body(()).expect("a request").into_parts().0,
         };
-        let gateway = self.town.gateway.lock().clone();
+        let place = &self.town.gateways[self.rng.random_range(0..2)];
+        let gateway = place.lock().clone();
+        self.town.platform.0.lock().day.clone_from(&self.town.days[self.rng.random_range(0..2)]);
         let steps = self.rng.random_bool(0.1).then(|| self.rng.random_range(1..STEPS));
         let answer = killed_after(steps, gateway.answer(&head, body.into())).await;
         let Some(answer) = answer else {
-            *self.town.gateway.lock() = Arc::new(started(&self.town.client, &self.town.settings));
+            *place.lock() = Arc::new(started(&self.town.client, &self.town.settings));
             self.town.killed.fetch_add(1, Ordering::Relaxed);
             return None;
         };
@@ -160,12 +173,14 @@ impl Window<'_> {
     async fn serve(&mut self, patient: &str) -> Option<Entry> {
         let certificate = patient.trim_start_matches("PSN");
         self.ask("1101", patient, json!({"data": {"certno": certificate}})).await;
-        let fee = self.rng.random_range(1..40) * 1_000 + self.rng.random_range(0..2) * 860;
+        let fee = [2_000, 2_000, 6_860, 20_000][self.rng.random_range(0..4)];
+        let (insurance, kind) =
+            (["310", "390", "340"][self.rng.random_range(0..3)], ["11", "51"][self.rng.random_range(0..2)]);
         let amount: Value = serde_json::from_str(&style(self.institution).write(fee)).expect("a number");
         let visit = format!("V{}", self.rng.random_range(0..u32::MAX));
         let name = if self.is_pharmacy() { "druginfo" } else { "data" };
         let data = json!({name: {"psn_no": patient, "mdtrt_cert_no": certificate, "mdtrt_id": visit,
-            "medfee_sumamt": amount, "acct_used_flag": "1"}});
+            "medfee_sumamt": amount, "acct_used_flag": "1", "insutype": insurance, "med_type": kind}});
         let foreseen = self.ask(self.infno("2206"), patient, data.clone()).await;
         self.read(&foreseen);
         let (infno, msgid) = (self.infno("2207"), self.msgid(patient));
@@ -177,7 +192,16 @@ impl Window<'_> {
             return None;
         }
         let (setl_id, amounts) = self.read(&answer);
-        let mut entry = Entry { msgid, patient: patient.to_owned(), setl_id, amounts, refund: None };
+        let mut entry = Entry {
+            msgid,
+            patient: patient.to_owned(),
+            setl_id,
+            amounts,
+            refund: None,
+            rows: vec![Row::of(&answer)],
+        };
+        let is_without = answer["warn_msg"].as_str().is_some_and(|text| text.contains("无法连接"));
+        self.town.without_ledger.fetch_add(is_without.into(), Ordering::Relaxed);
         if self.rng.random_bool(0.3) {
             let (infno, msgid) = (self.infno("2208"), self.msgid(patient));
             let data = json!({"data": {"psn_no": patient, "setl_id": entry.setl_id, "mdtrt_id": visit}});
@@ -186,6 +210,7 @@ impl Window<'_> {
                     let (refund, amounts) = self.read(&answer);
                     assert_eq!(amounts.map(|fen| -fen), entry.amounts, "{answer}");
                     entry.refund = Some(refund);
+                    entry.rows.push(Row::of(&answer));
                 }
                 Some(_) => {}
                 None => self.reverse(infno, &msgid, patient).await,
@@ -206,59 +231,39 @@ impl Window<'_> {
         (info["setl_id"].as_str().unwrap_or_default().to_owned(), amounts)
     }
 
-    /// Compares the hospital's book with the platform's through the gateway (3201, 3202 and 3203).
+    /// Compares the hospital's book with the platform's through the gateway: the sums of each class, agency and day
+    /// (3201), those of both days (3203), and the rows of each day (3202).
     async fn compare(&mut self, book: &[Entry]) {
-        let rows = book.iter().flat_map(|entry| {
-            let refund = entry.refund.iter().map(move |id| (id, entry, -1, 1));
-            std::iter::once((&entry.setl_id, entry, 1, 0)).chain(refund)
-        });
-        let rows: Vec<_> = rows.collect();
-        let sum =
-            |column: usize| rows.iter().map(|(_, entry, sign, _)| sign * entry.amounts[column]).sum::<i64>();
-        let numbers = |fen: i64| Numbers::Plain.write(fen);
-        let (today, yesterday) = (day(0), day(1));
-        let sums = json!({"data": {"stmt_begndate": yesterday, "stmt_enddate": today, "begndate": yesterday,
-            "enddate": today, "medfee_sumamt": numbers(sum(0)), "fund_pay_sumamt": numbers(sum(1)),
-            "acct_pay": numbers(sum(2)), "cash_payamt": numbers(sum(4)), "fixmedins_setl_cnt": rows.len()}});
-        for infno in ["3201", "3203"] {
-            let answer = self.ask(infno, "", sums.clone()).await;
-            assert_eq!(
-                answer["output"]["stmtinfo"]["stmt_rslt"], "0",
-                "{infno} {} {answer}",
-                self.institution
-            );
+        let rows: Vec<Row> = book.iter().flat_map(|entry| entry.rows.clone()).collect();
+        let [first, last] = self.town.days.clone();
+        let all = Row::sums(&rows, json!({"begndate": first, "enddate": last}));
+        for (infno, sums) in groups(&rows).into_iter().map(|sums| ("3201", sums)).chain([("3203", all)]) {
+            let answer = self.ask(infno, "", json!({"data": sums})).await;
+            let (result, warning) = (&answer["output"]["stmtinfo"]["stmt_rslt"], &answer["warn_msg"]);
+            assert!(result == "0" && warning.is_null(), "{infno} {} {sums} {answer}", self.institution);
         }
-        let lines = rows.iter().map(|(id, entry, sign, flag)| {
-            let [total, fund, account, ..] = entry.amounts.map(|fen| numbers(sign * fen));
-            format!("{id}\tV\t{}\t{total}\t{fund}\t{account}\t{flag}\n", entry.patient)
-        });
-        let file = packed(&lines.collect::<String>());
-        let sent = self.ask("9101", "", json!({"fsUploadIn": {"in": file, "filename": "a.zip"}})).await;
-        let number = &sent["output"]["file_qury_no"];
-        let compared = self
-            .ask(
-                "3202",
-                "",
-                json!({"data": {"file_qury_no": number, "stmt_begndate": yesterday, "stmt_enddate": today}}),
-            )
-            .await;
-        let number = &compared["output"]["fileinfo"]["file_qury_no"];
-        let differing = self.ask("9102", "", json!({"fsDownloadIn": {"file_qury_no": number}})).await;
-        assert_eq!(differing, "", "{}: rows that differ", self.institution);
+        for day in [first, last] {
+            let file = packed(&rows.iter().filter(|row| row.day() == day).map(Row::line).collect::<String>());
+            let sent = self.ask("9101", "", json!({"fsUploadIn": {"in": file, "filename": "a.zip"}})).await;
+            let asked = json!({"file_qury_no": sent["output"]["file_qury_no"], "stmt_begndate": day, "stmt_enddate": day});
+            let compared = self.ask("3202", "", json!({"data": asked})).await;
+            let number = &compared["output"]["fileinfo"]["file_qury_no"];
+            let differing = self.ask("9102", "", json!({"fsDownloadIn": {"file_qury_no": number}})).await;
+            assert_eq!(differing, "", "{}: rows that differ", self.institution);
+        }
     }
 }
 
-/// A date in China, some days ago.
-fn day(ago: u64) -> String {
-    let at = SystemTime::now() - Duration::from_secs(ago * 24 * 60 * 60);
-    let stamp = at.duration_since(SystemTime::UNIX_EPOCH).expect("after 1970").as_millis() as u64;
-    let (year, month, date) = ledger::Stamp(stamp).day().civil();
-    format!("{year:04}-{month:02}-{date:02}")
-}
-
 /// Kills, pauses and restarts nodes until the hospitals close. Two of three at once leave no quorum.
-async fn harm(cluster: &mut Cluster, mut rng: StdRng, is_over: &AtomicBool) -> u32 {
-    let mut harmed = 0;
+async fn harm(cluster: &mut Cluster, mut rng: StdRng, is_over: &AtomicBool, town: &Town) -> u32 {
+    let mut harmed = 1;
+    // The first outage lasts until a patient has paid without the ledger.
+    let has_begun = async || (town.platform.0.lock().settlements.len() > 20).then_some(());
+    poll(CONVERGE_MAX, has_begun).await.expect("the hospitals are open");
+    (0..2).for_each(|place| cluster.pause(place));
+    let has_paid = async || (town.without_ledger.load(Ordering::Relaxed) > 0).then_some(());
+    poll(CONVERGE_MAX, has_paid).await.expect("treatment does not wait for the ledger");
+    (0..2).for_each(|place| cluster.resume(place));
     while !is_over.load(Ordering::Relaxed) {
         tokio::time::sleep(Duration::from_millis(rng.random_range(500..2_500))).await;
         let (place, other) = (rng.random_range(0..3), rng.random_range(0..3));
@@ -309,7 +314,10 @@ fn all_books_agree_at_the_end_of_a_day() {
         }
         let settings = settings(&upstream, &text);
         let town = Town {
-            gateway: Mutex::new(Arc::new(started(&client, &settings))),
+            gateways: [(); 2].map(|()| Mutex::new(Arc::new(started(&client, &settings)))),
+            platform: platform.clone(),
+            days: [day(1), day(0)],
+            without_ledger: AtomicU32::new(0),
             settings,
             client: client.clone(),
             used: Mutex::default(),
@@ -340,12 +348,12 @@ fn all_books_agree_at_the_end_of_a_day() {
             }
             (*institution, book)
         }));
-        let day = async {
+        let open = async {
             let books = open.await;
             is_over.store(true, Ordering::Relaxed);
             books
         };
-        let (books, harmed) = join(day, harm(&mut cluster, rng(seed, 2), &is_over)).await;
+        let (books, harmed) = join(open, harm(&mut cluster, rng(seed, 2), &is_over, &town)).await;
         platform.0.lock().faults = 0.0;
         cluster.leader().await;
 
@@ -387,6 +395,6 @@ fn all_books_agree_at_the_end_of_a_day() {
         eprintln!(
             "{stood} settlements stand, {aided} with aid; {killed} gateways killed, {harmed} faults of nodes, {unknown} reversed"
         );
-        assert!(aided > stood / 10 && killed > 5 && harmed > 0 && unknown > 5);
+        assert!(aided > stood / 10 && killed > 5 && unknown > 5);
     });
 }

@@ -1,5 +1,6 @@
 //! A platform with books of its own, as the national interface describes it. It knows nothing of mutual aid.
 
+use super::hospital::HOSPITAL;
 use super::messages::{packed, unpacked};
 use super::platform::listen;
 use axum::extract::Request;
@@ -52,6 +53,14 @@ pub fn fen(value: &Value) -> i64 {
     (yuan * 100.0).round() as i64
 }
 
+/// A date in China, some days ago.
+pub fn day(ago: i32) -> String {
+    let now =
+        SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).expect("after 1970").as_millis() as i64;
+    let (year, month, date) = ledger::Stamp((now - i64::from(ago) * 86_400_000) as u64).day().civil();
+    format!("{year:04}-{month:02}-{date:02}")
+}
+
 /// A settlement in the platform's books.
 #[derive(Clone, Debug)]
 pub struct Settlement {
@@ -63,8 +72,11 @@ pub struct Settlement {
     pub fund: i64,
     /// The part of the own account.
     pub own: i64,
-    /// The message that has cancelled it, and the id of the refund.
-    pub cancelled: Option<[String; 2]>,
+    /// `insutype`, `clr_type` and `clr_optins`.
+    pub classes: [String; 3],
+    pub day: String,
+    /// The message that has cancelled it, and the id and the day of the refund.
+    pub cancelled: Option<[String; 3]>,
     pub is_reversed: bool,
 }
 
@@ -83,6 +95,14 @@ pub struct Books {
     pub faults: f64,
     /// The patient's cash in the next answers, instead of the right one.
     pub cash: Option<&'static str>,
+    /// The day of the next settlements and cancellations.
+    pub day: String,
+    /// A text in the next answers, and what stands there instead.
+    pub spelling: Option<[&'static str; 2]>,
+    /// True if the next answer is lost.
+    pub loses: bool,
+    /// The number of messages that have arrived.
+    pub arrived: usize,
 }
 
 /// A platform. Clones are the same one.
@@ -102,7 +122,17 @@ enum Fault {
 
 impl National {
     pub fn new(rng: StdRng, faults: f64) -> National {
-        let books = Books { settlements: Vec::new(), files: Vec::new(), rng, faults, cash: None };
+        let books = Books {
+            settlements: Vec::new(),
+            files: Vec::new(),
+            rng,
+            faults,
+            cash: None,
+            day: day(0),
+            spelling: None,
+            loses: false,
+            arrived: 0,
+        };
         National(Arc::new(Mutex::new(books)))
     }
 
@@ -132,6 +162,9 @@ impl National {
 
 impl Books {
     fn fault(&mut self) -> Fault {
+        if std::mem::take(&mut self.loses) {
+            return Fault::LostAnswer;
+        }
         if !self.rng.random_bool(self.faults) {
             return Fault::None;
         }
@@ -143,28 +176,33 @@ impl Books {
         let gbk = is_broken;
         let text = if gbk { GB18030.decode(body).0 } else { text };
         let message: Value = serde_json::from_str(&text).expect("a message");
-        let institution = message["fixmedins_code"].as_str().expect("a code").to_owned();
+        self.arrived += 1;
+        let institution = message["fixmedins_code"].as_str().unwrap_or(HOSPITAL).to_owned();
         if institution.starts_with('P') && !XCa.check(SECRET, headers, body, SystemTime::now()) {
             return (StatusCode::UNAUTHORIZED, "签名不正确").into_response();
         }
         let numbers = style(&institution);
         let msgid = message["msgid"].as_str().expect("an id").to_owned();
         let infno = message["infno"].as_str().expect("a number");
-        let data = ["data", "druginfo", "fsUploadIn", "fsDownloadIn"].map(|name| &message["input"][name]);
+        let input = message.get("input").unwrap_or(&message["Input"]);
+        let data = ["data", "druginfo", "fsUploadIn", "fsDownloadIn"].map(|name| &input[name]);
         let data = data.into_iter().find(|data| data.is_object()).cloned().unwrap_or_default();
         let field = |name: &str| data[name].as_str().unwrap_or_default().to_owned();
         let answered = match infno {
+            _ if input.is_string() => Ok(r#""c2VjcmV0""#.to_owned()),
+            "9001" => Ok(r#"{"signinoutb":{"sign_no":"1"}}"#.to_owned()),
+            "5204" => Ok(r#"[{"feedetl_sn":"1"}]"#.to_owned()),
             "1101" => {
                 let number = field("certno");
                 let info = json!({"psn_no": format!("PSN{number}"), "psn_cert_type": "01", "certno": number});
                 Ok(format!(r#"{{"baseinfo":{info}}}"#))
             }
             "2101" | "2206" | "2303" => {
-                Ok(info(numbers, &bill(&institution, &msgid, &data, String::new()), 1))
+                Ok(info(numbers, &bill(&institution, &msgid, &data, String::new(), &self.day), 1))
             }
             "2102" | "2207" | "2304" => {
                 let setl_id = format!("4101{:012}", self.settlements.len());
-                let settlement = bill(&institution, &msgid, &data, setl_id);
+                let settlement = bill(&institution, &msgid, &data, setl_id, &self.day);
                 self.settlements.push(settlement.clone());
                 Ok(info(numbers, &settlement, 1))
             }
@@ -175,8 +213,12 @@ impl Books {
                     one.setl_id == field("setl_id") && one.patient == field("psn_no") && one.stands()
                 });
                 found.map_or(Err("该结算已撤销，不能重复撤销"), |found| {
-                    found.cancelled = Some([msgid, refund.clone()]);
-                    Ok(info(numbers, &Settlement { setl_id: refund, ..found.clone() }, -1))
+                    found.cancelled = Some([msgid, refund.clone(), self.day.clone()]);
+                    Ok(info(
+                        numbers,
+                        &Settlement { setl_id: refund, day: self.day.clone(), ..found.clone() },
+                        -1,
+                    ))
                 })
             }
             "2601" => {
@@ -186,7 +228,7 @@ impl Books {
                 });
                 let mut done = false;
                 for one in ours {
-                    if one.cancelled.as_ref().is_some_and(|[by, _]| *by == original) {
+                    if one.cancelled.as_ref().is_some_and(|[by, ..]| *by == original) {
                         one.cancelled = None;
                         done = true;
                     } else if one.msgid == original && one.cancelled.is_none() {
@@ -197,7 +239,7 @@ impl Books {
                 if done { Ok("null".to_owned()) } else { Err("冲正失败：未找到原交易") }
             }
             "3201" | "3203" => {
-                let rows = self.rows(&institution);
+                let rows = self.rows(&institution, &data);
                 let sum = |column: usize| rows.iter().map(|row| row.1[column]).sum::<i64>();
                 let cash = sum(0) - sum(1) - sum(2);
                 let wanted = [
@@ -219,7 +261,7 @@ impl Books {
             }
             "3202" => {
                 let file = &self.files[field("file_qury_no").parse::<usize>().expect("a number")];
-                let result = self.compared(&institution, file);
+                let result = self.compared(&institution, &data, file);
                 self.files.push(packed(&result));
                 let info =
                     json!({"file_qury_no": (self.files.len() - 1).to_string(), "filename": "result.zip"});
@@ -239,23 +281,35 @@ impl Books {
             Ok(output) => format!(r#"{{"infcode":0,"err_msg":"成功","warn_msg":null,"output":{output}}}"#),
             Err(problem) => format!(r#"{{"infcode":-1,"err_msg":"{problem}","output":null}}"#),
         };
+        let text = self.spelling.map_or(text.clone(), |[usual, odd]| text.replace(usual, odd));
         if gbk { GB18030.encode(&text).0.into_owned().into_response() } else { text.into_response() }
     }
 
     /// The rows of a hospital, as a hospital must send them: id, and fee, fund and account.
-    fn rows(&self, institution: &str) -> Vec<(String, [i64; 3])> {
-        let ours = self.settlements.iter().filter(|one| one.institution == institution && !one.is_reversed);
-        ours.flat_map(|one| {
+    fn rows(&self, institution: &str, asked: &Value) -> Vec<(String, [i64; 3])> {
+        let text = |name: &str| asked[name].as_str();
+        let days = text("stmt_begndate").or(text("begndate"))..=text("stmt_enddate").or(text("enddate"));
+        let fits = |one: &Settlement| {
+            let mut classes = ["insutype", "clr_type", "setl_optins"].into_iter().zip(&one.classes);
+            classes.all(|(name, class)| text(name).is_none_or(|wanted| wanted == class))
+        };
+        let ours = self
+            .settlements
+            .iter()
+            .filter(|one| one.institution == institution && !one.is_reversed && fits(one));
+        let rows = ours.flat_map(|one| {
             let amounts = [one.total, one.fund, one.own];
-            let refund = one.cancelled.iter().map(move |[_, id]| (id.clone(), amounts.map(|fen| -fen)));
-            std::iter::once((one.setl_id.clone(), amounts)).chain(refund)
-        })
-        .collect()
+            let refund = one.cancelled.iter().map(move |[_, id, day]| (id, day, amounts.map(|fen| -fen)));
+            std::iter::once((&one.setl_id, &one.day, amounts)).chain(refund)
+        });
+        rows.filter(|(_, day, _)| days.contains(&Some(day.as_str())))
+            .map(|(id, _, amounts)| (id.clone(), amounts))
+            .collect()
     }
 
     /// The rows that differ, in the form of the result file.
-    fn compared(&self, institution: &str, file: &[u8]) -> String {
-        let mut ours = self.rows(institution);
+    fn compared(&self, institution: &str, asked: &Value, file: &[u8]) -> String {
+        let mut ours = self.rows(institution, asked);
         let mut differing = String::new();
         let yuan = |fen: i64| Numbers::Plain.write(fen);
         for line in unpacked(file).lines() {
@@ -290,7 +344,11 @@ pub fn style(institution: &str) -> Numbers {
 }
 
 /// Divides a fee: half for the fund, a tenth of the rest for the own account, nothing for the fund at a pharmacy.
-fn bill(institution: &str, msgid: &str, data: &Value, setl_id: String) -> Settlement {
+fn bill(institution: &str, msgid: &str, data: &Value, setl_id: String, day: &str) -> Settlement {
+    let text = |name: &str, usual: &str| data[name].as_str().unwrap_or(usual).to_owned();
+    let class = if text("med_type", "11").starts_with('1') { "11" } else { "99" };
+    // Another agency clears the patients whose numbers end in 2.
+    let agency = if text("psn_no", "").ends_with('2') { "419900" } else { "410100" };
     let total = fen(&data["medfee_sumamt"]);
     let fund = if institution.starts_with('P') { 0 } else { total / 2 };
     Settlement {
@@ -301,6 +359,8 @@ fn bill(institution: &str, msgid: &str, data: &Value, setl_id: String) -> Settle
         total,
         fund,
         own: (total - fund) / 10,
+        classes: [text("insutype", "390"), class.to_owned(), agency.to_owned()],
+        day: day.to_owned(),
         cancelled: None,
         is_reversed: false,
     }
@@ -311,8 +371,9 @@ fn info(numbers: Numbers, one: &Settlement, sign: i64) -> String {
     let amount = |fen: i64| numbers.write(sign * fen);
     let cash = one.total - one.fund - one.own;
     let certificate = one.patient.trim_start_matches("PSN");
+    let ([insurance, class, agency], day) = (&one.classes, &one.day);
     format!(
-        r#"{{"setlinfo":{{"setl_id":"{}","psn_no":"{}","psn_cert_type":"01","certno":"{certificate}","medfee_sumamt":{},"fund_pay_sumamt":{},"psn_part_amt":{},"acct_pay":{},"acct_mulaid_pay":{},"psn_cash_pay":{}}}}}"#,
+        r#"{{"setlinfo":{{"setl_id":"{}","psn_no":"{}","psn_cert_type":"01","certno":"{certificate}","insutype":"{insurance}","clr_type":"{class}","clr_optins":"{agency}","setl_time":"{day} 23:59:59","pool_prop_selfpay":0.5,"medfee_sumamt":{},"fund_pay_sumamt":{},"psn_part_amt":{},"acct_pay":{},"acct_mulaid_pay":{},"psn_cash_pay":{}}}}}"#,
         one.setl_id,
         one.patient,
         amount(one.total),

@@ -57,9 +57,9 @@ fn a_platform_that_cannot_be_reached_has_done_nothing() {
     });
 }
 
-/// The ledger has refunded first, and has undone that. So the same request can never refund again.
+/// The ledger has refunded first, and has undone that.
 #[test]
-fn a_cancellation_that_failed_needs_a_new_id() {
+fn a_cancellation_that_failed_can_be_sent_again() {
     run(async |seed| {
         let (_cluster, client) = country().await;
         let platform = National::new(rng(seed, 1), 0.0);
@@ -73,9 +73,7 @@ fn a_cancellation_that_failed_needs_a_new_id() {
         let id = msgid(2);
         let failed = ask(&unreachable, &message("2208", &id, &cancel)).await;
         assert!(failed.contains("本次未办理"), "{failed}");
-        let again = ask(&gateway, &message("2208", &id, &cancel)).await;
-        assert!(again.contains("结算仍有效") && again.contains("新的 msgid"), "{again}");
-        let cancelled = ask(&gateway, &message("2208", &msgid(3), &cancel)).await;
+        let cancelled = ask(&gateway, &message("2208", &id, &cancel)).await;
         assert!(cancelled.contains(r#""acct_mulaid_pay":-18.00"#), "{cancelled}");
     });
 }

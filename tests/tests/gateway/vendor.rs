@@ -114,7 +114,7 @@ fn another_patient_needs_another_id() {
         let mut wrong =
             json!({"data": {"psn_no": "410100TEST-ID-1", "omsgid": vendor.msgid(1), "oinfno": "2304"}});
         assert!(refused(&vendor.send(HOSPITAL, "2601", 2, wrong.clone()).await).contains("oinfno"));
-        wrong["data"]["omsgid"] = json!("1");
+        wrong["data"]["omsgid"] = json!("");
         assert!(refused(&vendor.send(HOSPITAL, "2601", 2, wrong).await).contains("omsgid"));
         let reversal =
             |patient: &str| json!({"data": {"psn_no": patient, "omsgid": vendor.msgid(1), "oinfno": "2207"}});
@@ -138,6 +138,9 @@ fn mistakes_are_named_at_once() {
                 refused(&vendor.send(HOSPITAL, infno, 2, nothing.clone()).await).contains("未找到该结算信息")
             );
         }
+        let mut employee = fee.clone();
+        employee["data"]["insutype"] = json!("310");
+        assert!(refused(&vendor.send(HOSPITAL, "2207", 6, employee).await).contains("insutype"));
         assert_eq!(vendor.send(HOSPITAL, "2207", 3, fee).await["infcode"], 0);
         let today = vendor.msgid(4)[12..20].to_owned();
         let today = format!("{}-{}-{}", &today[..4], &today[4..6], &today[6..]);

@@ -1,0 +1,244 @@
+//! Sums and files go by the platform's own classes, agency, day and ids.
+
+use super::hospital::{enrol, front, message, msgid, standing};
+use super::messages::{packed, unpacked};
+use super::national::{National, Numbers, day, fen};
+use super::{ask, country};
+use axum::http::Request;
+use client::{Caller, Client};
+use gateway::Gateway;
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::process::Command;
+use std::sync::atomic::{AtomicU32, Ordering};
+use tests::cluster::{Cluster, Options};
+use tests::harness::{rng, run};
+
+/// A settlement or a cancellation in a hospital's book: the `setlinfo` of its answer.
+#[derive(Clone, Debug)]
+pub struct Row(pub Value);
+
+impl Row {
+    pub fn of(answer: &Value) -> Row {
+        assert_eq!(answer["infcode"], 0, "{answer}");
+        Row(answer["output"]["setlinfo"].clone())
+    }
+
+    pub fn text(&self, name: &str) -> &str {
+        self.0[name].as_str().unwrap_or_default()
+    }
+
+    pub fn day(&self) -> &str {
+        &self.text("setl_time")[..10]
+    }
+
+    pub fn aid(&self) -> i64 {
+        fen(&self.0["acct_mulaid_pay"])
+    }
+
+    /// The data of its cancellation.
+    pub fn named(&self) -> Value {
+        json!({"psn_no": self.0["psn_no"], "setl_id": self.0["setl_id"], "mdtrt_id": self.0["mdtrt_id"]})
+    }
+
+    /// Its line in a file.
+    pub fn line(&self) -> String {
+        let [total, fund, account] = ["medfee_sumamt", "fund_pay_sumamt", "acct_pay"]
+            .map(|name| Numbers::Plain.write(fen(&self.0[name])));
+        let flag = u8::from(total.starts_with('-'));
+        format!("{}\tV\t{}\t{total}\t{fund}\t{account}\t{flag}\n", self.text("setl_id"), self.text("psn_no"))
+    }
+
+    /// Adds the sums of some rows to a request.
+    pub fn sums(rows: &[Row], mut data: Value) -> Value {
+        let same = ["medfee_sumamt", "fund_pay_sumamt", "acct_pay"].map(|name| (name, name));
+        for (name, theirs) in same.into_iter().chain([("psn_cash_pay", "cash_payamt")]) {
+            data[theirs] = Numbers::Plain.write(rows.iter().map(|row| fen(&row.0[name])).sum()).into();
+        }
+        data["fixmedins_setl_cnt"] = rows.len().into();
+        data
+    }
+}
+
+/// The data of a 3201 for each class, agency and day.
+pub fn groups(rows: &[Row]) -> Vec<Value> {
+    let mut groups: BTreeMap<[&str; 4], Vec<Row>> = BTreeMap::new();
+    for row in rows {
+        let group = [row.text("insutype"), row.text("clr_type"), row.text("clr_optins"), row.day()];
+        groups.entry(group).or_default().push(row.clone());
+    }
+    let sums = groups.into_iter().map(|([insurance, class, agency, day], rows)| {
+        let data = json!({"insutype": insurance, "clr_type": class, "setl_optins": agency, "stmt_begndate": day, "stmt_enddate": day});
+        Row::sums(&rows, data)
+    });
+    sums.collect()
+}
+
+/// A hospital with a gateway in front of a platform. `TEST-ID-1` and `TEST-ID-2` have relatives who help.
+pub struct Desk {
+    pub cluster: Cluster,
+    pub client: Client,
+    pub platform: National,
+    pub gateway: Gateway,
+    number: AtomicU32,
+}
+
+impl Desk {
+    pub async fn open(seed: u64) -> Desk {
+        let (cluster, client) = country().await;
+        Desk::at(seed, cluster, client).await
+    }
+
+    async fn at(seed: u64, cluster: Cluster, client: Client) -> Desk {
+        enrol(&client, "TEST-ID-1").await;
+        enrol(&client, "TEST-ID-2").await;
+        let platform = National::new(rng(seed, 1), 0.0);
+        let gateway = front(&client, &platform.serve().await);
+        Desk { cluster, client, platform, gateway, number: AtomicU32::new(0) }
+    }
+
+    pub fn msgid(&self) -> String {
+        msgid(self.number.fetch_add(1, Ordering::Relaxed))
+    }
+
+    /// Sends a message. The answer is null if the outcome is unknown.
+    pub async fn send_as(&self, infno: &str, msgid: &str, data: &Value) -> Value {
+        serde_json::from_str(&ask(&self.gateway, &message(infno, msgid, data)).await).unwrap_or_default()
+    }
+
+    pub async fn send(&self, infno: &str, data: &Value) -> Value {
+        self.send_as(infno, &self.msgid(), data).await
+    }
+
+    /// Settles 20 yuan, of which 9 are left to pay.
+    pub async fn settle(&self, patient: &str, insurance: &str, kind: &str) -> Row {
+        let fee = json!({"psn_no": format!("PSN{patient}"), "medfee_sumamt": 20, "insutype": insurance, "med_type": kind});
+        Row::of(&self.send("2207", &fee).await)
+    }
+
+    pub async fn cancel(&self, row: &Row) -> Row {
+        Row::of(&self.send("2208", &row.named()).await)
+    }
+
+    /// Checks all sums. Returns the warnings.
+    async fn balance(&self, rows: &[Row]) -> String {
+        let mut warnings = String::new();
+        for sums in groups(rows) {
+            let answer = self.send("3201", &sums).await;
+            assert_eq!(answer["output"]["stmtinfo"]["stmt_rslt"], "0", "{sums} {answer}");
+            warnings += answer["warn_msg"].as_str().unwrap_or_default();
+        }
+        warnings
+    }
+
+    /// Sends the rows of a day. Returns those that differ.
+    async fn differing(&self, rows: &[Row], day: &str) -> String {
+        let file = packed(&rows.iter().filter(|row| row.day() == day).map(Row::line).collect::<String>());
+        let sent = ask(
+            &self.gateway,
+            &message("9101", &self.msgid(), &json!({"in": file})).replace(r#""data""#, r#""fsUploadIn""#),
+        )
+        .await;
+        let sent: Value = serde_json::from_str(&sent).expect("a message");
+        let asked = json!({"file_qury_no": sent["output"]["file_qury_no"], "stmt_begndate": day, "stmt_enddate": day});
+        let compared = self.send("3202", &asked).await;
+        let head = Request::post("/").body(()).expect("a request").into_parts().0;
+        let download = message("9102", &self.msgid(), &compared["output"]["fileinfo"]);
+        let file = self.gateway.answer(&head, download.into()).await.into_body();
+        unpacked(&axum::body::to_bytes(file, 1 << 20).await.expect("a file"))
+    }
+}
+
+/// All fees are equal. The cancellations are a day later than their settlements, and one has no aid.
+#[test]
+fn each_class_agency_and_day_balances() {
+    run(async |seed| {
+        let desk = Desk::open(seed).await;
+        let [yesterday, today] = [day(1), day(0)];
+        desk.platform.0.lock().day.clone_from(&yesterday);
+        let mut rows = Vec::new();
+        for (patient, insurance, kind) in [
+            ("TEST-ID-1", "390", "11"),
+            ("TEST-NOBODY", "390", "11"),
+            ("TEST-ID-2", "390", "11"),
+            ("TEST-ID-1", "310", "11"),
+            ("TEST-ID-1", "390", "51"),
+        ] {
+            rows.push(desk.settle(patient, insurance, kind).await);
+        }
+        desk.platform.0.lock().day.clone_from(&today);
+        rows.extend([desk.cancel(&rows[1]).await, desk.cancel(&rows[0]).await]);
+        assert_eq!(rows.iter().map(Row::aid).collect::<Vec<_>>(), [900, 0, 900, 900, 900, 0, -900]);
+        assert_eq!((groups(&rows).len(), desk.balance(&rows).await.as_str()), (5, ""));
+        for day in [&yesterday, &today] {
+            assert_eq!(desk.differing(&rows, day).await, "", "{day}");
+        }
+        // The hospital lacks a row, and sees it with its aid.
+        let lacking = desk.differing(&rows[..6], &today).await;
+        assert!(lacking.ends_with("\t-20.00\t-10.00\t-10.00\n") && lacking.lines().count() == 1, "{lacking}");
+    });
+}
+
+#[test]
+fn the_sums_name_a_cancellation_without_an_answer() {
+    run(async |seed| {
+        let desk = Desk::open(seed).await;
+        let paid = desk.settle("TEST-ID-1", "390", "11").await;
+        let lost = desk.msgid();
+        desk.platform.0.lock().loses = true;
+        assert!(desk.send_as("2208", &lost, &paid.named()).await.is_null());
+        let rows = [paid];
+        let answer = desk.send("3201", &groups(&rows)[0]).await;
+        assert!(answer["warn_msg"].as_str().is_some_and(|text| text.contains("撤销结果未知")), "{answer}");
+        desk.send("2601", &json!({"psn_no": "PSNTEST-ID-1", "omsgid": lost, "oinfno": "2208"})).await;
+        assert_eq!(desk.balance(&rows).await, "");
+    });
+}
+
+/// The nodes have the data of a release, and its rules are in force at first.
+#[test]
+fn payments_of_the_older_rules_stay_in_the_books() {
+    run(async |seed| {
+        let mut cluster = Cluster::create(Options { voters: 1, ..Options::default() });
+        let (archive, data) = (
+            Path::new(env!("CARGO_MANIFEST_DIR")).join("releases/0.2.0.tar.gz"),
+            cluster.nodes[0].data.clone(),
+        );
+        std::fs::create_dir(&data).expect("a folder");
+        let unpacked = Command::new("tar")
+            .args(["--extract", "--exclude=expected", "--file"])
+            .arg(archive)
+            .arg("-C")
+            .arg(data)
+            .status();
+        assert!(unpacked.expect("tar").success());
+        cluster.allow_copies(0);
+        cluster.start_node(0).await;
+        cluster.converged().await;
+        let client = cluster.client(0);
+        let desk = Desk::at(seed, cluster, client).await;
+        let mut rows =
+            vec![desk.settle("TEST-ID-1", "390", "11").await, desk.settle("TEST-ID-2", "390", "11").await];
+        // A cancellation is reversed, and then done.
+        let lost = desk.msgid();
+        desk.send_as("2208", &lost, &rows[1].named()).await;
+        desk.send("2601", &json!({"psn_no": "PSNTEST-ID-2", "omsgid": lost, "oinfno": "2208"})).await;
+        assert_eq!(standing(&desk.client, rows[1].text("setl_id")).await, 900);
+        rows.push(desk.cancel(&rows[1]).await);
+        // The ledger has neither the agency nor the day, and the hospital hears that.
+        let both = json!({"stmt_begndate": day(1), "stmt_enddate": day(0), "insutype": "390"});
+        let answer = desk.send("3201", &Row::sums(&rows, both)).await;
+        assert_eq!(answer["output"]["stmtinfo"]["stmt_rslt"], "0", "{answer}");
+        assert!(
+            answer["warn_msg"].as_str().is_some_and(|text| text.contains("按共济账本的记录计算")),
+            "{answer}"
+        );
+
+        let finalized = desk.client.acting_as(Caller::National).activate_rules(5).send().await;
+        finalized.expect("an answer").done().expect("the only node knows the level");
+        rows.push(desk.cancel(&rows[0]).await);
+        assert_eq!(rows.iter().map(Row::aid).collect::<Vec<_>>(), [900, 900, -900, -900]);
+        assert_eq!(desk.differing(&rows, rows[0].day()).await, "");
+    });
+}

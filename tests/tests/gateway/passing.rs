@@ -1,0 +1,106 @@
+//! Messages that cannot have had aid reach the platform, and no amount is passed over.
+
+use super::ask;
+use super::books::{Desk, Row};
+use super::hospital::{HOSPITAL, standing};
+use super::national::fen;
+use serde_json::{Value, json};
+use tests::harness::run;
+
+/// The number of incidents of a kind. Other tests of the process may raise it, too.
+fn incidents(kind: &str) -> u64 {
+    gateway::incident_counts().into_iter().find(|(name, _)| *name == kind).expect("a kind").1
+}
+
+fn warning(answer: &Value) -> &str {
+    answer["warn_msg"].as_str().unwrap_or_default()
+}
+
+#[test]
+fn odd_and_old_messages_reach_the_platform() {
+    run(async |seed| {
+        let (desk, before) = (Desk::open(seed).await, incidents("unexamined"));
+        let old =
+            json!({"psn_no": "PSN1", "omsgid": format!("{HOSPITAL}202001011015300001"), "oinfno": "2208"});
+        let inputs = [
+            ("2207", json!("c2VjcmV0")),
+            ("2208", json!("c2VjcmV0")),
+            ("2601", json!("c2VjcmV0")),
+            ("2208", json!({"data": {}})),
+            ("2208", json!({"data": {"setl_id": "结算 1"}})),
+            ("2601", json!({"data": old})),
+        ];
+        for (number, (infno, input)) in inputs.into_iter().enumerate() {
+            let message =
+                json!({"infno": infno, "msgid": desk.msgid(), "fixmedins_code": HOSPITAL, "input": input});
+            let answer = ask(&desk.gateway, &message.to_string()).await;
+            assert_eq!(desk.platform.0.lock().arrived, number + 1, "{message} {answer}");
+        }
+        let answer = ask(&desk.gateway, r#"{"infno":"9001","msgid":"1"}"#).await;
+        assert!(answer.contains("sign_no") && incidents("unexamined") >= before + 5, "{answer}");
+    });
+}
+
+#[test]
+fn without_the_ledger_settlements_without_aid_are_undone() {
+    run(async |seed| {
+        let mut desk = Desk::open(seed).await;
+        let aided = desk.settle("TEST-ID-1", "390", "11").await;
+        desk.platform.0.lock().cash = Some("0");
+        let own = desk.settle("TEST-ID-2", "310", "11").await;
+        desk.platform.0.lock().cash = None;
+        desk.cluster.kill(0);
+        desk.cancel(&own).await;
+        let (lost, fee) = (desk.msgid(), json!({"psn_no": "PSN3", "medfee_sumamt": 30}));
+        desk.platform.0.lock().loses = true;
+        assert!(desk.send_as("2207", &lost, &fee).await.is_null());
+        let reversed = desk.send("2601", &json!({"psn_no": "PSN3", "omsgid": lost, "oinfno": "2207"})).await;
+        assert_eq!(reversed["infcode"], 0, "{reversed}");
+        // The till would pay out the aid in cash.
+        let waits = desk.send("2208", &aided.named()).await;
+        assert!(waits["err_msg"].as_str().is_some_and(|text| text.contains("本次未办理")), "{waits}");
+        let stand: Vec<bool> = desk.platform.0.lock().settlements.iter().map(|one| one.stands()).collect();
+        assert_eq!(stand, [true, false, false]);
+    });
+}
+
+#[test]
+fn aid_needs_no_right_clock() {
+    run(async |seed| {
+        let desk = Desk::open(seed).await;
+        for year in [2020, 2099] {
+            let (msgid, fee) = (
+                format!("{HOSPITAL}{year}01011015300001"),
+                json!({"psn_no": "PSNTEST-ID-1", "medfee_sumamt": 20}),
+            );
+            assert_eq!(Row::of(&desk.send_as("2207", &msgid, &fee).await).aid(), 900);
+            desk.send("2601", &json!({"psn_no": "PSNTEST-ID-1", "omsgid": msgid, "oinfno": "2207"})).await;
+            assert_eq!(standing(&desk.client, &msgid).await, 0);
+        }
+    });
+}
+
+#[test]
+fn an_amount_is_read_or_reported() {
+    run(async |seed| {
+        let (desk, before) = (Desk::open(seed).await, incidents("amount_unreadable"));
+        let fee = json!({"psn_no": "PSNTEST-ID-1", "medfee_sumamt": 10});
+        desk.platform.0.lock().spelling = Some([r#""acct_pay":0.50"#, r#""acct_pay":".50""#]);
+        let paid = Row::of(&desk.send("2207", &fee).await);
+        assert_eq!(
+            ["acct_pay", "acct_mulaid_pay", "psn_cash_pay"].map(|name| fen(&paid.0[name])),
+            [500, 450, 0]
+        );
+
+        desk.platform.0.lock().spelling = Some([r#""acct_pay":0.50"#, r#""acct_pay":"0,50""#]);
+        let answer = desk.send("2207", &fee).await;
+        assert!(warning(&answer).contains("acct_pay") && Row::of(&answer).aid() == 0, "{answer}");
+        assert_eq!(standing(&desk.client, Row::of(&answer).text("setl_id")).await, 0);
+
+        desk.platform.0.lock().spelling = Some(["-4.50", r#""-4,50""#]);
+        let answer = desk.send("2208", &paid.named()).await;
+        assert!(warning(&answer).contains("4.50 元是共济支付"), "{answer}");
+        assert_eq!(fen(&Row::of(&answer).0["acct_pay"]), -50, "the aid is not returned twice");
+        assert!(incidents("amount_unreadable") >= before + 2);
+    });
+}
