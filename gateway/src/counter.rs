@@ -68,6 +68,11 @@ pub fn is_standing(payment: &Payment) -> bool {
     fen(&payment.refunded) < fen(&payment.amount)
 }
 
+/// True if a platform has cancelled the settlement of a payment, or may have.
+fn is_cancelled(payment: &Payment) -> bool {
+    !payment.reversed && payment.cancellations.iter().any(|one| one.confirmed || one.unanswered > 0)
+}
+
 /// True if the nodes do not take a transaction, because their rules are older than level 5.
 fn is_too_new(sent: &Result<Outcome, client::Error>) -> bool {
     matches!(sent, Err(client::Error::Malformed { field, .. }) if field.rsplit('.').next() == Some("call"))
@@ -222,7 +227,9 @@ impl Counter {
             _ => return Err(refusal),
         };
         let mut found = self.find(&reference).await?.into_iter();
-        found.find(|payment| is_standing(payment) && share.is_paid_by(payment)).ok_or(refusal)
+        found
+            .find(|payment| (is_standing(payment) || is_cancelled(payment)) && share.is_paid_by(payment))
+            .ok_or(refusal)
     }
 
     /// Returns the parts that a payment would have now. Nothing is done, whatever happens.

@@ -3,6 +3,7 @@
 use crate::failure::Failure;
 use crate::ids;
 use crate::message::Request;
+use client::Reason;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 /// A kind of incident.
@@ -22,10 +23,12 @@ pub(crate) enum Incident {
     BooksUncertain,
     /// A cancellation was refused, because the ledger could not be asked.
     CancellationWaits,
+    /// A message was refused for another reason, and did not reach the platform.
+    Refused,
 }
 
 /// The names of the kinds, in their order.
-const NAMES: [&str; 7] = [
+const NAMES: [&str; 8] = [
     "aid_lost",
     "aid_astray",
     "unexamined",
@@ -33,6 +36,7 @@ const NAMES: [&str; 7] = [
     "amount_unreadable",
     "books_uncertain",
     "cancellation_waits",
+    "refused",
 ];
 
 static COUNTS: [AtomicU64; NAMES.len()] = [const { AtomicU64::new(0) }; NAMES.len()];
@@ -40,10 +44,11 @@ static COUNTS: [AtomicU64; NAMES.len()] = [const { AtomicU64::new(0) }; NAMES.le
 /// Logs and counts an incident. Of a `cause`, only its kind is logged, because a text may quote a field.
 pub(crate) fn note(kind: Incident, request: &Request, what: &'static str, cause: Option<&Failure>) {
     COUNTS[kind as usize].fetch_add(1, Ordering::Relaxed);
-    let cause = cause.map(|cause| match cause {
-        Failure::Refused { reason, .. } => reason.as_str_name(),
-        Failure::NotSent => "not sent",
-        Failure::Unknown => "no answer",
+    let cause = cause.and_then(|cause| match cause {
+        Failure::Refused { reason: Reason::Unspecified, .. } => None,
+        Failure::Refused { reason, .. } => Some(reason.as_str_name()),
+        Failure::NotSent => Some("not sent"),
+        Failure::Unknown => Some("no answer"),
     });
     let (infno, institution, msgid) = (&request.infno, &request.institution, ids::bill(&request.msgid));
     tracing::warn!(incident = NAMES[kind as usize], %infno, %institution, %msgid, cause, "{what}");

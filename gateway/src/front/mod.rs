@@ -139,8 +139,20 @@ impl Front {
         body: Bytes,
     ) -> Result<Answer, Failure> {
         let answer = self.pass(request, member, head, body).await;
-        if let Err(failure @ (Failure::Unknown | Failure::NotSent)) = &answer {
-            note(Incident::OutcomeUnknown, request, "the hospital gets no outcome", Some(failure));
+        if let Err(failure) = &answer {
+            let (kind, what) = match failure {
+                Failure::Unknown | Failure::NotSent => {
+                    (Incident::OutcomeUnknown, "the hospital gets no outcome")
+                }
+                _ if *failure == undo::waits() => {
+                    (Incident::CancellationWaits, "a cancellation waits for the ledger")
+                }
+                _ if *failure == not_done(Failure::NotSent) => {
+                    (Incident::Refused, "the platform cannot be reached")
+                }
+                Failure::Refused { .. } => (Incident::Refused, "a message is refused"),
+            };
+            note(kind, request, what, Some(failure));
         }
         answer
     }

@@ -13,7 +13,7 @@ use crate::ids;
 use crate::incidents::{Incident, note};
 use crate::message::{Money, Request, plain};
 use crate::upstream::Answer;
-use client::v1::{CancellationStep as Step, Payment, TrackCancellation};
+use client::v1::{Cancellation, CancellationStep as Step, Payment, TrackCancellation};
 use client::{Outcome, Reason, RequestId};
 
 /// A cancellation of a payment in the ledger.
@@ -54,6 +54,51 @@ impl Tracked {
         self.note_as(RequestId::fresh(), step).await
     }
 
+    /// Notes that a copy is sent. The first one has the message's own request id, so that a reversal can keep it out.
+    async fn send(&self, id: RequestId, payment: &Payment) -> Result<bool, Failure> {
+        if self.within(payment).is_none() {
+            // This step ignores the number. With it, the ledger takes no other copy for a repetition of this one.
+            let mut first = self.clone();
+            first.step.number = RequestId::fresh().to_string();
+            match first.note_as(id, Step::Sent).await {
+                Err(failure) if failure.is(Reason::RequestReused) => {}
+                noted => return noted,
+            }
+        }
+        self.note(Step::Sent).await
+    }
+
+    /// The cancellation as a payment shows it.
+    fn within(&self, payment: &Payment) -> Option<Cancellation> {
+        payment.cancellations.iter().find(|one| one.reference == self.step.reference).cloned()
+    }
+
+    /// Notes that the platform has not reversed the cancellation. `before` is its state before the withdrawal.
+    async fn restore(mut self, request: &Request, before: &Cancellation) -> Result<(), Failure> {
+        let payment = self.counter.payment(&self.step.payment).await.map_err(|_| Failure::Unknown)?;
+        let now = payment.and_then(|payment| self.within(&payment)).unwrap_or_default();
+        if now.confirmed {
+            return Ok(());
+        }
+        // Another gateway may have confirmed it just before the withdrawal.
+        if before.confirmed || now.number != before.number {
+            (self.step.number, self.step.booked_on) = (now.number, now.booked_on);
+            return after_platform(request, self.note(Step::Confirmed).await);
+        }
+        if !now.reversed && !now.number.is_empty() {
+            note(Incident::AidAstray, request, "an earlier reversal had no answer, and counts as done", None);
+        }
+        Ok(())
+    }
+
+    /// Follows a cancellation that the platform has done without the ledger.
+    async fn catch_up(&self) -> Result<(), Failure> {
+        match self.note(Step::Sent).await? {
+            true => self.note(Step::Confirmed).await.map(drop),
+            false => self.counter.refund(RequestId::fresh(), &self.step.payment).await.map(drop),
+        }
+    }
+
     /// The payment, if its aid has gone back.
     async fn returned(&self) -> Result<Option<Payment>, Failure> {
         Ok(self.counter.payment(&self.step.payment).await?.filter(|payment| !is_standing(payment)))
@@ -86,6 +131,11 @@ fn has_failed(sent: &Result<Answer, Failure>) -> bool {
     sent.as_ref().map_or_else(|failure| *failure == Failure::NotSent, Answer::is_refused)
 }
 
+/// The refusal of a cancellation whose aid is not known. The till would pay that out in cash.
+pub(super) fn waits() -> Failure {
+    Failure::refused("共济账本暂时无法连接，不能确定该结算的共济支付，本次未办理，请稍后重试")
+}
+
 impl Front {
     /// Refunds the aid, and cancels the settlement. If the platform refuses, the refund is undone.
     pub(super) async fn cancel(&self, passage: &Passage<'_>) -> Result<Answer, Failure> {
@@ -94,40 +144,23 @@ impl Front {
             return self.unexamined(passage).await;
         };
         let message = counter.hash(&request.infno, &request.msgid);
-        self.unaided.begin(message);
         let found = paid(counter, &bill).await;
         self.patience.note(!found.as_ref().is_err_and(is_unreachable));
+        let is_unaided = match &found {
+            Ok(payment) => payment.is_none(),
+            Err(_) => self.unaided.has(settlement(counter, &bill)),
+        };
+        self.unaided.note(message, is_unaided);
         let payment = match found {
             Ok(Some(payment)) => payment,
             Ok(None) => return self.forward(passage).await,
-            Err(_) if self.unaided.has(settlement(counter, &bill)) => {
-                return self.cancel_alone(passage, bill).await;
-            }
-            Err(failure) => {
-                note(
-                    Incident::CancellationWaits,
-                    request,
-                    "a cancellation is refused, because the ledger does not tell its aid",
-                    Some(&failure),
-                );
-                return Err(Failure::refused(
-                    "共济账本暂时无法连接，不能确定该结算的共济支付，本次未办理，请稍后重试",
-                ));
-            }
+            Err(_) if is_unaided => return self.cancel_alone(passage, bill).await,
+            Err(failure) if is_unreachable(&failure) => return Err(waits()),
+            Err(refusal) => return Err(refusal),
         };
-        self.unaided.note(message, false);
-        let (tracked, id) = (
-            Tracked::new(counter, &payment, &request.msgid),
-            counter.request(&request.infno, &request.msgid),
-        );
-        // The first copy has the message's own request id, so that a reversal can keep it out.
-        let is_first = payment.cancellations.iter().all(|one| one.reference != tracked.step.reference);
-        let is_tracked =
-            match tracked.note_as(if is_first { id } else { RequestId::fresh() }, Step::Sent).await {
-                Err(failure) if failure.is(Reason::RequestReused) => tracked.note(Step::Sent).await?,
-                noted => noted?,
-            };
-        if !is_tracked {
+        let tracked = Tracked::new(counter, &payment, &request.msgid);
+        let id = counter.request(&request.infno, &request.msgid);
+        if !tracked.send(id, &payment).await? {
             return self.cancel_untracked(passage, id, &payment).await;
         }
         let sent = self.send(passage).await;
@@ -180,12 +213,8 @@ impl Front {
     /// Cancels a settlement without aid while the ledger cannot be reached. If another gateway has given aid to a copy
     /// of the settlement, that goes back later.
     async fn cancel_alone(&self, passage: &Passage<'_>, bill: String) -> Result<Answer, Failure> {
-        note(
-            Incident::Unexamined,
-            passage.request,
-            "a cancellation without aid passes while the ledger cannot be reached",
-            None,
-        );
+        let what = "a cancellation without aid passes while the ledger cannot be reached";
+        note(Incident::Unexamined, passage.request, what, None);
         let answer = self.forward(passage).await?;
         if answer.is_done() {
             let counter = passage.counter.clone().with_patience(LEDGER);
@@ -198,19 +227,9 @@ impl Front {
                         let Some(payment) = paid(&counter, &bill).await?.filter(is_standing) else {
                             return Ok(());
                         };
-                        if !Tracked::new(&counter, &payment, &request.msgid)
-                            .answered(&info)
-                            .note(Step::Confirmed)
-                            .await?
-                        {
-                            counter.refund(RequestId::fresh(), &payment.payment).await?;
-                        }
-                        note(
-                            Incident::AidAstray,
-                            &request,
-                            "aid has gone back that the hospital saw as cash",
-                            None,
-                        );
+                        Tracked::new(&counter, &payment, &request.msgid).answered(&info).catch_up().await?;
+                        let what = "aid has gone back that the hospital saw as cash";
+                        note(Incident::AidAstray, &request, what, None);
                         Ok(())
                     };
                     is_over(&request, done.await)
@@ -234,12 +253,8 @@ impl Front {
         let reversed = counter.reverse(infno, &original).await;
         match reversed {
             Err(failure) if is_unreachable(&failure) && self.unaided.has(counter.hash(infno, &original)) => {
-                note(
-                    Incident::Unexamined,
-                    request,
-                    "a reversal without aid passes while the ledger cannot be reached",
-                    None,
-                );
+                let what = "a reversal without aid passes while the ledger cannot be reached";
+                note(Incident::Unexamined, request, what, None);
                 if money == Money::Settle {
                     // Another gateway may have given aid to a copy.
                     let kept =
@@ -274,16 +289,17 @@ impl Front {
             if counter.paid_by(original).await?.iter().any(is_standing) {
                 return Err(refusal);
             }
-            note(
-                Incident::Unexamined,
-                passage.request,
-                "a reversal without aid passes, though the ledger refuses it",
-                Some(&refusal),
-            );
+            let what = "a reversal without aid passes, though the ledger refuses it";
+            note(Incident::Unexamined, passage.request, what, Some(&refusal));
         }
         let mut answer = self.send_reversal(passage).await?;
         if answer.is_refused() {
-            say_returned(&mut answer, counter.paid_by(original).await?.first());
+            let paid = counter.paid_by(original).await?;
+            if !paid.is_empty() {
+                let what = "the platform refuses a reversal whose aid has gone back";
+                note(Incident::AidAstray, passage.request, what, None);
+            }
+            say_returned(&mut answer, paid.first());
         }
         // The platform may have found the settlement by `omsgid` alone.
         if answer.is_done()
@@ -305,51 +321,37 @@ impl Front {
         reversed: Result<(), Failure>,
     ) -> Result<Answer, Failure> {
         let (request, counter) = (passage.request, &passage.counter);
-        let name = Tracked::name(counter, original);
-        let found = counter.find(&name).await?.into_iter().find_map(|payment| {
-            let before = payment.cancellations.iter().find(|one| one.reference == name)?.clone();
-            Some((Tracked::new(counter, &payment, original), before))
+        let found = counter.find(&Tracked::name(counter, original)).await?.into_iter().find_map(|payment| {
+            let tracked = Tracked::new(counter, &payment, original);
+            tracked.within(&payment).map(|before| (tracked, before))
         });
-        let Some((mut tracked, before)) = found else {
+        let Some((tracked, before)) = found else {
             match reversed {
                 // Below rule level 5, the ledger has forgotten if it was a refund.
                 Err(refusal)
                     if refusal.is(Reason::OriginalOutOfWindow) || refusal.is(Reason::Unspecified) =>
                 {
-                    note(
-                        Incident::Unexamined,
-                        request,
-                        "the reversal of a cancellation that the ledger does not know passes",
-                        Some(&refusal),
-                    );
+                    let what = "the reversal of a cancellation that the ledger does not know passes";
+                    note(Incident::Unexamined, request, what, Some(&refusal));
                 }
                 reversed => reversed?,
             }
             return self.send_reversal(passage).await;
         };
         tracked.note(Step::Withdrawn).await?;
-        let mut answer = self.send_reversal(passage).await?;
+        let sent = self.send(passage).await;
+        if has_failed(&sent) {
+            tracked.restore(request, &before).await?;
+            return sent.map_err(|_| Failure::Unknown);
+        }
+        let mut answer = sent?;
         if answer.is_done() {
             after_platform(request, tracked.note(Step::Reversed).await)?;
             if let Some(payment) = tracked.returned().await.map_err(|_| Failure::Unknown)? {
-                note(
-                    Incident::AidAstray,
-                    request,
-                    "a settlement stands again, and its aid stays refunded",
-                    None,
-                );
+                let what = "a settlement stands again, and its aid stays refunded";
+                note(Incident::AidAstray, request, what, None);
                 answer.say("warn_msg", &returned(&payment));
             }
-        } else if answer.is_refused() && before.confirmed {
-            (tracked.step.number, tracked.step.booked_on) = (before.number, before.booked_on);
-            after_platform(request, tracked.note(Step::Confirmed).await)?;
-        } else if answer.is_refused() && !before.reversed && !before.number.is_empty() {
-            note(
-                Incident::OutcomeUnknown,
-                request,
-                "an earlier reversal had no answer, and counts as done",
-                None,
-            );
         }
         Ok(answer)
     }

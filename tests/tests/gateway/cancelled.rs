@@ -4,6 +4,7 @@
 use super::again::Town;
 use super::ask;
 use super::hospital::{front, message, msgid, standing};
+use super::platform::closed;
 use futures::future::{join, join_all};
 use rand::Rng;
 use serde_json::{Value, json};
@@ -91,6 +92,48 @@ fn copies_at_two_gateways_cost_no_donor_money() {
     });
 }
 
+/// The platform refuses one copy, and the answer to the other one is lost.
+#[test]
+fn each_of_two_copies_at_the_same_time_counts() {
+    run(async |_| {
+        let town = Town::start().await;
+        let [paid, cancel] = [1, 2].map(msgid);
+        assert!(town.settle(&paid, "TEST-ID-1", "M7").await);
+        let cancel = message("2208", &cancel, &json!({"setl_id": "M7"}));
+        let [lost, refused] =
+            ["/lost", ""].map(|path| front(&town.client, &format!("{}{path}", town.upstream)));
+        join(ask(&lost, &cancel), ask(&refused, &cancel)).await;
+        assert_eq!(standing(&town.client, &paid).await, 0, "the platform may have done the first");
+    });
+}
+
+/// The aid has gone back, and the platform still repeats its answer to the settlement.
+#[test]
+fn a_copy_of_a_settlement_is_not_paid_during_its_cancellation() {
+    run(async |_| {
+        let town = Town::start().await;
+        let [paid, cancel, again] = [1, 2, 3].map(msgid);
+        let data = cancelled_in_vain(&town, &paid, &cancel).await;
+        assert!(town.settle(&again, "TEST-ID-1", "M1").await, "it shows the aid of the first");
+        town.send("2208", &cancel, data).await;
+        assert_eq!([standing(&town.client, &paid).await, standing(&town.client, &again).await], [0, 0]);
+    });
+}
+
+#[test]
+fn a_reversal_that_does_not_reach_the_platform_takes_no_aid() {
+    run(async |_| {
+        let town = Town::start().await;
+        let [paid, cancel, reversal] = [1, 2, 3].map(msgid);
+        assert!(town.settle(&paid, "TEST-ID-1", "M1").await);
+        town.send("2208", &cancel, json!({"setl_id": "M1"})).await;
+        let reversal = message("2601", &reversal, &json!({"omsgid": cancel, "oinfno": "2208"}));
+        let (upstream, _socket) = closed();
+        assert_eq!(ask(&front(&town.client, &upstream), &reversal).await, "", "the hospital must ask again");
+        assert_eq!((standing(&town.client, &paid).await, town.platform.stands(&paid)), (0, false));
+    });
+}
+
 /// The first answer is lost, and so is that of the same message when it is sent again.
 #[test]
 fn a_repeated_cancellation_can_be_reversed() {
@@ -105,12 +148,13 @@ fn a_repeated_cancellation_can_be_reversed() {
     });
 }
 
-/// A hospital settles again, cancels, and reverses the cancellations, in any order and at the same time.
+/// A hospital settles again, cancels, and reverses the cancellations, in any order and at the same time. Each message
+/// takes one of three gateways.
 #[test]
 fn messages_at_the_same_time_leave_both_books_equal() {
     run(async |seed| {
         let town = Town::start().await;
-        let (gateway, mut rng) = (front(&town.client, &town.upstream), rng(seed, 0));
+        let (gateways, mut rng) = ([(); 3].map(|()| front(&town.client, &town.upstream)), rng(seed, 0));
         let mut stood = 0;
         for number in 0..SETTLEMENTS {
             let [paid, again, first, second, last] = [0, 1, 2, 3, 4].map(|place| msgid(number * 5 + place));
@@ -123,19 +167,22 @@ fn messages_at_the_same_time_leave_both_books_equal() {
             let mut messages = vec![message("2207", &again, &fee), cancel(&first), cancel(&first)];
             messages.extend([cancel(&second), reverse(&first, "2208"), reverse(&second, "2208")]);
             messages.retain(|_| rng.random_bool(0.6));
-            let sent = messages.iter().map(|message| (message, rng.random_range(0..8))).collect::<Vec<_>>();
-            let answers = join_all(sent.iter().map(async |(message, reads)| {
+            let sent = messages
+                .iter()
+                .map(|message| (message, rng.random_range(0..8), rng.random_range(0..3_usize)))
+                .collect::<Vec<_>>();
+            let answers = join_all(sent.iter().map(async |(message, reads, gateway)| {
                 // Reads of the ledger put the messages in another order each time.
                 for _ in 0..*reads {
                     standing(&town.client, &paid).await;
                 }
-                ask(&gateway, message).await
+                ask(&gateways[*gateway], message).await
             }));
             let (answers, stands) = (answers.await, town.platform.stands(&paid));
             let expected = if stands { 2_000 } else { 0 };
             assert_eq!(standing(&town.client, &visit).await, expected, "{sent:?} {answers:?}");
             stood += u32::from(stands);
-            ask(&gateway, &reverse(&paid, "2207")).await;
+            ask(&gateways[0], &reverse(&paid, "2207")).await;
         }
         assert!((SETTLEMENTS / 10..SETTLEMENTS).contains(&stood), "{stood} settlements still stood");
     });

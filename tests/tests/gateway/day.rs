@@ -58,7 +58,7 @@ struct Town {
     /// The gateways, until they are killed. Each message goes to any of them.
     gateways: [Mutex<Arc<Gateway>>; 2],
     platform: National,
-    /// The days on which the platform books. The ledger's is the second one.
+    /// The days on which the platform books. The ledger's is one of them, also if the test runs at midnight.
     days: [String; 2],
     /// The number of settlements that stayed cash, because the ledger could not be reached.
     without_ledger: AtomicU32,
@@ -316,7 +316,7 @@ fn all_books_agree_at_the_end_of_a_day() {
         let town = Town {
             gateways: [(); 2].map(|()| Mutex::new(Arc::new(started(&client, &settings)))),
             platform: platform.clone(),
-            days: [day(1), day(0)],
+            days: [day(0), day(-1)],
             without_ledger: AtomicU32::new(0),
             settings,
             client: client.clone(),

@@ -2,7 +2,7 @@
 
 use super::hospital::{HOSPITAL, enrol, front, message, msgid};
 use super::national::National;
-use super::platform::Platform;
+use super::platform::{Platform, closed};
 use super::{ask, country};
 use client::Client;
 use serde_json::{Value, json};
@@ -25,7 +25,8 @@ async fn stays_cash(client: &Client) {
 #[test]
 fn without_the_ledger_a_share_stays_cash() {
     run(async |_| {
-        stays_cash(&Client::connect_lazy(["http://127.0.0.1:1"]).expect("an address")).await;
+        let (nobody, _socket) = closed();
+        stays_cash(&Client::connect_lazy([nobody]).expect("an address")).await;
         // Connections are made, but nobody answers.
         let silent = TcpListener::bind("127.0.0.1:0").await.expect("a port");
         let address = format!("http://{}", silent.local_addr().expect("an address"));
@@ -50,7 +51,8 @@ fn without_a_quorum_a_share_stays_cash() {
 fn a_platform_that_cannot_be_reached_has_done_nothing() {
     run(async |_| {
         let (_cluster, client) = country().await;
-        let gateway = front(&client, "http://127.0.0.1:1");
+        let (nobody, _socket) = closed();
+        let gateway = front(&client, &nobody);
         let fee = json!({"mdtrt_cert_no": "TEST-ID-1", "medfee_sumamt": 120});
         let answer = ask(&gateway, &message("2207", &msgid(1), &fee)).await;
         assert!(answer.contains(r#""infcode":-1"#) && answer.contains("本次未办理"), "{answer}");
@@ -69,7 +71,8 @@ fn a_cancellation_that_failed_can_be_sent_again() {
         let paid: Value =
             serde_json::from_str(&ask(&gateway, &message("2207", &msgid(1), &fee)).await).expect("JSON");
         let cancel = json!({"psn_no": "PSNTEST-ID-1", "setl_id": paid["output"]["setlinfo"]["setl_id"]});
-        let unreachable = front(&client, "http://127.0.0.1:1");
+        let (nobody, _socket) = closed();
+        let unreachable = front(&client, &nobody);
         let id = msgid(2);
         let failed = ask(&unreachable, &message("2208", &id, &cancel)).await;
         assert!(failed.contains("本次未办理"), "{failed}");

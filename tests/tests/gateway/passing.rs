@@ -57,7 +57,9 @@ fn without_the_ledger_settlements_without_aid_are_undone() {
         let reversed = desk.send("2601", &json!({"psn_no": "PSN3", "omsgid": lost, "oinfno": "2207"})).await;
         assert_eq!(reversed["infcode"], 0, "{reversed}");
         // The till would pay out the aid in cash.
+        let before = incidents("cancellation_waits");
         let waits = desk.send("2208", &aided.named()).await;
+        assert!(incidents("cancellation_waits") > before);
         assert!(waits["err_msg"].as_str().is_some_and(|text| text.contains("本次未办理")), "{waits}");
         let stand: Vec<bool> = desk.platform.0.lock().settlements.iter().map(|one| one.stands()).collect();
         assert_eq!(stand, [true, false, false]);

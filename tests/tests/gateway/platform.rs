@@ -8,7 +8,7 @@ use parking_lot::Mutex;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use tokio::net::TcpListener;
+use tokio::net::{TcpListener, TcpSocket};
 use tokio::sync::Notify;
 use tonic::transport::Server;
 use tonic::transport::server::TcpIncoming;
@@ -20,6 +20,13 @@ pub async fn listen(routes: Router) -> String {
     let server = Server::builder().accept_http1(true);
     tokio::spawn(async move { server.serve_with_incoming(routes, TcpIncoming::from(listener)).await });
     address
+}
+
+/// An address at which nobody listens, and the socket that keeps it so.
+pub fn closed() -> (String, TcpSocket) {
+    let socket = TcpSocket::new_v4().expect("a socket");
+    socket.bind(([127, 0, 0, 1], 0).into()).expect("a port");
+    (format!("http://{}", socket.local_addr().expect("an address")), socket)
 }
 
 /// A settlement of the platform.
