@@ -128,6 +128,7 @@ fn later() -> Vec<(String, Vec<u8>)> {
         number: ledger::Reference::new("R-1"),
         booked_on: Some(Day(9)),
         unanswered: 2,
+        possible: 3,
         confirmed: true,
         reversed: false,
     };

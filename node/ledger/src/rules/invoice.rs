@@ -12,9 +12,19 @@ pub(super) fn unpaid(state: &State, spend: &Spend) -> RuleResult<()> {
     ensure(claimed(state, spend).is_none(), Refusal::BillPaid)
 }
 
-/// The payment or hold that stands for the same bill.
+/// The payment or hold that stands for the same bill, or else the payment that is cancelled at a platform.
 pub(super) fn claimed(state: &State, spend: &Spend) -> Option<Position> {
-    standing(state, spend.institution, spend.invoice.as_deref()).next()
+    standing(state, spend.institution, spend.invoice.as_deref()).next().or_else(|| cancelled(state, spend))
+}
+
+/// The last payment of the same bill, if one of its cancellations stands. A late copy of the settlement must not pay
+/// the bill again (rule 5g.16).
+fn cancelled(state: &State, spend: &Spend) -> Option<Position> {
+    let bill = spend.invoice.as_ref()?.bill.filter(|_| state.rule_level() >= 5)?;
+    let Spent::Paid(payment) = state.invoices.get((spend.institution, bill))?.billed? else { return None };
+    let record = &state.payments[payment];
+    (record.is_cancelled() && record.invoice.as_ref()?.bill == Some(bill))
+        .then(|| state.payments.key(payment).0)
 }
 
 /// The payments and holds that stand for a bill: open holds, and payments with something left. Each code has one at

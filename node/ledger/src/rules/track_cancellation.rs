@@ -88,29 +88,36 @@ impl TrackCancellation {
             number: None,
             booked_on: None,
             unanswered: 0,
+            possible: 0,
             confirmed: false,
             reversed: false,
         });
         Ok(all.last_mut().expect("it was added"))
     }
 
-    /// Takes the step.
+    /// Takes the step. Answers may come in another order than the platform has decided in, so they are counted.
     fn advance(&self, one: &mut Cancellation) {
         match self.step {
-            CancellationStep::Sent => one.unanswered = one.unanswered.saturating_add(1),
-            CancellationStep::Failed => one.unanswered = one.unanswered.saturating_sub(1),
-            CancellationStep::Confirmed => {
-                // The reversal has overtaken this confirmation, unless the platform has cancelled once more.
-                let is_another = one.unanswered > 0 || one.number.is_some() && one.number != self.number;
-                one.reversed &= !is_another;
-                one.confirmed = !one.reversed;
+            CancellationStep::Sent => {
+                one.unanswered = one.unanswered.saturating_add(1);
+                one.possible = one.possible.saturating_add(1);
+            }
+            CancellationStep::Failed => {
                 one.unanswered = one.unanswered.saturating_sub(1);
+                one.possible = one.possible.saturating_sub(1);
+            }
+            CancellationStep::Confirmed => {
+                (one.unanswered, one.confirmed) = (one.unanswered.saturating_sub(1), true);
                 (one.number, one.booked_on) = (self.number, self.booked_on);
             }
-            CancellationStep::Withdrawn | CancellationStep::Reversed => {
-                (one.unanswered, one.confirmed) = (0, false);
-                one.reversed |= self.step == CancellationStep::Reversed;
+            CancellationStep::Withdrawn => (one.unanswered, one.confirmed) = (0, false),
+            CancellationStep::Reversed => {
+                (one.possible, one.reversed) = (one.possible.saturating_sub(1), true)
             }
+        }
+        // The platform has reversed every copy that it can have done.
+        if one.reversed && one.possible == 0 {
+            (one.unanswered, one.confirmed) = (0, false);
         }
     }
 }

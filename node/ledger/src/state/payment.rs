@@ -88,9 +88,11 @@ pub struct Cancellation {
     pub booked_on: Option<Day>,
     /// The number of its copies that have no answer.
     pub unanswered: u16,
+    /// The number of its copies that may be in force: those that were sent, less failures and reversals.
+    pub possible: u16,
     /// True if the platform has cancelled the settlement, and no reversal has begun.
     pub confirmed: bool,
-    /// True if the platform has reversed it.
+    /// True if the platform has reversed it at least once.
     pub reversed: bool,
 }
 

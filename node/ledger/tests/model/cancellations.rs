@@ -2,11 +2,11 @@
 
 use super::invoices::payee;
 use super::undo::left;
-use super::{Model, RuleResult};
-use ledger::command::{CancellationStep as Step, Invoice};
+use super::{Model, PaymentRecord, RuleResult};
+use ledger::command::{CancellationStep as Step, Invoice, Spend};
 use ledger::rules::TrackCancellation;
 use ledger::state::Cancellation;
-use ledger::{Caller, Position, RefundId, Refusal};
+use ledger::{Caller, PaymentId, Position, RefundId, Refusal};
 
 /// The most cancellations of a payment.
 const KEPT: usize = 16;
@@ -17,20 +17,35 @@ pub(super) fn may_be_done(one: &Cancellation) -> bool {
 
 /// A cancellation after a step.
 fn after(old: Cancellation, wish: &TrackCancellation) -> Cancellation {
-    let answered = Cancellation { unanswered: old.unanswered.max(1) - 1, ..old };
-    let numbered = Cancellation { number: wish.number, booked_on: wish.booked_on, ..answered };
-    let is_overtaken = old.reversed && old.unanswered == 0 && [None, wish.number].contains(&old.number);
-    match wish.step {
-        Step::Sent => Cancellation { unanswered: old.unanswered + 1, ..old },
-        Step::Failed => answered,
-        Step::Confirmed if is_overtaken => numbered,
-        Step::Confirmed => Cancellation { confirmed: true, reversed: false, ..numbered },
+    let (unanswered, possible) = (old.unanswered.max(1) - 1, old.possible.max(1) - 1);
+    let (number, booked_on) = (wish.number, wish.booked_on);
+    let new = match wish.step {
+        Step::Sent => Cancellation { unanswered: old.unanswered + 1, possible: old.possible + 1, ..old },
+        Step::Failed => Cancellation { unanswered, possible, ..old },
+        Step::Confirmed => Cancellation { unanswered, number, booked_on, confirmed: true, ..old },
         Step::Withdrawn => Cancellation { unanswered: 0, confirmed: false, ..old },
-        Step::Reversed => Cancellation { unanswered: 0, confirmed: false, reversed: true, ..old },
+        Step::Reversed => Cancellation { possible, reversed: true, ..old },
+    };
+    match (new.reversed, new.possible) {
+        (true, 0) => Cancellation { unanswered: 0, confirmed: false, ..new },
+        _ => new,
     }
 }
 
 impl Model {
+    /// The payments and holds that keep a bill from being paid. A cancelled one comes last.
+    pub(super) fn in_the_way(&self, spend: &Spend) -> Vec<Position> {
+        let (shop, noted) = (spend.institution, spend.invoice.as_deref());
+        let name = noted.and_then(|noted| noted.bill);
+        let is_cancelled = |bill: &PaymentRecord| {
+            bill.cancellations.iter().any(may_be_done)
+                && bill.invoice.as_ref().and_then(|its| its.bill) == name
+        };
+        let last = name.and_then(|name| self.claims.get(&(shop, name)).copied());
+        let cancelled = last.filter(|last| self.bills.get(&PaymentId(*last)).is_some_and(is_cancelled));
+        self.claimed(shop, noted).into_iter().chain(cancelled).collect()
+    }
+
     pub(super) fn track_cancellation(
         &mut self,
         at: Position,
@@ -48,6 +63,7 @@ impl Model {
                 number: None,
                 booked_on: None,
                 unanswered: 0,
+                possible: 0,
                 confirmed: false,
                 reversed: false,
             });

@@ -159,7 +159,7 @@ impl Model {
     fn counter_hint(&self, spend: &Spend, refusal: Refusal) -> Option<Hint> {
         match refusal {
             Refusal::BillPaid => {
-                let earlier = self.claimed(spend.institution, spend.invoice.as_deref());
+                let earlier = self.in_the_way(spend);
                 earlier.first().map(|at| Hint::Earlier(vec![*at]))
             }
             Refusal::NotCovered => {

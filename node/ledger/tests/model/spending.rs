@@ -185,7 +185,7 @@ impl Model {
         reasons.when(!shop.wallet_open, Refusal::InstitutionClosed);
         reasons.when(shop.suspended.is_some(), Refusal::InstitutionSuspended);
         reasons.when(spend.credential.holder != spend.beneficiary, Refusal::CredentialNotOwn);
-        let claimed = self.claimed(spend.institution, spend.invoice.as_deref());
+        let claimed = self.in_the_way(spend);
         reasons.when(!claimed.is_empty(), Refusal::BillPaid);
         let split = self.split(&Wish::counter(spend, shop.area));
         reasons.when(spend.all_or_nothing && split.cash > 0, Refusal::NotCovered);

@@ -319,7 +319,7 @@ pub const RULINGS: &[(&str, &str)] = &[
     ),
     (
         "5g.16",
-        "A payment is refunded while one of its cancellations is confirmed by the platform, or has a copy without an answer. Meanwhile, none of its refunds is undone. When no such cancellation is left, their refund is undone.",
+        "A payment is refunded while one of its cancellations is confirmed by the platform, or has a copy without an answer. Meanwhile, its bill is not paid again, and none of its refunds is undone. When no such cancellation is left, their refund is undone. A confirmation counts unless the platform has reversed as many copies as it can have done.",
     ),
 ];
 
