@@ -256,7 +256,13 @@ impl Counter {
     /// The payments and refunds of a day ("2026-10-03").
     pub async fn day(&self, day: String) -> Result<Vec<ReconcileRow>, Failure> {
         let client = self.client.within(DAY);
-        Ok(client.reconcile(Payee::Institution(self.institution.clone()), day).await?.value.rows)
+        match client.reconcile(Payee::Institution(self.institution.clone()), day).await {
+            Ok(read) => Ok(read.value.rows),
+            // The day has not begun, or the ledger does not know the institution.
+            Err(client::Error::Malformed { field, .. }) if field == "day" => Ok(Vec::new()),
+            Err(client::Error::Absent { .. }) => Ok(Vec::new()),
+            Err(error) => Err(error.into()),
+        }
     }
 
     /// The payments with this reference or bill, the newest first.
