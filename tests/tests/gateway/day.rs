@@ -382,7 +382,7 @@ fn all_books_agree_at_the_end_of_a_day() {
         for one in settlements.iter().filter(|one| !one.stands()) {
             assert_eq!(standing(&client, &one.institution, &one.msgid, &one.patient).await, 0, "{one:?}");
         }
-        for institution in INSTITUTIONS {
+        join_all(INSTITUTIONS.map(async |institution| {
             let book: Vec<Entry> = books
                 .iter()
                 .filter(|(code, _)| *code == institution)
@@ -390,7 +390,8 @@ fn all_books_agree_at_the_end_of_a_day() {
                 .collect();
             let mut window = Window { town: &town, institution, number: 9, messages: 0, rng: rng(seed, 3) };
             window.compare(&book).await;
-        }
+        }))
+        .await;
         let [killed, unknown] = [&town.killed, &town.unknown].map(|count| count.load(Ordering::Relaxed));
         eprintln!(
             "{stood} settlements stand, {aided} with aid; {killed} gateways killed, {harmed} faults of nodes, {unknown} reversed"
