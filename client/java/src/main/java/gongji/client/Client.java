@@ -1,0 +1,172 @@
+package gongji.client;
+
+import com.google.protobuf.Message;
+import com.google.protobuf.Parser;
+import gongji.client.LedgerException.Kind;
+import gongji.v1.Caller;
+import gongji.v1.GetReceiptRequest;
+import gongji.v1.GetReceiptResponse;
+import gongji.v1.Reason;
+import gongji.v1.SubmitRequest;
+import gongji.v1.SubmitResponse;
+import gongji.v1.Transaction;
+import java.time.Duration;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.function.Consumer;
+
+/**
+ * A client for the nodes of a cluster. Any number of threads may share it.
+ *
+ * <p>Any node takes every call. If one does not answer, the client goes on at the next, and stays there. The clients
+ * that {@link #actingAs}, {@link #within} and {@link #attempting} return share their connections with this one.
+ */
+public final class Client extends Calls implements AutoCloseable {
+    /** The most bytes of one transaction. */
+    private static final int TRANSACTION_BYTES_MAX = 1 << 20;
+    /** The longest silence of a node between two parts of a list. */
+    private static final Duration LIST_SILENCE = Duration.ofMinutes(2);
+
+    private final Nodes nodes;
+    private final Caller caller;
+    private final Duration deadline;
+    private final Duration attempt;
+
+    private Client(Nodes nodes, Caller caller, Duration deadline, Duration attempt) {
+        this.nodes = nodes;
+        this.caller = caller;
+        this.deadline = deadline;
+        this.attempt = attempt;
+    }
+
+    /**
+     * Creates a client. Connections are made when they are needed.
+     *
+     * @param addresses some nodes, such as "10.32.0.5:7701,10.41.0.5:7701"
+     * @param certificates null only if all addresses begin with http://, for nodes with --insecure on this machine
+     */
+    public static Client of(String addresses, Certificates certificates) {
+        return new Client(new Nodes(addresses, certificates), null, Duration.ofSeconds(15), Duration.ofSeconds(4));
+    }
+
+    /** Returns a client that prepares transactions of this caller. As a person, it also reads for this person. */
+    public Client actingAs(Caller caller) {
+        return new Client(nodes, caller, deadline, attempt);
+    }
+
+    /** Returns a client with another limit for a call with all its attempts. The default is 15 seconds. */
+    public Client within(Duration deadline) {
+        return new Client(nodes, caller, limit(deadline), attempt);
+    }
+
+    /** Returns a client with another limit for one attempt, after which the next node is tried. The default is 4 seconds. */
+    public Client attempting(Duration attempt) {
+        return new Client(nodes, caller, deadline, limit(attempt));
+    }
+
+    /**
+     * Sends a transaction until its outcome is known or the deadline has passed. It is never done twice, however often
+     * it is sent. An interrupt of the thread ends the call like the deadline.
+     *
+     * @throws LedgerException if this call has certainly not done it. An earlier call with it may have.
+     */
+    public Answer submit(Transaction transaction) throws LedgerException {
+        if (transaction.getSerializedSize() > TRANSACTION_BYTES_MAX) {
+            throw new LedgerException(Kind.MALFORMED, "transaction: has more than " + TRANSACTION_BYTES_MAX + " bytes");
+        }
+        String id = transaction.getRequestId().toLowerCase(Locale.ROOT);
+        try {
+            return retry().run(node -> {
+                boolean sealed = nodes.seals;
+                try {
+                    return submitOnce(node, transaction, id, sealed);
+                } catch (Failure failure) {
+                    if (sealed || failure.reason != Reason.REASON_SEAL_MISSING || nodes.certificates == null) throw failure;
+                    nodes.seals = true;
+                    return submitOnce(node, transaction, id, true);
+                }
+            });
+        } catch (Retry.GivenUp end) {
+            return end.ofTransaction(id);
+        }
+    }
+
+    private Answer submitOnce(Retry.Turn node, Transaction transaction, String id, boolean sealed) throws Failure {
+        SubmitRequest request = sealed
+            ? Seals.request(transaction, nodes.certificates.current())
+            : SubmitRequest.newBuilder().setTransaction(transaction).build();
+        SubmitResponse response = nodes.ask(node, "/gongji.v1.Ledger/Submit", request, null, SubmitResponse.parser());
+        if (!response.getResult().getRequestId().equals(id)) throw Failure.lost("the answer is not about this transaction");
+        return new Answer(response.getResult());
+    }
+
+    /**
+     * Returns the outcome of an earlier request of this client's caller, if the ledger remembers one. A copy that is
+     * still on its way may be decided later.
+     */
+    public Optional<Answer> receipt(String requestId) throws LedgerException {
+        GetReceiptResponse found = getReceipt(GetReceiptRequest.newBuilder().setRequestId(requestId).setCaller(caller()).build());
+        return found.hasResult() ? Optional.of(new Answer(found.getResult())) : Optional.empty();
+    }
+
+    /** Follows the events that concern this client's certificate, from a log index on. The ledger begins at 1. */
+    public Feed feed(long fromIndex) {
+        if (fromIndex < 0) throw new IllegalArgumentException("a log index is never below 0");
+        return new Feed(new FeedConnection(nodes, person(), attempt), Math.max(fromIndex, 1));
+    }
+
+    /** Follows the events that come after the first call of {@link Feed#next}. */
+    public Feed feedFromNow() {
+        return new Feed(new FeedConnection(nodes, person(), attempt), 0);
+    }
+
+    /** Closes the connections and feeds of this client, and of all that share them. An open connection keeps the JVM alive. */
+    @Override
+    public void close() {
+        nodes.close();
+    }
+
+    @Override
+    Transaction.Builder envelope() {
+        return Transaction.newBuilder().setRequestId(Values.newRequestId()).setCaller(caller());
+    }
+
+    @Override
+    <T> T query(String path, Message request, Parser<T> parser) throws LedgerException {
+        try {
+            return retry().run(node -> nodes.ask(node, path, request, person(), parser));
+        } catch (Retry.GivenUp end) {
+            throw end.ofQuery();
+        }
+    }
+
+    /** No other node can continue a list, so only its beginning is tried again. */
+    @Override
+    <T> void list(String path, Message request, Parser<T> parser, Consumer<? super T> parts) throws LedgerException {
+        try (Nodes.Stream<T> stream = retry().run(node -> nodes.stream(node, path, request, person(), parser, LIST_SILENCE))) {
+            for (T part; (part = stream.next()) != null; ) parts.accept(part);
+        } catch (Retry.GivenUp end) {
+            throw end.ofQuery();
+        } catch (Failure failure) {
+            throw new LedgerException(Kind.NO_ANSWER, "the list has broken off: " + failure.getMessage(), failure);
+        }
+    }
+
+    private Retry retry() {
+        return new Retry(nodes.rota, deadline, attempt);
+    }
+
+    private Caller caller() {
+        if (caller == null) throw new IllegalStateException("this needs a caller: use the client that actingAs returns");
+        return caller;
+    }
+
+    private String person() {
+        return caller != null && caller.hasPerson() ? caller.getPerson() : null;
+    }
+
+    private static Duration limit(Duration time) {
+        if (time.toMillis() < 1 || time.toDays() > 365) throw new IllegalArgumentException("not from 1 ms to a year: " + time);
+        return time;
+    }
+}

@@ -1,0 +1,146 @@
+package gongji.client;
+
+import com.google.protobuf.Empty;
+import com.google.protobuf.Message;
+import com.google.protobuf.Parser;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+
+/** The nodes of a cluster. Makes single attempts, and leaves a node that shows no sign of life. */
+final class Nodes {
+    /** The time without a byte after which a node is asked for a sign of life, and the time that it has for one. */
+    private static final long QUIET = 500_000_000, PATIENCE = 1_000_000_000;
+    private static final ExecutorService THREADS = Executors.newCachedThreadPool(work -> {
+        Thread thread = new Thread(work, "gongji-client");
+        thread.setDaemon(true);
+        return thread;
+    });
+
+    final Rota rota;
+    final Certificates certificates;
+    /** True once a node has required seals. */
+    volatile boolean seals;
+    private final List<Link> links = new ArrayList<>();
+    private final Set<Link> streams = ConcurrentHashMap.newKeySet();
+
+    Nodes(String addresses, Certificates certificates) {
+        this.certificates = certificates;
+        for (String address : addresses.split(",", -1)) links.add(new Link(address.trim(), certificates, Duration.ZERO));
+        rota = new Rota(links.size());
+    }
+
+    /** Sends a request once, and returns its only answer. */
+    <T> T ask(Retry.Turn turn, String path, Message request, String person, Parser<T> parser) throws Failure {
+        Link link = links.get(turn.node);
+        Exchange exchange = new Exchange(link, path, request, person, turn.end - System.nanoTime());
+        try {
+            return await(turn, link, exchange, () -> exchange.only(parser));
+        } finally {
+            exchange.cancel();
+        }
+    }
+
+    /** The messages of one answer. It has a connection of its own, because a slow reader would hold up all calls on it. */
+    final class Stream<T> implements AutoCloseable {
+        private final Link link;
+        private final Exchange exchange;
+        private final Parser<T> parser;
+        private T first;
+
+        private Stream(Link link, Exchange exchange, Parser<T> parser) {
+            this.link = link;
+            this.exchange = exchange;
+            this.parser = parser;
+        }
+
+        /** Returns null at the end. */
+        T next() throws Failure {
+            T message = first;
+            first = null;
+            return message != null ? message : exchange.next(parser);
+        }
+
+        @Override
+        public void close() {
+            exchange.cancel();
+            link.close();
+            streams.remove(link);
+        }
+    }
+
+    /** Sends a request once, and waits for the first message of its answer. */
+    <T> Stream<T> stream(Retry.Turn turn, String path, Message request, String person, Parser<T> parser, Duration silence)
+            throws Failure {
+        Link link = new Link(links.get(turn.node).address, certificates, silence);
+        Stream<T> stream = new Stream<>(link, new Exchange(link, path, request, person, 0), parser);
+        streams.add(link);
+        if (rota.isClosed) link.close();
+        try {
+            stream.first = await(turn, link, stream.exchange, stream::next);
+            if (stream.first == null) throw Failure.lost(link.address + ": the answer is empty");
+            return stream;
+        } catch (Failure failure) {
+            stream.close();
+            throw failure;
+        }
+    }
+
+    /** A node that only waits for a new leader or for its turn answers other calls meanwhile. A frozen one does not. */
+    private <T> T await(Retry.Turn turn, Link link, Exchange exchange, Callable<T> work) throws Failure {
+        long before = link.heard(), heard = before, since = System.nanoTime();
+        // Each silent node doubles the patience, because this machine's own line may be the slow one.
+        long patience = QUIET + (PATIENCE << Math.min(turn.silences, 3));
+        Future<T> answer = THREADS.submit(work);
+        Exchange probe = null;
+        try {
+            for (long left; (left = turn.end - System.nanoTime()) > 0; ) {
+                try {
+                    return answer.get(Math.min(left, QUIET), TimeUnit.NANOSECONDS);
+                } catch (TimeoutException notYet) {
+                    if (link.heard() != heard) {
+                        heard = link.heard();
+                        since = System.nanoTime();
+                    } else if (rota.size > 1 && System.nanoTime() - since >= patience) {
+                        Failure failure = exchange.abandon("the node shows no sign of life", null);
+                        failure.isSilence = true;
+                        link.hangUp();
+                        throw failure;
+                    } else if (rota.size > 1 && exchange.wasSent()) {
+                        if (probe != null) probe.cancel();
+                        Exchange asked = new Exchange(link, "/grpc.health.v1.Health/Check", Empty.getDefaultInstance(), null, 0);
+                        probe = asked;
+                        THREADS.submit(() -> asked.only(Empty.parser()));
+                    }
+                }
+            }
+            Failure failure = exchange.abandon("no reply in time", null);
+            // A connection can hang for ever without breaking.
+            if (link.heard() == before) link.hangUp();
+            throw failure;
+        } catch (ExecutionException ended) {
+            if (ended.getCause() instanceof Failure) throw (Failure) ended.getCause();
+            throw exchange.abandon(ended.getCause().toString(), ended.getCause());
+        } catch (InterruptedException interrupt) {
+            Thread.currentThread().interrupt();
+            throw exchange.abandon("the thread was interrupted", interrupt);
+        } finally {
+            if (probe != null) probe.cancel();
+        }
+    }
+
+    void close() {
+        rota.isClosed = true;
+        links.forEach(Link::close);
+        streams.forEach(Link::close);
+    }
+}

@@ -1,0 +1,69 @@
+package gongji.client;
+
+import com.google.protobuf.ByteString;
+import gongji.v1.AuthoriseSpend;
+import gongji.v1.Credential;
+import gongji.v1.CredentialKind;
+import gongji.v1.Seal;
+import gongji.v1.Settle;
+import gongji.v1.SubmitRequest;
+import gongji.v1.Transaction;
+import java.nio.charset.StandardCharsets;
+import java.security.GeneralSecurityException;
+import java.security.MessageDigest;
+import java.security.cert.X509Certificate;
+import java.util.Base64;
+
+/** Seals: the signature of a sender over a transaction in the form in which the ledger keeps it. */
+final class Seals {
+    private Seals() {}
+
+    static SubmitRequest request(Transaction transaction, Identity sender) throws Failure {
+        Transaction whole = withDefaults(transaction);
+        try {
+            Seal.Builder seal = Seal.newBuilder().setSignature(ByteString.copyFrom(sender.sign(signedText(whole))));
+            for (X509Certificate certificate : sender.chain) seal.addCertificates(ByteString.copyFrom(certificate.getEncoded()));
+            return SubmitRequest.newBuilder().setTransaction(whole).setSeal(seal).build();
+        } catch (GeneralSecurityException unable) {
+            throw new Failure(Failure.UNAUTHENTICATED, "the key cannot seal: " + unable.getMessage(), unable);
+        }
+    }
+
+    /** The root of a tree with one transaction is the hash of this leaf. */
+    private static byte[] signedText(Transaction transaction) throws GeneralSecurityException {
+        MessageDigest leaf = MessageDigest.getInstance("SHA-256");
+        leaf.update((byte) 0);
+        String root = Base64.getEncoder().encodeToString(leaf.digest(transaction.toByteArray()));
+        return ("gongji/seal/v1\n1\n" + root + "\n").getBytes(StandardCharsets.US_ASCII);
+    }
+
+    /** Fills in what a client may leave out, as proto/src/defaults.rs does. */
+    static Transaction withDefaults(Transaction transaction) {
+        Transaction.Builder whole = transaction.toBuilder();
+        if (whole.hasNotAfter()) whole.getNotAfterBuilder().setNanos(whole.getNotAfter().getNanos() / 1_000_000 * 1_000_000);
+        if (whole.hasSettle()) {
+            Settle.Builder it = whole.getSettleBuilder();
+            if (!it.hasUseOwnAccount()) it.setUseOwnAccount(true);
+            if (!it.hasCredential()) it.setCredential(ownCode(it.getBeneficiary()));
+            if (it.getMedType().isEmpty()) it.setMedType(usualTreatment(it.getInstitution()));
+        } else if (whole.hasAuthoriseSpend()) {
+            AuthoriseSpend.Builder it = whole.getAuthoriseSpendBuilder();
+            if (!it.hasUseOwnAccount()) it.setUseOwnAccount(true);
+            if (!it.hasCredential()) it.setCredential(ownCode(it.getBeneficiary()));
+            if (it.getMedType().isEmpty()) it.setMedType(usualTreatment(it.getInstitution()));
+        } else if (whole.hasPayPremium() && !whole.getPayPremium().hasUseOwnAccount()) {
+            whole.getPayPremiumBuilder().setUseOwnAccount(true);
+        } else if (whole.hasSetDirectLimits()) {
+            whole.getSetDirectLimitsBuilder().setLimits(whole.getSetDirectLimits().getLimits());
+        }
+        return whole.build();
+    }
+
+    private static Credential ownCode(String person) {
+        return Credential.newBuilder().setKind(CredentialKind.CREDENTIAL_KIND_ELECTRONIC_CODE).setHolder(person).build();
+    }
+
+    private static String usualTreatment(String institution) {
+        return institution.startsWith("P") ? "41" : "11";
+    }
+}
