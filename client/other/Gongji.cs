@@ -69,6 +69,8 @@ public class Answer {
 public class Gongji {
     readonly string[] addresses;
     readonly X509Certificate2 client;
+    /// The node that is asked first. It changes only when this node fails.
+    volatile int preferred;
 
     /// Takes the addresses of one or more nodes, "https://a:7701,https://b:7701", and the folder of the certificates.
     public Gongji(string addresses, string certs) {
@@ -90,12 +92,14 @@ public class Gongji {
     /// Sends the same request to one node after the other, until there is a final answer with this word.
     Answer Ask(string path, string text, string word) {
         var end = DateTime.UtcNow.AddMinutes(2);
-        for (var tries = 0; ; tries++) {
-            var address = addresses[tries % addresses.Length];
+        for (int tries = 0, node = preferred; ; tries++) {
+            var address = addresses[node];
             var request = (HttpWebRequest)WebRequest.Create(address + path);
             if (client != null) request.ClientCertificates.Add(client);
             var answer = Send(request, text);
-            if (answer.IsFinal(word) || DateTime.UtcNow > end) return answer;
+            if (answer.IsFinal(word)) return answer;
+            preferred = node = (node + 1) % addresses.Length;
+            if (DateTime.UtcNow > end) return answer;
             Console.Error.WriteLine(address + ": " + answer.Status + " " + answer.Text + "; trying again");
             Thread.Sleep(Math.Min(100 * (tries + 1), 2000));
         }

@@ -71,6 +71,8 @@ public class Gongji {
 
     private final String[] addresses;
     private final SSLSocketFactory tls;
+    /** The node that is asked first. It changes only when this node fails. */
+    private volatile int preferred;
 
     /** Takes the addresses of one or more nodes, "https://a:7701,https://b:7701", and the folder of certificates. */
     public Gongji(String addresses, String certs) throws IOException, GeneralSecurityException {
@@ -95,10 +97,12 @@ public class Gongji {
     /** Sends the same request to one node after the other, until there is a final answer with this word. */
     private Answer ask(String path, String text, String word) throws InterruptedException {
         long end = System.nanoTime() + 120_000_000_000L;
-        for (int tries = 0; ; tries++) {
-            String address = addresses[tries % addresses.length];
+        for (int tries = 0, node = preferred; ; tries++) {
+            String address = addresses[node];
             Answer answer = send(address + path, text, new HashMap<>(), tls);
-            if (answer.isFinal(word) || System.nanoTime() > end) return answer;
+            if (answer.isFinal(word)) return answer;
+            preferred = node = (node + 1) % addresses.length;
+            if (System.nanoTime() > end) return answer;
             System.err.println(address + ": " + answer.status + " " + answer.text + "; trying again");
             Thread.sleep(Math.min(100 * (tries + 1), 2000));
         }

@@ -59,6 +59,10 @@ type
     procedure AddCertificates(Sender: TObject; AHandler: TSocketHandler);
   end;
 
+var
+  { The node that is asked first. It changes only when this node fails. }
+  Preferred: Integer = 0;
+
 procedure TClient.AddCertificates(Sender: TObject; AHandler: TSocketHandler);
 begin
   if AHandler is TSSLSocketHandler then with TSSLSocketHandler(AHandler) do
@@ -131,12 +135,17 @@ function Ask(const Path, Text, Word: string): TAnswer;
 var
   Stop: TDateTime;
   Tries: Integer = 0;
+  Node: Integer;
 begin
+  Node := Preferred mod Length(Nodes);
   Stop := IncMinute(Now, 2);
   repeat
-    Result := Send(Nodes[Tries mod Length(Nodes)] + Path, Text, []);
+    Result := Send(Nodes[Node] + Path, Text, []);
     if (Result.Status = 200) and ((Word = '') or (Pos(Word, Result.Text) > 0)) then Exit;
-    if (Outcome(Result) = Wrong) or (Now > Stop) then Exit;
+    if Outcome(Result) = Wrong then Exit;
+    Node := (Node + 1) mod Length(Nodes);
+    Preferred := Node;
+    if Now > Stop then Exit;
     WriteLn(StdErr, Result.Status, ' ', Result.Text, '; trying again');
     Inc(Tries);
     Sleep(Min(100 * Tries, 2000));

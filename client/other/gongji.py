@@ -55,6 +55,7 @@ class Ledger:
     def __init__(self, addresses, certs=None):
         """Takes the addresses of one or more nodes: "https://a:7701,https://b:7701"."""
         self.addresses = addresses.split(",")
+        self.preferred = 0  # The node that is asked first. It changes only when this node fails.
         self.patience = 120  # seconds
         self.tls = None
         if certs:
@@ -63,11 +64,14 @@ class Ledger:
 
     def ask(self, path, text=None, word="{"):
         """Sends the same request to one node after the other, until there is a final answer with this word."""
-        end, tries = time.monotonic() + self.patience, 0
+        end, tries, node = time.monotonic() + self.patience, 0, self.preferred
         while True:
-            address = self.addresses[tries % len(self.addresses)]
+            address = self.addresses[node]
             status, answer = send(address + path, text, tls=self.tls)
-            if is_final(status, answer, word) or time.monotonic() > end:
+            if is_final(status, answer, word):
+                return status, answer
+            self.preferred = node = (node + 1) % len(self.addresses)
+            if time.monotonic() > end:
                 return status, answer
             print(f"{address}: {status} {answer}; trying again", file=sys.stderr)
             tries += 1

@@ -38,6 +38,8 @@ ask() { # PATH [TEXT [WORD]]
       case $answer in '{'*'}') ;; *) status=0 ;; esac
       case $status:$answer in 200:*"${3:-}"*) break 2 ;; esac
       [ "$(outcome "$status" "$answer")" != wrong ] || break 2
+      # A node that fails goes to the end of the list, also for later requests.
+      nodes=$(echo $nodes "$node" | cut -d ' ' -f 2-)
       [ "$(date +%s)" -lt "$end" ] || break 2
       echo "$node: $status $answer; trying again" >&2
     done

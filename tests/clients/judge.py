@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 """Tests the clients in client/other/: tests/clients/judge.py [--seed SEED] [LANGUAGE...], all of them by default.
 
-Each client says what the answers in tests/vectors/outcomes.json mean. Then it pays at a real ledger, through a proxy
-that loses a third of all replies: each bill must stand in the ledger exactly once. At last, it sends a hospital's day
-to the gateway.
+Each client says what the answers in tests/vectors/outcomes.json mean, and must remember the node that answers. Then it
+pays at a real ledger, through a proxy that loses a third of all replies: each bill must stand in the ledger exactly
+once. At last, it sends a hospital's day to the gateway.
 
 GONGJI_TEST_BIN names the program; without it, cargo builds it. The exit code is 77 if a language was skipped, because
 it cannot be installed here.
@@ -133,6 +133,21 @@ def check_meanings(language, certs):
             assert right, f"{found!r} after {times} requests for {vector}"
 
 
+def check_memory(name, language, certs):
+    """Once a node has failed, the client begins with the one that has answered."""
+    failed = set()
+
+    def fail(_, text):
+        failed.add(text)
+        return 503, '{"error":{"code":503}}', 1
+
+    doors = [Door(certs, fail), Door(certs, lambda *_: (200, '{"result":{"outcome":"OUTCOME_DONE"}}', 1))]
+    texts = [json.dumps({"number": number}) for number in range(3)]
+    with Driver(language, (" " if name == "shell" else ",").join(door.url for door in doors)) as driver:
+        assert [driver.ask(text).lower() for text in texts] == ["done"] * 3
+    assert failed == {texts[0]}, f"the node that fails has got {failed}"
+
+
 def check_bills(name, language, ledger, patient, url):
     """Pays, and reverses some payments. Returns the sums that must stand in the ledger, by their references."""
     expected = {}
@@ -257,6 +272,7 @@ def main():
                 found, answer = ledger.submit(json.dumps({"request_id": ledger.new_id(), "caller": caller, **call}))
                 assert found == gongji.DONE, answer
             check_meanings(language, certs)
+            check_memory(name, language, certs)
             expected = check_bills(name, language, ledger, patient, proxy.url)
             standing = collections.defaultdict(list)
             for day in {first_day, str(china_time().date())}:
