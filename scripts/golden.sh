@@ -9,6 +9,6 @@ export UPDATE_GOLDENFILES=1
 cargo test --workspace --quiet --test proto
 cargo test --workspace --quiet --test ledger -- golden:: scripts::
 cargo test --workspace --quiet --lib -- notary openapi
-cargo test --workspace --quiet --bin gongji --test sdk --test in_process are_published
+cargo test --workspace --quiet --bin gongji --test sdk --test in_process --test commands are_published
 git add --intent-to-add .
 git diff --stat

@@ -37,7 +37,7 @@ operate() {
   export GONGJI_CERTS=/srv/operator
   step "install"
   follow 'apt install ./gongji_0.3.0'
-  systemd-analyze verify --man=no gongji.service gongji-bridge.service
+  systemd-analyze verify --man=no gongji.service gongji-bridge.service gongji-gateway.service
   sudo -u gongji-bridge gongji-bridge --version
 
   step "the demo, which needs no other files"
@@ -124,7 +124,7 @@ operate() {
   rm -r /var/lib/gongji /etc/gongji
   follow 'apt install ./gongji_0.4.0'
   apt purge gongji
-  [ -z "$(ours)$(getent passwd gongji gongji-bridge)" ] || fail "purging has left $(ours)"
+  [ -z "$(ours)$(getent passwd gongji gongji-bridge gongji-gateway)" ] || fail "purging has left $(ours)"
 }
 
 folder=$(mktemp -d)

@@ -1,57 +1,79 @@
-//! The door for hospitals: HTTP, signatures, and the form of answers.
+//! The door for hospitals: the settings in force, and the form of answers.
 
 use crate::clock;
 use crate::failure::Failure;
 use crate::fields::Fields;
 use crate::front::Front;
+use crate::incidents::{Incident, note};
+use crate::members::{Members, Sender};
 use crate::message::{self, Charset, Done, Habits, Request};
+use crate::monitor::Monitor;
 use crate::person::Persons;
+use crate::readiness::{PROBE, Probe};
+use crate::refusal::Refusal;
 use crate::sandbox::{Fault, Reply, Sandbox};
 use crate::settings::{BadSettings, Member, Settings};
-use crate::signature::FAMILIES;
+use crate::tls::{self, Certificate};
 use crate::upstream::Upstream;
 use axum::body::to_bytes;
 use axum::http::request::Parts;
-use axum::http::{HeaderMap, Method, StatusCode, header};
+use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use client::Client;
-use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
-use hyper_util::server::conn::auto;
-use hyper_util::server::graceful::GracefulShutdown;
-use hyper_util::service::TowerToHyperService;
-use std::collections::BTreeMap;
-use std::pin::pin;
+use parking_lot::RwLock;
+use std::net::IpAddr;
 use std::sync::Arc;
-use std::time::{Duration, SystemTime};
-use tokio::net::TcpListener;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, Instant, SystemTime};
+use tokio_rustls::TlsConnector;
 
-/// The most bytes of a request. Files with the payments of a month are the largest.
-const BODY_BYTES_MAX: usize = 16 << 20;
-/// The most time in which a request must arrive.
-const ARRIVE: Duration = Duration::from_secs(30);
-/// The longest time between two requests of a connection. Programs of hospitals keep theirs open, and some cannot
-/// cope with a connection that ends just when they need it.
-const IDLE_MAX: Duration = Duration::from_secs(3_600);
-/// The pause after a connection could not be accepted.
-const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 /// The time that [`Fault::Slow`] takes.
 const SLOW: Duration = Duration::from_secs(60);
-/// The secrets with which requests to a sandbox may be signed.
-const SANDBOX_SECRETS: [(&str, &str); 3] =
-    [("tif", "made-up-token"), ("csb", "made-up-sk"), ("x-ca", "made-up-secret")];
+
+/// The address from which a request has come.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Peer(pub IpAddr);
+
+/// The secrets and certificates, which can be replaced while the gateway runs.
+pub(crate) struct Keys {
+    pub members: Members,
+    pub certificate: Option<Certificate>,
+    authorities: Option<TlsConnector>,
+}
+
+impl Keys {
+    /// Checks the settings, and reads their files.
+    fn read(settings: &Settings) -> Result<Keys, BadSettings> {
+        settings.check()?;
+        let pair = settings.tls_cert_file.as_ref().zip(settings.tls_key_file.as_ref());
+        Ok(Keys {
+            members: Members::read(settings)?,
+            certificate: pair.map(|(chain, key)| Certificate::read(chain, key)).transpose()?,
+            authorities: settings.upstream_ca_file.as_deref().map(tls::authorities).transpose()?,
+        })
+    }
+}
 
 /// The platform behind the door.
 #[derive(Debug)]
 enum Platform {
-    Front(Box<Front>),
+    Front(Box<Front>, Box<Upstream>),
     Sandbox(Box<Sandbox>),
 }
 
 /// A gateway between hospitals and the ledger.
 pub struct Gateway {
-    members: BTreeMap<String, Member>,
+    /// The settings at the start.
+    pub(crate) settings: Settings,
+    /// False while the last reload has been refused.
+    pub(crate) has_current_settings: AtomicBool,
+    pub(crate) monitor: Arc<Monitor>,
+    keys: RwLock<Arc<Keys>>,
     platform: Platform,
+    client: Client,
+    platform_probe: Probe,
+    ledger_probe: Probe,
 }
 
 impl Gateway {
@@ -60,136 +82,171 @@ impl Gateway {
     /// # Errors
     /// A setting is wrong, or a file with a secret cannot be read.
     pub fn new(client: Client, settings: &Settings) -> Result<Gateway, BadSettings> {
+        let (keys, monitor) = (Keys::read(settings)?, Arc::new(Monitor::new()));
         let platform = match &settings.upstream {
-            Some(address) if !address.starts_with("http://") => {
-                return Err(BadSettings::new("upstream must begin with http://", ""));
-            }
             Some(address) => {
                 let persons = Persons::new(settings.person_key()?);
-                Platform::Front(Box::new(Front::new(client, Upstream::new(address), persons)))
+                let upstream = Upstream::new(address, keys.authorities.clone(), monitor.clone());
+                let front = Front::new(client.clone(), upstream.clone(), persons);
+                Platform::Front(Box::new(front), Box::new(upstream))
             }
-            None => Platform::Sandbox(Box::new(Sandbox::new(client))),
+            None => Platform::Sandbox(Box::new(Sandbox::new(client.clone()))),
         };
-        Ok(Gateway { members: settings.members()?, platform })
+        Ok(Gateway {
+            settings: settings.clone(),
+            has_current_settings: AtomicBool::new(true),
+            monitor,
+            keys: RwLock::new(Arc::new(keys)),
+            platform,
+            client: client.within(PROBE),
+            platform_probe: Probe::new("platform"),
+            ledger_probe: Probe::new("ledger"),
+        })
+    }
+
+    /// Checks settings and their files.
+    ///
+    /// # Errors
+    /// Those of [`Gateway::new`].
+    pub fn check(settings: &Settings) -> Result<(), BadSettings> {
+        Keys::read(settings)?;
+        settings.upstream.iter().try_for_each(|_| settings.person_key().map(drop))
+    }
+
+    /// Takes the institutions, secrets and certificates of new settings: all or none. Logs the result. `read` is an
+    /// error if the settings could not be read.
+    pub fn reload(&self, read: Result<Settings, String>) {
+        let keys = read.and_then(|new| match self.settings.needs_restart(&new) {
+            Some(name) => Err(format!("a change of {name} needs a restart")),
+            None if new.institution.is_empty() && !self.keys().members.listed.is_empty() => {
+                Err("without institutions, everybody would be let in".into())
+            }
+            None => Keys::read(&new).map_err(|bad| bad.to_string()),
+        });
+        self.has_current_settings.store(keys.is_ok(), Ordering::Relaxed);
+        let keys = match keys {
+            Ok(keys) => keys,
+            Err(why) => {
+                return tracing::error!(%why, "the settings are not reloaded; the former ones stay in force");
+            }
+        };
+        if let (Platform::Front(_, upstream), Some(authorities)) = (&self.platform, &keys.authorities) {
+            upstream.connector.trust(authorities.clone());
+        }
+        let institutions = keys.members.listed.len();
+        *self.keys.write() = Arc::new(keys);
+        tracing::info!(institutions, "the settings are reloaded");
+    }
+
+    pub(crate) fn keys(&self) -> Arc<Keys> {
+        self.keys.read().clone()
     }
 
     /// The fingerprint of the key for persons. A sandbox has none.
     pub fn person_key(&self) -> Option<String> {
         match &self.platform {
-            Platform::Front(front) => Some(front.person_key()),
+            Platform::Front(front, _) => Some(front.person_key()),
             Platform::Sandbox(_) => None,
         }
     }
 
-    /// Serves hospitals until `stop` ends, and then until the last one has its answer.
-    pub async fn serve(self, listener: TcpListener, stop: impl Future<Output = ()>) {
-        let gateway = Arc::new(self);
-        let warning = tokio::spawn(gateway.clone().warn());
-        let routes = axum::Router::new().fallback(async move |request: axum::extract::Request| {
-            let (head, body) = request.into_parts();
-            // Load balancers ask like this if the gateway is there.
-            if head.method != Method::POST {
-                return "POST a message of the national interface\n".into_response();
-            }
-            match tokio::time::timeout(ARRIVE, to_bytes(body, BODY_BYTES_MAX)).await {
-                // It is finished even if the hospital has hung up, so that less is left to reverse.
-                Ok(Ok(body)) => {
-                    let gateway = gateway.clone();
-                    let answer = tokio::spawn(async move { gateway.answer(&head, body).await });
-                    answer.await.unwrap_or_else(|_| StatusCode::INTERNAL_SERVER_ERROR.into_response())
-                }
-                Ok(Err(_)) => StatusCode::PAYLOAD_TOO_LARGE.into_response(),
-                Err(_) => StatusCode::REQUEST_TIMEOUT.into_response(),
-            }
-        });
-        let mut server = auto::Builder::new(TokioExecutor::new());
-        server.http1().timer(TokioTimer::new()).header_read_timeout(IDLE_MAX);
-        let (ending, mut stop) = (GracefulShutdown::new(), pin!(stop));
-        loop {
-            let accepted = tokio::select! {
-                accepted = listener.accept() => accepted,
-                () = &mut stop => break,
-            };
-            let Ok((stream, _)) = accepted else {
-                tokio::time::sleep(ACCEPT_PAUSE).await;
-                continue;
-            };
-            // Without this, answers are only slower.
-            stream.set_nodelay(true).ok();
-            let service = TowerToHyperService::new(routes.clone());
-            let served = server.serve_connection(TokioIo::new(stream), service).into_owned();
-            // A connection that breaks has nobody who would hear of it.
-            tokio::spawn(ending.watch(served));
-        }
-        warning.abort();
-        ending.shutdown().await;
+    /// True if the platform answers. A sandbox has none.
+    pub(crate) async fn platform_is_up(&self) -> Option<bool> {
+        let Platform::Front(_, upstream) = &self.platform else { return None };
+        Some(self.platform_probe.is_up(upstream.probe()).await)
+    }
+
+    /// True if the ledger answers a read that needs a quorum.
+    pub(crate) async fn ledger_is_up(&self) -> bool {
+        let ask = async { self.client.policy().await.map(drop).map_err(|why| why.to_string()) };
+        self.ledger_probe.is_up(ask).await
     }
 
     /// Warns of settings in the ledger that do not fit a gateway in front of a platform.
-    async fn warn(self: Arc<Self>) {
-        if let Platform::Front(front) = &self.platform {
-            front.warn_of_double_spending(self.members.keys()).await;
+    pub(crate) async fn warn(self: Arc<Self>) {
+        if let Platform::Front(front, _) = &self.platform {
+            front.warn_of_double_spending(self.settings.institution.keys()).await;
         }
     }
 
     /// Answers one request. If the returned future is dropped, the outcome is unknown, and the hospital
     /// reverses the transaction.
     pub async fn answer(&self, head: &Parts, body: Bytes) -> Response {
-        let received = clock::now();
-        let Some(text) = Charset::read(&body) else {
-            return self.write(
-                None,
-                "",
-                received,
-                Err(Failure::refused("报文不正确：既不是 UTF-8 也不是 GBK")),
-            );
-        };
-        let request = match Request::read(&text) {
+        let (received, begun, keys) = (clock::now(), Instant::now(), self.keys());
+        let peer = head.extensions.get::<Peer>().map(|peer| peer.0);
+        let text =
+            Charset::read(&body).ok_or_else(|| Failure::refused("报文不正确：既不是 UTF-8 也不是 GBK"));
+        let mut request = match text.and_then(|text| Request::read(&text)) {
             Ok(request) => request,
-            Err(failure) => return self.write(None, "", received, Err(failure)),
+            Err(failure) => {
+                self.monitor.refused(Refusal::Unreadable, peer, None, None);
+                return self.write(None, "", received, Err(failure));
+            }
         };
-        let member = self.members.get(&request.institution);
-        if !self.may_send(member, &head.headers, &body, received) {
-            return unsigned(member.is_some() || self.members.is_empty());
-        }
-        let result = match &self.platform {
-            Platform::Front(front) => match front.answer(&request, member, head, body.clone()).await {
-                Ok(answer) => return answer.into_response(),
-                Err(failure) => Err(failure),
-            },
-            Platform::Sandbox(sandbox) => match sandbox.answer(&request, habits(member), received).await {
-                Reply::Message(result, None) => result,
-                Reply::Message(result, Some(fault)) => {
-                    return broken(fault, self.write(member, &request.area, received, result)).await;
-                }
-                Reply::File(bytes) => {
-                    return ([(header::CONTENT_TYPE, "application/octet-stream")], bytes).into_response();
-                }
-                Reply::UnknownInfno => return self.unknown_infno(member, received),
-            },
+        let sender = match keys.members.admit(&mut request, &head.headers, &body, received) {
+            Ok(sender) => sender,
+            Err(refusal) => {
+                self.monitor.refused(refusal, peer, Some(&request), None);
+                return refusal.into_response();
+            }
         };
-        if matches!(result, Err(Failure::Unknown | Failure::NotSent)) {
-            tracing::warn!(infno = %request.infno, institution = %request.institution, "the outcome is unknown");
-        }
-        self.write(member, &request.area, received, result)
+        let answer = self.pass(&request, sender, head, body, received).await;
+        self.monitor.answered(&request, answer.status().as_u16(), begun.elapsed());
+        answer
     }
 
-    /// True if a request has the signature that its institution needs. All others are for the platform.
-    fn may_send(&self, member: Option<&Member>, headers: &HeaderMap, body: &[u8], now: SystemTime) -> bool {
-        match (member, &self.platform) {
-            (Some(Member { signs: Some((family, key)), .. }), _) => {
-                family.key(headers) == Some(key.id.as_str()) && family.check(&key.secret, headers, body, now)
+    /// Answers a request that was let in.
+    async fn pass(
+        &self,
+        request: &Request,
+        sender: Sender<'_>,
+        head: &Parts,
+        body: Bytes,
+        received: SystemTime,
+    ) -> Response {
+        let member = if let Sender::Listed(member) = sender { Some(member) } else { None };
+        let answer = match (&self.platform, sender) {
+            (Platform::Front(_, upstream), Sender::Unlisted) => {
+                upstream.forward(head, body, Charset::Utf8).await
             }
-            (Some(_), _) => true,
-            (None, _) if !self.members.is_empty() => false,
-            (None, Platform::Front(_)) => true,
-            (None, Platform::Sandbox(_)) => {
-                let family = FAMILIES.into_iter().find(|family| family.key(headers).is_some());
-                family.is_none_or(|family| {
-                    let secret = SANDBOX_SECRETS.iter().find(|(name, _)| *name == family.name());
-                    secret.is_some_and(|(_, secret)| family.check(secret, headers, body, now))
-                })
+            (Platform::Front(front, _), _) => front.answer(request, member, head, body).await,
+            (Platform::Sandbox(sandbox), _) => return self.play(sandbox, request, member, received).await,
+        };
+        match answer {
+            Ok(answer) => answer.into_response(),
+            Err(failure) => self.write(member, &request.area, received, Err(failure)),
+        }
+    }
+
+    /// Answers a request in place of a platform.
+    async fn play(
+        &self,
+        sandbox: &Sandbox,
+        request: &Request,
+        member: Option<&Member>,
+        received: SystemTime,
+    ) -> Response {
+        let (result, fault) = match sandbox.answer(request, habits(member), received).await {
+            Reply::Message(result, fault) => (result, fault),
+            Reply::File(bytes) => {
+                return ([(header::CONTENT_TYPE, "application/octet-stream")], bytes).into_response();
             }
+            Reply::UnknownInfno => {
+                note(Incident::Refused, request, "the sandbox does not know the transaction", None);
+                return self.unknown_infno(member, received);
+            }
+        };
+        match &result {
+            Ok(_) => {}
+            Err(why @ Failure::Refused { .. }) => {
+                note(Incident::Refused, request, "a message is refused", Some(why))
+            }
+            Err(why) => note(Incident::OutcomeUnknown, request, "the hospital gets no outcome", Some(why)),
+        }
+        let answer = self.write(member, &request.area, received, result);
+        match fault {
+            Some(fault) => broken(fault, answer).await,
+            None => answer,
         }
     }
 
@@ -245,14 +302,6 @@ fn json(member: Option<&Member>, message: &Fields) -> Response {
     ([(header::CONTENT_TYPE, kind)], charset.write(message.to_string())).into_response()
 }
 
-fn unsigned(is_known: bool) -> Response {
-    let text = match is_known {
-        true => "签名不正确、已过期，或该机构无权使用此密钥：请检查密钥、签名的原文和本机时钟\n",
-        false => "网关的配置中没有该机构（fixmedins_code）\n",
-    };
-    (StatusCode::UNAUTHORIZED, text).into_response()
-}
-
 /// Spoils an answer after the money has moved.
 async fn broken(fault: Fault, answer: Response) -> Response {
     match fault {
@@ -263,7 +312,7 @@ async fn broken(fault: Fault, answer: Response) -> Response {
         Fault::Http500 => StatusCode::INTERNAL_SERVER_ERROR.into_response(),
         Fault::BrokenJson => {
             let (head, body) = answer.into_parts();
-            let body = to_bytes(body, BODY_BYTES_MAX).await.unwrap_or_default();
+            let body = to_bytes(body, usize::MAX).await.unwrap_or_default();
             let mut half = Response::new(body.slice(..body.len() / 2).into());
             half.headers_mut().extend(
                 head.headers.into_iter().filter(|(name, _)| name.as_ref() == Some(&header::CONTENT_TYPE)),

@@ -4,7 +4,8 @@
 //! ledger pays the personal share. The gateway stands in front of a platform (`front`), or plays one for
 //! vendors (`sandbox`). A platform that knows the personal share needs no gateway: it calls the ledger.
 //!
-//! `door` takes requests over HTTP and checks their signatures. `message` and `fields` read and write them.
+//! `server` takes requests over HTTP and `tls`, and `door` answers them once `members` has checked their signatures.
+//! `message` and `fields` read and write them. `monitor` and `readiness` tell operators how it goes.
 //! `counter` pays and undoes payments, with the request ids of `ids`. `turns` puts messages about a patient in order.
 //!
 //! Only the gateway sees names and certificate numbers. They never reach a node, a log or an error.
@@ -22,11 +23,17 @@ mod front;
 mod fuzz_messages;
 mod ids;
 mod incidents;
+mod members;
 mod message;
+mod monitor;
 mod person;
+mod readiness;
+mod refusal;
 mod sandbox;
+mod server;
 mod settings;
 pub mod signature;
+mod tls;
 mod turns;
 mod upstream;
 

@@ -3,22 +3,25 @@
 use crate::failure::Failure;
 use crate::fields::Fields;
 use crate::message::Charset;
+use crate::monitor::Monitor;
+use crate::tls::Connector;
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderName, Request, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use http_body_util::{BodyExt, Full, Limited};
 use hyper_util::client::legacy::Client;
-use hyper_util::client::legacy::connect::HttpConnector;
 use hyper_util::rt::{TokioExecutor, TokioTimer};
-use std::time::Duration;
+use std::error::Error;
+use std::fmt;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+use tokio_rustls::TlsConnector;
 
 /// The most time for an answer. Most programs of hospitals wait for a minute.
 const ANSWER: Duration = Duration::from_secs(55);
 /// The most bytes of an answer.
 const ANSWER_BYTES_MAX: usize = 64 << 20;
-/// The most time for making a connection.
-const CONNECT: Duration = Duration::from_secs(5);
 /// The longest time for which a connection without a request is kept. Most servers wait longer, so a request is
 /// never sent to one that is just closing the connection.
 const IDLE_MAX: Duration = Duration::from_secs(3);
@@ -47,10 +50,29 @@ fn leave_connection(headers: &mut HeaderMap) {
 }
 
 /// The platform behind the gateway.
-#[derive(Debug)]
+#[derive(Clone)]
 pub struct Upstream {
-    client: Client<HttpConnector, Full<Bytes>>,
+    client: Client<Connector, Full<Bytes>>,
+    pub connector: Connector,
     base: String,
+    monitor: Arc<Monitor>,
+}
+
+impl fmt::Debug for Upstream {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Upstream")
+    }
+}
+
+/// True if a proxy in front of the platform says with this status that the platform does not answer.
+fn is_absent(status: StatusCode) -> bool {
+    matches!(status.as_u16(), 502..=504)
+}
+
+/// An error with its causes.
+fn explained(problem: &(dyn Error + 'static)) -> String {
+    let causes = std::iter::successors(Some(problem), |&problem| problem.source());
+    causes.map(ToString::to_string).collect::<Vec<_>>().join(": ")
 }
 
 /// An answer of the platform.
@@ -66,13 +88,19 @@ pub struct Answer {
 
 impl Upstream {
     /// Creates connections when they are needed.
-    pub fn new(base: &str) -> Upstream {
-        let mut connector = HttpConnector::new();
-        connector.set_connect_timeout(Some(CONNECT));
-        connector.set_nodelay(true);
-        let mut builder = Client::builder(TokioExecutor::new());
-        let client = builder.pool_timer(TokioTimer::new()).pool_idle_timeout(IDLE_MAX).build(connector);
-        Upstream { client, base: base.trim_end_matches('/').to_owned() }
+    pub fn new(base: &str, authorities: Option<TlsConnector>, monitor: Arc<Monitor>) -> Upstream {
+        let (connector, mut builder) = (Connector::new(authorities), Client::builder(TokioExecutor::new()));
+        let client =
+            builder.pool_timer(TokioTimer::new()).pool_idle_timeout(IDLE_MAX).build(connector.clone());
+        Upstream { client, connector, base: base.trim_end_matches('/').to_owned(), monitor }
+    }
+
+    /// Checks that the platform answers. It has no page for this, so an error page will do.
+    pub async fn probe(&self) -> Result<(), String> {
+        let request = Request::get(format!("{}/", self.base)).body(Full::default());
+        let request = request.map_err(|problem| problem.to_string())?;
+        let status = self.client.request(request).await.map_err(|problem| explained(&problem))?.status();
+        if is_absent(status) { Err(status.to_string()) } else { Ok(()) }
     }
 
     /// Forwards a request with its headers, because the platform checks the signature, too. If no connection
@@ -84,17 +112,30 @@ impl Upstream {
         let mut request = request.body(Full::new(body)).map_err(|_| Failure::NotSent)?;
         *request.headers_mut() = parts.headers.clone();
         leave_connection(request.headers_mut());
+        let unknown = |why: &str| {
+            self.monitor.platform_failed("no_answer", why);
+            Failure::Unknown
+        };
         let answer = async {
+            let begun = Instant::now();
             let answer =
                 self.client.request(request).await.map_err(|problem| match problem.is_connect() {
-                    true => Failure::NotSent,
-                    false => Failure::Unknown,
+                    true => {
+                        self.monitor.platform_failed("not_sent", &explained(&problem));
+                        Failure::NotSent
+                    }
+                    false => unknown(&explained(&problem)),
                 })?;
             let (head, body) = answer.into_parts();
-            let body = Limited::new(body, ANSWER_BYTES_MAX).collect().await.map_err(|_| Failure::Unknown)?;
+            let body = Limited::new(body, ANSWER_BYTES_MAX).collect().await;
+            let body = body.map_err(|problem| unknown(&problem.to_string()))?;
+            self.monitor.platform_answered(begun.elapsed());
+            if head.status.is_server_error() {
+                self.monitor.platform_failed("status", head.status.as_str());
+            }
             Ok(Answer::new(head.status, head.headers, body.to_bytes(), charset))
         };
-        tokio::time::timeout(ANSWER, answer).await.unwrap_or(Err(Failure::Unknown))
+        tokio::time::timeout(ANSWER, answer).await.unwrap_or_else(|_| Err(unknown("no answer in time")))
     }
 }
 

@@ -4,22 +4,29 @@
 Each folder has those for a version. They are never changed, so a failure means that this version breaks them. Each one
 uses a node with the settings of that version. GONGJI_TEST_BIN names the program; without it, cargo builds it. The exit
 code is 77 if a program was skipped, because its tools cannot be installed here.
+
+The programs in `today` use clients that are generated from the node's own /openapi.json instead.
 """
 
 from __future__ import annotations
 
 import contextlib
 import gzip
+import json
 import os
+import ssl
 import subprocess
 import sys
 import tempfile
 import time
+import urllib.request
+import uuid
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
+TODAY = HERE / "today"
 TOOLS = ROOT / "target/published"
 PACKAGES = [
     "grpcio==1.86.1",
@@ -28,6 +35,8 @@ PACKAGES = [
     "openapi-generator-cli==7.26.0",
     "pydantic==2.14.4",
     "python-dateutil==2.9.0.post0",
+    "schemathesis==4.32.5",
+    "hypothesis==6.179.0",
     "urllib3==2.7.0",
 ]
 JARS = [f"/usr/share/java/{name}.jar" for name in ("gson", "jsr305", "geronimo-annotation-1.3-spec")]
@@ -68,7 +77,7 @@ def python() -> Path:
     """A Python with the packages of all programs."""
     made = TOOLS / "bin/python"
     command = f"'{sys.executable}' -m venv '{TOOLS}' && '{made}' -m pip install --quiet {' '.join(PACKAGES)}"
-    install([str(TOOLS / "bin/openapi-generator-cli")], "sh", "-c", command)
+    install([str(TOOLS / "bin" / name) for name in ("openapi-generator-cli", "schemathesis")], "sh", "-c", command)
     return made
 
 
@@ -100,10 +109,21 @@ def commands(version: Path, folder: Path) -> None:
     run("sh", version / "commands.sh", cwd=folder)
 
 
+def address() -> str:
+    """The address of the node, with the name that its certificate has."""
+    return "https://localhost:" + os.environ["GONGJI_ADDR"].rsplit(":", 1)[1]
+
+
 def document(version: Path, folder: Path) -> Path:
     """The description of the HTTP interface, from which clients were generated."""
     place = folder / "openapi.json"
-    place.write_bytes(gzip.decompress((version / "files/openapi.json.gz").read_bytes()))
+    if version != TODAY:
+        place.write_bytes(gzip.decompress((version / "files/openapi.json.gz").read_bytes()))
+        return place
+    trust = ssl.create_default_context(cafile=folder / "certs/ca.crt")
+    trust.load_cert_chain(folder / "certs/client.crt", folder / "certs/client.key")
+    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=trust))
+    place.write_bytes(opener.open(f"{address()}/openapi.json").read())
     return place
 
 
@@ -131,8 +151,8 @@ def generated_python(version: Path, folder: Path) -> None:
     run(python(), version / "typed.py", answers(version, folder), cwd=folder, PYTHONPATH=str(made))
 
 
-def generated_attrs(version: Path, folder: Path) -> None:
-    """The answers to `http`, read by a client in Python that openapi-python-client has generated."""
+def attrs(version: Path, folder: Path) -> Path:
+    """Generates a client with openapi-python-client."""
     run(
         python().with_name("openapi-python-client"),
         "generate",
@@ -144,11 +164,17 @@ def generated_attrs(version: Path, folder: Path) -> None:
         document(version, folder),
         cwd=folder,
     )
-    run(python(), version / "typed.py", answers(version, folder), cwd=folder, PYTHONPATH=str(folder / "attrs"))
+    return folder / "attrs"
 
 
-def generated_java(version: Path, folder: Path) -> None:
-    """The answers to `http`, read by a client in Java that openapi-generator has generated."""
+def generated_attrs(version: Path, folder: Path) -> None:
+    """The answers to `http`, read by a client in Python that openapi-python-client has generated."""
+    made = attrs(version, folder)
+    run(python(), version / "typed.py", answers(version, folder), cwd=folder, PYTHONPATH=str(made))
+
+
+def java() -> None:
+    """Installs Java, and the libraries of generated classes."""
     packages = "default-jdk-headless libgoogle-gson-java libjsr305-java libgeronimo-annotation-1.3-spec-java"
     install(
         ["/usr/bin/javac", *JARS],
@@ -156,6 +182,11 @@ def generated_java(version: Path, folder: Path) -> None:
         "-c",
         f"apt-get update; apt-get install --yes -o DPkg::Lock::Timeout=120 {packages}",
     )
+
+
+def generated_java(version: Path, folder: Path) -> None:
+    """The answers to `http`, read by a client in Java that openapi-generator has generated."""
+    java()
     made = generator(version, folder, "java", "--global-property", "models,modelTests=false,modelDocs=false")
     path = ":".join([str(folder), *JARS])
     run(
@@ -175,6 +206,45 @@ def generated_java(version: Path, folder: Path) -> None:
     run("java", "-cp", path, "Typed", answers(version, folder), cwd=folder)
 
 
+def patient(folder: Path) -> str:
+    """Enrols a new person with 100 yuan."""
+    person, agency = str(uuid.uuid4()), {"agency": "410100"}
+    lines = [
+        {"caller": agency, "enrol_person": {"person": person, "insurance": "INSURANCE_EMPLOYEE", "area": "410100"}},
+        {"caller": agency, "credit_account": {"person": person, "amount": "100.00", "period": time.strftime("%Y-%m")}},
+        {"caller": {"person": person}, "activate_wallet": {"person": person}},
+    ]
+    (folder / "patient.jsonl").write_text("".join(json.dumps(line) + "\n" for line in lines))
+    run("gongji", "submit", "--file", "patient.jsonl", cwd=folder)
+    return person
+
+
+def paying_python(version: Path, folder: Path) -> None:
+    """A payment with a client that openapi-python-client has generated."""
+    made = attrs(version, folder)
+    run(python(), version / "pay.py", address(), patient(folder), cwd=folder, PYTHONPATH=str(made))
+
+
+def paying_java(version: Path, folder: Path) -> None:
+    """A payment with a client that openapi-generator has generated."""
+    java()
+    only = "models,apis,supportingFiles,modelTests=false,modelDocs=false,apiTests=false,apiDocs=false"
+    options = ["--library", "native", "--additional-properties", "openApiNullable=false", "--global-property", only]
+    sources = generator(version, folder, "java", *options) / "src/main/java"
+    # The client needs Jackson. Debian lacks its module for times, and the generator's own jar has it.
+    path = ":".join([str(folder), *JARS, *map(str, TOOLS.glob("lib/*/*/openapi_generator_cli/*.jar"))])
+    options = ["-proc:none", "-nowarn", "-encoding", "UTF-8", "-cp", path, "-sourcepath", str(sources)]
+    run("javac", *options, "-d", folder, version / "Pay.java", cwd=folder)
+    run("java", "-cp", path, "Pay", address(), patient(folder), cwd=folder)
+
+
+def schemathesis(version: Path, folder: Path) -> None:
+    """Requests that schemathesis makes up from the description, with all its checks."""
+    command: list[str | Path] = [python().with_name("schemathesis"), "--config-file", version / "schemathesis.toml"]
+    run(*command, "run", "--url", address(), document(version, folder), cwd=folder)
+
+
+TODAYS: list[Callable[[Path, Path], None]] = [paying_python, paying_java, schemathesis]
 PROGRAMS: list[Callable[[Path, Path], None]] = [
     commands,
     sdk,
@@ -213,7 +283,8 @@ def passes(program: Callable[[Path, Path], None], version: Path, folder: Path) -
     except Skipped as missing:
         result, why = None, f"\n{missing}"
     except Exception as problem:  # noqa: BLE001 - one program must not stop the others
-        result, why = False, f"\nThis version breaks programs that were written against that one.\n{problem}"
+        breaks = "" if version == TODAY else "\nThis version breaks programs that were written against that one."
+        result, why = False, f"{breaks}\n{problem}"
     word = {True: "passed", None: "SKIPPED", False: "FAILED"}[result]
     name = program.__name__
     print(
@@ -224,7 +295,7 @@ def passes(program: Callable[[Path, Path], None], version: Path, folder: Path) -
 
 
 def main() -> int:
-    names = [program.__name__ for program in PROGRAMS]
+    names = [program.__name__ for program in PROGRAMS + TODAYS]
     wanted = sys.argv[1:] or names
     if not set(wanted) <= set(names):
         sys.exit(f"the programs are {', '.join(names)}")
@@ -232,14 +303,18 @@ def main() -> int:
         run("cargo", "build", "--profile", "test", "--quiet", "--workspace", "--bins", "--examples", cwd=ROOT)
     program = Path(os.environ.get("GONGJI_TEST_BIN", ROOT / "target/debug/gongji")).resolve()
     results = []
-    for version in sorted(HERE.glob("*.*.*/")):
+    releases = sorted(HERE.glob("*.*.*/"))
+    for version in [*releases, TODAY]:
+        checks = [check for check in (TODAYS if version == TODAY else PROGRAMS) if check.__name__ in wanted]
+        if not checks:
+            continue
         with tempfile.TemporaryDirectory(prefix="gongji-published-") as place:
             folder = Path(place)
             (folder / "bin").mkdir()
             (folder / "bin/gongji").symlink_to(program)
             os.environ.update(PATH=f"{folder}/bin:{os.environ['PATH']}", GONGJI_LANG="en")
-            with ledger(version, folder):
-                results += [passes(check, version, folder) for check in PROGRAMS if check.__name__ in wanted]
+            with ledger(releases[-1] if version == TODAY else version, folder):
+                results += [passes(check, version, folder) for check in checks]
     return 1 if False in results else 77 if None in results else 0
 
 

@@ -101,14 +101,23 @@ impl ClientRoutes {
             };
             router.route(&path, post(handler))
         });
-        let unknown = async |request: Request| {
-            let text =
-                format!("{} {} does not exist: see /openapi.json", request.method(), request.uri().path());
-            answer::refuse(Form::of(request.headers()), &Status::not_found(text))
-        };
-        let json = json.fallback(unknown).method_not_allowed_fallback(unknown);
+        let json = json.fallback(unknown_path).method_not_allowed_fallback(unknown_method);
         ClientRoutes { grpc: services, json }
     }
+}
+
+async fn unknown_path(request: Request) -> Response {
+    let text = format!("{} {} does not exist: see /openapi.json", request.method(), request.uri().path());
+    answer::refuse(Form::of(request.headers()), &Status::not_found(text))
+}
+
+async fn unknown_method(parameters: RawPathParams, request: Request) -> Response {
+    // Only the route for unknown paths has this parameter.
+    if parameters.iter().any(|(name, _)| name == "path") {
+        return unknown_path(request).await;
+    }
+    let text = format!("{} {} is not allowed: see /openapi.json", request.method(), request.uri().path());
+    answer::wrong_method(Form::of(request.headers()), &text)
 }
 
 impl Service<http::Request<Body>> for ClientRoutes {

@@ -208,7 +208,8 @@ async fn old_programs_and_strange_requests_get_an_answer() {
             "transactions: more than 8190",
         ),
         ("POST", "/v1/transactions", " ".repeat(5 << 20), 413, "4194304"),
-        ("GET", "/v1/transactions", String::new(), 404, "GET /v1/transactions"),
+        ("GET", "/v1/transactions", String::new(), 405, "GET /v1/transactions"),
+        ("POST", "/v1/payment", String::new(), 404, "POST /v1/payment"),
         ("GET", "/", String::new(), 404, "/openapi.json"),
     ] {
         let found = read(http.ask(method, path, &[], body).await).await;

@@ -30,6 +30,9 @@ fn setting(message: &str) -> Option<String> {
         "missing field" => tr!("this section needs the key {}", names.next()?),
         "invalid socket address syntax" => tr!("write the address like \"127.0.0.1:7704\""),
         "invalid type" if message.ends_with("a boolean") => tr!("write true or false, without quotes"),
+        "invalid type" | "invalid value" if message.ends_with("u32") => {
+            tr!("write a whole number, without quotes")
+        }
         "invalid type" if message.contains("expected a map") || message.contains("expected struct") => {
             tr!("this is the name of a section, such as [institution.H41010000001]")
         }

@@ -13,6 +13,7 @@ mod export;
 #[allow(dead_code, reason = "the tests of the node use the rest")]
 mod family;
 mod feed;
+mod gateway;
 mod load;
 mod members;
 #[path = "../../../tests/in_process/one.rs"]

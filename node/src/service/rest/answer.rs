@@ -53,6 +53,13 @@ pub(super) fn refuse(form: Form, status: &Status) -> Response {
     with_pause(write(form, code, &answer), status::pause_of(status))
 }
 
+/// Refuses a method that a path does not have.
+pub(super) fn wrong_method(form: Form, text: &str) -> Response {
+    let (code, (_, mut error)) = (StatusCode::METHOD_NOT_ALLOWED, error(&Status::unimplemented(text)));
+    error["code"] = code.as_u16().into();
+    write(form, code, &json!({"error": error}))
+}
+
 /// Says when to come back. HTTP counts whole seconds.
 fn with_pause(mut response: Response, pause: Option<Duration>) -> Response {
     if let Some(pause) = pause {

@@ -2,8 +2,8 @@
 //!
 //! Many generated clients fail at a field or an enum value that they do not know, even if their payment is done.
 //! So usual answers have only what the first release had. An enum value that is newer becomes `…_UNSPECIFIED`.
-//! A client that asks for [`OPEN`] gets everything, and ignores what it does not know. `docs/openapi.json` describes
-//! these answers, so most clients that are made from it ask for them.
+//! A client that asks for [`OPEN`] gets everything, and ignores what it does not know. `docs/openapi.json` names
+//! these answers first, so most clients that are made from it ask for them.
 
 use serde_json::Value;
 use std::sync::LazyLock;

@@ -13,23 +13,31 @@ use wire::json::{POOL, Shape};
 const UUID: &str = "[0-9A-Fa-f]{8}(-[0-9A-Fa-f]{4}){3}-[0-9A-Fa-f]{12}";
 const UUID_V7: &str = "[0-9A-Fa-f]{8}-[0-9A-Fa-f]{4}-7[0-9A-Fa-f]{3}-[89ABab][0-9A-Fa-f]{3}-[0-9A-Fa-f]{12}";
 
+/// A log index, and a place up to 65535.
+const POSITION: &str = "(0|[1-9][0-9]{0,18})-(0|[1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5])";
+/// Stands for the codes of all provinces in a pattern.
+const PROVINCE: &str = "PROVINCE";
+const NIL: &str = "00000000-0000-0000-0000-000000000000";
+/// A UUID for fields that refuse [`NIL`].
+const PERSON: &str = "6f9619ff-8b86-d011-b42d-00c04fc964ff";
+
 /// A text of each kind, with the pattern of the kind. The first text that a field accepts tells its kind, so
 /// the more general kinds come first.
 const TEXTS: [(&str, &str); 15] = [
     ("T7/2026:17_a", "[0-9A-Za-z._/:-]{1,64}"),
     ("SZ-2026-17a", "[0-9A-Za-z-]{1,24}"),
-    ("00000000-0000-0000-0000-000000000000", UUID),
-    ("6f9619ff-8b86-d011-b42d-00c04fc964ff", UUID),
+    (NIL, UUID),
+    (PERSON, UUID),
     ("01a29e01-ec02-722b-bd63-d78bb38cb814", UUID_V7),
     ("H41010000001", "[HP][0-9]{11}"),
-    ("1311-0", "(0|[1-9][0-9]{0,19})-(0|[1-9][0-9]{0,4})"),
+    ("1311-0", POSITION),
     ("2026-10", "[0-9]{4}-(0[1-9]|1[0-2])"),
     ("2026-10-03", "[0-9]{4}-(0[1-9]|1[0-2])-(0[1-9]|[12][0-9]|3[01])"),
     ("123456789012345678.00", "(0|[1-9][0-9]{0,35})[.][0-9]{2}"),
     ("98.60", "(0|[1-9][0-9]{0,13})[.][0-9]{2}"),
     ("140", "[0-9]{2,8}"),
-    ("320500", "[0-9]{6}"),
-    ("32", "[0-9]{2}"),
+    ("320500", "PROVINCE[0-9]{4}"),
+    ("32", PROVINCE),
     ("共 济", ".*"),
 ];
 
@@ -65,7 +73,7 @@ impl Limits {
     pub(super) fn of_parameter(&self, name: &str) -> Map<String, Value> {
         let last = name.rsplit(['.', '_']).next().unwrap_or(name);
         let same = match last {
-            "refund" => "payment",
+            "refund" | "before" => "payment",
             "until" => "month",
             "id" => "request_id",
             "day" => "holidays",
@@ -106,7 +114,11 @@ impl Limits {
                 }
                 Kind::String => {
                     let text = value.as_str().expect("a text");
-                    json!({"pattern": pattern(text, accepts("".into()).is_some())})
+                    let mut limits = json!({"pattern": pattern(text, accepts("".into()).is_some())});
+                    if text == PERSON {
+                        limits["not"] = json!({"const": NIL});
+                    }
+                    limits
                 }
                 Kind::Uint32 => {
                     let some = value.as_u64().expect("a number");
@@ -153,6 +165,8 @@ fn join(path: &str, name: &str) -> String {
 
 fn pattern(text: &str, may_be_empty: bool) -> String {
     let (_, pattern) = TEXTS.iter().find(|(sample, _)| *sample == text).expect("a text of the table");
+    let provinces = ledger::Province::ALL.map(|code| code.to_string()).join("|");
+    let pattern = pattern.replace(PROVINCE, &format!("({provinces})"));
     if may_be_empty { format!("^({pattern})?$") } else { format!("^{pattern}$") }
 }
 

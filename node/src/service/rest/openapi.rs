@@ -1,6 +1,6 @@
 //! Writes `docs/openapi.json` from the routes and the descriptors of the API, and checks that it is current.
 
-use super::form::{self, OPEN};
+use super::form::{self, Form};
 use super::limits::Limits;
 use super::{KEY, paths};
 use prost_reflect::{
@@ -125,6 +125,9 @@ impl Schemas {
             schema["description"] =
                 format!("{} {text}", schema["description"].as_str().unwrap_or_default()).into();
         }
+        if side == Side::Request && message.name() == "Caller" {
+            extend(&mut schema, Some(json!({"minProperties": 1, "maxProperties": 1})));
+        }
         if !required.is_empty() {
             schema["required"] = required.into();
         }
@@ -134,8 +137,11 @@ impl Schemas {
     /// The schema of an enum.
     fn words(&self, words: &EnumDescriptor, side: Side) -> Value {
         let accepted = self.limits.words(words.name()).filter(|_| side == Side::Request);
-        let words_of =
-            || words.values().filter(|word| accepted.is_none_or(|words| words.contains(word.name())));
+        let is_accepted = |word: &str| match accepted {
+            Some(words) => words.contains(word),
+            None => side == Side::Answer || !word.ends_with("_UNSPECIFIED"),
+        };
+        let words_of = || words.values().filter(|word| is_accepted(word.name()));
         // `values` is sorted by number, and the comments explain each.
         let about = words_of().map(|word| {
             let text = comment(&words.parent_file(), word.path());
@@ -156,6 +162,13 @@ impl Schemas {
 fn extend(schema: &mut Value, more: Option<Value>) {
     let more = more.iter().filter_map(Value::as_object).flatten();
     more.for_each(|(name, value)| schema[name] = value.clone());
+}
+
+/// The content of an answer in both forms. Generated clients ask for the first one.
+fn both_forms(schema: &Value) -> Value {
+    let forms =
+        [Form::Open, Form::Closed].map(|form| (form.media_type().to_owned(), json!({"schema": schema})));
+    Map::from_iter(forms).into()
 }
 
 /// The parameters in the query: all plain fields that are not in the path, also those of inner messages.
@@ -181,16 +194,23 @@ fn parameters(
                 let limits = schemas.limits.of_parameter(&name);
                 match limits.get("pattern").and_then(Value::as_str) {
                     Some(pattern) if kind == Kind::String => {
-                        // An empty text means the same as none.
+                        // An empty text means the same as none, unless it makes a choice.
                         let inner = pattern.trim_start_matches('^').trim_end_matches('$');
-                        let pattern = if is_in_path { pattern.into() } else { format!("^({inner})?$") };
+                        let is_needed = is_in_path || field.containing_oneof().is_some();
+                        let pattern = if is_needed { pattern.into() } else { format!("^({inner})?$") };
+                        extend(&mut schema, Some(limits.into()));
                         schema["pattern"] = pattern.into();
                     }
-                    None if kind == Kind::Uint32 => extend(&mut schema, Some(limits.into())),
+                    None if kind == Kind::Uint32 => {
+                        extend(&mut schema, Some(json!({"minimum": 0, "maximum": u32::MAX})));
+                        extend(&mut schema, Some(limits.into()));
+                    }
                     _ => {}
                 }
+                // A query has no default for an enum.
+                let is_required = is_in_path || kind.as_enum().is_some();
                 found.push(json!({
-                    "name": name, "in": if is_in_path { "path" } else { "query" }, "required": is_in_path,
+                    "name": name, "in": if is_in_path { "path" } else { "query" }, "required": is_required,
                     "description": comment(&message.parent_file(), field.path()), "schema": schema,
                 }));
             }
@@ -204,26 +224,21 @@ fn operation(schemas: &mut Schemas, path: &str, method: &MethodDescriptor, is_po
     if !is_post {
         parameters(schemas, &method.input(), "", path, &mut found);
     } else if method.name() == "Submit" {
+        let mut schema = json!({"type": "string"});
+        extend(&mut schema, Some(schemas.limits.of_parameter("request_id").into()));
         found.push(json!({
-            "name": "Idempotency-Key", "in": "header", "required": false,
-            "schema": schemas.limits.of_parameter("request_id"),
+            "name": "Idempotency-Key", "in": "header", "required": false, "schema": schema,
             "description": "The request id, if the body has none.",
         }));
         assert_eq!(KEY, "idempotency-key");
     }
     let content = |kind: &str, schema: Value| json!({kind: {"schema": schema}});
+    // Tools differ in whether this schema is that of the stream or of an event, so it has no type.
+    let events = |text: &str| content("text/event-stream", json!({"description": text}));
     let answer = match method.name() {
-        "Watch" => content(
-            "text/event-stream",
-            json!({
-                "type": "string", "description": "Each event has an Entry as data, and its log index as id.",
-            }),
-        ),
-        "Feed" => content(
-            "text/event-stream",
-            json!({"type": "string", "description": "Each event has a FeedEvent as data, and its id as id."}),
-        ),
-        _ => content(OPEN, schemas.value(&Kind::Message(method.output()), Side::Answer)),
+        "Watch" => events("Each event has an Entry as data, and its log index as id."),
+        "Feed" => events("Each event has a FeedEvent as data, and its id as id."),
+        _ => both_forms(&schemas.value(&Kind::Message(method.output()), Side::Answer)),
     };
     let is_second = path.contains("/areas/{area}/days") || path.contains("/areas/{area}/accounts");
     let id = format!("{}{}", method.name(), if is_second { "OfArea" } else { "" });
@@ -278,7 +293,7 @@ fn document(routes: &[Route]) -> Value {
     let text = json!({"type": "string"});
     let id = json!({"type": "object", "properties": {"request_id": text}, "required": ["request_id"], "additionalProperties": true});
     let responses = json!({
-        "200": {"description": "The request id.", "content": {OPEN: {"schema": id}}},
+        "200": {"description": "The request id.", "content": both_forms(&id)},
         "default": {"$ref": "#/components/responses/Error"},
     });
     paths.insert("/v1/request-id".into(), json!({"get": {
@@ -326,14 +341,14 @@ fn document(routes: &[Route]) -> Value {
             "securitySchemes": {"certificate": {"type": "mutualTLS"}},
             "responses": {"Error": {
                 "description": "There is no final answer. Send a transaction again with the same request id, unless the error names a mistake in it.",
-                "content": {OPEN: {"schema": {
+                "content": both_forms(&json!({
                     "type": "object", "required": ["error"], "additionalProperties": true,
                     "properties": {
                         "error": {"$ref": "#/components/schemas/Error"},
                         "header": {"$ref": "#/components/schemas/ReplyHeader"},
                         "result": result, "results": {"type": "array", "items": result},
                     },
-                }}},
+                })),
             }},
             "schemas": all,
         },

@@ -1,0 +1,94 @@
+//! The institutions that may send, and the check of their signatures.
+
+use crate::message::Request;
+use crate::refusal::Refusal;
+use crate::settings::{BadSettings, Member, Settings};
+use crate::signature::{FAMILIES, Family};
+use axum::http::HeaderMap;
+use std::collections::BTreeMap;
+use std::time::SystemTime;
+
+/// The secrets with which requests to a sandbox may be signed.
+const SANDBOX_SECRETS: [(&str, &str); 3] =
+    [("tif", "made-up-token"), ("csb", "made-up-sk"), ("x-ca", "made-up-secret")];
+
+/// The sender of a request that is let in.
+pub enum Sender<'a> {
+    /// An institution of the settings, with the secret that it has used.
+    Listed(&'a Member),
+    /// Anybody, because the settings list nobody.
+    Anybody,
+    /// Another institution. Only the platform can check it, so the ledger must not act for it.
+    Unlisted,
+}
+
+/// The institutions of the settings.
+pub struct Members {
+    /// Each institution, once for each of its secrets.
+    pub listed: BTreeMap<String, Vec<Member>>,
+    pass_unlisted: bool,
+    is_sandbox: bool,
+}
+
+impl Members {
+    /// Reads the secrets.
+    pub fn read(settings: &Settings) -> Result<Members, BadSettings> {
+        let (pass_unlisted, is_sandbox) = (settings.pass_unlisted, settings.upstream.is_none());
+        Ok(Members { listed: settings.members()?, pass_unlisted, is_sandbox })
+    }
+
+    /// Checks the signature of a request. One that names no institution gets the only one that has its key.
+    pub fn admit(
+        &self,
+        request: &mut Request,
+        headers: &HeaderMap,
+        body: &[u8],
+        now: SystemTime,
+    ) -> Result<Sender<'_>, Refusal> {
+        let has_key = |member: &Member| {
+            member.signs.as_ref().is_some_and(|(family, key)| family.key(headers) == Some(key.id.as_str()))
+        };
+        if request.institution.is_empty() {
+            let mut holders = self.listed.iter().filter(|(_, members)| members.iter().any(has_key));
+            if let (Some((code, _)), None) = (holders.next(), holders.next()) {
+                request.institution.clone_from(code);
+            }
+        }
+        let check = |family: &dyn Family, secret: &str| {
+            if family.check(secret, headers, body, now) {
+                Ok(())
+            } else if family.is_signed(secret, headers, body) {
+                Err(Refusal::SignatureTime)
+            } else {
+                Err(Refusal::Signature)
+            }
+        };
+        let Some(members) = self.listed.get(&request.institution) else {
+            if !self.listed.is_empty() {
+                // A message without a code may be that of a listed institution.
+                let passes = self.pass_unlisted && !request.institution.is_empty();
+                return if passes { Ok(Sender::Unlisted) } else { Err(Refusal::Unlisted) };
+            }
+            let family = FAMILIES.into_iter().find(|family| self.is_sandbox && family.key(headers).is_some());
+            if let Some(family) = family {
+                let secret = SANDBOX_SECRETS.iter().find(|(name, _)| *name == family.name());
+                check(family, secret.ok_or(Refusal::Signature)?.1)?;
+            }
+            return Ok(Sender::Anybody);
+        };
+        let mut refusal = Refusal::Signature;
+        for member in members {
+            let checked = match &member.signs {
+                Some((family, key)) if has_key(member) => check(*family, &key.secret),
+                Some(_) => Err(Refusal::Signature),
+                None => Ok(()),
+            };
+            match checked {
+                Ok(()) => return Ok(Sender::Listed(member)),
+                Err(Refusal::SignatureTime) => refusal = Refusal::SignatureTime,
+                Err(_) => {}
+            }
+        }
+        Err(refusal)
+    }
+}

@@ -1,0 +1,133 @@
+//! The metrics, and the log of the door. They name no person, and show no money.
+
+use crate::incidents;
+use crate::message::{Money, Request};
+use crate::refusal::Refusal;
+use prometheus_client::encoding::text::encode;
+use prometheus_client::metrics::counter::Counter;
+use prometheus_client::metrics::family::Family;
+use prometheus_client::metrics::gauge::ConstGauge;
+use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
+use prometheus_client::metrics::info::Info;
+use prometheus_client::registry::Registry;
+use std::net::IpAddr;
+use std::time::Duration;
+
+/// Counters by one label.
+type Counters = Family<[(&'static str, &'static str); 1], Counter>;
+
+/// A gauge: its name, its help and its value.
+pub type Reading = (&'static str, &'static str, f64);
+
+/// The counters of a gateway.
+#[derive(Debug)]
+pub struct Monitor {
+    requests: Counters,
+    refusals: Counters,
+    durations: Histogram,
+    platform_errors: Counters,
+    platform_durations: Histogram,
+}
+
+/// Counters that begin at zero, so that an alert sees the first case.
+fn counters(label: &'static str, values: impl IntoIterator<Item = (&'static str, u64)>) -> Counters {
+    let family = Counters::default();
+    for (value, count) in values {
+        family.get_or_create(&[(label, value)]).inc_by(count);
+    }
+    family
+}
+
+impl Monitor {
+    pub fn new() -> Monitor {
+        let seconds = || Histogram::new(exponential_buckets(0.001, 2.0, 17));
+        Monitor {
+            requests: counters(
+                "kind",
+                ["forecast", "settle", "cancel", "reverse", "other"].map(|kind| (kind, 0)),
+            ),
+            refusals: counters("reason", Refusal::ALL.map(|refusal| (refusal.words().0, 0))),
+            durations: seconds(),
+            platform_errors: counters("cause", ["not_sent", "no_answer", "status"].map(|cause| (cause, 0))),
+            platform_durations: seconds(),
+        }
+    }
+
+    /// Logs and counts a refusal. Anybody may have written the request, so its fields are shown only if they have the
+    /// form of codes.
+    pub fn refused(
+        &self,
+        refusal: Refusal,
+        peer: Option<IpAddr>,
+        request: Option<&Request>,
+        cause: Option<&str>,
+    ) {
+        let (reason, text) = refusal.words();
+        self.refusals.get_or_create(&[("reason", reason)]).inc();
+        let (infno, institution) = request.map(codes).unwrap_or_default();
+        let peer = peer.map(tracing::field::display);
+        tracing::warn!(reason, peer, infno, institution, cause, "refused at the door: {text}");
+    }
+
+    /// Counts a request that was let in.
+    pub fn answered(&self, request: &Request, status: u16, took: Duration) {
+        let kind = match Money::of(&request.infno) {
+            Some(Money::Forecast) => "forecast",
+            Some(Money::Settle) => "settle",
+            Some(Money::Cancel) => "cancel",
+            None if request.infno == "2601" => "reverse",
+            None => "other",
+        };
+        self.requests.get_or_create(&[("kind", kind)]).inc();
+        self.durations.observe(took.as_secs_f64());
+        let (infno, institution) = codes(request);
+        tracing::debug!(infno, institution, status, ms = took.as_millis() as u64, "a request is answered");
+    }
+
+    /// Counts the time of an answer of the platform.
+    pub fn platform_answered(&self, took: Duration) {
+        self.platform_durations.observe(took.as_secs_f64());
+    }
+
+    /// Logs and counts a request that the platform has not answered.
+    pub fn platform_failed(&self, cause: &'static str, why: &str) {
+        self.platform_errors.get_or_create(&[("cause", cause)]).inc();
+        tracing::warn!(cause, why, "a request to the platform has failed");
+    }
+
+    /// Writes all metrics.
+    pub fn metrics(&self, gauges: impl IntoIterator<Item = Reading>) -> String {
+        let mut registry = Registry::with_prefix("gongji_gateway");
+        registry.register("build", "The program", Info::new([("version", env!("CARGO_PKG_VERSION"))]));
+        for (name, help, value) in gauges {
+            registry.register(name, help, ConstGauge::new(value));
+        }
+        registry.register("requests", "Requests that were let in and answered", self.requests.clone());
+        registry.register(
+            "refusals",
+            "Connections and requests that were turned away",
+            self.refusals.clone(),
+        );
+        let incidents = counters("incident", incidents::counts());
+        registry.register("incidents", "Messages that lost aid or need a look", incidents);
+        registry.register("platform_errors", "Failed requests to the platform", self.platform_errors.clone());
+        let help = "The time from a whole request to its answer";
+        registry.register("request_duration_seconds", help, self.durations.clone());
+        let help = "The time that the platform takes for an answer";
+        registry.register("platform_duration_seconds", help, self.platform_durations.clone());
+        let mut text = String::new();
+        encode(&mut text, &registry).expect("writing to a String cannot fail");
+        text
+    }
+}
+
+/// The transaction and the institution of a request, if they have the national form.
+fn codes(request: &Request) -> (Option<&str>, Option<&str>) {
+    let are_digits =
+        |text: &str, count| text.len() == count && text.bytes().all(|byte| byte.is_ascii_digit());
+    let is_code = |code: &&str| code.strip_prefix(['H', 'P']).is_some_and(|rest| are_digits(rest, 11));
+    (
+        Some(request.infno.as_str()).filter(|infno| are_digits(infno, 4)),
+        Some(request.institution.as_str()).filter(is_code),
+    )
+}

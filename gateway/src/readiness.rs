@@ -1,0 +1,53 @@
+//! Asks the platform and the ledger if they work.
+
+use std::time::Duration;
+use tokio::sync::Mutex;
+use tokio::time::Instant;
+
+/// The most time for an answer. A client leaves a silent node in half of it.
+pub const PROBE: Duration = Duration::from_secs(3);
+/// The time for which a result holds, however many ask.
+const FRESH: Duration = Duration::from_secs(1);
+
+/// The check of something that the gateway needs.
+pub struct Probe {
+    name: &'static str,
+    last: Mutex<Option<(Instant, bool)>>,
+}
+
+impl Probe {
+    pub fn new(name: &'static str) -> Probe {
+        Probe { name, last: Mutex::default() }
+    }
+
+    /// True if `ask` succeeds in time, or has just done so. Logs each change.
+    pub async fn is_up(&self, ask: impl Future<Output = Result<(), String>>) -> bool {
+        let mut last = self.last.lock().await;
+        if let Some((_, is_up)) = last.filter(|(at, _)| at.elapsed() < FRESH) {
+            return is_up;
+        }
+        let asked =
+            tokio::time::timeout(PROBE, ask).await.unwrap_or_else(|_| Err("no answer in time".into()));
+        match (&asked, last.is_none_or(|(_, was_up)| was_up)) {
+            (Err(why), true) => tracing::warn!(%why, "the {} does not answer", self.name),
+            (Ok(()), false) => tracing::info!("the {} answers again", self.name),
+            _ => {}
+        }
+        *last = Some((Instant::now(), asked.is_ok()));
+        asked.is_ok()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_result_holds_for_a_second() {
+        let probe = Probe::new("platform");
+        assert!(!probe.is_up(std::future::pending()).await);
+        assert!(!probe.is_up(async { Ok(()) }).await);
+        tokio::time::sleep(FRESH).await;
+        assert!(probe.is_up(async { Ok(()) }).await);
+    }
+}

@@ -1,0 +1,338 @@
+//! The ports: connections, their limits, and the pages for monitoring.
+
+use crate::door::{Gateway, Peer};
+use crate::refusal::Refusal;
+use crate::tls::Stream;
+use axum::Router;
+use axum::body::Body;
+use axum::extract::Request;
+use axum::http::{HeaderValue, Method, StatusCode, Uri, header};
+use axum::response::{IntoResponse, Response};
+use bytes::{Bytes, BytesMut};
+use http_body_util::BodyExt;
+use hyper::body::{Body as _, Incoming};
+use hyper::service::service_fn;
+use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
+use hyper_util::server::conn::auto;
+use hyper_util::server::graceful::{GracefulShutdown, Watcher};
+use std::convert::Infallible;
+use std::net::IpAddr;
+use std::pin::pin;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
+use tokio::time::{Instant, sleep, timeout_at};
+
+/// The most time from a connection to the head of its first request.
+const FIRST: Duration = Duration::from_secs(30);
+/// The most time in which the body of a request must arrive.
+const ARRIVE: Duration = Duration::from_secs(60);
+/// The longest time between two requests of a connection. Programs of hospitals keep theirs open, and some cannot
+/// cope with a connection that ends just when they need it.
+const IDLE_MAX: Duration = Duration::from_secs(3_600);
+/// The pause after a connection could not be accepted.
+const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
+/// The most bytes of the head of a request.
+const HEAD_BYTES_MAX: usize = 400 << 10;
+/// The bytes from which a request is large.
+const LARGE_BYTES: usize = 1 << 20;
+/// The most large requests in progress. So files neither fill the memory nor keep settlements out.
+const LARGE_MAX: usize = 16;
+/// The most connections beyond the limit that are told so. Further ones are closed.
+const SPARE_MAX: usize = 100;
+
+/// A gateway that listens.
+struct Server {
+    gateway: Arc<Gateway>,
+    connections: Arc<Semaphore>,
+    spare: Arc<Semaphore>,
+    requests: Arc<Semaphore>,
+    large: Arc<Semaphore>,
+    /// True if the metrics have a port of their own.
+    has_monitor_port: bool,
+}
+
+impl Gateway {
+    /// Serves hospitals until `stop` ends, and then until the last one has its answer.
+    pub async fn serve(self, listener: TcpListener, stop: impl Future<Output = ()>) {
+        Arc::new(self).serve_with(listener, None, stop).await;
+    }
+
+    /// Serves like [`Gateway::serve`]. With a port for monitoring, only that one shows the metrics.
+    pub async fn serve_with(
+        self: Arc<Self>,
+        listener: TcpListener,
+        monitoring: Option<TcpListener>,
+        stop: impl Future<Output = ()>,
+    ) {
+        let warning = tokio::spawn(self.clone().warn());
+        let server = Arc::new(Server::new(self, monitoring.is_some()));
+        let monitoring = monitoring.map(|listener| tokio::spawn(server.clone().monitor(listener)));
+        let (ending, stopping, mut stop) = (GracefulShutdown::new(), watch::Sender::new(()), pin!(stop));
+        loop {
+            let accepted = tokio::select! {
+                accepted = listener.accept() => accepted,
+                () = &mut stop => break,
+            };
+            match accepted {
+                Ok((stream, peer)) => {
+                    let place = server.connections.clone().try_acquire_owned().ok();
+                    let (watcher, stopping) = (ending.watcher(), stopping.subscribe());
+                    tokio::spawn(server.clone().connection(stream, peer.ip(), place, watcher, stopping));
+                }
+                Err(why) => {
+                    tracing::warn!(%why, "a connection cannot be accepted");
+                    sleep(ACCEPT_PAUSE).await;
+                }
+            }
+        }
+        // Load balancers see at once that they must use another gateway.
+        drop((listener, stopping));
+        monitoring.iter().chain([&warning]).for_each(tokio::task::JoinHandle::abort);
+        ending.shutdown().await;
+        // Requests go on after their hospitals have hung up.
+        drop(server.requests.acquire_many(server.gateway.settings.max_requests).await);
+    }
+}
+
+impl Server {
+    fn new(gateway: Arc<Gateway>, has_monitor_port: bool) -> Server {
+        let places = |count: usize| Arc::new(Semaphore::new(count));
+        Server {
+            connections: places(gateway.settings.max_connections as usize),
+            spare: places(SPARE_MAX),
+            requests: places(gateway.settings.max_requests as usize),
+            large: places(LARGE_MAX),
+            has_monitor_port,
+            gateway,
+        }
+    }
+
+    /// Serves the port for monitoring for ever.
+    async fn monitor(self: Arc<Self>, listener: TcpListener) {
+        let pages = Router::new().fallback(async move |address: Uri| {
+            self.page(&address, true).await.unwrap_or_else(|| StatusCode::NOT_FOUND.into_response())
+        });
+        // The server tries again after every error.
+        _ = axum::serve(listener, pages).await;
+    }
+
+    /// Serves a connection. Without a place, it gets only a refusal.
+    async fn connection(
+        self: Arc<Self>,
+        stream: TcpStream,
+        peer: IpAddr,
+        place: Option<OwnedSemaphorePermit>,
+        watcher: Watcher,
+        mut stopping: watch::Receiver<()>,
+    ) {
+        let refused =
+            |refusal, cause: Option<&str>| self.gateway.monitor.refused(refusal, Some(peer), None, cause);
+        let is_spare = place.is_none();
+        if is_spare {
+            refused(Refusal::Connections, None);
+        }
+        let Some(_place) = place.or_else(|| self.spare.clone().try_acquire_owned().ok()) else { return };
+        // Without this, answers are only slower.
+        stream.set_nodelay(true).ok();
+        let has_asked = Arc::new(AtomicBool::new(false));
+        let (server, asked) = (self.clone(), has_asked.clone());
+        let service = service_fn(move |request: Request<Incoming>| {
+            asked.store(true, Ordering::Relaxed);
+            let answer = server.clone().request(request.map(Body::new), peer, is_spare);
+            async move { Ok::<_, Infallible>(answer.await) }
+        });
+        let served = async {
+            let stream = tokio::select! {
+                stream = self.secure(stream, peer) => stream,
+                _ = stopping.changed() => None,
+            };
+            let Some(stream) = stream else { return };
+            let mut http = auto::Builder::new(TokioExecutor::new());
+            http.http1().timer(TokioTimer::new()).header_read_timeout(IDLE_MAX).max_buf_size(HEAD_BYTES_MAX);
+            http.http2().timer(TokioTimer::new()).keep_alive_interval(IDLE_MAX);
+            let connection = http.serve_connection(TokioIo::new(stream), service).into_owned();
+            // A connection that only breaks has nobody who would hear of it.
+            if let Err(problem) = watcher.watch(connection).await
+                && problem.downcast_ref::<hyper::Error>().is_some_and(hyper::Error::is_parse)
+            {
+                refused(Refusal::NotHttp, Some(&problem.to_string()));
+            }
+        };
+        let mut served = pin!(served);
+        if tokio::time::timeout(FIRST, &mut served).await.is_err() && !is_spare {
+            if has_asked.load(Ordering::Relaxed) { served.await } else { refused(Refusal::Slow, None) }
+        }
+    }
+
+    /// Makes the TLS handshake, if the gateway has a certificate.
+    async fn secure(&self, stream: TcpStream, peer: IpAddr) -> Option<Box<dyn Stream>> {
+        let Some(certificate) = self.gateway.keys().certificate.clone() else {
+            return Some(Box::new(stream));
+        };
+        // Load balancers connect and hang up.
+        stream.peek(&mut [0]).await.ok().filter(|count| *count > 0)?;
+        match certificate.acceptor.accept(stream).await {
+            Ok(stream) => Some(Box::new(stream)),
+            Err(why) => {
+                self.gateway.monitor.refused(Refusal::Tls, Some(peer), None, Some(&why.to_string()));
+                None
+            }
+        }
+    }
+
+    async fn request(self: Arc<Self>, request: Request, peer: IpAddr, is_spare: bool) -> Response {
+        let (mut head, mut body) = request.into_parts();
+        if head.method != Method::POST && !is_spare {
+            let page = self.page(&head.uri, !self.has_monitor_port).await;
+            return page.unwrap_or_else(|| "POST a message of the national interface\n".into_response());
+        }
+        let end = Instant::now() + ARRIVE;
+        let read = match is_spare {
+            true => Err(Refusal::Connections),
+            false => timeout_at(end, self.read(&mut body)).await.unwrap_or(Err(Refusal::Slow)),
+        };
+        let refusal = match read {
+            Ok((body, places)) => {
+                head.extensions.insert(Peer(peer));
+                // It is finished even if the hospital has hung up, so that less is left to reverse.
+                let answer = tokio::spawn(async move {
+                    let _places = places;
+                    self.gateway.answer(&head, body).await
+                });
+                return answer.await.unwrap_or_else(|_| StatusCode::INTERNAL_SERVER_ERROR.into_response());
+            }
+            Err(refusal) => refusal,
+        };
+        if !is_spare {
+            self.gateway.monitor.refused(refusal, Some(peer), None, None);
+        }
+        // Most programs lose an answer that comes before they have sent their whole body, unless they wait for one.
+        if !head.headers.contains_key(header::EXPECT) {
+            _ = timeout_at(end, async { while let Some(Ok(_)) = body.frame().await {} }).await;
+        }
+        let mut answer = match refusal {
+            Refusal::TooLarge => {
+                let text = format!("报文超过 {} MiB，本次未办理\n", self.gateway.settings.max_request_mib);
+                (StatusCode::PAYLOAD_TOO_LARGE, text).into_response()
+            }
+            refusal => refusal.into_response(),
+        };
+        answer.headers_mut().insert(header::CONNECTION, HeaderValue::from_static("close"));
+        answer
+    }
+
+    /// Reads a body. Returns it with its places among the requests in progress.
+    async fn read(&self, body: &mut Body) -> Result<(Bytes, Vec<OwnedSemaphorePermit>), Refusal> {
+        let take = |places: &Arc<Semaphore>| places.clone().try_acquire_owned().map_err(|_| Refusal::Busy);
+        let most = (self.gateway.settings.max_request_mib as usize) << 20;
+        let announced = usize::try_from(body.size_hint().lower()).unwrap_or(usize::MAX);
+        let (mut bytes, mut places) = (BytesMut::new(), vec![take(&self.requests)?]);
+        loop {
+            let size = announced.max(bytes.len());
+            if size > most {
+                return Err(Refusal::TooLarge);
+            }
+            if size > LARGE_BYTES && places.len() == 1 {
+                places.push(take(&self.large)?);
+            }
+            let Some(frame) = body.frame().await else { return Ok((bytes.freeze(), places)) };
+            bytes.extend_from_slice(&frame.map_err(|_| Refusal::Broken)?.into_data().unwrap_or_default());
+        }
+    }
+
+    /// The page for monitoring at an address.
+    async fn page(&self, address: &Uri, shows_metrics: bool) -> Option<Response> {
+        let gateway = &self.gateway;
+        match address.path() {
+            "/healthz" => Some("ok\n".into_response()),
+            "/readyz" => {
+                let needs_ledger = address.query() != Some("exclude=ledger");
+                let ledger = async { if needs_ledger { Some(gateway.ledger_is_up().await) } else { None } };
+                let (platform, ledger) = tokio::join!(gateway.platform_is_up(), ledger);
+                let (mut status, mut text) = (StatusCode::OK, String::new());
+                for (name, is_up) in [("platform", platform), ("ledger", ledger)] {
+                    let Some(is_up) = is_up else { continue };
+                    text += &format!("{name} {}\n", if is_up { "up" } else { "down" });
+                    status = if is_up { status } else { StatusCode::SERVICE_UNAVAILABLE };
+                }
+                Some((status, text).into_response())
+            }
+            "/metrics" if shows_metrics => {
+                let kind = "application/openmetrics-text; version=1.0.0; charset=utf-8";
+                Some(([(header::CONTENT_TYPE, kind)], self.metrics().await).into_response())
+            }
+            "/metrics" => Some(StatusCode::NOT_FOUND.into_response()),
+            _ => None,
+        }
+    }
+
+    async fn metrics(&self) -> String {
+        let (gateway, settings, keys) = (&self.gateway, &self.gateway.settings, self.gateway.keys());
+        let (platform, ledger) = tokio::join!(gateway.platform_is_up(), gateway.ledger_is_up());
+        let (connections, requests) = (f64::from(settings.max_connections), f64::from(settings.max_requests));
+        let free = |places: &Semaphore| places.available_permits() as f64;
+        let is_current = gateway.has_current_settings.load(Ordering::Relaxed);
+        let gauges = [
+            ("ledger_up", "1 while the ledger answers with a quorum", f64::from(ledger)),
+            ("connections", "Open connections of hospitals", connections - free(&self.connections)),
+            ("max_connections", "The limit of connections", connections),
+            ("requests_in_progress", "Requests that have no answer yet", requests - free(&self.requests)),
+            ("max_requests", "The limit of requests in progress", requests),
+            ("institutions", "Institutions in the settings", keys.members.listed.len() as f64),
+            ("last_reload_successful", "0 while the last reload has been refused", f64::from(is_current)),
+        ];
+        let platform =
+            platform.map(|is_up| ("platform_up", "1 while the platform answers", f64::from(is_up)));
+        let expires = keys.certificate.as_ref().map(|certificate| {
+            ("certificate_expiry_timestamp_seconds", "The end of tls_cert_file", certificate.expires as f64)
+        });
+        gateway.monitor.metrics(gauges.into_iter().chain(platform).chain(expires))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::settings::Settings;
+    use tokio::io::AsyncReadExt;
+
+    /// A sandbox whose ledger is a port that nobody answers.
+    async fn server() -> (Arc<Server>, TcpListener) {
+        let port = TcpListener::bind("127.0.0.1:0").await.expect("a port");
+        let ledger = format!("http://{}", port.local_addr().expect("an address"));
+        let client = client::Client::connect_lazy([ledger]).expect("an address");
+        let gateway = Gateway::new(client, &Settings::default()).expect("a sandbox");
+        (Arc::new(Server::new(Arc::new(gateway), false)), port)
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn silent_senders_are_left_and_large_requests_keep_no_small_one_out() {
+        let (server, port) = server().await;
+        let mut hospital =
+            TcpStream::connect(port.local_addr().expect("an address")).await.expect("connected");
+        let (stream, peer) = port.accept().await.expect("a connection");
+        let (ending, stopping) = (GracefulShutdown::new(), watch::Sender::new(()));
+        let place = server.connections.clone().try_acquire_owned().ok();
+        server.clone().connection(stream, peer.ip(), place, ending.watcher(), stopping.subscribe()).await;
+        assert_eq!(hospital.read(&mut [0]).await.expect("an end"), 0);
+
+        let endless = Body::from_stream(futures::stream::pending::<std::io::Result<Bytes>>());
+        let request = Request::post("/").body(endless).expect("a request");
+        assert_eq!(
+            server.clone().request(request, peer.ip(), false).await.status(),
+            StatusCode::REQUEST_TIMEOUT
+        );
+        assert!(server.gateway.monitor.metrics([]).contains("refusals_total{reason=\"slow\"} 2\n"));
+
+        let large = Bytes::from(vec![0; LARGE_BYTES + 1]);
+        let mut held = Vec::new();
+        for _ in 0..LARGE_MAX {
+            held.push(server.read(&mut large.clone().into()).await.expect("a place"));
+        }
+        assert_eq!(server.read(&mut large.into()).await.err(), Some(Refusal::Busy));
+        assert!(server.read(&mut "{}".into()).await.is_ok());
+    }
+}

@@ -1,0 +1,197 @@
+//! `gongji gateway` as operators run it.
+
+mod site;
+
+use crate::family::HOSPITAL;
+use crate::one::{One, address};
+use rustix::process::Signal;
+use site::{
+    Identity, LIMIT, PRIVATE, Site, command, configure, platform, post, section, send, signed, signed_at,
+};
+use std::collections::BTreeSet;
+use std::time::{Duration, SystemTime};
+use tokio::net::TcpStream;
+
+const PHARMACY: &str = "P41010000001";
+const DONE: &[&str] = &[" 200 ", r#"{"infcode":0}"#];
+const TLS: &str =
+    "tls_cert_file = 'door.crt'\ntls_key_file = 'door.key'\nupstream_ca_file = 'platform-ca.crt'\n";
+
+/// A folder, and a ledger in it.
+async fn ledger() -> (tempfile::TempDir, One) {
+    let folder = tempfile::tempdir().expect("a folder");
+    let one = One::formed(&folder.path().join("node")).await;
+    (folder, one)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn both_sides_have_tls_and_get_new_certificates_without_a_restart() {
+    let (folder, one) = ledger().await;
+    let folder = folder.path();
+    let (upstream, _status) = platform(Some(Identity::new(folder, "platform").acceptor)).await;
+    let first = Identity::new(folder, "door");
+    configure(folder, &upstream, TLS);
+    let mut site = Site::start(folder, &address(&one.node)).await;
+    assert!(!site.send(signed(HOSPITAL, "a")).await.contains("HTTP"));
+    site.logs(&[r#""reason":"tls""#]).await;
+    site.tls = Some(first.connector);
+    site.gets(signed(HOSPITAL, "a"), DONE).await;
+
+    // The platform keeps its certificate, which the new authority has not signed.
+    let second = Identity::new(folder, "door");
+    Identity::new(folder, "platform");
+    site.reload().await;
+    assert_eq!(site.send(signed(HOSPITAL, "a")).await, "");
+    site.tls = Some(second.connector);
+    site.gets(signed(HOSPITAL, "a"), &[r#""infcode":-1"#]).await;
+    site.logs(&["not_sent", "certificate"]).await;
+    site.shows("/metrics", &["platform_up 0", r#"platform_errors_total{cause="not_sent"} 1"#]).await;
+
+    let check = || command(folder, &["--check"]).output().expect("the program runs");
+    assert!(check().status.success());
+    configure(folder, &upstream, &TLS.replace("door.key", "platform.key"));
+    let checked = check();
+    assert!(
+        checked.status.code() == Some(2) && String::from_utf8_lossy(&checked.stderr).contains("platform.key")
+    );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn hospitals_and_secrets_change_without_a_restart_and_refusals_are_logged() {
+    let (folder, one) = ledger().await;
+    let (folder, (upstream, _status)) = (folder.path(), platform(None).await);
+    configure(folder, &upstream, &section(folder, HOSPITAL, "first"));
+    let site = Site::start(folder, &address(&one.node)).await;
+    site.gets(signed(HOSPITAL, "first"), DONE).await;
+    site.gets(signed_at(HOSPITAL, "first", SystemTime::now(), false), DONE).await;
+    let long_ago = SystemTime::now() - Duration::from_secs(3_600);
+    for (request, answer, reason, named) in [
+        (signed("ZhangSan", "first"), " 401 ", "unlisted", "1101"),
+        (signed(PHARMACY, "other"), " 401 ", "unlisted", PHARMACY),
+        (signed(HOSPITAL, "second"), "www-authenticate", "signature", HOSPITAL),
+        (signed_at(HOSPITAL, "first", long_ago, true), " 401 ", "signature_time", HOSPITAL),
+        (post("", &PRIVATE.concat()), r#""infcode":-1"#, "unreadable", ""),
+        (format!("{}\r\n\r\n", PRIVATE.concat()), " 400 ", "not_http", ""),
+    ] {
+        site.gets(request, &[answer]).await;
+        site.logs(&[&format!(r#""reason":"{reason}""#), named, "127.0.0.1"]).await;
+    }
+    site.shows("/metrics", &[r#"refusals_total{reason="unlisted"} 2"#, r#"requests_total{kind="other"} 2"#])
+        .await;
+
+    let (hospital, pharmacy) = (section(folder, HOSPITAL, "second"), section(folder, PHARMACY, "other"));
+    configure(folder, &upstream, &format!("{pharmacy}{hospital}old_secret_file = 'first'"));
+    site.reload().await;
+    // None of these is taken.
+    for wrong in [
+        "[".to_owned(),
+        String::new(),
+        format!("max_requests = 1\n{hospital}"),
+        hospital.replace("second", "gone"),
+    ] {
+        configure(folder, &upstream, &wrong);
+        site.reload().await;
+        for (institution, secret) in [(HOSPITAL, "first"), (HOSPITAL, "second"), (PHARMACY, "other")] {
+            site.gets(signed(institution, secret), DONE).await;
+        }
+    }
+    site.shows("/metrics", &["last_reload_successful 0", "institutions 2"]).await;
+
+    configure(folder, &upstream, &format!("pass_unlisted = true\n{hospital}"));
+    site.reload().await;
+    site.gets(signed(HOSPITAL, "first"), &[" 401 "]).await;
+    site.gets(signed(PHARMACY, "unknown"), DONE).await;
+    site.shows("/metrics", &["last_reload_successful 1", "institutions 1"]).await;
+    let log = site.server.stderr();
+    assert!(!PRIVATE.iter().chain(&["ZhangSan"]).any(|word| log.contains(word)), "{log}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn readiness_knows_platform_and_ledger() {
+    let (folder, one) = ledger().await;
+    let (folder, (upstream, status)) = (folder.path(), platform(None).await);
+    configure(folder, &upstream, "");
+    let site = Site::start(folder, &address(&one.node)).await;
+    site.shows("/readyz", &[" 200 ", "platform up\nledger up\n"]).await;
+    site.gets("GET /metrics HTTP/1.0\r\n\r\n".into(), &[" 404 "]).await;
+    site.gets("GET /readyz HTTP/1.0\r\n\r\n".into(), &["platform "]).await;
+    status.send_replace(502);
+    site.shows("/readyz", &[" 503 ", "platform down\nledger up\n"]).await;
+    site.logs(&["the platform does not answer"]).await;
+    status.send_replace(404);
+    one.node.shutdown().await;
+    site.shows("/readyz", &[" 503 ", "platform up\nledger down\n"]).await;
+    site.shows("/readyz?exclude=ledger", &[" 200 "]).await;
+    site.gets("GET / HTTP/1.0\r\n\r\n".into(), &[" 200 "]).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn limits_refuse_clearly_and_a_stop_waits_for_answers() {
+    let (folder, one) = ledger().await;
+    let (folder, (upstream, status)) = (folder.path(), platform(None).await);
+    configure(folder, &upstream, "max_request_mib = 1\nmax_requests = 1\nmax_connections = 3");
+    let mut site = Site::start(folder, &address(&one.node)).await;
+    let large = " ".repeat(8 << 20);
+    let head = "POST / HTTP/1.1\r\nhost: a\r\n";
+    for request in [
+        post("", &large),
+        format!("{head}transfer-encoding: chunked\r\n\r\n800000\r\n{large}\r\n0\r\n\r\n"),
+        format!("{head}expect: 100-continue\r\ncontent-length: 9999999\r\n\r\n"),
+    ] {
+        site.gets(request, &[" 413 ", "1 MiB"]).await;
+        site.shows("/metrics", &["gateway_connections 0"]).await;
+    }
+
+    let mut idle = Vec::new();
+    for _ in 0..3 {
+        idle.push(TcpStream::connect(&site.address).await.expect("the gateway listens"));
+    }
+    site.shows("/metrics", &["gateway_connections 3"]).await;
+    site.gets(signed(HOSPITAL, "a"), &[" 503 ", "retry-after"]).await;
+    site.logs(&[r#""reason":"connections""#]).await;
+    idle.truncate(1);
+    site.shows("/metrics", &["gateway_connections 1"]).await;
+
+    status.send_replace(0);
+    let waiting = tokio::spawn(send(site.address.clone(), None, signed(HOSPITAL, "a")));
+    site.shows("/metrics", &["requests_in_progress 1"]).await;
+    site.gets(signed(HOSPITAL, "a"), &[" 503 "]).await;
+    site.logs(&[r#""reason":"busy""#]).await;
+    site.server.signal(Signal::TERM);
+    // The gateway closes a connection without a request when it begins to stop.
+    tokio::time::timeout(LIMIT, idle[0].peek(&mut [0])).await.expect("an end").ok();
+    status.send_replace(200);
+    assert!(waiting.await.expect("an answer").contains(DONE[1]));
+    assert_eq!(site.server.wait(LIMIT).await.code, Some(0));
+}
+
+/// The pages explain each metric, and the alerts use no others.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn metrics_of_the_gateway_are_published() {
+    let (folder, one) = ledger().await;
+    let folder = folder.path();
+    let (upstream, _status) = platform(Some(Identity::new(folder, "platform").acceptor)).await;
+    Identity::new(folder, "door");
+    configure(folder, &upstream, TLS);
+    let text = Site::start(folder, &address(&one.node)).await.shows("/metrics", &["# EOF"]).await;
+    let series = text.lines().filter_map(|line| line.strip_prefix("gongji_gateway_")?.split(' ').next());
+    let series: BTreeSet<&str> =
+        series.filter_map(|name| name.split("{le=").next()?.split("{version=").next()).collect();
+    let names: BTreeSet<&str> = series.iter().filter_map(|name| name.split('{').next()).collect();
+    let pages = [
+        include_str!("../../../../docs/gateway-operation.md"),
+        include_str!("../../../../docs/zh/gateway-operation.md"),
+    ];
+    for name in names.iter().filter(|name| !["_sum", "_count"].iter().any(|end| name.ends_with(end))) {
+        let name = format!("`{}`", name.trim_end_matches("_bucket"));
+        assert!(pages.iter().all(|page| page.contains(&name)), "{name}");
+    }
+    for rest in
+        include_str!("../../../../docs/monitoring/gateway-alerts.yml").split("gongji_gateway_").skip(1)
+    {
+        let name =
+            rest.split(|letter: char| !letter.is_ascii_lowercase() && letter != '_').next().expect("a name");
+        assert!(names.contains(name), "{name}");
+    }
+    published::check("gateway-metrics", series.into_iter().map(|name| format!("gongji_gateway_{name}")));
+}
