@@ -105,7 +105,7 @@ export const en = {
     DISK_HANGS: 'Its disk does not answer. ', CUT_OFF: 'It reaches no leader that works. ',
     LEFT_BEHIND: 'The leader does not hear it, or it is far behind. ',
   },
-  tile: { leader: 'Lead', behind: 'catching up' },
+  tile: { leader: 'Lead', behind: 'catching up', absent: 'Not taking part', others: 'Taiwan, Hong Kong and Macao are not taking part. ' },
   role: { leader: 'Leader', voter: 'Votes', learner: 'No vote', none: 'No node' },
   nation: {
     rate: 'Payments a second', now: 'now', from: '{seconds} s ago', commit: 'Time to commit', today: 'Payments today',

@@ -3,7 +3,7 @@ import { clearingOf, largest, table } from './clearing.js';
 import { activity } from './cluster.js';
 import { h, mark } from './dom.js';
 import { addr, command, liveAnswer } from './parts.js';
-import { placeOf, places } from './provinces.js';
+import { absent, placeOf, places } from './provinces.js';
 import { now } from './server.js';
 import {
   about, count, fen, monthAt, monthName, monthShort, monthsUntil, nameOf, shortOf, sum, t, yuan,
@@ -46,8 +46,10 @@ function picture(chosen, go) {
       'data-on': place === chosen, onclick: open, onkeydown: event => event.key === 'Enter' && open() },
     discs[at], h('text', { dy: '.36em' }, shortOf(place)));
   });
+  const others = absent.map(place => h('g.spot.absent', { transform: `translate(${centre(place).join(' ')})`, role: 'img',
+    'aria-label': `${nameOf(place)}, ${t('tile.absent')}` }, h('circle', { r: LEAST }), h('text', { dy: '.36em' }, shortOf(place))));
   const box = h('svg.flows', { viewBox: `22 12 ${9 * WIDTH - 36} ${8 * HEIGHT - 22}`, role: 'group',
-    'aria-label': t('flow.between') }, ribbons, spots);
+    'aria-label': t('flow.between') }, others, ribbons, spots);
 
   function size(rows) {
     const nets = places.map(({ at }) => rows.reduce((net, row, from) => net + row[at] - rows[at][from], 0));
@@ -152,7 +154,7 @@ export async function flowPage([code = 'all', period = 'now'], { live }) {
   const page = h('div.flow', lead,
     h('nav.choice', { 'aria-label': t('flow.period') }, periods.map(([id, word]) =>
       h('a', { href: `#/flow/${code}/${id}`, 'aria-current': id === period && 'true' }, word))),
-    h('section', h('div.picture', box, grid), h('p.muted', t('flow.key')),
+    h('section', h('div.picture', box, grid), h('p.muted', t('flow.key')), h('p.muted', t('tile.others'), t('nation.map')),
       h('p.muted', t('flow.grid'), isNow && t('flow.beat'))),
     h('aside', h('h2', t('flow.yuan', { when })), ranks),
     period === 'year' ? command(`gongji statistics --until ${present}${addr()}`, t('flow.report'))

@@ -2,7 +2,7 @@
 import { activity, changes, cluster, differing, history, isUnfit, isUp, leaderOf, roleOf, stateOf } from './cluster.js';
 import { h, mark, put } from './dom.js';
 import { addr, command, curve, liveAnswer, section } from './parts.js';
-import { placeOf, places } from './provinces.js';
+import { absent, placeOf, places } from './provinces.js';
 import { isDemo, now, own, stopLeader } from './server.js';
 import { brief, clock, count, day, list, minute, nameOf, nodeName, notices, settings, sum, t, word } from './words.js';
 
@@ -101,6 +101,9 @@ function tile(place) {
   return { box, refresh, rise };
 }
 
+const absentTile = place => h('div.tile.absent', { css: { '--x': place.x + 1, '--y': place.y + 1 } },
+  h('b', nameOf(place)), h('span.lag', t('tile.absent')));
+
 function key(status) {
   const sample = (role, state, word) => h('li', h('i.tile', { 'data-role': role, 'data-state': state }), word);
   const bare = places.some(place => !nodeAt(status, place));
@@ -179,7 +182,7 @@ export async function nationPage(_, { live }) {
       h('dt', t('nation.index')), index, h('dt', t('nation.digest')), h('dd', digest)),
     voterBox, section(t('nation.lately'), events, button));
   const page = h('div.nation',
-    h('section.map', lead, tiles.map(({ box }) => box),
+    h('section.map', lead, tiles.map(({ box }) => box), absent.map(absentTile),
       h('div.sea', key(cluster.answer), h('p.muted', t('nation.lag')), h('p.muted.wide', t('nation.map')))), side,
     command(`gongji status${addr()}`));
 

@@ -18,6 +18,13 @@ export const places = table.trim().split(/;\s/).map((row, at) => {
   return { code, zh, en, short, letters, x: Number(x), y: Number(y), at };
 });
 
+/** The provincial regions that take no part in the scheme. Pictures of the nation show them, too. */
+export const absent = [
+  { zh: '台湾', en: 'Taiwan', short: '台', letters: 'TW', x: 5, y: 6 },
+  { zh: '香港', en: 'Hong Kong', short: '港', letters: 'HK', x: 4, y: 7 },
+  { zh: '澳门', en: 'Macao', short: '澳', letters: 'MO', x: 3, y: 7 },
+];
+
 const byCode = new Map(places.map(place => [place.code, place]));
 
 /** Finds a province by its two digits, or by those that begin the code of an area or a node. */

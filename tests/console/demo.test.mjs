@@ -53,19 +53,15 @@ function pay(amount) {
     father = randomUUID(),
     month = new Date(Date.now() + 8 * 3600_000).toISOString().slice(0, 7);
   const hers = { caller: { person: daughter } },
-    his = { caller: { person: father } },
     suzhou = { caller: { agency: '320500' } },
     zhengzhou = { caller: { agency: '410100' } };
   const { relation_proposed: proposed } = submit(
     { ...suzhou, enrol_person: { person: daughter, insurance: 'INSURANCE_EMPLOYEE', area: '320500' } },
     { ...zhengzhou, enrol_person: { person: father, insurance: 'INSURANCE_RESIDENT', area: '410100' } },
     { ...suzhou, credit_account: { person: daughter, amount, period: month } },
-    { ...hers, activate_wallet: { person: daughter } },
-    { ...his, activate_wallet: { person: father } },
     { ...hers, propose_relation: { donor: daughter, beneficiary: father, kinship: 'KINSHIP_PARENT' } },
   );
   const { settled } = submit(
-    { ...his, accept_relation: { relation: proposed.relation } },
     { ...hers, set_quota: { relation: proposed.relation, amount } },
     { caller: { institution: HOSPITAL }, settle: { beneficiary: father, institution: HOSPITAL, amount } },
   );
@@ -119,10 +115,10 @@ test('when the leader is killed, its tile changes and the sentence says what to 
   await visit('nation');
   const leader = await page.locator('.map > .tile[data-role="leader"] b').innerText();
   const well = await title();
-  await page.getByText('演练：停掉主节点').click();
+  await page.getByText('演练：停止主节点').click();
   const begun = Date.now();
   await page.locator('.map > .tile[data-state="down"]', { hasText: leader }).waitFor();
-  await page.locator('.answer', { hasText: /现在不用做什么|重启/ }).waitFor();
+  await page.locator('.answer', { hasText: /无需处理|重启/ }).waitFor();
   const took = Date.now() - begun;
   assert.notEqual(await title(), well);
   console.log(`shown after ${took} ms`);

@@ -8,6 +8,7 @@ import { en } from '../../node/console/en.js';
 import { places } from '../../node/console/provinces.js';
 import { about, fen, monthsUntil, yuan } from '../../node/console/words.js';
 import { zh } from '../../node/console/zh.js';
+import { words as story } from '../../node/gongji/src/demo/page/words.js';
 
 const read = path => readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8');
 const names = readdirSync(new URL('../../node/console/', import.meta.url));
@@ -37,6 +38,16 @@ test('both languages have the same texts with the same values', () => {
     for (const name of values(text))
       assert.ok(values(english.get(key)).has(name), `{${name}} of ${key} is not in English`);
   }
+});
+
+test('the story has the same texts in both languages', () => {
+  assert.deepEqual(Object.keys(story.en), Object.keys(story.zh));
+});
+
+test('the Chinese has no English words but commands and names of files', () => {
+  const allowed = /\{\w+\}|(gongji|systemctl)( [a-z-]+)+|\.tlog-proof|\b(csv|English)\b/g;
+  for (const [key, text] of [...chinese, ...Object.entries(story.zh)])
+    assert.doesNotMatch(text.replace(allowed, ''), /[a-z]{3}/, key);
 });
 
 test('every text is used, and every used one exists', () => {

@@ -20,13 +20,14 @@ scene(
     assert.equal(await title(), '付款正常，32 省账目一致');
     const tile = name => page.locator('.map > .tile', { hasText: name });
     assert.equal(await tile('北京').getAttribute('data-role'), 'leader');
-    await page.getByText('演练：停掉主节点').click();
+    for (const name of ['台湾', '香港', '澳门']) assert.match(await tile(name).innerText(), /暂未参加/);
+    await page.getByText('演练：停止主节点').click();
     await page.waitForSelector('.map > .tile[data-state="down"]');
     assert.match(await tile('北京').innerText(), /失联/);
     await page.waitForSelector('.map > .tile[data-role="leader"]');
     assert.match(await tile('江苏').getAttribute('data-role'), /leader/);
     await page.getByText('北京失联，付款正常').waitFor();
-    assert.equal(await text('.answer p'), '江苏已接任主节点。请北京的值班人员查看并重启节点，它会自己补账。');
+    assert.equal(await text('.answer p'), '江苏已接任主节点。请北京的值班人员检查并重启节点，数据将自动同步。');
     assert.match(await text('.events'), /江苏当选主节点[^]*北京失联/);
   },
 );
@@ -36,9 +37,9 @@ scene(
   'nation',
   scenes.tibet(),
   async ({ page, text, title }) => {
-    assert.equal(await title(), '西藏在补账，付款正常');
+    assert.equal(await title(), '西藏正在同步，付款正常');
     assert.equal(await page.locator('.map > .tile[data-state="differs"]').count(), 0);
-    assert.match(await text('.map > .tile[data-state="behind"]'), /西藏\s*\+1\.\d万\s*补账中/);
+    assert.match(await text('.map > .tile[data-state="behind"]'), /西藏\s*\+1\.\d万\s*同步中/);
   },
 );
 
@@ -49,18 +50,18 @@ scene('a state that differs is an alarm', 'nation', scenes.differs(), async ({ p
 
 scene('a warning says what to do', 'nation', scenes.disk(), async ({ page, text, title, visit }) => {
   assert.equal(await title(), '西藏有提示，付款正常');
-  assert.equal(await text('.answer p'), '磁盘快满了，请扩容。');
+  assert.equal(await text('.answer p'), '磁盘空间不足，请扩容。');
   assert.equal(await page.locator('.map > .tile[data-state="trouble"]').count(), 1);
   await visit('node/54');
-  assert.equal(await text('.answer p'), '磁盘快满了，请扩容。');
+  assert.equal(await text('.answer p'), '磁盘空间不足，请扩容。');
 });
 
 scene('a voter that cannot vote is named with its reason', 'nation', scenes.installing(), async opened => {
   assert.equal(await opened.title(), '江苏不可用，付款正常');
-  assert.equal(await opened.text('.answer p'), '江苏：装好账本之前不投票。');
+  assert.equal(await opened.text('.answer p'), '江苏：账本安装完成前不参与投票。');
   assert.equal(await opened.page.locator('.votes [data-state="down"]').count(), 1);
   await opened.visit('node/32');
-  assert.equal(await opened.title(), '江苏节点在运行，但不可用');
+  assert.equal(await opened.title(), '江苏节点正在运行，但不可用');
 });
 
 scene('a node that was down before is an event, and no command asks it', 'nation', scenes.down(), async opened => {
@@ -79,18 +80,18 @@ scene('the latest payments and their people are a click away', 'payment', {}, as
   assert.match(await row.innerText(), /H41010000001[^]*已退 60\.00/);
   await row.locator('td').nth(1).click();
   await page.getByText('486.20 元，其中 350.00 元由苏州的子女支付').waitFor();
-  assert.equal(await text('.passed'), '子女没有代付 设定的限额已用完。');
+  assert.equal(await text('.passed'), '子女未予支付 设定的限额已用完。');
   for (const found of ['H41010000001', '486.20']) {
     await visit(`payment/${found}`);
     await row.click();
     await page.getByText('486.20 元，其中 350.00 元由苏州的子女支付').waitFor();
   }
   await visit('payment/486.21');
-  await page.getByText('没有找到 486.21').waitFor();
-  assert.match(await text('.answer p'), /^查过了全部付款的个人负担金额。也查过了最近 5 笔付款的其他金额。$/);
+  await page.getByText('未找到 486.21').waitFor();
+  assert.match(await text('.answer p'), /^已检索全部付款的个人负担金额。另已检索最近 5 笔付款的其他金额。$/);
   await visit('person');
   await page.locator('tbody tr').click();
-  await page.getByText('现在可以用 2,052.40 元').waitFor();
+  await page.getByText('当前可用 2,052.40 元').waitFor();
   assert.match(await text('.list'), /486\.20[^]*已退 60\.00/);
 });
 
@@ -103,7 +104,7 @@ scene('the flow of one province has only its own sums', 'flow/32/2026-11', {}, a
 });
 
 scene('two voters are too few', 'nation', { only: ['11', '32'] }, async ({ text, title }) => {
-  assert.equal(await title(), '再坏一个投票节点，付款就会停');
+  assert.equal(await title(), '再有一个投票节点故障，付款将中断');
   assert.equal(await text('.answer p'), '请用 gongji cluster promote 增加投票节点。');
 });
 
@@ -117,7 +118,7 @@ scene('old figures are never shown as new', 'nation', {}, async ({ page, mock, t
   mock.silent = true;
   await page.clock.runFor(9000);
   await page.getByText('江苏节点不应答').waitFor();
-  assert.match(await text('.answer p'), /^下面是 10:\d\d:\d\d 的数字/);
+  assert.match(await text('.answer p'), /^以下为 10:\d\d:\d\d 的数据/);
   assert.equal(await page.locator('.nation').getAttribute('data-old'), 'true');
   mock.silent = false;
   await page.clock.runFor(3000);
@@ -145,7 +146,7 @@ scene('a certificate that allows little shows that', 'payment/47311206-2', scene
   // Nothing was looked for, so nothing was missed.
   for (const address of ['payment/486.21', 'payment/any/B-99', 'nation']) {
     await visit(address);
-    assert.equal(await title(), '这份证书不能看这一页', address);
+    assert.equal(await title(), '当前证书无权查看此页面', address);
   }
   assert.match(await text('.command'), /gongji console/);
   assert.ok(
@@ -219,15 +220,15 @@ scene('the search finds a payment by whatever is on its receipt', 'nation', {}, 
   }
   mock.asked = [];
   await search('B-2026-18');
-  await page.getByText('没有找到 B-2026-18').waitFor();
+  await page.getByText('未找到 B-2026-18').waitFor();
   assert.ok(mock.asked.includes('/v1/institutions/P41010000007/payments/B-2026-18'), 'the ledger was asked');
-  assert.match(await text('.answer p'), /^查过了最近收款的 2 家机构的单据号和流水号。别的机构要先写机构编码/);
+  assert.match(await text('.answer p'), /^已检索最近收款的 2 家机构的单据号和机构流水号。其他机构请先输入机构编码/);
   await search('H41010000001 B-2026-18');
-  await page.getByText('没有找到 H41010000001 B-2026-18').waitFor();
+  await page.getByText('未找到 H41010000001 B-2026-18').waitFor();
   mock.asked = [];
   await search('你好');
-  await page.locator('.search output', { hasText: '看不懂。例如：47311206-2' }).waitFor();
-  assert.equal(await title(), '没有找到 H41010000001 B-2026-18');
+  await page.locator('.search output', { hasText: '无法识别。例如：47311206-2' }).waitFor();
+  assert.equal(await title(), '未找到 H41010000001 B-2026-18');
 });
 
 scene('the search says what one province owes another', 'nation', {}, async ({ page, text }) => {
@@ -253,19 +254,19 @@ scene('a node without a cluster says so on every page', 'nation', scenes.unforme
   const { page, mock, text, title, visit } = opened;
   for (const address of ['nation', 'flow', 'months', 'payment', 'person', 'node']) {
     await visit(address);
-    assert.equal(await title(), '江苏节点还没有加入集群', address);
+    assert.equal(await title(), '江苏节点尚未加入集群', address);
     assert.doesNotMatch(await text('main'), /正常|08:0|1970/, address);
   }
   assert.match(await text('.command'), /gongji cluster init --help/);
   mock.scene = {};
   await page.clock.runFor(3000);
-  await page.getByText('江苏节点正常').waitFor();
+  await page.getByText('江苏节点运行正常').waitFor();
 });
 
 scene('a node that has not heard from a leader shows no time of 1970', 'nation', scenes.restarted(), async opened => {
   await opened.page.keyboard.press('2');
-  await opened.page.getByText('江苏节点与主节点失去了联系').waitFor();
-  assert.match(await opened.text('.answer p'), /^它启动后还没有联系上主节点/);
+  await opened.page.getByText('江苏节点与主节点的连接已中断').waitFor();
+  assert.match(await opened.text('.answer p'), /^该节点启动后尚未连接主节点/);
 });
 
 scene('an address that was cut off leads to the first page', 'nation', {}, async ({ visit, title }) => {
@@ -276,7 +277,7 @@ scene('an address that was cut off leads to the first page', 'nation', {}, async
 scene('a page whose code did not arrive is loaded again', 'nation', {}, async ({ page, mock, wrong }) => {
   await page.route('**/flow.js', route => route.abort());
   await page.goto(`${mock.address}/?#/flow`);
-  await page.getByText('江苏节点不应答').or(page.getByText('这个节点不应答')).waitFor();
+  await page.getByText('江苏节点不应答').or(page.getByText('本节点不应答')).waitFor();
   await page.unroute('**/flow.js');
   await page.clock.runFor(3000);
   await page.locator('.flows').waitFor();

@@ -10,7 +10,7 @@ use prost_reflect::{Kind, MessageDescriptor};
 use proto::v1::Reason;
 use std::collections::BTreeSet;
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 /// The messages that `query`, `verify`, `reconcile` and `feed` print field by field.
 const RECORDS: &str = "Person Balances Relation Payment Grant Institution Policy PolicyVersion Province Area TariffVersion Calendar \
@@ -23,13 +23,16 @@ const PROGRAMS: &str = "gongji systemctl sudo openssl chronyc getent mkdir fuser
 
 /// All Rust files of a folder of the workspace, without their tests.
 fn sources(folder: &str) -> Vec<String> {
+    sources_without(folder, &["tests", "texts"])
+}
+
+/// All Rust files of a folder, without the files and folders that have one of these names.
+fn sources_without(folder: &str, names: &[&str]) -> Vec<String> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
     let (mut texts, mut folders) = (Vec::new(), vec![root.join(folder)]);
     while let Some(folder) = folders.pop() {
         for entry in fs::read_dir(&folder).expect("a folder").map(|entry| entry.expect("an entry").path()) {
-            let is_test =
-                |path: &PathBuf| path.file_stem().is_some_and(|name| name == "tests" || name == "texts");
-            if is_test(&entry) {
+            if entry.file_stem().is_some_and(|stem| names.iter().any(|name| stem == *name)) {
                 continue;
             }
             if entry.is_dir() {
@@ -299,6 +302,7 @@ fn every_error_can_be_said_in_chinese() {
         ".because(",
         ".next(",
         "eprintln!(",
+        "MarkState::Refused(",
     ];
     let mut english = BTreeSet::new();
     for text in sources("node/gongji/src") {
@@ -329,6 +333,21 @@ fn every_problem_of_a_field_or_a_setting_can_be_said_in_chinese() {
         })
     });
     assert!(problems.is_empty(), "language/zh.toml lacks these: {problems:#?}");
+}
+
+#[test]
+fn every_message_of_a_node_can_be_said_in_chinese() {
+    let mut messages = BTreeSet::new();
+    // The program hears neither answers over HTTP nor those to other nodes.
+    for text in sources_without("node/src/service", &["tests", "rest", "peer"]) {
+        let given = text.split("status::status(").skip(1).filter_map(|call| values(call).first().copied());
+        let behind = given.chain(text.split("let text = ").skip(1));
+        let behind = behind.map(|rest| rest.trim_start_matches('&').trim_start_matches("format!("));
+        messages.extend(behind.filter_map(string).map(|text| filled(&text)).filter(|text| is_english(text)));
+    }
+    assert!(messages.len() > 15, "{messages:?}");
+    messages.retain(|text| language::in_chinese(|| STATUS.within(text)).is_none());
+    assert!(messages.is_empty(), "the part [message] of language/zh.toml lacks these: {messages:#?}");
 }
 
 #[test]

@@ -186,8 +186,8 @@ mod tests {
     #[test]
     fn wrong_arguments_are_told_in_chinese() {
         for (line, chinese) in [
-            ("gongji clustr", "没有 clustr 这个命令\n\n  提示：是不是 cluster？"),
-            ("gongji status --locl", "没有 --locl 这个参数\n\n  提示：是不是 --local？"),
+            ("gongji clustr", "没有 clustr 这个命令\n\n  提示：是否应为 cluster？"),
+            ("gongji status --locl", "没有 --locl 这个参数\n\n  提示：是否应为 --local？"),
             ("gongji status --local --local", "--local 只能写一次"),
             ("gongji status --addr", "--addr <HOST:PORT> 需要一个值"),
             ("gongji status x", "没有 x 这个参数"),

@@ -1,5 +1,6 @@
 //! `gongji demo`: it all on this machine, with the real parts, told and checked.
 
+mod copies;
 mod load;
 mod month;
 mod page;
@@ -17,6 +18,7 @@ use anyhow::Result;
 use client::Outcome;
 use client::proof::{Proof, WitnessPolicy};
 use client::v1::HandOverRequest;
+use copies::Copies;
 use country::{Family, Habits, Plan, hospital, month_of};
 use gateway::Gateway;
 use indicatif::ProgressBar;
@@ -154,6 +156,7 @@ async fn show(args: DemoArgs) -> Result<Exit> {
     let habits = Habits { mix, amount_max: AMOUNT_MAX, all_or_nothing: 0.2, odd: 0.0 };
     last.pay(&cluster, &families, &habits, seed).await?;
     say.line(tr!("{COUPLES} families join and pay", COUPLES));
+    last.announce_rules(&cluster).await?;
     last.close(&mut cluster, &history, &say).await?;
 
     say.part(&tr!("A family's story (amounts in yuan)"));
@@ -197,9 +200,10 @@ async fn show(args: DemoArgs) -> Result<Exit> {
         ));
         say.line(format!("{console}#/months/{month}"));
         say.line(workbook.to_string_lossy());
-        say.part(&tr!("Live the family's story yourself, with two phones and a hospital's counter:"));
+        say.part(&tr!("Live the family's story yourself, with her phone and a hospital's counter:"));
         say.line(format!("http://{}/", listener.local_addr()?));
-        let page = Page { client: cluster.client(0), console, stop: wish }.serve(listener);
+        let copies = Copies::of(&cluster, voters);
+        let page = Page { client: cluster.client(0), copies, console, stop: wish }.serve(listener);
         let hospitals = async {
             if let Some((gateway, listener)) = gateway {
                 gateway.serve(listener, std::future::pending()).await;

@@ -3,9 +3,10 @@
 use super::say::Say;
 use crate::cli_error::CliError;
 use client::Caller;
-use client::v1::ClosePeriod;
 use client::v1::transaction::Call;
+use client::v1::{ClosePeriod, SetPolicy};
 use country::{Family, Habits, Traffic, month_of};
+use ledger::Policy;
 use node::platform::clock::time_of_day;
 use node::platform::fault::Fault;
 use std::path::{Path, PathBuf};
@@ -49,6 +50,15 @@ impl LastMonth {
         let mut traffic = Traffic::new(families.clone(), habits.clone(), !seed);
         let asks = families.iter().map(|_| traffic.ask(self.history.now())).collect();
         submit(&cluster.client(0), Some(&self.history), asks, super::load::SPENT).await?;
+        Ok(())
+    }
+
+    /// Lets the rules of October 2026 begin a day later, which is before today.
+    pub async fn announce_rules(&self, cluster: &Cluster) -> Result<(), CliError> {
+        let effective = Some((self.history.now() + DAY).into());
+        let policy = Some(node::wire::policy_to_proto(&Policy::OCTOBER_2026));
+        let set = (Caller::National, Call::SetPolicy(SetPolicy { effective, policy }));
+        submit(&cluster.client(0), Some(&self.history), vec![set], &[]).await?;
         Ok(())
     }
 

@@ -1,9 +1,10 @@
-//! The page on which a visitor lives the family's story: two phones and the counter of a hospital. Each of its buttons
+//! The page on which a visitor lives the family's story: her phone and the counter of a hospital. Each of its buttons
 //! sends a real transaction to the cluster. Only `gongji demo` serves it.
 
+use super::copies::{self, Copies};
 use super::story::{SUZHOU, ZHENGZHOU, done};
 use crate::cli_error::CliError;
-use crate::provinces::province;
+use crate::yuan;
 use axum::Router;
 use axum::extract::{Path, State};
 use axum::http::{HeaderMap, StatusCode};
@@ -29,6 +30,7 @@ const PATIENCE: Duration = Duration::from_secs(30);
 const FILES: &[(&str, &str, &str)] = &[
     ("/", "text/html; charset=utf-8", include_str!("page/index.html")),
     ("/story.js", "text/javascript; charset=utf-8", include_str!("page/story.js")),
+    ("/stage.js", "text/javascript; charset=utf-8", include_str!("page/stage.js")),
     ("/words.js", "text/javascript; charset=utf-8", include_str!("page/words.js")),
     ("/story.css", "text/css; charset=utf-8", include_str!("page/story.css")),
     ("/console/dom.js", "text/javascript; charset=utf-8", include_str!("../../../console/dom.js")),
@@ -43,6 +45,7 @@ pub type Stop = oneshot::Sender<u64>;
 /// The page of a demo.
 pub struct Page {
     pub client: Client,
+    pub copies: Copies,
     /// The address of a console.
     pub console: String,
     /// Takes wishes to kill the leader.
@@ -62,6 +65,7 @@ impl Page {
             .route("/send", post(send))
             .route("/stop", post(stop))
             .route("/people/{daughter}/{father}", get(people))
+            .route("/nodes/{father}", get(nodes))
             .route("/receipt/{index}/{place}", get(receipt))
             .with_state(page);
         axum::serve(listener, routes).await.ok();
@@ -128,10 +132,9 @@ async fn send(State(page): State<Arc<Page>>, headers: HeaderMap, body: String) -
         }
         Ok(Outcome::Refused(refused)) => {
             let text = refused.text();
-            let more = refused.hint.as_deref().map(ToString::to_string).unwrap_or_default();
             Ok(json!({"refused": {
                 "name": text.name,
-                "zh": text.zh, "en": text.en, "hint_zh": text.hint_zh, "hint_en": text.hint_en, "more": more,
+                "zh": text.zh, "en": text.en, "hint_zh": text.hint_zh, "hint_en": text.hint_en,
             }}))
         }
         Ok(Outcome::Unknown(_)) => Ok(json!({"unknown": true})),
@@ -140,20 +143,31 @@ async fn send(State(page): State<Arc<Page>>, headers: HeaderMap, body: String) -
     })
 }
 
-/// The two people, and the newest relation between them.
+/// Her account, their relation, his payments with the newest first, and the sum that her quotas have paid.
 async fn people(State(page): State<Arc<Page>>, Path((daughter, father)): Path<(String, String)>) -> Response {
     let look = async {
-        let person = Shape::of("Person");
         let relations = page.client.relations(&father, Side::Beneficiary).all().await?;
-        let relation = relations.iter().rfind(|relation| relation.donor == daughter);
+        let relation = relations.iter().find(|relation| relation.state() == v1::RelationState::Active);
+        let payments = page.client.payments(&father, Side::Beneficiary).all().await?;
+        let fen = |amount: &str| yuan::parse(amount).unwrap_or_default();
+        let legs = payments.iter().flat_map(|payment| &payment.legs);
+        let spent: i128 = legs.map(|leg| fen(&leg.amount) - fen(&leg.refunded)).sum();
+        let balances = page.client.balances(&daughter).await?.value;
+        let shape = Shape::of("Payment");
         Ok::<_, Error>(json!({
-            "daughter": person.write(&page.client.person(&daughter).await?.value),
-            "father": person.write(&page.client.person(&father).await?.value),
-            "usable": page.client.balances(&father).await?.value.received_unused,
-            "relation": relation.map(|relation| Shape::of("Relation").write(relation)),
+            "available": balances.available,
+            "unused": relation.map_or("0.00", |relation| relation.unused.as_str()),
+            "spent": country::yuan(spent as u64).to_string(),
+            "relation": relation.map(|relation| &relation.relation),
+            "payments": payments.iter().map(|payment| shape.write(payment)).collect::<Vec<_>>(),
         }))
     };
     reply(look.await)
+}
+
+/// The voters, each with the father's quota as it has it.
+async fn nodes(State(page): State<Arc<Page>>, Path(father): Path<String>) -> Response {
+    reply(Ok::<_, Error>(page.copies.look(&father).await))
 }
 
 /// The receipt of a decision, as a file to keep.
@@ -173,9 +187,5 @@ async fn stop(State(page): State<Arc<Page>>, headers: HeaderMap) -> Response {
     if !is_own(&headers) || page.stop.try_send(answer).is_err() {
         return reply(Ok::<_, Error>(json!({})));
     }
-    let leader = killed.await.ok().map(|node| {
-        let place = province(node / 1_000_000);
-        json!({"zh": place.map_or("", |place| place.zh), "en": place.map_or("", |place| place.name)})
-    });
-    reply(Ok::<_, Error>(json!({"leader": leader})))
+    reply(Ok::<_, Error>(json!({"leader": killed.await.ok().map(copies::name)})))
 }

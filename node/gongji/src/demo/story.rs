@@ -67,10 +67,6 @@ impl Family {
         self.client.acting_as(Caller::person(&self.daughter))
     }
 
-    fn his(&self) -> Client {
-        self.client.acting_as(Caller::person(&self.father))
-    }
-
     fn at(&self, institution: &str) -> Client {
         self.client.acting_as(Caller::institution(institution))
     }
@@ -92,16 +88,12 @@ impl Family {
             .await?;
         self.step(say, tr!("Suzhou credits {} to her personal account. He has none.", yuan(CREDIT)));
         self.balances(say, CREDIT, 0, None).await?;
-        done(self.hers().activate_wallet(&daughter)).await?;
-        done(self.his().activate_wallet(&father)).await?;
-        self.step(say, tr!("Both activate their wallet."));
         let proposed = done(self.hers().propose_relation(&daughter, &father, Kinship::Parent)).await?;
         let relation = proposed.relation().unwrap_or_default().to_owned();
-        done(self.his().accept_relation(&relation)).await?;
         self.step(
             say,
             tr!(
-                "She proposes a mutual-aid relation with her parent, he accepts: relation {relation}.",
+                "She binds her father alone, as since October 2026, and both wallets open: relation {relation}.",
                 relation
             ),
         );

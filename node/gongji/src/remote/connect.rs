@@ -281,7 +281,11 @@ fn timed_out() -> io::Error {
 /// The error for a status that a node returned. `step` is the request: "status", "init".
 pub fn refused(status: &Status, address: &str, step: &str) -> CliError {
     let reason = proto::status::reason_of(status);
-    let what = tr!("{step} at {address}: {}", step, address, words(status));
+    let what = match language::is_chinese() {
+        // Steps have English names only.
+        true => tr!("the request to {address} has failed: {}", address, words(status)),
+        false => format!("{step} at {address}: {}", words(status)),
+    };
     let (next, exit) = match reason {
         Some(reason) => (language::hint(reason).to_owned(), exit_of(reason, status.code())),
         None if status.code() == Code::Unimplemented => (
@@ -302,6 +306,11 @@ pub fn refused(status: &Status, address: &str, step: &str) -> CliError {
 /// The message of a status. If the catalogue does not have it, the reason is said in front of it.
 fn words(status: &Status) -> String {
     let said = status.message();
+    if let Some((field, wrong)) = proto::status::field_of(status)
+        && said == format!("{field}: {wrong}")
+    {
+        return tr!("{field}: {}", language::chinese(&field).unwrap_or(&field), FIELD.translate(&wrong));
+    }
     match proto::status::reason_of(status) {
         _ if said.is_empty() => format!("{:?}", status.code()),
         Some(reason) if said == proto::catalogue::text(reason).en => language::reason(reason).to_owned(),
@@ -384,5 +393,13 @@ mod tests {
         assert_eq!(problem.exit, 2);
         assert!(problem.what.contains("voters[0].node"), "{problem}");
         assert_eq!(refused(&Status::unimplemented(""), "a:1", "status").exit, 9);
+    }
+
+    #[test]
+    fn the_problem_of_a_field_is_said_in_chinese() {
+        let status = proto::status::bad_field("month", "is not a month, such as \"2026-10\"");
+        let said = || refused(&status, "a:1", "query").what;
+        assert_eq!(said(), "query at a:1: month: is not a month, such as \"2026-10\"");
+        assert_eq!(language::in_chinese(said), "向 a:1 发出的请求未完成：月份：不是月份，例如 2026-10");
     }
 }

@@ -149,7 +149,7 @@ async fn check(client: &Client, marked: &MarkedLines) -> Result<Vec<MarkState>, 
 
 /// Compares a marked line with the ledger's.
 fn compare(line: &MarkedLine, found: Option<&v1::ClearingLine>, province: &str) -> MarkState {
-    let Some(found) = found else { return MarkState::Refused("the ledger has no such line".into()) };
+    let Some(found) = found else { return MarkState::Refused(tr!("the ledger has no such line")) };
     let fen = |amount: &str| yuan::parse(amount).unwrap_or_default();
     let (amount, outstanding) = (fen(&found.amount), fen(&found.outstanding));
     let differs = |what: &str, ours, theirs| {

@@ -1,69 +1,122 @@
-// The texts of the page in both languages. `{name}` stands for a value.
+// The texts of the page in both languages. `{name}` stands for a value. A headline has its second sentence under `.more`.
 
 /** @type {Record<string, Record<string, string>>} */
 export const words = {
   zh: {
-    title: '女儿在苏州，父亲在河南',
-    about: '按一遍就懂：她把医保个人账户的钱给父亲用，他在郑州的医院付款。每个按钮都在五个真实节点上办一笔真实的交易。',
-    demo: '演示，人和钱都是虚构的', other: 'English', again: '换一家人', console: '看控制台',
-    hers: '女儿的手机', herPlace: '苏州 职工医保', his: '父亲的手机', hisPlace: '郑州 居民医保', till: '医院收费窗口', tillPlace: '郑州',
-    open: '开通医保钱包', opened: '医保钱包已开通', closed: '还没有开通医保钱包',
-    balance: '个人账户', given: '给了父亲', unused: '其中没用的', yuan: '元',
-    give: '给家人用', kinship: '对方是我的', amount: '金额（元）', source: '怎么给', send: '发给父亲',
-    quota: '先留出一笔额度', direct: '直接用我的账户（家庭共济）',
-    PARENT: '父母', SPOUSE: '配偶', CHILD: '子女', SIBLING: '兄弟姐妹',
-    waiting: '已发给父亲，等他接受', more: '追加额度', moreAmount: '追加金额（元）', end: '解除共济关系', ended: '共济关系已解除',
-    asks: '女儿想让您用她的医保个人账户看病', sum: '金额 {amount} 元', accept: '接受', decline: '不用了',
-    nothing: '还没有家人给您钱用', usedUp: '女儿给的钱已经用完', usable: '现在可以用 {amount} 元', show: '出示医保码', hide: '收起医保码', code: '医保码（演示）',
-    visit: '本次就诊', total: '总费用', fund: '医保基金支付', share: '个人负担（元）', scanned: '扫到的医保码',
-    nobody: '没有', father: '父亲的', daughter: '女儿的', charge: '收费', same: '同一张账单再收一次',
-    scan: '请患者先出示医保码，或者在“扫到的医保码”里选一个',
-    paid: '收费成功：{amount} 元', own: '父亲自己的账户', aid: '女儿的账户', cash: '现金',
-    hisPaid: '您在医院付了 {amount} 元', herPaid: '父亲在医院用了您的 {amount} 元', isScanned: '已扫到父亲的医保码',
-    payment: '这笔付款', receipt: '下载凭证', proof: '查验凭证', owes: '江苏应付河南（合计）', refund: '退费', refunded: '已退费',
-    stop: '停掉主节点，再付一次', stopping: '正在停掉主节点…',
-    leader: '主节点给全国的付款排定先后。它被停掉的同时，父亲再付 {amount} 元。',
-    survived: '{leader}的主节点被强行停掉，新的主节点接着办：付款等了 {seconds} 秒，只付了一次。',
-    down: '主节点刚停过，15 秒后自动恢复，请稍等再试',
-    next: '下一步：在{place}上按“{button}”', nextTill: '下一步：在医院收费窗口按“{button}”',
-    told: '故事讲完了。还可以试试退费、超过额度，或者解除共济关系',
-    noAmount: '请填写金额，最多两位小数，例如 650 或 98.60', tooMuch: '个人账户里只有 {amount} 元，请填少一些',
-    herWallet: '女儿还没有开通医保钱包，请先在她的手机上开通', hisWallet: '父亲还没有开通医保钱包，请先在他的手机上开通',
-    done: '已办理', unknown: '结果未知：请稍后再看', silent: '演示已经结束：请重新运行 gongji demo',
+    title: '职工医保个人账户跨省共济', demo: '演示', invented: '人员和资金均为虚构；每一步都是真实节点上的真实交易。',
+    other: 'English', again: '重新开始', console: '控制台', yuan: '元', steps: '办理步骤',
+    'step.bind': '绑定', 'step.give': '设置额度', 'step.charge': '就医结算', 'step.same': '重复结算', 'step.stop': '节点故障',
+
+    account: '女儿的个人账户', 'account.more': '江苏苏州', quota: '父亲的共济额度', 'quota.more': '河南郑州',
+    hospital: '已付医院', 'hospital.more': '苏州应付郑州', bound: '已绑定', unbound: '未绑定',
+    nodes: '各省节点记录的父亲额度', leader: '主节点', voter: '正常', down: '已停止',
+    whole: '{count} 个节点运行正常', electing: '正在选举主节点', reduced: '{count} 个节点继续服务',
+
+    hers: '女儿的手机', 'hers.more': '职工医保', his: '父亲', 'his.more': '居民医保', till: '医院收费窗口', 'till.more': '郑州',
+    beneficiary: '被共济人', father: '父亲（河南郑州）', promise: '本人承诺：被共济人是本人的近亲属，所填信息真实。',
+    bind: '签署承诺书并绑定', amount: '额度（元）', give: '设置额度', raise: '追加额度', end: '解除共济关系',
+    final: '额度只增不减。解除共济关系后，未使用的部分退回个人账户。',
+    card: '社会保障卡', noPhone: '父亲无需手机，也无需确认，持本人社保卡即可结算。',
+    fee: '总费用 {total} 元，其中基金支付 {fund} 元', share: '个人负担（元）', credential: '就诊凭证',
+    'card.father': '父亲的社保卡', 'card.daughter': '女儿的社保卡',
+    charge: '结算', same: '同一单据再次结算', stop: '停止主节点并结算',
+    aid: '共济支付 {amount}', cash: '现金支付 {amount}', refunded: '已退费',
+    payment: '详情', receipt: '下载凭证', proof: '查验凭证', owes: '两省清算', refund: '退费',
+
+    start: '女儿在苏州参保，父亲在郑州就医',
+    'start.more': '按 2026 年 10 月起施行的规则，女儿单方绑定后，父亲即可使用她的个人账户资金。',
+    isBound: '绑定即时生效，父亲无需办理', 'isBound.more': '双方的医保钱包已自动开通。下一步，女儿为父亲设置共济额度。',
+    given: '{amount} 元已成为父亲的共济额度', 'given.more': '这笔资金在女儿的账户中冻结，仅供父亲使用。下一步，父亲在郑州就医结算。',
+    paid: '{amount} 元由共济支付，父亲无需付现金', 'paid.more': '女儿的资金即时跨省支付，苏州与郑州按月清算。',
+    partly: '共济支付 {amount} 元，现金支付 {cash} 元', 'partly.more': '共济额度已用完，不足部分由父亲在窗口支付。',
+    inCash: '{cash} 元全部由现金支付', 'inCash.more': '父亲没有可用的共济额度，女儿的账户没有变动。',
+    twice: '重复结算被拒绝，资金没有变动', 'twice.more': '同一单据只能结算一次。下一步，检验主节点突然故障时能否照常结算。',
+    stopping: '正在强制停止主节点', 'stopping.more': '主节点为全国的交易排定顺序。它停止的同时，父亲再结算 {amount} 元。',
+    stopped: '{leader}主节点已停止，结算正在等待', 'stopped.more': '其余节点正在选举新的主节点，无需人工处理。',
+    survived: '{leader}主节点故障，{seconds} 秒后结算成功',
+    'survived.more': '新的主节点接续办理，{amount} 元只记账一次。{leader}节点 15 秒后重启，并自动同步。',
+    wait: '上一个节点尚未恢复', 'wait.more': '该节点将在 15 秒内重启，请稍后再试。',
+    back: '医院已退费 {amount} 元', 'back.more': '资金按原渠道退回。共济关系已解除的，共济支付部分退回女儿的账户。',
+    ended: '共济关系已解除', 'ended.more': '未使用的额度已退回女儿的个人账户。',
+    refused: '{why}', 'refused.more': '未予办理，资金没有变动。{hint}。',
+    noAmount: '金额填写有误', 'noAmount.more': '请填写金额，最多两位小数，例如 650 或 98.60。',
+    unknown: '办理结果未知', 'unknown.more': '节点未及时应答，请稍后刷新本页。',
+    silent: '演示没有应答', 'silent.more': '如果演示已结束，请重新运行 gongji demo。',
   },
   en: {
-    title: 'A daughter in Suzhou, her father in Henan',
-    about: 'She lets her father use her medical-insurance account, and he pays with it at a hospital in Zhengzhou. Each button sends a real transaction to five real nodes.',
-    demo: 'Demo: the people and the money are invented', other: '中文', again: 'Another family', console: 'The console',
-    hers: "The daughter's phone", herPlace: 'Suzhou, employee insurance', his: "The father's phone",
-    hisPlace: 'Zhengzhou, resident insurance', till: "The hospital's counter", tillPlace: 'Zhengzhou',
-    open: 'Activate the wallet', opened: 'The wallet is active', closed: 'The wallet is not active yet',
-    balance: 'Personal account', given: 'Given to my father', unused: 'Not used yet', yuan: 'yuan',
-    give: 'Give to the family', kinship: 'The other person is my', amount: 'Amount in yuan', source: 'How', send: 'Send to my father',
-    quota: 'Set a quota aside', direct: 'From my account directly (direct aid)',
-    PARENT: 'parent', SPOUSE: 'spouse', CHILD: 'child', SIBLING: 'sibling',
-    waiting: 'Sent. Your father must accept', more: 'Add to the quota', moreAmount: 'Amount to add, in yuan',
-    end: 'End the relation', ended: 'The relation has ended',
-    asks: 'Your daughter lets you use her medical-insurance account', sum: '{amount} yuan', accept: 'Accept', decline: 'No, thanks',
-    nothing: 'Nobody has given you money yet', usable: '{amount} yuan can be used now', show: 'Show the code', hide: 'Hide the code',
-    code: 'Insurance code (demo)', usedUp: "Your daughter's money is used up",
-    visit: 'This visit', total: 'Whole fee', fund: 'Paid by the insurance fund', share: 'Personal share in yuan', scanned: 'Code that was scanned',
-    nobody: 'none', father: "the father's", daughter: "the daughter's", charge: 'Charge', same: 'Charge the same bill again',
-    scan: 'The patient must show a code first; or choose one under "Code that was scanned"',
-    paid: '{amount} yuan are paid', own: "The father's own account", aid: "The daughter's account", cash: 'Cash',
-    hisPaid: 'You have paid {amount} yuan at the hospital', herPaid: 'Your father has used {amount} yuan at the hospital',
-    isScanned: "The father's code is scanned", payment: 'The payment', receipt: 'Save its receipt', proof: 'Check the receipt',
-    owes: 'What Jiangsu owes Henan in all', refund: 'Refund', refunded: 'Refunded',
-    stop: 'Stop the leader, and pay again', stopping: 'Stopping the leader…',
-    leader: 'The leader is the node that puts all payments in order. As it is killed, the father pays {amount} yuan more.',
-    survived: 'The leader in {leader} was killed, and another node went on: the payment waited {seconds} s, and was done once.',
-    down: 'The leader was stopped just now, and comes back within 15 seconds. Try again then',
-    next: 'Next: press "{button}" on {place}', nextTill: 'Next: press "{button}" at the counter',
-    told: 'That is the story. Try a refund, more than the quota, or the end of the relation',
-    noAmount: 'Write an amount with two decimals at most, such as 650 or 98.60',
-    tooMuch: 'The account has only {amount} yuan: give less',
-    herWallet: "The daughter's wallet is not active yet: activate it on her phone",
-    hisWallet: "The father's wallet is not active yet: activate it on his phone",
-    done: 'Done', unknown: 'The outcome is not known yet: look again in a moment', silent: 'The demo has ended: run gongji demo again',
+    title: 'Mutual aid across provinces', demo: 'Demo',
+    invented: 'The people and the money are invented. Each step is a real transaction on real nodes.',
+    other: '中文', again: 'Start again', console: 'Console', yuan: 'yuan', steps: 'Steps',
+    'step.bind': 'Bind', 'step.give': 'Quota', 'step.charge': 'Pay', 'step.same': 'Same bill', 'step.stop': 'Failure',
+
+    account: 'Her account', 'account.more': 'Suzhou, Jiangsu', quota: 'His quota', 'quota.more': 'Zhengzhou, Henan',
+    hospital: 'Paid to hospital', 'hospital.more': 'Owed by Suzhou', bound: 'bound', unbound: 'not bound',
+    nodes: 'His quota on each node', leader: 'Leader', voter: 'Running', down: 'Stopped',
+    whole: 'All {count} nodes run', electing: 'Electing a leader', reduced: '{count} nodes carry on',
+
+    hers: 'Her phone', 'hers.more': 'Employee insurance', his: 'Her father', 'his.more': 'Resident insurance',
+    till: 'The hospital', 'till.more': 'Zhengzhou',
+    beneficiary: 'Beneficiary', father: 'My father, in Zhengzhou', promise: 'I declare that he is my close relative, and that these facts are true.',
+    bind: 'Sign and bind', amount: 'Quota in yuan', give: 'Set the quota', raise: 'Add to the quota', end: 'End the relation',
+    final: 'A quota can only grow. When the relation ends, the unused part returns to the account.',
+    card: 'Social security card', noPhone: 'He needs no phone, and confirms nothing. He shows his own card.',
+    fee: 'The fee is {total}. Insurance pays {fund}.', share: 'His share in yuan', credential: 'Card shown',
+    'card.father': 'His own', 'card.daughter': "His daughter's",
+    charge: 'Charge', same: 'Charge the same bill again', stop: 'Stop the leader and charge',
+    aid: '{amount} from the quota', cash: '{amount} in cash', refunded: 'Refunded',
+    payment: 'Details', receipt: 'Save receipt', proof: 'Check it', owes: 'Clearing', refund: 'Refund',
+
+    start: 'She is insured in Suzhou. Her father sees a doctor in Zhengzhou',
+    'start.more': 'Since October 2026, she binds him alone, and he can pay with money from her personal account.',
+    isBound: 'They are bound at once. Her father does nothing',
+    'isBound.more': 'Both wallets have opened by themselves. Next, she sets a quota for him.',
+    given: "{amount} yuan are now her father's quota",
+    'given.more': 'The money is frozen in her account, for him alone. Next, he pays at the hospital.',
+    paid: 'Her quota pays {amount} yuan. He needs no cash',
+    'paid.more': 'Her money pays in another province at once. The two cities settle up each month.',
+    partly: 'Her quota pays {amount} yuan, and he pays {cash} in cash', 'partly.more': 'The quota is used up. He pays the rest at the counter.',
+    inCash: 'He pays all {cash} yuan in cash', 'inCash.more': 'He has no quota to use, so her account is unchanged.',
+    twice: 'The same bill is refused. No money moves', 'twice.more': 'A bill is paid only once. Next, see whether he can pay while the leading node fails.',
+    stopping: 'Stopping the leading node', 'stopping.more': 'The leader puts all payments in order. As it is killed, he pays {amount} yuan more.',
+    stopped: "{leader}'s node has stopped. The payment waits", 'stopped.more': 'The other nodes elect a new leader. Nobody has to step in.',
+    survived: "{leader}'s node failed. The payment took {seconds} seconds",
+    'survived.more': 'A new leader booked the {amount} yuan once. {leader} restarts after 15 seconds, and catches up.',
+    wait: 'The last node is not back yet', 'wait.more': 'It restarts within 15 seconds. Try again then.',
+    back: 'The hospital has refunded {amount} yuan',
+    'back.more': "The money goes back the way it came. If the relation has ended, the quota's part goes to her account.",
+    ended: 'The relation has ended', 'ended.more': 'The unused quota is back in her account.',
+    refused: '{why}', 'refused.more': 'Refused: no money moves. {hint}.',
+    noAmount: 'That is not an amount', 'noAmount.more': 'Write an amount with two decimals at most, such as 650 or 98.60.',
+    unknown: 'The outcome is not known yet', 'unknown.more': 'The nodes have not answered in time. Reload this page in a moment.',
+    silent: 'The demo does not answer', 'silent.more': 'If it has ended, run gongji demo again.',
   },
 };
+
+/** The reader's language: `zh` or `en`. */
+export const reader = { lang: 'zh' };
+
+/** @typedef {Record<string, string | Record<string, string>>} Values Each is a text, or one for each language. */
+
+/**
+ * Returns a text in the reader's language.
+ * @param {string} key
+ * @param {Values} [values]
+ * @returns {string}
+ */
+export const t = (key, values = {}) => words[reader.lang][key].replace(/\{(\w+)\}/g, (_, name) => {
+  const value = values[name];
+  return typeof value === 'string' ? value : value[reader.lang];
+});
+
+/**
+ * Writes an amount as people do: 1,300.00.
+ * @param {string} amount
+ * @returns {string}
+ */
+export const money = amount => amount.replace(/\B(?=(\d{3})+\.)/g, ',');
+
+/** @param {string} amount */
+export const fen = amount => BigInt(amount.replace('.', ''));
+
+/** Writes fen as an amount of the API. @param {bigint} whole */
+export const yuan = whole => String(whole).padStart(3, '0').replace(/..$/, '.$&');
