@@ -89,6 +89,12 @@ macro_rules! owed {
                 self.question.payee_province = province.into();
                 self
             }
+
+            /// Keeps only rows with this area as payer or payee. The agency of an area must name its own.
+            pub fn area(mut self, area: impl Into<String>) -> Self {
+                self.question.area = area.into();
+                self
+            }
         }
     };
 }
@@ -108,6 +114,12 @@ impl Pages<pb::ListMovementsRequest> {
     /// Keeps only movements with a payer or a payee in this province.
     pub fn province(mut self, province: impl Into<String>) -> Self {
         self.question.province = province.into();
+        self
+    }
+
+    /// Keeps only movements with this area as payer or payee. The agency of an area must name its own.
+    pub fn area(mut self, area: impl Into<String>) -> Self {
+        self.question.area = area.into();
         self
     }
 }

@@ -3,12 +3,15 @@
 
 use crate::cli_error::{CliError, Exit};
 use crate::text;
+use node::platform::fault::hex;
 use ring::digest::{Context, SHA256};
+use rust_xlsxwriter::XlsxError;
 use rustix::fs::{CWD, RenameFlags, renameat_with};
 use rustix::io::Errno;
 use std::fs::{self, File, TryLockError};
-use std::io::{self, BufWriter, Write};
+use std::io::{self, BufWriter, Read, Write};
 use std::os::unix::fs::{FileExt, MetadataExt, OpenOptionsExt};
+use std::panic::{self, AssertUnwindSafe, PanicHookInfo};
 use std::path::{Path, PathBuf};
 
 /// A file with a temporary name. If it is dropped before it is renamed, it is deleted.
@@ -144,7 +147,7 @@ impl Draft {
     /// Syncs the file.
     pub fn finish(&mut self) -> Result<Written, CliError> {
         self.part.sync()?;
-        let sha256 = node::platform::fault::hex(self.hash.clone().finish().as_ref());
+        let sha256 = hex(self.hash.clone().finish().as_ref());
         Ok(Written { name: self.name.clone(), bytes: self.bytes, sha256 })
     }
 }
@@ -162,17 +165,82 @@ impl Write for Draft {
     }
 }
 
-/// Renames finished files to their final names, and replaces older files.
+/// Renames finished files to their final names. The file `list` has the SHA-256 of those that were published last.
+/// They are replaced. Any other file with such a name may hold somebody's work, so it gets another name. Returns
+/// the old and the new path of each of those.
 ///
 /// # Errors
 /// A file cannot be renamed. The files before it already have their final names.
-pub fn publish(dir: &Path, drafts: Vec<Draft>) -> Result<(), CliError> {
-    for Draft { name, mut part, .. } in drafts {
-        let path = dir.join(name);
+pub fn publish(dir: &Path, list: &str, drafts: Vec<Draft>) -> Result<Vec<(PathBuf, PathBuf)>, CliError> {
+    let before = fs::read_to_string(dir.join(list)).unwrap_or_default();
+    let (mut list, mut kept) = (Draft::begin(dir, list.to_owned())?, Vec::new());
+    for Draft { name, mut part, hash, .. } in drafts {
+        let (path, line) =
+            (dir.join(&name), |hash: Context| format!("{}  {name}", hex(hash.finish().as_ref())));
+        let own = line(hash);
+        let is_ours = |there: String| there == own || before.lines().any(|line| line == there);
+        if fs::symlink_metadata(&path).is_ok() && !sha256(&path).map(line).is_ok_and(is_ours) {
+            kept.push((path.clone(), put_aside(&path)?));
+        }
         fs::rename(&part.path, &path).map_err(|why| unwritten(&path, &why))?;
         part.keep = true;
+        writeln!(list, "{own}").map_err(|why| list.failed(&why))?;
     }
-    sync_folder(dir).map_err(|why| failed("sync", dir, &why))
+    list.finish()?;
+    fs::rename(&list.part.path, dir.join(&list.name)).map_err(|why| list.failed(&why))?;
+    list.part.keep = true;
+    sync_folder(dir).map_err(|why| failed("sync", dir, &why))?;
+    Ok(kept)
+}
+
+fn sha256(path: &Path) -> io::Result<Context> {
+    let (mut file, mut hash, mut buffer) = (File::open(path)?, Context::new(&SHA256), vec![0; 1 << 18]);
+    loop {
+        match file.read(&mut buffer)? {
+            0 => return Ok(hash),
+            read => hash.update(&buffer[..read]),
+        }
+    }
+}
+
+/// Renames `a.xlsx` to `a-kept-1.xlsx`, or to the next such name that is free.
+fn put_aside(path: &Path) -> Result<PathBuf, CliError> {
+    let [stem, ending] = [path.file_stem(), path.extension()].map(|part| part.unwrap_or_default().display());
+    let mut names = (1..).map(|number: u64| path.with_file_name(format!("{stem}-kept-{number}.{ending}")));
+    let free = names.find(|name| fs::symlink_metadata(name).is_err()).expect("the numbers have no end");
+    fs::rename(path, &free).map_err(|why| unwritten(&free, &why))?;
+    Ok(free)
+}
+
+/// Writes a workbook, whose library keeps the rows in a temporary file beside `path`. The library panics if it cannot
+/// write them, and this returns the error instead.
+pub fn spooling<T>(path: &Path, write: impl FnOnce() -> anyhow::Result<T>) -> Result<T, CliError> {
+    let why = match panic::catch_unwind(AssertUnwindSafe(write)) {
+        Ok(Ok(written)) => return Ok(written),
+        Ok(Err(why)) => match why.downcast() {
+            Ok(XlsxError::IoError(why) | XlsxError::TempFileError(_, why)) => why,
+            Ok(XlsxError::ZipError(zip::result::ZipError::Io(why))) => why,
+            Ok(why) => io::Error::other(why),
+            Err(why) => io::Error::other(why),
+        },
+        Err(panic) => match panic.downcast_ref::<String>().and_then(|text| system_error(text)) {
+            Some(why) => why,
+            None => panic::resume_unwind(panic),
+        },
+    };
+    Err(unwritten(path, &why))
+}
+
+/// True for a panic that [`spooling`] reports as an error.
+pub fn is_unspooled(panic: &PanicHookInfo<'_>) -> bool {
+    panic.location().is_some_and(|place| place.file().contains("rust_xlsxwriter"))
+        && panic.payload_as_str().and_then(system_error).is_some()
+}
+
+/// The error of the operating system in the text of a panic.
+fn system_error(text: &str) -> Option<io::Error> {
+    let (code, _) = text.split_once("Os { code: ")?.1.split_once(',')?;
+    code.parse().ok().map(io::Error::from_raw_os_error)
 }
 
 /// Writes a small file in place of an older one. Only the owner may read it.

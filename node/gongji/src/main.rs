@@ -66,6 +66,7 @@ fn main() -> ExitCode {
     let usual = panic::take_hook();
     panic::set_hook(Box::new(move |panic| match unprinted(panic) {
         Some(why) => _ = UNPRINTED.set(why),
+        None if files::is_unspooled(panic) => {}
         None if log::is_on() => log::panicked(panic),
         None => usual(panic),
     }));

@@ -1,8 +1,8 @@
 //! Reads the values of a row. An error names the column and the cause, and never the cell.
 
 use super::BookRows;
-use crate::table::workbook::{DATE, NUMBER};
-use crate::table::{DIGITS_MAX, is_shortened, plain};
+use crate::table::workbook::{DATE, MERGED, NUMBER};
+use crate::table::{DIGITS_MAX, is_shortened, merged_amount, plain};
 use crate::text::{decoded, is_blank, narrow};
 use crate::yuan;
 use ledger::Fen;
@@ -85,6 +85,9 @@ impl BookRows {
 
     /// An amount in fen, which may be negative.
     pub fn fen(&self, name: &str) -> Result<i64, String> {
+        if decoded(self.raw(name).unwrap_or_default()).ends_with(MERGED) {
+            return Err(self.wrong(name, &merged_amount()));
+        }
         self.value(
             name,
             || tr!("an amount in yuan, such as 1234.50"),

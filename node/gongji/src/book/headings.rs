@@ -1,4 +1,4 @@
-//! Finds the names of a book's columns, and the unit of its amounts.
+//! Finds the names of a book's columns.
 
 use crate::table::columns::BOOK;
 use crate::table::plain;
@@ -21,8 +21,6 @@ const ENDS: [(&str, &str); 6] = [
     ("证件号", "证件号码"),
     ("人员证件类型", "证件类型"),
 ];
-/// Units that are not yuan.
-const UNITS: [&str; 4] = ["万元", "千元", "百元", "亿元"];
 
 /// The name of a column, for [`crate::table::Records`].
 pub fn name(heading: &[u8], _tables: &[&[&str]]) -> String {
@@ -51,22 +49,4 @@ pub fn known(heading: &[u8]) -> Option<&'static str> {
 
 fn bare(words: &str) -> String {
     words.replace(|letter| is_blank(letter) || "_-*".contains(letter), "")
-}
-
-/// The unit that a title or a heading names, if it is not yuan.
-pub fn other_unit(text: &str) -> Option<&'static str> {
-    let text = bare(&narrow(text)).to_lowercase();
-    let has = |forms: &[&str]| forms.iter().any(|form| text.contains(form));
-    let short = || has(&["(万)", "单位:万", "10k", "10,000", "tenthousand"]).then_some("万元");
-    let fen = || has(&["(分)", "单位:分", "单位分", "(fen)", "(cents)"]).then_some("分");
-    UNITS.into_iter().find(|unit| text.contains(unit)).or_else(short).or_else(fen)
-}
-
-/// The unit that a cell names, if it is not yuan. The names of persons and employers may have the same characters.
-pub fn named_unit(cell: &str) -> Option<&'static str> {
-    let cell = plain(cell);
-    match cell.contains("单位:") || cell.contains("单位：") {
-        true => other_unit(cell),
-        false => UNITS.into_iter().find(|unit| cell == *unit),
-    }
 }

@@ -10,7 +10,7 @@ pub mod sorter;
 
 use crate::cli_error::{CliError, Exit};
 use crate::table::workbook::is_workbook;
-use crate::table::{Records, plain, unread};
+use crate::table::{Records, Source, not_yuan, other_unit, plain, unread};
 use crate::text::{decoded, utf16_of};
 use cells::Zeros;
 use encoding_rs::Encoding;
@@ -24,8 +24,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::SystemTime;
 
-/// The largest workbook. It is read into memory as a whole, where it takes many times its size.
-const WORKBOOK_BYTES_MAX: u64 = 10 << 20;
 /// The most bytes that are read for one row.
 const ROW_BYTES_MAX: u64 = 4 << 20;
 
@@ -99,13 +97,6 @@ impl Book {
             true => SavedAs::Workbook,
             false => utf16_of(&head).map_or(SavedAs::Bytes, SavedAs::Utf16),
         };
-        if saved == SavedAs::Workbook && found.len() > WORKBOOK_BYTES_MAX {
-            let why = tr!(
-                "a workbook may have {} MiB: save it as csv, which has no limit",
-                WORKBOOK_BYTES_MAX >> 20
-            );
-            return Err(unread(path, why));
-        }
         let (file, opened) = (Arc::new(file), (found.len(), found.modified().ok()));
         Ok(Book { path: path.to_owned(), saved, file, opened, key, tables, is_rounded: false })
     }
@@ -144,7 +135,7 @@ impl Book {
 
     /// Begins to read at the first row.
     pub fn rows(&self) -> Result<BookRows, CliError> {
-        let left = Arc::new(AtomicU64::new(WORKBOOK_BYTES_MAX + ROW_BYTES_MAX));
+        let left = Arc::new(AtomicU64::new(ROW_BYTES_MAX));
         let bytes = RowBytes { file: self.file.clone(), at: 0, left: left.clone() };
         let records =
             Records::named(bytes, self.tables, &[headings::name]).map_err(|why| self.unread(why))?;
@@ -174,6 +165,12 @@ impl Read for RowBytes {
     }
 }
 
+impl Source for RowBytes {
+    fn file(&self) -> Option<File> {
+        self.file.try_clone().ok()
+    }
+}
+
 /// One reading of a file, at its current row.
 pub struct BookRows {
     book: Book,
@@ -188,10 +185,8 @@ pub struct BookRows {
 impl BookRows {
     /// Refuses a table whose amounts are not yuan, or whose columns can be read in two ways.
     fn check_head(&self) -> Result<(), String> {
-        let headings = self.records.headings().iter().map(decoded);
-        let titles = self.records.titles().iter().map(|title| title.as_str().into());
-        if let Some(unit) = headings.chain(titles).find_map(|text| headings::other_unit(&text)) {
-            return Err(other_unit(unit));
+        if let Some(unit) = self.records.headings().iter().find_map(|heading| other_unit(&decoded(heading))) {
+            return Err(not_yuan(unit));
         }
         for (place, name) in self.names.iter().enumerate() {
             if !name.is_empty() && self.names[..place].contains(name) {
@@ -221,12 +216,11 @@ impl BookRows {
                 }
                 Err(why) => return Err(self.book.unread(why)),
             }
-            // A note below the table, or a column of its own, may name the unit.
-            let mut words = self.records.row().iter().filter(|cell| !cell.is_ascii());
-            if let Some(unit) = words.find_map(|cell| headings::named_unit(&decoded(cell))) {
-                return Err(self.book.unread(other_unit(unit)));
-            }
             if !self.is_total() {
+                let mut known = (0..self.names.len()).filter(|place| !self.names[*place].is_empty());
+                known
+                    .try_for_each(|place| self.records.check_calculated(place))
+                    .map_err(|why| self.book.unread(why))?;
                 return Ok(true);
             }
         }
@@ -288,10 +282,6 @@ impl BookRows {
 
 fn is_gbk(row: &csv::ByteRecord) -> Option<bool> {
     (!row.as_slice().is_ascii()).then(|| str::from_utf8(row.as_slice()).is_err())
-}
-
-fn other_unit(unit: &str) -> String {
-    tr!("its amounts are in {unit}: export them in yuan, with two decimals", unit)
 }
 
 #[cfg(test)]

@@ -2,15 +2,14 @@
 
 use super::{BookRows, SavedAs, is_gbk};
 use crate::cli_error::CliError;
-use crate::files::{Part, unwritten};
+use crate::files::{Part, folder_of, spooling};
 use crate::table::plain;
 use crate::table::sheet::MARK;
-use crate::table::workbook::NUMBER;
+use crate::table::workbook::{MERGED, NUMBER};
 use crate::text::decoded;
 use encoding_rs::{GB18030, UTF_16BE};
 use rust_xlsxwriter::{DocProperties, ExcelDateTime, Format, Workbook, XlsxError};
 use std::borrow::Cow;
-use std::io;
 
 /// The columns that are added, with their headings. Those of an earlier load are left out.
 const ADDED: [(&str, &str); 2] =
@@ -35,7 +34,13 @@ impl Rejects {
         let is_gbk = is_gbk(headings).unwrap_or(has_gbk);
         let mut rejects = Rejects { part, saved, is_gbk, book: Workbook::new(), rows: 0 };
         match saved {
-            SavedAs::Workbook => _ = rejects.book.add_worksheet_with_constant_memory(),
+            SavedAs::Workbook => spooling(&rejects.part.path, || {
+                rejects
+                    .book
+                    .set_tempdir(folder_of(&rejects.part.path))?
+                    .add_worksheet_with_constant_memory()?;
+                Ok(())
+            })?,
             SavedAs::Bytes if is_gbk => {}
             SavedAs::Bytes | SavedAs::Utf16(_) => rejects.text(MARK)?,
         }
@@ -53,8 +58,14 @@ impl Rejects {
             rows.names.iter().enumerate().filter(|(_, name)| ADDED.iter().all(|(added, _)| added != *name));
         let cells = kept.map(|(place, name)| (*name, row.get(place).unwrap_or_default()));
         if self.saved == SavedAs::Workbook {
-            let cells = cells.map(|(_, cell)| decoded(cell)).chain(added.map(Cow::Borrowed));
-            return self.cells(cells).map_err(|why| unwritten(&self.part.path, &io::Error::other(why)));
+            // An amount in merged cells stands in their first row only.
+            let cells = cells.map(|(name, cell)| match decoded(cell).strip_suffix(MERGED) {
+                Some(_) if AMOUNTS.contains(&name) => Cow::Borrowed(""),
+                Some(text) => Cow::Owned(text.to_owned()),
+                None => decoded(cell),
+            });
+            let path = self.part.path.clone();
+            return spooling(&path, || Ok(self.cells(cells.chain(added.map(Cow::Borrowed)))?));
         }
         let added =
             added.map(|text| if self.is_gbk { GB18030.encode(text).0 } else { text.as_bytes().into() });
@@ -95,10 +106,10 @@ impl Rejects {
     pub fn end(mut self) -> Result<Part, CliError> {
         if self.saved == SavedAs::Workbook {
             // With a fixed date, the same rows give the same bytes.
-            let bytes = ExcelDateTime::from_ymd(2000, 1, 1).and_then(|made| {
-                self.book.set_properties(&DocProperties::new().set_creation_datetime(&made)).save_to_buffer()
-            });
-            let bytes = bytes.map_err(|why| unwritten(&self.part.path, &io::Error::other(why)))?;
+            let bytes = spooling(&self.part.path, || {
+                let made = DocProperties::new().set_creation_datetime(&ExcelDateTime::from_ymd(2000, 1, 1)?);
+                Ok(self.book.set_properties(&made).save_to_buffer()?)
+            })?;
             self.part.write(&bytes)?;
         }
         Ok(self.part)

@@ -135,10 +135,10 @@ enum Command {
     Accounts(accounts::AccountsCommand),
     /// Prints every event about your persons, institutions and money, whoever has caused it
     Feed(feed::FeedArgs),
-    /// Writes a province's monthly statement, and compares two statements
+    /// Writes the monthly statement of a province or an area, and compares two statements
     #[command(subcommand)]
     Statement(statement::StatementCommand),
-    /// Compares a day of an institution or an area with its own records (对账)
+    /// Compares a day or a month of an institution or an area with its own records (对账)
     Reconcile(reconcile::ReconcileArgs),
     /// Prints the official statistical report, from January to a month
     Statistics(statistics::StatisticsArgs),

@@ -1,12 +1,15 @@
 //! `gongji query`: reads the ledger.
 
+mod clearing;
 mod records;
 
 use crate::cli_error::{CliError, Exit};
 use crate::remote::connect::{Nodes, Reached, reach, refused};
+use crate::remote::scope;
 use crate::show::{self, Output};
 use crate::yuan;
 use anyhow::Result;
+use clearing::month;
 use client::trust::Purpose;
 use node::wire::json::Shape;
 use prost::{Message, Name};
@@ -110,13 +113,17 @@ enum What {
     /// The obligations between areas for a month
     Obligations {
         /// The month, such as 2026-10
+        #[arg(value_parser = month)]
         month: String,
         /// Only payers of this province
-        #[arg(long, value_name = "PROVINCE")]
+        #[arg(long, value_name = "PROVINCE", value_parser = scope::province)]
         payer: Option<String>,
         /// Only payees of this province
-        #[arg(long, value_name = "PROVINCE")]
+        #[arg(long, value_name = "PROVINCE", value_parser = scope::province)]
         payee: Option<String>,
+        /// Only those with this area as payer or payee; an area must name itself
+        #[arg(long, value_name = "AREA", value_parser = scope::area)]
+        area: Option<String>,
     },
     /// The policy: current, past and future versions
     Policy,
@@ -138,16 +145,20 @@ enum What {
     /// The clearing lines of a closed month, with their confirmations and payments
     Clearing {
         /// The month, such as 2026-10
+        #[arg(value_parser = month)]
         month: String,
         /// Only payers of this province
-        #[arg(long, value_name = "PROVINCE")]
+        #[arg(long, value_name = "PROVINCE", value_parser = scope::province)]
         payer: Option<String>,
         /// Only payees of this province
-        #[arg(long, value_name = "PROVINCE")]
+        #[arg(long, value_name = "PROVINCE", value_parser = scope::province)]
         payee: Option<String>,
         /// Only lines with a payer or a payee in this province
-        #[arg(long, value_name = "PROVINCE")]
+        #[arg(long, value_name = "PROVINCE", value_parser = scope::province)]
         province: Option<String>,
+        /// Only those with this area as payer or payee; an area must name itself
+        #[arg(long, value_name = "AREA", value_parser = scope::area)]
+        area: Option<String>,
     },
     /// The payables and receivables of all provinces for a month
     Positions {
@@ -364,18 +375,22 @@ impl QueryRunner {
                 let question = v1::ListGrantsRequest { person, ..Default::default() };
                 list("grants", pages!(self.list_grants(question) -> "grants"), &GRANT)
             }
-            What::Obligations { month, payer, payee } => {
+            What::Obligations { month, payer, payee, area } => {
                 let mut question = v1::ListObligationsRequest { month, ..Default::default() };
                 question.payer_province = payer.unwrap_or_default();
                 question.payee_province = payee.unwrap_or_default();
+                question.area = area.unwrap_or_default();
                 list("obligations", pages!(self.list_obligations(question) -> "obligations"), &OBLIGATION)
             }
-            What::Clearing { month, payer, payee, province } => {
+            What::Clearing { month, payer, payee, province, area } => {
                 let mut question = v1::ListClearingRequest { month, ..Default::default() };
                 question.payer_province = payer.unwrap_or_default();
                 question.payee_province = payee.unwrap_or_default();
                 question.province = province.unwrap_or_default();
-                list("lines", pages!(self.list_clearing(question) -> "lines"), &LINE)
+                question.area = area.unwrap_or_default();
+                let (header, found) = pages!(self.list_clearing(question) -> "lines");
+                let shown = clearing::table(&found);
+                (json!({"header": header, "lines": found}), shown)
             }
         })
     }
@@ -388,8 +403,6 @@ const GRANT: [&str; 6] = ["at", "relation", "beneficiary", "kinship", "amount", 
 const OBLIGATION: [&str; 7] = ["month", "payer", "payee", "usage", "charged", "refunded", "owed"];
 const PAYMENT: [&str; 10] =
     ["payment", "at", "beneficiary", "institution", "amount", "own", "aid", "cash", "refunded", "reference"];
-const LINE: [&str; 8] =
-    ["payer", "payee", "amount", "payer_confirmed", "payee_confirmed", "advanced", "paid", "outstanding"];
 
 /// Replaces the parts of a payment by their sums, for a table.
 fn with_sums(payment: &Value) -> Value {

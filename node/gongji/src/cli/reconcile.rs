@@ -1,4 +1,4 @@
-//! `gongji reconcile`: reconciles a day of an institution or an area (对账).
+//! `gongji reconcile`: reconciles a day or a month of an institution or an area (对账).
 //!
 //! It prints the totals, like interface 3201. With the institution's own records, it also compares
 //! them row by row, like interface 3202.
@@ -15,12 +15,13 @@ use crate::text;
 use crate::yuan;
 use client::trust::Purpose;
 use comfy_table::Cell;
+use ledger::Month;
+use node::wire::{of_day, of_month};
 use proto::v1;
 use proto::v1::query_client::QueryClient;
 use serde_json::{Value, json};
-use std::convert::Infallible;
 use std::path::PathBuf;
-use theirs::{AMOUNTS, Compared, DayRow, Parts, RowResult, Theirs};
+use theirs::{AMOUNTS, Compared, Comparing, DayRow, Parts, RowResult, Theirs};
 use tonic::Status;
 
 #[derive(Debug, clap::Args)]
@@ -33,12 +34,15 @@ pub struct ReconcileArgs {
     #[arg(long, value_name = "AREA")]
     area: Option<String>,
     /// The day (+08:00)
-    #[arg(long, value_name = "YYYY-MM-DD", value_parser = day)]
-    day: String,
+    #[arg(long, value_name = "YYYY-MM-DD", value_parser = day, required_unless_present = "month")]
+    day: Option<String>,
+    /// All days of this month, up to today
+    #[arg(long, value_name = "YYYY-MM", value_parser = super::statement::month, conflicts_with = "day")]
+    month: Option<Month>,
     /// The other side's records, as csv or a workbook, to be compared row by row (see --help)
     #[arg(long, value_name = "FILE")]
     theirs: Option<PathBuf>,
-    /// List all payments and refunds of the day
+    /// List all payments and refunds
     #[arg(long, conflicts_with = "theirs")]
     rows: bool,
     /// List only the payments with this reference or bill number, and their refunds
@@ -65,9 +69,14 @@ ones. Amounts are in yuan, and below zero for a refund.
 
 The exit code is 8 if anything differs.";
 
-/// Reads a day. The node explains what it does not understand.
-fn day(text: &str) -> Result<String, Infallible> {
-    Ok(text::day(text).unwrap_or_else(|| text.to_owned()))
+fn day(text: &str) -> Result<String, String> {
+    text::day(text).ok_or_else(|| tr!("write a day such as 2026-10-03, or a month behind --month"))
+}
+
+/// The days of a month, such as `2026-10-03`.
+fn days_of(month: Month) -> Vec<String> {
+    let days = std::iter::successors(Some(month.start().day()), |day| Some(day.next()));
+    days.take_while(|day| day.month() == month).map(of_day).collect()
 }
 
 pub async fn run(args: ReconcileArgs) -> Result<Exit, CliError> {
@@ -81,18 +90,26 @@ pub async fn run(args: ReconcileArgs) -> Result<Exit, CliError> {
     let lists_rows = args.rows || args.reference.is_some();
     let request = v1::ReconcileRequest {
         who: Some(who),
-        day: args.day.clone(),
+        day: String::new(),
         totals_only: theirs.is_none() && !lists_rows,
         consistency: None,
     };
     let mut day = Day {
         name,
-        day: args.day,
+        day: args.month.map(of_month).or(args.day).unwrap_or_default(),
+        days: args.month.map(|_| Vec::new()),
         reference: args.reference,
         rows: lists_rows.then(Vec::new),
         ..Day::default()
     };
-    day.ask(&node, request, theirs, args.most).await?;
+    let mut comparing = theirs.map(|theirs| theirs.compare(args.most));
+    for date in args.month.map_or_else(|| vec![day.day.clone()], days_of) {
+        day.ask(&node, v1::ReconcileRequest { day: date, ..request.clone() }, &mut comparing).await?;
+        if !day.over {
+            break;
+        }
+    }
+    day.compared = comparing.map(Comparing::end);
     match args.output {
         Output::Json => show::line(day.json()),
         Output::Table => show::line(day.page()),
@@ -101,11 +118,14 @@ pub async fn run(args: ReconcileArgs) -> Result<Exit, CliError> {
     Ok(if balanced { Exit::Done } else { Exit::Differs })
 }
 
-/// The reconciliation of a day, while it is read.
+/// The reconciliation of a day or of a month, while it is read.
 #[derive(Default)]
 struct Day {
     name: String,
+    /// The day, or the month.
     day: String,
+    /// The days of a month that have rows, with their number and their net amounts. None for a single day.
+    days: Option<Vec<(String, u64, Parts)>>,
     header: v1::ReplyHeader,
     over: bool,
     totals: Vec<v1::ReconcileTotal>,
@@ -117,17 +137,16 @@ struct Day {
 }
 
 impl Day {
+    /// Adds a day.
     async fn ask(
         &mut self,
         node: &Reached,
         request: v1::ReconcileRequest,
-        theirs: Option<Theirs>,
-        most: usize,
+        comparing: &mut Option<Comparing>,
     ) -> Result<(), CliError> {
-        let failed = node.refused("reconcile");
+        let (failed, day) = (node.refused("reconcile"), request.day.clone());
         let mut client = QueryClient::new(node.channel.clone()).max_decoding_message_size(64 << 20);
         let mut stream = client.reconcile(request).await.map_err(&failed)?.into_inner();
-        let mut comparing = theirs.map(|theirs| theirs.compare(most));
         while let Some(part) = stream.message().await.map_err(&failed)? {
             self.header = part.header.unwrap_or_default();
             for row in part.rows {
@@ -138,7 +157,7 @@ impl Day {
                     }
                     continue;
                 }
-                let Some(comparing) = &mut comparing else { continue };
+                let Some(comparing) = comparing.as_mut() else { continue };
                 let parts = row.parts.as_ref().and_then(parts);
                 let parts = parts.ok_or_else(|| node.unread(tr!("a row without its amounts")))?;
                 let undone = !row.is_refund && !row.refund.is_empty();
@@ -147,16 +166,39 @@ impl Day {
             }
             if part.last {
                 self.over = part.day_over;
-                self.totals = part.totals;
-                self.compared = comparing.map(theirs::Comparing::end);
+                self.add(day, part.totals);
                 return Ok(());
             }
         }
         Err(failed(Status::unavailable("the day ended without its totals")))
     }
 
+    /// Adds the totals of a day.
+    fn add(&mut self, day: String, totals: Vec<v1::ReconcileTotal>) {
+        let (count, sum) = net(&totals);
+        self.days.iter_mut().filter(|_| count > 0).for_each(|days| days.push((day.clone(), count, sum)));
+        let group = |total: &v1::ReconcileTotal| (total.insurance, total.clearing_type, total.is_refund);
+        for total in totals {
+            match self.totals.iter_mut().find(|known| group(known) == group(&total)) {
+                Some(known) => {
+                    let (count, sum) = net(&[known.clone(), total]);
+                    let [amount, own, aid, cash] = sum.0.map(yuan::text);
+                    (known.count, known.parts) = (count, Some(v1::ReconcileParts { amount, own, aid, cash }));
+                }
+                None => self.totals.push(total),
+            }
+        }
+        if self.days.is_some() {
+            self.totals.sort_by_key(group);
+        }
+    }
+
     fn page(&self) -> String {
-        let running = if self.over { String::new() } else { tr!(", the day is not over: more may follow") };
+        let running = match (self.over, &self.days) {
+            (true, _) => String::new(),
+            (false, None) => tr!(", the day is not over: more may follow"),
+            (false, Some(_)) => tr!(", the month is not over: more may follow"),
+        };
         let mut lines = vec![format!("{} {} (+08:00){running}", self.name, self.day)];
         if let Some(reference) = &self.reference {
             lines.push(tr!("payments with the reference or bill number {reference}", reference));
@@ -164,13 +206,19 @@ impl Day {
         if let Some(rows) = &self.rows {
             lines.push(if rows.is_empty() { tr!("none") } else { rows_table(rows) });
         }
+        if let Some(days) = self.days.as_ref().filter(|days| !days.is_empty()) {
+            let heads = ["day", "count"];
+            let mut table = show::table(&[&heads[..], &AMOUNTS].concat());
+            for (day, count, parts) in days {
+                table.add_row([Cell::new(day), show::number(count)].into_iter().chain(amounts(*parts)));
+            }
+            lines.push(show::text(&table));
+        }
         let heads = ["insutype", "clr_type", "", "refd", "count"];
         let mut table = show::table(&[&heads[..], &AMOUNTS].concat());
-        let (mut count, mut sum) = (0, Parts::default());
+        let (count, sum) = net(&self.totals);
         for total in &self.totals {
             let parts = total.parts.as_ref().and_then(parts).unwrap_or_default();
-            count += total.count;
-            sum = sum.plus(parts);
             let cells = [
                 Cell::new(insurance(total.insurance())),
                 Cell::new(total.clearing_type),
@@ -191,16 +239,25 @@ impl Day {
     }
 
     fn json(&self) -> Value {
+        let day = |(day, count, parts): &(String, u64, Parts)| json!({ "day": day, "count": count.to_string(), "amounts": amounts_json(*parts) });
+        let span = if self.days.is_some() { "month" } else { "day" };
         json!({
             "who": self.name,
-            "day": self.day,
-            "day_over": self.over,
+            span: self.day,
+            format!("{span}_over"): self.over,
+            "days": self.days.as_ref().map(|days| days.iter().map(day).collect::<Vec<_>>()),
             "header": json::whole(&self.header),
             "totals": self.totals.iter().map(json::whole).collect::<Vec<_>>(),
             "compared": self.compared.as_ref().map(compared_json),
             "rows": self.rows.as_ref().map(|rows| rows.iter().map(json::whole).collect::<Vec<_>>()),
         })
     }
+}
+
+/// The number of rows behind totals, and their sums.
+fn net(totals: &[v1::ReconcileTotal]) -> (u64, Parts) {
+    let sums = totals.iter().map(|total| total.parts.as_ref().and_then(parts).unwrap_or_default());
+    (totals.iter().map(|total| total.count).sum(), sums.fold(Parts::default(), Parts::plus))
 }
 
 /// The cells of the columns [`AMOUNTS`].
@@ -275,12 +332,14 @@ fn compared_page(compared: &Compared) -> String {
     lines.join("\n")
 }
 
+fn amounts_json(parts: Parts) -> Value {
+    let [amount, own, aid, cash] = parts.0.map(yuan::text);
+    json!({ "psn_part_amt": amount, "acct_pay": own, "acct_mulaid_pay": aid, "psn_cash_pay": cash })
+}
+
 fn compared_json(compared: &Compared) -> Value {
-    let amounts = |parts: Parts| {
-        let [amount, own, aid, cash] = parts.0.map(yuan::text);
-        json!({ "psn_part_amt": amount, "acct_pay": own, "acct_mulaid_pay": aid, "psn_cash_pay": cash })
-    };
-    let side = |(rows, parts): (u64, Parts)| json!({ "rows": rows.to_string(), "amounts": amounts(parts) });
+    let side =
+        |(rows, parts): (u64, Parts)| json!({ "rows": rows.to_string(), "amounts": amounts_json(parts) });
     json!({
         "balanced": compared.is_balanced(),
         "centre": side(compared.centre),
@@ -293,8 +352,8 @@ fn compared_json(compared: &Compared) -> Value {
             "refd_setl_flag": u8::from(difference.row.refund).to_string(),
             "stmt_rslt": difference.result().code().to_string(),
             "words": difference.result().words(),
-            "centre": difference.centre.map(amounts),
-            "theirs": difference.theirs.map(amounts),
+            "centre": difference.centre.map(amounts_json),
+            "theirs": difference.theirs.map(amounts_json),
         })).collect::<Vec<_>>(),
     })
 }

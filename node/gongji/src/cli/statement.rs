@@ -7,27 +7,27 @@ use crate::cli_error::{CliError, Exit};
 use crate::language::half;
 use crate::provinces;
 use crate::remote::connect::Nodes;
+use crate::remote::scope::ScopeArgs;
 use crate::remote::statement::build;
 use crate::show::{self, Output};
 use crate::statement::diff::{self, Diff, DiffLine, PageKind};
 use crate::statement::{Report, facts, words};
 use crate::yuan;
 use comfy_table::Cell;
-use ledger::{Month, Province};
+use ledger::Month;
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 
 /// The commands of `gongji statement`.
 #[derive(Debug, clap::Subcommand)]
 pub enum StatementCommand {
-    /// Writes a province's statement of a closed month, as a workbook and as csv files
+    /// Writes the statement of a closed month for a province or an area, as a workbook and as csv files
     Build {
         /// The month, such as 2026-10
         #[arg(value_name = "YYYY-MM", value_parser = month)]
         month: Month,
-        /// The province: two digits, such as 44
-        #[arg(long, value_name = "NN", value_parser = province)]
-        province: Province,
+        #[command(flatten)]
+        scope: ScopeArgs,
         /// The folder for the files; created if it does not exist
         #[arg(long, value_name = "DIR", default_value = ".")]
         out: PathBuf,
@@ -61,14 +61,12 @@ pub fn month(text: &str) -> Result<Month, String> {
     node::wire::month_from_proto("month", &text).map_err(|bad| bad.problem)
 }
 
-fn province(text: &str) -> Result<Province, String> {
-    node::wire::province_from_proto("province", text).map_err(|bad| bad.problem)
-}
-
 pub async fn run(command: StatementCommand) -> Result<Exit, CliError> {
     match command {
-        StatementCommand::Build { month, province, out, open, nodes, output } => {
-            let (facts, report) = build(&nodes, month, province, open, &out).await?;
+        StatementCommand::Build { month, scope, out, open, nodes, output } => {
+            let owner =
+                facts::Owner::of_code(&scope.scope(&nodes)?.0).expect("a scope is a province or an area");
+            let (facts, report) = build(&nodes, month, owner, open, &out).await?;
             match output {
                 Output::Json => show::line(built_json(&facts, &report, &out)),
                 Output::Table => show::line(built(&facts, &report, &out)),
@@ -105,7 +103,6 @@ fn check(report: &Report) -> Result<Exit, CliError> {
 
 /// Describes the written files.
 fn built(facts: &facts::Facts, report: &Report, dir: &Path) -> String {
-    let (code, province) = (facts.province, words::province(facts.province));
     let status = match &facts.closed {
         Some(closed) => {
             let (day, time) = facts::clock(closed.at);
@@ -119,20 +116,24 @@ fn built(facts: &facts::Facts, report: &Report, dir: &Path) -> String {
         report.tally.reach.map_or_else(String::new, |(first, last)| tr!(", {first} to {last}", first, last));
     let compared = report.items.iter().filter(|item| item.agrees().is_some()).count();
     let agree = report.items.iter().filter(|item| item.agrees() == Some(true)).count();
-    let whose = format!("{} {province} ({code})", facts.month());
-    let mut lines = vec![
-        tr!("{whose}: {status}, read at index {}", whose, status, facts.read.0),
-        tr!(
-            " payable {} 元   receivable {} 元   net {} 元   {} areas of other provinces",
-            yuan::grouped(payable),
-            yuan::grouped(receivable),
-            yuan::grouped(receivable - payable),
-            report.counterparties
-        ),
-        tr!(" between areas of the province {} 元", yuan::grouped(report.inside)),
-        tr!(" {} movements{reach}", report.tally.rows, reach),
-        tr!(" {agree} of {compared} checks agree", agree, compared),
-    ];
+    let whose = format!("{} {} ({})", facts.month(), facts.owner.name(), facts.owner);
+    let mut lines = vec![tr!("{whose}: {status}, read at index {}", whose, status, facts.read.0)];
+    let [net, payable, receivable] = [receivable - payable, payable, receivable].map(yuan::grouped);
+    match facts.owner.area {
+        Some(_) => lines.push(tr!(" payable {} 元   receivable {} 元   net {} 元", payable, receivable, net)),
+        None => lines.extend([
+            tr!(
+                " payable {} 元   receivable {} 元   net {} 元   {} areas of other provinces",
+                payable,
+                receivable,
+                net,
+                report.counterparties
+            ),
+            tr!(" between areas of the province {} 元", yuan::grouped(report.inside)),
+        ]),
+    }
+    lines.push(tr!(" {} movements{reach}", report.tally.rows, reach));
+    lines.push(tr!(" {agree} of {compared} checks agree", agree, compared));
     for file in &report.files {
         lines.push(tr!(
             "wrote {} ({} bytes, sha-256 {})",
@@ -140,6 +141,9 @@ fn built(facts: &facts::Facts, report: &Report, dir: &Path) -> String {
             file.bytes,
             file.sha256
         ));
+    }
+    for (old, new) in &report.kept {
+        lines.push(tr!("{} may have somebody's changes, so it is kept as {}", old.display(), new.display()));
     }
     lines.join("\n")
 }
@@ -149,7 +153,8 @@ fn built_json(facts: &facts::Facts, report: &Report, dir: &Path) -> Value {
     let (digest, digest_index) = &facts.state;
     json!({
         "month": facts.month(),
-        "province": facts.province.to_string(),
+        "province": facts.owner.province.to_string(),
+        "area": facts.owner.area.map(|area| area.to_string()),
         "closed": facts.closed.is_some(),
         "read_from_index": facts.read.0.to_string(),
         "read_to_index": facts.read.1.to_string(),
@@ -168,6 +173,7 @@ fn built_json(facts: &facts::Facts, report: &Report, dir: &Path) -> Value {
                 "name": item.name, "found": item.found, "should_be": item.should, "agrees": agrees,
             }))
         }).collect::<Vec<_>>(),
+        "kept": report.kept.iter().map(|(_, path)| path.display().to_string()).collect::<Vec<_>>(),
         "files": report.files.iter().map(|file| json!({
             "path": dir.join(&file.name).display().to_string(),
             "bytes": file.bytes.to_string(),
@@ -183,20 +189,25 @@ fn differences(diff: &Diff) -> String {
         PageKind::Details => tr!("details"),
     };
     let whose = |copy: &diff::Copy| {
-        let diff::StatementId { month, province, preliminary } = &copy.identity;
+        let diff::StatementId { month, preliminary, .. } = &copy.identity;
         let month = month.as_deref().unwrap_or_default();
-        let province = province.map(|province| format!(" {province} {}", words::province(province)));
+        let province = copy.identity.owner().map(|owner| format!(" {owner} {}", owner.name()));
         let open = if *preliminary { tr!(", PRELIMINARY") } else { String::new() };
         format!("{month}{}{open} ({})", province.unwrap_or_default(), copy.path.display())
     };
     let mut lines = vec![tr!("{page}: ours {}, theirs {}", page, whose(&diff.ours), whose(&diff.theirs))];
-    if diff.between.is_some() {
+    if let Some((one, other)) = diff.between {
         let (ours, theirs) = (diff.ours.passed_over, diff.theirs.passed_over);
-        lines.push(tr!(
-            "rows between the two provinces only; {ours} of ours and {theirs} of theirs are with others",
-            ours,
-            theirs
-        ));
+        lines.push(match one.area.or(other.area) {
+            Some(_) => {
+                tr!("rows that concern both only; {ours} of ours and {theirs} of theirs do not", ours, theirs)
+            }
+            None => tr!(
+                "rows between the two provinces only; {ours} of ours and {theirs} of theirs are with others",
+                ours,
+                theirs
+            ),
+        });
     }
     if !diff.lines.is_empty() {
         let heads = ["row", "what", "payer", "", "payee", "", "use", "ours", "theirs", "difference"];
@@ -316,13 +327,14 @@ mod tests {
     use super::*;
     use crate::golden::golden;
     use crate::statement::diff::{Copy, Count, StatementId};
-    use ledger::Area;
     use ledger::state::Use;
+    use ledger::{Area, Province};
 
     fn copy(province: u8, rows: u64, fen: i128) -> Copy {
         let identity = StatementId {
             month: Some("2026-10".into()),
             province: Province::new(province),
+            area: None,
             preliminary: province == 51,
         };
         let path = PathBuf::from(format!("gongji-2026-10-{province}-details.csv"));
@@ -346,7 +358,7 @@ mod tests {
             page: PageKind::Details,
             ours: copy(44, 4, 8_841_000),
             theirs: copy(51, 4, 8_839_800),
-            between: Province::new(44).zip(Province::new(51)),
+            between: facts::Owner::of_code("44").zip(facts::Owner::of_code("51")),
             only_ours: Count { rows: 1, fen: 1_200 },
             only_theirs: Count { rows: 2, fen: -40 },
             different: Count { rows: 2, fen: 1_001 },

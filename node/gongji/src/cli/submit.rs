@@ -173,20 +173,21 @@ fn made(wanted: &str) -> Option<String> {
 }
 
 /// Submits transactions that were read from a file of another kind, such as a workbook. `FILE.ids`
-/// keeps their request ids, so the same file can be sent again.
+/// keeps their request ids, so the same file can be sent again. Each comes with a text that sets it apart from an
+/// equal one that a file of this name had before.
 ///
 /// # Errors
 /// No node answers, or the ids cannot be kept. Nothing more was sent then.
 pub async fn send(
     nodes: &Nodes,
     file: &Path,
-    transactions: Vec<v1::Transaction>,
+    transactions: Vec<(v1::Transaction, String)>,
 ) -> Result<Vec<Result<Outcome, Error>>, CliError> {
     let (node, client) = (reach(nodes, Purpose::Read).await?, nodes.client()?);
     let mut sending = FileSubmission { client, node, file, ids: None, tally: OutcomeCounts::default() };
     let mut names = ids::Names::default();
-    let lines = (1..).zip(transactions).map(|(number, transaction)| {
-        let (bytes, name) = (transaction.encoded_len(), Some(names.next(&transaction)));
+    let lines = (1..).zip(transactions).map(|(number, (transaction, cause))| {
+        let (bytes, name) = (transaction.encoded_len(), Some(names.next_for(&transaction, &cause)));
         InputLine { number, bytes, read: Ok(LineRequest { transaction, name }) }
     });
     let (mut lines, mut results) = (lines.collect::<Vec<_>>(), Vec::new());

@@ -2,6 +2,7 @@
 
 use super::connect::Nodes;
 use crate::cli_error::CliError;
+use crate::provinces::{PROVINCES, Province};
 use client::trust::Name;
 use client::{Caller, Client, Keeper};
 use std::collections::BTreeSet;
@@ -16,12 +17,21 @@ pub struct ScopeArgs {
     area: Option<String>,
 }
 
+/// Reads a province by its two digits, or by its name.
 pub fn province(text: &str) -> Result<String, String> {
+    let is_named = |known: &&Province| {
+        let kind = text.strip_prefix(known.zh);
+        known.name.eq_ignore_ascii_case(text)
+            || kind.is_some_and(|kind| matches!(kind, "" | "省" | "市") || kind.ends_with("自治区"))
+    };
+    if let Some(known) = PROVINCES.iter().find(is_named) {
+        return Ok(known.code.to_string());
+    }
     let read = node::wire::province_from_proto("", text);
     read.map(|_| text.to_owned()).map_err(|_| tr!("write {}", tr!("province such as 44")))
 }
 
-fn area(text: &str) -> Result<String, String> {
+pub fn area(text: &str) -> Result<String, String> {
     let read = node::wire::area_from_proto("", text);
     read.map(|_| text.to_owned()).map_err(|_| tr!("write {}", tr!("area such as 320500")))
 }

@@ -2,16 +2,17 @@
 
 use super::connect::{Nodes, Reached, reach};
 use crate::cli_error::{CliError, Exit};
-use crate::statement::facts::{ClearingLine, Closed, Facts};
+use crate::statement::facts::{Closed, Facts, Owner};
 use crate::statement::{Report, Statement};
 use crate::yuan;
 use client::trust::Purpose;
 use ledger::digest::Digest;
 use ledger::query::clearing::Obligation;
-use ledger::{Month, Province, Stamp};
+use ledger::{Area, Month, Stamp};
 use node::wire;
 use proto::v1::query_client::QueryClient;
 use proto::v1::{self, Reason};
+use std::collections::BTreeMap;
 use std::path::Path;
 use tonic::transport::Channel;
 use tonic::{Code, Status};
@@ -37,24 +38,24 @@ macro_rules! pages {
     }};
 }
 
-/// Writes a province's statement of a month to a folder. `open` allows a month that is not closed.
+/// Writes the statement of a province or of an area for a month to a folder. `open` allows a month that is not closed.
 pub async fn build(
     nodes: &Nodes,
     month: Month,
-    province: Province,
+    owner: impl Into<Owner>,
     open: bool,
     out: &Path,
 ) -> Result<(Facts, Report), CliError> {
     let node = reach(nodes, Purpose::Read).await?;
-    Fetch::new(node, month, province).build(open, out).await
+    Fetch::new(node, month, owner.into()).build(open, out).await
 }
 
-/// Reads one month of a province.
+/// Reads one month of a province or of an area.
 struct Fetch {
     node: Reached,
     query: QueryClient<Channel>,
     month: Month,
-    province: Province,
+    owner: Owner,
     /// The first and the last log index of the answers.
     read: Option<(u64, u64)>,
 }
@@ -77,9 +78,9 @@ fn closed(month: &str, period: Option<v1::Period>, open: bool) -> Result<Option<
 }
 
 impl Fetch {
-    fn new(node: Reached, month: Month, province: Province) -> Fetch {
+    fn new(node: Reached, month: Month, owner: Owner) -> Fetch {
         let query = QueryClient::new(node.channel.clone()).max_decoding_message_size(64 << 20);
-        Fetch { node, query, month, province, read: None }
+        Fetch { node, query, month, owner, read: None }
     }
 
     /// Reads the month and writes its statement. `open` allows a month that is not closed.
@@ -91,7 +92,8 @@ impl Fetch {
         let mut statement = Statement::begin(facts.clone(), dir)?;
         let request = v1::ListMovementsRequest {
             month: wire::of_month(self.month),
-            province: self.province.to_string(),
+            province: self.owner.province.to_string(),
+            area: self.area(),
             page_size: PAGE_ROWS,
             ..Default::default()
         };
@@ -99,7 +101,8 @@ impl Fetch {
             for message in &reply.movements {
                 let movement = wire::movement_from_proto(message).map_err(|bad| self.node.unread(bad))?;
                 // Movements after the sums of an open month were read belong to the next statement.
-                if facts.closed.is_some() || movement.position.index <= facts.read.1 {
+                let is_read = facts.closed.is_some() || movement.position.index <= facts.read.1;
+                if is_read && self.concerns(movement.payer, movement.payee) {
                     statement.movement(&movement)?;
                 }
             }
@@ -112,27 +115,25 @@ impl Fetch {
         self.read = None;
         let (obligations, count, digest) = self.obligations().await?;
         let still = self.read.is_none_or(|(first, last)| first == last);
-        let lines = match &period {
-            Some(_) => self.lines().await?,
-            None => Vec::new(),
-        };
-        let position = self.position().await?;
-        let still = still && self.read.is_none_or(|(first, last)| first == last);
-        let closed = match period {
-            Some(period) => Some(Closed {
+        let mut closed = None;
+        if let Some(period) = period {
+            let month = closed.insert(Closed {
                 at: self.stamp(period.closed_at)?,
                 digest: period.digest,
                 digest_read: wire::of_hash(digest),
                 obligations: period.obligations.into(),
                 obligations_read: count,
-                lines,
-            }),
-            None => None,
-        };
+                lines: Vec::new(),
+                disputes: BTreeMap::new(),
+            });
+            self.lines(month).await?;
+        }
+        let position = self.position().await?;
+        let still = still && self.read.is_none_or(|(first, last)| first == last);
         let (cluster, state) = self.state().await?;
         Ok(Facts {
             month: self.month,
-            province: self.province,
+            owner: self.owner,
             cluster,
             read: self.read.unwrap_or_default(),
             state,
@@ -141,6 +142,16 @@ impl Fetch {
             still,
             position,
         })
+    }
+
+    /// The filter by area. Empty for a province.
+    fn area(&self) -> String {
+        self.owner.area.map(|area| area.to_string()).unwrap_or_default()
+    }
+
+    /// True for a row of the statement. A node of an earlier version does not filter by area.
+    fn concerns(&self, payer: Area, payee: Area) -> bool {
+        self.owner.has(payer) || self.owner.has(payee)
     }
 
     /// The state of the month. None if it is open.
@@ -153,12 +164,17 @@ impl Fetch {
         }
     }
 
-    /// Reads all obligations of the month. Returns those of the province, the number of all, and their
-    /// digest.
+    /// Reads all obligations of the month. Returns those of the owner, the number of all, and their
+    /// digest. An area reads only its own.
     async fn obligations(&mut self) -> Result<(Vec<Obligation>, u64, Digest), CliError> {
         let (mut own, mut count, mut digest) = (Vec::new(), 0, Digest::default());
         let month = wire::of_month(self.month);
-        let request = v1::ListObligationsRequest { month, page_size: PAGE_ROWS, ..Default::default() };
+        let request = v1::ListObligationsRequest {
+            month,
+            area: self.area(),
+            page_size: PAGE_ROWS,
+            ..Default::default()
+        };
         pages!(self, list_obligations(request), reply => {
             self.read_at(reply.header);
             for message in &reply.obligations {
@@ -166,7 +182,7 @@ impl Fetch {
                 let (month, Obligation { payer, payee, usage, record }) = read;
                 digest = digest.plus(record.digest(month, payer, payee, usage));
                 count += 1;
-                if [payer.province(), payee.province()].contains(&self.province) {
+                if self.concerns(payer, payee) {
                     own.push(read.1);
                 }
             }
@@ -174,22 +190,22 @@ impl Fetch {
         Ok((own, count, digest))
     }
 
-    async fn lines(&mut self) -> Result<Vec<ClearingLine>, CliError> {
-        let mut lines = Vec::new();
+    async fn lines(&mut self, closed: &mut Closed) -> Result<(), CliError> {
         let request = v1::ListClearingRequest {
             month: wire::of_month(self.month),
-            province: self.province.to_string(),
+            province: self.owner.province.to_string(),
+            area: self.area(),
             page_size: PAGE_ROWS,
             ..Default::default()
         };
         pages!(self, list_clearing(request), reply => {
             self.read_at(reply.header);
             for line in &reply.lines {
-                let line = ClearingLine::read(line);
-                lines.push(line.ok_or_else(|| self.node.unread("an invalid clearing line"))?);
+                closed.add(line).ok_or_else(|| self.node.unread("an invalid clearing line"))?;
             }
         });
-        Ok(lines)
+        closed.lines.retain(|line| self.concerns(line.payer, line.payee));
+        Ok(())
     }
 
     /// The payables and receivables of the province across its border.
@@ -197,7 +213,7 @@ impl Fetch {
         let asked = v1::ListPositionsRequest { month: wire::of_month(self.month), consistency: None };
         let reply = self.query.list_positions(asked).await.map_err(self.node.refused(STEP))?.into_inner();
         self.read_at(reply.header);
-        let code = self.province.to_string();
+        let code = self.owner.province.to_string();
         let Some(position) = reply.positions.iter().find(|position| position.province == code) else {
             return Ok((0, 0));
         };
@@ -208,6 +224,10 @@ impl Fetch {
     /// The cluster's id, and a digest of the state with its log index. It is the digest at the last
     /// read index if the node still has it, or else the newest one.
     async fn state(&mut self) -> Result<(String, (String, u64)), CliError> {
+        if self.owner.area.is_some() {
+            let info = self.node.cluster().server_info(v1::ServerInfoRequest {}).await;
+            return Ok((info.map_err(self.node.refused(STEP))?.into_inner().cluster, (String::new(), 0)));
+        }
         let (_, last) = self.read.unwrap_or_default();
         let mut status = v1::StatusResponse::default();
         for digest_index in [last, 0] {

@@ -1,18 +1,17 @@
 //! Reads the terms of areas from a csv file.
 
 use super::{national, start_of};
-use crate::table::Records;
+use crate::table::{Records, Source};
 use crate::text::day;
 use crate::text::english;
 use crate::yuan;
 use serde_json::{Value, json};
-use std::io::Read;
 
 /// The columns of the file.
 const COLUMNS: &[&str] = &["area", "from", "floor", "here", "elsewhere", "premiums", "late"];
 
 /// Reads a file as transactions.
-pub fn transactions(file: impl Read) -> Result<Vec<Value>, String> {
+pub fn transactions(file: impl Source) -> Result<Vec<Value>, String> {
     let mut records = Records::begin(file, &[COLUMNS])?;
     let mut found = Vec::new();
     while records.advance()? {

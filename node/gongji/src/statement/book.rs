@@ -4,12 +4,11 @@
 //! by row from the csv file that was written just before.
 
 use super::details::printed_first;
-use super::facts::{Facts, clock};
+use super::facts::Facts;
 use super::forms::{Form, PRINTED};
-use super::marks::Mark;
 use super::words;
 use crate::table::Records;
-use crate::table::sheet::{Cell, Column, ColumnType};
+use crate::table::sheet::{Cell, Column, ColumnType, Sheet};
 use crate::yuan;
 use anyhow::{Error, Result};
 use rust_xlsxwriter::{
@@ -17,6 +16,7 @@ use rust_xlsxwriter::{
     Workbook, Worksheet, XlsxError,
 };
 use std::io::{Read, Write};
+use std::path::Path;
 
 /// The most rows of details in the workbook. A sheet has room for 1,048,576 rows.
 pub const DETAILS_MAX: u64 = 1_000_000;
@@ -37,13 +37,14 @@ pub enum Details<R: Read> {
     Elsewhere(String),
 }
 
-/// Writes the workbook: the forms, the details and the check page.
+/// Writes the workbook: forms, the details, and further forms. The details wait in a temporary file in `dir`.
 pub fn write<R: Read>(
     out: impl Write + Send,
+    dir: &Path,
     facts: &Facts,
     forms: &[Form],
     details: Details<R>,
-    check: &Form,
+    further: &[Form],
 ) -> Result<()> {
     let mut book = Workbook::new();
     // The workbook gets the time of the month, not the current time, so that the same statement has
@@ -60,9 +61,10 @@ pub fn write<R: Read>(
     for form in forms {
         form_sheet(book.add_worksheet(), facts, &styles, form)?;
     }
-    let sheet = book.add_worksheet_with_constant_memory()?;
+    let sheet = book.set_tempdir(dir)?.add_worksheet_with_constant_memory()?;
     let columns = printed_first();
-    let mut page = SheetWriter::begin(sheet, facts, &styles, "跨省共济清算明细表", &[], &columns)?;
+    let form = Form::new("跨省共济清算明细表", Sheet { name: "明细", columns: &[], rows: Vec::new() });
+    let mut page = SheetWriter::begin(sheet, facts, &styles, &form, &columns)?;
     page.widen(&columns.iter().map(|column| column.width).collect::<Vec<_>>())?;
     match details {
         Details::Rows(mut records) => {
@@ -76,36 +78,35 @@ pub fn write<R: Read>(
         }
     }
     page.end_rows()?;
-    page.end("明细")?;
-    form_sheet(book.add_worksheet(), facts, &styles, check)?;
+    page.end()?;
+    for form in further {
+        form_sheet(book.add_worksheet(), facts, &styles, form)?;
+    }
     Ok(book.save_to_writer(out)?)
 }
 
-/// The province and the month: `广东省　2026年10月`.
+/// The owner and the month: `广东省　2026年10月`.
 fn subject(facts: &Facts) -> String {
     let (year, month) = (facts.month.year, facts.month.month);
     let open = if facts.closed.is_none() { "（未关账，仅供参考）" } else { "" };
-    format!("{}　{year}年{month}月{open}", words::full_province(facts.province))
+    let owner = facts.owner.area.map_or_else(|| words::full_province(facts.owner.province), words::full_area);
+    format!("{owner}　{year}年{month}月{open}")
 }
 
 fn form_sheet(sheet: &mut Worksheet, facts: &Facts, styles: &Styles, form: &Form) -> Result<()> {
-    let columns = form.sheet.columns;
-    let mut page = SheetWriter::begin(sheet, facts, styles, form.title, form.groups, columns)?;
+    let mut page = SheetWriter::begin(sheet, facts, styles, form, form.sheet.columns)?;
     page.widen(&form.widths())?;
     for row in &form.sheet.rows {
         page.row(row, false)?;
     }
-    let signed = !form.groups.is_empty();
-    if !signed {
-        page.end_rows()?;
-    }
+    page.end_rows()?;
     for row in &form.totals {
         page.row(row, true)?;
     }
-    if signed {
-        page.signatures(facts, &form.notes)?;
+    if page.is_signed() {
+        page.signatures()?;
     }
-    Ok(page.end(form.sheet.name)?)
+    Ok(page.end()?)
 }
 
 /// The formats of cells. Each has three variants: for rows, for totals, and for columns that are not printed.
@@ -114,7 +115,7 @@ struct Styles {
     unit: Format,
     head: Format,
     sign: Format,
-    /// For the check page, whose texts take several lines.
+    /// For texts that take several lines.
     long: Format,
     words: [Format; 3],
     id: [Format; 3],
@@ -156,7 +157,7 @@ impl Styles {
     fn of(&self, kind: ColumnType) -> &[Format; 3] {
         match kind {
             ColumnType::Id => &self.id,
-            ColumnType::Words => &self.words,
+            ColumnType::Words | ColumnType::Remarks => &self.words,
             ColumnType::Money => &self.money,
             ColumnType::Count => &self.count,
             ColumnType::Day => &self.day,
@@ -177,6 +178,7 @@ fn lines(cell: &Cell, width: u8) -> u32 {
 struct SheetWriter<'a> {
     sheet: &'a mut Worksheet,
     styles: &'a Styles,
+    form: &'a Form,
     columns: &'a [Column],
     /// The first row below the headings.
     first: u32,
@@ -188,13 +190,12 @@ impl<'a> SheetWriter<'a> {
         sheet: &'a mut Worksheet,
         facts: &Facts,
         styles: &'a Styles,
-        title: &str,
-        groups: &[(&str, u16)],
+        form: &'a Form,
         columns: &'a [Column],
     ) -> Result<SheetWriter<'a>, XlsxError> {
-        let first = HEADINGS + 1 + u32::from(!groups.is_empty());
-        let mut page = SheetWriter { sheet, styles, columns, first, next: first };
-        page.head(facts, title, groups)?;
+        let first = HEADINGS + 1 + u32::from(!form.groups.is_empty());
+        let mut page = SheetWriter { sheet, styles, form, columns, first, next: first };
+        page.head(facts)?;
         Ok(page)
     }
 
@@ -205,19 +206,30 @@ impl<'a> SheetWriter<'a> {
 
     /// The last printed column.
     fn right(&self) -> u16 {
-        self.columns.len().min(PRINTED) as u16 - 1 // at most ten
+        let most = if self.form.hidden.is_empty() { PRINTED } else { usize::MAX };
+        self.columns.len().min(most) as u16 - 1 // some dozens
     }
 
-    fn head(&mut self, facts: &Facts, title: &str, groups: &[(&str, u16)]) -> Result<(), XlsxError> {
+    fn is_signed(&self) -> bool {
+        !self.form.notes.is_empty()
+    }
+
+    /// True if the texts of a column may take several lines.
+    fn is_long(&self, kind: ColumnType) -> bool {
+        self.is_check() || kind == ColumnType::Remarks
+    }
+
+    fn head(&mut self, facts: &Facts) -> Result<(), XlsxError> {
+        let (Form { title, groups, hint, hidden, .. }, is_signed) = (self.form, self.is_signed());
         let (right, first, styles, is_check) = (self.right(), self.first, self.styles, self.is_check());
         let sheet = &mut *self.sheet;
         sheet.set_default_row_height(ROW_HEIGHT);
         sheet.set_row_height(0, 30)?.merge_range(0, 0, 0, right, title, &styles.title)?;
         sheet.set_row_height(1, 20)?.write_string(1, 0, subject(facts))?;
-        sheet.write_string_with_format(1, right, "单位：元", &styles.unit)?;
+        sheet.write_string(1, 3, *hint)?.write_string_with_format(1, right, "单位：元", &styles.unit)?;
         sheet.set_row_height(first - 1, 32)?;
         let mut place = 0;
-        for (name, width) in groups {
+        for (name, width) in *groups {
             let bottom = if *width == 1 { first - 1 } else { HEADINGS };
             sheet.merge_range(HEADINGS, place, bottom, place + width - 1, name, &styles.head)?;
             place += width;
@@ -228,12 +240,15 @@ impl<'a> SheetWriter<'a> {
             if alone.next() != Some(true) {
                 sheet.write_string_with_format(first - 1, place, column.zh, &styles.head)?;
             }
+            if hidden.contains(&column.en) {
+                sheet.set_column_hidden(place)?;
+            }
         }
         sheet.set_freeze_panes(first, 0)?;
         sheet.set_landscape().set_paper_size(A4).set_print_fit_to_pages(1, u16::from(is_check));
         sheet.set_margins(0.5, 0.5, 0.6, 0.8, 0.3, 0.4).set_print_center_horizontally(true);
         sheet.set_repeat_rows(0, first - 1)?;
-        let sign = if groups.is_empty() {
+        let sign = if !is_signed {
             "&L制表：　　　　　　复核：　　　　　　负责人："
         } else {
             ""
@@ -247,10 +262,9 @@ impl<'a> SheetWriter<'a> {
     }
 
     fn row(&mut self, cells: &[Cell], total: bool) -> Result<()> {
-        if self.is_check() {
-            let lines = cells.iter().zip(self.columns).map(|(cell, column)| lines(cell, column.width)).max();
-            let height = ROW_HEIGHT * f64::from(lines.unwrap_or(1));
-            self.sheet.set_row_height(self.next, height)?;
+        let long = cells.iter().zip(self.columns).filter(|(_, column)| self.is_long(column.kind));
+        if let Some(lines) = long.map(|(cell, column)| lines(cell, column.width)).max() {
+            self.sheet.set_row_height(self.next, ROW_HEIGHT * f64::from(lines.max(1)))?;
         }
         for (place, column) in (0..).zip(self.columns) {
             let cell = cells.get(usize::from(place)).unwrap_or(&Cell::Blank);
@@ -263,7 +277,7 @@ impl<'a> SheetWriter<'a> {
 
     fn cell(&mut self, place: u16, kind: ColumnType, cell: &Cell, variant: usize) -> Result<(), XlsxError> {
         let styles = self.styles;
-        let style = if self.is_check() { &styles.long } else { &styles.of(kind)[variant] };
+        let style = if self.is_long(kind) { &styles.long } else { &styles.of(kind)[variant] };
         let (sheet, row) = (&mut *self.sheet, self.next);
         match cell {
             Cell::Text(text) => {
@@ -294,12 +308,14 @@ impl<'a> SheetWriter<'a> {
             return Ok(());
         }
         let (bottom, last) = (self.next - 1, self.columns.len() as u16 - 1); // some dozens
-        self.sheet.autofilter(self.first - 1, 0, bottom, last)?;
+        if !self.is_signed() {
+            self.sheet.autofilter(self.first - 1, 0, bottom, last)?;
+        }
         if let Some(place) =
             (0..).zip(self.columns).find_map(|(place, column)| (column.en == "mark").then_some(place))
         {
             let marks = DataValidation::new()
-                .allow_list_strings(&Mark::ALL.map(Mark::word))?
+                .allow_list_strings(&self.form.marks.iter().map(|mark| mark.word()).collect::<Vec<_>>())?
                 .set_error_message("请从下拉列表中选择")?;
             self.sheet.add_data_validation(self.first, place, bottom, place, &marks)?;
         }
@@ -307,11 +323,9 @@ impl<'a> SheetWriter<'a> {
     }
 
     /// Writes the notes, and leaves room for signatures and for a seal.
-    fn signatures(&mut self, facts: &Facts, notes: &[String]) -> Result<(), XlsxError> {
+    fn signatures(&mut self) -> Result<(), XlsxError> {
         let sheet = &mut *self.sheet;
-        let closed = facts.closed.as_ref();
-        let closed = closed.map(|closed| format!("净额为应收减应付。关账日期：{}。", clock(closed.at).0));
-        for note in notes.iter().chain(&closed) {
+        for note in &self.form.notes {
             sheet.write_string(self.next, 0, note)?;
             self.next += 1;
         }
@@ -328,9 +342,10 @@ impl<'a> SheetWriter<'a> {
         Ok(())
     }
 
-    fn end(self, name: &str) -> Result<(), XlsxError> {
+    fn end(self) -> Result<(), XlsxError> {
         let (last, bottom) = (self.columns.len() as u16 - 1, self.next.max(self.first + 1) - 1);
-        self.sheet.set_name(name)?.set_print_area(0, 0, bottom, last.min(PRINTED as u16 - 1))?;
+        let right = self.right();
+        self.sheet.set_name(self.form.sheet.name)?.set_print_area(0, 0, bottom, right)?;
         // Codes are text on purpose, so Excel should not warn about them.
         self.sheet.ignore_error_range(self.first, 0, bottom, last, IgnoreError::NumberStoredAsText)?;
         Ok(())

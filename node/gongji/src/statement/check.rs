@@ -77,9 +77,12 @@ pub fn items(facts: &Facts, pairs: &[Pair], tally: &MovementTotals, files: &[Wri
             0,
         ));
     }
-    items.extend(positions(facts, pairs, still));
+    // An area reads only its own obligations, and the ledger has totals only of provinces.
+    let is_area = facts.owner.area.is_some();
+    items.extend(positions(facts, pairs, still).into_iter().skip(if is_area { 2 } else { 0 }));
     if let Some(closed) = &facts.closed {
         items.extend(closing(closed, pairs));
+        items.extend(digests(closed).into_iter().filter(|_| !is_area));
     }
     items.extend(files.iter().map(|file| Item {
         name: "文件校验码（SHA-256） sha-256 of a file",
@@ -103,18 +106,28 @@ fn description(facts: &Facts, tally: &MovementTotals) -> Vec<Item> {
     let mut items = vec![
         Item::plain("月份 month", facts.month()),
         Item::plain("状态 status", status),
-        Item::plain("省份 province", format!("{} {}", facts.province, words::province(facts.province))),
+        Item::plain(
+            "省份 province",
+            format!("{} {}", facts.owner.province, words::province(facts.owner.province)),
+        ),
         Item::plain("金额单位 amounts in", "元 CNY"),
         Item::plain("账本编号 cluster", &facts.cluster),
         Item::plain(
             "取数时账本序号 read at index",
             if first == last { first.to_string() } else { format!("{first} … {last}") },
         ),
-        Item::plain("全国账本校验码 digest of the whole state", digest),
-        Item::plain("该校验码的账本序号 index of that digest", index),
+    ];
+    match facts.owner.area {
+        Some(area) => items.push(Item::plain("统筹区 area", format!("{area} {}", words::area(area)))),
+        None => items.extend([
+            Item::plain("全国账本校验码 digest of the whole state", digest),
+            Item::plain("该校验码的账本序号 index of that digest", index),
+        ]),
+    }
+    items.extend([
         Item::plain("明细业务号起止 transactions of the movements", reach),
         Item::plain("明细笔数 movements", tally.rows),
-    ];
+    ]);
     if let Some(closed) = &facts.closed {
         items.push(Item::plain("本月校验码 digest of the month", &closed.digest));
     }
@@ -153,7 +166,7 @@ fn positions(facts: &Facts, pairs: &[Pair], still: bool) -> [Item; 3] {
     ]
 }
 
-/// The clearing lines that must be paid, and the digest of the closed month.
+/// The clearing lines that must be paid.
 fn closing(closed: &Closed, pairs: &[Pair]) -> Vec<Item> {
     let sides: BTreeMap<_, _> = pairs
         .iter()
@@ -167,6 +180,12 @@ fn closing(closed: &Closed, pairs: &[Pair]) -> Vec<Item> {
     vec![
         Item::compared("清算金额有误的清算项数 lines that differ from their obligations", wrong, 0),
         Item::compared("已付或垫付过多的清算项数 lines paid or advanced beyond their amount", over, 0),
+    ]
+}
+
+/// The obligations of all provinces, compared with those at the close.
+fn digests(closed: &Closed) -> [Item; 2] {
+    [
         Item::compared(
             "全国应付记录条数＝关账时条数 obligations of all provinces = those frozen",
             closed.obligations_read,

@@ -41,13 +41,13 @@ pub fn row(facts: &Facts, movement: &Movement) -> Vec<Cell> {
     let money = |amount: Option<Fen>| amount.map_or(Cell::Blank, |amount| Cell::Money(amount.get().into()));
     vec![
         text(facts.mark()),
-        text(facts.province.to_string()),
+        text(facts.owner.province.to_string()),
         text(format!("{}-{}", movement.position, movement.line)),
         text(movement.position.to_string()),
         text(day),
         text(time),
         text(words::kind(movement.kind)),
-        text(words::direction(movement.payer, movement.payee, facts.province)),
+        text(facts.owner.direction(movement.payer, movement.payee).word()),
         text(movement.payer.to_string()),
         text(words::area(movement.payer)),
         text(movement.payee.to_string()),

@@ -1,26 +1,76 @@
 //! The data of a statement, before it is laid out.
 
+use super::words::{self, Direction};
 use crate::yuan;
 use ledger::query::clearing::Obligation;
 use ledger::{Area, Month, Province, Stamp, Sum};
 use node::wire::{area_from_proto, of_day, of_month};
 use proto::v1;
+use std::collections::BTreeMap;
+use std::fmt;
+
+/// The province whose statement it is, or one of its areas.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Owner {
+    pub province: Province,
+    pub area: Option<Area>,
+}
+
+impl From<Province> for Owner {
+    fn from(province: Province) -> Owner {
+        Owner { province, area: None }
+    }
+}
+
+impl fmt::Display for Owner {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.area {
+            Some(area) => write!(f, "{area}"),
+            None => write!(f, "{}", self.province),
+        }
+    }
+}
+
+impl Owner {
+    /// Reads the two digits of a province, or the six of an area.
+    pub fn of_code(code: &str) -> Option<Owner> {
+        let area = area_from_proto("", code).ok();
+        Some(Owner { province: node::wire::province_from_proto("", code.get(..2)?).ok()?, area })
+    }
+
+    /// True for the area itself, or for an area of the province.
+    pub fn has(self, area: Area) -> bool {
+        self.area.map_or(area.province() == self.province, |own| own == area)
+    }
+
+    pub fn direction(self, payer: Area, payee: Area) -> Direction {
+        match (self.has(payer), self.has(payee)) {
+            (true, true) => Direction::Inside,
+            (true, false) => Direction::Payable,
+            (false, _) => Direction::Receivable,
+        }
+    }
+
+    /// Its name: `江苏`, or `江苏苏州`.
+    pub fn name(self) -> String {
+        self.area.map_or_else(|| words::province(self.province).to_owned(), words::full_area)
+    }
+}
 
 /// The data for all small pages of a statement.
 #[derive(Clone, Debug)]
 pub struct Facts {
     pub month: Month,
-    /// The province of the statement.
-    pub province: Province,
+    pub owner: Owner,
     /// The cluster's id.
     pub cluster: String,
     /// The first and the last log index at which data was read.
     pub read: (u64, u64),
-    /// The digest of the whole state in hexadecimal, and its log index.
+    /// The digest of the whole state in hexadecimal, and its log index. An area is not shown it.
     pub state: (String, u64),
     /// The closed month. None for an open month, whose statement is preliminary.
     pub closed: Option<Closed>,
-    /// The obligations of the province's areas, by payer, payee and use.
+    /// The obligations of the owner's areas, by payer, payee and use.
     pub obligations: Vec<Obligation>,
     /// True if all obligations were read at one index. Otherwise, they cannot be compared with the
     /// movements of an open month.
@@ -44,6 +94,8 @@ pub struct Closed {
     pub obligations_read: u64,
     /// The clearing lines of the province, by payer and payee.
     pub lines: Vec<ClearingLine>,
+    /// The disputes in words, by payer and payee.
+    pub disputes: BTreeMap<(Area, Area), String>,
 }
 
 /// A clearing line of a closed month, in fen.
@@ -63,7 +115,47 @@ pub struct ClearingLine {
     pub disputes: u64,
 }
 
+impl Closed {
+    /// Adds a line from a node's answer. Returns none if it is invalid.
+    pub fn add(&mut self, line: &v1::ClearingLine) -> Option<()> {
+        let read = ClearingLine::read(line)?;
+        let told = |dispute: &v1::Dispute| {
+            let by = Owner::of_code(&dispute.province).map(Owner::name).unwrap_or_default();
+            format!("{}，案号 {}（{by}提出）", words::dispute(dispute.reason()), dispute.file)
+        };
+        if read.disputes > 0 {
+            let told: Vec<String> = line.disputes.iter().map(told).collect();
+            self.disputes.insert((read.payer, read.payee), told.join("；"));
+        }
+        self.lines.push(read);
+        Some(())
+    }
+}
+
 impl ClearingLine {
+    pub fn outstanding(&self) -> i128 {
+        self.amount - self.paid
+    }
+
+    /// The part of an advance that has not gone back to the fund. Payments go there first (rule 5b.16).
+    pub fn unreturned(advanced: i128, paid: i128) -> i128 {
+        (advanced - paid).max(0)
+    }
+
+    /// The part of the outstanding amount that the payee has from the fund already.
+    pub fn due_to_fund(&self) -> i128 {
+        ClearingLine::unreturned(self.advanced, self.paid)
+    }
+
+    /// The part of the outstanding amount for which the payee still waits.
+    pub fn due_to_payee(&self) -> i128 {
+        self.outstanding() - self.due_to_fund()
+    }
+
+    pub fn is_confirmed(&self) -> bool {
+        self.payer_confirmed && self.payee_confirmed
+    }
+
     /// Reads a line from a node's answer. Returns none if it is invalid.
     pub fn read(line: &v1::ClearingLine) -> Option<ClearingLine> {
         let area = |code: &str| area_from_proto("area", code).ok();
@@ -97,7 +189,12 @@ impl Facts {
     /// The beginning of the file names.
     pub fn name(&self) -> String {
         let open = if self.closed.is_none() { "-open" } else { "" };
-        format!("gongji-{}-{}{open}", self.month(), self.province)
+        format!("gongji-{}-{}{open}", self.month(), self.owner)
+    }
+
+    /// The disputes of a line in words.
+    pub fn disputes(&self, line: &ClearingLine) -> Option<&str> {
+        self.closed.as_ref()?.disputes.get(&(line.payer, line.payee)).map(String::as_str)
     }
 }
 

@@ -1,16 +1,18 @@
 //! The sheets of the workbook that people print, sign and mark.
 //!
-//! The first ten columns of a sheet are printed. The others are for programs.
+//! The first ten columns of a sheet are printed, and the others are for programs. A sheet with more columns for
+//! people hides those for programs instead.
 
-use super::facts::{ClearingLine, Facts};
-use super::summary::{Pair, amounts};
-use super::words;
-use crate::table::columns::LINES;
+use super::facts::{ClearingLine, Facts, clock};
+use super::marks::{Mark, ORDER_SHEET, SHEET};
+use super::summary::{Pair, Side, total};
+use super::words::{self, Direction};
+use crate::table::columns::{LINES, ORDER};
 use crate::table::sheet::{Cell, Column, ColumnType, Sheet, column, text};
 use crate::yuan;
 use ledger::Province;
 use ledger::state::Use;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The number of printed columns.
 pub const PRINTED: usize = 10;
@@ -24,11 +26,31 @@ pub struct Form {
     /// The columns and the rows.
     pub sheet: Sheet,
     pub totals: Vec<Vec<Cell>>,
-    /// Lines below the totals, such as the totals in capitals.
+    /// Lines below the totals, such as the totals in capitals. A sheet with notes is signed below them.
     pub notes: Vec<String>,
+    /// A sentence above the headings.
+    pub hint: &'static str,
+    /// The English names of the hidden columns.
+    pub hidden: &'static [&'static str],
+    /// The marks that people may choose.
+    pub marks: &'static [Mark],
 }
 
 impl Form {
+    /// A sheet with nothing but its rows.
+    pub fn new(title: &'static str, sheet: Sheet) -> Form {
+        Form {
+            title,
+            groups: &[],
+            sheet,
+            totals: Vec::new(),
+            notes: Vec::new(),
+            hint: "",
+            hidden: &[],
+            marks: &[],
+        }
+    }
+
     /// The widths of the columns, in digits. Every amount has room, because a spreadsheet prints `###` in its
     /// place otherwise.
     pub fn widths(&self) -> Vec<u8> {
@@ -65,36 +87,46 @@ const GROUPS: &[(&str, u16)] = &[("对方省份", 1), ("应付", 4), ("应收", 
 
 /// Builds the first sheet, which has a row for each other province and is signed.
 pub fn cover(facts: &Facts, pairs: &[Pair]) -> Form {
-    let row = |name: String, inside: bool, of: &dyn Fn(Province) -> bool| {
-        let pairs: Vec<&Pair> = pairs.iter().filter(|pair| of(pair.theirs.province())).collect();
-        let [payable, receivable, net, ours @ .., a, b, c] =
-            &amounts(&pairs, inside, facts.closed.is_some())[..]
-        else {
-            unreachable!("it has nine cells")
+    let row = |name: String, inside: bool, of: Option<Province>| {
+        let fits =
+            |pair: &&Pair| pair.is_inside() == inside && of.is_none_or(|of| pair.theirs.province() == of);
+        let pairs: Vec<&Pair> = pairs.iter().filter(fits).collect();
+        let sum = |ours: bool, amount: fn(&Side) -> i128| total(&pairs, inside, ours, amount);
+        let status = |ours: bool, amounts: [fn(&Side) -> i128; 3]| {
+            amounts
+                .map(|amount| facts.closed.as_ref().map_or(Cell::Blank, |_| Cell::Money(sum(ours, amount))))
         };
-        let mut row = vec![text(name), payable.clone()];
-        row.extend_from_slice(ours);
-        row.extend([receivable, a, b, c, net].map(Clone::clone));
+        let (payable, receivable) = (sum(true, |side| side.amount), sum(false, |side| side.amount));
+        let mut row = vec![text(name), Cell::Money(payable)];
+        row.extend(status(true, [Side::advanced, Side::paid, Side::outstanding]));
+        row.push(Cell::Money(receivable));
+        row.extend(status(false, [Side::advanced, Side::received, Side::due_to_payee]));
+        row.push(Cell::Money(receivable - payable));
         row
     };
-    let mut others: BTreeSet<Province> = pairs.iter().map(|pair| pair.theirs.province()).collect();
-    let inside = others.remove(&facts.province);
-    let other_row =
-        |other: &Province| row(words::full_province(*other), false, &|province| province == *other);
-    let rows = others.iter().map(other_row).collect();
-    let mut totals = vec![row("合计".into(), false, &|province| province != facts.province)];
-    if inside {
-        totals.push(row("另：省内各地区".into(), true, &|province| province == facts.province));
+    let across: Vec<&Pair> = pairs.iter().filter(|pair| !pair.is_inside()).collect();
+    let others: BTreeSet<Province> = across.iter().map(|pair| pair.theirs.province()).collect();
+    let rows = others.iter().map(|other| row(words::full_province(*other), false, Some(*other))).collect();
+    let mut totals = vec![row("合计".into(), false, None)];
+    if across.len() < pairs.len() {
+        totals.push(row("另：省内各地区".into(), true, None));
     }
-    let sum = |side: fn(&Pair) -> i128| {
-        yuan::capitals(pairs.iter().filter(|pair| !pair.is_inside()).map(side).sum())
-    };
-    let notes = vec![
-        format!("应付合计（大写）：{}", sum(|pair| pair.payable.amount)),
-        format!("应收合计（大写）：{}", sum(|pair| pair.receivable.amount)),
+    let sum = |ours: bool, amount: fn(&Side) -> i128| total(&across, false, ours, amount);
+    let mut notes = vec![
+        format!("应付合计（大写）：{}", yuan::capitals(sum(true, |side| side.amount))),
+        format!("应收合计（大写）：{}", yuan::capitals(sum(false, |side| side.amount))),
     ];
+    if let Some(closed) = &facts.closed {
+        let [payee, fund] =
+            [Side::due_to_payee, Side::due_to_fund].map(|amount| yuan::grouped(sum(true, amount)));
+        notes.push(format!(
+            "未付合计中，尚需付给收方 {payee} 元，尚需归还预付金 {fund} 元。请按“{ORDER_SHEET}”付款。"
+        ));
+        let day = clock(closed.at).0;
+        notes.push(format!("应收金额为预付金垫付、已收、未收之和。净额为应收减应付。关账日期：{day}。"));
+    }
     let sheet = Sheet { name: "对账单", columns: COVER, rows };
-    Form { title: "跨省共济清算对账单", groups: GROUPS, sheet, totals, notes }
+    Form { groups: GROUPS, totals, notes, ..Form::new("跨省共济清算对账单", sheet) }
 }
 
 /// The columns of the sheet of pairs.
@@ -125,7 +157,8 @@ pub fn pairs(facts: &Facts, pairs: &[Pair]) -> Form {
         sums
     };
     let row = |pair: &Pair| {
-        let mut row = [pair.ours, pair.theirs].map(|area| text(words::place(area, facts.province))).to_vec();
+        let mut row =
+            [pair.ours, pair.theirs].map(|area| text(words::place(area, facts.owner.province))).to_vec();
         row.extend(sums(&[pair]));
         row.extend(identity(facts));
         row.extend([pair.ours, pair.theirs].map(|area| text(area.to_string())));
@@ -137,60 +170,134 @@ pub fn pairs(facts: &Facts, pairs: &[Pair]) -> Form {
         row.extend(sums(&pairs));
         (!inside || !pairs.is_empty()).then_some(row)
     };
-    let totals = [("跨省合计", false), ("省内合计", true)].into_iter().filter_map(total).collect();
+    let across = if facts.owner.area.is_some() { "合计" } else { "跨省合计" };
+    let totals = [(across, false), ("省内合计", true)].into_iter().filter_map(total).collect();
     let sheet = Sheet { name: "汇总", columns: PAIRS, rows: pairs.iter().map(row).collect() };
-    Form { title: "跨省共济清算分地区汇总表", groups: &[], sheet, totals, notes: Vec::new() }
+    Form { totals, ..Form::new("跨省共济清算分地区汇总表", sheet) }
+}
+
+/// The clearing lines of each direction that has any.
+fn directions(facts: &Facts, pairs: &[Pair]) -> BTreeMap<Direction, Vec<ClearingLine>> {
+    let mut found: BTreeMap<Direction, Vec<ClearingLine>> = BTreeMap::new();
+    for line in pairs.iter().flat_map(|pair| [pair.payable.line, pair.receivable.line]).flatten() {
+        found.entry(facts.owner.direction(line.payer, line.payee)).or_default().push(line);
+    }
+    found
+}
+
+fn sum(lines: &[ClearingLine], amount: impl Fn(&ClearingLine) -> i128) -> Cell {
+    Cell::Money(lines.iter().map(amount).sum())
+}
+
+/// The name of the total of a direction.
+fn total_of(direction: Direction) -> Cell {
+    text(format!("{}合计", words::chinese(direction.word())))
 }
 
 /// Builds the sheet of clearing lines, where people mark what they have done with each.
 pub fn lines(facts: &Facts, pairs: &[Pair]) -> Form {
-    let of = |inside: bool, side: fn(&Pair) -> Option<ClearingLine>| -> Vec<ClearingLine> {
-        pairs.iter().filter(|pair| pair.is_inside() == inside).filter_map(side).collect()
-    };
-    let (payable, receivable) = (|pair: &Pair| pair.payable.line, |pair: &Pair| pair.receivable.line);
-    let inside = [of(true, payable), of(true, receivable)].concat();
-    let groups =
-        [("应付合计", of(false, payable)), ("应收合计", of(false, receivable)), ("省内合计", inside)];
+    let groups = directions(facts, pairs);
     let amounts = |lines: &[ClearingLine]| {
-        let sum = |amount: fn(&ClearingLine) -> i128| Cell::Money(lines.iter().map(amount).sum());
-        [sum(|line| line.amount), sum(|line| line.paid), sum(|line| line.amount - line.paid)]
+        [sum(lines, |line| line.amount), sum(lines, |line| line.paid), sum(lines, ClearingLine::outstanding)]
+    };
+    let parts = |lines: &[ClearingLine]| {
+        [
+            sum(lines, ClearingLine::due_to_payee),
+            sum(lines, ClearingLine::due_to_fund),
+            sum(lines, |line| line.advanced),
+        ]
     };
     let row = |line: &ClearingLine| {
         let confirmed = match (line.payer_confirmed, line.payee_confirmed) {
-            (true, true) => "双方已确认",
+            (true, true) => words::CONFIRMED,
             (true, false) => "付方已确认",
             (false, true) => "收方已确认",
             (false, false) => "未确认",
         };
-        let mut row = vec![text(words::direction(line.payer, line.payee, facts.province))];
-        row.extend([line.payer, line.payee].map(|area| text(words::place(area, facts.province))));
+        let mut row = vec![text(facts.owner.direction(line.payer, line.payee).word())];
+        row.extend([line.payer, line.payee].map(|area| text(words::place(area, facts.owner.province))));
         row.extend(amounts(std::slice::from_ref(line)));
         let disputes = if line.disputes == 0 { Cell::Blank } else { Cell::Count(line.disputes) };
         row.extend([text(confirmed), disputes, Cell::Blank, Cell::Blank]);
         row.extend(identity(facts));
-        row.extend([line.payer, line.payee].map(|area| text(area.to_string())));
+        row.extend([text(line.payer.to_string()), text(line.payee.to_string()), Cell::Blank]);
+        row.extend(parts(std::slice::from_ref(line)));
+        row.extend(facts.disputes(line).map(|told| text(told.to_owned())));
         row
     };
-    let total = |(name, lines): &(&'static str, Vec<ClearingLine>)| {
-        let mut row = vec![text(*name), Cell::Blank, Cell::Blank];
+    let total = |(direction, lines): (&Direction, &Vec<ClearingLine>)| {
+        let mut row = vec![total_of(*direction), Cell::Blank, Cell::Blank];
         row.extend(amounts(lines));
-        (!lines.is_empty()).then_some(row)
+        row.resize(LINES.iter().take_while(|column| column.en != "left to the payee").count(), Cell::Blank);
+        row.extend(parts(lines));
+        row
     };
-    let totals = groups.iter().filter_map(total).collect();
-    let rows = groups.iter().flat_map(|(_, lines)| lines).map(row).collect();
-    let sheet = Sheet { name: "清算", columns: LINES, rows };
-    Form { title: "跨省共济清算办理表", groups: &[], sheet, totals, notes: Vec::new() }
+    let sheet = Sheet { name: SHEET, columns: LINES, rows: groups.values().flatten().map(row).collect() };
+    Form {
+        totals: groups.iter().map(total).collect(),
+        hint: "未付金额中，预付金垫付的部分归还预付金，其余付给收方。部分付款先归还预付金。",
+        hidden: &["disputes", "month", "province", "payer", "payee"],
+        marks: &Mark::ALL,
+        ..Form::new("跨省共济清算办理表", sheet)
+    }
+}
+
+/// Builds the payment order. It has what both sides have confirmed, by province, and one mark for all their lines.
+pub fn order(facts: &Facts, pairs: &[Pair]) -> Form {
+    let groups = directions(facts, pairs);
+    let due = |lines: &[ClearingLine], amount: fn(&ClearingLine) -> i128| -> i128 {
+        lines.iter().filter(|line| line.is_confirmed()).map(amount).sum()
+    };
+    let amounts = |direction: Direction, lines: &[ClearingLine]| {
+        let mut cells = vec![
+            Cell::Count(lines.len() as u64),
+            sum(lines, |line| line.amount),
+            sum(lines, |line| line.paid),
+        ];
+        cells.push(sum(lines, |line| if line.is_confirmed() { 0 } else { line.outstanding() }));
+        // Nobody shall take a receivable for an order to pay.
+        let pays = direction != Direction::Receivable;
+        let parts = [ClearingLine::due_to_payee, ClearingLine::due_to_fund].map(|amount| due(lines, amount));
+        cells.extend(parts.map(|fen| if pays { Cell::Money(fen) } else { Cell::Blank }));
+        cells
+    };
+    let (mut rows, mut totals) = (Vec::new(), Vec::new());
+    for (direction, lines) in &groups {
+        let mut by_province: BTreeMap<Province, Vec<ClearingLine>> = BTreeMap::new();
+        for line in lines {
+            by_province.entry(direction.other(line.payer, line.payee)).or_default().push(*line);
+        }
+        for (other, lines) in by_province {
+            let mut row = vec![text(direction.word()), text(words::full_province(other))];
+            row.extend(amounts(*direction, &lines));
+            row.extend([Cell::Blank, Cell::Blank]);
+            row.extend(identity(facts));
+            row.push(text(other.to_string()));
+            rows.push(row);
+        }
+        totals.push([vec![total_of(*direction), Cell::Blank], amounts(*direction, lines)].concat());
+    }
+    let payable = groups.get(&Direction::Payable).map_or(&[][..], Vec::as_slice);
+    let notes = vec![
+        format!("应付合计中付给收方（大写）：{}", yuan::capitals(due(payable, ClearingLine::due_to_payee))),
+        format!("应付合计中归还预付金（大写）：{}", yuan::capitals(due(payable, ClearingLine::due_to_fund))),
+        "付给收方、归还预付金两栏只含双方已确认的清算项。“已付款”表示这两栏都已付清。".to_owned(),
+        format!("“确认”适用于该行的全部清算项，但不含有异议的和已在“{SHEET}”表中另行标记的。"),
+    ];
+    let sheet = Sheet { name: ORDER_SHEET, columns: ORDER, rows };
+    Form {
+        totals, notes, marks: &[Mark::Confirm, Mark::Pay], ..Form::new("跨省共济清算付款单", sheet)
+    }
 }
 
 /// Builds the sheet of checks from their page.
 pub fn check(page: Sheet) -> Form {
-    let sheet = Sheet { name: "核对", ..page };
-    Form { title: "跨省共济清算核对表", groups: &[], sheet, totals: Vec::new(), notes: Vec::new() }
+    Form::new("跨省共济清算核对表", Sheet { name: "核对", ..page })
 }
 
 /// The month and the province, which every row has for programs.
 fn identity(facts: &Facts) -> [Cell; 2] {
-    [text(facts.mark()), text(facts.province.to_string())]
+    [text(facts.mark()), text(facts.owner.province.to_string())]
 }
 
 #[cfg(test)]
@@ -204,7 +311,7 @@ mod tests {
             let rows = vec![vec![text("河南省"), Cell::Money(1), Cell::Money(fen)]];
             let totals = vec![vec![text("合计"), Cell::Money(fen), Cell::Money(1)]];
             let sheet = Sheet { name: "", columns: COVER, rows };
-            let form = Form { title: "", groups: GROUPS, sheet, totals, notes: Vec::new() };
+            let form = Form { totals, ..Form::new("", sheet) };
             let room = yuan::grouped(fen).len() + 2;
             let widths = form.widths();
             assert!(widths[1..3].iter().all(|width| usize::from(*width) >= room), "{fen}: {widths:?}");

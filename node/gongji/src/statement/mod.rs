@@ -1,4 +1,4 @@
-//! A province's monthly statement: its payables and receivables, as an Excel workbook and as csv files.
+//! The monthly statement of a province or of an area: its payables and receivables, as an Excel workbook and as csv files.
 //!
 //! [`Statement`] writes it. The data comes from two sources: [`facts`] has everything of limited
 //! size, and the movements are written one by one as they are read. [`summary`] and [`check`] build
@@ -47,6 +47,8 @@ pub struct Statement {
 #[derive(Clone, Debug)]
 pub struct Report {
     pub files: Vec<Written>,
+    /// The old and the new path of each file that somebody had changed, and that was therefore not replaced.
+    pub kept: Vec<(PathBuf, PathBuf)>,
     /// The values and comparisons of the check page.
     pub items: Vec<Item>,
     /// The payables and receivables across the border in fen, according to the pages.
@@ -118,14 +120,18 @@ impl Statement {
             false => book::Details::Rows(Box::new(reopen(&details)?)),
         };
         let mut forms = vec![forms::cover(&facts, &pairs), forms::pairs(&facts, &pairs)];
+        // Sheets keep their places, because programs count them.
+        let mut further = vec![forms::check(check)];
         if facts.closed.is_some() {
             forms.push(forms::lines(&facts, &pairs));
+            further.push(forms::order(&facts, &pairs));
         }
-        let made = book::write(&mut draft, &facts, &forms, rows, &forms::check(check));
-        made.map_err(|why| draft.failed(&io::Error::other(why)))?;
+        files::spooling(&dir.join(&draft.name), || {
+            book::write(&mut draft, &dir, &facts, &forms, rows, &further)
+        })?;
         written.push(draft.finish()?);
         drafts.extend([details, draft]);
-        files::publish(&dir, drafts)?;
+        let kept = files::publish(&dir, &format!(".{}.sha256", facts.name()), drafts)?;
 
         let sum = |inside: bool, amount: fn(&summary::Pair) -> i128| -> i128 {
             pairs.iter().filter(|pair| pair.is_inside() == inside).map(amount).sum()
@@ -134,7 +140,7 @@ impl Statement {
         let inside = sum(true, |pair| pair.payable.amount + pair.receivable.amount);
         let others = pairs.iter().filter(|pair| !pair.is_inside()).map(|pair| pair.theirs);
         let others: BTreeSet<_> = others.collect();
-        Ok(Report { files: written, items, across, inside, counterparties: others.len(), tally })
+        Ok(Report { files: written, kept, items, across, inside, counterparties: others.len(), tally })
     }
 }
 

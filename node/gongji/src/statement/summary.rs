@@ -15,6 +15,8 @@ pub struct Pair {
     pub ours: Area,
     /// The other area.
     pub theirs: Area,
+    /// True if both areas are those of the owner.
+    inside: bool,
     /// The amount that our area owes.
     pub payable: Side,
     /// The amount that our area is owed.
@@ -35,9 +37,9 @@ pub struct Side {
 const USES: usize = Use::ALL.len();
 
 impl Pair {
-    /// True if both areas belong to the province.
+    /// True if both areas belong to the province whose statement it is. The statement of an area has no such pair.
     pub fn is_inside(&self) -> bool {
-        self.ours.province() == self.theirs.province()
+        self.inside
     }
 
     /// The receivable minus the payable.
@@ -47,16 +49,29 @@ impl Pair {
 }
 
 impl Side {
-    fn paid(&self) -> i128 {
+    pub fn paid(&self) -> i128 {
         self.line.map_or(0, |line| line.paid)
     }
 
-    fn advanced(&self) -> i128 {
+    pub fn advanced(&self) -> i128 {
         self.line.map_or(0, |line| line.advanced)
     }
 
-    fn outstanding(&self) -> i128 {
+    pub fn outstanding(&self) -> i128 {
         self.amount - self.paid()
+    }
+
+    pub fn due_to_fund(&self) -> i128 {
+        self.line.map_or(0, |line| line.due_to_fund())
+    }
+
+    pub fn due_to_payee(&self) -> i128 {
+        self.outstanding() - self.due_to_fund()
+    }
+
+    /// The amount that the payee has from the payer, beside what the fund has advanced.
+    pub fn received(&self) -> i128 {
+        self.amount - self.advanced() - self.due_to_payee()
     }
 }
 
@@ -71,13 +86,13 @@ pub fn pairs(facts: &Facts) -> Vec<Pair> {
     let lines: BTreeMap<(Area, Area), ClearingLine> =
         lines.map(|line| ((line.payer, line.payee), *line)).collect();
     let name = |(payer, payee): &(Area, Area)| {
-        let inside = payer.province() == payee.province();
-        let payer_is_ours = if inside { payer < payee } else { payer.province() == facts.province };
+        let inside = facts.owner.has(*payer) && facts.owner.has(*payee);
+        let payer_is_ours = if inside { payer < payee } else { facts.owner.has(*payer) };
         let (ours, theirs) = if payer_is_ours { (*payer, *payee) } else { (*payee, *payer) };
         (inside, ours, theirs)
     };
     let names: BTreeSet<(bool, Area, Area)> = nets.keys().chain(lines.keys()).map(name).collect();
-    let pair = |(_, ours, theirs): (bool, Area, Area)| {
+    let pair = |(inside, ours, theirs): (bool, Area, Area)| {
         let out = nets.get(&(ours, theirs)).copied().unwrap_or_default();
         let back = nets.get(&(theirs, ours)).copied().unwrap_or_default();
         let (out_sum, back_sum): (i128, i128) = (out.iter().sum(), back.iter().sum());
@@ -89,6 +104,7 @@ pub fn pairs(facts: &Facts) -> Vec<Pair> {
         Pair {
             ours,
             theirs,
+            inside,
             payable: side(payable, lines.get(&(ours, theirs))),
             receivable: side(receivable, lines.get(&(theirs, ours))),
             by_use: std::array::from_fn(|place| back[place] - out[place]),
@@ -104,10 +120,11 @@ fn place(usage: Use) -> usize {
 /// Builds the page of pairs.
 pub fn summary(facts: &Facts, pairs: &[Pair]) -> Sheet {
     let row = |pair: &Pair| {
-        let scope = if pair.is_inside() { "省内 inside" } else { "跨省 across" };
+        let scope =
+            if pair.ours.province() == pair.theirs.province() { "省内 inside" } else { "跨省 across" };
         let mut row = vec![
             text(facts.mark()),
-            text(facts.province.to_string()),
+            text(facts.owner.province.to_string()),
             text(scope),
             text(pair.ours.to_string()),
             text(words::area(pair.ours)),
@@ -122,7 +139,10 @@ pub fn summary(facts: &Facts, pairs: &[Pair]) -> Sheet {
         row.extend(status_cells(&pair.payable, facts.closed.is_some()));
         row.extend(status_cells(&pair.receivable, facts.closed.is_some()));
         let lines = [pair.payable.line, pair.receivable.line].into_iter().flatten();
-        row.push(Cell::Count(lines.map(|line| line.disputes).sum()));
+        row.push(Cell::Count(lines.clone().map(|line| line.disputes).sum()));
+        row.extend(due(&[pair], false, facts.closed.is_some()));
+        let told: Vec<&str> = lines.filter_map(|line| facts.disputes(&line)).collect();
+        row.push(text(told.join("；")));
         row
     };
     Sheet { name: "summary", columns: SUMMARY, rows: pairs.iter().map(row).collect() }
@@ -157,6 +177,10 @@ pub const PROVINCES: &[Column] = &[
     column("应收：预付金垫付", "receivable advanced", ColumnType::Money, 18),
     column("应收：已收", "receivable paid", ColumnType::Money, 18),
     column("应收：未收", "receivable outstanding", ColumnType::Money, 18),
+    column("应付：尚需付给收方", "payable to the payee", ColumnType::Money, 16),
+    column("应付：尚需归还预付金", "payable to the fund", ColumnType::Money, 16),
+    column("应收：尚待到账", "receivable to the payee", ColumnType::Money, 16),
+    column("应收：对方尚需归还预付金", "receivable to the fund", ColumnType::Money, 16),
 ];
 
 /// Builds the page of provinces. Amounts between areas of the province itself have a row of their
@@ -168,27 +192,43 @@ pub fn provinces(facts: &Facts, pairs: &[Pair]) -> Sheet {
     }
     let closed = facts.closed.is_some();
     let row = |(province, pairs): (&Province, &Vec<&Pair>)| {
-        let inside = *province == facts.province;
+        let inside = pairs.iter().any(|pair| pair.is_inside());
         let name = words::province(*province);
         let name = if inside { format!("{name}（省内 inside）") } else { name.to_owned() };
         let mut row = vec![
             text(facts.mark()),
-            text(facts.province.to_string()),
+            text(facts.owner.province.to_string()),
             text(province.to_string()),
             text(name),
         ];
         row.extend(amounts(pairs, inside, closed));
+        row.extend(due(pairs, inside, closed));
         row
     };
     Sheet { name: "provinces", columns: PROVINCES, rows: by_province.iter().map(row).collect() }
 }
 
-/// The payable, the receivable, the net amount and their status. Inside a province, each line counts as both.
-pub fn amounts(pairs: &[&Pair], inside: bool, closed: bool) -> Vec<Cell> {
-    let sum = |ours: bool, amount: fn(&Side) -> i128| -> i128 {
-        let sides = pairs.iter().flat_map(|pair| [(true, &pair.payable), (false, &pair.receivable)]);
-        sides.filter(|(payable, _)| inside || *payable == ours).map(|(_, side)| amount(side)).sum()
-    };
+/// Adds up an amount of the payable sides if `ours`, or else of the receivable ones. Inside a province, each line
+/// counts as both.
+pub fn total(pairs: &[&Pair], inside: bool, ours: bool, amount: fn(&Side) -> i128) -> i128 {
+    let sides = pairs.iter().flat_map(|pair| [(true, &pair.payable), (false, &pair.receivable)]);
+    sides.filter(|(payable, _)| inside || *payable == ours).map(|(_, side)| amount(side)).sum()
+}
+
+/// The outstanding payables and receivables, each divided between the payee and the fund.
+fn due(pairs: &[&Pair], inside: bool, closed: bool) -> Vec<Cell> {
+    let sums =
+        |ours| [Side::due_to_payee, Side::due_to_fund].map(|amount| total(pairs, inside, ours, amount));
+    [true, false]
+        .into_iter()
+        .flat_map(sums)
+        .map(|fen| if closed { Cell::Money(fen) } else { Cell::Blank })
+        .collect()
+}
+
+/// The payable, the receivable, the net amount and their status.
+fn amounts(pairs: &[&Pair], inside: bool, closed: bool) -> Vec<Cell> {
+    let sum = |ours: bool, amount: fn(&Side) -> i128| total(pairs, inside, ours, amount);
     let (payable, receivable) = (sum(true, |side| side.amount), sum(false, |side| side.amount));
     let mut cells = vec![Cell::Money(payable), Cell::Money(receivable), Cell::Money(receivable - payable)];
     for ours in [true, false] {

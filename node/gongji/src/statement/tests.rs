@@ -6,7 +6,7 @@ mod compared;
 mod stage;
 
 use super::diff::diff;
-use super::facts::{ClearingLine, Closed, Facts, fen};
+use super::facts::{Closed, Facts, fen};
 use super::{Report, Statement, book};
 use crate::golden::{fuzz_reader, golden};
 use crate::yuan;
@@ -93,17 +93,21 @@ fn facts(state: &State, province: u8) -> Facts {
     let position = positions.provinces.iter().find(|position| position.province == province);
     let mut lines = clearing::lines(state, OCTOBER, None, usize::MAX);
     lines.retain(|line| concerns(line.payer, line.payee));
-    let closed = state.periods.get(OCTOBER).map(|period| Closed {
+    let mut closed = state.periods.get(OCTOBER).map(|period| Closed {
         at: period.closed.expect("closed in one step"),
         digest: of_hash(period.digest),
         digest_read: of_hash(digest),
         obligations: u64::from(period.obligations),
         obligations_read: count,
-        lines: lines.iter().filter_map(|line| ClearingLine::read(&line_to_proto(OCTOBER, line))).collect(),
+        lines: Vec::new(),
+        disputes: Default::default(),
     });
+    for line in &lines {
+        closed.as_mut().and_then(|closed| closed.add(&line_to_proto(OCTOBER, line))).expect("a line");
+    }
     Facts {
         month: OCTOBER,
-        province,
+        owner: province.into(),
         cluster: "7c1e0000-0000-4000-8000-000000000001".into(),
         read: (100, 100),
         state: ("5b".repeat(32), 100),
@@ -115,7 +119,7 @@ fn facts(state: &State, province: u8) -> Facts {
 }
 
 fn write(state: &State, facts: Facts, dir: &Path, details_max: u64) -> Report {
-    let movements = page(state, OCTOBER, Some(facts.province), None, EVERYTHING);
+    let movements = page(state, OCTOBER, Some(facts.owner.province), None, EVERYTHING);
     let mut statement = Statement::begin(facts, dir).expect("files begin");
     statement.details_max = details_max;
     for movement in &movements.rows {
@@ -158,7 +162,7 @@ fn a_closed_month_is_stated_to_the_byte() {
     assert!(report.agrees() && report.items.iter().filter(|item| item.agrees() == Some(true)).count() == 10);
     let ends = ["-check.csv", "-details.csv", "-provinces.csv", "-summary.csv", ".xlsx"];
     let names = ends.map(|end| format!("gongji-2026-10-32{end}"));
-    assert_eq!(fs::read_dir(dir.path()).expect("a folder").count(), names.len(), "nothing else is left");
+    assert_eq!(fs::read_dir(dir.path()).expect("a folder").count(), names.len() + 1, "and the list of them");
     for name in &names[..4] {
         golden(&format!("statement/golden/{name}"), &read(dir.path(), name));
     }
@@ -169,6 +173,35 @@ fn a_closed_month_is_stated_to_the_byte() {
         assert!(dir.path().join(&name).exists(), "{name}");
         assert_eq!(fs::read(dir.path().join(&name)).ok(), fs::read(again.path().join(&name)).ok(), "{name}");
     }
+}
+
+#[test]
+fn a_file_that_somebody_has_changed_is_never_replaced() {
+    let (stage, first, dir) = jiangsu();
+    let again = |index| {
+        let facts = Facts { read: (index, index), ..facts(&stage.state, 32) };
+        let kept = write(&stage.state, facts, dir.path(), book::DETAILS_MAX).kept;
+        kept.iter()
+            .map(|(_, path)| path.file_name().expect("a name").display().to_string())
+            .collect::<Vec<_>>()
+    };
+    assert!(first.kept.is_empty() && again(101).is_empty(), "the program's own files are replaced");
+    for number in 1..=2 {
+        for end in [".xlsx", "-summary.csv"] {
+            fs::write(dir.path().join(format!("gongji-2026-10-32{end}")), format!("marks {number}"))
+                .expect("written");
+        }
+        let kept = [
+            format!("gongji-2026-10-32-summary-kept-{number}.csv"),
+            format!("gongji-2026-10-32-kept-{number}.xlsx"),
+        ];
+        assert_eq!(again(101 + number), kept);
+    }
+    assert_eq!(read(dir.path(), "gongji-2026-10-32-kept-1.xlsx"), "marks 1");
+    assert_eq!(read(dir.path(), "gongji-2026-10-32-summary-kept-2.csv"), "marks 2");
+    // Without the list, nobody knows who has written a file with other bytes.
+    fs::remove_file(dir.path().join(".gongji-2026-10-32.sha256")).expect("removed");
+    assert_eq!(again(200), ["gongji-2026-10-32-check-kept-1.csv", "gongji-2026-10-32-kept-3.xlsx"]);
 }
 
 #[test]

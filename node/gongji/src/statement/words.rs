@@ -6,6 +6,7 @@ use crate::text::english;
 use ledger::query::movements::Kind;
 use ledger::state::Use;
 use ledger::{Area, Province};
+use proto::v1::DisputeReason;
 
 /// The name of a use.
 pub fn usage(usage: Use) -> &'static str {
@@ -28,12 +29,42 @@ pub fn kind(kind: Kind) -> &'static str {
     }
 }
 
-/// The direction of a clearing line, from a province's point of view.
-pub fn direction(payer: Area, payee: Area, province: Province) -> &'static str {
-    match (payer.province() == province, payee.province() == province) {
-        (true, true) => "省内 inside",
-        (true, false) => "应付 payable",
-        (false, _) => "应收 receivable",
+/// The direction of a clearing line, as the owner of a statement sees it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Direction {
+    Payable,
+    Receivable,
+    /// Between two areas of the province.
+    Inside,
+}
+
+impl Direction {
+    pub const ALL: [Direction; 3] = [Direction::Payable, Direction::Receivable, Direction::Inside];
+
+    pub fn word(self) -> &'static str {
+        match self {
+            Direction::Payable => "应付 payable",
+            Direction::Receivable => "应收 receivable",
+            Direction::Inside => "省内 inside",
+        }
+    }
+
+    /// The province at the other end of a line.
+    pub fn other(self, payer: Area, payee: Area) -> Province {
+        if self == Direction::Receivable { payer.province() } else { payee.province() }
+    }
+}
+
+/// The state of a line that may be paid.
+pub const CONFIRMED: &str = "双方已确认";
+
+/// The reason of a dispute.
+pub fn dispute(reason: DisputeReason) -> &'static str {
+    match reason {
+        DisputeReason::SumDiffers => "金额不符",
+        DisputeReason::SettlementUnknown => "结算不明",
+        DisputeReason::CountedTwice => "重复计算",
+        DisputeReason::Other | DisputeReason::Unspecified => "其他",
     }
 }
 
@@ -79,12 +110,14 @@ pub fn full_province(province: Province) -> String {
 
 /// The name of an area for people in a province. Areas elsewhere are named with their province: `河南郑州`.
 pub fn place(area: Area, home: Province) -> String {
+    if area.province() == home { chinese(self::area(area)).to_owned() } else { full_area(area) }
+}
+
+/// The name of an area with that of its province.
+pub fn full_area(area: Area) -> String {
     let (name, province) = (chinese(self::area(area)), province(area.province()));
     // Municipalities have the name of their province.
-    match area.province() == home || name.starts_with(province) {
-        true => name.to_owned(),
-        false => format!("{province}{name}"),
-    }
+    if name.starts_with(province) { name.to_owned() } else { format!("{province}{name}") }
 }
 
 /// The name of an area, if it is in the list of areas.

@@ -1,8 +1,11 @@
 //! Finds the headings of a table by their names, in English or Chinese, in any order.
 
-use super::columns::{BOOK, DETAILS, HEADINGS, LINES, SUMMARY};
+use super::columns::{BOOK, DETAILS, HEADINGS, LINES, ORDER, SUMMARY};
+use super::remarks::other_unit;
+use super::workbook::Workbook;
 use crate::language::is_chinese;
 use crate::text::{decoded, english, is_blank, narrow};
+use csv::ByteRecord;
 use std::collections::HashMap;
 use std::io::Read;
 use std::sync::LazyLock;
@@ -15,7 +18,7 @@ const DELIMITERS: [u8; 3] = [b',', b'\t', b';'];
 
 /// The English names of our own Chinese headings. If two pages have the same heading, the first one counts.
 static OURS: LazyLock<HashMap<String, &str>> = LazyLock::new(|| {
-    let columns = [DETAILS, SUMMARY, LINES].into_iter().flatten().rev();
+    let columns = [DETAILS, SUMMARY, LINES, ORDER].into_iter().flatten().rev();
     columns.map(|column| (narrow(column.zh).into_owned(), column.en)).collect()
 });
 
@@ -39,11 +42,22 @@ pub struct HeadingsPlace {
     /// The number of records up to the headings.
     pub records: usize,
     pub columns: Headings,
-    /// The number of cells up to the last column that is needed.
-    pub width: usize,
+    /// The positions of the columns that are needed.
+    pub needed: Vec<usize>,
+    /// The heading of each column.
+    pub headings: ByteRecord,
+    /// The upper row of headings in two rows. Empty otherwise.
+    upper: ByteRecord,
 }
 
 impl HeadingsPlace {
+    /// True if a column has this text above it.
+    pub fn is_heading(&self, place: usize, text: &str) -> bool {
+        [&self.headings, &self.upper]
+            .iter()
+            .any(|row| row.get(place).is_some_and(|cell| plain(&decoded(cell)) == text))
+    }
+
     /// Finds the headings at the beginning of a text.
     pub fn find(head: &[u8], tables: &[&[&str]], names: &[Naming]) -> Result<HeadingsPlace, Missing> {
         let head = &head[..head.len().min(HEAD_BYTES as usize)];
@@ -51,9 +65,7 @@ impl HeadingsPlace {
         let mut nearest = Missing { found: 0, why: tr!("no line has the columns {columns}", columns) };
         for (name, delimiter) in names.iter().flat_map(|name| DELIMITERS.map(|delimiter| (name, delimiter))) {
             match headings(head, delimiter, tables, |heading| name(heading, tables)) {
-                Ok((records, columns, width)) => {
-                    return Ok(HeadingsPlace { delimiter, records, columns, width });
-                }
+                Ok(place) => return Ok(place),
                 Err(missing) if missing.found > nearest.found => nearest = missing,
                 Err(_) => {}
             }
@@ -67,7 +79,8 @@ fn listed(names: &[&str]) -> String {
     let named = |name: &&str| {
         let usual =
             HEADINGS.iter().chain(BOOK).find(|(known, _)| known == name).map(|(_, headings)| headings[0]);
-        let ours = || [DETAILS, SUMMARY, LINES].into_iter().flatten().find(|column| column.en == *name);
+        let ours =
+            || [DETAILS, SUMMARY, LINES, ORDER].into_iter().flatten().find(|column| column.en == *name);
         match usual.or_else(|| ours().map(|column| column.zh)).filter(|_| is_chinese()) {
             Some(heading) => format!("{}（{name}）", heading.to_uppercase()),
             None => (*name).to_owned(),
@@ -76,29 +89,35 @@ fn listed(names: &[&str]) -> String {
     names.iter().map(named).collect::<Vec<_>>().join(&tr!(", "))
 }
 
-/// Finds the sheet with the headings. Its rows are lines of a csv file.
+/// Finds the sheet with the headings. A hidden sheet does not count, because its owner does not see it.
 pub fn sheet(
-    pages: Vec<(String, Vec<u8>)>,
+    book: &Workbook,
     tables: &[&[&str]],
     names: &[Naming],
-) -> Result<(Vec<u8>, HeadingsPlace), String> {
+) -> Result<(usize, HeadingsPlace), String> {
     let mut nearest = Missing { found: 0, why: tr!("it is empty") };
-    let mut found: Option<(String, Vec<u8>, HeadingsPlace)> = None;
-    for (name, page) in pages {
-        match (HeadingsPlace::find(&page, tables, names), &found) {
-            (Ok(_), Some((other, ..))) => {
+    let (mut found, mut hidden): (Option<(usize, HeadingsPlace)>, _) = (None, None);
+    for (number, tab) in book.tabs.iter().enumerate() {
+        let name = &tab.name;
+        match (HeadingsPlace::find(&book.head(number, HEAD_BYTES)?, tables, names), &found) {
+            (Ok(_), _) if tab.is_hidden => hidden = Some(name),
+            (Ok(_), Some((other, _))) => {
+                let other = &book.tabs[*other].name;
                 return Err(tr!(
                     "the sheets {other:?} and {name:?} have the same columns: delete one of them",
                     other,
                     name
                 ));
             }
-            (Ok(place), None) => found = Some((name, page, place)),
-            (Err(missing), _) if missing.found >= nearest.found => nearest = missing,
+            (Ok(place), None) => found = Some((number, place)),
+            (Err(missing), _) if missing.found >= nearest.found && !tab.is_hidden => nearest = missing,
             (Err(_), _) => {}
         }
     }
-    found.map(|(_, page, place)| (page, place)).ok_or(nearest.why)
+    found.ok_or_else(|| match hidden {
+        Some(name) => tr!("{why}; the sheet {name:?} has all columns, but is hidden", nearest.why, name),
+        None => nearest.why,
+    })
 }
 
 pub fn reader<T: Read>(text: T, delimiter: u8) -> csv::Reader<T> {
@@ -115,7 +134,12 @@ pub fn reader<T: Read>(text: T, delimiter: u8) -> csv::Reader<T> {
 fn named(heading: &[u8], tables: &[&[&str]]) -> String {
     let heading = decoded(heading);
     let heading = narrow(plain(&heading)).replace(is_blank, "").to_lowercase();
-    let heading = ["(元)", "(yuan)"].iter().find_map(|unit| heading.strip_suffix(unit)).unwrap_or(&heading);
+    // The reader refuses other units with their name.
+    let is_unit = |unit: &str| {
+        matches!(unit, "元)" | "单位:元)" | "yuan)") || other_unit(&format!("({unit}")).is_some()
+    };
+    let heading =
+        heading.rsplit_once('(').filter(|(_, unit)| is_unit(unit)).map_or(&*heading, |(name, _)| name);
     let is_wanted = |name: &str| tables.iter().any(|table| table.contains(&name));
     let mut others = HEADINGS.iter().filter(|(name, _)| is_wanted(name));
     if let Some((name, _)) = others.find(|(_, headings)| headings.contains(&heading)) {
@@ -125,36 +149,88 @@ fn named(heading: &[u8], tables: &[&[&str]]) -> String {
     OURS.get(heading).copied().unwrap_or(heading).to_owned()
 }
 
-/// Returns the number of records up to the headings, the position of each column, and the width of the table. `name` finds
-/// the English name of a heading.
+/// Finds the line with the headings. `name` finds the English name of a heading.
 fn headings(
     head: &[u8],
     delimiter: u8,
     tables: &[&[&str]],
     name: impl Fn(&[u8]) -> String,
-) -> Result<(usize, Headings, usize), Missing> {
-    let mut nearest = Missing { found: 0, why: String::new() };
-    for (records, record) in (1..=HEAD_LINES).zip(reader(head, delimiter).byte_records()) {
-        let Ok(record) = record else { break };
-        let mut columns = HashMap::new();
-        for (place, heading) in record.iter().enumerate() {
+) -> Result<HeadingsPlace, Missing> {
+    let rows: Vec<ByteRecord> =
+        reader(head, delimiter).byte_records().take(HEAD_LINES).map_while(Result::ok).collect();
+    let attempt = |at: usize| {
+        let upper = at.checked_sub(1).map(|above| &rows[above]).filter(|upper| may_be_upper(upper));
+        let (upper, lower) = (upper.cloned().unwrap_or_default(), &rows[at]);
+        let headings = joined(&upper, lower, &name);
+        let mut columns = Headings::new();
+        for (place, heading) in headings.iter().enumerate() {
             columns.entry(name(heading)).and_modify(|place| *place = None).or_insert(Some(place));
         }
+        let mut nearest = Missing { found: 0, why: String::new() };
         for table in tables {
             let missing: Vec<&str> =
                 table.iter().copied().filter(|name| !columns.contains_key(*name)).collect();
             let found = table.len() - missing.len();
             if missing.is_empty() {
-                let last = table.iter().filter_map(|name| columns[*name]).max();
-                return Ok((records, columns, last.map_or(0, |last| last + 1)));
+                let needed = table.iter().filter_map(|name| columns[*name]).collect();
+                return Ok(HeadingsPlace { delimiter, records: at + 1, columns, needed, headings, upper });
             }
             if found > nearest.found {
-                let (line, missing) = (record.position().map_or(0, csv::Position::line), listed(&missing));
+                let (line, missing) = (lower.position().map_or(0, csv::Position::line), listed(&missing));
                 nearest = Missing { found, why: tr!("line {line} has no column {missing}", line, missing) };
             }
         }
+        Err(nearest)
+    };
+    let mut nearest = Missing { found: 0, why: String::new() };
+    for at in 0..rows.len() {
+        match attempt(at) {
+            Ok(place) => {
+                let goes_on = rows.get(at + 1).is_some_and(|lower| is_lower(&place, lower));
+                return Ok(goes_on.then(|| attempt(at + 1).ok()).flatten().unwrap_or(place));
+            }
+            Err(missing) if missing.found > nearest.found => nearest = missing,
+            Err(_) => {}
+        }
     }
     Err(nearest)
+}
+
+/// The filled cells of a row, with their positions.
+fn filled(row: &ByteRecord) -> Vec<(usize, String)> {
+    let cells = row.iter().map(|cell| plain(&decoded(cell)).to_owned()).enumerate();
+    cells.filter(|(_, cell)| !cell.is_empty()).collect()
+}
+
+/// False for a title, which stands alone or has a colon at the end of a label.
+fn may_be_upper(row: &ByteRecord) -> bool {
+    let cells = filled(row);
+    let is_label = |cell: &str| cell.contains([':', '：']) && !cell.starts_with("其中");
+    cells.len() > 1 && !cells.iter().any(|(_, cell)| is_label(cell))
+}
+
+/// True for a row below the headings that divides one of them into several columns that are not needed.
+fn is_lower(place: &HeadingsPlace, row: &ByteRecord) -> bool {
+    let (cells, upper) = (filled(row), filled(&place.headings));
+    let is_heading = |(at, cell): &(usize, String)| {
+        !place.needed.contains(at) && !cell.contains(|letter: char| letter.is_numeric())
+    };
+    let is_divided = |(at, _): &(usize, String)| upper.iter().all(|(above, _)| above != at);
+    cells.len() > 1 && cells.iter().all(is_heading) && cells.iter().any(is_divided)
+}
+
+/// The headings of two rows. The upper one counts where the lower one is empty.
+fn joined(upper: &ByteRecord, lower: &ByteRecord, name: impl Fn(&[u8]) -> String) -> ByteRecord {
+    let mut cells: Vec<&[u8]> = lower.iter().collect();
+    for (place, _) in filled(upper) {
+        let is_free = cells.get(place).is_none_or(|cell| plain(&decoded(cell)).is_empty());
+        let is_named = |named: String| !named.is_empty() && lower.iter().any(|cell| name(cell) == named);
+        if is_free && !is_named(name(&upper[place])) {
+            cells.resize(cells.len().max(place + 1), &[]);
+            cells[place] = &upper[place];
+        }
+    }
+    cells.into_iter().collect()
 }
 
 /// Removes the characters that keep spreadsheets from changing a text: `="10-1"`, `'10-1`, spaces and tabs.

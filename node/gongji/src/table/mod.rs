@@ -1,49 +1,102 @@
 //! Reads a table: a csv file that this program wrote or that somebody saved from a spreadsheet, or a workbook.
 //!
-//! Columns are found by their headings, in any order. There may be titles above them. The cells of a csv file
+//! Columns are found by their headings, in any order. There may be titles above them, and notes below the rows.
+//! The cells of a csv file
 //! may lie between commas, semicolons or tabs. Characters that a spreadsheet puts around ids and amounts are
 //! removed. Other changes are refused, with the line and the column. [`crate::text`] reads the letters.
 
 pub mod columns;
 mod headings;
+mod remarks;
 pub mod sheet;
+#[cfg(test)]
+mod tests;
 pub mod workbook;
 
 pub use headings::plain;
+pub use remarks::{is_total, not_yuan, other_unit};
 
 use crate::cli_error::CliError;
 use crate::text::{SavedText, decoded, english, is_blank, narrow};
 use crate::yuan;
 use csv::ByteRecord;
-use headings::{HEAD_BYTES, Headings, HeadingsPlace, Naming, USUAL, reader, sheet};
+use headings::{HEAD_BYTES, HeadingsPlace, Naming, USUAL, reader, sheet};
+use remarks::{is_note, named_unit};
+use rustix::fs::{MemfdFlags, memfd_create};
 use sheet::{Cell, Column, ColumnType, text};
 use std::borrow::Cow;
 use std::fs::File;
-use std::io::{Chain, Cursor, Read};
+use std::io::{self, Chain, Cursor, Read};
 use std::path::Path;
-use workbook::is_workbook;
+use workbook::{MERGED, UNCALCULATED, Workbook, is_workbook};
 
 /// The most digits that a spreadsheet keeps of a number.
 pub const DIGITS_MAX: usize = 15;
 
-/// The beginning of the text, and the rest of the file.
-type Text<R> = Chain<Cursor<Vec<u8>>, SavedText<Chain<Cursor<Vec<u8>>, R>>>;
+/// The bytes of a table.
+pub trait Source: Read {
+    /// Their file, if it can be read at any place. A workbook without one is copied into memory.
+    fn file(&self) -> Option<File> {
+        None
+    }
+}
+
+impl Source for &[u8] {}
+
+impl Source for File {
+    fn file(&self) -> Option<File> {
+        self.metadata().ok().filter(|found| found.is_file()).and_then(|_| self.try_clone().ok())
+    }
+}
+
+/// Bytes that were read to look at them, and the rest.
+type Begun<R> = Chain<Cursor<Vec<u8>>, R>;
+
+/// A table as csv.
+enum Text<R: Read> {
+    Saved(Box<Begun<SavedText<Begun<R>>>>),
+    Sheet(Box<workbook::Page>),
+}
+
+impl<R: Read> Read for Text<R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        match self {
+            Text::Saved(text) => text.read(buffer),
+            Text::Sheet(page) => page.read(buffer),
+        }
+    }
+}
 
 /// Reads the rows of a table one by one. Every error is a description with the line and the column.
 pub struct Records<R: Read> {
     /// The text, with a line end behind it: [`Records::line`] counts back from the end of a row.
     rows: csv::Reader<Chain<Text<R>, &'static [u8]>>,
-    delimiter: u8,
-    columns: Headings,
-    /// The number of cells up to the last column that is needed.
-    width: usize,
-    /// The cells above the headings.
-    titles: Vec<String>,
-    headings: ByteRecord,
+    /// The name of the sheet, if the file is a workbook.
+    sheet: Option<String>,
+    place: HeadingsPlace,
     record: ByteRecord,
+    /// True if the last row was a note.
+    in_notes: bool,
 }
 
-impl<R: Read> Records<R> {
+/// Opens a workbook whose first bytes were read.
+fn open_workbook(start: &[u8], mut rest: impl Source) -> Result<Workbook, String> {
+    let copied = |rest: &mut dyn Read| -> io::Result<File> {
+        let mut copy = File::from(memfd_create("workbook", MemfdFlags::CLOEXEC)?);
+        io::copy(&mut start.chain(rest), &mut copy).map(|_| copy)
+    };
+    Workbook::open(rest.file().map_or_else(|| copied(&mut rest), Ok).map_err(|why| why.to_string())?)
+}
+
+/// The names of the sheets. None if the file is no workbook.
+pub fn sheet_names(mut file: impl Source) -> Result<Option<Vec<String>>, String> {
+    let mut start = Vec::new();
+    (&mut file).take(HEAD_BYTES).read_to_end(&mut start).map_err(|why| why.to_string())?;
+    let book = is_workbook(&start).then(|| open_workbook(&start, file)).transpose()?;
+    Ok(book.map(|book| book.tabs.into_iter().map(|tab| tab.name).collect()))
+}
+
+impl<R: Source> Records<R> {
     /// Finds the headings: the first line with all columns of one of these tables. In a workbook, one sheet
     /// has such a line.
     pub fn begin(file: R, tables: &[&[&str]]) -> Result<Records<R>, String> {
@@ -52,14 +105,14 @@ impl<R: Read> Records<R> {
 
     /// Finds the headings, with other ways to name them.
     pub fn named(mut file: R, tables: &[&[&str]], names: &[Naming]) -> Result<Records<R>, String> {
-        let said = |problem: std::io::Error| problem.to_string();
+        let said = |problem: io::Error| problem.to_string();
         let mut start = Vec::new();
         (&mut file).take(HEAD_BYTES).read_to_end(&mut start).map_err(said)?;
         if is_workbook(&start) {
-            file.read_to_end(&mut start).map_err(said)?;
-            let (page, place) = sheet(workbook::pages(&start)?, tables, names)?;
-            let rest = SavedText::new(Cursor::new(Vec::new()).chain(file)).map_err(said)?;
-            return Records::below(place, Cursor::new(page).chain(rest));
+            let book = open_workbook(&start, file)?;
+            let (tab, place) = sheet(&book, tables, names)?;
+            let page = Text::Sheet(Box::new(book.page(tab)?));
+            return Records::below(place, page, Some(book.tabs[tab].name.clone()));
         }
         let mut text = SavedText::new(Cursor::new(start).chain(file)).map_err(said)?;
         let mut head = Vec::new();
@@ -73,27 +126,41 @@ impl<R: Read> Records<R> {
                 Some(_) => missing.why,
             }
         })?;
-        Records::below(place, Cursor::new(head).chain(text))
+        Records::below(place, Text::Saved(Box::new(Cursor::new(head).chain(text))), None)
     }
+}
 
-    /// Moves to the headings.
-    fn below(place: HeadingsPlace, text: Text<R>) -> Result<Records<R>, String> {
-        let HeadingsPlace { delimiter, records, columns, width } = place;
-        let (mut rows, mut record) = (reader(text.chain(&b"\n"[..]), delimiter), ByteRecord::new());
-        let mut titles = Vec::new();
-        for _ in 0..records {
-            titles.extend(record.iter().map(|cell| decoded(cell).into_owned()));
-            rows.read_byte_record(&mut record).map_err(|problem| problem.to_string())?;
+impl<R: Read> Records<R> {
+    /// Moves to the headings. Refuses a table whose amounts are not yuan.
+    fn below(place: HeadingsPlace, text: Text<R>, sheet: Option<String>) -> Result<Records<R>, String> {
+        let rows = reader(text.chain(&b"\n"[..]), place.delimiter);
+        let mut records = Records { rows, sheet, place, record: ByteRecord::new(), in_notes: false };
+        if let Some(unit) = records.sheet.as_deref().and_then(other_unit) {
+            return Err(not_yuan(unit));
         }
-        Ok(Records { rows, delimiter, columns, width, titles, headings: record.clone(), record })
+        for left in (0..records.place.records).rev() {
+            records.rows.read_byte_record(&mut records.record).map_err(|problem| problem.to_string())?;
+            // The heading of a column that nobody reads may have any unit.
+            records.check_unit(|place| left > 0 || records.place.needed.contains(&place))?;
+        }
+        Ok(records)
     }
 
-    pub fn titles(&self) -> &[String] {
-        &self.titles
+    /// Refuses a row that names another unit than yuan. `is_remark` is true for the columns with titles or notes.
+    fn check_unit(&self, is_remark: impl Fn(usize) -> bool) -> Result<(), String> {
+        let unit = |(place, cell): (usize, &[u8])| match is_remark(place) {
+            true => other_unit(&decoded(cell)),
+            false if cell.is_ascii() => None,
+            false => named_unit(plain(&decoded(cell))),
+        };
+        match self.record.iter().enumerate().find_map(unit) {
+            Some(unit) => Err(tr!("line {}: {why}", self.line(), not_yuan(unit))),
+            None => Ok(()),
+        }
     }
 
     pub fn headings(&self) -> &ByteRecord {
-        &self.headings
+        &self.place.headings
     }
 
     /// The cells of the current row, as they were read.
@@ -102,43 +169,63 @@ impl<R: Read> Records<R> {
     }
 
     pub fn delimiter(&self) -> u8 {
-        self.delimiter
+        self.place.delimiter
     }
 
     /// True if there is a column with this name.
     pub fn has(&self, name: &str) -> bool {
-        self.columns.contains_key(name)
+        self.place.columns.contains_key(name)
     }
 
-    /// Moves to the next row that is not empty. Returns false after the last one.
+    /// Moves to the next row that is neither empty nor a note. Returns false after the last one.
     pub fn advance(&mut self) -> Result<bool, String> {
         loop {
             if !self.rows.read_byte_record(&mut self.record).map_err(|problem| problem.to_string())? {
                 return Ok(false);
             }
             self.check_quotes()?;
-            let filled = self.record.iter().rposition(|cell| !plain(&decoded(cell)).is_empty());
-            match filled {
-                Some(place) if place >= self.headings.len() => {
-                    let line = self.line();
-                    return Err(tr!(
-                        "line {line} has more cells than headings: is a comma in an amount?",
-                        line
-                    ));
-                }
-                // Some programs repeat the headings on every page.
-                Some(_) if self.record == self.headings => {}
-                Some(_) => return Ok(true),
-                None => {}
+            // In a sheet, no comma can move a cell. So what stands beside the table is no part of it.
+            let width = self.place.headings.len();
+            let own = if self.sheet.is_some() { width } else { usize::MAX };
+            let texts: Vec<Cow<'_, str>> = self.record.iter().take(own).map(decoded).collect();
+            let cells = texts.iter().map(|text| plain(text)).enumerate();
+            let (places, cells): (Vec<usize>, Vec<&str>) = cells.filter(|(_, cell)| !cell.is_empty()).unzip();
+            let is_note = is_note(&cells, self.in_notes);
+            self.check_unit(|_| is_note)?;
+            let Some(last) = places.last() else { continue };
+            self.in_notes = is_note;
+            // Some programs repeat the headings on every page.
+            if is_note || places.iter().zip(&cells).all(|(place, cell)| self.place.is_heading(*place, cell)) {
+                continue;
             }
+            if *last >= width {
+                let line = self.line();
+                return Err(tr!("line {line} has more cells than headings: is a comma in an amount?", line));
+            }
+            return Ok(true);
+        }
+    }
+
+    /// Refuses a cell of the current row whose formula was never calculated.
+    pub fn check_calculated(&self, place: usize) -> Result<(), String> {
+        match (&self.sheet, self.record.get(place)) {
+            (Some(name), Some(text)) if text.starts_with(UNCALCULATED.as_bytes()) => {
+                let cell = workbook::cell_name(self.line() - 1, place);
+                Err(tr!(
+                    "{name}: the cell {cell} has a formula without a result. Open the file in a spreadsheet, and save it",
+                    name,
+                    cell
+                ))
+            }
+            _ => Ok(()),
         }
     }
 
     /// Refuses a cell that holds further rows, because its quotation mark was never closed.
     fn check_quotes(&self) -> Result<(), String> {
         let is_row = |line: &[u8]| {
-            let cells = line.iter().filter(|byte| **byte == self.delimiter).count() + 1;
-            cells > 1 && cells >= self.width
+            let cells = line.iter().filter(|byte| **byte == self.place.delimiter).count() + 1;
+            cells > 1 && cells >= self.place.needed.iter().max().map_or(0, |last| last + 1)
         };
         let holds_rows = |cell: &[u8]| cell.split(|byte| *byte == b'\n').skip(1).any(is_row);
         if self.record.as_slice().contains(&b'\n') && self.record.iter().any(holds_rows) {
@@ -177,12 +264,13 @@ impl<R: Read> Records<R> {
 
     /// A cell of the current row, as it was read.
     fn raw(&self, name: &str) -> Result<Cow<'_, str>, String> {
-        let place = self.columns.get(name).ok_or_else(|| tr!("there is no column {name:?}", name))?;
-        let heading = self.heading(name);
-        let place = place.ok_or_else(|| tr!("there are two columns {heading:?}", heading))?;
-        let cell = self.record.get(place);
+        let place = self.place.columns.get(name).ok_or_else(|| tr!("there is no column {name:?}", name))?;
+        let place = place.ok_or_else(|| tr!("there are two columns {heading:?}", self.heading(name)))?;
+        self.check_calculated(place)?;
+        // The rows of a sheet end with their last filled cell.
+        let cell = self.record.get(place).or(self.sheet.as_ref().map(|_| &b""[..]));
         cell.map(decoded).ok_or_else(|| {
-            let line = self.line();
+            let (line, heading) = (self.line(), self.heading(name));
             tr!("line {line} ends before column {heading:?}", line, heading)
         })
     }
@@ -245,8 +333,8 @@ impl<R: Read> Records<R> {
 
     /// The name of a column for people. It is Chinese if the heading is.
     fn heading(&self, name: &str) -> String {
-        let place = self.columns.get(name).copied().flatten();
-        let heading = place.and_then(|place| self.headings.get(place)).unwrap_or_default();
+        let place = self.place.columns.get(name).copied().flatten();
+        let heading = place.and_then(|place| self.place.headings.get(place)).unwrap_or_default();
         match english(heading).is_empty() && !heading.is_empty() {
             true => plain(&decoded(heading)).to_owned(),
             false => name.to_owned(),
@@ -255,6 +343,10 @@ impl<R: Read> Records<R> {
 
     /// An amount in fen. An empty cell is zero, as in spreadsheets.
     pub fn fen(&self, name: &str) -> Result<i128, String> {
+        if self.raw(name)?.ends_with(MERGED) {
+            let (line, column) = (self.line(), self.heading(name));
+            return Err(tr!("line {line}, column {column:?}: {why}", line, column, merged_amount()));
+        }
         let read = |text: &str| if text.is_empty() { Some(0) } else { yuan::written(text) };
         self.read(name, &tr!("amount such as 1,234.50"), read)
     }
@@ -273,13 +365,20 @@ impl<R: Read> Records<R> {
                 ColumnType::Count => {
                     self.read(column.en, &tr!("whole number"), |text| text.parse().ok()).map(Cell::Count)
                 }
-                ColumnType::Id | ColumnType::Words | ColumnType::Day | ColumnType::Entry => {
-                    Ok(text(self.cell(column.en)?.into_owned()))
-                }
+                ColumnType::Id
+                | ColumnType::Words
+                | ColumnType::Remarks
+                | ColumnType::Day
+                | ColumnType::Entry => Ok(text(self.cell(column.en)?.into_owned())),
             }
         };
         columns.iter().map(cell).collect::<Result<_, _>>().map(Some)
     }
+}
+
+/// The problem of an amount in merged cells. It may be meant once, or for each row.
+pub fn merged_amount() -> String {
+    tr!("the cell is merged with the one above it. Give each row its own amount")
 }
 
 /// Reads a file. The error names it.
@@ -308,128 +407,4 @@ pub fn is_shortened(cell: &str) -> bool {
     let number =
         |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.');
     cell.split_once("E+").is_some_and(|(digits, power)| number(digits) && number(power))
-}
-
-/// True if a cell marks its row as a total.
-pub fn is_total(cell: &str) -> bool {
-    let cell = plain(cell).to_ascii_lowercase();
-    ["合计", "总计", "小计", "共计"].iter().any(|word| cell.contains(word)) || cell.starts_with("total")
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::golden::fuzz_reader;
-    use crate::table::sheet::column;
-
-    use encoding_rs::GBK;
-
-    #[test]
-    fn fuzz_csv() {
-        let page =
-            "\u{feff}金额 Amount,行号 row,说明 Words\r\n\"1,234.50\",1,\"a \"\"b\"\"\"\r\n-7.00,2,\r\n";
-        let words: &[&[u8]] =
-            &[b"\"", b",", b"\r\n", b"\xef\xbb\xbf", b"-", b"99999999999999999999999999999999"];
-        let samples = [page, "Row,Amount,Words\n3,0.10,x\n"];
-        let columns = [
-            column("", "amount", ColumnType::Money, 8),
-            column("", "row", ColumnType::Count, 8),
-            column("", "words", ColumnType::Words, 8),
-        ];
-        fuzz_reader("csv", "--bin gongji fuzz_csv", &samples, words, 10_000, |bytes| {
-            let mut records = Records::begin(bytes, &[&["amount", "row"]])?;
-            while records.cells(&columns)?.is_some() {}
-            Ok(())
-        });
-    }
-
-    fn rows(file: impl AsRef<[u8]>) -> Result<Vec<(String, i128)>, String> {
-        let mut records = Records::begin(file.as_ref(), &[&["row", "amount"]])?;
-        let mut rows = Vec::new();
-        while records.advance_to("row")? {
-            rows.push((records.id("row")?, records.fen("amount")?));
-        }
-        Ok(rows)
-    }
-
-    #[test]
-    fn columns_are_found_by_their_english_in_any_order() {
-        let file = "\u{feff}金额 Amount,行号 row\r\n\r\n,\r\n\"1,234.5\",\"10-1-0\t\"\r\n7";
-        let mut records = Records::begin(file.as_bytes(), &[&["row", "amount"]]).expect("headings");
-        assert!(records.has("row") && records.has("amount") && !records.has("use"));
-        assert!(records.advance().expect("a row"));
-        assert_eq!(records.cell("row").as_deref(), Ok("10-1-0"));
-        assert_eq!(records.fen("amount"), Ok(123_450));
-        assert_eq!(records.line(), 4, "the line as an editor counts it");
-        assert!(records.advance().expect("a short row"));
-        assert_eq!(records.cell("row").unwrap_err(), "line 5 ends before column \"row\"");
-        assert!(!records.advance().expect("the end"));
-    }
-
-    #[test]
-    fn a_table_is_read_however_it_was_saved() {
-        let table = "某某医院,,\n制表人：张三,,\n行号 row,名称 name,金额 amount\n1-0,药费,\"1,008.60\"\n合计,,\"1,008.60\"\n";
-        let should = Ok(vec![("1-0".to_owned(), 100_860)]);
-        assert_eq!(rows(table), should);
-        assert_eq!(rows(GBK.encode(table).0), should);
-        let yuan = "row,amount\n1-0,98.60元\n";
-        assert_eq!(rows(GBK.encode(yuan).0), rows(yuan));
-        let tabs =
-            table.replace(",\"", "\t\"").replace(",,", "\t\t").replace("row,名称 name,", "row\t名称 name\t");
-        let tabs = tabs.replace("1-0,", "1-0\t");
-        assert_eq!(rows(&tabs), should, "{tabs}");
-        assert_eq!(rows(tabs.replace('\t', ";")), should);
-        let utf16: Vec<u8> = format!("\u{feff}{tabs}").encode_utf16().flat_map(u16::to_le_bytes).collect();
-        assert_eq!(rows(utf16), should);
-    }
-
-    #[test]
-    fn ids_lose_what_protected_them_and_totals_are_passed_over() {
-        assert_eq!(rows("row,amount\n1-0,\n"), Ok(vec![("1-0".to_owned(), 0)]), "an empty amount is zero");
-        for id in ["\"10-1\t\"", "=\"10-1\"", "\"=\"\"10-1\"\"\"", "'10-1", " 10-1 "] {
-            let file = format!("row,amount\n{id},(8.60)\n,\n,合计 total\n小计,1\nTotal,1\n");
-            assert_eq!(rows(file), Ok(vec![("10-1".to_owned(), -860)]), "{id}");
-        }
-    }
-
-    #[test]
-    fn what_cannot_be_read_is_named_with_its_place() {
-        let problem = |file: &str| rows(file).expect_err(file);
-        let amount = "line 2, column \"amount\": \"98,60\" is not a valid amount such as 1,234.50";
-        for (file, why) in [
-            ("row,amount\n1-0,\"98,60\"\n", amount),
-            ("row,amount\n1-0,98,60\n", "line 2 has more cells than headings: is a comma in an amount?"),
-            ("title\nrow,amonut\n1-0,1\n", "line 2 has no column amount"),
-            ("row,amount,Amount\n1-0,1,2\n", "there are two columns \"amount\""),
-            ("a,b\n1-0,1\n", "no line has the columns row, amount"),
-        ] {
-            assert_eq!(problem(file), why);
-        }
-        let chinese = crate::language::in_chinese(|| problem("行号,金\n1-0,1\n"));
-        assert!(chinese.contains("缺少 金额（amount）"), "{chinese}");
-        assert!(problem("PK\u{3}\u{4}…").contains("damaged"));
-        assert!(problem("\r\n<html><table><tr><td>row").contains("web page"));
-    }
-
-    #[test]
-    fn no_row_vanishes() {
-        let should = Ok(vec![("1-0".to_owned(), 100), ("2-0".to_owned(), 200)]);
-        let table = "row,amount,note\n1-0,1,\"two\nlines\"\n2-0,2,x\n";
-        assert_eq!(rows(table), should);
-        assert_eq!(rows(table.replace('\n', "\r")), should, "line ends of an old Mac");
-        assert_eq!(rows(table.replace("2-0,", "row,amount,note\n2-0,")), should, "headings on every page");
-        assert_eq!(rows("ｒｏｗ,row,amount\n,１－０,１．００\n,2—0,￥2\n"), should, "full-width forms");
-        let lost = "line 2 has a quotation mark without its end: the lines below it would be lost";
-        let open = "row,amount,note\n1-0,1,\"x\n2-0,2,y\n3-0,3,z\n";
-        assert_eq!(rows(open).unwrap_err(), lost);
-        assert_eq!(rows(open.replace("z", "\"z")).unwrap_err(), lost);
-    }
-
-    #[test]
-    fn blank_lines_are_counted() {
-        for last in ["2-0,x", "2-0,x\n", "2-0,x,\"two\nlines\"\n\n"] {
-            let problem = rows(format!("row,amount,note\n1-0,1\n\n\n{last}")).expect_err(last);
-            assert!(problem.starts_with("line 5,"), "{problem}");
-        }
-    }
 }

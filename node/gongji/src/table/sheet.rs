@@ -12,6 +12,8 @@ pub enum ColumnType {
     Id,
     /// Text for people.
     Words,
+    /// Text for people that may take several lines.
+    Remarks,
     /// Amounts in yuan.
     Money,
     /// Numbers of things.

@@ -1,84 +1,206 @@
-//! Reads the sheets of a workbook as pages of csv, so that a table is read in one way.
+//! Reads a sheet of a workbook as a page of csv, so that a table is read in one way.
+//!
+//! The page is made row by row while it is read. Letters that nobody can type say what csv cannot: that a cell is a
+//! number, a date, a part of merged cells, or a formula without a result.
+
+mod formats;
+mod others;
+mod parts;
+#[cfg(test)]
+mod tests;
+mod xlsx;
 
 use crate::text::is_blank;
-use calamine::{Data, ExcelDateTime, Ods, Range, Reader, SheetType, Xls, XlsError, Xlsb, Xlsx, XlsxError};
-use std::io::Cursor;
+use calamine::ExcelDateTime;
+use std::fs::File;
+use std::io::{self, Cursor, Read};
+use std::iter::Peekable;
+use xlsx::Xlsx;
 
 /// The first bytes of `xlsx` and `xls` files.
 const WORKBOOKS: [&[u8]; 2] = [b"PK\x03\x04", b"\xd0\xcf\x11\xe0"];
+/// The number of columns that are read. A cell further to the right is a slip of the hand.
+const COLUMNS_MAX: u32 = 1_024;
 
-/// The letter before a cell that the workbook holds as a number. No text in a workbook has it.
+/// The letter before a cell that the workbook holds as a number.
 pub const NUMBER: char = '\u{1}';
 /// The letter before a cell that the workbook holds as a date.
 pub const DATE: char = '\u{2}';
+/// The letter behind a cell that is merged with the one above it, and repeats its text.
+pub const MERGED: char = '\u{3}';
+/// The text of a formula that was never calculated.
+pub const UNCALCULATED: &str = "\u{4}#N/A";
 
 /// True for the beginning of a workbook.
 pub fn is_workbook(head: &[u8]) -> bool {
     WORKBOOKS.iter().any(|start| head.starts_with(start))
 }
 
-/// The sheets with their names. The lines of a page are the rows of its sheet.
-///
-/// # Errors
-/// The file is damaged, has a password, or lacks the result of a formula.
-pub fn pages(file: &[u8]) -> Result<Vec<(String, Vec<u8>)>, String> {
-    let file = || Cursor::new(file);
-    match Xlsx::new(file()) {
-        Ok(book) => return sheets(book),
-        Err(XlsxError::Password) => return Err(locked()),
-        Err(_) => {}
-    }
-    match Xls::new(file()) {
-        Ok(book) => return sheets(book),
-        Err(XlsError::Password) => return Err(locked()),
-        Err(_) => {}
-    }
-    if let Ok(book) = Xlsb::new(file()) {
-        return sheets(book);
-    }
-    Ods::new(file()).map_err(|_| tr!("it is damaged, or not a workbook")).and_then(sheets)
+/// A sheet as its tab shows it.
+#[derive(Clone, Debug)]
+pub struct Tab {
+    pub name: String,
+    pub is_hidden: bool,
 }
 
-fn locked() -> String {
-    tr!("it has a password: save it without one")
+/// A cell that is not empty. Rows and columns count from 0.
+#[derive(Clone, Debug)]
+struct Filled {
+    row: u32,
+    column: u32,
+    text: String,
 }
 
-fn sheets<'a, B: Reader<Cursor<&'a [u8]>>>(mut book: B) -> Result<Vec<(String, Vec<u8>)>, String> {
-    // Charts have no cells.
-    let tables = book.sheets_metadata().iter().filter(|sheet| sheet.typ == SheetType::WorkSheet);
-    let names: Vec<String> = tables.map(|sheet| sheet.name.clone()).collect();
-    let page = |name: String| {
-        let cells = book.worksheet_range(&name).map_err(|why| format!("{name}: {why:?}"))?;
-        let formulas = book.worksheet_formula(&name).unwrap_or_default();
-        let page = page(&cells, &formulas).map_err(|cell| {
-            tr!("{name}: the cell {cell} has a formula without a result. Open the file in a spreadsheet, and save it", name, cell)
-        })?;
-        Ok((name, page))
-    };
-    names.into_iter().map(page).collect()
+/// Merged cells, by the row and the column of the first and of the last one.
+#[derive(Clone, Copy, Debug)]
+struct Merge {
+    first: (u32, u32),
+    last: (u32, u32),
 }
 
-/// Writes a sheet as csv. Returns the name of a cell whose formula was never calculated.
-fn page(cells: &Range<Data>, formulas: &Range<String>) -> Result<Vec<u8>, String> {
-    let (above, left) = formulas.start().unwrap_or_default();
-    for (row, column, _) in formulas.used_cells().filter(|(.., formula)| !formula.is_empty()) {
-        let (row, column) = (above + row as u32, left + column as u32); // a sheet has a million rows
-        if matches!(cells.get_value((row, column)), None | Some(Data::Empty)) {
-            return Err(place(row, column));
+/// The cells of a sheet, row by row.
+type Cells = Box<dyn Iterator<Item = Result<Filled, String>> + Send>;
+
+/// An open workbook.
+pub struct Workbook {
+    pub tabs: Vec<Tab>,
+    sheets: Sheets,
+}
+
+enum Sheets {
+    Xlsx(Xlsx),
+    /// The sheets of other formats, which are in memory.
+    Held(Vec<others::Held>),
+}
+
+impl Workbook {
+    /// # Errors
+    /// The file is damaged, is too large, or has a password.
+    pub fn open(file: File) -> Result<Workbook, String> {
+        let file = parts::Place::new(file).map_err(|why| why.to_string())?;
+        Ok(match Xlsx::open(file.clone())? {
+            Some((tabs, xlsx)) => Workbook { tabs, sheets: Sheets::Xlsx(xlsx) },
+            None => {
+                let (tabs, held) = others::read(file)?.into_iter().unzip();
+                Workbook { tabs, sheets: Sheets::Held(held) }
+            }
+        })
+    }
+
+    /// The first bytes of a sheet's page. Merged cells have their text only once.
+    pub fn head(&self, tab: usize, bytes: u64) -> Result<Vec<u8>, String> {
+        let mut head = Vec::new();
+        let read = Page::new(self.cells(tab)?, Vec::new()).take(bytes).read_to_end(&mut head);
+        read.map(|_| head).map_err(|why| why.to_string())
+    }
+
+    /// The whole page of a sheet.
+    pub fn page(&self, tab: usize) -> Result<Page, String> {
+        let merges = match &self.sheets {
+            Sheets::Xlsx(xlsx) => xlsx.merges(tab)?,
+            Sheets::Held(held) => held[tab].merges.clone(),
+        };
+        Ok(Page::new(self.cells(tab)?, merges))
+    }
+
+    fn cells(&self, tab: usize) -> Result<Cells, String> {
+        Ok(match &self.sheets {
+            Sheets::Xlsx(xlsx) => Box::new(xlsx.cells(tab)?),
+            Sheets::Held(held) => {
+                let cells = held[tab].cells.clone();
+                Box::new((0..cells.len()).map(move |place| Ok(cells[place].clone())))
+            }
+        })
+    }
+}
+
+/// A sheet as csv. Its lines are the rows of the sheet.
+pub struct Page {
+    cells: Peekable<Cells>,
+    /// The merged cells further down, the last ones first.
+    below: Vec<Merge>,
+    /// The merged cells in the last row, with their texts.
+    open: Vec<(Merge, String)>,
+    /// The number of lines that were made.
+    rows: u32,
+    unread: Cursor<Vec<u8>>,
+}
+
+impl Page {
+    fn new(cells: Cells, mut merges: Vec<Merge>) -> Page {
+        merges.sort_unstable_by_key(|merge| std::cmp::Reverse(merge.first));
+        let near =
+            |cell: &Result<Filled, String>| !cell.as_ref().is_ok_and(|cell| cell.column >= COLUMNS_MAX);
+        let cells: Cells = Box::new(cells.filter(near));
+        Page { cells: cells.peekable(), below: merges, open: Vec::new(), rows: 0, unread: Cursor::default() }
+    }
+
+    /// The next row with a cell, behind the empty lines above it. Nothing after the last one.
+    fn line(&mut self) -> Result<Vec<u8>, String> {
+        let Some(first) = self.cells.next().transpose()? else { return Ok(Vec::new()) };
+        let (row, mut texts, mut next) = (first.row, Vec::new(), Some(first));
+        while let Some(cell) = next {
+            *at(&mut texts, cell.column) = cell.text;
+            next = self.cells.next_if(|cell| !cell.as_ref().is_ok_and(|cell| cell.row != row)).transpose()?;
+        }
+        self.merge(row, &mut texts);
+        let empty = row.checked_sub(self.rows).ok_or_else(damaged)?;
+        self.rows = row + 1;
+        let mut line = "\n".repeat(empty as usize);
+        for text in texts {
+            line.push('"');
+            line += &if text.contains('"') { text.replace('"', "\"\"") } else { text };
+            line += "\",";
+        }
+        line.pop();
+        line.push('\n');
+        Ok(line.into_bytes())
+    }
+
+    /// Repeats the text of merged cells in each of their rows, and takes away what lies hidden below them.
+    fn merge(&mut self, row: u32, texts: &mut Vec<String>) {
+        while let Some(merge) = self.below.pop_if(|merge| merge.first.0 <= row) {
+            let text = texts.get(merge.first.1 as usize).filter(|_| merge.first.0 == row);
+            self.open.push((merge, text.cloned().unwrap_or_default()));
+        }
+        self.open.retain(|(merge, _)| merge.last.0 >= row);
+        for (Merge { first, last }, text) in &self.open {
+            let covered = texts.iter_mut().take(last.1 as usize + 1).skip(first.1 as usize);
+            covered.for_each(String::clear);
+            if !text.is_empty() {
+                *at(texts, first.1) = if first.0 == row { text.clone() } else { format!("{text}{MERGED}") };
+            }
         }
     }
-    let mut page = csv::WriterBuilder::new().flexible(true).from_writer(Vec::new());
-    // Empty rows above the first cell are not in the range.
-    let above = cells.start().map_or(0, |(row, _)| row);
-    let rows = (0..above).map(|_| vec![String::new()]);
-    for row in rows.chain(cells.rows().map(|row| row.iter().map(shown).collect())) {
-        page.write_record(row).expect("memory takes it");
-    }
-    Ok(page.into_inner().expect("memory takes it"))
 }
 
-/// The name of a cell, such as `B7`.
-fn place(row: u32, column: u32) -> String {
+/// The text of a column in a row, which grows to hold it.
+fn at(texts: &mut Vec<String>, column: u32) -> &mut String {
+    let column = column as usize;
+    if texts.len() <= column {
+        texts.resize(column + 1, String::new());
+    }
+    &mut texts[column]
+}
+
+impl Read for Page {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        match self.unread.read(buffer)? {
+            0 if !buffer.is_empty() => {
+                self.unread = Cursor::new(self.line().map_err(io::Error::other)?);
+                self.unread.read(buffer)
+            }
+            read => Ok(read),
+        }
+    }
+}
+
+fn damaged() -> String {
+    tr!("it is damaged, or not a workbook")
+}
+
+/// The name of a cell, such as `B7`. Rows and columns count from 0.
+pub fn cell_name(row: u64, column: usize) -> String {
     let (mut letters, mut left) = (String::new(), column + 1);
     while left > 0 {
         letters.insert(0, char::from(b'A' + ((left - 1) % 26) as u8)); // a letter
@@ -87,57 +209,31 @@ fn place(row: u32, column: u32) -> String {
     format!("{letters}{}", row + 1)
 }
 
-/// A cell as text on one line.
-fn shown(cell: &Data) -> String {
-    match cell {
-        Data::Int(number) => format!("{NUMBER}{number}"),
-        // A spreadsheet shows fifteen digits. What lies behind them was left by a calculation.
-        Data::Float(number) => {
-            format!("{NUMBER}{}", format!("{number:.14e}").parse::<f64>().unwrap_or(*number))
-        }
-        Data::DateTime(time) if time.is_datetime() => format!("{DATE}{}", day(*time)),
-        Data::DateTime(time) => format!("{DATE}{time}"),
-        Data::DateTimeIso(time) | Data::DurationIso(time) => {
-            format!("{DATE}{}", time.trim_end_matches("T00:00:00").replace('T', " "))
-        }
-        other => other.to_string().trim_matches(is_blank).replace(['\r', '\n'], " "),
-    }
+/// A text on one line.
+fn shown_text(text: &str) -> String {
+    text.trim_matches(is_blank).replace(['\r', '\n'], " ")
 }
 
-fn day(time: ExcelDateTime) -> String {
+/// A spreadsheet shows fifteen digits. What lies behind them was left by a calculation.
+fn shown_number(number: f64) -> f64 {
+    format!("{number:.14e}").parse().unwrap_or(number)
+}
+
+fn shown_time(time: ExcelDateTime) -> String {
+    if !time.is_datetime() {
+        return format!("{DATE}{time}");
+    }
     let (year, month, day, hour, minute, second, _) = time.to_ymd_hms_milli();
     match (hour, minute, second) {
-        (0, 0, 0) => format!("{year}-{month:02}-{day:02}"),
-        _ => format!("{year}-{month:02}-{day:02} {hour:02}:{minute:02}:{second:02}"),
+        (0, 0, 0) => format!("{DATE}{year}-{month:02}-{day:02}"),
+        _ => format!("{DATE}{year}-{month:02}-{day:02} {hour:02}:{minute:02}:{second:02}"),
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use calamine::Cell;
-    use rust_xlsxwriter::{ExcelDateTime, Format, Workbook};
-
-    #[test]
-    fn numbers_and_dates_are_marked() {
-        let mut book = Workbook::new();
-        let sheet = book.add_worksheet();
-        let day = ExcelDateTime::from_ymd(2026, 12, 3).expect("a day");
-        sheet.write_string(1, 0, "12-3\nx").expect("written");
-        sheet.write_datetime_with_format(1, 1, &day, &Format::new().set_num_format("m-d")).expect("written");
-        sheet.write_number(1, 2, 0.1 + 0.2).expect("written");
-        sheet.write_number(1, 3, 202_612_010_000_123_456_f64).expect("written");
-        let file = book.save_to_buffer().expect("a workbook");
-        let pages = pages(&file).expect("pages");
-        let text = String::from_utf8(pages[0].1.clone()).expect("text");
-        assert_eq!(text, "\"\"\n12-3 x,\u{2}2026-12-03,\u{1}0.3,\u{1}202612010000123000\n");
-    }
-
-    #[test]
-    fn a_formula_without_its_result_is_named() {
-        let formulas = Range::from_sparse(vec![Cell::new((6, 27), "1+1".to_owned())]);
-        let cells = |cells| Range::from_sparse(cells);
-        assert_eq!(page(&cells(vec![Cell::new((0, 0), Data::Bool(true))]), &formulas), Err("AB7".into()));
-        assert!(page(&cells(vec![Cell::new((6, 27), Data::Int(2))]), &formulas).is_ok());
-    }
+/// A time that the workbook holds as `2026-10-03T09:30:00`.
+fn shown_iso_time(time: &str) -> String {
+    format!(
+        "{DATE}{}",
+        shown_text(time).trim_end_matches('Z').trim_end_matches("T00:00:00").replace('T', " ")
+    )
 }

@@ -13,6 +13,7 @@ mod export;
 #[allow(dead_code, reason = "the tests of the node use the rest")]
 mod family;
 mod feed;
+mod finance;
 mod gateway;
 mod load;
 mod members;

@@ -140,6 +140,7 @@ impl Secured {
             ("32", "province/32"),
             ("41", "province/41"),
             ("320500", "agency/320500"),
+            ("H41010000001", "institution/H41010000001"),
         ] {
             let names: Vec<Name> = names.split(' ').map(|name| name.parse().expect("a name")).collect();
             let folder = dir.path().join(folder);

@@ -2,6 +2,7 @@
 
 use super::pages::{page, page_rows, read_token};
 use super::{Answered, QueryCall, absent, bad};
+use crate::service::visibility::Parties;
 use ::ledger::query::{clearing, statistics};
 use ::ledger::{Area, Province};
 use proto::v1 as pb;
@@ -11,30 +12,49 @@ struct Wanted {
     payer: Option<Province>,
     payee: Option<Province>,
     either: Option<Province>,
+    area: Option<Area>,
 }
 
 impl Wanted {
     fn fits(&self, payer: Area, payee: Area) -> bool {
+        let has_area = self.area.is_none_or(|area| payer == area || payee == area);
         let (payer, payee) = (payer.province(), payee.province());
-        self.payer.is_none_or(|province| payer == province)
+        has_area
+            && self.payer.is_none_or(|province| payer == province)
             && self.payee.is_none_or(|province| payee == province)
             && self.either.is_none_or(|province| payer == province || payee == province)
     }
 }
 
 impl QueryCall<'_> {
+    /// Reads the filter by an area. The second value is true if the viewer speaks for that area.
+    pub(super) fn area_filter(&self, area: &str) -> Answered<(Option<Area>, bool)> {
+        if area.is_empty() {
+            return Ok((None, false));
+        }
+        let area = wire::area_from_proto("area", area).map_err(bad)?;
+        Ok((Some(area), self.viewer.is_among(&*self.shared.reader()?, &Parties::area(area))))
+    }
+
     pub async fn list_obligations(
         &self,
         asked: pb::ListObligationsRequest,
     ) -> Answered<pb::ListObligationsResponse> {
         let month = wire::month_from_proto("month", &asked.month).map_err(bad)?;
+        let (area, is_own) = self.area_filter(&asked.area)?;
         let wanted = Wanted {
+            area,
             payer: wire::province_if_given("payer_province", &asked.payer_province).map_err(bad)?,
             payee: wire::province_if_given("payee_province", &asked.payee_province).map_err(bad)?,
             either: None,
         };
-        self.viewer.check_is_province()?;
-        let filter = format!("obligations {} {} {}", asked.month, asked.payer_province, asked.payee_province);
+        if !is_own {
+            self.viewer.check_is_province()?;
+        }
+        let filter = format!(
+            "obligations {} {} {}{}",
+            asked.month, asked.payer_province, asked.payee_province, asked.area
+        );
         let behind = read_token::<Option<_>>(&filter, &asked.page_token)?.flatten();
         let (reader, header) = self.state(asked.consistency).await?;
         let (obligations, next_page_token) = page(
@@ -50,14 +70,19 @@ impl QueryCall<'_> {
 
     pub async fn list_clearing(&self, asked: pb::ListClearingRequest) -> Answered<pb::ListClearingResponse> {
         let month = wire::month_from_proto("month", &asked.month).map_err(bad)?;
+        let (area, is_own) = self.area_filter(&asked.area)?;
         let wanted = Wanted {
+            area,
             payer: wire::province_if_given("payer_province", &asked.payer_province).map_err(bad)?,
             payee: wire::province_if_given("payee_province", &asked.payee_province).map_err(bad)?,
             either: wire::province_if_given("province", &asked.province).map_err(bad)?,
         };
-        self.viewer.check_is_province()?;
+        if !is_own {
+            self.viewer.check_is_province()?;
+        }
         let pb::ListClearingRequest { payer_province, payee_province, province, .. } = &asked;
-        let filter = format!("clearing {} {payer_province} {payee_province} {province}", asked.month);
+        let filter =
+            format!("clearing {} {payer_province} {payee_province} {province}{}", asked.month, asked.area);
         let behind = read_token::<Option<_>>(&filter, &asked.page_token)?.flatten();
         let (reader, header) = self.state(asked.consistency).await?;
         if reader.periods.get(month).is_none_or(|period| period.closed.is_none()) {

@@ -17,8 +17,12 @@ impl QueryCall<'_> {
     ) -> Answered<pb::ListMovementsResponse> {
         let month = wire::month_from_proto("month", &asked.month).map_err(bad)?;
         let province = wire::province_if_given("province", &asked.province).map_err(bad)?;
-        self.viewer.check_provinces(&*self.shared.reader()?, &[province])?;
-        let filter = format!("movements {} {}", asked.month, asked.province);
+        let (area, is_own) = self.area_filter(&asked.area)?;
+        if !is_own {
+            self.viewer.check_provinces(&*self.shared.reader()?, &[province])?;
+        }
+        let province = province.or(area.map(|area| area.province()));
+        let filter = format!("movements {} {}{}", asked.month, asked.province, asked.area);
         // The next page begins after a transaction, of whatever kind.
         let after = read_token(&filter, &asked.page_token)?;
         let most = page_rows(asked.page_size);
@@ -32,6 +36,7 @@ impl QueryCall<'_> {
             found.rows.truncate(known);
             found.next = None;
         }
+        found.rows.retain(|row| area.is_none_or(|area| row.payer == area || row.payee == area));
         let next = found.next.filter(|next| next.index <= header.index);
         let next_page_token = next.map(|next| make_token(&filter, &next));
         Ok(pb::ListMovementsResponse {

@@ -1,9 +1,8 @@
 //! Reads the other side's records, and compares them with the ledger's.
 
-use crate::table::Records;
+use crate::table::{Records, Source};
 use crate::text::day;
-use std::collections::HashMap;
-use std::io::Read;
+use crate::yuan;
 
 /// The columns with amounts, in the order of [`Parts`].
 pub const AMOUNTS: [&str; 4] = ["psn_part_amt", "acct_pay", "acct_mulaid_pay", "psn_cash_pay"];
@@ -28,6 +27,9 @@ impl Parts {
 
 /// The columns that may name a row, the best one first.
 const NAMES: [&str; 5] = ["setl_id", "medins_setl_id", "msgid", "reference", "bill"];
+
+/// The column that marks refunds, in files that have them above zero.
+const REFUND: &str = "refd_setl_flag";
 
 /// Identifies a row of the day.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -110,59 +112,101 @@ impl Difference {
     }
 }
 
-/// The other side's rows by their ids. A refund may have the id of its payment. An id may have several rows:
+/// The other side's rows, in the order of their ids. A refund may have the id of its payment. An id may have several rows:
 /// a payment is refunded in parts, or a bill is paid again after its refund.
 #[derive(Clone, Debug, Default)]
-pub struct Theirs(HashMap<RowName, Vec<Parts>>);
+pub struct Theirs(Vec<TheirRow>);
 
-/// The id of a row, and true for an amount below zero.
-type RowName = (String, bool);
+/// A row of the other side. It is small, because a month may have a million.
+#[derive(Clone, Debug)]
+struct TheirRow {
+    id: Box<str>,
+    parts: [i64; 4],
+    line: u32,
+    /// True once it was compared with a row of the ledger.
+    is_taken: bool,
+}
+
+impl TheirRow {
+    /// The id, and true for an amount below zero.
+    fn name(&self) -> (&str, bool) {
+        (&self.id, self.parts[0] < 0)
+    }
+
+    fn parts(&self) -> Parts {
+        Parts(self.parts.map(i128::from))
+    }
+
+    /// Reads the current row, whose id is in the column `named`.
+    fn read(records: &Records<impl Source>, named: &str) -> Result<TheirRow, String> {
+        let id = records.id(named)?;
+        let mut parts = [0; 4];
+        for (part, column) in parts.iter_mut().zip(AMOUNTS) {
+            *part = records.fen(column)?;
+            if part.abs() > yuan::NUMBER_MAX {
+                records.read(column, &tr!("amount such as 1,234.50"), |_| None::<()>)?;
+            }
+        }
+        if !is_id(named, &id) {
+            records.read(named, &tr!("id such as 1311-0: keep the column as text"), |_| None::<()>)?;
+        }
+        let flag = |text: &str| match text {
+            "" | "0" | "否" => Some(false),
+            "1" | "是" => Some(true),
+            _ => None,
+        };
+        let is_refund = records.has(REFUND) && records.read(REFUND, &tr!("1 for a refund, or 0"), flag)?;
+        let sign = if is_refund && parts[0] > 0 { -1 } else { 1 };
+        let parts = Parts::of_hospital(parts).0.map(|fen| sign * fen as i64); // checked above
+        Ok(TheirRow {
+            id: id.into(),
+            parts,
+            line: records.line().try_into().unwrap_or(u32::MAX),
+            is_taken: false,
+        })
+    }
+}
 
 impl Theirs {
     /// Reads a table. An error describes the problem.
-    pub fn from_reader(file: impl Read) -> Result<Theirs, String> {
-        let [amount, own, aid, cash] = AMOUNTS;
-        let tables = NAMES.map(|name| [name, amount, own, aid, cash]);
-        let mut records = Records::begin(file, &tables.each_ref().map(|table| &table[..]))?;
+    pub fn from_reader(file: impl Source) -> Result<Theirs, String> {
+        let mut tables = NAMES.map(|name| [&[name], &AMOUNTS[..]].concat()).to_vec();
+        // A Chinese heading is known only if one of the tables has its column.
+        tables.push([&tables[0][..], &[REFUND]].concat());
+        let mut records = Records::begin(file, &tables.iter().map(Vec::as_slice).collect::<Vec<_>>())?;
         let named = NAMES.into_iter().find(|name| records.has(name)).unwrap_or(NAMES[0]);
-        let mut rows: HashMap<RowName, Vec<Parts>> = HashMap::new();
+        let mut rows = Vec::new();
         while records.advance_to(named)? {
-            let id = records.id(named)?;
-            let mut parts = [0; 4];
-            for (part, column) in parts.iter_mut().zip(AMOUNTS) {
-                *part = records.fen(column)?;
-            }
-            let id = records.read(named, &tr!("id such as 1311-0: keep the column as text"), |_| {
-                is_id(named, &id).then(|| id.clone())
-            })?;
-            let same = rows.entry((id.clone(), parts[0] < 0)).or_insert_with(|| Vec::with_capacity(1));
-            same.push(Parts::of_hospital(parts));
-            if same.len() > 1 && parts[0] >= 0 && named == NAMES[0] && place(&id).is_some() {
-                return Err(tr!("line {}: {id} appears twice", records.line(), id));
-            }
+            rows.push(TheirRow::read(&records, named)?);
         }
         if rows.is_empty() {
             return Err(tr!("it has the headings, but no row below them"));
         }
-        Ok(Theirs(rows))
+        rows.sort_unstable_by(|one, other| (one.name(), one.line).cmp(&(other.name(), other.line)));
+        let again = rows.windows(2).filter(|pair| pair[0].name() == pair[1].name()).map(|pair| &pair[1]);
+        let again = again.filter(|row| row.parts[0] >= 0 && named == NAMES[0] && place(&row.id).is_some());
+        match again.min_by_key(|row| row.line) {
+            Some(TheirRow { id, line, .. }) => Err(tr!("line {}: {id} appears twice", line, id)),
+            None => Ok(Theirs(rows)),
+        }
     }
 
     /// Starts a comparison that lists at most `most` differences.
     pub fn compare(self, most: usize) -> Comparing {
-        let sum = self.0.values().flatten().fold(Parts::default(), |sum, parts| sum.plus(*parts));
+        let sum = self.0.iter().fold(Parts::default(), |sum, row| sum.plus(row.parts()));
         let compared = Compared {
             centre: (0, Parts::default()),
-            theirs: (self.0.values().flatten().count() as u64, sum),
+            theirs: (self.0.len() as u64, sum),
             counted: RowResult::ALL.map(|result| (result, 0)),
             differences: Vec::new(),
         };
-        Comparing { left: self.0, most, compared }
+        Comparing { rows: self.0, most, compared }
     }
 }
 
 /// A running comparison.
 pub struct Comparing {
-    left: HashMap<RowName, Vec<Parts>>,
+    rows: Vec<TheirRow>,
     most: usize,
     compared: Compared,
 }
@@ -187,22 +231,26 @@ impl Comparing {
         self.compared.centre.1 = self.compared.centre.1.plus(parts);
         let names = [&row.id, &row.own_ids[0], &row.own_ids[1], &row.payment];
         let theirs = names.into_iter().filter(|name| !name.is_empty()).find_map(|name| {
-            let rows = self.left.get_mut(&(name.clone(), parts.0[0] < 0))?;
-            let best = rows.iter().position(|theirs| *theirs == parts).unwrap_or(0);
-            (!rows.is_empty()).then(|| rows.remove(best))
+            let name = (name.as_str(), parts.0[0] < 0);
+            let first = self.rows.partition_point(|row| row.name() < name);
+            let same = self.rows[first..].iter_mut().take_while(|row| row.name() == name);
+            let best = same.filter(|row| !row.is_taken).min_by_key(|row| row.parts() != parts)?;
+            best.is_taken = true;
+            Some(best.parts())
         });
         self.record(Difference { row, centre: Some(parts), theirs });
     }
 
     /// Ends the comparison after the last row of the ledger.
     pub fn end(mut self) -> Compared {
-        let mut left: Vec<_> = self.left.drain().filter(|(_, rows)| !rows.is_empty()).collect();
-        left.sort_by(|((one, _), _), ((other, _), _)| (place(one), one).cmp(&(place(other), other)));
-        for ((id, _), rows) in left {
-            for parts in rows {
-                let row = DayRow { id: id.clone(), ..DayRow::default() };
-                self.record(Difference { row, centre: None, theirs: Some(parts) });
-            }
+        let mut left = std::mem::take(&mut self.rows);
+        left.retain(|row| !row.is_taken);
+        left.sort_unstable_by(|one, other| {
+            (place(&one.id), &one.id, one.line).cmp(&(place(&other.id), &other.id, other.line))
+        });
+        for theirs in left {
+            let row = DayRow { id: theirs.id.to_string(), ..DayRow::default() };
+            self.record(Difference { row, centre: None, theirs: Some(theirs.parts()) });
         }
         self.compared
     }
@@ -242,8 +290,8 @@ fn is_id(column: &str, text: &str) -> bool {
 /// The log position in an id of the ledger.
 fn place(id: &str) -> Option<(u64, u32)> {
     let (index, place) = id.split_once('-')?;
-    let place = (index.parse().ok()?, place.parse().ok()?);
-    (format!("{}-{}", place.0, place.1) == id).then_some(place)
+    let is_plain = |number: &str| number == "0" || !number.starts_with(['0', '+']);
+    Some((index.parse().ok()?, place.parse().ok()?)).filter(|_| is_plain(index) && is_plain(place))
 }
 
 #[cfg(test)]
@@ -352,10 +400,25 @@ mod tests {
                     2026-10-03,H41010000001-0008,98.60,8.60,80.00,10.00\n\
                     2026-10-04,H41010000001-0009,-8.60,0.00,-8.60,0.00\n";
         check_table("reconcile --theirs", file, &|bytes| {
-            let mut rows: Vec<_> = Theirs::from_reader(bytes)?.0.into_iter().collect();
-            rows.sort_by(|(one, _), (other, _)| one.cmp(other));
-            Ok(format!("{rows:?}"))
+            let rows = Theirs::from_reader(bytes)?.0;
+            Ok(format!("{:?}", rows.iter().map(|row| (&row.id, row.parts)).collect::<Vec<_>>()))
         });
+    }
+
+    #[test]
+    fn a_flag_makes_a_refund_of_an_amount_above_zero() {
+        let head = "单据号,个人负担总金额,个人账户支出,共济支付,现金支付,退费结算标志\n";
+        let file = format!("{head}B-1,9,0,9,0,0\nB-1,2,0,2,0,1\nB-1,-1,0,-1,0,1\n");
+        let mut comparing = Theirs::from_reader(file.as_bytes()).expect("rows").compare(9);
+        for fen in [900, -200, -100] {
+            comparing.row(
+                DayRow { own_ids: [String::new(), "B-1".into()], ..row("1-0") },
+                Parts([fen, 0, fen, 0]),
+            );
+        }
+        assert!(comparing.end().is_balanced());
+        let problem = Theirs::from_reader(format!("{head}B-1,9,0,9,0,2\n").as_bytes()).expect_err("no flag");
+        assert!(problem.starts_with("line 2, column \"退费结算标志\""), "{problem}");
     }
 
     #[test]

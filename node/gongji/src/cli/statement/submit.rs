@@ -1,12 +1,15 @@
 //! `gongji statement submit`: confirms, disputes and pays the lines that somebody has marked in a
 //! statement.
 
+mod totals;
+
 use super::super::submit;
 use crate::cli_error::{CliError, Exit, exit_of, told};
 use crate::language;
 use crate::language::relayed::FIELD;
 use crate::remote::connect::Nodes;
 use crate::show::{self, Output};
+use crate::statement::facts::ClearingLine;
 use crate::statement::marks::{self, Mark, MarkedLine, MarkedLines};
 use crate::statement::words;
 use crate::yuan;
@@ -21,6 +24,7 @@ use serde_json::{Value, json};
 use std::collections::HashMap;
 use std::path::PathBuf;
 use std::time::SystemTime;
+use totals::Sums;
 
 /// The number of lines that are checked at once.
 const AT_ONCE: usize = 16;
@@ -28,7 +32,7 @@ const AT_ONCE: usize = 16;
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
 pub struct SubmitMarks {
-    /// The workbook of the statement, with marks in its sheet 清算
+    /// The workbook of the statement, with marks in its sheets 清算 and 付款单
     file: PathBuf,
     /// Send the marks that have this code. Without it, the command shows the marks and their code,
     /// and sends nothing
@@ -73,22 +77,22 @@ pub async fn run(args: SubmitMarks) -> Result<Exit, CliError> {
     }
     let caller = Caller::province(marked.province.to_string());
     let client = args.nodes.client()?.acting_as(caller.clone());
-    let mut states = check(&client, &marked).await?;
+    let (mut states, sums) = check(&client, &marked).await?;
     let refused =
         |states: &[MarkState]| states.iter().filter(|state| matches!(state, MarkState::Refused(_))).count();
     let sends = args.approve.is_some() && refused(&states) == 0;
     if sends {
         let open: Vec<usize> = (0..states.len()).filter(|place| states[*place] == MarkState::Open).collect();
-        let transactions =
-            open.iter().map(|place| transaction(&marked, &marked.lines[*place], &caller)).collect();
+        let lines = open.iter().map(|place| &marked.lines[*place]);
+        let transactions = lines.map(|line| (transaction(&marked, line, &caller), cause(line))).collect();
         let results = submit::send(&args.nodes, &args.file, transactions).await?;
         for (place, result) in open.into_iter().zip(results) {
             states[place] = state(result, MarkState::Done)?;
         }
     }
     match args.output {
-        Output::Json => show::line(marks_json(&marked, &states, sends)),
-        Output::Table => show::line(marks_table(&marked, &states)),
+        Output::Json => show::line(marks_json(&marked, &states, &sums, sends)),
+        Output::Table => show::line(marks_table(&marked, &states, &sums)),
     }
     let unknown = states.iter().filter(|state| **state == MarkState::Unknown).count();
     if unknown > 0 {
@@ -113,20 +117,24 @@ pub async fn run(args: SubmitMarks) -> Result<Exit, CliError> {
     Ok(Exit::Done)
 }
 
-/// Compares the marked lines with the ledger.
-async fn check(client: &Client, marked: &MarkedLines) -> Result<Vec<MarkState>, CliError> {
+/// Compares the marked lines with the ledger. Returns the state and the amounts of each.
+async fn check(client: &Client, marked: &MarkedLines) -> Result<(Vec<MarkState>, Vec<Sums>), CliError> {
     let province = &*marked.province.to_string();
     let lines = client.clearing(&*marked.month).province(province).page_size(1_000).all().await;
     let lines = lines.map_err(unanswered)?;
-    let lines: HashMap<(&str, &str), &v1::ClearingLine> =
-        lines.iter().map(|line| ((&*line.payer, &*line.payee), line)).collect();
+    let lines =
+        lines.iter().filter_map(|line| ClearingLine::read(line).map(|read| ((read.payer, read.payee), line)));
+    let lines: HashMap<_, &v1::ClearingLine> = lines.collect();
     // This machine's clock may be wrong.
     let info = ClusterClient::new(client.channel()).server_info(v1::ServerInfoRequest {}).await;
     let time = info.ok().and_then(|info| SystemTime::try_from(info.into_inner().time?).ok());
     let time = time.unwrap_or_else(time_of_day);
+    let found = |line: &MarkedLine| lines.get(&(line.payer, line.payee)).copied();
+    let advanced =
+        |line: &MarkedLine| found(line).and_then(ClearingLine::read).map_or(0, |line| line.advanced);
+    let sums = marked.lines.iter().map(|line| Sums::of(line, advanced(line))).collect();
     let states = marked.lines.iter().map(|line| {
-        let (payer, payee) = (line.payer.to_string(), line.payee.to_string());
-        let found = lines.get(&(&*payer, &*payee)).copied();
+        let found = found(line);
         async move {
             match compare(line, found, province) {
                 MarkState::Open => {}
@@ -144,7 +152,7 @@ async fn check(client: &Client, marked: &MarkedLines) -> Result<Vec<MarkState>, 
             state(forecast, MarkState::Open)
         }
     });
-    stream::iter(states).buffered(AT_ONCE).try_collect().await
+    Ok((stream::iter(states).buffered(AT_ONCE).try_collect().await?, sums))
 }
 
 /// Compares a marked line with the ledger's.
@@ -152,7 +160,7 @@ fn compare(line: &MarkedLine, found: Option<&v1::ClearingLine>, province: &str) 
     let Some(found) = found else { return MarkState::Refused(tr!("the ledger has no such line")) };
     let fen = |amount: &str| yuan::parse(amount).unwrap_or_default();
     let (amount, outstanding) = (fen(&found.amount), fen(&found.outstanding));
-    let differs = |what: &str, ours, theirs| {
+    let differs = |what: String, ours, theirs| {
         let (ours, theirs) = (yuan::grouped(ours), yuan::grouped(theirs));
         MarkState::Refused(tr!(
             "{what} is {ours} in the workbook and {theirs} in the ledger",
@@ -162,10 +170,11 @@ fn compare(line: &MarkedLine, found: Option<&v1::ClearingLine>, province: &str) 
         ))
     };
     match line.mark {
-        _ if line.amount != amount => differs("the amount", line.amount, amount),
+        _ if line.amount != amount => differs(tr!("the amount"), line.amount, amount),
         Mark::Pay if outstanding == 0 => MarkState::Before,
-        Mark::Pay if line.outstanding != outstanding => {
-            differs("the outstanding amount", line.outstanding, outstanding)
+        Mark::PayPart if outstanding == line.outstanding - line.paid => MarkState::Before,
+        Mark::Pay | Mark::PayPart if line.outstanding != outstanding => {
+            differs(tr!("the outstanding amount"), line.outstanding, outstanding)
         }
         Mark::Dispute(reason) => {
             let same = |dispute: &v1::Dispute| {
@@ -173,7 +182,7 @@ fn compare(line: &MarkedLine, found: Option<&v1::ClearingLine>, province: &str) 
             };
             if found.disputes.iter().any(same) { MarkState::Before } else { MarkState::Open }
         }
-        Mark::Confirm | Mark::Pay => MarkState::Open,
+        Mark::Confirm | Mark::Pay | Mark::PayPart => MarkState::Open,
     }
 }
 
@@ -189,12 +198,17 @@ fn transaction(marked: &MarkedLines, line: &MarkedLine, caller: &Caller) -> Tran
             let (reason, file) = (reason.into(), line.number.clone());
             Call::DisputeClearing(v1::DisputeClearing { month, payer, payee, reason, file })
         }
-        Mark::Pay => {
-            let amount = yuan::text(line.outstanding);
+        Mark::Pay | Mark::PayPart => {
+            let amount = yuan::text(line.paid);
             Call::PayClearing(v1::PayClearing { month, payer, payee, amount })
         }
     };
     Transaction { caller: Some(caller.into()), call: Some(call), ..Transaction::default() }
+}
+
+/// Sets a payment apart from one of the same amount, which an earlier statement with the same name may have had.
+fn cause(line: &MarkedLine) -> String {
+    if line.mark.is_payment() { format!("{} {}", line.outstanding, line.number) } else { String::new() }
 }
 
 /// The state of a line after an answer of the ledger. `done` is the state after success.
@@ -237,50 +251,66 @@ impl MarkState {
     }
 }
 
-/// The amount that a mark is about.
-fn amount(line: &MarkedLine) -> i128 {
-    if line.mark == Mark::Pay { line.outstanding } else { line.amount }
-}
-
-fn marks_table(marked: &MarkedLines, states: &[MarkState]) -> String {
-    let mut table = show::table(&["row", "mark", "payer", "payee", "amount", "number", "result"]);
-    for (line, state) in marked.lines.iter().zip(states) {
+fn marks_table(marked: &MarkedLines, states: &[MarkState], sums: &[Sums]) -> String {
+    let mut table = show::table(&[
+        "row",
+        "mark",
+        "payer",
+        "payee",
+        "amount",
+        "to the payee",
+        "to the fund",
+        "number",
+        "result",
+    ]);
+    for ((line, state), sums) in marked.lines.iter().zip(states).zip(sums) {
+        let [amount, payee, fund] = sums.cells(line.mark);
         let area = |area| format!("{area} {}", words::place(area, marked.province));
         table.add_row(vec![
             show::number(line.row),
             Cell::new(line.mark.word()),
             Cell::new(area(line.payer)),
             Cell::new(area(line.payee)),
-            show::number(yuan::grouped(amount(line))),
+            amount,
+            payee,
+            fund,
             Cell::new(&line.number),
             Cell::new(state.words()),
         ]);
     }
     let province = words::province(marked.province);
     let whose = format!("{} {province} ({})", marked.month, marked.province);
-    let mut text = format!("{}\n{}", tr!("{whose}, code {}", whose, marked.code()), show::text(&table));
-    for mark in Mark::ALL {
-        let lines: Vec<&MarkedLine> = marked.lines.iter().filter(|line| line.mark == mark).collect();
-        if !lines.is_empty() {
-            let sum = yuan::grouped(lines.iter().map(|line| amount(line)).sum());
-            text += &tr!("\n{}: {} lines, {sum} 元", mark.word(), lines.len(), sum);
-        }
+    let mut text = format!(
+        "{}\n{}\n\n{}",
+        tr!("{whose}, code {}", whose, marked.code()),
+        show::text(&table),
+        totals::table(marked, sums)
+    );
+    // The ledger keeps no reference of the bank, so it cannot tell two equal parts from one.
+    let mut lines = marked.lines.iter().zip(states);
+    if lines.any(|(line, state)| line.mark == Mark::PayPart && *state == MarkState::Before) {
+        text += &tr!(
+            "\nA part payment of this amount is booked already. Mark a further one in a statement that was built after it."
+        );
     }
     text
 }
 
-fn marks_json(marked: &MarkedLines, states: &[MarkState], sent: bool) -> Value {
+fn marks_json(marked: &MarkedLines, states: &[MarkState], sums: &[Sums], sent: bool) -> Value {
     json!({
         "month": marked.month,
         "province": marked.province.to_string(),
         "code": marked.code(),
         "sent": sent,
-        "lines": marked.lines.iter().zip(states).map(|(line, state)| json!({
+        "totals": totals::json(marked, sums),
+        "lines": marked.lines.iter().zip(states).zip(sums).map(|((line, state), sums)| json!({
             "row": line.row,
             "mark": line.mark.word(),
             "payer": line.payer.to_string(),
             "payee": line.payee.to_string(),
-            "amount": yuan::text(amount(line)),
+            "amount": yuan::text(sums.amount),
+            "to_payee": yuan::text(sums.to_payee),
+            "to_fund": yuan::text(sums.to_fund),
             "number": line.number,
             "result": state.words(),
         })).collect::<Vec<_>>(),
@@ -303,6 +333,7 @@ mod tests {
             amount: 98_000,
             outstanding: 28_000,
             mark,
+            paid: 8_000,
             number: "JS-17".into(),
         };
         let dispute =
@@ -326,6 +357,9 @@ mod tests {
         let changed = "the amount is 980.00 in the workbook and 1,980.00 in the ledger";
         assert_eq!(states(Some(found("1980.00", "280.00"))), [changed; 4]);
         assert_eq!(states(None), ["the ledger has no such line"; 4]);
+        let part = |left: &str| compare(&line(Mark::PayPart), Some(&found("980.00", left)), "32");
+        assert_eq!([part("280.00"), part("200.00")], [MarkState::Open, MarkState::Before]);
+        assert!(matches!(part("0.00"), MarkState::Refused(_)));
         // Another province's dispute is its own.
         assert_eq!(compare(&line(marks[2]), Some(&found("980.00", "280.00")), "41"), MarkState::Open);
     }

@@ -2,10 +2,11 @@
 
 use super::{Copy, Diff, DiffLine, PageKind, area, begin, concerns, expected_area, open};
 use crate::cli_error::CliError;
+use crate::statement::facts::Owner;
 use crate::statement::words;
 use crate::table::{Records, unread};
+use ledger::Area;
 use ledger::state::Use;
-use ledger::{Area, Province};
 use std::cmp::Ordering;
 use std::fs::File;
 use std::path::Path;
@@ -107,13 +108,13 @@ fn inspect(path: &Path) -> Result<(Copy, bool), CliError> {
 /// The rows of a file, in order.
 enum Rows {
     /// Read from the file as they are needed.
-    Passing(Box<Records<File>>, Option<(Province, Province)>),
+    Passing(Box<Records<File>>, Option<(Owner, Owner)>),
     /// Sorted in memory, because the file is not in order.
     Held(vec::IntoIter<MovementRow>, u64),
 }
 
 impl Rows {
-    fn open(path: &Path, sorted: bool, between: Option<(Province, Province)>) -> Result<Rows, CliError> {
+    fn open(path: &Path, sorted: bool, between: Option<(Owner, Owner)>) -> Result<Rows, CliError> {
         let mut records = open(path, PageKind::Details)?;
         if sorted {
             return Ok(Rows::Passing(Box::new(records), between));
@@ -149,7 +150,7 @@ impl Rows {
 /// Returns the next row that must be compared.
 fn next(
     records: &mut Records<File>,
-    between: Option<(Province, Province)>,
+    between: Option<(Owner, Owner)>,
     passed_over: &mut u64,
 ) -> Result<Option<MovementRow>, String> {
     while records.advance_to("row")? {

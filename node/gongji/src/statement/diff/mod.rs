@@ -8,6 +8,7 @@
 mod details;
 mod pairs;
 
+use super::facts::Owner;
 use crate::cli_error::{CliError, Exit};
 use crate::files::failed;
 use crate::table::Records;
@@ -23,9 +24,9 @@ pub struct Diff {
     pub page: PageKind,
     pub ours: Copy,
     pub theirs: Copy,
-    /// The two provinces, if the statements belong to different ones. Then only rows that concern
+    /// The two owners, if the statements belong to different ones. Then only rows that concern
     /// both are compared.
-    pub between: Option<(Province, Province)>,
+    pub between: Option<(Owner, Owner)>,
     /// Rows that only we have.
     pub only_ours: Count,
     /// Rows that only they have.
@@ -65,6 +66,8 @@ pub struct StatementId {
     /// The month: `2026-10`.
     pub month: Option<String>,
     pub province: Option<Province>,
+    /// The area, if it is the statement of one. Only the name of the file says so.
+    pub area: Option<Area>,
     /// True if the month was still open.
     pub preliminary: bool,
 }
@@ -246,7 +249,12 @@ impl StatementId {
         let (month, rest) = rest.split_at_checked(7).unwrap_or_default();
         let province = rest.strip_prefix('-').and_then(|rest| rest.get(..2)).and_then(province);
         let month = province.map(|_| month.to_owned());
-        StatementId { month, province, preliminary: rest.contains("-open") }
+        let area = rest.get(1..7).and_then(area);
+        StatementId { month, province, area, preliminary: rest.contains("-open") }
+    }
+
+    pub fn owner(&self) -> Option<Owner> {
+        self.province.map(|province| Owner { province, area: self.area })
     }
 
     /// Reads the month and the province from a row.
@@ -277,7 +285,7 @@ fn month(text: &str) -> Option<String> {
     Some(month.to_owned())
 }
 
-fn province(code: &str) -> Option<Province> {
+pub fn province(code: &str) -> Option<Province> {
     code.parse().ok().and_then(Province::new)
 }
 
@@ -292,17 +300,14 @@ fn begin(page: PageKind, ours: Copy, theirs: Copy) -> Result<Diff, CliError> {
     {
         return Err(CliError::usage(tr!("one statement is of {one}, the other of {other}", one, other)));
     }
-    let between = ours.identity.province.zip(theirs.identity.province).filter(|(one, other)| one != other);
+    let between = ours.identity.owner().zip(theirs.identity.owner()).filter(|(one, other)| one != other);
     let (only_ours, only_theirs, different) = Default::default();
     Ok(Diff { page, ours, theirs, between, only_ours, only_theirs, different, lines: Vec::new() })
 }
 
 /// True if a row between these areas must be compared.
-fn concerns(between: Option<(Province, Province)>, payer: Area, payee: Area) -> bool {
-    between.is_none_or(|(one, other)| {
-        let areas = (payer.province(), payee.province());
-        areas == (one, other) || areas == (other, one)
-    })
+fn concerns(between: Option<(Owner, Owner)>, payer: Area, payee: Area) -> bool {
+    between.is_none_or(|(one, other)| [one, other].iter().all(|owner| owner.has(payer) || owner.has(payee)))
 }
 
 /// Formats an amount of a difference.

@@ -32,7 +32,13 @@ pub struct Names(HashMap<blake3::Hash, u64>);
 impl Names {
     /// Returns the name of the next line.
     pub fn next(&mut self, transaction: &Transaction) -> LineKey {
-        let content = Transaction { request_id: String::new(), ..transaction.clone() }.encode_to_vec();
+        self.next_for(transaction, "")
+    }
+
+    /// The same for a line whose `cause` sets it apart from equal transactions, in this file and in earlier ones.
+    pub fn next_for(&mut self, transaction: &Transaction, cause: &str) -> LineKey {
+        let mut content = Transaction { request_id: String::new(), ..transaction.clone() }.encode_to_vec();
+        content.extend(cause.as_bytes());
         let above = self.0.entry(blake3::hash(&content)).or_default();
         let mut hash = blake3::Hasher::new();
         hash.update(&above.to_be_bytes()).update(&content);

@@ -1,0 +1,38 @@
+//! Shows the clearing lines of a month.
+
+use crate::show;
+use crate::statement::facts::ClearingLine;
+use crate::yuan;
+use serde_json::Value;
+
+/// Reads a month such as `2026-10` or `2026年10月`.
+pub fn month(text: &str) -> Result<String, String> {
+    crate::text::month(text).ok_or_else(|| tr!("write {}", tr!("month such as 2026-10")))
+}
+
+/// The lines with what is left for the payee and for the fund, and below them their disputes.
+pub fn table(lines: &[Value]) -> String {
+    if lines.is_empty() {
+        return tr!("none");
+    }
+    let (mut rows, mut disputes) = (lines.to_vec(), Vec::new());
+    for row in &mut rows {
+        let fen = |name: &str| row[name].as_str().and_then(yuan::parse).unwrap_or_default();
+        let (fund, outstanding) =
+            (ClearingLine::unreturned(fen("advanced"), fen("paid")), fen("outstanding"));
+        row["to the fund"] = yuan::text(fund).into();
+        row["to the payee"] = yuan::text(outstanding - fund).into();
+        for mut dispute in row["disputes"].as_array().cloned().unwrap_or_default() {
+            (dispute["payer"], dispute["payee"]) = (row["payer"].clone(), row["payee"].clone());
+            disputes.push(dispute);
+        }
+    }
+    let heads =
+        ["payer", "payee", "amount", "payer_confirmed", "payee_confirmed", "advanced", "paid", "outstanding"];
+    let shown = show::rows(&rows, &[&heads[..], &["to the payee", "to the fund"]].concat());
+    if disputes.is_empty() {
+        return shown;
+    }
+    let heads = ["payer", "payee", "province", "reason", "file", "at"];
+    format!("{shown}\n\n{}\n{}", tr!("Disputes:"), show::rows(&disputes, &heads))
+}

@@ -1,0 +1,93 @@
+//! Adds up marked lines as the signed sheets do: by direction, and by the other province.
+
+use crate::language::half;
+use crate::show;
+use crate::statement::facts::{ClearingLine, Owner};
+use crate::statement::marks::{Mark, MarkedLine, MarkedLines};
+use crate::statement::words::{self, Direction};
+use crate::text::english;
+use crate::yuan;
+use comfy_table::Cell;
+use ledger::Province;
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+
+/// The amounts of one marked line or of several, in fen.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Sums {
+    lines: u64,
+    /// The amount that is paid, or else that of the line.
+    pub amount: i128,
+    pub to_payee: i128,
+    pub to_fund: i128,
+}
+
+impl Sums {
+    /// `advanced` is the part of the line that the payee has from the fund.
+    pub fn of(line: &MarkedLine, advanced: i128) -> Sums {
+        let to_fund = ClearingLine::unreturned(advanced, line.amount - line.outstanding).min(line.paid);
+        let amount = if line.mark.is_payment() { line.paid } else { line.amount };
+        Sums { lines: 1, amount, to_payee: line.paid - to_fund, to_fund }
+    }
+
+    fn add(&mut self, other: &Sums) {
+        self.lines += other.lines;
+        self.amount += other.amount;
+        self.to_payee += other.to_payee;
+        self.to_fund += other.to_fund;
+    }
+
+    /// The amount, and for a payment its two parts.
+    pub fn cells(&self, mark: Mark) -> [Cell; 3] {
+        let part = |fen| if mark.is_payment() { yuan::grouped(fen) } else { String::new() };
+        [yuan::grouped(self.amount), part(self.to_payee), part(self.to_fund)].map(show::number)
+    }
+}
+
+/// The sums of each mark and direction: those of each other province, and then those of all.
+fn totals(marked: &MarkedLines, sums: &[Sums]) -> Vec<(Mark, Direction, Option<Province>, Sums)> {
+    let mut totals = Vec::new();
+    for (mark, direction) in
+        Mark::ALL.into_iter().flat_map(|mark| Direction::ALL.map(|direction| (mark, direction)))
+    {
+        let (mut provinces, mut all) = (BTreeMap::<Province, Sums>::new(), Sums::default());
+        for (line, sums) in marked.lines.iter().zip(sums) {
+            if (line.mark, Owner::from(marked.province).direction(line.payer, line.payee))
+                == (mark, direction)
+            {
+                provinces.entry(direction.other(line.payer, line.payee)).or_default().add(sums);
+                all.add(sums);
+            }
+        }
+        totals.extend(provinces.into_iter().map(|(other, sums)| (mark, direction, Some(other), sums)));
+        totals.extend((all.lines > 0).then_some((mark, direction, None, all)));
+    }
+    totals
+}
+
+pub fn table(marked: &MarkedLines, sums: &[Sums]) -> String {
+    let heads =
+        ["mark", "direction", "other province", "marked lines", "amount", "to the payee", "to the fund"];
+    let mut table = show::table(&heads);
+    for (mark, direction, other, sums) in totals(marked, sums) {
+        let other = other.map_or_else(|| tr!("total of all"), words::full_province);
+        let names = [mark.word(), half(direction.word()), &other].map(Cell::new);
+        table.add_row(names.into_iter().chain([show::number(sums.lines)]).chain(sums.cells(mark)));
+    }
+    show::text(&table)
+}
+
+pub fn json(marked: &MarkedLines, sums: &[Sums]) -> Vec<Value> {
+    let total = |(mark, direction, other, sums): (Mark, Direction, Option<Province>, Sums)| {
+        json!({
+            "mark": mark.word(),
+            "direction": english(direction.word().as_bytes()),
+            "province": other.map(|other| other.to_string()),
+            "lines": sums.lines,
+            "amount": yuan::text(sums.amount),
+            "to_payee": yuan::text(sums.to_payee),
+            "to_fund": yuan::text(sums.to_fund),
+        })
+    };
+    totals(marked, sums).into_iter().map(total).collect()
+}

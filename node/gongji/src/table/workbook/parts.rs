@@ -1,0 +1,239 @@
+//! Reads the parts of an xlsx file, which is a zip archive of XML, without holding any of them in memory.
+
+use super::damaged;
+use flate2::CrcReader;
+use flate2::read::DeflateDecoder;
+use quick_xml::XmlVersion;
+use quick_xml::escape::resolve_xml_entity;
+use quick_xml::events::{BytesStart, Event};
+use std::collections::HashMap;
+use std::fs::File;
+use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom, Take};
+use std::os::unix::fs::FileExt;
+use std::sync::Arc;
+use zip::{CompressionMethod, ZipArchive};
+
+/// The most bytes of one tag or text. A cell has 32,767 letters at most.
+const TEXT_MAX: usize = 1 << 20;
+
+/// A place in a file. Each copy moves by itself.
+#[derive(Clone)]
+pub struct Place {
+    file: Arc<File>,
+    /// The length of the file.
+    pub bytes: u64,
+    at: u64,
+}
+
+impl Place {
+    pub fn new(file: File) -> io::Result<Place> {
+        Ok(Place { bytes: file.metadata()?.len(), file: Arc::new(file), at: 0 })
+    }
+}
+
+impl Read for Place {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let read = self.file.read_at(buffer, self.at)?;
+        self.at += read as u64;
+        Ok(read)
+    }
+}
+
+impl Seek for Place {
+    fn seek(&mut self, to: SeekFrom) -> io::Result<u64> {
+        let at = match to {
+            SeekFrom::Start(at) => Some(at),
+            SeekFrom::End(by) => self.bytes.checked_add_signed(by),
+            SeekFrom::Current(by) => self.at.checked_add_signed(by),
+        };
+        self.at = at.ok_or(io::ErrorKind::InvalidInput)?;
+        Ok(self.at)
+    }
+}
+
+/// A part of the archive.
+#[derive(Clone)]
+pub struct ZipPart {
+    stored: Place,
+    stored_bytes: u64,
+    is_deflated: bool,
+    crc: u32,
+    /// The length of its XML.
+    pub bytes: u64,
+}
+
+/// The parts of an archive by their [`path`]. None if the file is no archive.
+pub fn list(file: &Place) -> Option<HashMap<String, ZipPart>> {
+    let mut archive = ZipArchive::new(BufReader::new(file.clone())).ok()?;
+    let count = archive.len();
+    let part = |number| {
+        let found = archive.by_index_raw(number).ok()?;
+        let part = ZipPart {
+            stored: Place { at: found.data_start()?, ..file.clone() },
+            stored_bytes: found.compressed_size(),
+            is_deflated: found.compression() != CompressionMethod::Stored,
+            crc: found.crc32(),
+            bytes: found.size(),
+        };
+        Some((path("", &found.name().ok()?), part))
+    };
+    (0..count).map(part).collect()
+}
+
+/// The path of a part to which another one in a folder refers. Programs differ in capitals and slashes.
+pub fn path(folder: &str, target: &str) -> String {
+    let target = target.replace('\\', "/").to_lowercase();
+    let folder = if target.starts_with('/') { "" } else { folder };
+    let mut steps = Vec::new();
+    for step in folder.split('/').chain(target.split('/')) {
+        match step {
+            "" | "." => {}
+            ".." => _ = steps.pop(),
+            step => steps.push(step),
+        }
+    }
+    steps.join("/")
+}
+
+impl ZipPart {
+    /// Its bytes. Reading fails at their end if they were changed.
+    pub fn read(&self) -> impl BufRead + Send + use<> {
+        let stored = self.stored.clone().take(self.stored_bytes);
+        let bytes: Box<dyn Read + Send> =
+            if self.is_deflated { Box::new(DeflateDecoder::new(stored)) } else { Box::new(stored) };
+        BufReader::with_capacity(1 << 16, Checked { bytes: CrcReader::new(bytes), crc: self.crc })
+    }
+
+    pub fn xml(&self) -> Xml {
+        Xml::new(self.read())
+    }
+}
+
+struct Checked {
+    bytes: CrcReader<Box<dyn Read + Send>>,
+    crc: u32,
+}
+
+impl Read for Checked {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        match self.bytes.read(buffer)? {
+            0 if self.bytes.crc().sum() != self.crc => Err(io::ErrorKind::InvalidData.into()),
+            read => Ok(read),
+        }
+    }
+}
+
+/// A step through XML.
+pub enum Step<'a> {
+    Start(BytesStart<'a>),
+    /// The end of an element. It follows the start of an empty one, too.
+    End,
+    Other,
+}
+
+/// XML that is read tag by tag.
+pub struct Xml {
+    reader: quick_xml::Reader<Take<Box<dyn BufRead + Send>>>,
+    buffer: Vec<u8>,
+}
+
+impl Xml {
+    pub fn new(bytes: impl BufRead + Send + 'static) -> Xml {
+        let bytes: Box<dyn BufRead + Send> = Box::new(bytes);
+        let mut reader = quick_xml::Reader::from_reader(bytes.take(0));
+        let config = reader.config_mut();
+        (config.expand_empty_elements, config.check_end_names, config.allow_unmatched_ends) =
+            (true, false, true);
+        Xml { reader, buffer: Vec::new() }
+    }
+
+    fn event(&mut self) -> Result<Event<'_>, String> {
+        self.buffer.clear();
+        self.reader.get_mut().set_limit(TEXT_MAX as u64);
+        let event = self.reader.read_event_into(&mut self.buffer).map_err(|_| damaged())?;
+        if self.reader.get_ref().limit() == 0 { Err(damaged()) } else { Ok(event) }
+    }
+
+    /// The next step. None at the end of the part.
+    pub fn step(&mut self) -> Result<Option<Step<'_>>, String> {
+        Ok(match self.event()? {
+            Event::Start(tag) => Some(Step::Start(tag)),
+            Event::End(_) => Some(Step::End),
+            Event::Eof => None,
+            _ => Some(Step::Other),
+        })
+    }
+
+    /// Passes the start of each further element to `each`, with its name.
+    pub fn each(&mut self, mut each: impl FnMut(&str, &BytesStart<'_>)) -> Result<(), String> {
+        while let Some(step) = self.step()? {
+            if let Step::Start(tag) = step {
+                each(tag.local_name().into_inner(), &tag);
+            }
+        }
+        Ok(())
+    }
+
+    /// Reads up to the end of the element that has just begun, and adds its letters to a text.
+    pub fn letters(&mut self, text: &mut String) -> Result<(), String> {
+        let mut depth = 1;
+        while depth > 0 {
+            match self.event()? {
+                Event::Start(_) => depth += 1,
+                Event::End(_) => depth -= 1,
+                Event::Text(letters) => *text += &letters,
+                Event::CData(letters) => *text += &letters,
+                Event::GeneralRef(name) => match resolve_xml_entity(&name) {
+                    Some(letter) => *text += letter,
+                    None => text.push(name.resolve_char_ref().ok().flatten().ok_or_else(damaged)?),
+                },
+                Event::Eof => return Err(damaged()),
+                _ => {}
+            }
+            if text.len() > TEXT_MAX {
+                return Err(damaged());
+            }
+        }
+        Ok(())
+    }
+
+    /// Reads the text of a cell that has just begun. It may have parts in several fonts, and its pronunciation.
+    pub fn rich_text(&mut self) -> Result<String, String> {
+        let (mut text, mut depth) = (String::new(), 1);
+        while depth > 0 {
+            match self.step()?.ok_or_else(damaged)? {
+                Step::Start(tag) if tag.local_name().into_inner() == "t" => self.letters(&mut text)?,
+                Step::Start(tag) if tag.local_name().into_inner() == "rPh" => {
+                    self.letters(&mut String::new())?
+                }
+                Step::Start(_) => depth += 1,
+                Step::End => depth -= 1,
+                Step::Other => {}
+            }
+        }
+        Ok(unescaped(text))
+    }
+}
+
+/// The value of an attribute, whatever its namespace.
+pub fn attribute(tag: &BytesStart<'_>, name: &str) -> Option<String> {
+    let mut all = tag.attributes();
+    let found = all.with_checks(false).flatten().find(|one| one.key.local_name().into_inner() == name)?;
+    found.normalized_value(XmlVersion::Implicit1_0).ok().map(String::from)
+}
+
+/// Replaces `_x000D_` by its letter.
+pub fn unescaped(text: String) -> String {
+    if !text.contains("_x") {
+        return text;
+    }
+    let (mut plain, mut rest) = (String::new(), text.as_str());
+    while let Some((before, behind)) = rest.split_once("_x") {
+        let code = behind.get(..5).and_then(|code| u32::from_str_radix(code.strip_suffix('_')?, 16).ok());
+        plain += before;
+        let letter = code.and_then(char::from_u32);
+        plain += &letter.map_or_else(|| "_x".to_owned(), String::from);
+        rest = if letter.is_some() { &behind[5..] } else { behind };
+    }
+    plain + rest
+}

@@ -1,0 +1,281 @@
+//! The finance staff of two provinces, a city and a hospital, each with its own certificate. They know nothing but
+//! what their sheets say.
+
+use crate::family::{FATHER, HOSPITAL, SUZHOU, ZHENGZHOU, bind, furnish, month, today, yuan};
+use crate::one::set;
+use crate::program::{Secured, gongji};
+use calamine::{Data, Range, Reader, Xlsx, open_workbook};
+use client::{Caller, InstitutionKind};
+use rust_xlsxwriter::Workbook;
+use serde_json::Value;
+use std::collections::BTreeMap;
+use std::fs;
+use std::time::Duration;
+
+const LUOYANG: &str = "410300";
+const CLINIC: &str = "H41030000002";
+/// The row of the headings, from 0.
+const HEADINGS: usize = 2;
+
+/// Moves to the second day of the next month.
+fn next_month(office: &Secured) {
+    set(&office.one.clock, office.one.clock.now().month().next().start().0 + 86_400_000);
+}
+
+/// A month in which Suzhou pays 650.00 in Zhengzhou, and 300.00 in Luoyang. Jiangsu's fund has 400.00. Returns the
+/// month, and the first payment.
+async fn spend(office: &Secured) -> (String, String) {
+    next_month(office);
+    let (one, national) = (&office.one, office.one.national());
+    one.done(national.register_area(LUOYANG)).await;
+    one.done(national.set_area_open(LUOYANG, one.now() + Duration::from_secs(60))).await;
+    one.later(Duration::from_secs(120));
+    furnish(one, yuan("5000.00")).await;
+    bind(one, yuan("2000.00")).await;
+    let henan = one.acting_as(Caller::province("41"));
+    one.done(henan.register_institution(CLINIC, InstitutionKind::Hospital, LUOYANG, true)).await;
+    one.done(national.adjust_prepayment("32", yuan("400.00"))).await;
+    one.done(one.acting_as(Caller::province("32")).fund_prepayment("32", yuan("400.00"))).await;
+    let pay = async |at: &str, amount: &str| {
+        let paid = one.done(one.acting_as(Caller::institution(at)).settle(FATHER, at, yuan(amount))).await;
+        paid.settled().expect("a payment").payment.clone()
+    };
+    let first = pay(HOSPITAL, "650.00").await;
+    pay(CLINIC, "300.00").await;
+    (month(one), first)
+}
+
+async fn close(office: &Secured, month: &str) {
+    next_month(office);
+    office.one.done(office.one.national().close_period(month)).await;
+}
+
+/// A workbook that a clerk has built and opened.
+struct Opened<'a> {
+    office: &'a Secured,
+    who: &'static str,
+    path: String,
+    built: Value,
+    sheets: Vec<(String, Range<Data>)>,
+}
+
+async fn build<'a>(office: &'a Secured, who: &'static str, month: &str) -> Opened<'a> {
+    let out = office.path(&format!("out-{who}"));
+    let built = office.run(who, &["statement", "build", month, "--out", &out, "-o", "json"]).await.json(0);
+    let path = format!("{out}/gongji-{month}-{who}.xlsx");
+    let sheets = open_workbook::<Xlsx<_>, _>(&path).expect("a workbook").worksheets();
+    Opened { office, who, path, built, sheets }
+}
+
+impl Opened<'_> {
+    /// The place of the cell below a heading, in the first row that has this name.
+    fn place(&self, sheet: &str, name: &str, heading: &str) -> (usize, (u32, u32)) {
+        let number = self.sheets.iter().position(|(known, _)| known == sheet).expect(sheet);
+        let rows: Vec<&[Data]> = self.sheets[number].1.rows().collect();
+        let row = rows.iter().position(|row| row[..3].iter().any(|cell| cell == name)).expect(name);
+        let column = rows[HEADINGS].iter().position(|cell| cell == heading).expect(heading);
+        (number, (row as u32, column as u32))
+    }
+
+    fn text(&self, sheet: &str, name: &str, heading: &str) -> String {
+        let (number, place) = self.place(sheet, name, heading);
+        self.sheets[number].1.get_value(place).expect("a cell").to_string()
+    }
+
+    /// Amounts in whole yuan.
+    fn yuan<const N: usize>(&self, sheet: &str, name: &str, headings: [&str; N]) -> [i64; N] {
+        headings.map(|heading| format!("0{}", self.text(sheet, name, heading)).parse().expect("yuan"))
+    }
+
+    fn write(mut self, sheet: &str, name: &str, cells: &[(&str, &str)]) -> Self {
+        for (heading, text) in cells {
+            let (number, place) = self.place(sheet, name, heading);
+            self.sheets[number].1.set_value(place, Data::String((*text).into()));
+        }
+        self
+    }
+
+    /// Saves the workbook, and has it approved twice. Returns the totals that the second person sees.
+    async fn approve(&self) -> Vec<String> {
+        let mut book = Workbook::new();
+        for (name, cells) in &self.sheets {
+            let sheet = book.add_worksheet().set_name(name).expect("a name");
+            for (row, column, cell) in cells.used_cells() {
+                let written = match cell {
+                    Data::Float(number) => sheet.write(row as u32, column as u16, *number),
+                    other => sheet.write(row as u32, column as u16, other.to_string()),
+                };
+                written.expect("written");
+            }
+        }
+        book.save(&self.path).expect("saved");
+        let submit = ["statement", "submit", &self.path, "-o", "json"];
+        let shown = self.office.run(self.who, &submit).await.json(0);
+        let approve = [&submit[..], &["--approve", shown["code"].as_str().expect("a code")]].concat();
+        for result in ["done", "done before"] {
+            let sent = self.office.run(self.who, &approve).await.json(0);
+            let mut lines = sent["lines"].as_array().expect("lines").iter();
+            assert!(
+                lines.all(|line| line["result"] == result) && sent["totals"] == shown["totals"],
+                "{sent}"
+            );
+        }
+        let totals =
+            shown["totals"].as_array().expect("totals").iter().filter(|total| !total["province"].is_null());
+        let fields = ["mark", "direction", "province", "amount", "to_payee", "to_fund"];
+        totals.map(|total| fields.map(|field| total[field].as_str().expect("a text")).join(" ")).collect()
+    }
+}
+
+/// The money that has reached each area and the fund, less what has left it, in yuan.
+#[derive(Default)]
+struct Bank(BTreeMap<&'static str, i64>);
+
+impl Bank {
+    fn wire(&mut self, from: &'static str, to: &'static str, yuan: i64) {
+        *self.0.entry(from).or_default() -= yuan;
+        *self.0.entry(to).or_default() += yuan;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_month_is_paid_from_the_sheets_alone() {
+    const CONFIRM: &[(&str, &str)] = &[("处理", "确认")];
+    const ORDERED: [&str; 3] = ["付给收方", "归还预付金", "待双方确认"];
+    let office = Secured::new().await;
+    let (one, mut bank) = (&office.one, Bank::default());
+    let (first, payment) = spend(&office).await;
+    close(&office, &first).await;
+    let second = month(one);
+    one.done(one.acting_as(Caller::institution(HOSPITAL)).refund(&payment).only(yuan("250.00"))).await;
+
+    // Henan has the advance, and confirms everything. Jiangsu disputes one line.
+    let henan = build(&office, "41", &first).await;
+    for (area, name) in [(ZHENGZHOU, "郑州"), (LUOYANG, "洛阳")] {
+        bank.wire("fund", area, henan.yuan("清算", name, ["预付金垫付"])[0]);
+    }
+    let cover: Vec<String> =
+        henan.sheets[0].1.rows().nth(4).expect("Jiangsu").iter().map(Data::to_string).collect();
+    assert_eq!(cover[5..9], ["950", "400", "", "550"], "the advance is not outstanding");
+    assert_eq!(
+        henan.write("付款单", "江苏省", CONFIRM).approve().await,
+        ["确认 receivable 32 950.00 0.00 0.00"]
+    );
+    let dispute = [("处理", "有异议：重复计算"), ("异议案号或银行流水号", "苏医保异[2026]3号")];
+    let jiangsu = build(&office, "32", &first).await;
+    assert_eq!(jiangsu.yuan("付款单", "河南省", ORDERED), [0, 0, 950]);
+    let jiangsu = jiangsu.write("付款单", "河南省", CONFIRM).write("清算", "河南洛阳", &dispute);
+    let totals = ["确认 payable 41 650.00 0.00 0.00", "有异议：重复计算 payable 41 300.00 0.00 0.00"];
+    assert_eq!(jiangsu.approve().await, totals);
+    let marked = fs::read(&jiangsu.path).expect("a workbook");
+    let told = build(&office, "41", &first).await.text("清算", "洛阳", "异议内容");
+    assert_eq!(told, "重复计算，案号 苏医保异〔2026〕3号（江苏提出）");
+    office.run("41", &["query", "clearing", &first, "--province", "河南"]).await.done("苏医保异〔2026〕3号");
+
+    // Suzhou pays two equal parts, each from a new workbook with the same name. The fund gets its money first.
+    for (reference, to_payee, to_fund) in [("GH-1", 0, 300), ("GH-2", 200, 100)] {
+        let sheet = build(&office, "32", &first).await;
+        assert_eq!(sheet.built["kept"].as_array().map(Vec::len), Some(1));
+        let fund = sheet.yuan("清算", "河南郑州", ["尚需归还预付金"])[0].min(300);
+        bank.wire(SUZHOU, "fund", fund);
+        bank.wire(SUZHOU, ZHENGZHOU, 300 - fund);
+        let part = [("处理", "部分付款"), ("部分付款金额", "300"), ("异议案号或银行流水号", reference)];
+        let totals = sheet.write("清算", "河南郑州", &part).approve().await;
+        assert_eq!(totals, [format!("部分付款 payable 41 300.00 {to_payee}.00 {to_fund}.00")]);
+    }
+    assert_eq!(fs::read(jiangsu.path.replace(".xlsx", "-kept-1.xlsx")).ok(), Some(marked));
+
+    // The dispute is ended, and the rest goes to Henan in one sum. Henan divides it by its own sheet.
+    let sheet = build(&office, "32", &first).await;
+    assert_eq!(sheet.yuan("付款单", "河南省", ORDERED), [50, 0, 300]);
+    sheet.write("清算", "河南洛阳", CONFIRM).approve().await;
+    let (sheet, henan) = (build(&office, "32", &first).await, build(&office, "41", &first).await);
+    let [to_payee, to_fund, _] = sheet.yuan("付款单", "河南省", ORDERED);
+    bank.wire(SUZHOU, "Henan", to_payee);
+    bank.wire(SUZHOU, "fund", to_fund);
+    for (area, name) in [(ZHENGZHOU, "郑州"), (LUOYANG, "洛阳")] {
+        bank.wire("Henan", area, henan.yuan("清算", name, ["尚需付给收方"])[0]);
+    }
+    let paid = [("处理", "已付款"), ("银行流水号", "GH-3")];
+    assert_eq!(
+        sheet.write("付款单", "河南省", &paid).approve().await,
+        ["已付款 payable 41 350.00 350.00 0.00"]
+    );
+    assert_eq!(bank.0, [(SUZHOU, -950), (ZHENGZHOU, 650), (LUOYANG, 300), ("Henan", 0), ("fund", 0)].into());
+
+    // The late refund is a debt of the next month, in the other direction.
+    close(&office, &second).await;
+    build(&office, "32", &second).await.write("付款单", "河南省", CONFIRM).approve().await;
+    build(&office, "41", &second).await.write("付款单", "江苏省", CONFIRM).approve().await;
+    let sheet = build(&office, "41", &second).await;
+    bank.wire(ZHENGZHOU, SUZHOU, sheet.yuan("付款单", "江苏省", ORDERED)[0]);
+    sheet.write("付款单", "江苏省", &paid).approve().await;
+
+    assert_eq!(bank.0, [(SUZHOU, -700), (ZHENGZHOU, 400), (LUOYANG, 300), ("Henan", 0), ("fund", 0)].into());
+    for month in [&first, &second] {
+        let lines = one.client.clearing(month).all().await.expect("lines");
+        assert!(!lines.is_empty() && lines.iter().all(|line| line.outstanding == "0.00"), "{lines:?}");
+    }
+    let fund = office.run("32", &["query", "fund", "32", "-o", "json"]).await.json(0);
+    assert_eq!(fund["fund"]["balance"], "400.00");
+    office.one.node.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_city_has_its_statement_and_a_hospital_its_month() {
+    let office = Secured::new().await;
+    let one = &office.one;
+    let (month, payment) = spend(&office).await;
+    // Nanjing owes Zhengzhou, too, and Suzhou must not see it.
+    let (nanjing, other) = ("320100", "6f9619ff-8b86-4011-b42d-00c04fc96401");
+    one.done(one.national().register_area(nanjing)).await;
+    one.done(one.national().set_area_open(nanjing, one.now() + Duration::from_secs(60))).await;
+    one.later(Duration::from_secs(86_400));
+    let agency = one.acting_as(Caller::agency(nanjing));
+    one.done(agency.enrol_person(other, client::Insurance::Employee, nanjing)).await;
+    one.done(agency.credit_account(other, yuan("90.00"), &month)).await;
+    one.done(one.acting_as(Caller::person(other)).activate_wallet(other)).await;
+    let hospital = one.acting_as(Caller::institution(HOSPITAL));
+    let own = one.done(hospital.settle(other, HOSPITAL, yuan("7.00"))).await;
+    one.done(hospital.refund(&payment).only(yuan("50.00"))).await;
+
+    let file = office.path("theirs.csv");
+    let own = &own.settled().expect("a payment").payment;
+    let head = "结算ID,个人负担总金额,个人账户支出,共济支付,现金支付,退费结算标志";
+    fs::write(&file, format!("{head}\n{payment},650,0,650,0,0\n{own},7,7,0,0,0\n{payment},50,0,50,0,1\n"))
+        .expect("written");
+    let reconcile = ["reconcile", "--institution", HOSPITAL, "--month", &month, "--theirs", &file];
+    let running = office.run(HOSPITAL, &[&reconcile[..], &["-o", "json"]].concat()).await.json(0);
+    assert!(running["month_over"] == false && running["compared"]["centre"]["rows"] == "3", "{running}");
+    assert!(
+        running["days"][1]["day"] == today(one) && running["days"][1]["amounts"]["psn_part_amt"] == "-43.00",
+        "{running}"
+    );
+    close(&office, &month).await;
+    let over = office.run(HOSPITAL, &reconcile).await.done("607.00").done("balanced");
+    assert!(!over.out.contains("not over"), "{over:?}");
+
+    let suzhou = build(&office, SUZHOU, &month).await;
+    let built = &suzhou.built;
+    assert!(built["agrees"] == true && built["payable"] == "900.00" && built["movements"] == "3", "{built}");
+    assert_eq!(
+        suzhou.yuan("清算", "河南郑州", ["清算金额", "尚需付给收方", "尚需归还预付金"]),
+        [600, 207, 393]
+    );
+    assert_eq!(build(&office, "32", &month).await.built["payable"], "907.00");
+    gongji(["statement", "diff", &office.path("out-320500"), &office.path("out-32")]).await.done("equal");
+    let lines = office.run(SUZHOU, &["query", "clearing", &month, "--area", SUZHOU]).await.done("207.00");
+    assert!(!lines.out.contains(nanjing), "{lines:?}");
+    let out = office.path("refused");
+    for (who, scope) in [
+        (SUZHOU, ["--area", nanjing]),
+        (SUZHOU, ["--province", "32"]),
+        ("41", ["--area", SUZHOU]),
+        (HOSPITAL, ["--area", ZHENGZHOU]),
+    ] {
+        let ran =
+            office.run(who, &[&["statement", "build", &month, "--out", &out], &scope[..]].concat()).await;
+        assert_eq!(ran.code, 7, "{who}: {ran:?}");
+    }
+    office.one.node.shutdown().await;
+}
