@@ -96,6 +96,18 @@ impl Client {
         Ok(ask!(self.find_payment(question) -> payments))
     }
 
+    /// The money that would pay a person's bill now, and the obstacles of the sources that would pay nothing. Without an
+    /// institution, the bill is one of the person's own area.
+    pub async fn spendable(
+        &self,
+        person: impl Into<String>,
+        institution: Option<&str>,
+    ) -> Result<Read<pb::Spendable>, Error> {
+        let (person, institution) = (person.into(), institution.unwrap_or_default().to_owned());
+        let question = pb::GetSpendableRequest { person, institution, consistency: self.consistency.into() };
+        ask!(self.get_spendable(question) -> spendable).found("spendable")
+    }
+
     /// The credit, funding or debit that has used a reference in an area. Fails with [`Error::Absent`] if none has.
     pub async fn booking(
         &self,

@@ -9,7 +9,6 @@ export const en = {
   search: {
     '': 'Id, amount, place', unknown: 'Not understood. ',
     examples: 'For example: 47311206-2, a reference, 486.20 yuan, October, Jiangsu Henan',
-    day: 'A date finds no payment: enter an id, a reference or an amount',
     any: 'Find the id, reference or amount {reference}', month: 'Month {id}', person: 'Person', payment: 'Payment {id}',
     reference: 'Reference {reference}', institution: 'Payments to {id}', amount: 'Payments of {id}',
   },
@@ -26,13 +25,10 @@ export const en = {
   money: 'Yuan',
   person: {
     '': 'Person', first: '{total} yuan can be spent now',
-    both: "{own} in their own account, {left} left of {count} {count:relative's quota|relatives' quotas}.",
-    own: 'All of it in their own account; no relative gives a quota.',
-    quotas: "From {count} {count:relative's quota|relatives' quotas}; no account of their own.",
-    nothing: 'No account of their own, and no relative gives a quota.', suspended: 'Payments are suspended',
+    suspended: 'Payments are suspended',
     'suspended.more': 'Since {since}, case {file}.', deceased: 'Registered as deceased',
     'deceased.more': 'The balance can only be paid to the heirs.', order: 'Spent in this order',
-    cash: 'When nothing else is left', payments: 'Payments', unpaid: 'No payments yet.', more: 'Earlier ones',
+    cash: 'When nothing else is left', payments: 'Payments', more: 'Earlier ones',
     given: 'Quotas for the family', another: 'Find another person', id: 'Person', insured: 'Insured in',
     insurance: 'Insurance', retired: ', retired', status: 'Status', wallet: 'Wallet', open: 'Open',
     closed: 'Not open', reserved: 'Kept for relatives', held: 'Held', outside: 'Kept by the province, which knows its balance',
@@ -199,7 +195,6 @@ export const en = {
     'several.more': 'All have the reference {reference}. Choose one.', another: 'Find another payment',
     payment: 'Payment', institution: 'Institution', use: 'For', reference: 'Reference', bill: 'Bill',
     total: 'Whole fee', fund: 'Paid by the fund', check: 'Receipt',
-    passed: 'The {donor} did not pay', 'passed.more': '{reason}.',
   },
   // Why a relative did not pay, as in proto/gongji/v1/reason.proto.
   passed: {
@@ -247,7 +242,6 @@ export const en = {
   },
   quota: {
     parts: '{limit} in all, {used} used', held: ', {held} held', direct: 'Paid directly',
-    left: '{unused} of {limit} left',
   },
   insurance: { EMPLOYEE: "Employees'", RESIDENT: "Residents'" },
   insured: {
@@ -286,5 +280,69 @@ export const en = {
     more: 'A receipt file (.tlog-proof) has the signatures of the provinces, and needs no trust in a node.',
     signed: 'Choose a file, and check its signatures', paper: 'On paper only',
     compare: 'Find the payment, and compare the amounts',
+  },
+
+  // The reader's certificate.
+  reader: {
+    one: 'Only records that concern {name} are shown.', several: 'Only records that concern the names in your certificate are shown.',
+    gap: ' ', unseen: 'There is no such person, or your certificate does not show them',
+    other: 'To see it, sign in with a certificate that has the right.', home: 'To the first page', check: 'Your certificate',
+    receipt: 'Save the receipt',
+  },
+  // The payments of a day.
+  daily: {
+    '': 'List by day and state', of: 'Payments of {day}', day: 'Day', all: 'All states', show: 'Show', save: 'Save as csv',
+    none: 'There is no such payment on this day.', share: 'Personal share', aid: 'Mutual aid', refunded: 'Refunded',
+    reconcile: 'To reconcile',
+    PAID: 'Paid', PARTLY_REFUNDED: 'Partly refunded', REFUNDED: 'Fully refunded', REVERSED: 'Reversed',
+  },
+  refund: {
+    undone: 'A refund of {amount} was reversed', less: 'After refunds, {payer} owes {payee} {amount} yuan less',
+    missing: 'Earlier refunds are not listed',
+    'missing.more': 'They count in the months in which they were made. The amounts below leave them out.',
+  },
+  advanced: 'The prepayment fund has advanced {advanced} of it. That goes back to the fund, not to the payee; {refilled} is back.',
+  dispute: {
+    '': 'Disputed by {name} on {day}: {reason}, case {file}', SUM_DIFFERS: 'the sum differs',
+    SETTLEMENT_UNKNOWN: 'a settlement is unknown', COUNTED_TWICE: 'counted twice', OTHER: 'another reason',
+  },
+  // The page of a person.
+  overview: {
+    in: 'For a bill of an institution in {area}.', at: 'For a bill of {institution} in {area}.',
+    barred: ' {count} other {count:source|sources} cannot pay; the reasons are below.',
+    nothing: ' They have no account of their own, and no relation.', refused: 'No bill can be paid now. {why}',
+    place: 'For a bill of this institution', code: 'Enter the 12 characters of its code',
+    identity: 'Do not enter identity numbers here: the ledger has none. gongji query overview finds the id for a number.',
+    short: 'This is a short form: enter the whole id', available: 'Available in the account', returning: 'Returns on {day}',
+    credited: 'All credits', debited: 'All debits', paid_out: 'All payouts', relation: 'relation',
+    direct: 'Direct aid, {used} used so far', until: ', valid until {time}', returned: ', {amount} returned to the donor',
+    unused: '{amount} unused', to: 'To a {kin}', from: 'From a {kin}', cash: 'Why {cash} was paid in cash',
+    unpaid: 'No bill or premium of their own yet.', aid: 'Paid for relatives', proposed: 'Relations that are not accepted yet',
+    'ended.received': 'Ended relations, as beneficiary', 'ended.given': 'Ended relations, as donor', grants: 'Added to quotas',
+  },
+  obstacle: {
+    '': '{who}: {why}', NO_OWN_MONEY: 'The own account has no money left, or was not chosen', NO_QUOTA: 'There is no quota to pay from',
+    NOT_ACCEPTED: 'The relation was not accepted', ENDED: 'The relation ended on {day} ({cause})',
+    NO_RELATION: 'No relative gives money', INSTITUTION_UNKNOWN: 'The institution is not registered',
+    INSTITUTION_CLOSED: 'The institution does not accept the wallet', INSTITUTION_SUSPENDED: 'The institution is suspended',
+    skipped: 'Relatives who were passed over', ask: "The patient's agency can tell of other reasons.",
+  },
+  relation: { PROPOSED: 'Not accepted yet', CLOSED: 'Closed on {day}, never accepted', RELEASED: 'Ended on {day} ({cause})' },
+  cause: {
+    DONOR: 'by the donor', BENEFICIARY: 'by the beneficiary', TRANSFER: 'a party transferred the insurance',
+    TERMINATION: "a party's insurance ended", DEATH: 'a party died', INSURANCE_CHANGE: 'a party changed the kind of insurance',
+  },
+  application: {
+    '': 'Applications for quota', OPEN: 'Waits for the province', FUNDED: 'Funded', DECLINED: 'Declined: {reason}', LAPSED: 'Lapsed',
+  },
+  declined: {
+    BALANCE_EXCEEDED: 'the balance is too low', BELOW_FLOOR: 'too little would stay in the account',
+    ACCOUNT_UNKNOWN: 'there is no such account', ACCOUNT_BLOCKED: 'the account is blocked', OTHER: 'another reason',
+  },
+  booking: {
+    '': 'Credits and debits (credits without a reference are only in the total)', CREDIT: 'Credit: {why}',
+    FUNDING: 'Frozen by the province for a quota', DEBIT: 'Debit: {why}', CONTRIBUTION: 'contribution',
+    OPENING_BALANCE: 'opening balance', INTEREST: 'interest', CORRECTION: 'correction',
+    SPENT_AT_HOME: "spent through the province's platform", RETURNED: "returned to the province's book",
   },
 };

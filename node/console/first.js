@@ -15,7 +15,9 @@
   }
   const dark = matchMedia('(prefers-color-scheme: dark)').matches;
   document.documentElement.dataset.theme = kept || (dark ? 'dark' : 'light');
-  const texts = { rel: 'modulepreload', href: lang === 'en' ? 'en.js' : 'zh.js' };
+  const isEnglish = lang ? lang === 'en' : !/^zh/i.test(navigator.language);
+  document.documentElement.lang = isEnglish ? 'en' : 'zh-CN';
+  const texts = { rel: 'modulepreload', href: isEnglish ? 'en.js' : 'zh.js' };
   document.head.append(Object.assign(document.createElement('link'), texts));
 
   const control = new AbortController(), headers = { accept: 'application/vnd.gongji+json' };

@@ -1,25 +1,28 @@
 // The page of a record before its id is given, or when there is no such record: a field, and the latest payments. It also
 // lists the payments that were found.
-import { area } from './areas.js';
+import { area, city } from './areas.js';
 import { h } from './dom.js';
 import { addr, another, answer, command, refunded, section } from './parts.js';
-import { find, ifAllowed } from './server.js';
+import { placeOf } from './provinces.js';
+import { find, hasRole, ifAllowed, own } from './server.js';
 import { follow } from './target.js';
-import { minute, money, second, short, t, word } from './words.js';
+import { minute, money, nameOf, second, short, t, word } from './words.js';
 
 /** The number of payments that are listed at a time. */
 const LISTED = 20;
 /** The most requests for them, and the number of payments that each one searches and lists at most. */
 const REQUESTS = 100, SEARCHED = 10_000, ANSWERED = 100;
+/** The most requests for a list that nobody has asked for. */
+const FEW = 5;
 
 /**
  * The latest payments that the reader may see, and `older`, from which on there may be more. Up to `searched` payments
  * of the ledger were compared.
  * @param {string} [filter] Such as `&amount=650.00`.
  */
-export async function latest(filter = '', before = '', wanted = LISTED) {
+export async function latest(filter = '', before = '', wanted = LISTED, requests = REQUESTS) {
   const found = { latest: [], older: before, searched: 0 };
-  for (let asked = 0; asked < REQUESTS && found.latest.length < wanted; asked++) {
+  for (let asked = 0; asked < requests && found.latest.length < wanted; asked++) {
     const number = Math.min(ANSWERED, wanted - found.latest.length);
     const reply = await find(`/v1/activity?latest=${number}${filter}&before=${found.older}`);
     if (!reply) break;
@@ -32,7 +35,7 @@ export async function latest(filter = '', before = '', wanted = LISTED) {
 }
 
 /** A table of payments, or of their beneficiaries (`person`). Its rows lead to a page, and a button adds older ones. */
-export function recent(page, { latest: payments, older }, filter = '') {
+export function recent(page, { latest: payments, older }, filter = '', title = '') {
   const isPerson = page === 'person', known = new Set();
   const isNew = ({ beneficiary }) => !isPerson || !known.has(beneficiary) && known.add(beneficiary);
   const row = one => h('tr', isPerson
@@ -52,7 +55,7 @@ export function recent(page, { latest: payments, older }, filter = '') {
     more.disabled = false;
     more.hidden = !older;
   } }, t('lookup.older'));
-  return payments.length > 0 && section(t(isPerson ? 'lookup.people' : 'lookup.latest'), h('table',
+  return (payments.length > 0 || !!older) && section(title || t(isPerson ? 'lookup.people' : 'lookup.latest'), h('table',
     h('thead', h('tr', heads.map((key, at) => h(at > 1 ? 'th.number' : 'th', t(key))))), body), more);
 }
 
@@ -66,18 +69,32 @@ export function results(found, by, filter = '') {
     recent('payment', found, filter), command(`gongji query payment ID${addr()}`));
 }
 
-/** Asks for a payment or a person. `missing` is one that was not found, and `looked` says where. */
-export async function lookup(kind, missing = '', looked = t('lookup.again')) {
-  const hint = h('output'), payments = await latest().catch(ifAllowed) || { latest: [] };
-  const input = h('input', { value: missing, 'aria-label': t(`lookup.${kind}`), autocomplete: 'off',
-    spellcheck: 'false' });
+/** Says whose records the certificate shows. Empty if it shows all. */
+export function scope() {
+  if (hasRole('national', 'auditor')) return '';
+  const [role, code = ''] = own.names[0], name = role === 'institution' ? code : city(code);
+  return t(own.names.length > 1 ? 'reader.several' : 'reader.one', { name: role === 'province' ? nameOf(placeOf(code)) : name });
+}
+
+/** A field in which everything can be searched for. */
+export function field(kind, value = '') {
+  const hint = h('output');
+  const input = h('input', { value, 'aria-label': t(`lookup.${kind}`), autocomplete: 'off', spellcheck: 'false' });
   const submit = event => {
     event.preventDefault();
     hint.textContent = follow(input.value);
   };
-  return h('div.lookup',
-    answer(t(`lookup.${kind}${missing && '.missing'}`, { text: missing }), missing ? looked : t(`lookup.${kind}.more`)),
-    h('section', h('form', { onsubmit: submit }, input, h('button', t('lookup.find')), hint),
-      kind === 'payment' && h('p.muted', t('lookup.forms'))),
-    recent(kind, payments), command(`gongji query ${kind} ID${addr()}`));
+  return h('section', h('form', { onsubmit: submit }, input, h('button', t('lookup.find')), hint),
+    h('p.muted', t(kind === 'payment' ? 'lookup.forms' : 'overview.identity')));
+}
+
+/** Asks for a payment or a person. `missing` is one that was not found, and `looked` says where. */
+export async function lookup(kind, missing = '', looked = t('lookup.again')) {
+  const payments = await latest('', '', LISTED, FEW).catch(ifAllowed) || { latest: [] };
+  const title = missing && kind === 'person' && scope() ? t('reader.unseen')
+    : t(`lookup.${kind}${missing && '.missing'}`, { text: missing });
+  return h('div.lookup', answer(title, [missing ? looked : t(`lookup.${kind}.more`), scope()].join(t('reader.gap'))),
+    field(kind, missing), kind === 'payment' && h('p.links', h('a', { href: '#/payment/day' }, t('daily'))),
+    recent(kind, payments),
+    command(`gongji query ${kind === 'person' ? 'overview --person-key FILE' : 'payment ID'}${addr()}`));
 }

@@ -2,7 +2,7 @@
 import { h, put } from './dom.js';
 import { nationPage } from './nation.js';
 import { addr, answer, command, problemWords } from './parts.js';
-import { get, meet, now, own, Problem } from './server.js';
+import { get, hasRole, meet, now, own, Problem } from './server.js';
 import { clock, day, nodeName, settings, speak, t } from './words.js';
 
 /** The pages, in the order of their keys. The first one must not wait for the modules of the others. */
@@ -15,18 +15,25 @@ const pages = {
   node: () => import('./nodes.js').then(found => found.nodePage),
   proof: () => import('./proof.js').then(found => found.proofPage),
 };
+/** The roles for which each page has something to show. */
+const WIDE = ['national', 'auditor', 'province'], WATCHING = [...WIDE, 'operator'];
+const readers = { nation: WATCHING, flow: WIDE, months: WIDE, payment: [...WIDE, 'agency', 'institution'],
+  person: [...WIDE, 'agency'], node: WATCHING };
+const isOpen = name => !readers[name] || hasRole(...readers[name]);
+/** The page of an address. Without one, it is the first that the reader may see. */
+const pageOf = id => Object.keys(pages).includes(id) ? id : Object.keys(pages).find(isOpen);
+
 /** The module that reads what is searched for. */
 const reader = () => import('./target.js');
 /** The pause before a page without an answer is tried again, and the time from which the page says that it waits. */
 const AGAIN_MS = 2000, WAIT_MS = 600;
 
-/** Keeps a choice in the browser, if it has storage. */
+/** Keeps a choice in the browser, for first.js. */
 function keep(key, value) {
   try {
-    if (value) localStorage.setItem(key, value);
-    return localStorage.getItem(key);
+    localStorage.setItem(key, value);
   } catch {
-    return null;
+    // No storage.
   }
 }
 
@@ -59,7 +66,7 @@ function frame() {
   const dark = settings.theme === 'dark';
   document.documentElement.lang = settings.lang === 'zh' ? 'zh-CN' : 'en';
   document.body.replaceChildren(
-    h('header.top', h('a.brand', { href: '#/nation', 'aria-label': t('home') },
+    h('header.top', h('a.brand', { href: '#/', 'aria-label': t('home') },
       h('svg', { viewBox: '0 0 24 24', 'aria-hidden': 'true' },
         h('path', { d: 'M3 4h12v12H3z' }), h('path.over', { d: 'M9 8h12v12H9z' })), h('b', t('brand'))),
     h('nav.tabs', { 'aria-label': t('pages') }, Object.keys(pages).map(id =>
@@ -93,6 +100,28 @@ function parts() {
 const unformed = () => h('div', answer(t('unformed', { name: nodeName(own.node) }), t('unformed.more'), 'behind'),
   command('gongji cluster init --help', t('unformed.next')));
 
+/** Marks the tab of a page, and hides those that are not for the reader. */
+function choosePage(name) {
+  document.title = `${t(`page.${name}`)} · ${t('brand')}`;
+  for (const link of document.querySelectorAll('.tabs a')) {
+    link.hidden = !isOpen(link.dataset.page);
+    if (link.dataset.page === name) link.setAttribute('aria-current', 'page');
+    else link.removeAttribute('aria-current');
+  }
+}
+
+/** The page for a `Problem`. Signing in again helps only somebody who is not signed in. */
+function trouble(problem) {
+  const words = problemWords(problem), option = addr(own.node || {});
+  if (problem.status === 401) return h('div', answer(words, t('denied.more')), command(`gongji console${option}`, t('node.next')));
+  if (problem.status === 403) {
+    return h('div.lookup', answer(words, t('reader.other')), h('p.links', h('a', { href: '#/' }, t('reader.home'))),
+      command('gongji cert show', t('reader.check')));
+  }
+  return h('div', answer(words, t('refused') + (problem.status ? '' : t('silent.again')), 'down'),
+    command(problem.status ? `gongji status${option}` : 'systemctl status gongji', t('node.next')));
+}
+
 /** Acts now, or when the tab is visible again. */
 function whenSeen(act) {
   if (document.hidden) document.addEventListener('visibilitychange', act, { once: true });
@@ -102,18 +131,15 @@ function whenSeen(act) {
 /** Shows the page of the address. While its answers are on their way, the old page stays for a moment. */
 async function route() {
   const [id, ...rest] = parts();
-  const name = Object.keys(pages).includes(id) ? id : 'nation', main = document.querySelector('main'), mine = ++turn;
+  const main = document.querySelector('main'), mine = ++turn;
   stops.forEach(stop => stop());
   stops = [];
   const later = (act, pause) => {
     const timer = setTimeout(() => whenSeen(() => mine === turn && act()), pause);
     stops.push(() => clearTimeout(timer));
   };
-  document.title = `${t(`page.${name}`)} · ${t('brand')}`;
-  for (const link of document.querySelectorAll('.tabs a')) {
-    if (link.dataset.page === name) link.setAttribute('aria-current', 'page');
-    else link.removeAttribute('aria-current');
-  }
+  let name = pageOf(id);
+  choosePage(name);
   const wait = setTimeout(() => {
     if (mine === turn && last !== name) main.replaceChildren(h('div', answer(t('waiting'))));
   }, WAIT_MS);
@@ -122,8 +148,12 @@ async function route() {
   try {
     // Browsers may remember that a module could not be loaded.
     if (isPartial && await get('/v1/server')) location.reload();
-    const [show] = await Promise.all([load(name), meet()]);
+    await Promise.all([load(name), meet()]);
+    name = pageOf(id);
+    if (mine === turn) choosePage(name);
     tick();
+    if (!isOpen(name)) throw new Problem(403);
+    const show = await load(name);
     if (own.cluster || name === 'proof') page = await show(rest, { live, again: pause => later(route, pause) });
     else {
       page = unformed();
@@ -131,21 +161,17 @@ async function route() {
     }
   } catch (problem) {
     if (problem.status === undefined) throw problem;
-    const isDenied = problem.status === 401 || problem.status === 403;
-    const more = isDenied ? t('denied.more') : t('refused') + (problem.status ? '' : t('silent.again'));
-    page = h('div', answer(problemWords(problem), more, isDenied ? 'well' : 'down'),
-      command(problem.status ? `gongji ${isDenied ? 'console' : 'status'}${addr(own.node || {})}`
-        : 'systemctl status gongji', t('node.next')));
-    if (!isDenied) later(route, AGAIN_MS);
+    page = trouble(problem);
+    if (problem.status !== 401 && problem.status !== 403) later(route, AGAIN_MS);
   } finally {
     clearTimeout(wait);
   }
   if (mine !== turn) return;
   const inMatrix = document.activeElement.matches('.matrix');
-  const isOpen = last === name && main.querySelector('details[open]');
+  const wasOpen = last === name && main.querySelector('details[open]');
   main.replaceChildren(page);
   if (inMatrix && main.querySelector('.matrix')) main.querySelector('.matrix').focus({ preventScroll: true });
-  if (isOpen && main.querySelector('details')) main.querySelector('details').open = true;
+  if (wasOpen && main.querySelector('details')) main.querySelector('details').open = true;
   if (last !== name) scrollTo(0, 0);
   last = name;
   // The others are there when they are wanted.
@@ -170,7 +196,7 @@ addEventListener('keydown', event => {
   if (event.key === 'Escape') document.activeElement.blur();
   if (event.ctrlKey || event.metaKey || event.altKey || /INPUT|TEXTAREA/.test(event.target.tagName)) return;
   const id = Object.keys(pages)[event.key - 1];
-  if (id) location.hash = `#/${id}`;
+  if (id && isOpen(id)) location.hash = `#/${id}`;
   if (event.key === '/') {
     event.preventDefault();
     document.querySelector('.search input').focus();
@@ -180,7 +206,7 @@ addEventListener('keydown', event => {
 });
 setInterval(tick, 1000);
 settings.theme = document.documentElement.dataset.theme;
-speak(keep('lang') === 'en' ? 'en' : 'zh').then(() => {
+speak(document.documentElement.lang === 'en' ? 'en' : 'zh').then(() => {
   frame();
   return route();
 });

@@ -5,7 +5,7 @@ import { lineRow, list, matrix } from './matrix.js';
 import { addr, answer, asOf, badge, bar, command, copyButton, facts, section } from './parts.js';
 import { pair } from './pair.js';
 import { placeOf } from './provinces.js';
-import { find, get, now, own } from './server.js';
+import { find, get, now, ownProvince } from './server.js';
 import { about, fen, money, monthAt, monthName, monthShort, monthsUntil, nameOf, sum, t, yuan } from './words.js';
 
 /** The pauses before a month is asked for again: while it is being closed, and while it is being paid. */
@@ -69,7 +69,7 @@ function fundBox(fund) {
 
 /** A month of a province: what is left to do, then whom it owes most. */
 function province({ month, closed: isClosed, lines, home }, fund) {
-  const name = nameOf(home), isOwn = home.code === own.node.province;
+  const name = nameOf(home), isOwn = home.code === ownProvince();
   const owed = lines.filter(line => line.from === home), due = lines.filter(line => line.to === home);
   const row = line => lineRow(line, link(month, line),
     line.from === home ? t('months.to', { name: nameOf(line.to) }) : t('months.from', { name: nameOf(line.from) }));
@@ -118,7 +118,7 @@ export async function monthsPage([given, payer, payee], { again }) {
   const month = /^\d{4}-\d\d$/.test(given || '') ? given : usual.month;
   const [first, second] = [payer, payee].map(code => placeOf(code || ''));
   const chosen = first && second && first !== second ? [first, second] : null;
-  const home = !chosen && first || placeOf(own.node.province);
+  const home = !chosen && first || placeOf(ownProvince());
   const provinces = chosen || (first ? [first] : []);
   const isClosed = !!(await positionsOf(month)).closed_at;
   if (!isClosed && month < present && await find(`/v1/months/${month}`)) {
@@ -128,7 +128,7 @@ export async function monthsPage([given, payer, payee], { again }) {
   }
 
   const [{ header, lines }, reply] = await Promise.all([clearingOf(month, isClosed),
-    home.code === own.node.province && find(`/v1/provinces/${home.code}/fund?month=${month}`)]);
+    home.code === ownProvince() && find(`/v1/provinces/${home.code}/fund?month=${month}`)]);
   const view = { month, closed: isClosed, lines, home };
   const listed = first && !chosen ? lines.filter(({ from, to }) => from === home || to === home) : lines;
   if (!isClosed || sum(lines, 'outstanding')) again(PAYING_MS);

@@ -1,9 +1,11 @@
 // Two provinces in a month: both directions, and how far each has come.
+import { city } from './areas.js';
 import { lineOf } from './clearing.js';
 import { h } from './dom.js';
 import { bar, facts, section } from './parts.js';
+import { placeOf } from './provinces.js';
 import { getAll } from './server.js';
-import { fen, nameOf, sum, t, word, yuan } from './words.js';
+import { day, fen, money, nameOf, sum, t, word, yuan } from './words.js';
 
 /** The uses of money, with the colours of their parts. */
 const USES = [['USE_INSTITUTION', 'first'], ['USE_PHARMACY', 'second'], ['USE_RESIDENT_PREMIUM', 'third'],
@@ -22,10 +24,21 @@ function ladder(line, closed) {
     done === all ? `✓ ${name}` : done ? `${name} ${done}/${all}` : `○ ${name}`)));
 }
 
-const side = (line, closed) => h('section.side',
-  h('h2', t('pair.owes', { from: nameOf(line.from), to: nameOf(line.to) })),
-  h('strong.figure', yuan(line.amount)), line.lines > 0 && ladder(line, closed),
-  line.disputed > 0 && h('p.muted', t('pair.disputes', { count: line.disputed })));
+/** The disputes of a line between two areas, each with its reason and its case number. */
+const disputes = ({ payer, payee, amount, disputes: all }) => all.map(({ at, province, reason, file }) =>
+  h('li', `${city(payer)} → ${city(payee)} ${money(amount)}`, h('p.muted',
+    t('dispute', { day: day(at), name: nameOf(placeOf(province)), reason: word('dispute', reason), file }))));
+
+/** One direction. The payee has what the payer's fund has advanced, so that part goes back to the fund. */
+async function side(month, line, closed) {
+  const filter = `payer_province=${line.from.code}&payee_province=${line.to.code}`;
+  const lines = closed && line.lines ? await getAll(`/v1/months/${month}/clearing?${filter}`, 'lines') : [];
+  const [advanced, refilled] = ['advanced', 'refilled'].map(key => sum(lines, one => fen(one[key])));
+  return h('section.side', h('h2', t('pair.owes', { from: nameOf(line.from), to: nameOf(line.to) })),
+    h('strong.figure', yuan(line.amount)), line.lines > 0 && ladder(line, closed),
+    advanced > 0 && h('p.muted', t('advanced', { advanced: yuan(advanced), refilled: yuan(refilled) })),
+    line.disputed > 0 && [h('p.muted', t('pair.disputes', { count: line.disputed })), h('ul.disputes', lines.map(disputes))]);
+}
 
 /** The payer's sums by use, from the obligations of its areas. */
 async function byUse(month, from, to) {
@@ -43,7 +56,7 @@ export async function pair({ month, closed, lines }, [from, to]) {
   const there = lineOf(lines, from, to), back = lineOf(lines, to, from), net = there.amount - back.amount;
   return [
     h('p.back', h('a', { href: `#/months/${month}` }, t('pair.back'))),
-    side(there, closed), side(back, closed),
+    await Promise.all([there, back].map(line => side(month, line, closed))),
     section(t('pair.net'), h('p', net === 0 ? t('pair.even')
       : [t('pair.pays', { name: nameOf(net > 0 ? from : to) }), h('b', yuan(Math.abs(net)))])),
     await byUse(month, from, to),

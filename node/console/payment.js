@@ -1,15 +1,16 @@
 // 付款查询: the life of one payment.
 import { area, city } from './areas.js';
+import { dailyPage } from './daily.js';
 import { h } from './dom.js';
 import { latest, lookup, results } from './lookup.js';
+import { whoseObstacle } from './obstacle.js';
 import { addr, another, answer, asOf, bar, command, facts, refunded } from './parts.js';
+import { saveButton } from './save.js';
 import { seek } from './seek.js';
-import { find, get, getAll, ifAllowed } from './server.js';
+import { find, get, hasRole } from './server.js';
 import { isInstitution } from './target.js';
 import { amountOf } from './typed.js';
-import {
-  donorOf, fen, minute, money, monthAt, monthName, second, short, sum, t, word, yuan,
-} from './words.js';
+import { donorOf, fen, minute, money, monthName, second, short, t, word, yuan } from './words.js';
 
 /** Finds a payment by its id, or by that of its refund or hold. Only a hold may have no payment. */
 async function findBy(id) {
@@ -17,7 +18,7 @@ async function findBy(id) {
   if (direct) return direct;
   const [refunded, held] = await Promise.all([find(`/v1/refunds/${id}`), find(`/v1/holds/${id}`)]);
   const { refund } = refunded || {}, { hold } = held || {}, { payment } = refund || hold || {};
-  return payment ? { ...await get(`/v1/payments/${payment}`), refund, hold } : held;
+  return payment ? { ...await get(`/v1/payments/${payment}`), hold } : held;
 }
 
 /** The parts of a payment that were paid, in the order of deduction. */
@@ -27,7 +28,7 @@ function partsOf(payment, relations) {
   const own = payment.own ? [part('own', t('part.own'), payment.own)] : [];
   const legs = payment.legs.map((leg, at) => {
     const donor = donorOf(relations[at]);
-    return part('aid', t('part.quota', { donor }), leg, donor);
+    return part('aid', t(relations[at] && relations[at].direct ? 'part.direct' : 'part.quota', { donor }), leg, donor);
   });
   const cash = part('cash', t('part.cash'), { amount: payment.cash, refunded: payment.cash_refunded });
   return [...payment.own_first ? [...own, ...legs] : [...legs, ...own], cash].filter(({ amount }) => amount > 0);
@@ -35,7 +36,8 @@ function partsOf(payment, relations) {
 
 function sentence(payment, parts) {
   const [aid, own] = ['aid', 'own'].map(kind => parts.filter(part => part.kind === kind)), paid = aid[0] ? aid : own;
-  const sums = { amount: money(payment.amount), part: yuan(sum(paid)) }, [first] = paid;
+  const [first] = paid;
+  const sums = { amount: money(payment.amount), part: first && money(aid[0] ? payment.aid : payment.own.amount) };
   if (payment.reversed || !first) return t(payment.reversed ? 'payment.reversed' : 'payment.cash', sums);
   const key = aid.length > 1 ? 'payment.family' : aid.length ? 'payment.aid' : 'payment.own';
   return t(key, { ...sums, part: t(paid.length === parts.length ? 'payment.all' : 'payment.some', sums),
@@ -49,38 +51,41 @@ function occasion(payment) {
     (back ? t('occasion.refunded', { amount: yuan(back) }) : t('stop'));
 }
 
-/** The steps of the clearing between a payer's area and that of the payee. */
-async function clearingOf(payment, payer, amount) {
-  const month = monthAt(payment.at), [from, to] = [payer.slice(0, 2), payment.area.slice(0, 2)];
-  const values = { month: monthName(month), payer: city(payer), payee: city(payment.area), amount: yuan(amount) };
-  const step = { more: t('life.owes', values), href: from !== to && `#/months/${month}/${from}/${to}` };
-  const closed = (await get(`/v1/months/${month}/positions`)).closed_at;
-  if (!closed) return [{ ...step, title: t('life.open', values), next: true }];
-  const lines = await getAll(`/v1/months/${month}/clearing?payer_province=${from}&payee_province=${to}`, 'lines');
-  const line = lines.find(one => one.payer === payer && one.payee === payment.area);
-  const counted = { ...step, title: t('life.clearing', values) };
-  if (!line) return [counted];
-  if (fen(line.outstanding) === 0) return [counted, { title: t('life.settled', values) }];
-  if (!line.payer_confirmed || !line.payee_confirmed) return [counted, { title: t('life.unconfirmed'), next: true }];
-  return [counted, { title: t('life.confirmed') }, { title: t('life.due', values), next: true }];
+/** True for readers who have the page of the months, and for those who have that of a person. */
+const seesMonths = () => hasRole('national', 'auditor', 'province'), seesPersons = () => seesMonths() || hasRole('agency');
+
+/** The steps of a payment's share in the clearing of a month. */
+function clearingOf({ month, payer, payee, amount, stage }) {
+  const [from, to] = [payer.slice(0, 2), payee.slice(0, 2)];
+  const values = { month: monthName(month), payer: city(payer), payee: city(payee), amount: money(amount.replace('-', '')) };
+  const step = { more: t(fen(amount) < 0 ? 'refund.less' : 'life.owes', values),
+    href: from !== to && seesMonths() && `#/months/${month}/${from}/${to}` };
+  if (stage === 'CLEARING_STAGE_OPEN') return [{ ...step, title: t('life.open', values), next: true }];
+  return [{ ...step, title: t('life.clearing', values) }, ...{
+    CLEARING_STAGE_UNCONFIRMED: [{ title: t('life.unconfirmed'), next: true }],
+    CLEARING_STAGE_DUE: [{ title: t('life.confirmed') }, { title: t('life.due', values), next: true }],
+    CLEARING_STAGE_PAID: [{ title: t('life.settled', values) }],
+  }[stage] || []];
 }
 
-async function life(payment, parts, { refund, hold }) {
-  const owed = new Map(), back = fen(payment.refunded), join = t('list.comma');
-  for (const { code, amount, back: returned } of parts) {
-    if (code && code !== payment.area) owed.set(code, (owed.get(code) || 0) + amount - returned);
-  }
-  const clearing = [...owed].filter(([, amount]) => amount > 0)
-    .map(one => clearingOf(payment, ...one).catch(ifAllowed));
+/** The step of a refund, or of its reversal. */
+function refundOf({ refund, at, amount, cash, own, legs, undoes }, parts) {
+  const aid = parts.filter(part => part.kind === 'aid');
+  const back = [fen(cash) > 0 && [t('part.cash'), cash], ...legs.map(leg => [aid[leg.leg].name, leg.amount]),
+    own && [t('part.own'), own.amount]];
+  return { at, id: refund, title: t(undoes ? 'refund.undone' : 'life.refund', { amount: money(amount) }),
+    more: back.filter(Boolean).map(([name, part]) => `${name} ${money(part)}`).join(t('list.comma')) };
+}
+
+function life(payment, parts, hold) {
   const names = parts.map(({ name }, at) => at ? name.toLowerCase() : name).join(t('life.then'));
-  const only = refund && fen(refund.amount) === back;
   const steps = [
     payment.authorised_at !== payment.at && { at: payment.authorised_at, id: hold && hold.hold, title: t('life.hold') },
     { at: payment.at, id: payment.payment, title: t('life.paid'), more: parts[1] && t('life.order', { parts: names }) },
-    back > 0 && { ...only && { at: refund.at, id: refund.refund }, title: t('life.refund', { amount: yuan(back) }),
-      more: parts.filter(part => part.back).reverse().map(part => `${part.name} ${yuan(part.back)}`).join(join) },
+    payment.refunds_missing && { title: t('refund.missing'), more: t('refund.missing.more') },
+    ...payment.refunds.map(refund => refundOf(refund, parts)),
     payment.reversed && { title: t('life.reversed') },
-    ...(await Promise.all(clearing)).flat(),
+    ...payment.clearing.flatMap(clearingOf),
   ].filter(Boolean);
   return h('section.life', h('h2', t('life')), h('ol', steps.map(step => h('li', { 'data-next': step.next },
     h('time', { title: step.at && second(step.at) }, step.at ? minute(step.at) : step.next ? t('life.next') : ''),
@@ -93,18 +98,24 @@ const split = parts => h('section.split', bar(parts.map(part => ({ kind: part.ki
     h('span', h(`i.dot.${part.kind}`), part.name),
     h('span.muted', part.place, part.back ? t('part.refunded', { amount: yuan(part.back) }) : '')))));
 
-const person = id => [t('person'), h('a', { href: `#/person/${id}` }, h('code', short(id)))];
+const person = id => [t('person'), h(seesPersons() ? 'a' : 'span', { href: seesPersons() && `#/person/${id}`, title: id },
+  h('code', short(id)))];
 
-const relationsOf = parts => Promise.all(parts.map(part =>
+const relationsOf = parts => Promise.all(parts.map(part => seesPersons() &&
   find(`/v1/relations/${part.relation}`).then(reply => reply && reply.relation)));
 
-/** The relatives who were passed over, with the reasons. Nodes name them from the rules of level 3 on. */
-async function passedOver({ skipped = [] }) {
-  const donors = (await relationsOf(skipped)).map(donorOf);
-  return skipped.length > 0 && h('section.passed', h('ul', skipped.map(({ reason }, at) =>
-    h('li', h('b', t('payment.passed', { donor: donors[at] })), ' ',
-      h('span.muted', t('payment.passed.more', { reason: t(`passed.${reason.replace('REASON_', '')}`) }))))));
+/** The reasons for the cash. Without any, the relatives who were passed over although others have paid all. */
+function reasons({ obstacles, skipped, cash }) {
+  const found = obstacles.length ? obstacles : skipped.map(one => ({ ...one, kind: 'OBSTACLE_KIND_RULE', kinship: 'UNSPECIFIED' }));
+  return found.length > 0 && h('section.passed',
+    h('h2', obstacles.length ? t('overview.cash', { cash: money(cash) }) : t('obstacle.skipped')),
+    h('ul', found.map(one => h('li', whoseObstacle(one)))),
+    obstacles.length > 0 && !seesPersons() && h('p.muted', t('obstacle.ask')));
 }
+
+/** Saves the proof of a payment, which the page of receipts checks. */
+const receipt = ({ payment }) => saveButton(t('reader.receipt'), `${payment}.tlog-proof`,
+  () => get(`/v1/proofs/${payment.replace('-', '/')}`).then(({ proof }) => proof));
 
 async function show(found) {
   const { payment, header } = found;
@@ -113,11 +124,11 @@ async function show(found) {
   const code = key => payment[key] && [t(`payment.${key}`), h('code', payment[key])];
   const fee = key => payment[key] != null && [t(`payment.${key}`), money(payment[key])];
   return h('div.payment', answer(sentence(payment, parts), occasion(payment), payment.reversed ? 'down' : 'well'),
-    split(parts), await passedOver(payment), await life(payment, parts, found),
+    split(parts), h('div.records', reasons(payment), life(payment, parts, found.hold)),
     h('aside', another(t('payment.another')), facts([
       code('payment'), person(payment.beneficiary), code('institution'), [t('column.place'), area(payment.area)],
       [t('payment.use'), word('use', payment.usage)], code('reference'), code('bill'), fee('total'), fee('fund')]),
-    h('p.links', h('a', { href: `#/proof/${payment.payment}` }, t('payment.check'))), asOf(header),
+    h('p.links', h('a', { href: `#/proof/${payment.payment}` }, t('payment.check')), receipt(payment)), asOf(header),
     h('details', h('summary', t('raw')), h('pre', JSON.stringify(payment, null, 2)))),
     command(`gongji query payment ${payment.payment}${addr()}`));
 }
@@ -151,7 +162,8 @@ async function paidTo(institution, text) {
   return lookup('payment', `${institution} ${text}`.trim(), t(text ? 'seek.institution' : 'lookup.again', { institution }));
 }
 
-export async function paymentPage([id, text = '']) {
+export async function paymentPage([id, text = '', state]) {
+  if (id === 'day' || !id && !seesMonths()) return dailyPage([text, state]);
   if (!id) return lookup('payment');
   if (isInstitution(id)) return paidTo(id, text);
   const found = /^\d+-\d+$/.test(id) && await findBy(id);

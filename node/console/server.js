@@ -110,15 +110,25 @@ export function feed(path, every, learn) {
   return self;
 }
 
-/** The node that serves this page: its status, its cluster, and the lead of the cluster's time over this computer's. */
-export const own = { node: null, cluster: '', ahead: 0 };
+/**
+ * The node that serves this page: its status, its cluster, and the lead of the cluster's time over this computer's.
+ * `names` are those in the reader's certificate, such as `['agency', '320500']`.
+ */
+export const own = { node: null, cluster: '', ahead: 0, names: /** @type {string[][]} */ ([]) };
+
+/** True if the reader has one of these roles. A node without certificates shows everything. */
+export const hasRole = (...roles) => !own.names.length || own.names.some(([role]) => roles.includes(role));
+
+/** The reader's province, or else that of the node. */
+export const ownProvince = () => (own.names.find(([role]) => role === 'province') || [])[1] || own.node.province;
 
 /** Asks the node who it is. Not everybody may see its status, which has its address. */
 async function introduce() {
-  const [{ node, province, cluster, time }, status] =
+  const [{ node, province, cluster, time, names }, status] =
     await Promise.all([get('/v1/server'), get('/v1/cluster?local=true').catch(ifAllowed)]);
   const ahead = Date.parse(time) - Date.now();
-  Object.assign(own, { node: status ? status.nodes[0] : { node, province }, cluster, ahead });
+  Object.assign(own, { node: status ? status.nodes[0] : { node, province }, cluster, ahead,
+    names: names.map(name => name.split('/')) });
 }
 
 let meeting = null;

@@ -3,7 +3,7 @@ import { areas } from './areas.js';
 import { placeOf, places } from './provinces.js';
 import { now } from './server.js';
 import { amountOf, plain } from './typed.js';
-import { monthAt, monthsUntil, nameOf, t } from './words.js';
+import { monthAt, monthsUntil, nameOf, shortened, t } from './words.js';
 
 /** The codes of provinces and areas by their names in small letters. The first of several wins. */
 const codes = new Map();
@@ -26,7 +26,20 @@ const ENGLISH = 'jan feb mar apr may jun jul aug sep oct nov dec'.split(' ');
 /** `2026年10月`, `10 月份`; `2026-10`, `2026/10`, `202610`; `October 2026`. */
 const MONTHS = [/(?<!\d)(?:(20\d\d) ?年 ?)?(\d\d?) ?月份?/, /(?<![\w./-])(20\d\d)[-/.]?(0[1-9]|1[0-2])(?![\w./-])/,
   new RegExp(`\\b()(${ENGLISH.join('|')})[a-z]{0,6}\\b(?: (20\\d\\d))?`)];
-const DAY = /^20\d\d(?:年|[-/.])\d\d?(?:月|[-/.])\d\d?日?(?: [\d:]+)?$|^\d\d?月\d\d?日?$/;
+/** `2026-10-03`, `2026年10月3日 10:21`; `10月3日`. */
+const DAYS = [/^(20\d\d)[年/.-](\d\d?)[月/.-](\d\d?)日?(?: [\d:]+)?$/, /^()(\d\d?)月(\d\d?)日?$/];
+/** The number of an identity card, with its date of birth. It must get into no address. */
+const IDENTITY = /(?<![a-z\d])\d{6}(?:(?:19|20)\d\d[01]\d[0-3]\d{4}[\dx]|\d\d[01]\d[0-3]\d{4})(?![a-z\d])/;
+
+/** True for a day of the calendar: `2026-10-03`. */
+export const isDay = text => /^\d{4}-\d\d-\d\d$/.test(text) && (new Date(text).toJSON() || '').startsWith(text);
+
+/** Reads a day. Without a year, its month is the latest one. */
+function dayIn(text) {
+  const [, year, month, date] = DAYS.map(form => form.exec(text)).find(Boolean) || [];
+  const day = month && `${monthIn(`${year && `${year}年`}${month}月`)[0]}-${date.padStart(2, '0')}`;
+  return day && isDay(day) ? day : '';
+}
 
 /** Takes a month out of a text. Without a year, it is the latest one. */
 function monthIn(text) {
@@ -57,6 +70,7 @@ function position(text) {
 }
 
 export const isInstitution = text => /^[A-Z]\d{11}$/.test(text);
+export const isPerson = text => /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i.test(text);
 export const isAmount = text => /^\d+\.\d\d$/.test(text);
 /** True for a text that can be a reference or the number of a bill. */
 export const isReference = text => /^[\w./:-]{1,64}$/.test(text) && /\d/.test(text);
@@ -73,12 +87,18 @@ const LABEL =
 export function target(text) {
   const given = plain(text), small = given.toLowerCase();
   if (!given) return null;
-  if (DAY.test(small)) return { word: t('search.day') };
+  if ([small, small.replace(/ /g, '')].some(form => IDENTITY.test(form))) return { word: t('overview.identity') };
+  const day = dayIn(small);
+  if (day) return { href: `#/payment/day/${day}`, word: t('daily.of', { day }) };
   const found = position(small);
   if (found) return found;
   const to = (page, id, word) => ({ href: `#/${page}/${id}`, word: t(word, { id }) });
   const bare = given.replace(LABEL, ' ').trim();
-  if (/^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i.test(bare)) return to('person', bare.toLowerCase(), 'search.person');
+  if (isPerson(bare)) return to('person', bare.toLowerCase(), 'search.person');
+  if (/^[0-9a-f]{8}\.{3}[0-9a-f]{4}$/i.test(bare)) {
+    const id = shortened.get(bare.toLowerCase().replace('...', '…'));
+    return id ? to('person', id, 'search.person') : { word: t('overview.short') };
+  }
   if (/^\d+ ?- ?\d+$/.test(bare)) return to('payment', bare.replace(/ /g, ''), 'search.payment');
 
   const [code] = /\b[A-Z]\d{11}\b/i.exec(bare) || [''], institution = code.toUpperCase();

@@ -31,7 +31,8 @@ export function t(key, values = {}) {
 
 /** Returns the word for a value of an enumeration: `use.PHARMACY` for USE_PHARMACY. */
 export const word = (group, value, values) =>
-  t(`${group}.${value.replace(/^(USE|KINSHIP|HOLD_STATE|WARNING|FITNESS|INSURANCE(_STATUS)?)_/, '')}`, values);
+  t(`${group}.${value
+    .replace(/^(USE|KINSHIP|WARNING|FITNESS|INSURANCE(_STATUS)?|[A-Z]+_(STATE|CAUSE|KIND|REASON))_/, '')}`, values);
 
 /** What to do about the warnings of nodes. */
 export const notices = nodes =>
@@ -121,5 +122,12 @@ export function donorOf(relation) {
   return t(`kin.${inverse[kinship] || kinship}`);
 }
 
+/** The ids of persons that were shown, by their short forms. */
+export const shortened = new Map();
+
 /** Shortens an id of a person: `6f9619ff…64ff`. */
-export const short = id => `${id.slice(0, 8)}…${id.slice(-4)}`;
+export function short(id) {
+  const form = `${id.slice(0, 8)}…${id.slice(-4)}`;
+  shortened.set(form, id);
+  return form;
+}

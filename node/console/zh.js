@@ -7,7 +7,7 @@ export const zh = {
   },
   search: {
     '': '结算号、金额、省份', unknown: '无法识别。', examples: '例如：47311206-2、单据号、486.20 元、10 月、江苏 河南',
-    day: '不能仅按日期查找，请输入结算号、单据号或金额', any: '查询结算号、单据号或金额 {reference}', month: '{id} 清算', person: '个人查询', payment: '付款 {id}',
+    any: '查询结算号、单据号或金额 {reference}', month: '{id} 清算', person: '个人查询', payment: '付款 {id}',
     reference: '单据号 {reference}', institution: '付给 {id}', amount: '{id} 元的付款',
   },
   here: '{name}节点', other: 'English', dark: '深色', light: '浅色', keys: '按键：1–7 切换页面，/ 查找，L 语言，D 深浅色',
@@ -22,12 +22,10 @@ export const zh = {
   },
   money: '金额，元',
   person: {
-    '': '本人', first: '当前可用 {total} 元', both: '本人账户 {own} 元，{count} 位亲属的共济额度剩余 {left} 元。',
-    own: '均为本人账户余额，无共济额度。', quotas: '{count} 位亲属的共济额度，本人无个人账户。',
-    nothing: '无个人账户，无共济额度。', suspended: '已暂停联网结算',
+    '': '本人', first: '当前可用 {total} 元', suspended: '已暂停联网结算',
     'suspended.more': '自 {since} 起，案号 {file}。', deceased: '已登记死亡',
     'deceased.more': '账户余额只能支付给继承人。', order: '扣款顺序', cash: '不足部分',
-    payments: '付款记录', unpaid: '暂无付款记录。', more: '更早记录', given: '为亲属设置的额度', another: '查询其他参保人',
+    payments: '付款记录', more: '更早记录', given: '为亲属设置的额度', another: '查询其他参保人',
     id: '参保人编号', insured: '参保', insurance: '险种', retired: '，退休', status: '状态', wallet: '钱包', open: '已开通',
     closed: '未开通', reserved: '共济冻结', held: '预授权冻结', outside: '由本省记账，余额请向参保地查询',
     names: '账本不保存姓名和证件号码，身份信息请向参保地经办机构查询。',
@@ -158,7 +156,6 @@ export const zh = {
     cash: '{amount} 元，全部由现金支付', reversed: '{amount} 元，已冲正', several: '有 {count} 笔付款',
     'several.more': '单据号或机构流水号均为 {reference}，请选择一笔。', another: '查询其他付款', payment: '结算号', institution: '机构编码',
     use: '用途', reference: '机构流水号', bill: '单据号', total: '总费用', fund: '基金支付', check: '凭证',
-    passed: '{donor}未予支付', 'passed.more': '{reason}。',
   },
   // Why a relative did not pay, as in proto/gongji/v1/reason.proto.
   passed: {
@@ -199,7 +196,7 @@ export const zh = {
     DAUGHTERS_CHILD: '外孙子女',
   },
   quota: {
-    parts: '共 {limit}，已用 {used}', held: '，冻结 {held}', direct: '直接支付', left: '未使用 {unused} / {limit}',
+    parts: '共 {limit}，已用 {used}', held: '，冻结 {held}', direct: '直接支付',
   },
   insurance: { EMPLOYEE: '职工医保', RESIDENT: '居民医保' },
   insured: {
@@ -230,5 +227,61 @@ export const zh = {
   proof: {
     '': '查验凭证真伪', more: '凭证文件（.tlog-proof）带有各省的签名，查验不依赖任何节点。', signed: '选择文件，查验签名',
     paper: '仅有纸质凭证', compare: '查询该笔付款，核对金额',
+  },
+
+  // The reader's certificate.
+  reader: {
+    one: '仅显示与{name}有关的记录。', several: '仅显示与当前证书所列单位有关的记录。', gap: '',
+    unseen: '该参保人未登记，或不在当前证书的查看范围内', other: '如需查看，请改用有相应权限的证书登录。', home: '返回首页',
+    check: '查看证书', receipt: '保存凭证',
+  },
+  // The payments of a day.
+  daily: {
+    '': '按日期和状态查询', of: '{day} 的付款', day: '日期', all: '全部状态', show: '筛选', save: '保存为 csv',
+    none: '该日无符合条件的付款。', share: '个人负担', aid: '共济支付', refunded: '已退费', reconcile: '对账命令',
+    PAID: '已结算', PARTLY_REFUNDED: '部分退费', REFUNDED: '全额退费', REVERSED: '已冲正',
+  },
+  refund: {
+    undone: '撤销退费 {amount} 元', less: '因退费，{payer}应付{payee}减少 {amount} 元', missing: '另有较早的退费未列出',
+    'missing.more': '退费计入其发生的月份，以下清算金额未扣除这些退费。',
+  },
+  advanced: '其中预付金已垫付 {advanced} 元，应归还预付金，不再付给收款方；已归还 {refilled} 元。',
+  dispute: {
+    '': '{day} {name}提出异议：{reason}，案号 {file}', SUM_DIFFERS: '金额不符', SETTLEMENT_UNKNOWN: '没有该笔结算',
+    COUNTED_TWICE: '重复计算', OTHER: '其他',
+  },
+  // The page of a person.
+  overview: {
+    in: '按在{area}的定点医药机构结算计算。', at: '按在{area}的机构 {institution} 结算计算。',
+    barred: '另有 {count} 项资金暂不可用，原因见下。', nothing: '本人无个人账户，也无有效的共济关系。',
+    refused: '当前不能结算：{why}', place: '按结算机构查询', code: '请输入 12 位机构编码',
+    identity: '账本不保存证件号码，请勿在此输入。请运行 gongji query overview，由证件号码查得参保人编号。',
+    short: '这是缩写，请输入完整的参保人编号', available: '账户可用余额', returning: '{day} 退回', credited: '累计划入',
+    debited: '累计扣减', paid_out: '累计支取', relation: '共济关系编号', direct: '家庭共济，累计已用 {used}',
+    until: '，有效期至 {time}', returned: '，已退回共济人 {amount}', unused: '未使用 {amount}', to: '共济给{kin}',
+    from: '由{kin}共济', cash: '现金支付 {cash} 元的原因', unpaid: '本人暂无就医购药或缴费记录。', aid: '为亲属支付的记录',
+    proposed: '待接受的共济关系', 'ended.received': '已结束的共济关系（本人为被共济人）',
+    'ended.given': '已结束的共济关系（本人为共济人）', grants: '额度设置记录',
+  },
+  obstacle: {
+    '': '{who}：{why}', NO_OWN_MONEY: '本人账户无可用余额，或未选择使用', NO_QUOTA: '无可用共济额度',
+    NOT_ACCEPTED: '共济关系未经对方接受', ENDED: '共济关系已于 {day} 解除（{cause}）', NO_RELATION: '无亲属提供共济',
+    INSTITUTION_UNKNOWN: '该机构未登记', INSTITUTION_CLOSED: '该机构未开通医保钱包支付', INSTITUTION_SUSPENDED: '该机构已暂停联网结算',
+    skipped: '未参与支付的亲属', ask: '其他原因请向参保地经办机构查询。',
+  },
+  relation: { PROPOSED: '待对方接受', CLOSED: '{day} 结束，未建立', RELEASED: '{day} 解除（{cause}）' },
+  cause: {
+    DONOR: '共济人解除', BENEFICIARY: '被共济人解除', TRANSFER: '一方转移接续', TERMINATION: '一方终止参保', DEATH: '一方死亡',
+    INSURANCE_CHANGE: '一方变更险种',
+  },
+  application: { '': '共济申请', OPEN: '待本省落实', FUNDED: '已落实', DECLINED: '已驳回：{reason}', LAPSED: '已失效' },
+  declined: {
+    BALANCE_EXCEEDED: '可用余额不足', BELOW_FLOOR: '低于安全保障基线', ACCOUNT_UNKNOWN: '没有该个人账户',
+    ACCOUNT_BLOCKED: '账户已止付', OTHER: '其他',
+  },
+  booking: {
+    '': '划入和扣减（无机构流水号的划入仅计入累计）', CREDIT: '划入：{why}', FUNDING: '额度资金冻结', DEBIT: '扣减：{why}',
+    CONTRIBUTION: '缴费划入', OPENING_BALANCE: '期初余额', INTEREST: '利息', CORRECTION: '更正',
+    SPENT_AT_HOME: '已在本省平台使用', RETURNED: '退回本省账簿',
   },
 };

@@ -12,6 +12,7 @@ const account = (available, reserved, area) => ({
   area,
   held: '0.00',
   paid_out: '0.00',
+  debited: '0.00',
   raised_on: '2026-10-03',
   raises: 1,
   offers: 0,
@@ -100,6 +101,12 @@ function payment(id, at, usage, own, aid, cash, rest = {}) {
     bill: '',
     total: null,
     fund: null,
+    state: 'PAYMENT_STATE_PAID',
+    aid,
+    skipped: [],
+    obstacles: [],
+    refunds: [],
+    clearing: [],
     ...rest,
   };
 }
@@ -111,7 +118,11 @@ const main = payment('47311206-2', '2026-10-03T02:22:09Z', 'USE_INSTITUTION', '8
   bill: 'B-2026-17',
   total: '1280.00',
   fund: '793.80',
-  skipped: [{ relation: '41877230-5', reason: 'REASON_DIRECT_LIMIT_REACHED' }],
+  state: 'PAYMENT_STATE_PARTLY_REFUNDED',
+  obstacles: [
+    { relation: '41877230-5', kinship: 'KINSHIP_PARENT', kind: 'OBSTACLE_KIND_RULE', reason: 'REASON_DIRECT_LIMIT_REACHED' },
+  ],
+  clearing: [{ month: '2026-10', payer: '320500', payee: '410100', amount: '340.00', stage: 'CLEARING_STAGE_DUE' }],
 });
 main.legs[0].refunded = '10.00';
 export const payments = [
@@ -132,6 +143,7 @@ export const refund = {
   undoes: '',
   undone: false,
 };
+main.refunds = [refund];
 export const hold = {
   hold: '48210011-0',
   beneficiary: FATHER,
@@ -160,6 +172,13 @@ export function persona([id, list], query) {
     mine = query.get('side') === 'SIDE_BENEFICIARY' ? 'beneficiary' : 'donor',
     page = { header: header(), next_page_token: '' };
   if (!found) return null;
+  if (list === 'spendable') {
+    const quotas = Object.values(relations).filter(one => one.beneficiary === id);
+    const sources = [{ amount: found.account.available }, ...quotas.map(one => ({ relation: one, amount: one.unused }))];
+    const amount = sources.reduce((all, source) => all + Number(source.amount), 0).toFixed(2);
+    return { header: header(), spendable: { person: id, area: found.area, amount, sources } };
+  }
+  if (query.get('ended') || ['grants', 'applications', 'bookings'].includes(list)) return { ...page, [list]: [] };
   if (list === 'relations') return { ...page, relations: Object.values(relations).filter(one => one[mine] === id) };
   if (list === 'payments') return { ...page, payments: mine === 'beneficiary' && id === FATHER ? payments : [] };
   return list ? null : { header: header(), person: found };

@@ -33,7 +33,7 @@ export const scenes = {
   unformed: () => ({ unformed: true }),
   restarted: () => ({ restarted: true }),
   stranger: () => ({ forbidden: { code: 401, paths: /./ } }),
-  hospital: () => ({ forbidden: { code: 403, paths: /^\/v1\/(cluster|activity|months\/.*\/(clearing|provinces))/ } }),
+  hospital: () => ({ names: ['institution/H41010000001'], forbidden: { code: 403, paths: /^\/v1\/cluster/ } }),
 };
 
 /** Answers a path below `/v1/`. Returns null if there is no such record. */
@@ -46,6 +46,7 @@ function answer(scene, [kind, ...rest], query) {
         ...status(scene, true).nodes[0],
         cluster: status(scene, true).cluster,
         time: new Date(now()).toISOString(),
+        names: scene.names || [],
       };
     case 'cluster':
       return status(scene, query.get('local') === 'true');
@@ -78,8 +79,6 @@ function answer(scene, [kind, ...rest], query) {
         : null;
     case 'provinces':
       return part === 'fund' ? fund(id, query.get('month')) : null;
-    case 'policy':
-      return { header: header(), policy: { own_account_first: true }, versions: [] };
     case 'months':
       return months(scene, rest, query);
     default:

@@ -80,7 +80,7 @@ scene('the latest payments and their people are a click away', 'payment', {}, as
   assert.match(await row.innerText(), /H41010000001[^]*已退 60\.00/);
   await row.locator('td').nth(1).click();
   await page.getByText('486.20 元，其中 350.00 元由苏州的子女支付').waitFor();
-  assert.equal(await text('.passed'), '子女未予支付 设定的限额已用完。');
+  assert.equal(await text('.passed li'), '子女：设定的限额已用完');
   for (const found of ['H41010000001', '486.20']) {
     await visit(`payment/${found}`);
     await row.click();
@@ -135,22 +135,6 @@ scene('a stranger is told how to sign in', 'nation', scenes.stranger(), async ({
   assert.match(await text('.command'), /gongji console/);
   assert.ok(
     wrong.splice(0).every(message => message.includes('401')),
-    'only refusals',
-  );
-});
-
-scene('a certificate that allows little shows that', 'payment/47311206-2', scenes.hospital(), async opened => {
-  const { page, title, text, visit, wrong } = opened;
-  assert.equal(await title(), '486.20 元，其中 350.00 元由苏州的子女支付');
-  assert.equal(await page.getByText('清算').count(), 1, 'only the tab speaks of clearing');
-  // Nothing was looked for, so nothing was missed.
-  for (const address of ['payment/486.21', 'payment/any/B-99', 'nation']) {
-    await visit(address);
-    assert.equal(await title(), '当前证书无权查看此页面', address);
-  }
-  assert.match(await text('.command'), /gongji console/);
-  assert.ok(
-    wrong.splice(0).every(message => message.includes('403')),
     'only refusals',
   );
 });

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { target } from '../../node/console/target.js';
 import { amountOf } from '../../node/console/typed.js';
-import { monthAt, speak } from '../../node/console/words.js';
+import { monthAt, short, speak } from '../../node/console/words.js';
 
 await speak('en');
 await speak('zh');
@@ -77,9 +77,25 @@ test('two provinces lead to what the first owes the second', () => {
   ]);
 });
 
-test('what nobody can read leads nowhere, and a date needs more', () => {
+test('what nobody can read leads nowhere', () => {
   check(['', '  ', '你好', '江苏 河南 安徽', '昆山', 'abc', '2026年13月', '%', '48.48美元', '王小明'].map(text => [text, '']));
-  for (const text of ['2026-10-03', '2026年10月3日', '10月3日', '2026/10/3 10:21']) {
+});
+
+test('a date leads to the payments of that day', () => {
+  check(['2026-10-03', '2026年10月3日', '2026/10/3 10:21'].map(text => [text, 'payment/day/2026-10-03']));
+  assert.equal(leads('10月3日'), `#/payment/day/${leads('10月').slice(9)}-03`);
+  assert.doesNotMatch(leads('2026-02-30'), /day/);
+});
+
+test('an identity number gets into no address', () => {
+  const forms = ['11010519491231002X', '身份证号码：11010519491231002x', '110105 19491231 002X', '110105491231002'];
+  for (const text of [...forms, '１１０１０５１９４９１２３１００２Ｘ', 'H41010000001 11010519491231002X', '01,11010519491231002X'])
     assert.deepEqual(Object.keys(target(text) || {}), ['word'], text);
-  }
+  check([['B110105194912310021', 'payment/any/B110105194912310021']]);
+});
+
+test('the short form of an id is understood once it was shown', () => {
+  const id = '3b009af4-8b86-4011-b42d-00c04fc9a274';
+  assert.deepEqual(Object.keys(target('3b009af4…a274') || {}), ['word']);
+  check([[short(id), `person/${id}`]]);
 });

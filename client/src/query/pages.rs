@@ -110,6 +110,14 @@ impl Pages<pb::ListClearingRequest> {
     }
 }
 
+impl Pages<pb::ListRelationsRequest> {
+    /// Lists the relations and proposals that have ended instead.
+    pub fn ended(mut self) -> Self {
+        self.question.ended = true;
+        self
+    }
+}
+
 impl Pages<pb::ListMovementsRequest> {
     /// Keeps only movements with a payer or a payee in this province.
     pub fn province(mut self, province: impl Into<String>) -> Self {

@@ -193,7 +193,7 @@ fn fill(value: &Value, depth: usize, lines: &mut Vec<String>) {
 }
 
 /// Formats a value without quotes. Enum values lose the prefix of their type.
-fn plain(name: &str, value: &Value) -> String {
+pub fn plain(name: &str, value: &Value) -> String {
     match value {
         Value::Null => String::new(),
         Value::String(text) => moment(text).unwrap_or_else(|| word(name, text)),
@@ -219,7 +219,10 @@ fn word(name: &str, text: &str) -> String {
         return chinese.to_owned();
     }
     // Longer prefixes come first, because one may begin with another.
-    const PREFIXES: [&str; 19] = [
+    const PREFIXES: [&str; 23] = [
+        "OBSTACLE_KIND_",
+        "PAYMENT_STATE_",
+        "CLEARING_STAGE_",
         "BOOKING_KIND_",
         "APPLICATION_STATE_",
         "CREDIT_KIND_",
@@ -239,6 +242,7 @@ fn word(name: &str, text: &str) -> String {
         "FUND_LEVEL_",
         "USE_",
         "OUTCOME_",
+        "REASON_",
     ];
     let named = format!("{}_", name.to_uppercase());
     let mut prefixes = PREFIXES.into_iter().chain([named.as_str()]);

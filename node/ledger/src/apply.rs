@@ -39,6 +39,11 @@ pub fn forecast(state: &mut State, at: At, transaction: &Transaction) -> Outcome
     state.forecast(at, |state| decide(state, transaction).outcome)
 }
 
+/// Answers a question with the time and the policy that the next entry would have. Nothing changes.
+pub fn preview<T>(state: &mut State, at: At, question: impl FnOnce(&State) -> T) -> T {
+    state.forecast(at, |state| question(state))
+}
+
 /// Decides one transaction: checks its identity, then applies its rule (rules 5b.3 and 5d.2).
 fn decide(state: &mut State, transaction: &Transaction) -> Answer {
     let (position, key) = (state.position, (transaction.request, transaction.caller));

@@ -55,7 +55,7 @@ pub mod rules;
 pub mod state;
 mod types;
 
-pub use apply::{apply, forecast, needs_signature};
+pub use apply::{apply, forecast, needs_signature, preview};
 pub use audit::{Audit, audit};
 pub use command::{Caller, Level, Policy};
 pub use decision::{Answer, Event, Hint, Outcome, Refusal};

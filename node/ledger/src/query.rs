@@ -2,8 +2,8 @@
 //!
 //! [`clearing`] says what areas owe each other for a month, and [`movements`] lists the payments
 //! and refunds behind that. [`reconcile`] lists a day's payments at an institution, [`statistics`]
-//! makes the published report. [`relations`] and [`history`] are about one person. [`accounts`] lists
-//! those of an area, and [`feed`] says whom an event concerns.
+//! makes the published report. [`relations`], [`history`] and [`sources`] are about one person. [`accounts`]
+//! lists those of an area, and [`feed`] says whom an event concerns.
 //!
 //! Long lists come in pages, so that a query does not keep the state locked for long. The caller
 //! passes the end of one page to get the next:
@@ -32,4 +32,5 @@ pub mod history;
 pub mod movements;
 pub mod reconcile;
 pub mod relations;
+pub mod sources;
 pub mod statistics;

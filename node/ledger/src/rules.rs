@@ -35,7 +35,7 @@ mod give_back;
 mod hint;
 pub(crate) mod invoice;
 mod offer;
-mod pay;
+pub(crate) mod pay;
 mod post;
 mod quota;
 mod release;

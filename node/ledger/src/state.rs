@@ -64,7 +64,9 @@ pub use payment::{
     Payee, PaymentRecord, Recovery, RefundPart, RefundRecord, Spent,
 };
 pub use person::{Account, Last, PersonRecord};
-pub use relation::{Counter, Direct, GrantRecord, OfferRecord, OfferState, RelationRecord, RelationState};
+pub use relation::{
+    Counter, Direct, End, GrantRecord, OfferRecord, OfferState, RelationRecord, RelationState,
+};
 pub use requests::{Identity, RequestRecord, Requests};
 pub(crate) use scheme::add_version;
 pub use scheme::{
@@ -85,6 +87,7 @@ use crate::id::{
 use crate::money::{Fen, Sum};
 use crate::stamp::{Day, Month, Stamp};
 use alloc::vec::Vec;
+use core::cmp::Reverse;
 use core::ops::Bound;
 
 /// The number of a person.
@@ -97,6 +100,8 @@ pub type GrantNo = RecordNo<GrantRecord>;
 pub type OfferNo = RecordNo<OfferRecord>;
 /// The number of an application.
 pub type ApplicationNo = RecordNo<ApplicationRecord>;
+/// The number of a booking.
+pub type BookingNo = RecordNo<BookingRecord>;
 /// The number of a change of a person's areas.
 pub type MoveNo = RecordNo<MoveRecord>;
 /// The number of a hold.
@@ -109,6 +114,9 @@ pub type RefundNo = RecordNo<RefundRecord>;
 pub type ObligationNo = RecordNo<[ObligationRecord; Use::ALL.len()]>;
 /// The number of a transfer to another province.
 pub type CaseNo = RecordNo<CaseRecord>;
+
+/// An index of the records of each person, the newest first.
+pub(crate) type ByPerson<R> = Keys<(PersonNo, Reverse<RecordNo<R>>)>;
 
 /// The number of the ledger's own record in the names of parts.
 pub const OWN: u8 = 1;
@@ -233,6 +241,15 @@ pub struct State {
     pub(crate) applications_by_deadline: Keys<(Stamp, ApplicationNo)>,
     /// Open applications by relation.
     pub(crate) applications_by_relation: Keys<(RelationNo, ApplicationNo)>,
+    // Only queries read these. They have records of level 5 only, so the stored keys of an older program lack nothing.
+    /// Relations and proposals that have an end, by donor.
+    pub(crate) ended_by_donor: ByPerson<RelationRecord>,
+    /// The same by beneficiary.
+    pub(crate) ended_by_beneficiary: ByPerson<RelationRecord>,
+    /// Bookings by the account's owner.
+    pub(crate) bookings_by_person: ByPerson<BookingRecord>,
+    /// All applications by donor.
+    pub(crate) applications_by_donor: ByPerson<ApplicationRecord>,
 }
 
 impl State {

@@ -17,8 +17,8 @@ use ledger::decision::Skipped;
 use ledger::rules::*;
 use ledger::stamp::{Day, Month};
 use ledger::state::{
-    Account, ClearingRecord, Counter, Death, GrantRecord, HoldRecord, Life, Lineage, PaymentRecord,
-    PersonRecord, ProvinceRecord, Recall, Recovery, RelationRecord,
+    Account, ClearingRecord, Counter, Death, End, GrantRecord, HoldRecord, Life, Lineage, PaymentRecord,
+    PersonRecord, ProvinceRecord, Recall, Recovery, RefundRecord, RelationRecord,
 };
 use ledger::{
     Area, At, Call, Caller, Event, Fen, FileNumber, Hint, Institution, MedType, Outcome, PaymentId, Policy,
@@ -151,7 +151,22 @@ fn later() -> Vec<(String, Vec<u8>)> {
     ]
     .into_iter()
     .chain(corrected(&state))
+    .chain(histories(&state))
     .collect()
+}
+
+/// The same for the fields that lead through the history of a person.
+fn histories(state: &State) -> Vec<(String, Vec<u8>)> {
+    let (_, relation) = state.relations.iter().next().expect("a relation");
+    let (_, payment) = state.payments.iter().next().expect("a payment");
+    let (_, refund) = state.refunds.iter().next().expect("a refund");
+    let (end, number) =
+        (Some(Box::new(End { position: RELATION.0, at: AT })), state.refunds.numbers().next());
+    vec![
+        ("relation.end".into(), encode(&RelationRecord { end, ..relation.clone() })),
+        ("payment.last_refund".into(), encode(&PaymentRecord { last_refund: number, ..payment.clone() })),
+        ("refund.previous".into(), encode(&RefundRecord { previous: number, ..refund.clone() })),
+    ]
 }
 
 /// The same for the fields of corrections.

@@ -1,17 +1,19 @@
-//! The administration log: a record of everything that operators did with this node, and of the results.
+//! The administration log: a record of everything that operators did with this node, and of the results. It also
+//! says who looked at whose records.
 //!
 //! The data directory has a file for each day, `trail/2026-12-21.jsonl`, with one JSON object per
 //! line. Each line has the hash of the line before it, even across days. So a line that was
 //! changed, removed or inserted breaks the chain, and `gongji trail` finds the place.
 //!
 //! Lines at the end can be cut off unnoticed. To exclude that, collect the log of the process,
-//! which has the same lines.
+//! which has the same lines, except for the looks.
 
 use client::proof::tree::sha256;
 use parking_lot::Mutex;
 use platform::clock;
 use platform::fault::{Fault, hex};
 use serde_json::{Value, json};
+use std::collections::{HashMap, HashSet};
 use std::fs::{self, File, OpenOptions};
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -21,12 +23,43 @@ use time::OffsetDateTime;
 const DAYS_KEPT: usize = 200;
 /// The hash before the very first line.
 const FIRST: &str = "";
+/// The period in which a reader's looks at the same records count as one, in milliseconds.
+const LOOKS_MS: u64 = 10 * 60_000;
+/// The most looks of one reader that are named in such a period. So a program that reads all persons fills no disk.
+const LOOKS_NAMED: usize = 1_000;
 
 /// The administration log of a node.
 #[derive(Debug)]
 pub struct AdminLog {
     folder: PathBuf,
     end: Mutex<ChainEnd>,
+    looks: Mutex<Looks>,
+}
+
+/// The records that each reader has looked at in one period.
+#[derive(Debug, Default)]
+struct Looks {
+    period: u64,
+    by_reader: HashMap<String, HashSet<String>>,
+}
+
+impl Looks {
+    /// Counts a look. Returns the words for it, if it needs a line.
+    fn count(&mut self, period: u64, who: &str, whose: &str) -> Option<String> {
+        if self.period != period {
+            *self = Looks { period, ..Looks::default() };
+        }
+        let seen = self.by_reader.entry(who.to_owned()).or_default();
+        if seen.len() > LOOKS_NAMED || !seen.insert(whose.to_owned()) {
+            return None;
+        }
+        Some(match seen.len() > LOOKS_NAMED {
+            true => format!(
+                "look at more than {LOOKS_NAMED} persons; the others of these ten minutes are not named"
+            ),
+            false => format!("look at {whose}"),
+        })
+    }
 }
 
 #[derive(Debug)]
@@ -46,12 +79,24 @@ impl AdminLog {
             tracing::error!(%error, folder = %folder.display(), "the admin log cannot be read");
             FIRST.into()
         });
-        AdminLog { folder, end: Mutex::new(ChainEnd { hash, file: None }) }
+        AdminLog { folder, end: Mutex::new(ChainEnd { hash, file: None }), looks: Mutex::default() }
     }
 
     /// Records an action and its outcome. If that fails, the action is only in the log of the process.
     pub fn record(&self, who: &str, what: &str, outcome: &str) {
         tracing::info!(who, what, outcome, "administration");
+        self.write_or_complain(who, what, outcome);
+    }
+
+    /// Records that a reader was shown records, such as those of `person UUID`.
+    pub fn record_look(&self, who: &str, whose: &str) {
+        let what = self.looks.lock().count(clock::now().0 / LOOKS_MS, who, whose);
+        if let Some(what) = what {
+            self.write_or_complain(who, &what, "shown");
+        }
+    }
+
+    fn write_or_complain(&self, who: &str, what: &str, outcome: &str) {
         if let Err(error) = self.write(who, what, outcome) {
             tracing::error!(%error, folder = %self.folder.display(), "the admin log cannot be written");
         }
@@ -63,9 +108,10 @@ impl AdminLog {
         let at = format!("{day}T{:02}:{:02}:{:02}Z", now.hour(), now.minute(), now.second());
         let mut end = self.end.lock();
         // If the clock went back, the newest file is still the current one.
-        let newest = days(&self.folder)?.pop().and_then(|path| Some(path.file_stem()?.to_str()?.to_owned()));
-        let day = newest.filter(|newest| *newest > day).unwrap_or(day);
-        if end.file.as_ref().is_none_or(|(open, _)| *open != day) {
+        if end.file.as_ref().is_none_or(|(open, _)| *open < day) {
+            let newest =
+                days(&self.folder)?.pop().and_then(|path| Some(path.file_stem()?.to_str()?.to_owned()));
+            let day = newest.filter(|newest| *newest > day).unwrap_or(day);
             let path = self.folder.join(format!("{day}.jsonl"));
             end.file = Some((day, OpenOptions::new().append(true).create(true).open(path)?));
             let days = days(&self.folder)?;
@@ -136,6 +182,22 @@ pub fn read(data_dir: &Path) -> Result<(Vec<String>, Option<String>), Fault> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_look_has_one_line_in_a_period_and_a_flood_of_them_has_few() {
+        let mut looks = Looks::default();
+        assert_eq!(looks.count(1, "auditor", "person 1").as_deref(), Some("look at person 1"));
+        assert_eq!(looks.count(1, "auditor", "person 1"), None);
+        let flood =
+            (0..3 * LOOKS_NAMED).filter_map(|number| looks.count(1, "national", &format!("person {number}")));
+        let flood: Vec<String> = flood.collect();
+        assert!(flood.len() == LOOKS_NAMED + 1 && flood[LOOKS_NAMED].contains("not named"));
+        assert!(looks.count(1, "auditor", "person 2").is_some(), "the flood of one hides no other");
+        assert!(
+            looks.count(2, "auditor", "person 1").is_some()
+                && looks.count(2, "national", "person 1").is_some()
+        );
+    }
 
     #[test]
     fn a_line_that_is_changed_removed_or_inserted_is_found() {

@@ -4,7 +4,7 @@
 //! * `fitness` is the verdict of the node on itself, and counts the voters that may fail.
 //! * `last_backup` has the time of the ledger's last backup, and `last_survey` the last look at the disk and the ledger.
 //! * `scrubbing` has the progress of the search for damaged files.
-//! * [`admin_log`] records who administered the node.
+//! * [`admin_log`] records who administered the node, and who looked at whose records.
 
 pub(crate) mod activity;
 pub mod admin_log;

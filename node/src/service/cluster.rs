@@ -236,7 +236,13 @@ impl pb::cluster_server::Cluster for ClusterService {
         Ok(Response::new(pb::OpenConsoleResponse { address, secret }))
     }
 
-    async fn server_info(&self, _request: Request<pb::ServerInfoRequest>) -> Reply<pb::ServerInfoResponse> {
+    async fn server_info(&self, request: Request<pb::ServerInfoRequest>) -> Reply<pb::ServerInfoResponse> {
+        /// The most names of a certificate that are told. A gateway has one for each of its institutions.
+        const NAMES_TOLD: usize = 100;
+        let identity = Identity::of(request.extensions())?;
+        let mut names: Vec<_> = identity.names().unwrap_or_default().iter().collect();
+        names.sort();
+        let names = names.into_iter().take(NAMES_TOLD).map(ToString::to_string).collect();
         let node = self.shared.pool.node();
         let key = self.shared.notary.key().await.map_err(fault_status)?;
         Ok(Response::new(pb::ServerInfoResponse {
@@ -251,6 +257,7 @@ impl pb::cluster_server::Cluster for ClusterService {
             applied_index: self.shared.state.applied().index(),
             time: Some(wire::stamp_to_proto(self.shared.consensus.time())),
             witness_key: key.unwrap_or_default(),
+            names,
         }))
     }
 }

@@ -11,20 +11,21 @@ mod history;
 mod methods;
 mod movements;
 mod pages;
+mod payments;
 mod reconcile;
 mod registers;
 mod relations;
+mod spendable;
 
-use super::visibility::{Viewer, check_caller};
+use super::visibility::{Viewer, Visible, check_caller};
 use super::{fault_status, from_client};
 use crate::shared::Shared;
-use ::ledger::state::{PaymentNo, Spent};
-use ::ledger::{Answer, Position};
+use ::ledger::state::PersonNo;
+use ::ledger::{Answer, Position, State};
 use platform::clock;
 use proto::status;
 use proto::v1::{self as pb, Reason};
 use state::Reader;
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use tonic::Status;
 
@@ -59,7 +60,7 @@ macro_rules! records {
             $(async fn $method(&self, asked: pb::$question) -> Answered<pb::$answer> {
                 let id = wire::$read(stringify!($record), &asked.$record).map_err(bad)?;
                 let (state, header) = self.state(asked.consistency).await?;
-                let record = state.$table.find(id).filter(|record| self.viewer.sees(&state, *record));
+                let record = state.$table.find(id).filter(|record| self.shows(&state, *record));
                 let record = record.ok_or_else(|| absent($absent))?;
                 Ok(pb::$answer { header, $record: Some(wire::$write(&state, record)) })
             })*
@@ -70,8 +71,6 @@ macro_rules! records {
 records! {
     get_relation(GetRelationRequest) -> GetRelationResponse { relation }:
         relations, relation_from_proto, relation_to_proto, "there is no such relation";
-    get_payment(GetPaymentRequest) -> GetPaymentResponse { payment }:
-        payments, payment_from_proto, payment_to_proto, "there is no such settlement";
     get_institution(GetInstitutionRequest) -> GetInstitutionResponse { institution }:
         institutions, institution_from_proto, institution_to_proto, "the institution is not registered";
     get_offer(GetOfferRequest) -> GetOfferResponse { offer }:
@@ -98,30 +97,33 @@ impl QueryCall<'_> {
         Ok((state, header))
     }
 
+    /// True if the viewer may see a record. The trail then says that the viewer has looked at the records of its persons.
+    fn shows(&self, state: &State, record: impl Visible) -> bool {
+        let Some(parties) = record.parties(state) else { return true };
+        let is_shown = self.viewer.is_among(state, &parties);
+        if is_shown {
+            parties.persons().for_each(|person| self.note_look_at(state, person));
+        }
+        is_shown
+    }
+
+    fn note_look_at(&self, state: &State, person: PersonNo) {
+        self.note_look(&format!("person {}", wire::of_person(state.id_of(person))));
+    }
+
+    /// Writes into the trail whose records the viewer reads. The app only shows persons their own ones.
+    fn note_look(&self, whose: &str) {
+        let identity = self.viewer.identity();
+        if let Some(log) = self.shared.admin_log.get().filter(|_| !identity.is_app()) {
+            log.record_look(&identity.with_serial(), whose);
+        }
+    }
+
     async fn get_person(&self, asked: pb::GetPersonRequest) -> Answered<pb::GetPersonResponse> {
         let person = wire::person_from_proto("person", &asked.person).map_err(bad)?;
         let (state, header) = self.state(asked.consistency).await?;
         let person = self.seen(&state, person)?;
         Ok(pb::GetPersonResponse { header, person: Some(wire::person_to_proto(&state, person)) })
-    }
-
-    /// Returns an institution's payments with a reference that the viewer may see, the newest first.
-    async fn find_payment(&self, asked: pb::FindPaymentRequest) -> Answered<pb::FindPaymentResponse> {
-        let institution = wire::institution_from_proto("institution", &asked.institution).map_err(bad)?;
-        let reference = wire::reference_from_proto("reference", &asked.reference).map_err(bad)?;
-        let (state, header) = self.state(asked.consistency).await?;
-        // An empty list would hide a typing error in the code.
-        state.institutions.find(institution).ok_or_else(|| absent("the institution is not registered"))?;
-        let found = state.invoices.get((institution, reference));
-        let referred = found.iter().flat_map(|record| record.payments.iter().map(|(payment, _)| *payment));
-        let billed = found.and_then(|record| match record.billed? {
-            Spent::Paid(payment) => Some(payment),
-            Spent::Held(_) => None,
-        });
-        let payments = referred.chain(billed).collect::<BTreeSet<PaymentNo>>().into_iter().rev();
-        let seen = payments.filter(|payment| self.viewer.sees(&state, *payment));
-        let payments = seen.map(|payment| wire::payment_to_proto(&state, payment)).collect();
-        Ok(pb::FindPaymentResponse { header, payments })
     }
 
     async fn forecast(&self, asked: pb::ForecastRequest) -> Answered<pb::ForecastResponse> {

@@ -38,6 +38,10 @@ impl Parties {
     pub(super) fn area(area: Area) -> Parties {
         Parties { areas: vec![area], ..Parties::default() }
     }
+
+    pub(super) fn persons(&self) -> impl Iterator<Item = PersonNo> {
+        self.persons.iter().copied()
+    }
 }
 
 impl Viewer {

@@ -51,7 +51,7 @@ const RIGHTS: &[(&str, Holders)] = &[
     ("/gongji.v1.Ledger/Feed", READING),
     ("/gongji.v1.Ledger/Prove", READING),
     ("/gongji.v1.Ledger/GetHead", READING),
-    ("/gongji.v1.Query/GetActivity", WATCHING),
+    ("/gongji.v1.Query/GetActivity", |name| READING(name) || WATCHING(name)),
     ("/gongji.v1.Query/", READING),
     ("/gongji.v1.Cluster/Status", WATCHING),
     ("/gongji.v1.Cluster/Audit", AUDITING),
@@ -108,8 +108,26 @@ impl Identity {
         self.names().is_some_and(|names| names.iter().all(|name| matches!(name, Name::Institution(_))))
     }
 
+    /// True for the app, if it has no other name.
+    pub(crate) fn is_app(&self) -> bool {
+        self.names() == Some(&[Platform][..])
+    }
+
+    /// True for those who may see how the nodes are.
+    pub(crate) fn is_watching(&self) -> bool {
+        self.has(WATCHING)
+    }
+
+    /// The name, and the serial number of the certificate. Several clerks may have the same name.
+    pub(crate) fn with_serial(&self) -> String {
+        match self {
+            Identity::Named(holder) => format!("{self}, certificate {}", holder.serial),
+            Identity::Anyone | Identity::Nobody => self.to_string(),
+        }
+    }
+
     /// The names in the certificate. None if no certificates are used.
-    fn names(&self) -> Option<&[Name]> {
+    pub(crate) fn names(&self) -> Option<&[Name]> {
         match self {
             Identity::Anyone => None,
             Identity::Nobody => Some(&[]),

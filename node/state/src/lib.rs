@@ -280,6 +280,21 @@ impl State {
             .attempt("forecast", &inner.dir, || Ok(ledger::forecast(&mut memory.ledger, at, transaction)))
     }
 
+    /// Answers a question as the ledger would at this time. Returns the last applied index, too. Fails like a forecast.
+    pub fn preview<T>(
+        &self,
+        stamp: Stamp,
+        question: impl FnOnce(&ledger::State) -> T,
+    ) -> Result<(u64, T), Fault> {
+        let inner = &*self.inner;
+        let mut memory = inner.memory.write();
+        inner.poison.check()?;
+        let index = memory.applied.index();
+        let at = At { index: index + 1, stamp };
+        let answer = || Ok((index, ledger::preview(&mut memory.ledger, at, question)));
+        inner.poison.attempt("forecast", &inner.dir, answer)
+    }
+
     /// Changes the ledger without a transaction, to make a large one quickly for a measurement. The next entry must follow,
     /// and its indexes must be built again.
     pub fn invent<T>(&self, change: impl FnOnce(&mut ledger::State) -> T) -> T {

@@ -3,6 +3,7 @@
 use super::chunks::CHUNK;
 use super::index::Place;
 use super::keys::{KeyBytes, Sorted};
+use core::cmp::Reverse;
 use core::fmt;
 use core::marker::PhantomData;
 use serde::de::{Error, SeqAccess, Visitor};
@@ -76,6 +77,17 @@ impl<R> Sorted for RecordNo<R> {
 
     fn read(from: &mut KeyBytes) -> RecordNo<R> {
         RecordNo::new(place_in(from.take()))
+    }
+}
+
+/// The newest record comes first.
+impl<R> Sorted for Reverse<RecordNo<R>> {
+    fn write(self, to: KeyBytes) -> KeyBytes {
+        to.with(&bytes_of(self.0.place()).map(|byte| !byte))
+    }
+
+    fn read(from: &mut KeyBytes) -> Reverse<RecordNo<R>> {
+        Reverse(RecordNo::new(place_in(from.take::<5>().map(|byte| !byte))))
     }
 }
 

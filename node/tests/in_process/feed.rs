@@ -22,7 +22,7 @@ const HEFEI: &str = "340100";
 
 /// A node with certificates, and the family in it. Its own client speaks for everybody.
 pub struct Scene {
-    nation: Nation,
+    pub nation: Nation,
     pub one: One,
 }
 

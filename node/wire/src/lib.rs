@@ -62,7 +62,7 @@ pub use feed::*;
 pub use movements::*;
 pub use policy::{policy_from_proto, policy_to_proto};
 pub use records::*;
-pub use text::{of_day, of_fen, of_hash, of_month};
+pub use text::{of_day, of_fen, of_hash, of_month, of_person};
 
 use calls::{call_from_proto, call_to_proto};
 use ledger::command::Premium;
@@ -72,7 +72,7 @@ use ledger::{
 };
 use prost_types::Timestamp;
 use proto::v1::{self as pb, caller::Who};
-use text::{Problem, of_area, of_institution, of_person, of_province, of_request_id, of_uuid};
+use text::{Problem, of_area, of_institution, of_province, of_request_id, of_uuid};
 
 /// The longest signature, in bytes.
 pub const SIGNATURE_BYTES_MAX: usize = 512;

@@ -8,6 +8,7 @@ mod accounts;
 mod clearing;
 mod persons;
 mod registers;
+mod sources;
 mod spending;
 mod statistics;
 
@@ -15,5 +16,6 @@ pub use accounts::*;
 pub use clearing::*;
 pub use persons::*;
 pub use registers::*;
+pub use sources::*;
 pub use spending::*;
 pub use statistics::*;

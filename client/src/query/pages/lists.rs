@@ -3,6 +3,26 @@
 use super::*;
 
 impl Client {
+    /// The credits with a reference, the fundings and the debits of a person's account, the newest first.
+    pub fn bookings(&self, person: impl Into<String>) -> Pages<pb::ListBookingsRequest> {
+        let question = pb::ListBookingsRequest {
+            person: person.into(),
+            consistency: self.consistency.into(),
+            ..Default::default()
+        };
+        Pages { client: self.clone(), question, ended: false }
+    }
+
+    /// The applications for quota (共济申请) of a donor, the newest first.
+    pub fn applications(&self, person: impl Into<String>) -> Pages<pb::ListApplicationsRequest> {
+        let question = pb::ListApplicationsRequest {
+            person: person.into(),
+            consistency: self.consistency.into(),
+            ..Default::default()
+        };
+        Pages { client: self.clone(), question, ended: false }
+    }
+
     /// The relations of a person, as donor or as beneficiary.
     pub fn relations(&self, person: impl Into<String>, side: pb::Side) -> Pages<pb::ListRelationsRequest> {
         let question = pb::ListRelationsRequest {
@@ -63,6 +83,50 @@ impl Client {
             ..Default::default()
         };
         Pages { client: self.clone(), question, ended: false }
+    }
+}
+
+impl PagedQuestion for pb::ListBookingsRequest {
+    type Row = pb::Booking;
+
+    fn size(&mut self, rows: u32) {
+        self.page_size = rows;
+    }
+
+    fn turn(&mut self, token: String) {
+        self.page_token = token;
+    }
+
+    async fn ask(
+        self,
+        client: &Client,
+        channel: Channel,
+        limit: Duration,
+    ) -> Result<Page<Self::Row>, tonic::Status> {
+        let answer = querying(channel).list_bookings(client.request(self, limit)).await?.into_inner();
+        Ok((answer.header, answer.bookings, answer.next_page_token))
+    }
+}
+
+impl PagedQuestion for pb::ListApplicationsRequest {
+    type Row = pb::Application;
+
+    fn size(&mut self, rows: u32) {
+        self.page_size = rows;
+    }
+
+    fn turn(&mut self, token: String) {
+        self.page_token = token;
+    }
+
+    async fn ask(
+        self,
+        client: &Client,
+        channel: Channel,
+        limit: Duration,
+    ) -> Result<Page<Self::Row>, tonic::Status> {
+        let answer = querying(channel).list_applications(client.request(self, limit)).await?.into_inner();
+        Ok((answer.header, answer.applications, answer.next_page_token))
     }
 }
 

@@ -75,18 +75,22 @@ fn each_certificate(answer: impl Fn(&str, &str) -> String) -> Result<()> {
     let mut out = BufWriter::new(io::stdout().lock());
     for (line, text) in (1_u64..).zip(io::stdin().lock().lines()) {
         let text = text?;
-        let text = text.trim_start_matches('\u{feff}');
-        let (kind, number) =
-            text.split_once(',').map_or((IDENTITY_CARD, text), |(kind, number)| (kind.trim(), number));
-        let is_type = kind.len() == 2 && kind.bytes().all(|byte| byte.is_ascii_digit());
-        if !is_type || number.trim().is_empty() || number.contains([',', '，', '"']) {
-            return Err(CliError::usage(tr!(
+        let (kind, number) = certificate_of(&text).ok_or_else(|| {
+            CliError::usage(tr!(
                 "line {line} is neither NUMBER nor TYPE,NUMBER with a type of two digits",
                 line
             ))
-            .into());
-        }
+        })?;
         writeln!(out, "{}", answer(kind, number))?;
     }
     Ok(out.flush()?)
+}
+
+/// Reads the type and the number of a certificate from a line: NUMBER, or TYPE,NUMBER.
+pub fn certificate_of(line: &str) -> Option<(&str, &str)> {
+    let text = line.trim_start_matches('\u{feff}').trim_end_matches(['\r', '\n']);
+    let (kind, number) =
+        text.split_once(',').map_or((IDENTITY_CARD, text), |(kind, number)| (kind.trim(), number));
+    let is_type = kind.len() == 2 && kind.bytes().all(|byte| byte.is_ascii_digit());
+    (is_type && !number.trim().is_empty() && !number.contains([',', '，', '"'])).then_some((kind, number))
 }

@@ -75,6 +75,9 @@ impl FromStr for ConsistencyArg {
 enum What {
     #[command(flatten)]
     Record(Record),
+    /// A person's whole page: what would pay a bill, the relations, the payments with the reasons for cash, and the
+    /// entries of the account
+    Overview(overview::OverviewArgs),
     /// The relations of a person
     Relations {
         /// The person's UUID
@@ -231,7 +234,8 @@ fn caller(text: &str) -> Result<v1::Caller, String> {
 }
 
 /// Runs the command.
-pub async fn run(args: QueryArgs) -> Result<Exit> {
+pub async fn run(mut args: QueryArgs) -> Result<Exit> {
+    overview::name_person(&mut args.what)?;
     let node = reach(&args.nodes, Purpose::Read).await?;
     let consistency = Some(v1::Consistency { level: Some(args.consistency.0) });
     let mut runner = QueryRunner { client: QueryClient::new(node.channel.clone()), node, consistency };
@@ -275,6 +279,9 @@ macro_rules! pages {
     }};
 }
 
+// It uses the macros above.
+mod overview;
+
 impl QueryRunner {
     /// Returns an answer as JSON.
     fn read<A: Message + Name>(&self, answer: Result<Response<A>, Status>) -> Result<Value, CliError> {
@@ -290,6 +297,7 @@ impl QueryRunner {
                 let (whole, name) = found.ask(self).await?;
                 record(whole, name)
             }
+            What::Overview(args) => overview::ask(self, args).await?,
             What::Calendar { year } => {
                 let question = v1::GetCalendarRequest { year: year.into(), consistency };
                 record(ask!(self.get_calendar(question)), "calendar")
@@ -351,19 +359,7 @@ impl QueryRunner {
                 let table = table(rows(&whole["positions"]), &["province", "owes", "is_owed", "net"]);
                 (whole, format!("{table}\n{stands}"))
             }
-            What::Relations { person, side } => {
-                let sides =
-                    side.map_or(vec![RelationSide::Donor, RelationSide::Beneficiary], |side| vec![side]);
-                let (mut header, mut found) = (Value::Null, Vec::new());
-                for side in sides.into_iter().map(RelationSide::to_proto) {
-                    let person = person.clone();
-                    let question = v1::ListRelationsRequest { person, side, ..Default::default() };
-                    let (newest, more) = pages!(self.list_relations(question) -> "relations");
-                    header = newest;
-                    found.extend(more);
-                }
-                list("relations", (header, found), &RELATION)
-            }
+            What::Relations { person, side } => overview::relations(self, &person, side).await?,
             What::History { person, side } => {
                 let side = side.to_proto();
                 let question = v1::ListPaymentsRequest { person, side, ..Default::default() };
@@ -397,8 +393,6 @@ impl QueryRunner {
 }
 
 // The columns of lists.
-const RELATION: [&str; 9] =
-    ["relation", "donor", "beneficiary", "kinship", "state", "limit", "used", "held", "unused"];
 const GRANT: [&str; 6] = ["at", "relation", "beneficiary", "kinship", "amount", "state"];
 const OBLIGATION: [&str; 7] = ["month", "payer", "payee", "usage", "charged", "refunded", "owed"];
 const PAYMENT: [&str; 10] =
@@ -408,6 +402,7 @@ const PAYMENT: [&str; 10] =
 fn with_sums(payment: &Value) -> Value {
     let mut flat = payment.clone();
     flat["own"] = payment["own"]["amount"].clone();
+    // Older nodes do not add up the donors' parts.
     let aid = rows(&payment["legs"]).iter().filter_map(|leg| yuan::parse(leg["amount"].as_str()?)).sum();
     flat["aid"] = yuan::text(aid).into();
     flat

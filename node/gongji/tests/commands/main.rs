@@ -19,6 +19,7 @@ mod load;
 mod members;
 #[path = "../../../tests/in_process/one.rs"]
 mod one;
+mod overview;
 mod person;
 mod program;
 mod restore;

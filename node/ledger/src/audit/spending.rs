@@ -7,7 +7,7 @@ use crate::decision::{Event, Outcome};
 use crate::id::Position;
 use crate::money::Fen;
 use crate::rules::{ANY_BODY, usage};
-use crate::state::{Destination, HoldState, Payee, PaymentNo, PaymentRecord, PersonNo, Use};
+use crate::state::{Destination, HoldState, Payee, PaymentNo, PaymentRecord, PersonNo, RefundNo, Use};
 use alloc::vec::Vec;
 use core::ops::Range;
 
@@ -168,7 +168,7 @@ impl Auditor<'_, '_> {
         let state = self.state;
         let refunds = state.refunds.within(places);
         state.payments.read_numbers(&refunds.clone().map(|(.., record)| record.payment).collect::<Vec<_>>());
-        for (_, id, record) in refunds {
+        for (number, id, record) in refunds {
             self.add_refund(record);
             let payment = &state.payments[record.payment];
             let parts = record.legs.iter().chain(&record.own).map(|part| part.amount);
@@ -183,6 +183,16 @@ impl Auditor<'_, '_> {
             let in_time = self.in_time(record.at) && self.in_order(payment.at, record.at);
             let what = "the time of the refund is impossible, or a leg does not exist";
             self.audit.check(Invariant::Attributable, id, fits && in_time, what);
+            let is_earlier =
+                |other: RefundNo| other < number && state.refunds[other].payment == record.payment;
+            let is_linked =
+                record.previous.is_none_or(|one| is_earlier(one) && payment.last_refund >= Some(number));
+            self.audit.check(
+                Invariant::Attributable,
+                id,
+                is_linked,
+                "the refund follows none of its payment",
+            );
             if let Some(undoes) = record.undoes {
                 let first = &state.refunds[undoes];
                 let fits = first.undone

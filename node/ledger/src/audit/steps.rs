@@ -42,7 +42,13 @@ pub fn audit_at(desk: &mut dyn Desk, sheet: &mut dyn Sheet) -> Option<Audit> {
     )?;
     steps.each(|state| state.invoices.len(), |auditor, places| auditor.bills(places))?;
     steps.each(|state| state.grants.len(), |auditor, places| auditor.grants(places))?;
-    steps.each(|state| state.bookings.len(), |auditor, places| auditor.bookings(places))?;
+    steps.each(
+        |state| state.bookings.len(),
+        |auditor, bookings| {
+            auditor.bookings(bookings.clone());
+            auditor.indexed(Indexed { bookings, ..Indexed::default() });
+        },
+    )?;
     steps.each(|state| state.moves.len(), |auditor, places| auditor.moves(places))?;
     steps.each(|state| state.aliases.len(), |auditor, places| auditor.aliases(places))?;
     steps.each(|state| state.institutions.len(), |auditor, places| auditor.lineages(places))?;

@@ -1,13 +1,18 @@
 //! The history of a person, the newest first: money given to relatives (共济记录), and payments
-//! (消费记录).
+//! (消费记录). Ended relations, bookings and applications come from indexes.
 //!
 //! Each record names the one before it. So a page takes the same time for a person with ten payments
 //! and with ten thousand, unless the person was joined from several records. Their histories are merged.
 
 use crate::id::{PaymentId, Position};
-use crate::state::{GrantNo, Last, PaymentNo, PersonNo, RecordNo, State};
+use crate::state::{
+    ApplicationNo, BookingNo, ByPerson, GrantNo, Last, PaymentNo, PersonNo, RecordNo, RefundNo, RelationNo,
+    State,
+};
 use alloc::vec::Vec;
+use core::cmp::Reverse;
 use core::iter::{from_fn, successors};
+use core::ops::Bound::{Excluded, Included};
 
 /// The payments for a person, after the one named `after` if there is one.
 pub fn payments(
@@ -38,6 +43,61 @@ pub fn grants(state: &State, donor: PersonNo, after: Option<Position>) -> impl I
         (state.relations[record.relation].donor == donor).then_some(record.previous)
     };
     history(state, donor, after.and_then(|after| state.grants.find(after)), |last| last.grant, before)
+}
+
+/// The refunds of a payment and their undoings, as far as they are of level 5 or later.
+pub fn refunds(state: &State, payment: PaymentNo) -> impl Iterator<Item = RefundNo> + '_ {
+    successors(state.payments[payment].last_refund, |refund| state.refunds[*refund].previous)
+}
+
+/// At most so many of a donor's relations and proposals that have ended, behind `after`.
+pub fn ended_as_donor(
+    state: &State,
+    donor: PersonNo,
+    after: Option<RelationNo>,
+    most: usize,
+) -> Vec<RelationNo> {
+    indexed(state, &state.ended_by_donor, donor, after, most)
+}
+
+/// The same for a beneficiary.
+pub fn ended_as_beneficiary(
+    state: &State,
+    beneficiary: PersonNo,
+    after: Option<RelationNo>,
+    most: usize,
+) -> Vec<RelationNo> {
+    indexed(state, &state.ended_by_beneficiary, beneficiary, after, most)
+}
+
+/// At most so many bookings of a person's account, behind `after`.
+pub fn bookings(state: &State, person: PersonNo, after: Option<BookingNo>, most: usize) -> Vec<BookingNo> {
+    indexed(state, &state.bookings_by_person, person, after, most)
+}
+
+/// At most so many applications of a donor, behind `after`.
+pub fn applications(
+    state: &State,
+    donor: PersonNo,
+    after: Option<ApplicationNo>,
+    most: usize,
+) -> Vec<ApplicationNo> {
+    indexed(state, &state.applications_by_donor, donor, after, most)
+}
+
+/// The entries of an index for all records of a person.
+fn indexed<R>(
+    state: &State,
+    index: &ByPerson<R>,
+    person: PersonNo,
+    after: Option<RecordNo<R>>,
+    most: usize,
+) -> Vec<RecordNo<R>> {
+    let (after, oldest) = (Reverse(after.unwrap_or(RecordNo::MAX)), Reverse(RecordNo::MIN));
+    let of = |record| index.range((Excluded((record, after)), Included((record, oldest)))).take(most);
+    let mut found: Vec<_> = state.records_of(person).flat_map(of).map(|(_, item)| item).collect();
+    found.sort_unstable();
+    found.into_iter().take(most).map(|Reverse(item)| item).collect()
 }
 
 /// The histories of all records of a person as one. `before` returns the predecessor of an item in the history of a

@@ -12,7 +12,8 @@ use crate::id::{Area, CaseId, Institution, PaymentId, Position, Province, Refund
 use crate::money::Fen;
 use crate::stamp::{Day, Month, Stamp};
 use crate::state::{
-    Destination, Payee, PaymentRecord, PortabilityRecord, RefundPart, RefundRecord, State, Use,
+    Destination, Payee, PaymentNo, PaymentRecord, PortabilityRecord, RefundNo, RefundPart, RefundRecord,
+    State, Use,
 };
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
@@ -146,6 +147,29 @@ pub fn page(
         last = Some(position);
     }
     MovementPage { rows, next: cut }
+}
+
+/// The fen by which a payment and these refunds of it have changed debts, by month, payer and payee. Sums of zero are left
+/// out.
+pub fn shares(
+    state: &State,
+    payment: PaymentNo,
+    refunds: &[RefundNo],
+) -> BTreeMap<(Month, Area, Area), i128> {
+    let mut shares = BTreeMap::new();
+    let mut count = |position, source: &dyn Fn(&mut Movements<'_>)| {
+        let mut all = Movements { state, position, at: Stamp(0), rows: Vec::new() };
+        source(&mut all);
+        for row in all.rows {
+            *shares.entry((row.at.month(), row.payer, row.payee)).or_insert(0) += i128::from(row.fen);
+        }
+    };
+    count(state.payments.key(payment).0, &|all| all.paid(&state.payments[payment]));
+    for refund in refunds {
+        count(state.refunds.key(*refund).0, &|all| all.refunded(&state.refunds[*refund]));
+    }
+    shares.retain(|_, fen| *fen != 0);
+    shares
 }
 
 /// The first position of a month, and the first one after it. None if nothing was decided in the

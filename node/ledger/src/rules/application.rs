@@ -11,6 +11,7 @@ use crate::limits::APPLICATIONS_MAX;
 use crate::money::Fen;
 use crate::state::{ApplicationNo, ApplicationRecord, ApplicationState, RelationNo, State};
 use alloc::vec::Vec;
+use core::cmp::Reverse;
 
 /// True if the caller keeps the account of the application's donor.
 pub(super) fn is_asked(state: &State, caller: &Caller, application: ApplicationId) -> bool {
@@ -47,6 +48,7 @@ pub(super) fn make(
     let application = state.applications.add(id, record);
     state.applications_by_deadline.add((lapses, application));
     state.applications_by_relation.add((relation, application));
+    state.applications_by_donor.add((donor, Reverse(application)));
     let (relation, donor) = (state.relations.key(relation), state.persons.key(donor));
     events.push(Event::ApplicationMade { application: id, relation, donor, area, amount, lapses });
     events

@@ -6,6 +6,7 @@ use crate::id::{Position, Reference};
 use crate::limits::MOVES_FOLLOWED_MAX;
 use crate::money::Fen;
 use crate::state::{Booked, BookingName, BookingRecord, PersonNo, State};
+use core::cmp::Reverse;
 
 /// The position of the booking that has this reference in the area of the person's account. The person's own
 /// bookings in areas of the same province count, too, if the account has left them, they were merged, or the person had
@@ -58,7 +59,8 @@ pub(super) fn keep(
     let (position, at) = (state.position, state.now);
     let name = reference.map_or(BookingName::Position(position), BookingName::Reference);
     let key = (state.keeper(person), name);
-    state.bookings.add(key, BookingRecord { person, booked, amount, position, at });
+    let booking = state.bookings.add(key, BookingRecord { person, booked, amount, position, at });
+    state.bookings_by_person.add((person, Reverse(booking)));
 }
 
 /// Credits money that the province has frozen. The caller must freeze it in the same transaction.

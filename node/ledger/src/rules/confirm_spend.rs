@@ -65,6 +65,7 @@ impl Verb for ConfirmSpend {
             skipped: record.skipped.clone(),
             own_skipped: record.own_skipped,
             cancellations: None,
+            last_refund: None,
         };
         let ended = HoldState::Confirmed(state.payments.next());
         let Resolved { own, legs, cash, paid, released } = resolve(state, hold, amount, ended);

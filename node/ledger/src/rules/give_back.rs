@@ -7,7 +7,8 @@ use crate::id::{Area, RefundId};
 use crate::money::Fen;
 use crate::stamp::DAY_MS;
 use crate::state::{
-    Destination, Leg, Payee, PaymentNo, PaymentRecord, PersonNo, RefundPart, RefundRecord, State, Use,
+    Destination, Leg, Payee, PaymentNo, PaymentRecord, PersonNo, RefundNo, RefundPart, RefundRecord, State,
+    Use,
 };
 use alloc::vec::Vec;
 use smallvec::SmallVec;
@@ -75,12 +76,19 @@ pub(super) fn give_back(
     if !split.legs.is_empty() {
         tally::refunded(state, &after, &split.legs);
     }
-    let (at, cash) = (state.now, split.cash);
+    let (at, cash, previous) = (state.now, split.cash, link_next(state, payment));
+    let (undoes, undone, recovery) = (None, false, None);
     state.refunds.add(
         refund,
-        RefundRecord { payment, at, amount, cash, own, legs, undoes: None, undone: false, recovery: None },
+        RefundRecord { payment, at, amount, cash, own, legs, undoes, undone, recovery, previous },
     );
     Ok(event)
+}
+
+/// Makes the next record of a refund the last one of its payment. Returns the one before it.
+pub(super) fn link_next(state: &mut State, payment: PaymentNo) -> Option<RefundNo> {
+    let next = state.refunds.next();
+    if state.rule_level() >= 5 { state.payments[payment].last_refund.replace(next) } else { None }
 }
 
 /// A donor's part of a refund, for the event.

@@ -17,7 +17,7 @@ use alloc::vec::Vec;
 use smallvec::SmallVec;
 
 /// An amount to be paid.
-pub(super) struct Bill {
+pub(crate) struct Bill {
     /// The person who is treated or insured.
     pub beneficiary: PersonNo,
     /// The institution, or the premium.
@@ -39,7 +39,7 @@ pub(super) struct Bill {
 }
 
 /// The parts of a payment, before any money is taken.
-pub(super) struct Plan {
+pub(crate) struct Plan {
     /// The part from the own account.
     pub own: Fen,
     /// The area that keeps the own account, or the person's area if there is no account.
@@ -57,15 +57,15 @@ pub(super) struct Plan {
 }
 
 /// A donor's part of a planned payment.
-pub(super) struct PlannedLeg {
-    relation: RelationNo,
+pub(crate) struct PlannedLeg {
+    pub relation: RelationNo,
     donor: PersonNo,
     area: Area,
-    amount: Fen,
+    pub amount: Fen,
 }
 
 /// Checks that a personal share can be paid at the institution, and returns its bill.
-pub(super) fn at_counter(state: &State, spend: &Spend) -> RuleResult<Bill> {
+pub(crate) fn at_counter(state: &State, spend: &Spend) -> RuleResult<Bill> {
     let Spend { institution, med_type, amount, .. } = *spend;
     let treated = spend.invoice.as_ref().and_then(|invoice| invoice.treated_on);
     ensure(treated.is_none_or(|day| day <= state.now.day()), Refusal::DateInFuture)?;
@@ -100,7 +100,7 @@ pub(crate) fn usage(kind: InstitutionKind, med_type: MedType) -> Use {
 }
 
 /// The person's number, if the person may spend.
-pub(super) fn acting(state: &State, person: Person) -> RuleResult<PersonNo> {
+pub(crate) fn acting(state: &State, person: Person) -> RuleResult<PersonNo> {
     let person = state.person(person)?;
     state.persons[person].not_acting().map_or(Ok(person), Err)
 }
@@ -122,7 +122,7 @@ fn patient(state: &State, person: Person, treated: Option<Day>) -> RuleResult<Pe
 }
 
 /// Finds money for the bill. If there is none, the plan is to pay everything in cash (rule 5b.24).
-pub(super) fn plan(state: &State, bill: &Bill) -> RuleResult<Plan> {
+pub(crate) fn plan(state: &State, bill: &Bill) -> RuleResult<Plan> {
     let beneficiary = &state.persons[bill.beneficiary];
     let is_outside = bill.use_own_account && state.is_outside(bill.beneficiary);
     let reach = match &beneficiary.account {
@@ -158,7 +158,10 @@ pub(super) fn plan(state: &State, bill: &Bill) -> RuleResult<Plan> {
         let named = |(relation, reason)| Skipped { relation: state.relations.key(relation), reason };
         plan.skipped.extend(short.into_iter().map(named));
     }
-    plan.own_skipped = (is_outside && (own_first || !rest.is_zero())).then_some(Refusal::AccountOutside);
+    let is_frozen = bill.use_own_account && beneficiary.account.is_some() && !beneficiary.pays_for_itself();
+    let frozen = (is_frozen && state.rule_level() >= 5).then_some(Refusal::AccountFrozen);
+    let barred = is_outside.then_some(Refusal::AccountOutside).or(frozen);
+    plan.own_skipped = barred.filter(|_| own_first || !rest.is_zero());
     ensure(plan.cash.is_zero() || !bill.all_or_nothing, Refusal::NotCovered)?;
     Ok(plan)
 }
@@ -207,7 +210,7 @@ fn quotas(state: &State, bill: &Bill, plan: &mut Plan, rest: &mut Fen) -> Short 
 }
 
 /// The reason for which a quota has nothing to give. There is none if the donor has given nothing, or taken it back.
-fn emptied(state: &State, relation: &RelationRecord) -> Option<Refusal> {
+pub(crate) fn emptied(state: &State, relation: &RelationRecord) -> Option<Refusal> {
     match relation.is_expired(state.now) {
         true => Some(Refusal::QuotaExpired),
         false => (!relation.limit.is_zero()).then_some(Refusal::QuotaUsedUp),
@@ -363,6 +366,7 @@ pub(super) fn pay(state: &mut State, bill: Bill, plan: Plan) -> Event {
         skipped: remembered(state, &skipped),
         own_skipped,
         cancellations: None,
+        last_refund: None,
     };
     book(state, record, None, paid, skipped)
 }

@@ -115,6 +115,7 @@ impl ProposeRelation {
                 Box::new(Direct { limits, month: state.month, spent: Fen::ZERO, others: None })
             }),
             counter: None,
+            end: None,
         };
         let relation = state.relations.add(id, record);
         state.relations[relation].note(caller, |counter| &mut counter.proposed);

@@ -9,8 +9,10 @@ use crate::decision::{Event, Events, ReleaseCause};
 use crate::limits::RELEASES_PER_STEP;
 use crate::money::Fen;
 use crate::stamp::{Month, Stamp};
-use crate::state::{OfferState, PersonNo, RecordNo, RelationNo, RelationRecord, RelationState, State};
+use crate::state::{End, OfferState, PersonNo, RecordNo, RelationNo, RelationRecord, RelationState, State};
+use alloc::boxed::Box;
 use alloc::vec::Vec;
+use core::cmp::Reverse;
 
 /// True for the donor and the beneficiary.
 pub(super) fn is_party(relation: &RelationRecord, person: PersonNo) -> bool {
@@ -25,6 +27,18 @@ pub(super) fn lapse(state: &mut State, relation: RelationNo) {
         state.relations_by_donor.remove((record.donor, relation));
         state.proposals_by_beneficiary.remove((record.beneficiary, relation));
         state.proposals_by_deadline.remove((lapses, relation));
+        note_end(state, relation);
+    }
+}
+
+/// Keeps the moment at which a relation ends, so that it can be found in the history of its parties.
+fn note_end(state: &mut State, relation: RelationNo) {
+    if state.rule_level() >= 5 {
+        let end = End { position: state.position, at: state.now };
+        let record = &mut state.relations[relation];
+        record.end = Some(Box::new(end));
+        state.ended_by_donor.add((record.donor, Reverse(relation)));
+        state.ended_by_beneficiary.add((record.beneficiary, Reverse(relation)));
     }
 }
 
@@ -58,6 +72,7 @@ pub(super) fn one(
     }
     state.persons[beneficiary].donors.retain(|held| *held != relation);
     state.relations_by_donor.remove((donor, relation));
+    note_end(state, relation);
     if let Some(at) = expires {
         state.quotas_by_expiry.remove((at, relation));
     }

@@ -1,7 +1,7 @@
 //! Undoes a refund: the money is taken again from where it went, if all of it is still there (rule
 //! 5b.5).
 
-use super::give_back::named;
+use super::give_back::{link_next, named};
 use super::{RuleResult, ensure, invoice, is_held_back, pay, post, quota, tally, transfer};
 use crate::command::Caller;
 use crate::decision::{Event, Events, Refusal};
@@ -97,8 +97,9 @@ pub(super) fn undo(state: &mut State, caller: &Caller, undoes: RefundNo) -> Rule
         tally::reinstated(state, &after, &legs);
     }
     state.refunds[undoes].undone = true;
-    let (at, undoes) = (state.now, Some(undoes));
-    state.refunds.add(refund, RefundRecord { at, own, legs, undoes, undone: false, recovery: None, ..first });
+    let (at, undoes, previous) = (state.now, Some(undoes), link_next(state, payment));
+    let record = RefundRecord { at, own, legs, undoes, undone: false, recovery: None, previous, ..first };
+    state.refunds.add(refund, record);
     events.push(event);
     Ok(events)
 }

@@ -4,6 +4,7 @@ use super::list::{self, DERIVED};
 use super::{ApplicationState, HoldState, OfferState, PersonNo, RecordNo, RelationState, State};
 use crate::codec::DecodeError;
 use alloc::vec::Vec;
+use core::cmp::Reverse;
 use core::ops::Range;
 use tables::{CHUNK, StoredKey, checksum, stored_key};
 
@@ -16,6 +17,7 @@ pub(crate) struct Indexed {
     pub(crate) offers: Range<usize>,
     pub(crate) holds: Range<usize>,
     pub(crate) cases: Range<usize>,
+    pub(crate) bookings: Range<usize>,
     pub(crate) applications: Range<usize>,
 }
 
@@ -29,6 +31,7 @@ impl State {
             offers: known.offers.end..self.offers.len(),
             holds: known.holds.end..self.holds.len(),
             cases: known.cases.end..self.cases.len(),
+            bookings: known.bookings.end..self.bookings.len(),
             applications: known.applications.end..self.applications.len(),
         }
     }
@@ -46,6 +49,7 @@ impl State {
             offers: places(list::OFFERS, self.offers.len()),
             holds: places(list::HOLDS, self.holds.len()),
             cases: places(list::CASES, self.cases.len()),
+            bookings: places(list::BOOKINGS, self.bookings.len()),
             applications: places(list::APPLICATIONS, self.applications.len()),
         }
     }
@@ -53,7 +57,7 @@ impl State {
     /// The keys that the indexes must have for these records.
     ///
     /// # Errors
-    /// An offer refers to a relation that does not exist.
+    /// An offer or an application refers to a relation that does not exist.
     pub(super) fn derive(&self, places: Indexed) -> Result<Vec<StoredKey>, DecodeError> {
         let mut keys = Vec::new();
         let pairs = self.obligations.within(places.obligations);
@@ -71,6 +75,10 @@ impl State {
             if let Some(expires) = record.expires.filter(|_| record.is_active() && !record.swept) {
                 keys.push(stored_key(list::QUOTAS_BY_EXPIRY, (expires, relation)));
             }
+            if record.end.is_some() {
+                keys.push(stored_key(list::ENDED_BY_DONOR, (record.donor, Reverse(relation))));
+                keys.push(stored_key(list::ENDED_BY_BENEFICIARY, (record.beneficiary, Reverse(relation))));
+            }
         }
         for (offer, _, record) in self.offers.within(places.offers) {
             if record.state == OfferState::Open {
@@ -84,7 +92,15 @@ impl State {
         }
         let open = self.holds.within(places.holds).filter(|(.., record)| record.state == HoldState::Held);
         keys.extend(open.map(|(hold, _, record)| stored_key(list::HOLDS_BY_EXPIRY, (record.expires, hold))));
+        for (booking, _, record) in self.bookings.within(places.bookings) {
+            keys.push(stored_key(list::BOOKINGS_BY_PERSON, (record.person, Reverse(booking))));
+        }
         for (application, _, record) in self.applications.within(places.applications) {
+            if record.relation >= self.relations.next() {
+                return Err(DecodeError::Layout);
+            }
+            let donor = self.relations[record.relation].donor;
+            keys.push(stored_key(list::APPLICATIONS_BY_DONOR, (donor, Reverse(application))));
             if record.state == ApplicationState::Open {
                 keys.push(stored_key(list::APPLICATIONS_BY_DEADLINE, (record.lapses, application)));
                 keys.push(stored_key(list::APPLICATIONS_BY_RELATION, (record.relation, application)));
@@ -103,7 +119,7 @@ impl State {
 
     /// For each index, the checksum of the keys that it must have for these records.
     pub(crate) fn derived_checksums(&self, places: Indexed) -> Vec<u128> {
-        let keys = self.derive(places).expect("offers name their relations");
+        let keys = self.derive(places).expect("offers and applications name their relations");
         let of_set = |set: u8| keys.iter().copied().filter(move |key| key[0] == set);
         DERIVED.iter().map(|index| checksum(of_set(index.number))).collect()
     }

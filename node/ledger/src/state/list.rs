@@ -47,7 +47,7 @@ pub(super) const KEPT: &[Listed] = &[
     Listed { number: 35, since: 0, field: &Field(|s| &s.returns, |s| &mut s.returns) },
     Listed { number: 36, since: 0, field: &Field(|s| &s.invoices, |s| &mut s.invoices) },
     Listed { number: 37, since: 0, field: &Field(|s| &s.grants, |s| &mut s.grants) },
-    Listed { number: 38, since: 5, field: &Field(|s| &s.bookings, |s| &mut s.bookings) },
+    Listed { number: BOOKINGS, since: 5, field: &Field(|s| &s.bookings, |s| &mut s.bookings) },
     Listed { number: APPLICATIONS, since: 5, field: &Field(|s| &s.applications, |s| &mut s.applications) },
     Listed { number: 40, since: 5, field: &Field(|s| &s.moves, |s| &mut s.moves) },
     Listed { number: 41, since: 5, field: &Field(|s| &s.aliases, |s| &mut s.aliases) },
@@ -61,6 +61,7 @@ pub(super) const OBLIGATIONS: u8 = 12;
 pub(super) const OFFERS: u8 = 16;
 pub(super) const HOLDS: u8 = 18;
 pub(super) const CASES: u8 = 23;
+pub(super) const BOOKINGS: u8 = 38;
 pub(super) const APPLICATIONS: u8 = 39;
 
 // The numbers of the indexes.
@@ -76,6 +77,10 @@ pub(super) const TRANSFERS_BY_DEADLINE: u8 = 72;
 pub(super) const PERSONS_RELEASING: u8 = 73;
 pub(super) const APPLICATIONS_BY_DEADLINE: u8 = 74;
 pub(super) const APPLICATIONS_BY_RELATION: u8 = 75;
+pub(super) const ENDED_BY_DONOR: u8 = 76;
+pub(super) const ENDED_BY_BENEFICIARY: u8 = 77;
+pub(super) const BOOKINGS_BY_PERSON: u8 = 78;
+pub(super) const APPLICATIONS_BY_DONOR: u8 = 79;
 
 /// An index of the state.
 pub(super) struct ListedIndex {
@@ -160,6 +165,30 @@ pub(super) const DERIVED: &[ListedIndex] = &[
         name: "applications_by_relation",
         of: |s| &s.applications_by_relation,
         of_mut: |s| &mut s.applications_by_relation,
+    },
+    ListedIndex {
+        number: ENDED_BY_DONOR,
+        name: "ended_by_donor",
+        of: |s| &s.ended_by_donor,
+        of_mut: |s| &mut s.ended_by_donor,
+    },
+    ListedIndex {
+        number: ENDED_BY_BENEFICIARY,
+        name: "ended_by_beneficiary",
+        of: |s| &s.ended_by_beneficiary,
+        of_mut: |s| &mut s.ended_by_beneficiary,
+    },
+    ListedIndex {
+        number: BOOKINGS_BY_PERSON,
+        name: "bookings_by_person",
+        of: |s| &s.bookings_by_person,
+        of_mut: |s| &mut s.bookings_by_person,
+    },
+    ListedIndex {
+        number: APPLICATIONS_BY_DONOR,
+        name: "applications_by_donor",
+        of: |s| &s.applications_by_donor,
+        of_mut: |s| &mut s.applications_by_donor,
     },
 ];
 

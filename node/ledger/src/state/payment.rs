@@ -65,6 +65,9 @@ pub struct PaymentRecord {
     /// The cancellations that a platform decides, from level 5 on.
     #[serde(with = "codec::later")]
     pub cancellations: Option<Box<Cancellations>>,
+    /// Its last refund or undoing, from level 5 on. Each one names the one before it.
+    #[serde(with = "codec::later")]
+    pub last_refund: Option<RefundNo>,
 }
 
 /// The cancellations of a payment (rule 5g.16).
@@ -272,6 +275,9 @@ pub struct RefundRecord {
     /// Set if the payee's agency has made the refund.
     #[serde(with = "codec::later")]
     pub recovery: Option<Box<Recovery>>,
+    /// The payment's refund or undoing before this one, if that was of level 5 or later.
+    #[serde(with = "codec::later")]
+    pub previous: Option<RefundNo>,
 }
 
 /// The grounds of a refund that the payee's agency has made (追回, rules 5g.10 and 5g.11).

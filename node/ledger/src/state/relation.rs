@@ -4,6 +4,7 @@ use super::{GrantNo, OfferNo, PersonNo, PersonRecord, RelationNo, uses};
 use crate::codec;
 use crate::command::{Caller, DirectLimits, Expiry, Kinship};
 use crate::decision::{Refusal, ReleaseCause};
+use crate::id::Position;
 use crate::money::{Fen, Sum};
 use crate::stamp::{Day, Month, Stamp};
 use alloc::boxed::Box;
@@ -76,6 +77,18 @@ pub struct RelationRecord {
     /// Set once an agency has acted for a party.
     #[serde(with = "codec::later")]
     pub counter: Option<Box<Counter>>,
+    /// Set once it is released or closed, from level 5 on.
+    #[serde(with = "codec::later")]
+    pub end: Option<Box<End>>,
+}
+
+/// The moment at which a relation or a proposal has ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct End {
+    /// The position of the transaction.
+    pub position: Position,
+    /// Ledger time.
+    pub at: Stamp,
 }
 
 /// The agencies that have acted for the parties of a relation (rule 5g.6).

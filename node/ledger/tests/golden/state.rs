@@ -123,6 +123,7 @@ fn relation(state: &mut State, donor: PersonNo, beneficiary: PersonNo) -> Relati
         raised: Some(Stamp(4)),
         direct: Some(Box::new(Direct { limits, month: MONTH, spent: fen(7), others: None })),
         counter: None,
+        end: None,
     };
     let relation = state.relations.add(RELATION, record);
     let (made, returns, state_of) = (Stamp(1), AT, OfferState::Released);
@@ -181,6 +182,7 @@ fn spending(state: &mut State, beneficiary: PersonNo, relation: RelationNo, case
         skipped: None,
         own_skipped: None,
         cancellations: None,
+        last_refund: None,
     };
     let payment = state.payments.add(PAYMENT, payment);
     state.persons[beneficiary].last.payment = Some(payment);
@@ -219,6 +221,7 @@ fn spending(state: &mut State, beneficiary: PersonNo, relation: RelationNo, case
         undoes: None,
         undone: true,
         recovery: None,
+        previous: None,
     };
     let refund = state.refunds.add(REFUND, refund);
     state.refunds[refund].undoes = Some(refund);

@@ -265,6 +265,7 @@ impl Model {
                 Box::new(Direct { limits, month, spent: fen(self.drawn(id, month)), others })
             }),
             counter: (bond.counter != Counter::default()).then(|| Box::new(bond.counter)),
+            end: self.ends.get(&id).copied().flatten().map(Box::new),
         })
     }
 
@@ -338,6 +339,7 @@ impl Model {
                 Box::new(state::Cancellations { refund, all: record.cancellations.iter().copied().collect() })
             }),
             previous: find(self.payment_before(id, |bill| bill.beneficiary == record.beneficiary)),
+            last_refund: self.refund_before(state, id, None),
         })
     }
 
@@ -376,6 +378,7 @@ impl Model {
             undoes: record.undoes.and_then(|id| state.refunds.find(id)),
             undone: record.undone,
             recovery: record.recovery.map(Box::new),
+            previous: self.refund_before(state, record.payment, Some(id)),
         })
     }
 

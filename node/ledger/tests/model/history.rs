@@ -1,9 +1,9 @@
 //! The history of each person: the newest grants and payments, found by looking at all of them.
 
 use super::rights::office;
-use super::{Model, PaymentRecord};
-use ledger::state::{GrantRecord, Last, State};
-use ledger::{Caller, Event, Fen, PaymentId, Person, Position, RelationId, Stamp};
+use super::{Model, PaymentRecord, Phase};
+use ledger::state::{End, GrantRecord, Last, RefundNo, State};
+use ledger::{Caller, Event, Fen, PaymentId, Person, Position, RefundId, RelationId, Stamp};
 
 /// Money that a donor added to a quota.
 #[derive(Clone, Copy)]
@@ -24,6 +24,32 @@ impl Model {
             let agency = if self.rule_level >= 5 { office(caller) } else { None };
             self.grants.insert(at, Grant { relation, amount, at: self.now, agency });
         }
+    }
+
+    /// Notes the relations that a transaction has ended, and its refund.
+    pub(super) fn note_ends_and_refund(&mut self, position: Position) {
+        let is_kept = self.rule_level >= 5;
+        for (id, _) in
+            self.bonds.iter().filter(|(_, bond)| matches!(bond.phase, Phase::Dropped | Phase::Over(_)))
+        {
+            self.ends.entry(*id).or_insert(is_kept.then_some(End { position, at: self.now }));
+        }
+        if is_kept && self.refunds.contains_key(&RefundId(position)) {
+            self.listed_refunds.push(RefundId(position));
+        }
+    }
+
+    /// The last refund of a payment that it names, before this one if there is one.
+    pub fn refund_before(
+        &self,
+        state: &State,
+        payment: PaymentId,
+        before: Option<RefundId>,
+    ) -> Option<RefundNo> {
+        let is_it = |id: &&RefundId| {
+            self.refunds[*id].payment == payment && before.is_none_or(|before| **id < before)
+        };
+        state.refunds.find(*self.listed_refunds.iter().rfind(is_it)?)
     }
 
     /// All money that was added to a quota.

@@ -205,6 +205,10 @@ pub struct Model {
     pub pockets: BTreeMap<Pocket, u64>,
     pub accepted: u64,
     pub grants: BTreeMap<Position, history::Grant>,
+    /// The relations that have ended, with the moment if it is kept.
+    pub ends: BTreeMap<RelationId, Option<ledger::state::End>>,
+    /// The refunds that their payments name.
+    pub listed_refunds: Vec<RefundId>,
     /// The ids of all requests that were done.
     pub requests: BTreeMap<Position, RequestId>,
     pub memory: Memory,
@@ -255,6 +259,8 @@ impl Model {
             pockets: BTreeMap::new(),
             accepted: 0,
             grants: BTreeMap::new(),
+            ends: BTreeMap::new(),
+            listed_refunds: vec![],
             requests: BTreeMap::new(),
             memory: Memory::new(),
         }
@@ -323,6 +329,7 @@ impl Model {
                 events.iter_mut().for_each(|event| self.name_persons(event));
                 events.iter().for_each(|event| self.note_grant(position, &asked.caller, event));
                 self.note_moves(position, census);
+                self.note_ends_and_refund(position);
                 self.requests.insert(position, asked.request);
                 Answer::new(position, Outcome::Done(events.into()))
             }

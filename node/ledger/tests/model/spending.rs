@@ -164,7 +164,9 @@ impl Model {
             skipped.extend(self.falls_short(relation, part).map(|reason| Skipped { relation, reason }));
         }
         // The own account had its turn if it comes first, or if the quotas have left something.
-        let own_skipped = (is_outside && (own_first || rest > 0)).then_some(Refusal::AccountOutside);
+        let is_frozen = wish.use_own && human.account.is_some() && !usable && self.rule_level >= 5;
+        let reason = if is_outside { Refusal::AccountOutside } else { Refusal::AccountFrozen };
+        let own_skipped = ((is_outside || is_frozen) && (own_first || rest > 0)).then_some(reason);
         Split { own, own_first, legs, cash: rest, skipped, own_skipped }
     }
 

@@ -39,7 +39,8 @@ impl QueryCall<'_> {
         let record = state.bookings.get((area, BookingName::Reference(reference)));
         let record = record.filter(|record| is_own || self.viewer.sees(&state, record.person));
         let record = record.ok_or_else(|| absent("the area has not used this reference"))?;
-        let booking = Some(wire::booking_to_proto(&state, area, reference, record));
+        self.note_look_at(&state, record.person);
+        let booking = Some(wire::booking_to_proto(&state, area, Some(reference), record));
         Ok(pb::GetBookingResponse { header, booking })
     }
 
@@ -58,6 +59,10 @@ impl QueryCall<'_> {
         };
         self.shared.fresh(asked.consistency.as_ref()).await?;
         self.check_keeper(keeper)?;
+        self.note_look(&match keeper {
+            Keeper::Area(area) => format!("the accounts of {area}"),
+            Keeper::Province(province) => format!("the accounts of {province}"),
+        });
         let turn = self.shared.account_lists.clone().try_acquire_owned();
         let turn = turn
             .map_err(|_| status::status(Reason::Overloaded, "too many lists of accounts are being read"))?;

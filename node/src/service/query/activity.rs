@@ -3,24 +3,103 @@
 use super::{Answered, QueryCall, bad};
 use crate::health::activity::SECONDS;
 use crate::service::fault_status;
-use ::ledger::state::Payee;
-use ::ledger::{PaymentId, Position};
+use ::ledger::state::{Payee, PaymentNo, PaymentRecord};
+use ::ledger::{Day, Fen, Institution, PaymentId, Position, State};
 use proto::v1 as pb;
 
-/// The most payments that are listed, and the most that are searched for them.
+/// The most payments that are listed, the most that are searched for them, and the most of one step. Entries are applied
+/// between two steps.
 const LISTED: usize = 100;
 const SEARCHED: usize = 10_000;
+const STEP: usize = 500;
+
+/// The payments that are wanted.
+struct Filter {
+    institution: Option<Institution>,
+    amount: Option<Fen>,
+    day: Option<Day>,
+    state: pb::PaymentState,
+}
+
+impl Filter {
+    fn fits(&self, payment: &PaymentRecord) -> bool {
+        let is_payee =
+            |code| matches!(payment.payee, Payee::Institution(institution, _) if institution == code);
+        self.institution.is_none_or(is_payee)
+            && self.amount.is_none_or(|amount| payment.amount == amount)
+            && self.day.is_none_or(|day| payment.at.day() == day)
+            && [pb::PaymentState::Unspecified, wire::payment_state(payment)].contains(&self.state)
+    }
+
+    /// The payments to search before a position, the newest first.
+    fn candidates<'a>(
+        &self,
+        state: &'a State,
+        before: PaymentId,
+    ) -> impl Iterator<Item = PaymentNo> + use<'a> {
+        let first_from = |day: Day| state.days.range(day..).next().map_or(u64::MAX, |(_, index)| *index);
+        let (from, until) = self.day.map_or((0, u64::MAX), |day| (first_from(day), first_from(day.next())));
+        let before = before.min(PaymentId(Position { index: until, offset: 0 }));
+        state
+            .payments
+            .before(before)
+            .rev()
+            .take_while(move |number| state.payments.key(*number).0.index >= from)
+    }
+}
+
+/// Reads a field that may be empty.
+fn if_given<T>(text: &str, read: impl Fn(&str) -> Result<T, wire::BadField>) -> Answered<Option<T>> {
+    (!text.is_empty()).then(|| read(text)).transpose().map_err(bad)
+}
 
 impl QueryCall<'_> {
     pub async fn get_activity(&self, asked: pb::GetActivityRequest) -> Answered<pb::GetActivityResponse> {
-        let given = |text: &str| (!text.is_empty()).then(|| text.to_owned());
-        let institution =
-            given(&asked.institution).map(|code| wire::institution_from_proto("institution", &code));
-        let amount = given(&asked.amount).map(|amount| wire::amount_from_proto("amount", &amount));
-        let before = given(&asked.before).map(|payment| wire::payment_from_proto("before", &payment));
-        let (institution, amount) = (institution.transpose().map_err(bad)?, amount.transpose().map_err(bad)?);
-        let newest = PaymentId(Position { index: u64::MAX, offset: 0 });
-        let before = before.transpose().map_err(bad)?.unwrap_or(newest);
+        let filter = Filter {
+            institution: if_given(&asked.institution, |code| {
+                wire::institution_from_proto("institution", code)
+            })?,
+            amount: if_given(&asked.amount, |amount| wire::amount_from_proto("amount", amount))?,
+            day: if_given(&asked.day, |day| wire::day_from_proto("day", day))?,
+            state: asked.state(),
+        };
+        let before = if_given(&asked.before, |payment| wire::payment_from_proto("before", payment))?;
+        let before = before.unwrap_or(PaymentId(Position { index: u64::MAX, offset: 0 }));
+        let (latest, older) = self.latest(&filter, before, LISTED.min(asked.latest as usize))?;
+        let figures = if self.viewer.identity().is_watching() { self.figures()? } else { Default::default() };
+        let header = Some(self.shared.reply_header(&self.shared.reader()?));
+        Ok(pb::GetActivityResponse { header, latest, older, ..figures })
+    }
+
+    /// The latest payments that the viewer may see, and the oldest one that was searched if there are older ones.
+    fn latest(
+        &self,
+        filter: &Filter,
+        mut before: PaymentId,
+        wanted: usize,
+    ) -> Answered<(Vec<pb::Payment>, String)> {
+        let (mut latest, mut searched) = (Vec::new(), 0);
+        while latest.len() < wanted && searched < SEARCHED {
+            let state = self.shared.reader()?;
+            for number in filter.candidates(&state, before).take(STEP) {
+                before = state.payments.key(number);
+                if filter.fits(&state.payments[number]) && self.shows(&state, number) {
+                    latest.push(self.payment(&state, number));
+                }
+                if latest.len() == wanted {
+                    break;
+                }
+            }
+            if filter.candidates(&state, before).next().is_none() {
+                return Ok((latest, String::new()));
+            }
+            searched += STEP;
+        }
+        Ok((latest, if searched == 0 { String::new() } else { before.0.to_string() }))
+    }
+
+    /// The figures of the whole nation.
+    fn figures(&self) -> Answered<pb::GetActivityResponse> {
         let shared = &self.shared;
         let now = shared.consensus.time();
         let recent = shared.activity.recent(&shared.state, now).map_err(fault_status)?;
@@ -29,38 +108,17 @@ impl QueryCall<'_> {
         let refusals = until.saturating_sub(SECONDS)..until;
         let sees_sums = self.viewer.check_is_province().is_ok();
         let flows = recent.flows.into_iter().filter(|_| sees_sums);
-
         let reader = shared.reader()?;
         let midnight = now.day().start();
         let before_today = reader.payments.partition_point(|payment| payment.at < midnight);
-        let (mut latest, mut older) = (Vec::new(), None);
-        let wanted = LISTED.min(asked.latest as usize);
-        for number in reader.payments.before(before).rev().take(SEARCHED) {
-            if latest.len() == wanted {
-                break;
-            }
-            older = Some(number);
-            let payment = &reader.payments[number];
-            let is_payee =
-                |code| matches!(payment.payee, Payee::Institution(institution, _) if institution == code);
-            if institution.is_none_or(is_payee)
-                && amount.is_none_or(|amount| payment.amount == amount)
-                && self.viewer.sees(&reader, number)
-            {
-                latest.push(wire::payment_to_proto(&reader, number));
-            }
-        }
-        let older = older.filter(|number| reader.payments.numbers().next() != Some(*number));
         Ok(pb::GetActivityResponse {
-            header: Some(shared.reply_header(&reader)),
             payments: recent.by_second,
             refusals: refusals.map(|second| refused.get(&second).copied().unwrap_or(0)).collect(),
             commit_ms: shared.proposer.commit_times().median().map(|time| time.as_secs_f64() * 1_000.0),
             payments_today: (reader.payments.len() - before_today) as u64,
             provinces: recent.provinces.into_iter().map(wire::province_activity_to_proto).collect(),
             flows: flows.map(wire::flow_to_proto).collect(),
-            latest,
-            older: older.map_or_else(String::new, |number| wire::payment_to_proto(&reader, number).payment),
+            ..Default::default()
         })
     }
 }

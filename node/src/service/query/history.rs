@@ -1,13 +1,12 @@
-//! The history of a person: money given to relatives, and payments.
+//! The history of a person: money given to relatives, payments, bookings and applications.
 
-use super::pages::{make_token, page_rows, read_token};
+use super::pages::{cut, page_rows, read_token};
 use super::{Answered, QueryCall, bad};
-use ::ledger::query::history::{aid, grants, payments};
-use ::ledger::state::{GrantNo, PaymentNo};
+use ::ledger::query::history::{aid, applications, bookings, grants, payments};
+use ::ledger::state::{BookingName, BookingNo, GrantNo, PaymentNo};
 use ::ledger::{PaymentId, Position};
 use proto::status;
 use proto::v1::{self as pb, Side};
-use serde::Serialize;
 
 impl QueryCall<'_> {
     pub async fn list_payments(&self, asked: pb::ListPaymentsRequest) -> Answered<pb::ListPaymentsResponse> {
@@ -27,7 +26,7 @@ impl QueryCall<'_> {
         let (found, next_page_token) = cut(found, most, &filter, |last| state.payments.key(last));
         Ok(pb::ListPaymentsResponse {
             header,
-            payments: found.iter().map(|payment| wire::payment_to_proto(&state, *payment)).collect(),
+            payments: found.iter().map(|payment| self.payment(&state, *payment)).collect(),
             next_page_token,
         })
     }
@@ -47,18 +46,40 @@ impl QueryCall<'_> {
             next_page_token,
         })
     }
-}
 
-/// Cuts a list to one page. If there was more, the token has the key of the page's last record.
-fn cut<R: Copy, K: Serialize>(
-    mut found: Vec<R>,
-    most: usize,
-    filter: &str,
-    key: impl Fn(R) -> K,
-) -> (Vec<R>, String) {
-    let is_more = found.len() > most;
-    found.truncate(most);
-    let last = found.last().filter(|_| is_more);
-    let token = last.map(|last| make_token(filter, &key(*last))).unwrap_or_default();
-    (found, token)
+    pub async fn list_bookings(&self, asked: pb::ListBookingsRequest) -> Answered<pb::ListBookingsResponse> {
+        let person = wire::person_from_proto("person", &asked.person).map_err(bad)?;
+        let filter = format!("bookings {}", asked.person);
+        let (after, most) = (read_token(&filter, &asked.page_token)?, page_rows(asked.page_size));
+        let (state, header) = self.state(asked.consistency).await?;
+        let found = bookings(&state, self.seen(&state, person)?, after, most + 1);
+        let (found, next_page_token) = cut(found, most, &filter, |last| last);
+        let written = |booking: BookingNo| {
+            let (area, name) = state.bookings.key(booking);
+            let reference = match name {
+                BookingName::Reference(reference) => Some(reference),
+                BookingName::Position(_) => None,
+            };
+            wire::booking_to_proto(&state, area, reference, &state.bookings[booking])
+        };
+        Ok(pb::ListBookingsResponse {
+            header,
+            bookings: found.into_iter().map(written).collect(),
+            next_page_token,
+        })
+    }
+
+    pub async fn list_applications(
+        &self,
+        asked: pb::ListApplicationsRequest,
+    ) -> Answered<pb::ListApplicationsResponse> {
+        let person = wire::person_from_proto("person", &asked.person).map_err(bad)?;
+        let filter = format!("applications {}", asked.person);
+        let (after, most) = (read_token(&filter, &asked.page_token)?, page_rows(asked.page_size));
+        let (state, header) = self.state(asked.consistency).await?;
+        let found = applications(&state, self.seen(&state, person)?, after, most + 1);
+        let (found, next_page_token) = cut(found, most, &filter, |last| last);
+        let applications = found.into_iter().map(|one| wire::application_to_proto(&state, one)).collect();
+        Ok(pb::ListApplicationsResponse { header, applications, next_page_token })
+    }
 }

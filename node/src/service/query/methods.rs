@@ -22,6 +22,30 @@ impl pb::query_server::Query for QueryService {
         call.get_balances(asked.into_inner()).await.map(Response::new)
     }
 
+    async fn get_spendable(
+        &self,
+        asked: Request<pb::GetSpendableRequest>,
+    ) -> Answered<Response<pb::GetSpendableResponse>> {
+        let call = QueryCall { shared: &self.shared, viewer: Viewer::of(&asked)? };
+        call.get_spendable(asked.into_inner()).await.map(Response::new)
+    }
+
+    async fn list_bookings(
+        &self,
+        asked: Request<pb::ListBookingsRequest>,
+    ) -> Answered<Response<pb::ListBookingsResponse>> {
+        let call = QueryCall { shared: &self.shared, viewer: Viewer::of(&asked)? };
+        call.list_bookings(asked.into_inner()).await.map(Response::new)
+    }
+
+    async fn list_applications(
+        &self,
+        asked: Request<pb::ListApplicationsRequest>,
+    ) -> Answered<Response<pb::ListApplicationsResponse>> {
+        let call = QueryCall { shared: &self.shared, viewer: Viewer::of(&asked)? };
+        call.list_applications(asked.into_inner()).await.map(Response::new)
+    }
+
     async fn list_accounts(
         &self,
         asked: Request<pb::ListAccountsRequest>,

@@ -74,3 +74,17 @@ pub fn page<R, P: Copy + Serialize, T>(
         }
     }
 }
+
+/// Cuts a list to one page. If there was more, the token has the key of the page's last record.
+pub fn cut<R: Copy, K: Serialize>(
+    mut found: Vec<R>,
+    most: usize,
+    filter: &str,
+    key: impl Fn(R) -> K,
+) -> (Vec<R>, String) {
+    let is_more = found.len() > most;
+    found.truncate(most);
+    let last = found.last().filter(|_| is_more);
+    let token = last.map(|last| make_token(filter, &key(*last))).unwrap_or_default();
+    (found, token)
+}

@@ -1,7 +1,8 @@
 //! Queries for the relations and balances of a person.
 
-use super::pages::{make_token, page_rows, read_token};
+use super::pages::{cut, make_token, page_rows, read_token};
 use super::{Answered, QueryCall, absent, bad};
+use ::ledger::query::history::{ended_as_beneficiary, ended_as_donor};
 use ::ledger::query::relations::{given, proposed};
 use ::ledger::state::{CaseState, PersonNo, RelationNo, State};
 use ::ledger::{Fen, Person, RelationId};
@@ -34,7 +35,8 @@ impl QueryCall<'_> {
         asked: pb::ListRelationsRequest,
     ) -> Answered<pb::ListRelationsResponse> {
         let person = wire::person_from_proto("person", &asked.person).map_err(bad)?;
-        let filter = format!("relations {} {}", asked.person, asked.side);
+        let filter =
+            format!("{} {} {}", if asked.ended { "ended" } else { "relations" }, asked.person, asked.side);
         let from: Option<Place> = read_token(&filter, &asked.page_token)?;
         let most = page_rows(asked.page_size);
         let (state, header) = self.state(asked.consistency).await?;
@@ -49,6 +51,14 @@ impl QueryCall<'_> {
             }
             Err(absent) => return Err(absent),
         };
+        if asked.ended {
+            let ended = if asked.side() == Side::Donor { ended_as_donor } else { ended_as_beneficiary };
+            let after = from.and_then(|(_, relation)| state.relations.find(relation));
+            let place = |last| -> Place { (false, state.relations.key(last)) };
+            let (found, next_page_token) = cut(ended(&state, person, after, most + 1), most, &filter, place);
+            let relations = found.into_iter().map(|one| wire::relation_to_proto(&state, one)).collect();
+            return Ok(pb::ListRelationsResponse { header, relations, next_page_token });
+        }
         // One relation more than the page holds shows that there is another page.
         let mut found: Vec<(bool, RelationNo)> = match asked.side() {
             Side::Donor => {
@@ -70,7 +80,7 @@ impl QueryCall<'_> {
 
     /// Finds a person whom the viewer may see.
     pub fn seen(&self, state: &State, person: Person) -> Answered<PersonNo> {
-        let found = state.find_person(person).filter(|person| self.viewer.sees(state, *person));
+        let found = state.find_person(person).filter(|person| self.shows(state, *person));
         found.ok_or_else(|| absent("the person is not enrolled"))
     }
 }

@@ -33,11 +33,11 @@ pub fn account_sums_to_proto(sums: &AccountSums) -> pb::AccountTotals {
     }
 }
 
-/// The entry that has used a reference in an area.
+/// An entry of an account in an area. Money that the ledger has returned by itself has no reference.
 pub fn booking_to_proto(
     state: &State,
     area: Area,
-    reference: Reference,
+    reference: Option<Reference>,
     record: &BookingRecord,
 ) -> pb::Booking {
     let (kind, credit_kind, debit_reason) = match record.booked {
@@ -47,7 +47,7 @@ pub fn booking_to_proto(
     };
     pb::Booking {
         area: of_area(area),
-        reference: of_reference(Some(reference)),
+        reference: of_reference(reference),
         person: of_person(state.id_of(record.person)),
         kind: kind as i32,
         credit_kind,

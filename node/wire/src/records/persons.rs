@@ -167,6 +167,7 @@ pub fn relation_to_proto(state: &State, relation: RelationNo) -> pb::Relation {
         proposed_at_counter: counter.proposed.map(caller_to_proto),
         accepted_at_counter: counter.accepted.map(caller_to_proto),
         ended_at_counter: counter.ended.map(caller_to_proto),
+        finished_at: record.end.as_ref().map(|end| stamp_to_proto(end.at)),
     }
 }
 

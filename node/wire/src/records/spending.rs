@@ -6,8 +6,8 @@ use super::super::invoice::Books;
 use super::super::text::*;
 use super::super::twin::Write;
 use super::super::{caller_to_proto, request_id_to_proto, stamp_to_proto};
-use ledger::state::{Cancellation, Destination, HoldNo, HoldState, Payee, PaymentNo, RefundNo, RefundPart};
-use ledger::{Fen, RequestId, State};
+use ledger::state::{Cancellation, Destination, HoldNo, HoldState, Payee, PaymentNo, PaymentRecord, RefundNo, RefundPart};
+use ledger::{Fen, RequestId, State, Sum};
 use proto::v1::{self as pb, refund_part};
 
 /// The fields that name the payee.
@@ -87,6 +87,8 @@ pub fn payment_to_proto(state: &State, payment: PaymentNo) -> pb::Payment {
             .flat_map(|noted| &noted.all)
             .map(cancellation_to_proto)
             .collect(),
+        state: payment_state(record).into(),
+        aid: of_sum(record.legs.iter().map(|leg| leg.amount).fold(Sum::ZERO, Sum::plus)),
         ..Default::default()
     }
     .with_invoice(record.invoice.as_deref())
@@ -100,6 +102,16 @@ fn cancellation_to_proto(cancellation: &Cancellation) -> pb::Cancellation {
         unanswered: cancellation.unanswered.into(),
         confirmed: cancellation.confirmed,
         reversed: cancellation.reversed,
+    }
+}
+
+/// The state of a settlement.
+pub fn payment_state(record: &PaymentRecord) -> pb::PaymentState {
+    match record.left() {
+        _ if record.reversed => pb::PaymentState::Reversed,
+        left if left == record.amount => pb::PaymentState::Paid,
+        left if left.is_zero() => pb::PaymentState::Refunded,
+        _ => pb::PaymentState::PartlyRefunded,
     }
 }
 

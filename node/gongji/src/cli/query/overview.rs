@@ -1,0 +1,215 @@
+//! `gongji query overview`: one page for the questions that a person asks at a counter. All amounts are answers of the ledger.
+
+use super::records::Record;
+use super::{GRANT, PAGE_ROWS, QueryRunner, RelationSide, What, rows, table, with_sums};
+use crate::book::read_key;
+use crate::cli::person::certificate_of;
+use crate::cli_error::CliError;
+use crate::language::relayed::FIELD;
+use crate::show;
+use proto::v1;
+use serde_json::{Map, Value, json};
+use std::io::{self, IsTerminal};
+use std::path::PathBuf;
+
+#[derive(Debug, clap::Args)]
+pub struct OverviewArgs {
+    /// The person's UUID
+    #[arg(required_unless_present = "person_key", conflicts_with = "person_key")]
+    person: Option<String>,
+    /// The file with the national key for persons. The identity number is then read from the standard input, and stays on
+    /// this machine
+    #[arg(long, value_name = "FILE")]
+    person_key: Option<PathBuf>,
+    /// The institution that would send the bill [default: any in the person's area]
+    #[arg(long, value_name = "CODE")]
+    institution: Option<String>,
+    /// The most rows of each list of the past
+    #[arg(long, value_name = "NUMBER", default_value_t = 20, value_parser = clap::value_parser!(u32).range(1..=1000))]
+    rows: u32,
+}
+
+// The columns of lists.
+const RELATION: [&str; 9] =
+    ["relation", "donor", "beneficiary", "kinship", "state", "limit", "used", "held", "unused"];
+const ENDED: [&str; 9] = [
+    "relation",
+    "donor",
+    "beneficiary",
+    "kinship",
+    "state",
+    "release_cause",
+    "finished_at",
+    "used",
+    "returned",
+];
+const SOURCE: [&str; 5] = ["relation", "donor", "kinship", "amount", "obstacle"];
+const PAYMENT: [&str; 9] =
+    ["payment", "at", "institution", "amount", "own", "aid", "cash", "state", "obstacles"];
+const AID: [&str; 6] = ["payment", "at", "beneficiary", "institution", "amount", "refunded"];
+const BOOKING: [&str; 6] = ["at", "kind", "credit_kind", "debit_reason", "amount", "reference"];
+const APPLICATION: [&str; 6] = ["application", "made_at", "relation", "amount", "state", "reason"];
+
+/// Finds the id for an identity number on the standard input. Refuses a number in the place of an id, before a node is asked.
+pub(super) fn name_person(what: &mut What) -> Result<(), CliError> {
+    let person = match what {
+        What::Overview(OverviewArgs { person, person_key: Some(key), .. }) => {
+            let (key, mut line) = (read_key(key)?, String::new());
+            if io::stdin().is_terminal() {
+                eprint!("{}", tr!("identity number: "));
+            }
+            let certificate = io::stdin().read_line(&mut line).ok().and_then(|_| certificate_of(&line));
+            let (kind, number) = certificate.ok_or_else(|| {
+                CliError::usage(tr!(
+                    "write NUMBER for an identity card, or TYPE,NUMBER with a type of two digits"
+                ))
+            })?;
+            person.insert(key.person(kind, number))
+        }
+        What::Overview(OverviewArgs { person: Some(person), .. })
+        | What::Record(Record::Person { person } | Record::Balances { person })
+        | What::Relations { person, .. }
+        | What::History { person, .. }
+        | What::Grants { person } => person,
+        _ => return Ok(()),
+    };
+    node::wire::person_from_proto("person", person).map(drop).map_err(|bad| {
+        CliError::usage(tr!("this is not the id of a person"))
+            .because(FIELD.translate(&bad.problem))
+            .next("gongji query overview --person-key FILE")
+    })
+}
+
+/// The relations of a person, and then those that have ended.
+pub(super) async fn relations(
+    runner: &mut QueryRunner,
+    person: &str,
+    side: Option<RelationSide>,
+) -> Result<(Value, String), CliError> {
+    let (mut header, mut lists) = (Value::Null, [Vec::new(), Vec::new()]);
+    for side in side.map_or(vec![RelationSide::Donor, RelationSide::Beneficiary], |side| vec![side]) {
+        for (ended, found) in [false, true].into_iter().zip(&mut lists) {
+            let (person, side) = (person.to_owned(), side.to_proto());
+            let question = v1::ListRelationsRequest { person, side, ended, ..Default::default() };
+            let (newest, more) = pages!(runner.list_relations(question) -> "relations");
+            header = newest;
+            // An older node does not know the question, and lists the present ones again.
+            found.extend(more.into_iter().filter(|one| one["finished_at"].is_null() != ended));
+        }
+    }
+    let [present, ended] = lists;
+    let shown = table(&present, &RELATION) + &part(&tr!("Relations that have ended"), &ended, &ENDED);
+    Ok((json!({"header": header, "relations": present, "ended": ended}), shown))
+}
+
+/// The whole page, as JSON and as text.
+pub(super) async fn ask(runner: &mut QueryRunner, args: OverviewArgs) -> Result<(Value, String), CliError> {
+    let (id, page_size, consistency) = (args.person.unwrap_or_default(), args.rows, runner.consistency);
+    let (person, institution) = (|| id.clone(), args.institution.unwrap_or_default());
+    let first = ask!(runner.get_person(v1::GetPersonRequest { person: person(), consistency }));
+    let now =
+        ask!(runner.get_spendable(v1::GetSpendableRequest { person: person(), institution, consistency }));
+    let (related, relations) = relations(runner, &id, None).await?;
+    macro_rules! newest {
+        ($method:ident($question:ident { $($field:ident: $value:expr)? })) => {{
+            let (person, page_token) = (person(), String::new());
+            ask!(runner.$method(v1::$question { person, page_size, page_token, consistency, $($field: $value)? }))
+        }};
+    }
+    let pages = [
+        (
+            "payments",
+            "payments",
+            newest!(list_payments(ListPaymentsRequest { side: v1::Side::Beneficiary.into() })),
+        ),
+        ("aid", "payments", newest!(list_payments(ListPaymentsRequest { side: v1::Side::Donor.into() }))),
+        ("grants", "grants", newest!(list_grants(ListGrantsRequest {}))),
+        ("applications", "applications", newest!(list_applications(ListApplicationsRequest {}))),
+        ("bookings", "bookings", newest!(list_bookings(ListBookingsRequest {}))),
+    ];
+    let mut whole = json!({
+        "header": now["header"], "person": first["person"], "spendable": now["spendable"],
+        "relations": related["relations"], "ended": related["ended"],
+    });
+    whole["more"] = pages.iter().any(|(.., page)| page["next_page_token"] != "").into();
+    for (name, field, page) in pages {
+        whole[name] = page[field].clone();
+    }
+    let shown = text(&whole, &relations);
+    Ok((whole, shown))
+}
+
+fn text(whole: &Value, relations: &str) -> String {
+    let (spendable, list) = (&whole["spendable"], |name: &str| rows(&whole[name]));
+    let [amount, area, refusal] =
+        ["amount", "area", "refusal"].map(|field| show::plain(field, &spendable[field]));
+    let first = match refusal.is_empty() {
+        true => tr!("{amount} yuan would pay a bill in {area} now", amount, area),
+        false => tr!("a bill would be refused now: {refusal}", refusal),
+    };
+    let sources: Vec<Value> = rows(&spendable["sources"]).iter().map(source).collect();
+    let payment = |payment: &Value| {
+        let reasons = rows(&payment["obstacles"]).iter().map(|one| {
+            let relation = show::plain("relation", &one["relation"]);
+            format!("{relation} {}", obstacle(one)).trim_start().to_owned()
+        });
+        with(with_sums(payment), json!({"obstacles": reasons.collect::<Vec<_>>().join(&tr!("; "))}))
+    };
+    let payments: Vec<Value> = list("payments").iter().map(payment).collect();
+    // A row has the part of this donor, and not the whole payment.
+    let parts = list("aid").iter().flat_map(|payment| {
+        let own = rows(&payment["legs"]).iter().filter(|leg| leg["donor"] == whole["person"]["person"]);
+        own.map(|leg| with(payment.clone(), leg.clone()))
+    });
+    [
+        first,
+        part(&tr!("Sources, in the order of deduction"), &sources, &SOURCE),
+        format!("\n\n{}", show::record(&whole["person"])),
+        format!("\n\n{}\n{relations}", tr!("Relations")),
+        part(&tr!("Payments for the person"), &payments, &PAYMENT),
+        part(&tr!("Paid for relatives"), &parts.collect::<Vec<_>>(), &AID),
+        part(&tr!("Added to quotas"), list("grants"), &GRANT),
+        part(&tr!("Applications for quota"), list("applications"), &APPLICATION),
+        part(&tr!("Credits with a reference, and debits"), list("bookings"), &BOOKING),
+        if whole["more"] == true {
+            format!("\n\n{}", tr!("there are older rows: raise --rows"))
+        } else {
+            String::new()
+        },
+        "\n".to_owned(),
+    ]
+    .concat()
+}
+
+/// A list under its heading. An empty one is left out.
+fn part(heading: &str, found: &[Value], fields: &[&str]) -> String {
+    if found.is_empty() { String::new() } else { format!("\n\n{heading}\n{}", show::rows(found, fields)) }
+}
+
+/// A record with these fields added or replaced.
+fn with(record: Value, more: Value) -> Value {
+    let fields = [record, more]
+        .into_iter()
+        .filter_map(|value| if let Value::Object(map) = value { Some(map) } else { None });
+    Value::Object(fields.flatten().collect::<Map<_, _>>())
+}
+
+fn source(source: &Value) -> Value {
+    let relation = if source["relation"].is_null() {
+        json!({"relation": tr!("own account")})
+    } else {
+        source["relation"].clone()
+    };
+    with(relation, json!({"amount": source["amount"], "obstacle": obstacle(&source["obstacle"])}))
+}
+
+/// The words for an obstacle: its rule, or else its kind.
+fn obstacle(obstacle: &Value) -> String {
+    let [kind, reason, cause] =
+        ["kind", "reason", "release_cause"].map(|field| show::plain(field, &obstacle[field]));
+    match obstacle["kind"].as_str() {
+        Some("OBSTACLE_KIND_RULE") => reason,
+        Some("OBSTACLE_KIND_ENDED") => format!("{kind} ({cause})"),
+        _ => kind,
+    }
+}

@@ -1,0 +1,167 @@
+//! The sources of a person's money: what each one would pay now, and why a payment has left cash.
+//!
+//! [`spendable`] has no rule of its own. It asks the rule that pays bills for its plan.
+
+use super::history::ended_as_beneficiary;
+use super::relations::proposed;
+use crate::command::{Credential, CredentialKind, Spend};
+use crate::decision::Refusal;
+use crate::id::{Area, Institution, MedType};
+use crate::money::Fen;
+use crate::rules::pay::{self, Bill, Plan};
+use crate::state::{Payee, PaymentNo, PersonNo, RelationNo, RelationState, State, Use};
+use alloc::collections::BTreeSet;
+use alloc::vec::Vec;
+
+/// The most proposals, and the most ended relations, that are looked at for one payment.
+const LOOKED_AT: usize = 32;
+
+/// The reason why a source pays nothing, or no more.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Obstacle {
+    /// A rule has passed over the source, or has limited it.
+    Rule(Refusal),
+    /// There is no own account, it has no more money, or the bill was not to be paid from it.
+    NoOwnMoney,
+    /// The relation has no quota to pay from.
+    NoQuota,
+    /// The relation was proposed, and not accepted.
+    NotAccepted,
+    /// The relation had ended.
+    Ended,
+    /// No relative gives money.
+    NoRelation,
+}
+
+/// The own account or a relation, with its part of a bill.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Source {
+    /// The relation, or none for the own account.
+    pub relation: Option<RelationNo>,
+    /// The part.
+    pub amount: Fen,
+    /// The reason why the part is zero, unless the whole bill is refused.
+    pub obstacle: Option<Obstacle>,
+}
+
+/// The money that would pay a bill which is larger than all of it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Spendable {
+    /// The area in which the bill would be paid.
+    pub area: Area,
+    /// The sum of all sources.
+    pub amount: Fen,
+    /// The reason for which the bill would be refused.
+    pub refusal: Option<Refusal>,
+    /// The sources in the order of deduction.
+    pub sources: Vec<Source>,
+}
+
+/// The money that would pay a person's bill at an institution, or at any open one in the person's own area. The state must
+/// be that of a [`preview`](crate::preview), because quotas expire and limits begin anew while nothing is decided.
+pub fn spendable(state: &State, person: PersonNo, institution: Option<Institution>) -> Spendable {
+    let place = institution.and_then(|institution| state.institutions.get(institution));
+    let area = place.map_or(state.home(person), |place| state.area_now(place.area));
+    let planned = largest_bill(state, person, institution).and_then(|bill| pay::plan(state, &bill));
+    let (record, plan) = (&state.persons[person], planned.as_ref().ok());
+    let source = |relation| match plan {
+        Some(plan) => part_of(state, plan, relation),
+        None => Source { relation, amount: Fen::ZERO, obstacle: None },
+    };
+    let mut sources: Vec<Source> = record.donors.iter().copied().map(Some).map(source).collect();
+    if record.account.is_some() {
+        let is_first = plan.map_or(state.policy.own_account_first, |plan| plan.own_first);
+        sources.insert(if is_first { 0 } else { sources.len() }, source(None));
+    }
+    let amount = plan.and_then(|plan| Fen::MAX.checked_sub(plan.cash)).unwrap_or_default();
+    Spendable { area, amount, refusal: planned.err(), sources }
+}
+
+fn largest_bill(state: &State, person: PersonNo, institution: Option<Institution>) -> Result<Bill, Refusal> {
+    let (id, amount, med_type) = (state.id_of(person), Fen::MAX, MedType::OUTPATIENT);
+    let (use_own_account, all_or_nothing, quota_first, invoice) = (true, false, false, None);
+    if let Some(institution) = institution {
+        let credential = Credential { kind: CredentialKind::IdentityCard, holder: id };
+        let spend = Spend {
+            beneficiary: id,
+            credential,
+            institution,
+            med_type,
+            amount,
+            use_own_account,
+            all_or_nothing,
+            quota_first,
+            invoice,
+        };
+        return pay::at_counter(state, &spend);
+    }
+    // A plan depends on the area of an institution, and not on its code.
+    let any = Institution::new("H00000000000").expect("a well-formed code");
+    Ok(Bill {
+        beneficiary: pay::acting(state, id)?,
+        payee: Payee::Institution(any, med_type),
+        area: state.home(person),
+        usage: Use::Institution,
+        amount,
+        use_own_account,
+        all_or_nothing,
+        quota_first,
+        invoice,
+    })
+}
+
+fn part_of(state: &State, plan: &Plan, relation: Option<RelationNo>) -> Source {
+    let (amount, obstacle) = match relation {
+        None => (plan.own, plan.own_skipped.map_or(Obstacle::NoOwnMoney, Obstacle::Rule)),
+        Some(relation) => {
+            let part = plan.parts.iter().find(|part| part.relation == relation);
+            let skipped = plan.skipped.iter().find(|one| one.relation == state.relations.key(relation));
+            // Below level 5, a plan does not name the quotas that have nothing left.
+            let reason = skipped.map(|one| one.reason).or(pay::emptied(state, &state.relations[relation]));
+            (part.map_or(Fen::ZERO, |part| part.amount), reason.map_or(Obstacle::NoQuota, Obstacle::Rule))
+        }
+    };
+    Source { relation, amount, obstacle: amount.is_zero().then_some(obstacle) }
+}
+
+/// The reasons why a payment has left cash: first that of the own account, and then one for each relative. The payment's
+/// record has those of the rules. The others follow from the relations that the beneficiary had.
+pub fn obstacles(state: &State, payment: PaymentNo) -> Vec<(Option<RelationNo>, Obstacle)> {
+    let (record, position) = (&state.payments[payment], state.payments.key(payment).0);
+    if record.cash.is_zero() {
+        return Vec::new();
+    }
+    let skipped = record.skipped.iter().flatten();
+    let skipped =
+        skipped.filter_map(|one| Some((state.relations.find(one.relation)?, Obstacle::Rule(one.reason))));
+    let drained = record.legs.iter().map(|leg| match state.relations[leg.relation].direct {
+        None => (leg.relation, Obstacle::Rule(Refusal::QuotaUsedUp)),
+        Some(_) => (leg.relation, Obstacle::NoQuota),
+    });
+    let person = state.owner(record.beneficiary);
+    let mut others = ended_as_beneficiary(state, person, None, LOOKED_AT);
+    others.extend(
+        state.persons[person].donors.iter().copied().chain(proposed(state, person, None).take(LOOKED_AT)),
+    );
+    others.retain(|relation| state.relations.key(*relation).0 < position);
+    others.sort_unstable();
+    let others = others.into_iter().rev().map(|relation| {
+        let other = &state.relations[relation];
+        let has_ended = other.end.as_ref().is_some_and(|end| end.position < position);
+        match other.state {
+            RelationState::Proposed { .. } | RelationState::Closed => (relation, Obstacle::NotAccepted),
+            RelationState::Released { .. } if has_ended => (relation, Obstacle::Ended),
+            RelationState::Released { .. } | RelationState::Active => (relation, Obstacle::NoQuota),
+        }
+    });
+    let mut donors = BTreeSet::new();
+    let relatives = skipped.chain(drained).chain(others);
+    let relatives =
+        relatives.filter(|(relation, _)| donors.insert(state.owner(state.relations[*relation].donor)));
+    let mut found = alloc::vec![(None, record.own_skipped.map_or(Obstacle::NoOwnMoney, Obstacle::Rule))];
+    found.extend(relatives.map(|(relation, obstacle)| (Some(relation), obstacle)));
+    if found.len() == 1 {
+        found.push((None, Obstacle::NoRelation));
+    }
+    found
+}

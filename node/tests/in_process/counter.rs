@@ -1,0 +1,163 @@
+//! The questions that are asked at a counter, with the certificate of each role.
+
+use crate::family::{DAUGHTER, FATHER, HOSPITAL, SUZHOU, ZHENGZHOU, bind, month, today, yuan};
+use crate::feed::Scene;
+use crate::one::One;
+use client::v1::query_client::QueryClient;
+use client::v1::{self as pb, ClearingStage, ObstacleKind, PaymentState, ReleaseCause};
+use client::{Caller, CreditKind, DebitReason, DeclineReason, Side, Termination};
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+const DAY: Duration = Duration::from_secs(86_400);
+
+fn hospital() -> String {
+    format!("institution/{HOSPITAL}")
+}
+
+async fn pay(one: &One, amount: &str) -> String {
+    let paid =
+        one.done(one.acting_as(Caller::institution(HOSPITAL)).settle(FATHER, HOSPITAL, yuan(amount))).await;
+    paid.settled().expect("a payment").payment.clone()
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_ended_relation_is_found_by_its_persons_and_hidden_from_the_hospital() {
+    let scene = Scene::new().await;
+    let (one, suzhou) = (&scene.one, scene.one.acting_as(Caller::agency(SUZHOU)));
+    let present = async || one.client.relations(FATHER, Side::Beneficiary).all().await.expect("a list");
+    bind(one, yuan("100.00")).await;
+    let first = present().await.remove(0).relation;
+    one.done(suzhou.release_relation(&first)).await;
+    bind(one, yuan("200.00")).await;
+    let second = present().await.remove(0).relation;
+    one.done(suzhou.terminate_insurance(DAUGHTER, Termination::Emigration)).await;
+    assert_eq!(present().await, []);
+
+    for (reader, person, side) in [(ZHENGZHOU, FATHER, Side::Beneficiary), (SUZHOU, DAUGHTER, Side::Donor)] {
+        let pages = scene.reader(&format!("agency/{reader}")).relations(person, side).ended().page_size(1);
+        let ended = pages.all().await.expect("a list");
+        let told: Vec<_> =
+            ended.iter().map(|one| (&one.relation, one.release_cause(), one.finished_at.is_some())).collect();
+        assert_eq!(told, [(&second, ReleaseCause::Termination, true), (&first, ReleaseCause::Donor, true)]);
+    }
+    assert!(scene.reader(&hospital()).relations(FATHER, Side::Beneficiary).ended().all().await.is_err());
+    assert!(scene.reader(&hospital()).spendable(FATHER, Some(HOSPITAL)).await.is_err());
+
+    let payment = pay(one, "87.00").await;
+    let own = (String::new(), ObstacleKind::NoOwnMoney);
+    for (reader, should) in [
+        ("agency/410100".to_owned(), vec![own.clone(), (second, ObstacleKind::Ended)]),
+        (hospital(), vec![own]),
+    ] {
+        let obstacles = scene.reader(&reader).payment(&payment).await.expect("it is shown").value.obstacles;
+        assert_eq!(
+            obstacles.iter().map(|one| (one.relation.clone(), one.kind())).collect::<Vec<_>>(),
+            should
+        );
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_donor_finds_her_credits_debits_and_applications() {
+    let scene = Scene::new().await;
+    let (one, suzhou) = (&scene.one, scene.one.acting_as(Caller::agency(SUZHOU)));
+    one.done(suzhou.book_credit(DAUGHTER, yuan("40.00"), CreditKind::Interest, "LX-1")).await;
+    one.done(suzhou.debit_account(DAUGHTER, yuan("15.00"), DebitReason::Correction, "GZ-1")).await;
+    bind(one, yuan("100.00")).await;
+    scene.keep_outside().await;
+    let app = scene.reader(&format!("platform:{DAUGHTER}"));
+    let relation = app.relations(DAUGHTER, Side::Donor).all().await.expect("a list").remove(0).relation;
+    let newest = async || app.applications(DAUGHTER).all().await.expect("a list").remove(0).application;
+    one.done(app.set_quota(&relation, yuan("30.00"))).await;
+    one.done(suzhou.decline_application(newest().await, DeclineReason::BelowFloor)).await;
+    one.done(app.set_quota(&relation, yuan("20.00"))).await;
+    one.done(suzhou.fund_application(newest().await, "DJ-1")).await;
+
+    let applications = app.applications(DAUGHTER).page_size(1).all().await.expect("a list");
+    let told: Vec<_> = applications.iter().map(|one| (one.amount.as_str(), one.state())).collect();
+    assert_eq!(told, [("20.00", pb::ApplicationState::Funded), ("30.00", pb::ApplicationState::Declined)]);
+    let bookings = app.bookings(DAUGHTER).page_size(2).all().await.expect("a list");
+    let told: Vec<_> = bookings.iter().map(|one| format!("{} {}", one.reference, one.amount)).collect();
+    assert_eq!(told, ["DJ-1 20.00", "GZ-1 15.00", "LX-1 40.00"]);
+    for stranger in ["agency/410100".to_owned(), format!("platform:{FATHER}"), hospital()] {
+        let stranger = scene.reader(&stranger);
+        assert!(stranger.bookings(DAUGHTER).all().await.is_err());
+        assert!(stranger.applications(DAUGHTER).all().await.is_err());
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_refund_counts_in_its_own_month_and_payments_are_listed_by_day_and_state() {
+    let scene = Scene::new().await;
+    let (one, counter) = (&scene.one, scene.one.acting_as(Caller::institution(HOSPITAL)));
+    // No day ends before the first payments are made.
+    crate::one::set(&one.clock, one.clock.now().day().next().start().0);
+    bind(one, yuan("900.00")).await;
+    let (payment, other, first_day, first_month) =
+        (pay(one, "650.00").await, pay(one, "10.00").await, today(one), month(one));
+    one.done(counter.refund(&payment).only(yuan("50.00"))).await;
+    one.later(31 * DAY);
+    // The ledger may have begun in the month before.
+    let begun = one.node.state().reader().expect("the state").ledger.as_ref().expect("it has begun").clearing;
+    for month in BTreeSet::from([node::wire::of_month(begun), first_month.clone()]) {
+        one.done(one.national().close_period(month)).await;
+    }
+    one.done(counter.refund(&payment).only(yuan("250.00"))).await;
+    let later = pay(one, "1.00").await;
+
+    for (reader, stage) in
+        [("agency/320500", ClearingStage::Unconfirmed), (&hospital(), ClearingStage::Closed)]
+    {
+        let found = scene.reader(reader).payment(&payment).await.expect("it is shown").value;
+        let shares: Vec<_> =
+            found.clearing.iter().map(|one| (one.month.clone(), one.amount.as_str(), one.stage())).collect();
+        assert_eq!(
+            shares,
+            [(first_month.clone(), "600.00", stage), (month(one), "-250.00", ClearingStage::Open)]
+        );
+        assert_eq!(found.refunds.iter().map(|one| &one.amount).collect::<Vec<_>>(), ["50.00", "250.00"]);
+        assert_eq!((found.state(), found.refunds_missing), (PaymentState::PartlyRefunded, false));
+    }
+    for (reader, day, state, should) in [
+        (hospital(), first_day.clone(), PaymentState::Unspecified, vec![&other, &payment]),
+        (hospital(), first_day.clone(), PaymentState::PartlyRefunded, vec![&payment]),
+        ("agency/320500".into(), today(one), PaymentState::Paid, vec![&later]),
+        ("agency/320100".into(), first_day, PaymentState::Unspecified, vec![]),
+        ("institution/H41010000002".into(), String::new(), PaymentState::Unspecified, vec![]),
+    ] {
+        let mut query = QueryClient::new(scene.reader(&reader).channel());
+        let mut asked = pb::GetActivityRequest { latest: 1, day, state: state.into(), ..Default::default() };
+        let mut found = Vec::new();
+        loop {
+            let page = query.get_activity(asked.clone()).await.expect("it is allowed").into_inner();
+            assert_eq!((page.payments_today, page.payments.len()), (0, 0), "the nation's figures");
+            found.extend(page.latest.into_iter().map(|one| one.payment));
+            asked.before = page.older;
+            if asked.before.is_empty() {
+                break;
+            }
+        }
+        assert_eq!(found.iter().collect::<Vec<_>>(), should, "{reader} {asked:?}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_trail_says_who_looked_at_whose_records() {
+    let scene = Scene::new().await;
+    let payment = pay(&scene.one, "5.00").await;
+    scene.reader("auditor").payments(DAUGHTER, Side::Donor).all().await.expect("it is shown");
+    scene.reader(&hospital()).payment(&payment).await.expect("it is shown");
+    scene.reader("agency/320100").person(FATHER).await.expect_err("he is not theirs");
+    scene.reader(&format!("platform:{FATHER}")).person(FATHER).await.expect("his own record");
+
+    let (lines, broken) = node::health::admin_log::read(&scene.nation.path("data")).expect("a trail");
+    let lines = lines.iter().map(|line| serde_json::from_str::<serde_json::Value>(line).expect("an object"));
+    let looks = lines.filter_map(|line| {
+        let (who, serial) = line["who"].as_str()?.split_once(", certificate ")?;
+        assert!(!serial.is_empty());
+        Some((who.to_owned(), line["what"].as_str()?.strip_prefix("look at person ")?.to_owned()))
+    });
+    let should = [("auditor".to_owned(), DAUGHTER.to_owned()), (hospital(), FATHER.to_owned())];
+    assert_eq!((looks.collect::<Vec<_>>(), broken), (should.to_vec(), None));
+}
