@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Installs the Debian package on a new Debian system without a network, with the commands of node/README.md. The node joins a
+# Installs the Debian package on a new Debian system without a network, with the commands of the manual. The node joins a
 # cluster, is upgraded, crashes, misses its disk, and is removed. systemd runs in a container for this.
 # Needs root, and Debian's packages debootstrap, systemd-container and musl-tools. Without them, the exit code is 77.
 # GONGJI_TEST_BIN names a program that is built already. Otherwise, the static program is built.
@@ -138,7 +138,8 @@ done
 step "make a new system"
 codename=$(. /etc/os-release && echo "$VERSION_CODENAME")
 debootstrap --variant=minbase --include=systemd-sysv,sudo,procps,iproute2,needrestart "$codename" "$root" >"$folder/log" || fail "$(tail "$folder/log")"
-cp target/package/gongji_0.3.0_* node/README.md "$root/srv"
+cp target/package/gongji_0.3.0_* "$root/srv"
+cat docs/{install,upgrade,cluster,operation,backup}.md >"$root/srv/README.md"
 mv target/package/gongji_0.4.0_* "$root/srv"
 echo 'APT::Get::Assume-Yes "true"; Dpkg::Use-Pty "false"; quiet "2";' >"$root/etc/apt/apt.conf.d/yes"
 echo "127.0.0.1 $(hostname)" >>"$root/etc/hosts"

@@ -1,4 +1,4 @@
-# Alerts for Prometheus. The node's page node/README.md shows how to scrape the nodes.
+# Alerts for Prometheus. README.md beside this file shows how to scrape the nodes.
 groups:
   - name: gongji
     rules:

@@ -1,4 +1,4 @@
-//! Runs the commands of the section "Backup and restore" in `node/README.md`, word for word. They
+//! Runs the commands of `docs/backup.md`, word for word. They
 //! must lose no acknowledged payment.
 
 use serde_json::Value;
@@ -11,7 +11,7 @@ use testbed::server::{self, Server};
 use tests::harness::{run, wait_for};
 use tests::program::{self, CommandOutput};
 
-const PAGE: &str = include_str!("../../node/README.md");
+const PAGE: &str = include_str!("../../docs/backup.md");
 const PERSON: &str = "6f9619ff-8b86-4011-b42d-00c04fc964ff";
 /// Two equal lines are two transactions.
 const CREDITS: &str = r#"{"caller":{"agency":"320500"},"credit_account":{"person":"PERSON","amount":"7.00","period":"2026-12"}}
@@ -84,8 +84,8 @@ impl Machines {
 
     /// Runs a block of commands from a section of the page. Returns their outputs.
     async fn rehearse(&mut self, heading: &str, block: usize) -> Vec<CommandOutput> {
-        let part = PAGE.split(&format!("\n### {heading}\n")).nth(1).unwrap_or_else(|| panic!("no {heading}"));
-        let part = part.split("\n### ").next().expect("a part");
+        let part = PAGE.split(&format!("\n## {heading}\n")).nth(1).unwrap_or_else(|| panic!("no {heading}"));
+        let part = part.split("\n## ").next().expect("a part");
         let commands = part.split("```sh\n").nth(1 + block).and_then(|rest| rest.split("```").next());
         let commands = commands.unwrap_or_else(|| panic!("no block {block} under {heading}"));
         let (first, commands) = commands.split_once('\n').expect("a line that names the machine");

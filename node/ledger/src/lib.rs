@@ -42,7 +42,7 @@
 //!
 //! Read [`rules`] for the requests and [`decision`] for the answers, then a rule such as
 //! [`rules::SetQuota`]. [`state`] has the records and [`query`] answers questions about them.
-//! `RULES.md` lists all rules with the test scripts that cover them.
+//! `docs/rules.md` lists all rules with the test scripts that cover them.
 #![no_std]
 #![deny(missing_docs)]
 

@@ -21,7 +21,7 @@
 //! ```
 //!
 //! A rule first checks everything, in the order of [`Refusal`]. Then it writes, and never refuses
-//! after that. `RULES.md` lists the rules by number, such as "rule 5b.4" in the comments here.
+//! after that. `docs/rules.md` lists the rules by number, such as "rule 5b.4" in the comments here.
 //!
 //! Some files have no verb. They hold steps that several rules share, such as paying (`pay`),
 //! refunding (`give_back`) and ending relations (`release`). Read `activate_wallet` first, then

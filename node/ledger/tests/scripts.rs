@@ -1,7 +1,7 @@
 //! Runs all files of `tests/scripts`, and compares their output.
 //!
 //! A script begins with a comment. Its first line names the rules that the script covers, and says
-//! so in a sentence. `RULES.md` is written from these lines. Then come blocks: commands, `---`, and
+//! so in a sentence. `docs/rules.md` is written from these lines. Then come blocks: commands, `---`, and
 //! their output, up to an empty line. `stage/mod.rs` describes the commands.
 //!
 //! The state is audited after every transaction. `UPDATE_GOLDENFILES=1` writes the present output
@@ -100,13 +100,13 @@ fn every_rule_is_fixed_and_the_rule_book_is_up_to_date() {
         }
     }
     let now = rules::book(fixed);
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("RULES.md");
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/rules.md");
     if std::env::var_os("UPDATE_GOLDENFILES").is_some() {
         fs::write(&path, &now).expect("writable");
     }
     let said = fs::read_to_string(&path).expect("readable");
     let differing = said.lines().zip(now.lines()).find(|(said, now)| said != now);
-    assert!(said == now, "RULES.md is not up to date: {differing:?}");
+    assert!(said == now, "docs/rules.md is not up to date: {differing:?}");
 }
 
 #[test]

@@ -41,7 +41,7 @@
 //!
 //! * [`state::backup`] has the format of the files.
 //! * `node/src/service/backup.rs` sends backups and log entries from a running node.
-//! * `node/README.md` has the commands.
+//! * `docs/backup.md` has the commands.
 
 mod recover;
 mod restores;

@@ -11,7 +11,7 @@
 //! voter tells what is durable on its disk when nodes compare their clocks, because a leader counts
 //! its own disk without telling anybody.
 //!
-//! A promise is forgotten when the node that received it stops. `node/README.md` explains the
+//! A promise is forgotten when the node that received it stops. `docs/backup.md` explains the
 //! consequences for operators.
 
 use super::types::{NodeId, VoteBytes};

@@ -89,7 +89,7 @@ impl Stored {
 /// The fault of a node that no other one can mend.
 fn alone(damage: Fault) -> Fault {
     let Fault::Corrupt { place, what, .. } = damage else { return damage };
-    let hint = "replace this node by one with a new id; if it is the only one: gongji recover or gongji restore (see node/README.md)";
+    let hint = "replace this node by one with a new id; if it is the only one: gongji recover or gongji restore (see docs/backup.md)";
     Fault::corrupt(place, what, hint)
 }
 

@@ -35,7 +35,7 @@ const LINKS_MAGIC: &[u8; 8] = b"GJLINK01";
 const LIST: &str = "LIST";
 /// The next step if a snapshot is damaged. The state may need the same file.
 pub const REPLACE: &str =
-    "other running nodes can mend this; without them: gongji recover or gongji restore (see node/README.md)";
+    "other running nodes can mend this; without them: gongji recover or gongji restore (see docs/backup.md)";
 
 /// A snapshot on this node.
 #[derive(Clone, Debug)]

@@ -50,7 +50,7 @@ impl PartSource {
                 )
             }),
             PartSource::Links(reader, linked) => records(reader, &mut |name, place| {
-                let hint = "replace this node by one with a new id (see node/README.md)";
+                let hint = "replace this node by one with a new id (see docs/backup.md)";
                 let damaged = || Fault::corrupt(linked.place(place), "not the part that was written", hint);
                 take(name, &linked.read(name, place)?.ok_or_else(damaged)?)
             }),

@@ -57,7 +57,7 @@ pub fn page(status: &v1::StatusResponse) -> String {
     if let Some(ahead_ms) = ledger_ahead_ms(status).filter(|ahead_ms| clocks::is_off(*ahead_ms)) {
         let ahead = TIME.translate(&clocks::describe(ahead_ms));
         lines.push(tr!(
-            "ledger time is {ahead} of the time of day; next: read \"Clocks\" in node/README.md",
+            "ledger time is {ahead} of the time of day; next: read \"Clocks\" in docs/operation.md",
             ahead
         ));
     }

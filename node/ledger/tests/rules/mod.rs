@@ -1,4 +1,4 @@
-//! The list of rules as a table, with the scripts that cover each rule. `RULES.md` is written from
+//! The list of rules as a table, with the scripts that cover each rule. `docs/rules.md` is written from
 //! it.
 
 mod list;
@@ -21,7 +21,7 @@ pub fn marks(text: &str) -> Option<(Vec<&str>, &str)> {
     (sentence.len() > 10).then(|| (marks.split(", ").collect(), sentence))
 }
 
-/// The text of `RULES.md`.
+/// The text of `docs/rules.md`.
 pub fn book(mut fixed: Fixed) -> String {
     for (rule, file, test) in ELSEWHERE {
         let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests").join(file);
@@ -49,9 +49,8 @@ pub fn book(mut fixed: Fixed) -> String {
 
 const INTRODUCTION: &str = "# Rules of the ledger
 
-Every rule in one sentence, with the scripts in [tests/scripts](tests/scripts) that fix it: a script is a conversation
-with the ledger, and says exactly what happens. This file is written by `tests/scripts.rs` from the marks in the first
-lines of the scripts; `UPDATE_GOLDENFILES=1` rewrites it.
+This page states every rule of the ledger, and names the [scripts](../node/ledger/tests/scripts) that test it. A script lists
+commands and the ledger's exact answers. The page is generated from the first lines of the scripts by `scripts/golden.sh`.
 ";
 
 const RIGHTS: &str = "Who may ask what, found out by asking: every call by every kind of caller, on a stage where all that is \
