@@ -14,14 +14,13 @@
 
 mod files;
 mod gzip;
-mod metrics;
 mod verify;
 
 pub use verify::page as verify_page;
 
 use crate::health::fitness;
 use crate::listener::{self, Connection, ConnectionInfo, LimitedRoutes, Sessions};
-use crate::service::rest;
+use crate::service::{metrics, rest};
 use crate::shared::{Shared, until_stop};
 use crate::trust::identity::Identity;
 use axum::extract::Request;

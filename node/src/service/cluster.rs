@@ -7,6 +7,7 @@
 mod members;
 
 use super::{Reply, fault_status};
+use crate::health::process;
 use crate::listener::{Budget, Origin};
 use crate::read::Freshness;
 use crate::shared::Shared;
@@ -221,6 +222,15 @@ impl pb::cluster_server::Cluster for ClusterService {
     async fn read_log(&self, request: Request<pb::ReadLogRequest>) -> Reply<Self::ReadLogStream> {
         let origin = Origin::of(request.extensions());
         super::backup::read_log(&self.shared, request.get_ref().from, origin).map(Response::new)
+    }
+
+    async fn diagnose(&self, _request: Request<pb::DiagnoseRequest>) -> Reply<pb::DiagnoseResponse> {
+        let metrics = super::metrics::text(&self.shared).await;
+        Ok(Response::new(pb::DiagnoseResponse {
+            metrics,
+            settings: process::settings(),
+            log: process::log(),
+        }))
     }
 
     async fn open_console(&self, request: Request<pb::OpenConsoleRequest>) -> Reply<pb::OpenConsoleResponse> {

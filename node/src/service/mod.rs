@@ -35,7 +35,7 @@
 //! # Where to read on
 //!
 //! * [`ledger`], [`query`], [`cluster`] and [`peer`] have one service each. Start with [`ledger`].
-//! * `cluster/members`, `node_status`, `backup` and `audit` do the work of operators' calls.
+//! * `cluster/members`, `node_status`, `metrics`, `backup` and `audit` do the work of operators' calls.
 //! * `watch` sends decisions to their callers, and `feed` sends events to their parties. Both `follow` the journal.
 //! * `prove` proves decisions with signatures of the other nodes.
 //! * `serve` puts the services behind the two ports. `rest` also answers HTTP requests with them.
@@ -48,6 +48,7 @@ pub mod deadline;
 mod feed;
 mod follow;
 pub mod ledger;
+pub(crate) mod metrics;
 mod node_status;
 pub mod peer;
 mod prove;

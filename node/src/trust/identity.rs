@@ -60,6 +60,7 @@ const RIGHTS: &[(&str, Holders)] = &[
     ("/gongji.v1.Cluster/Backup", OPERATING),
     ("/gongji.v1.Cluster/BackupChanges", OPERATING),
     ("/gongji.v1.Cluster/ReadLog", OPERATING),
+    ("/gongji.v1.Cluster/Diagnose", OPERATING),
     ("/gongji.v1.Cluster/Init", CHANGING),
     ("/gongji.v1.Cluster/AddLearner", CHANGING),
     ("/gongji.v1.Cluster/Move", CHANGING),

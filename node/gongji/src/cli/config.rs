@@ -36,20 +36,23 @@ pub fn run(command: ConfigCommand) -> Result<Exit> {
             start::settings(&config)?;
             println!("ok");
         }
-        ConfigCommand::Show { origin, start } => show(&start.gather()?, origin),
+        ConfigCommand::Show { origin, start } => print!("{}", shown(&start.gather()?, origin)),
     }
     Ok(Exit::Done)
 }
 
-fn show(config: &Config, origin: bool) {
+/// Every setting that has a value, one on each line.
+pub(super) fn shown(config: &Config, origin: bool) -> String {
+    let mut text = String::new();
     let width = KEYS.iter().map(|key| key.name.len()).max().unwrap_or(0);
     for key in KEYS {
         let Some(given) = config.given(key.name) else { continue };
         let is_number = key.kind == ValueKind::Count;
         let value = if is_number { given.text.clone() } else { format!("{:?}", given.text) };
-        match origin {
-            true => println!("{:width$} = {value:20} # {}", key.name, given.origin),
-            false => println!("{:width$} = {value}", key.name),
-        }
+        text += &match origin {
+            true => format!("{:width$} = {value:20} # {}\n", key.name, given.origin),
+            false => format!("{:width$} = {value}\n", key.name),
+        };
     }
+    text
 }

@@ -12,6 +12,7 @@ pub mod cluster;
 pub mod completion;
 pub mod config;
 pub mod console;
+pub mod debug;
 pub mod export;
 pub mod feed;
 pub mod gateway;
@@ -111,6 +112,9 @@ enum Command {
         /// The node's data directory
         data_dir: PathBuf,
     },
+    /// Gathers the facts about an incident
+    #[command(subcommand)]
+    Debug(debug::DebugCommand),
     /// Speaks the national platform's interface with hospitals and pharmacies, or plays the platform for
     /// vendors
     Gateway(gateway::GatewayArgs),
@@ -180,6 +184,7 @@ pub fn run() -> anyhow::Result<Exit> {
         Command::Ledger(command) => export::run(command),
         Command::Audit(args) => audit::run(args),
         Command::Trail { data_dir } => Ok(trail::run(&data_dir)?),
+        Command::Debug(command) => block_on(debug::run(command)),
         Command::Gateway(args) => block_on(gateway::run(args)),
         Command::Backup(command) => backup::run(command),
         Command::Restore(args) => Ok(restore::run(&args)?),

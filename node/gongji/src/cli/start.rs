@@ -147,6 +147,7 @@ pub fn run(args: StartArgs) -> Result<Exit> {
         CliError::usage(tr!("log.level = {}: {problem}", config.text("log.level"), problem))
             .next("--log-level info")
     })?;
+    node::health::process::keep_settings(super::config::shown(&config, true));
     let (version, rule_level) = (env!("CARGO_PKG_VERSION"), ledger::rules::ActivateRules::KNOWN);
     tracing::info!(%version, commit = %settings.commit, rule_level, node = settings.node, "gongji starts");
     if let Some(bytes) = settings.state.memory_bytes {

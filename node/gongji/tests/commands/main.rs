@@ -8,6 +8,7 @@ mod cert;
 mod chinese;
 mod clocks;
 mod console;
+mod debug;
 mod export;
 #[path = "../../../tests/in_process/family.rs"]
 #[allow(dead_code, reason = "the tests of the node use the rest")]

@@ -6,7 +6,9 @@ use super::super::invoice::Books;
 use super::super::text::*;
 use super::super::twin::Write;
 use super::super::{caller_to_proto, request_id_to_proto, stamp_to_proto};
-use ledger::state::{Cancellation, Destination, HoldNo, HoldState, Payee, PaymentNo, PaymentRecord, RefundNo, RefundPart};
+use ledger::state::{
+    Cancellation, Destination, HoldNo, HoldState, Payee, PaymentNo, PaymentRecord, RefundNo, RefundPart,
+};
 use ledger::{Fen, RequestId, State, Sum};
 use proto::v1::{self as pb, refund_part};
 

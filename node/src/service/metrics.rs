@@ -51,7 +51,7 @@ impl Metrics {
 }
 
 /// All metrics of a node.
-pub(super) async fn text(shared: &Arc<Shared>) -> String {
+pub(crate) async fn text(shared: &Arc<Shared>) -> String {
     let (is_ready, survey) = tokio::join!(shared.is_ready(), shared.survey(survey::PATIENT));
     let mut metrics = Metrics(Registry::with_prefix("gongji"));
     let node = shared.pool.node();
