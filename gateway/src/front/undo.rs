@@ -87,6 +87,9 @@ impl Tracked {
         }
         if !now.reversed && !now.number.is_empty() {
             note(Incident::AidAstray, request, "an earlier reversal had no answer, and counts as done", None);
+        } else if before.unanswered > 0 {
+            let what = "a cancellation had no answer and is not reversed, so it counts as not done";
+            note(Incident::AidAstray, request, what, None);
         }
         Ok(())
     }

@@ -4,6 +4,7 @@
 use super::again::Town;
 use super::ask;
 use super::hospital::{front, message, msgid, standing};
+use super::passing::incidents;
 use super::platform::closed;
 use futures::future::{join, join_all};
 use rand::Rng;
@@ -131,6 +132,20 @@ fn a_reversal_that_does_not_reach_the_platform_takes_no_aid() {
         let (upstream, _socket) = closed();
         assert_eq!(ask(&front(&town.client, &upstream), &reversal).await, "", "the hospital must ask again");
         assert_eq!((standing(&town.client, &paid).await, town.platform.stands(&paid)), (0, false));
+    });
+}
+
+/// Only the platform knows why it refuses the reversal, so the operator must compare the books.
+#[test]
+fn a_cancellation_without_an_answer_or_a_reversal_is_reported() {
+    run(async |_| {
+        let town = Town::start().await;
+        let [paid, cancel, reversal] = [1, 2, 3].map(msgid);
+        cancelled_in_vain(&town, &paid, &cancel).await;
+        let before = incidents("aid_astray");
+        let refused = town.send("2601", &reversal, json!({"omsgid": cancel, "oinfno": "2208"})).await;
+        assert!(refused.contains(r#""infcode":-1"#) && incidents("aid_astray") > before, "{refused}");
+        assert_eq!((standing(&town.client, &paid).await, town.platform.stands(&paid)), (2_000, true));
     });
 }
 

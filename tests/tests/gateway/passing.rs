@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use tests::harness::run;
 
 /// The number of incidents of a kind. Other tests of the process may raise it, too.
-fn incidents(kind: &str) -> u64 {
+pub fn incidents(kind: &str) -> u64 {
     gateway::incident_counts().into_iter().find(|(name, _)| *name == kind).expect("a kind").1
 }
 
