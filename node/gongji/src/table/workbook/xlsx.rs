@@ -273,7 +273,8 @@ impl SheetCells {
             return Ok(shown_text(&text));
         }
         // A formula may result in an empty text.
-        let has_result = (kind == "str" || !value.is_empty()) && !(common.is_uncalculated && value == "0");
+        let is_placeholder = common.is_uncalculated && number == Some(0.0);
+        let has_result = (kind == "str" || !value.is_empty()) && !is_placeholder;
         Ok(match (kind, number) {
             _ if is_formula && !has_result => UNCALCULATED.to_owned(),
             _ if value.is_empty() => value,
