@@ -9,7 +9,7 @@ use tests::harness::run;
 use tests::program::{self, commands};
 
 /// The pages in the order in which they are read.
-const PAGES: [&str; 5] = ["README", "operator", "developer", "finance", "auditor"];
+const PAGES: &[&str] = &["README", "operator", "developer", "finance", "auditor"];
 /// Stops the nodes at the end, even if a command fails.
 const BEFORE: &str = "trap \"$PWD/scripts/cluster.sh clean\" EXIT; trap 'exit 1' TERM\n";
 
@@ -51,6 +51,27 @@ fn the_ledger_can_be_used_with_curl_alone() {
         assert!(ran.status.success() && !is_bad, "{shown}\n{said}");
         assert!(shown.matches("OUTCOME_DONE").count() > 10, "{shown}");
     });
+}
+
+#[test]
+fn the_chinese_drill_pays_with_aid_closes_a_month_and_restores_everything() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let program = program::gongji();
+    let path = std::env::var("PATH").unwrap_or_default();
+    let path = format!("{}:{path}", program.parent().expect("the program lies in a folder").display());
+    let script =
+        format!("trap 'kill $PIDS 2>/dev/null || :' EXIT; trap 'exit 1' TERM\n{}", commands("zh/drill"));
+    let mut command = server::command("timeout");
+    command.args(["300", "sh", "-eux", "-c", &script]).env("PATH", path).env("TMPDIR", folder.path());
+    // No other test uses these addresses.
+    command.env("NET", format!("127.251.{}", std::process::id() % 256)).env("GONGJI_LANG", "zh");
+    let ran = command.output().expect("sh runs");
+    let (shown, said) = (String::from_utf8_lossy(&ran.stdout), String::from_utf8_lossy(&ran.stderr));
+    assert!(ran.status.success(), "{shown}\n{said}");
+    assert!(shown.contains(r#""amount":"300.00","unused":"100.00"}],"cash":"0.00""#), "no aid: {shown}");
+    assert!(shown.contains(r#""lines":1,"total":"300.00""#), "the month lacks the payment: {shown}");
+    let restored = shown.lines().last().expect("the relation");
+    assert!(restored.contains(r#""unused":"40.00""#), "a payment is lost: {restored}");
 }
 
 #[test]

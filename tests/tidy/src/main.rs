@@ -6,6 +6,7 @@ use imports::Module;
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
 fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -302,6 +303,20 @@ fn every_file_named_in_the_documents_exists() {
     }
     assert!(missing.is_empty(), "documents name files that do not exist: {missing:#?}");
     assert!(count > 100, "the documents name only {count} files: has their form changed?");
+}
+
+#[test]
+fn chinese_pages_follow_their_english_ones() {
+    let printed = Command::new(root().join("scripts/translated.sh")).arg("--print").output();
+    let hashed = String::from_utf8(printed.expect("the script runs").stdout).expect("text");
+    assert!(hashed.lines().count() > 5, "the translated pages were not found: {hashed}");
+    let recorded = read(&root().join("docs/zh/translated.sha256"));
+    let changed = hashed.lines().filter(|line| !recorded.contains(line));
+    let changed: Vec<&str> = changed.filter_map(|line| line.split(' ').next_back()).collect();
+    assert!(
+        changed.is_empty(),
+        "bring the Chinese of {changed:?} up to date, then run scripts/translated.sh"
+    );
 }
 
 #[test]

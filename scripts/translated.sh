@@ -1,0 +1,13 @@
+#!/usr/bin/env bash
+# Records that the Chinese pages are up to date with their English ones. `tidy` compares with this record.
+# With --print, it prints the checksums instead.
+set -eu
+cd "$(dirname "$0")/.."
+export LC_ALL=C
+# The Chinese of these has another name. All other pages have the same name in both languages.
+pages=(README.md docs/{audit,submit,statements,monitoring/README}.md)
+for page in docs/zh/*.md; do
+  [ ! -e "docs/${page##*/}" ] || pages+=("docs/${page##*/}")
+done
+[ "${1:-}" = --print ] || exec >docs/zh/translated.sha256
+sha256sum "${pages[@]}"
