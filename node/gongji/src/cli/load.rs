@@ -97,7 +97,7 @@ If anything goes wrong, run the same command again. The exit code is 3 if rows w
 
 #[derive(Debug, clap::Args)]
 pub struct LoadArgs {
-    /// The table: csv of any size, or a workbook of up to 10 MiB
+    /// The table: a csv file or a workbook
     file: PathBuf,
     #[command(flatten)]
     key: KeyArgs,

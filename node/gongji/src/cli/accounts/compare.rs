@@ -36,7 +36,7 @@ The exit code is 8 if anything differs.";
 #[derive(Debug, clap::Args)]
 #[command(after_help = COLUMNS)]
 pub struct CompareArgs {
-    /// Your own book: csv of any size, or a workbook of up to 10 MiB
+    /// Your own book: a csv file or a workbook
     #[arg(long, value_name = "FILE")]
     theirs: PathBuf,
     #[command(flatten)]

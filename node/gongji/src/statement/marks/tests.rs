@@ -9,7 +9,7 @@ fn marked(file: &[u8]) -> Result<MarkedLines, String> {
 /// Somebody opened the workbook of the golden statement in LibreOffice, marked three lines, and saved it.
 #[test]
 fn a_workbook_that_somebody_has_marked_is_read() {
-    let marked = marked(include_bytes!("golden/gongji-2026-10-32-marked.xlsx")).expect("marks");
+    let marked = marked(include_bytes!("../golden/gongji-2026-10-32-marked.xlsx")).expect("marks");
     assert_eq!((&*marked.month, marked.province.code()), ("2026-10", 32));
     let area = |code| Area::new(code).expect("an area");
     let line = |row, payer, payee, amount, outstanding, mark, number: &str| {
