@@ -26,7 +26,20 @@ pub fn fill(transaction: &mut pb::Transaction) {
         }
         Some(Call::PayPremium(it)) => _ = it.use_own_account.get_or_insert(true),
         Some(Call::SetDirectLimits(it)) => _ = it.limits.get_or_insert_default(),
+        Some(Call::SetPolicy(pb::SetPolicy { policy: Some(it), .. })) => fill_amount(&mut it.raise_max),
+        Some(Call::SetAreaTerms(pb::SetAreaTerms { terms: Some(it), .. })) => {
+            fill_amount(&mut it.floor);
+            for pays in [&mut it.pays_here, &mut it.pays_elsewhere, &mut it.pays_premiums] {
+                pays.get_or_insert(true);
+            }
+        }
         _ => {}
+    }
+}
+
+fn fill_amount(amount: &mut String) {
+    if amount.is_empty() {
+        "0.00".clone_into(amount);
     }
 }
 

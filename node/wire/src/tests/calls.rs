@@ -22,7 +22,12 @@ fn the_defaults_for_senders_are_those_of_the_ledger() {
             ..Default::default()
         };
         let limits = pb::SetDirectLimits { relation: relation(), limits: None };
+        let effective = Some(Timestamp { seconds: 1_790_994_120, nanos: 0 });
+        let policy = pb::SetPolicy { effective, policy: Some(pb::Policy::default()) };
+        let terms = pb::SetAreaTerms { area: "320500".into(), effective, terms: Some(Default::default()) };
         let calls = [
+            PbCall::SetPolicy(policy),
+            PbCall::SetAreaTerms(terms),
             PbCall::Settle(settle),
             PbCall::AuthoriseSpend(authorise),
             PbCall::PayPremium(premium),
