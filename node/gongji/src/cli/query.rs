@@ -166,14 +166,16 @@ enum What {
     /// The payables and receivables of all provinces for a month
     Positions {
         /// The month, such as 2026-10
+        #[arg(value_parser = month)]
         month: String,
     },
     /// A province's prepayment fund (预付金), and the part of it that a month uses
     Fund {
         /// The province: 32
+        #[arg(value_parser = scope::province)]
         province: String,
         /// The month whose use is shown [default: the current month]
-        #[arg(long)]
+        #[arg(long, value_parser = month)]
         month: Option<String>,
     },
     /// The outcome of a request
