@@ -1,9 +1,11 @@
 package gongji.client;
 
 import com.google.protobuf.ByteString;
+import gongji.v1.AreaTerms;
 import gongji.v1.AuthoriseSpend;
 import gongji.v1.Credential;
 import gongji.v1.CredentialKind;
+import gongji.v1.Policy;
 import gongji.v1.Seal;
 import gongji.v1.Settle;
 import gongji.v1.SubmitRequest;
@@ -55,6 +57,15 @@ final class Seals {
             whole.getPayPremiumBuilder().setUseOwnAccount(true);
         } else if (whole.hasSetDirectLimits()) {
             whole.getSetDirectLimitsBuilder().setLimits(whole.getSetDirectLimits().getLimits());
+        } else if (whole.getSetPolicy().hasPolicy()) {
+            Policy.Builder it = whole.getSetPolicyBuilder().getPolicyBuilder();
+            if (it.getRaiseMax().isEmpty()) it.setRaiseMax("0.00");
+        } else if (whole.getSetAreaTerms().hasTerms()) {
+            AreaTerms.Builder it = whole.getSetAreaTermsBuilder().getTermsBuilder();
+            if (it.getFloor().isEmpty()) it.setFloor("0.00");
+            if (!it.hasPaysHere()) it.setPaysHere(true);
+            if (!it.hasPaysElsewhere()) it.setPaysElsewhere(true);
+            if (!it.hasPaysPremiums()) it.setPaysPremiums(true);
         }
         return whole.build();
     }
