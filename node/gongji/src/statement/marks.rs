@@ -1,8 +1,6 @@
 //! Reads the marks that somebody has made in the sheets 清算 and 付款单 of a statement.
 
 mod orders;
-#[cfg(test)]
-mod tests;
 
 use super::diff::{StatementId, area, expected_area};
 use super::words;
@@ -246,3 +244,6 @@ fn unmarkable(file: Result<impl Source, String>, why: &str) -> String {
         _ => tr!("it is not the sheet {SHEET} with all its columns: {why}", SHEET, why),
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -9,8 +9,6 @@ pub mod columns;
 mod headings;
 mod remarks;
 pub mod sheet;
-#[cfg(test)]
-mod tests;
 pub mod workbook;
 
 pub use headings::plain;
@@ -408,3 +406,6 @@ pub fn is_shortened(cell: &str) -> bool {
         |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.');
     cell.split_once("E+").is_some_and(|(digits, power)| number(digits) && number(power))
 }
+
+#[cfg(test)]
+mod tests;

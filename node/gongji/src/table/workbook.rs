@@ -6,8 +6,6 @@
 mod formats;
 mod others;
 mod parts;
-#[cfg(test)]
-mod tests;
 mod xlsx;
 
 use crate::text::is_blank;
@@ -237,3 +235,6 @@ fn shown_iso_time(time: &str) -> String {
         shown_text(time).trim_end_matches('Z').trim_end_matches("T00:00:00").replace('T', " ")
     )
 }
+
+#[cfg(test)]
+mod tests;
