@@ -41,13 +41,15 @@ pub struct AdminLog {
 struct Looks {
     period: u64,
     by_reader: HashMap<String, HashSet<String>>,
+    /// The readers and the words of the lines that are still to be written.
+    unwritten: Vec<(String, String)>,
 }
 
 impl Looks {
     /// Counts a look. Returns the words for it, if it needs a line.
     fn count(&mut self, period: u64, who: &str, whose: &str) -> Option<String> {
         if self.period != period {
-            *self = Looks { period, ..Looks::default() };
+            (self.period, self.by_reader) = (period, HashMap::new());
         }
         let seen = self.by_reader.entry(who.to_owned()).or_default();
         if seen.len() > LOOKS_NAMED || !seen.insert(whose.to_owned()) {
@@ -55,7 +57,7 @@ impl Looks {
         }
         Some(match seen.len() > LOOKS_NAMED {
             true => format!(
-                "look at more than {LOOKS_NAMED} persons; the others of these ten minutes are not named"
+                "look at more than {LOOKS_NAMED} records; the others of these ten minutes are not named"
             ),
             false => format!("look at {whose}"),
         })
@@ -88,11 +90,19 @@ impl AdminLog {
         self.write_or_complain(who, what, outcome);
     }
 
-    /// Records that a reader was shown records, such as those of `person UUID`.
-    pub fn record_look(&self, who: &str, whose: &str) {
-        let what = self.looks.lock().count(clock::now().0 / LOOKS_MS, who, whose);
-        if let Some(what) = what {
-            self.write_or_complain(who, &what, "shown");
+    /// Notes that a reader is shown records, such as those of `person UUID`. It touches no file, so the ledger may be
+    /// locked meanwhile. [`AdminLog::write_looks`] must follow.
+    pub fn note_look(&self, who: &str, whose: &str) {
+        let mut looks = self.looks.lock();
+        let what = looks.count(clock::now().0 / LOOKS_MS, who, whose);
+        looks.unwritten.extend(what.map(|what| (who.to_owned(), what)));
+    }
+
+    /// Writes the looks that were noted.
+    pub fn write_looks(&self) {
+        let unwritten = std::mem::take(&mut self.looks.lock().unwritten);
+        for (who, what) in unwritten {
+            self.write_or_complain(&who, &what, "shown");
         }
     }
 

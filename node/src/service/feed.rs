@@ -27,8 +27,9 @@ pub(super) fn feed(
     shared: &Arc<Shared>,
     request: &Request<pb::FeedRequest>,
 ) -> Result<BoxStream<'static, Result<pb::FeedResponse, Status>>, Status> {
-    let origin = Origin::of(request.extensions());
-    follow::open(shared, origin, request.get_ref().from_index, Feed(Viewer::of(request)?))
+    let (origin, viewer) = (Origin::of(request.extensions()), Viewer::of(request)?);
+    viewer.record_look(shared, "the feed");
+    follow::open(shared, origin, request.get_ref().from_index, Feed(viewer))
 }
 
 /// The feed of one reader.

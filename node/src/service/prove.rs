@@ -36,6 +36,7 @@ pub(super) async fn prove(
     if !sees(&*shared.reader()?, viewer, index, &entry.decisions[found]) {
         return Err(unknown());
     }
+    viewer.record_look(shared, &format!("decision {index}-{place}"));
     let late = || status::status(Reason::NotProvedYet, "");
     let size = shared.notary.leaf(index).ok_or_else(late)? + 1;
     let signed = shared.signed_head(size).await.ok_or_else(late)?;

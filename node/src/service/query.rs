@@ -49,6 +49,15 @@ struct QueryCall<'a> {
     viewer: Viewer,
 }
 
+impl Drop for QueryCall<'_> {
+    /// Writes the trail before the answer is sent. The ledger is free by then, so no payment waits for that disk.
+    fn drop(&mut self) {
+        if let Some(log) = self.shared.admin_log.get() {
+            log.write_looks();
+        }
+    }
+}
+
 /// Answers queries for one record. A row has its table, the conversions of its id and of the record, and the
 /// text if there is none. A record that the viewer may not see gets the same text.
 macro_rules! records {
@@ -111,12 +120,8 @@ impl QueryCall<'_> {
         self.note_look(&format!("person {}", wire::of_person(state.id_of(person))));
     }
 
-    /// Writes into the trail whose records the viewer reads. The app only shows persons their own ones.
     fn note_look(&self, whose: &str) {
-        let identity = self.viewer.identity();
-        if let Some(log) = self.shared.admin_log.get().filter(|_| !identity.is_app()) {
-            log.record_look(&identity.with_serial(), whose);
-        }
+        self.viewer.note_look(self.shared, whose);
     }
 
     async fn get_person(&self, asked: pb::GetPersonRequest) -> Answered<pb::GetPersonResponse> {

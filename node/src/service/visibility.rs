@@ -56,6 +56,21 @@ impl Viewer {
         &self.identity
     }
 
+    /// Notes for the trail whose records the viewer reads. The app only shows persons their own ones.
+    pub(super) fn note_look(&self, shared: &Shared, whose: &str) {
+        if let Some(log) = shared.admin_log.get().filter(|_| !self.identity.is_app()) {
+            log.note_look(&self.identity.with_serial(), whose);
+        }
+    }
+
+    /// Writes a look into the trail at once. The ledger must not be locked.
+    pub(super) fn record_look(&self, shared: &Shared, whose: &str) {
+        self.note_look(shared, whose);
+        if let Some(log) = shared.admin_log.get() {
+            log.write_looks();
+        }
+    }
+
     /// True if the viewer may send transactions for a caller.
     fn speaks_for(&self, state: &State, caller: &Caller) -> bool {
         self.identity.speaks_for(caller, || area_of(state, caller))

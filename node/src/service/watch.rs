@@ -33,6 +33,7 @@ pub(super) fn watch(
     };
     let (asked, origin) = (*request.get_ref(), Origin::of(request.extensions()));
     let watch = Watch { viewer: Viewer::of(request)?, asked, by_party, part_bytes: part_bytes(request) };
+    watch.viewer.record_look(shared, "the journal");
     let mut response = Response::new(follow::open(shared, origin, asked.from_index, watch)?);
     if by_party {
         response.metadata_mut().insert(proto::FILTER, MetadataValue::from_static(proto::BY_PARTY));

@@ -3,6 +3,7 @@
 use crate::family::{DAUGHTER, FATHER, HOSPITAL, SUZHOU, ZHENGZHOU, bind, month, today, yuan};
 use crate::feed::Scene;
 use crate::one::One;
+use client::v1::ledger_client::LedgerClient;
 use client::v1::query_client::QueryClient;
 use client::v1::{self as pb, ClearingStage, ObstacleKind, PaymentState, ReleaseCause};
 use client::{Caller, CreditKind, DebitReason, DeclineReason, Side, Termination};
@@ -150,14 +151,26 @@ async fn the_trail_says_who_looked_at_whose_records() {
     scene.reader(&hospital()).payment(&payment).await.expect("it is shown");
     scene.reader("agency/320100").person(FATHER).await.expect_err("he is not theirs");
     scene.reader(&format!("platform:{FATHER}")).person(FATHER).await.expect("his own record");
+    let mut query = QueryClient::new(scene.reader("auditor").channel());
+    let asked = pb::ListMovementsRequest { month: month(&scene.one), ..Default::default() };
+    query.list_movements(asked).await.expect("they are shown");
+    let mut ledger = LedgerClient::new(scene.reader("agency/320500").channel());
+    ledger.feed(pb::FeedRequest::default()).await.expect("it begins");
+    ledger.watch(pb::WatchRequest::default()).await.expect("it begins");
 
     let (lines, broken) = node::health::admin_log::read(&scene.nation.path("data")).expect("a trail");
     let lines = lines.iter().map(|line| serde_json::from_str::<serde_json::Value>(line).expect("an object"));
     let looks = lines.filter_map(|line| {
         let (who, serial) = line["who"].as_str()?.split_once(", certificate ")?;
         assert!(!serial.is_empty());
-        Some((who.to_owned(), line["what"].as_str()?.strip_prefix("look at person ")?.to_owned()))
+        Some(format!("{who}: {}", line["what"].as_str()?.strip_prefix("look at ")?))
     });
-    let should = [("auditor".to_owned(), DAUGHTER.to_owned()), (hospital(), FATHER.to_owned())];
+    let should = [
+        format!("auditor: person {DAUGHTER}"),
+        format!("{}: person {FATHER}", hospital()),
+        format!("auditor: the payments between areas in {}", month(&scene.one)),
+        "agency/320500: the feed".to_owned(),
+        "agency/320500: the journal".to_owned(),
+    ];
     assert_eq!((looks.collect::<Vec<_>>(), broken), (should.to_vec(), None));
 }

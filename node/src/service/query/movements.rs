@@ -26,6 +26,7 @@ impl QueryCall<'_> {
         // The next page begins after a transaction, of whatever kind.
         let after = read_token(&filter, &asked.page_token)?;
         let most = page_rows(asked.page_size);
+        self.note_look(&format!("the payments between areas in {}", asked.month));
         self.shared.fresh(asked.consistency.as_ref()).await?;
         let header = self.shared.reply_header(&self.shared.reader()?);
         let mut found = self.filled(month, province, after, most)?;

@@ -44,6 +44,14 @@ impl QueryCall<'_> {
         self.shared.fresh(asked.consistency.as_ref()).await?;
         let question = Question { who, day, totals_only: asked.totals_only };
         self.check(who, day)?;
+        if !asked.totals_only {
+            self.note_look(&match who {
+                Reconciler::Institution(code) => {
+                    format!("the payments of {} on {}", code.as_str(), asked.day)
+                }
+                Reconciler::Area(area) => format!("the payments of {area} on {}", asked.day),
+            });
+        }
         let (replies, answers) = mpsc::channel(4);
         let shared = self.shared.clone();
         tokio::spawn(async move {
