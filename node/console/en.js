@@ -22,7 +22,7 @@ export const en = {
     '': 'State', well: 'Healthy', old: 'Older version', trouble: 'Notice', behind: 'Behind', down: 'Down',
     fault: 'Fault', differs: 'Ledger differs',
   },
-  money: 'Yuan',
+  money: 'Yuan', ms: '{count} ms',
   person: {
     '': 'Person', first: '{total} yuan can be spent now',
     suspended: 'Payments are suspended',
@@ -62,18 +62,18 @@ export const en = {
 
   // 全国
   verdict: {
-    well: 'Payments are fine. All {count} provinces agree', 'well.more': 'Nothing to do now.',
-    uncompared: 'Payments are fine', behind: '{names} {n:is|are} catching up. Payments are fine',
+    well: 'Payments are running. All {count} provinces agree', 'well.more': 'Nothing to do now.',
+    uncompared: 'Payments are running', behind: '{names} {n:is|are} catching up. Payments are running',
     'behind.more':
       '{lag} entries behind. Payments do not wait, and states are compared afterwards. Nothing to do now.',
     slow: '{names} {n:is|are} {lag} entries behind and catching up. Payments do not wait. Nothing to do now.',
-    trouble: '{names} {n:has|have} a notice. Payments are fine', 'trouble.more': '{trouble}',
-    down: '{names} {n:is|are} down. Payments are fine',
+    trouble: '{names} {n:has|have} a notice. Payments are running', 'trouble.more': '{trouble}',
+    down: '{names} {n:is|are} down. Payments are running',
     'down.more': 'Ask the operator in {names} to check and restart the node. It catches up by itself.',
     thin: 'If one more voter fails, payments stop',
     'thin.more': 'Down: {names}. Check and restart it at once; it catches up by itself.',
     few: 'Let more nodes vote: gongji cluster promote.', took: '{name} took over as leader. ',
-    unfit: '{names} {n:is|are} unfit. Payments are fine', halted: 'Payments have stopped', reason: '{name}: {reason}',
+    unfit: '{names} {n:is|are} unfit. Payments are running', halted: 'Payments have stopped', reason: '{name}: {reason}',
     electing: 'Electing a new leader',
     'electing.more': 'No answer from {names}. Payments wait, and go on within seconds. Nothing to do now.',
     leaderless: 'Payments have stopped: no leader is elected',
@@ -107,7 +107,8 @@ export const en = {
     rate: 'Payments a second', now: 'now', from: '{seconds} s ago', commit: 'Time to commit', today: 'Payments today',
     refused: 'Refused in the last minute', index: 'Log index', digest: 'State digest', voters: 'Voters',
     lately: 'Recent events', amber: 'Behind, or with a warning', quiet: 'No change since this page was opened.',
-    lag: 'Top right: entries behind, from 100 on.', map: 'Placed by direction; not a map.',
+    lag: '# is the state digest, + the entries behind. ', level: 'The blue level shows recent payments.',
+    map: 'Placed by direction; not a map.',
   },
   margin: {
     spare: '{needed} of {voters} needed, {spare} more may fail',
@@ -152,7 +153,7 @@ export const en = {
     disputed: 'Disputed',
   },
   fund: { '': 'Prepayment fund', balance: 'Balance', of: '{balance} of {size}', used: 'Used by this month',
-    none: 'There is none, so donors of this province are never passed over for it.' },
+    none: 'The province has none, so no fund limits its payments.' },
   pair: {
     first: '{from} owes {to} {amount} for {when}', none: 'Nothing was owed in this month.',
     paid: 'Both confirmed; paid.', due: 'Both confirmed; {from} has yet to pay.',
@@ -188,7 +189,7 @@ export const en = {
     institution: '{institution} has no such reference, bill or amount. Check them, and try again.',
   },
   payment: {
-    aid: '{amount} yuan, {part} paid by a {donor} in {city}',
+    aid: '{amount} yuan, {part} paid by their {donor} in {city}',
     family: '{amount} yuan, {part} paid by {count} relatives', own: '{amount} yuan, {part} from their own account',
     all: 'all of it', some: '{part} of it', cash: '{amount} yuan, all of it in cash',
     reversed: '{amount} yuan, reversed', several: '{count} payments',
@@ -319,6 +320,7 @@ export const en = {
     unused: '{amount} unused', to: 'To a {kin}', from: 'From a {kin}', cash: 'Why {cash} was paid in cash',
     unpaid: 'No bill or premium of their own yet.', aid: 'Paid for relatives', proposed: 'Relations that are not accepted yet',
     'ended.received': 'Ended relations, as beneficiary', 'ended.given': 'Ended relations, as donor', grants: 'Added to quotas',
+    used: '{used} used',
   },
   obstacle: {
     '': '{who}: {why}', NO_OWN_MONEY: 'The own account has no money left, or was not chosen', NO_QUOTA: 'There is no quota to pay from',

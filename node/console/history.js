@@ -59,8 +59,9 @@ function relation(one, person) {
   const values = { day: one.finished_at && day(one.finished_at), cause: word('cause', one.release_cause) };
   const isAgreed = isActive || one.state === 'RELATION_STATE_RELEASED';
   const returned = fen(one.returned) ? t('overview.returned', { amount: money(one.returned) }) : '';
+  const sums = isActive ? quotaWords(one) : t('overview.used', { used: money(one.used) });
   return row([title, ' ', link(gives ? one.beneficiary : one.donor)],
-    [!isActive && word('relation', one.state, values), isAgreed && quotaWords(one) + returned, relationId(one)],
+    [!isActive && word('relation', one.state, values), isAgreed && sums + returned, relationId(one)],
     isActive && (one.direct ? t('quota.direct') : t('overview.unused', { amount: money(one.unused) })));
 }
 

@@ -91,7 +91,7 @@ function tile(place) {
     if (node) mark(box, 'href', `#/node/${node.node}`);
     const behind = node && Number(node.lag) >= 100 ? `+${brief(node.lag)}` : '';
     put(lag, node && !isUp(node) ? t(`state.${state}`) : role === 'leader' ? t('tile.leader') : behind);
-    put(digest, !node || !isUp(node) ? '' : state === 'behind' ? t('tile.behind') : node.digest.slice(0, 8));
+    put(digest, !node || !isUp(node) ? '' : state === 'behind' ? t('tile.behind') : `#${node.digest.slice(0, 7)}`);
     mark(box, 'aria-label', [nameOf(place), t(`role.${role}`), node && t(`state.${state}`)].filter(Boolean).join(', '));
   }
   function rise(top) {
@@ -183,7 +183,7 @@ export async function nationPage(_, { live }) {
     voterBox, section(t('nation.lately'), events, button));
   const page = h('div.nation',
     h('section.map', lead, tiles.map(({ box }) => box), absent.map(absentTile),
-      h('div.sea', key(cluster.answer), h('p.muted', t('nation.lag')), h('p.muted.wide', t('nation.map')))), side,
+      h('div.sea', key(cluster.answer), h('p.muted', t('nation.lag'), h('span.wide', t('nation.level'))), h('p.muted.wide', t('nation.map')))), side,
     command(`gongji status${addr()}`));
 
   function showCluster() {
@@ -207,7 +207,7 @@ export async function nationPage(_, { live }) {
     tiles.forEach(({ rise }) => rise(top));
     showRates(said);
     commitRow.forEach(cell => { cell.hidden = said.commit_ms == null; });
-    put(commit, `${Math.round(said.commit_ms)} ms`);
+    put(commit, t('ms', { count: Math.round(said.commit_ms) }));
     put(today, count(said.payments_today));
     put(refused, count(sum(said.refusals.slice(-60), one => one)));
   }

@@ -84,7 +84,7 @@ function details(node, status) {
     up && node.digest && [t('nation.digest'), h('code', node.digest.slice(0, 16))],
     [t('node.id'), h('code', node.node)], [t('node.api'), h('code', node.member.api_address)],
     [t('column.role'), t(`role.${roleOf(node, status)}`)],
-    up && [t('node.clock'), `${clock > 0 ? '+' : ''}${count(clock)} ms`],
+    up && [t('node.clock'), t('ms', { count: `${clock > 0 ? '+' : ''}${count(clock)}` })],
     up && [t('node.started'), t(running ? 'node.days' : 'node.today', { days: running })],
     up && [t('column.version'), node.version]]);
 }

@@ -21,7 +21,7 @@ const sums = one => [one.total, one.fund, one.cash, ...[one.own, ...one.legs].ma
 export async function seek(text) {
   const amount = amountOf(text), shares = amount ? await latest(`&amount=${amount}`) : null;
   // Whoever writes the fen means an amount.
-  if (shares && shares.latest.length && /\./.test(text)) return results(shares, { amount });
+  if (shares && shares.latest.length && /\./.test(text)) return results(shares, { amount }, `&amount=${amount}`);
   /** @type {Payment[]} */
   const near = (await latest('', '', COMPARED)).latest;
   const wanted = isReference(text) && !isAmount(text) ? ASKED : 0;

@@ -20,12 +20,12 @@ export const zh = {
     '': '状态', well: '正常', old: '版本较旧', trouble: '有提示', behind: '落后', down: '失联', fault: '故障',
     differs: '账目不符',
   },
-  money: '金额，元',
+  money: '金额，元', ms: '{count} 毫秒',
   person: {
     '': '本人', first: '当前可用 {total} 元', suspended: '已暂停联网结算',
     'suspended.more': '自 {since} 起，案号 {file}。', deceased: '已登记死亡',
     'deceased.more': '账户余额只能支付给继承人。', order: '扣款顺序', cash: '不足部分',
-    payments: '付款记录', more: '更早记录', given: '为亲属设置的额度', another: '查询其他参保人',
+    payments: '本人结算记录', more: '更早记录', given: '为亲属设置的额度', another: '查询其他参保人',
     id: '参保人编号', insured: '参保', insurance: '险种', retired: '，退休', status: '状态', wallet: '钱包', open: '已开通',
     closed: '未开通', reserved: '共济冻结', held: '预授权冻结', outside: '由本省记账，余额请向参保地查询',
     names: '账本不保存姓名和证件号码，身份信息请向参保地经办机构查询。',
@@ -86,7 +86,8 @@ export const zh = {
   nation: {
     rate: '每秒付款', now: '现在', from: '{seconds} 秒前', commit: '确认用时', today: '今日付款',
     refused: '最近一分钟拒绝', index: '账本序号', digest: '账目校验码', voters: '投票节点', lately: '最近动态',
-    amber: '落后或有提示', quiet: '打开本页以来无变化。', lag: '右上角数字为落后条数，不足 100 条不显示。', map: '本图按方位示意，不作为地图使用。',
+    amber: '落后或有提示', quiet: '打开本页以来无变化。', lag: '# 后为账目校验码，+ 后为落后条数。',
+    level: '蓝色高度表示最近的付款笔数。', map: '本图按方位示意，不作为地图使用。',
   },
   margin: {
     spare: '{voters} 票需 {needed} 票，还能容忍 {spare} 个节点故障', none: '{voters} 票需 {needed} 票，不能再有节点故障',
@@ -116,7 +117,7 @@ export const zh = {
     closing: '{when}正在关账', 'closing.more': '数秒后显示数据。', matrix: '32 省应付应收，方向键移动，回车打开',
     read: '行为付款省，列为收款省', shade: '颜色越深，金额越大', list: '以表格显示，共 {count} 对省', pair: '付款方 → 收款方',
     home: '{name}与各省', owes: '应付', gets: '应收', got: '已收', left: '{done} {paid}，未付 {left}',
-    todo: '{name}待办 {count} 项', most: '应付最多', to: '应付{name}', from: '{name}应付', statement: '对账单',
+    todo: '{name}待办 {count} 项', most: '应付最多', to: '应付{name}', from: '应收{name}', statement: '对账单',
     files: '生成 {file} 和 csv 文件',
   },
   line: { open: '未关账', none: '无往来', paid: '已付', due: '待付款', unconfirmed: '待确认', disputed: '有异议' },
@@ -261,7 +262,7 @@ export const zh = {
     until: '，有效期至 {time}', returned: '，已退回共济人 {amount}', unused: '未使用 {amount}', to: '共济给{kin}',
     from: '由{kin}共济', cash: '现金支付 {cash} 元的原因', unpaid: '本人暂无就医购药或缴费记录。', aid: '为亲属支付的记录',
     proposed: '待接受的共济关系', 'ended.received': '已结束的共济关系（本人为被共济人）',
-    'ended.given': '已结束的共济关系（本人为共济人）', grants: '额度设置记录',
+    'ended.given': '已结束的共济关系（本人为共济人）', grants: '额度设置记录', used: '累计已用 {used}',
   },
   obstacle: {
     '': '{who}：{why}', NO_OWN_MONEY: '本人账户无可用余额，或未选择使用', NO_QUOTA: '无可用共济额度',

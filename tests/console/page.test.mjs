@@ -180,7 +180,7 @@ scene('keys lead from page to page and through the matrix', 'nation', {}, async 
   await at('#/payment/47311206-2');
   await page.getByText('486.20 元，其中 350.00 元由苏州的子女支付').waitFor();
   await page.keyboard.press('l');
-  await page.getByText('486.20 yuan, 350.00 of it paid by a child in Suzhou').waitFor();
+  await page.getByText('486.20 yuan, 350.00 of it paid by their child in Suzhou').waitFor();
   await page.keyboard.press('d');
   assert.equal(await page.locator('html').getAttribute('data-theme'), 'dark');
 });

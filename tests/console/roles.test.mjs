@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -28,23 +28,29 @@ const folder = mkdtempSync(join(tmpdir(), 'gongji-roles-'));
 /** @param {string} name */
 const path = name => join(folder, name.replace('/', '-'));
 const env = { ...process.env, GONGJI_ADDR: '', GONGJI_CERTS: path('all'), GONGJI_LANG: 'en' };
-/** @type {(args: string[], input?: string) => string} */
-const gongji = (args, input = '') => {
+/** @type {(args: string[]) => string} */
+const gongji = args => {
   const [program, all] = /** @type {[string, string[]]} */ (command(...args));
-  return execFileSync(program, all, { cwd: root, env, input, encoding: 'utf8', stdio: 'pipe' });
+  return execFileSync(program, all, { cwd: root, env, encoding: 'utf8', stdio: 'pipe' });
 };
 
 /** @type {(name: string, names?: string[]) => void} */
 function certificate(name, names = [name]) {
   mkdirSync(path(name));
   gongji(['cert', 'request', names[0], '--out', path(name)]);
-  gongji(['cert', 'sign', join(path(name), `${names[0].replace('/', '-')}.csr`), ...names, '--ca', path('ca')]);
+  const request = readdirSync(path(name)).find(file => file.endsWith('.csr')) || '';
+  gongji(['cert', 'sign', join(path(name), request), ...names, '--ca', path('ca')]);
   copyFileSync(join(path('ca'), 'ca.crt'), join(path(name), 'ca.crt'));
 }
 
 /** @param {object[]} transactions Returns the position of each. */
-const submit = (...transactions) => gongji(['submit'], transactions.map(one => JSON.stringify(one)).join('\n'))
-  .trim().split('\n').map(line => JSON.parse(line)).map(({ index, place = 0 }) => `${index}-${place}`);
+function submit(...transactions) {
+  // The lines of a file get request ids of the ledger's time.
+  const file = join(mkdtempSync(path('batch-')), 'lines.jsonl');
+  writeFileSync(file, transactions.map(one => `${JSON.stringify(one)}\n`).join(''));
+  const results = gongji(['submit', '--file', file]).trim().split('\n');
+  return results.map(line => JSON.parse(line)).map(({ index, place = 0 }) => `${index}-${place}`);
+}
 
 /** @param {number} time The day in Beijing. */
 const dayAt = time => new Date(time + 8 * 3600_000).toISOString().slice(0, 10);
@@ -238,7 +244,8 @@ test('a hospital lists its payments by day and state, saves them and a receipt, 
     await page.getByRole('button', { name: 'Show' }).click();
     await page.locator('tbody tr', { hasText: '650.00' }).click();
     writeFileSync(path('receipt'), await saved(page, 'Save the receipt'));
-    assert.match(gongji(['verify', path('receipt')]), /650\.00/);
+    gongji(['witnesses', '--out', path('witnesses')]);
+    assert.match(gongji(['verify', path('receipt'), '--witnesses', path('witnesses')]), /650\.00/);
 
     await visit(`payment/${cash}`);
     assert.doesNotMatch(await text('main'), /ended|Sibling/, 'the family is no business of the hospital');

@@ -48,7 +48,8 @@ function say(key, values = {}) {
  */
 function typed(key) {
   const amount = amountOf(plain(now.form[key]));
-  if (!amount) say('noAmount');
+  if (amount) now.form[key] = amount;
+  else say('noAmount');
   return amount;
 }
 
