@@ -260,7 +260,7 @@ fn marks_table(marked: &MarkedLines, states: &[MarkState], sums: &[Sums]) -> Str
         "amount",
         "to the payee",
         "to the fund",
-        "number",
+        "case or reference",
         "result",
     ]);
     for ((line, state), sums) in marked.lines.iter().zip(states).zip(sums) {
