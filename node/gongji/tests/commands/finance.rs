@@ -25,7 +25,7 @@ fn next_month(office: &Secured) {
 /// A month in which Suzhou pays 650.00 in Zhengzhou, and 300.00 in Luoyang. Jiangsu's fund has 400.00. Returns the
 /// month, and the first payment.
 async fn spend(office: &Secured) -> (String, String) {
-    next_month(office);
+    close(office, &month(&office.one)).await;
     let (one, national) = (&office.one, office.one.national());
     one.done(national.register_area(LUOYANG)).await;
     one.done(national.set_area_open(LUOYANG, one.now() + Duration::from_secs(60))).await;
