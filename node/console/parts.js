@@ -63,7 +63,10 @@ export const another = word => h('p', h('button', {
 /** A state with its sign. */
 export const badge = (state, word) => h('span.state', { 'data-state': state }, word);
 
-/** Tells what was refunded of a payment, in a list. */
+/**
+ * Tells what was refunded of a payment, in a list.
+ * @param {{[field: string]: any}} payment
+ */
 export const refunded = ({ refunded: sum, reversed }) => (reversed || fen(sum) > 0) &&
   h('p.muted', reversed ? t('part.reversed') : t('part.back', { amount: money(sum) }));
 

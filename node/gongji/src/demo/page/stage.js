@@ -22,7 +22,7 @@ const ICONS = {
 /** The coins that travel with an amount. */
 const COINS = 6;
 
-/** @param {keyof ICONS} name */
+/** @param {keyof typeof ICONS} name */
 const icon = name => h('svg', { viewBox: '0 0 24 24', 'aria-hidden': 'true' }, h('path', { d: ICONS[name] }));
 
 const stations = /** @type {const} */ (['account', 'quota', 'hospital']).map(name => {
