@@ -23,7 +23,7 @@ use country::{Family, Habits, Plan, hospital, month_of};
 use gateway::Gateway;
 use indicatif::ProgressBar;
 use month::LastMonth;
-use page::{Page, Stop};
+use page::{Stop, StoryPage};
 use say::Say;
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
@@ -203,7 +203,7 @@ async fn show(args: DemoArgs) -> Result<Exit> {
         say.part(&tr!("Live the family's story yourself, with her phone and a hospital's counter:"));
         say.line(format!("http://{}/", listener.local_addr()?));
         let copies = Copies::of(&cluster, voters);
-        let page = Page { client: cluster.client(0), copies, console, stop: wish }.serve(listener);
+        let page = StoryPage { client: cluster.client(0), copies, console, stop: wish }.serve(listener);
         let hospitals = async {
             if let Some((gateway, listener)) = gateway {
                 gateway.serve(listener, std::future::pending()).await;

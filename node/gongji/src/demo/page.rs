@@ -43,7 +43,7 @@ const FILES: &[(&str, &str, &str)] = &[
 pub type Stop = oneshot::Sender<u64>;
 
 /// The page of a demo.
-pub struct Page {
+pub struct StoryPage {
     pub client: Client,
     pub copies: Copies,
     /// The address of a console.
@@ -52,10 +52,10 @@ pub struct Page {
     pub stop: mpsc::Sender<Stop>,
 }
 
-impl Page {
+impl StoryPage {
     /// Serves the page for as long as the demo runs.
     pub async fn serve(self, listener: TcpListener) {
-        let page = Arc::new(Page { client: self.client.within(PATIENCE), ..self });
+        let page = Arc::new(StoryPage { client: self.client.within(PATIENCE), ..self });
         let files = FILES.iter().fold(Router::new(), |router, (path, kind, text)| {
             router
                 .route(path, get(async || ([("content-type", *kind), ("cache-control", "no-cache")], *text)))
@@ -85,7 +85,7 @@ fn reply(answer: Result<Value, impl Display>) -> Response {
 }
 
 /// Enrols a new daughter and her father. Neither has a wallet yet.
-async fn family(State(page): State<Arc<Page>>) -> Response {
+async fn family(State(page): State<Arc<StoryPage>>) -> Response {
     let [daughter, father] = [(); 2].map(|()| uuid::Uuid::now_v7().to_string());
     let month = month_of(node::platform::clock::time_of_day());
     let enrol = async {
@@ -106,7 +106,7 @@ async fn family(State(page): State<Arc<Page>>) -> Response {
 }
 
 /// Sends a transaction, and answers with what became of it.
-async fn send(State(page): State<Arc<Page>>, headers: HeaderMap, body: String) -> Response {
+async fn send(State(page): State<Arc<StoryPage>>, headers: HeaderMap, body: String) -> Response {
     if !is_own(&headers) {
         return StatusCode::UNSUPPORTED_MEDIA_TYPE.into_response();
     }
@@ -144,7 +144,10 @@ async fn send(State(page): State<Arc<Page>>, headers: HeaderMap, body: String) -
 }
 
 /// Her account, their relation, his payments with the newest first, and the sum that her quotas have paid.
-async fn people(State(page): State<Arc<Page>>, Path((daughter, father)): Path<(String, String)>) -> Response {
+async fn people(
+    State(page): State<Arc<StoryPage>>,
+    Path((daughter, father)): Path<(String, String)>,
+) -> Response {
     let look = async {
         let relations = page.client.relations(&father, Side::Beneficiary).all().await?;
         let relation = relations.iter().find(|relation| relation.state() == v1::RelationState::Active);
@@ -166,12 +169,12 @@ async fn people(State(page): State<Arc<Page>>, Path((daughter, father)): Path<(S
 }
 
 /// The voters, each with the father's quota as it has it.
-async fn nodes(State(page): State<Arc<Page>>, Path(father): Path<String>) -> Response {
+async fn nodes(State(page): State<Arc<StoryPage>>, Path(father): Path<String>) -> Response {
     reply(Ok::<_, Error>(page.copies.look(&father).await))
 }
 
 /// The receipt of a decision, as a file to keep.
-async fn receipt(State(page): State<Arc<Page>>, Path((index, place)): Path<(u64, u32)>) -> Response {
+async fn receipt(State(page): State<Arc<StoryPage>>, Path((index, place)): Path<(u64, u32)>) -> Response {
     match page.client.prove(index, place).await {
         Ok(proof) => {
             let name = format!("attachment; filename=\"{index}-{place}.tlog-proof\"");
@@ -182,7 +185,7 @@ async fn receipt(State(page): State<Arc<Page>>, Path((index, place)): Path<(u64,
 }
 
 /// Kills the leader. There is no answer while an earlier one is still down.
-async fn stop(State(page): State<Arc<Page>>, headers: HeaderMap) -> Response {
+async fn stop(State(page): State<Arc<StoryPage>>, headers: HeaderMap) -> Response {
     let (answer, killed) = oneshot::channel();
     if !is_own(&headers) || page.stop.try_send(answer).is_err() {
         return reply(Ok::<_, Error>(json!({})));
