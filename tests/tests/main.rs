@@ -21,6 +21,7 @@ mod handbook;
 mod hosts;
 mod kill_leader;
 mod log_reader;
+mod manual;
 mod mending;
 mod reads;
 mod releases;

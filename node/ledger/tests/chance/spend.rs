@@ -202,7 +202,10 @@ fn cancellation(model: &Model, ask: &Ask) -> (Caller, Call) {
     let [a, b, c, d, e, ..] = ask.pick;
     let newest = || model.bills.iter().rev();
     let begun = newest().find(|(_, bill)| !bill.cancellations.is_empty()).filter(|_| a < 170);
-    let found = begun.or_else(|| newest().nth(usize::from(b) % 6));
+    // Chance alone seldom withdraws a cancellation whose money is gone.
+    let stuck = newest().find(|(_, bill)| a.is_multiple_of(2) && model.stays_cancelled(bill));
+    let found = stuck.or(begun).or_else(|| newest().nth(usize::from(b) % 6));
+    let steps = [Sent, Sent, Failed, Confirmed, Confirmed, Withdrawn, Reversed];
     let payment = found.map_or(PaymentId(Position { index: u64::MAX, offset: 0 }), |(id, _)| *id);
     let by = match found.map(|(_, bill)| bill.payee) {
         Some(Payee::Institution(shop, _)) => shop,
@@ -211,7 +214,7 @@ fn cancellation(model: &Model, ask: &Ask) -> (Caller, Call) {
     let call = TrackCancellation {
         payment,
         reference: bill_number(u8::from(c > 200)),
-        step: [Sent, Sent, Failed, Confirmed, Confirmed, Withdrawn, Reversed][usize::from(d) % 7],
+        step: if stuck.is_some() { Withdrawn } else { steps[usize::from(d) % 7] },
         number: (e < 220).then(|| bill_number(e % 3)),
         booked_on: e.is_multiple_of(2).then(|| model.now.day()),
     };

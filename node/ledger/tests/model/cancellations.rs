@@ -46,6 +46,11 @@ impl Model {
         self.claimed(shop, noted).into_iter().chain(cancelled).collect()
     }
 
+    /// True if a payment is cancelled, and its money cannot be taken again.
+    pub fn stays_cancelled(&self, bill: &PaymentRecord) -> bool {
+        !bill.reversed && bill.cancelled_by.is_some_and(|refund| !self.is_there(&self.refunds[&refund]))
+    }
+
     pub(super) fn track_cancellation(
         &mut self,
         at: Position,

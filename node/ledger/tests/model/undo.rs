@@ -197,7 +197,7 @@ impl Model {
     }
 
     /// True if every part of a refund is still where it went.
-    fn is_there(&self, record: &RefundRecord) -> bool {
+    pub(super) fn is_there(&self, record: &RefundRecord) -> bool {
         let bill = &self.bills[&record.payment];
         // Two parts may come from one account, if its owner had two ids.
         let mut taken: BTreeMap<Person, u64> = BTreeMap::new();

@@ -201,14 +201,15 @@ fn parameters(
                         extend(&mut schema, Some(limits.into()));
                         schema["pattern"] = pattern.into();
                     }
-                    None if kind == Kind::Uint32 => {
+                    pattern if kind == Kind::Uint32 => {
                         extend(&mut schema, Some(json!({"minimum": 0, "maximum": u32::MAX})));
-                        extend(&mut schema, Some(limits.into()));
+                        // A pattern belongs to a text with a similar name.
+                        extend(&mut schema, pattern.is_none().then(|| limits.clone().into()));
                     }
                     _ => {}
                 }
-                // A query has no default for an enum.
-                let is_required = is_in_path || kind.as_enum().is_some();
+                // A list of a person has no default for its side.
+                let is_required = is_in_path || name == "side";
                 found.push(json!({
                     "name": name, "in": if is_in_path { "path" } else { "query" }, "required": is_required,
                     "description": comment(&message.parent_file(), field.path()), "schema": schema,

@@ -1,0 +1,202 @@
+//! Follows the Chinese pages for operators: install, form a cluster, pay with aid, back up, lose
+//! everything, restore.
+//!
+//! Each machine of the pages is a folder and a loopback address. The test does the work of `apt`,
+//! `sudo` and systemd, and carries files between the machines. All other commands are the pages' own.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::time::Duration;
+use testbed::server::{self, Server};
+use tests::harness::{run, wait_for};
+use tests::program;
+
+const TIMEOUT: Duration = Duration::from_secs(120);
+/// The province number of the machine without a node, which also has the authority.
+const OFFICE: u64 = 90;
+
+/// The blocks in a language of the section of a Chinese page that has this heading.
+fn blocks(page: &str, heading: &str, language: &str) -> Vec<String> {
+    let text = fs::read_to_string(source(&format!("docs/zh/{page}.md"))).expect("a page");
+    let (_, rest) = text.split_once(&format!("# {heading}\n")).unwrap_or_else(|| panic!("no {heading}"));
+    let section = rest.split("\n## ").next().expect("a section");
+    let fenced = section.split("```").skip(1).step_by(2);
+    fenced.filter_map(|block| block.strip_prefix(&format!("{language}\n"))).map(str::to_owned).collect()
+}
+
+fn source(path: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(path)
+}
+
+/// The machines of the pages, each named by its province.
+struct Site {
+    nodes: BTreeMap<u64, Server>,
+    folder: tempfile::TempDir,
+}
+
+impl Site {
+    fn root(&self, machine: u64) -> PathBuf {
+        self.folder.path().join(machine.to_string())
+    }
+
+    /// Adapts the folders and addresses in a text of a page to a machine.
+    fn here(&self, machine: u64, text: &str) -> String {
+        // The networks below 216 are those of the test `backup`.
+        let mut text = text.replace("10.0.", &format!("127.{}.", 216 + std::process::id() % 39));
+        for folder in ["/etc/gongji", "/var/lib", "/srv/"] {
+            text = text.replace(folder, &format!("{}{folder}", self.root(machine).display()));
+        }
+        text.replace("sudo -u gongji ", "")
+    }
+
+    fn shell(&self, machine: u64, script: &str) -> Command {
+        let (mut command, root) = (server::command("sh"), self.root(machine));
+        let path = format!("{}/bin:{}", root.display(), std::env::var("PATH").unwrap_or_default());
+        command.args(["-eu", "-c", &self.here(machine, script)]).current_dir(&root).env("PATH", path);
+        command.env("HOME", &root).env_remove("XDG_CONFIG_HOME").env("GONGJI_LANG", "zh");
+        if machine == OFFICE {
+            command.env("GONGJI_ADDR", self.here(machine, "10.0.11.1:7701"));
+        } else {
+            command.env("GONGJI_CERTS", root.join("etc/gongji/certs"));
+            for (name, port) in [("PEER", 7700), ("API", 7701), ("CONSOLE", 7703)] {
+                let address = self.here(machine, &format!("10.0.{machine}.1:{port}"));
+                command.env(format!("GONGJI_LISTEN_{name}"), address);
+            }
+        }
+        command
+    }
+
+    /// Runs a script that must succeed, and returns its output.
+    fn sh(&self, machine: u64, script: &str) -> String {
+        let ran = self.shell(machine, script).output().expect("sh runs");
+        let (shown, said) = (String::from_utf8_lossy(&ran.stdout), String::from_utf8_lossy(&ran.stderr));
+        assert!(ran.status.success(), "on machine {machine}:\n{script}\n{shown}{said}");
+        shown.into_owned()
+    }
+
+    /// Runs a block line by line, and leaves the node that it starts running.
+    async fn follow(&mut self, machine: u64, block: &str) {
+        let unit = fs::read_to_string(source("node/package/usr/lib/systemd/system/gongji.service"));
+        let unit = unit.expect("the service");
+        let service = unit.lines().find_map(|line| line.strip_prefix("ExecStart=/usr/bin/"));
+        for line in block.lines().filter_map(|line| line.split('#').next()).map(str::trim) {
+            let is_service = line == "systemctl enable --now gongji";
+            let line = if is_service { service.expect("its command") } else { line };
+            if !line.contains("gongji start") {
+                self.sh(machine, line);
+                continue;
+            }
+            if let Some(mut by_hand) = self.nodes.remove(&machine) {
+                server::send(by_hand.id(), rustix::process::Signal::INT);
+                assert_eq!(by_hand.wait(TIMEOUT).await.code, Some(0), "Ctrl-C");
+            }
+            let start = self.shell(machine, &format!("exec {line} --stop-with-stdin"));
+            let mut node = Server::start(start, &self.root(machine).join("log"), None).expect("it starts");
+            node.ready(TIMEOUT).await.unwrap_or_else(|ended| panic!("`{line}` ended: {ended}"));
+            self.nodes.insert(machine, node);
+        }
+    }
+
+    /// Does what the package does, with the built program.
+    fn install(&self, machine: u64) {
+        let root = self.root(machine);
+        for folder in ["bin", "etc/gongji/certs", "var/lib/gongji", "srv/backup"] {
+            fs::create_dir_all(root.join(folder)).expect("a folder");
+        }
+        std::os::unix::fs::symlink(program::gongji(), root.join("bin/gongji")).expect("a link");
+    }
+
+    fn carry(&self, from: u64, path: &str, to: u64) {
+        let file = self.root(from).join(path);
+        fs::copy(&file, self.root(to).join(file.file_name().expect("a name"))).expect("a copy");
+    }
+
+    /// Installs a machine, and brings it a node's certificate. Returns the commands that remain.
+    fn certify(&self, node: u64) -> String {
+        let machine = node / 1_000_000;
+        self.install(machine);
+        let steps = blocks("install", "取得证书并启动", "sh");
+        let step = |number: usize| steps[number].replace("32000001", &node.to_string());
+        self.sh(machine, &step(1));
+        self.carry(machine, "etc/gongji/certs/node.csr", OFFICE);
+        self.sh(OFFICE, &step(2));
+        self.carry(OFFICE, "node.crt", machine);
+        self.carry(OFFICE, "ca/ca.crt", machine);
+        fs::remove_file(self.root(OFFICE).join("node.crt")).expect("sent");
+        step(3)
+    }
+
+    /// The payment of the exercise, as the ledger has it.
+    async fn payment(&self) -> serde_json::Value {
+        let ask = || async {
+            let ran = self.shell(OFFICE, "gongji query payments H41010000001 T7-19 -o json").output();
+            serde_json::from_slice::<serde_json::Value>(&ran.expect("sh runs").stdout).ok()
+        };
+        wait_for(TIMEOUT, "the payment", ask).await["payments"][0].take()
+    }
+}
+
+#[test]
+fn a_cluster_is_formed_and_restored_from_the_chinese_pages() {
+    run(async |_| {
+        let mut site = Site { nodes: BTreeMap::new(), folder: tempfile::tempdir().expect("a folder") };
+        site.install(OFFICE);
+        site.sh(OFFICE, &blocks("install", "取得证书并启动", "sh")[0]);
+        for province in [11, 32, 41, 65] {
+            let rest = site.certify(province * 1_000_000 + 1);
+            let settings = &blocks("install", "配置示例", "toml")[0];
+            let settings = settings.replace("province = 32", &format!("province = {province}"));
+            let file = site.root(province).join("etc/gongji/node.toml");
+            fs::write(file, site.here(province, &settings)).expect("the settings");
+            site.follow(province, &rest).await;
+        }
+
+        let forming = blocks("cluster", "组建集群", "sh");
+        site.carry(OFFICE, "ca/ca.crt", OFFICE);
+        for name in ["operator", "national", "province/32", "province/41", "platform"] {
+            let file = name.replace('/', "-");
+            let steps = forming[0].replace("operator.", &format!("{file}.")).replace("operator", name);
+            let (request, rest) = steps.split_once('\n').expect("several lines");
+            site.sh(OFFICE, request);
+            site.carry(OFFICE, &format!(".config/gongji/{file}.csr"), OFFICE);
+            site.sh(OFFICE, rest);
+        }
+        site.sh(OFFICE, &forming[1]);
+
+        // The payment comes after the backup, so that the restore needs the archived log, too.
+        let cron = blocks("backup", "日常备份", "").concat();
+        let job = |name: &str| {
+            let line = cron.lines().find_map(|line| line.split_once(&format!("  gongji backup {name} ")));
+            format!("gongji backup {name} {}", line.expect("a job of cron").1)
+        };
+        site.sh(OFFICE, &job("save"));
+        let paying =
+            ["准备数据", "用亲属的共济额度结算"].map(|part| blocks("developer", part, "sh").concat());
+        site.sh(OFFICE, &paying.concat());
+        let paid = site.payment().await;
+        assert_eq!(paid["legs"][0]["amount"], "120.00", "{paid}");
+        // The log is archived from the learner. A linearizable read waits until it has the payment.
+        site.sh(OFFICE, "gongji query policy --addr 10.0.65.1:7701");
+        site.sh(OFFICE, &job("log"));
+        site.sh(OFFICE, &job("verify"));
+
+        for (machine, mut node) in std::mem::take(&mut site.nodes) {
+            node.kill();
+            fs::remove_dir_all(site.root(machine)).expect("the disk is lost");
+        }
+        for node in [11_000_002, 41_000_002] {
+            let rest = site.certify(node);
+            site.sh(node / 1_000_000, rest.lines().next().expect("the line that copies the certificate"));
+        }
+        site.sh(OFFICE, "cp -a /srv/backup ../11/srv");
+        site.follow(11, &blocks("backup", "全部丢失", "sh")[0]).await;
+        assert_eq!(site.payment().await, paid);
+        let afterwards = blocks("backup", "恢复之后", "sh");
+        site.follow(41, &afterwards[0]).await;
+        site.follow(OFFICE, &afterwards[1]).await;
+        let again = site.sh(OFFICE, "gongji submit --file aid.jsonl --addr 10.0.41.1:7701");
+        assert_eq!(again.matches(r#""repeated":true"#).count(), 3, "{again}");
+    });
+}
