@@ -269,6 +269,22 @@ fn fits(key: &Key, text: &str) -> Result<(), String> {
     }
 }
 
+/// Every setting that has a value, one on each line.
+pub fn shown(config: &Config, origin: bool) -> String {
+    let mut text = String::new();
+    let width = KEYS.iter().map(|key| key.name.len()).max().unwrap_or(0);
+    for key in KEYS {
+        let Some(given) = config.given(key.name) else { continue };
+        let is_number = key.kind == ValueKind::Count;
+        let value = if is_number { given.text.clone() } else { format!("{:?}", given.text) };
+        text += &match origin {
+            true => format!("{:width$} = {value:20} # {}\n", key.name, given.origin),
+            false => format!("{:width$} = {value}\n", key.name),
+        };
+    }
+    text
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -10,7 +10,7 @@ pub mod sorter;
 
 use crate::cli_error::{CliError, Exit};
 use crate::table::workbook::is_workbook;
-use crate::table::{Records, Source, not_yuan, other_unit, plain, unread};
+use crate::table::{Records, TableInput, not_yuan, other_unit, plain, unread};
 use crate::text::{decoded, utf16_of};
 use cells::Zeros;
 use encoding_rs::Encoding;
@@ -165,7 +165,7 @@ impl Read for RowBytes {
     }
 }
 
-impl Source for RowBytes {
+impl TableInput for RowBytes {
     fn file(&self) -> Option<File> {
         self.file.try_clone().ok()
     }

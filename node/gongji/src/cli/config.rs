@@ -2,8 +2,7 @@
 
 use super::start;
 use crate::cli_error::{CliError, Exit};
-use crate::config::Config;
-use crate::config::keys::{KEYS, ValueKind};
+use crate::config::{Config, shown};
 use anyhow::Result;
 use std::path::PathBuf;
 
@@ -39,20 +38,4 @@ pub fn run(command: ConfigCommand) -> Result<Exit> {
         ConfigCommand::Show { origin, start } => print!("{}", shown(&start.gather()?, origin)),
     }
     Ok(Exit::Done)
-}
-
-/// Every setting that has a value, one on each line.
-pub(super) fn shown(config: &Config, origin: bool) -> String {
-    let mut text = String::new();
-    let width = KEYS.iter().map(|key| key.name.len()).max().unwrap_or(0);
-    for key in KEYS {
-        let Some(given) = config.given(key.name) else { continue };
-        let is_number = key.kind == ValueKind::Count;
-        let value = if is_number { given.text.clone() } else { format!("{:?}", given.text) };
-        text += &match origin {
-            true => format!("{:width$} = {value:20} # {}\n", key.name, given.origin),
-            false => format!("{:width$} = {value}\n", key.name),
-        };
-    }
-    text
 }

@@ -5,7 +5,7 @@ mod again;
 use super::{block_on, cluster};
 use crate::cli_error::{CliError, Exit};
 use crate::config::keys::{KEYS, Key};
-use crate::config::{Config, memory, misspelt_variables};
+use crate::config::{Config, memory, misspelt_variables, shown};
 use crate::language::chinese;
 use crate::log;
 use crate::provinces;
@@ -147,7 +147,7 @@ pub fn run(args: StartArgs) -> Result<Exit> {
         CliError::usage(tr!("log.level = {}: {problem}", config.text("log.level"), problem))
             .next("--log-level info")
     })?;
-    node::health::process::keep_settings(super::config::shown(&config, true));
+    node::health::process::keep_settings(shown(&config, true));
     let (version, rule_level) = (env!("CARGO_PKG_VERSION"), ledger::rules::ActivateRules::KNOWN);
     tracing::info!(%version, commit = %settings.commit, rule_level, node = settings.node, "gongji starts");
     if let Some(bytes) = settings.state.memory_bytes {

@@ -1,7 +1,7 @@
 //! Reads the terms of areas from a csv file.
 
 use super::{national, start_of};
-use crate::table::{Records, Source};
+use crate::table::{Records, TableInput};
 use crate::text::day;
 use crate::text::english;
 use crate::yuan;
@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 const COLUMNS: &[&str] = &["area", "from", "floor", "here", "elsewhere", "premiums", "late"];
 
 /// Reads a file as transactions.
-pub fn transactions(file: impl Source) -> Result<Vec<Value>, String> {
+pub fn transactions(file: impl TableInput) -> Result<Vec<Value>, String> {
     let mut records = Records::begin(file, &[COLUMNS])?;
     let mut found = Vec::new();
     while records.advance()? {

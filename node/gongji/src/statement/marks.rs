@@ -6,7 +6,7 @@ use super::diff::{StatementId, area, expected_area};
 use super::words;
 use crate::cli_error::CliError;
 use crate::files::failed;
-use crate::table::{Records, Source, sheet_names};
+use crate::table::{Records, TableInput, sheet_names};
 use crate::yuan;
 use ledger::{Area, FileNumber, Province};
 use node::platform::fault::hex;
@@ -136,7 +136,7 @@ pub fn read(path: &Path) -> Result<MarkedLines, CliError> {
 }
 
 /// `open` begins to read the file, as often as it is called.
-fn lines<R: Source>(open: impl Fn() -> Result<R, String>) -> Result<MarkedLines, String> {
+fn lines<R: TableInput>(open: impl Fn() -> Result<R, String>) -> Result<MarkedLines, String> {
     let columns: &[&str] = &["mark", "number", "payer", "payee", "line", "outstanding"];
     let mut orders =
         orders::read(&open).map_err(|why| tr!("sheet {ORDER_SHEET}: {why}", ORDER_SHEET, why))?;
@@ -235,7 +235,7 @@ fn case_number(typed: &str) -> Option<String> {
 }
 
 /// The reason why a file has no lines to mark.
-fn unmarkable(file: Result<impl Source, String>, why: &str) -> String {
+fn unmarkable(file: Result<impl TableInput, String>, why: &str) -> String {
     match file.and_then(sheet_names) {
         Err(why) => why,
         Ok(Some(names)) if names.iter().all(|name| name != SHEET) => {

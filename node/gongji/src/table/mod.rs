@@ -32,16 +32,16 @@ use workbook::{MERGED, UNCALCULATED, Workbook, is_workbook};
 pub const DIGITS_MAX: usize = 15;
 
 /// The bytes of a table.
-pub trait Source: Read {
+pub trait TableInput: Read {
     /// Their file, if it can be read at any place. A workbook without one is copied into memory.
     fn file(&self) -> Option<File> {
         None
     }
 }
 
-impl Source for &[u8] {}
+impl TableInput for &[u8] {}
 
-impl Source for File {
+impl TableInput for File {
     fn file(&self) -> Option<File> {
         self.metadata().ok().filter(|found| found.is_file()).and_then(|_| self.try_clone().ok())
     }
@@ -78,7 +78,7 @@ pub struct Records<R: Read> {
 }
 
 /// Opens a workbook whose first bytes were read.
-fn open_workbook(start: &[u8], mut rest: impl Source) -> Result<Workbook, String> {
+fn open_workbook(start: &[u8], mut rest: impl TableInput) -> Result<Workbook, String> {
     let copied = |rest: &mut dyn Read| -> io::Result<File> {
         let mut copy = File::from(memfd_create("workbook", MemfdFlags::CLOEXEC)?);
         io::copy(&mut start.chain(rest), &mut copy).map(|_| copy)
@@ -87,14 +87,14 @@ fn open_workbook(start: &[u8], mut rest: impl Source) -> Result<Workbook, String
 }
 
 /// The names of the sheets. None if the file is no workbook.
-pub fn sheet_names(mut file: impl Source) -> Result<Option<Vec<String>>, String> {
+pub fn sheet_names(mut file: impl TableInput) -> Result<Option<Vec<String>>, String> {
     let mut start = Vec::new();
     (&mut file).take(HEAD_BYTES).read_to_end(&mut start).map_err(|why| why.to_string())?;
     let book = is_workbook(&start).then(|| open_workbook(&start, file)).transpose()?;
     Ok(book.map(|book| book.tabs.into_iter().map(|tab| tab.name).collect()))
 }
 
-impl<R: Source> Records<R> {
+impl<R: TableInput> Records<R> {
     /// Finds the headings: the first line with all columns of one of these tables. In a workbook, one sheet
     /// has such a line.
     pub fn begin(file: R, tables: &[&[&str]]) -> Result<Records<R>, String> {

@@ -1,6 +1,6 @@
 //! Reads the other side's records, and compares them with the ledger's.
 
-use crate::table::{Records, Source};
+use crate::table::{Records, TableInput};
 use crate::text::day;
 use crate::yuan;
 
@@ -138,7 +138,7 @@ impl TheirRow {
     }
 
     /// Reads the current row, whose id is in the column `named`.
-    fn read(records: &Records<impl Source>, named: &str) -> Result<TheirRow, String> {
+    fn read(records: &Records<impl TableInput>, named: &str) -> Result<TheirRow, String> {
         let id = records.id(named)?;
         let mut parts = [0; 4];
         for (part, column) in parts.iter_mut().zip(AMOUNTS) {
@@ -169,7 +169,7 @@ impl TheirRow {
 
 impl Theirs {
     /// Reads a table. An error describes the problem.
-    pub fn from_reader(file: impl Source) -> Result<Theirs, String> {
+    pub fn from_reader(file: impl TableInput) -> Result<Theirs, String> {
         let mut tables = NAMES.map(|name| [&[name], &AMOUNTS[..]].concat()).to_vec();
         // A Chinese heading is known only if one of the tables has its column.
         tables.push([&tables[0][..], &[REFUND]].concat());

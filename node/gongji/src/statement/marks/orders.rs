@@ -3,7 +3,7 @@
 use super::{Mark, ORDER_SHEET, SHEET, mark};
 use crate::statement::diff::{StatementId, province};
 use crate::statement::words::{self, Direction};
-use crate::table::{Records, Source, sheet_names};
+use crate::table::{Records, TableInput, sheet_names};
 use crate::yuan;
 use ledger::{Area, Province};
 use std::io::Read;
@@ -23,7 +23,7 @@ pub struct Order {
 }
 
 /// Reads the marked rows. A csv file and a statement of an earlier version have none.
-pub fn read<R: Source>(open: impl Fn() -> Result<R, String>) -> Result<Vec<Order>, String> {
+pub fn read<R: TableInput>(open: impl Fn() -> Result<R, String>) -> Result<Vec<Order>, String> {
     let columns: &[&str] =
         &["mark", "number", "direction", "their code", "line", "to the payee", "to the fund"];
     let mut orders = Vec::new();
