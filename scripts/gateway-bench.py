@@ -88,7 +88,9 @@ class Hospital:
     async def send(self) -> None:
         number, begun, now = next(NUMBERS), time.perf_counter(), int(time.time())
         has_aid = number * self.aided % 100 < self.aided
-        body = message("2207", number, f"TEST-ID-{number * self.aided // 100 % PATIENTS}" if has_aid else f"TEST-NEW-{number}")
+        body = message(
+            "2207", number, f"TEST-ID-{number * self.aided // 100 % PATIENTS}" if has_aid else f"TEST-NEW-{number}"
+        )
         signature = hashlib.sha256(f"{now}{SECRET}{number}{now}".encode()).hexdigest()
         head = (
             f"POST /fsi/api HTTP/1.1\r\nhost: localhost\r\nx-tif-paasid: {HOSPITAL}\r\nx-tif-timestamp: {now}\r\n"
