@@ -1,7 +1,7 @@
 //! Finds the headings of a table by their names, in English or Chinese, in any order.
 
 use super::columns::{BOOK, DETAILS, HEADINGS, LINES, ORDER, SUMMARY};
-use super::remarks::other_unit;
+use super::remarks::{other_unit, plain};
 use super::workbook::Workbook;
 use crate::language::is_chinese;
 use crate::text::{decoded, english, is_blank, narrow};
@@ -231,11 +231,4 @@ fn joined(upper: &ByteRecord, lower: &ByteRecord, name: impl Fn(&[u8]) -> String
         }
     }
     cells.into_iter().collect()
-}
-
-/// Removes the characters that keep spreadsheets from changing a text: `="10-1"`, `'10-1`, spaces and tabs.
-pub fn plain(cell: &str) -> &str {
-    let cell = cell.trim_matches(is_blank);
-    let formula = cell.strip_prefix("=\"").and_then(|cell| cell.strip_suffix('"'));
-    formula.unwrap_or(cell).trim_start_matches(['\'', '`']).trim_matches(is_blank)
 }

@@ -11,8 +11,7 @@ mod remarks;
 pub mod sheet;
 pub mod workbook;
 
-pub use headings::plain;
-pub use remarks::{is_total, not_yuan, other_unit};
+pub use remarks::{is_total, not_yuan, other_unit, plain};
 
 use crate::cli_error::CliError;
 use crate::text::{SavedText, decoded, english, is_blank, narrow};

@@ -1,6 +1,5 @@
 //! Recognizes what people write around the rows of a table: units, totals, notes and signatures.
 
-use super::headings::plain;
 use crate::text::{is_blank, narrow};
 use crate::yuan;
 
@@ -34,6 +33,13 @@ const LABELS: [&str; 18] = [
 
 fn is_chinese(letter: char) -> bool {
     ('\u{4e00}'..='\u{9fff}').contains(&letter)
+}
+
+/// Removes the characters that keep spreadsheets from changing a text: `="10-1"`, `'10-1`, spaces and tabs.
+pub fn plain(cell: &str) -> &str {
+    let cell = cell.trim_matches(is_blank);
+    let formula = cell.strip_prefix("=\"").and_then(|cell| cell.strip_suffix('"'));
+    formula.unwrap_or(cell).trim_start_matches(['\'', '`']).trim_matches(is_blank)
 }
 
 /// A text in small letters, without its spaces.
