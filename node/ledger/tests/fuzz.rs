@@ -105,14 +105,23 @@ fn fuzz_parts() {
         part.write(&mut bytes);
         bytes
     };
-    let samples = state().parts().iter().map(joined).collect();
+    let samples: Vec<Vec<u8>> = state().parts().iter().map(joined).collect();
+    // An application refers to a relation, whose table is loaded earlier.
+    let (relations, applications) = (7, 39);
+    let related: Vec<Vec<u8>> = samples.iter().filter(|sample| sample[1] == relations).cloned().collect();
     fuzz::run(&format("part", "--workspace --test ledger fuzz::fuzz_parts", samples), |bytes| {
         let split = bytes.split_first().and_then(|(length, rest)| rest.split_at_checked((*length).into()));
         let Some((name, value)) = split else { return Read::Refused("no name".into()) };
         let mut state = State::new();
+        for part in related.iter().filter(|_| name.first() == Some(&applications)) {
+            let (name, value) = part[1..].split_at(part[0].into());
+            state.load(name, value).expect("a sample");
+        }
         match state.load(name, value) {
-            // The first part is always the ledger's own record.
-            Ok(_) => Read::Same(joined(&state.parts()[usize::from(name[0] != State::TABLES[0])])),
+            Ok(_) => {
+                let parts = state.parts();
+                Read::Same(joined(parts.iter().find(|part| part.name()[0] == name[0]).expect("it is loaded")))
+            }
             Err(why) => Read::Refused(why.to_string()),
         }
     });
