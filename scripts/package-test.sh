@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
 # Installs the Debian package on a new Debian system without a network, with the commands of the manual. The node joins a
 # cluster, is upgraded, crashes, misses its disk, and is removed. systemd runs in a container for this.
-# Needs root, and Debian's packages debootstrap, systemd-container and musl-tools. Without them, the exit code is 77.
-# GONGJI_TEST_BIN names a program that is built already. Otherwise, the static program is built.
+# Needs root, and Debian's packages debootstrap and systemd-container. Without them, the exit code is 77.
+# GONGJI_TEST_BIN names a program that is built already. Otherwise, the package's program is built.
 set -eu
 cd "$(dirname "$0")/.."
-if [ "$(id -u)" != 0 ] || ! type debootstrap systemd-nspawn "${GONGJI_TEST_BIN:-musl-gcc}" >/dev/null 2>&1; then
-  echo "needs root, debootstrap, systemd-container and musl-tools"
+if [ "$(id -u)" != 0 ] || ! type debootstrap systemd-nspawn >/dev/null 2>&1; then
+  echo "needs root, debootstrap and systemd-container"
   exit 77
 fi
 
@@ -138,7 +138,7 @@ done
 step "make a new system"
 codename=$(. /etc/os-release && echo "$VERSION_CODENAME")
 debootstrap --variant=minbase --include=systemd-sysv,sudo,procps,iproute2,needrestart "$codename" "$root" >"$folder/log" || fail "$(tail "$folder/log")"
-cp target/package/gongji_0.3.0_* "$root/srv"
+cp target/package/gongji_0.3.0_"$(dpkg --print-architecture)".deb "$root/srv"
 cat docs/{install,upgrade,cluster,operation,backup}.md >"$root/srv/README.md"
 mv target/package/gongji_0.4.0_* "$root/srv"
 echo 'APT::Get::Assume-Yes "true"; Dpkg::Use-Pty "false"; quiet "2";' >"$root/etc/apt/apt.conf.d/yes"
