@@ -38,6 +38,7 @@ mod turns;
 mod upstream;
 
 pub use door::{Gateway, example};
+pub use ids::position as sandbox_position;
 pub use incidents::counts as incident_counts;
 pub use person::PersonKey;
 pub use settings::{BadSettings, Settings};

@@ -42,6 +42,9 @@ pub struct ReconcileArgs {
     /// The other side's records, as csv or a workbook, to be compared row by row (see --help)
     #[arg(long, value_name = "FILE")]
     theirs: Option<PathBuf>,
+    /// Compare only the aid: for a platform that pays from the patient's own account outside the ledger
+    #[arg(long, requires = "theirs")]
+    aid_only: bool,
     /// List all payments and refunds
     #[arg(long, conflicts_with = "theirs")]
     rows: bool,
@@ -61,7 +64,7 @@ pub struct ReconcileArgs {
 const COLUMNS: &str = "\
 The file for --theirs is csv or a workbook. It has these columns, in any order, with these names or the usual Chinese \
 ones. Amounts are in yuan, and below zero for a refund.
-  setl_id          the id in the receipt, or that of the platform; or, in its place, msgid or bill
+  setl_id          the id in the ledger, or that of the platform; or, in its place, msgid or bill
   psn_part_amt     the personal share
   acct_pay         the part from the person's own account
   acct_mulaid_pay  the part from mutual aid
@@ -102,7 +105,8 @@ pub async fn run(args: ReconcileArgs) -> Result<Exit, CliError> {
         rows: lists_rows.then(Vec::new),
         ..Day::default()
     };
-    let mut comparing = theirs.map(|theirs| theirs.compare(args.most));
+    let mut comparing = theirs
+        .map(|theirs| if args.aid_only { theirs.compare_aid(args.most) } else { theirs.compare(args.most) });
     for date in args.month.map_or_else(|| vec![day.day.clone()], days_of) {
         day.ask(&node, v1::ReconcileRequest { day: date, ..request.clone() }, &mut comparing).await?;
         if !day.over {
@@ -162,7 +166,15 @@ impl Day {
                 let parts = parts.ok_or_else(|| node.unread(tr!("a row without its amounts")))?;
                 let undone = !row.is_refund && !row.refund.is_empty();
                 let (id, payment, own_ids) = (row.position, row.payment, [row.reference, row.bill]);
-                comparing.row(DayRow { id, payment, own_ids, refund: row.is_refund, undone }, parts);
+                let mut row =
+                    DayRow { id, payment, own_ids, cancellations: Vec::new(), refund: row.is_refund, undone };
+                if row.refund && comparing.find(&row, parts).is_none() {
+                    let asked = v1::GetPaymentRequest { payment: row.payment.clone(), ..Default::default() };
+                    let paid = client.get_payment(asked).await.map_err(&failed)?.into_inner().payment;
+                    let all = paid.unwrap_or_default().cancellations.into_iter();
+                    row.cancellations = all.map(|one| one.number).collect();
+                }
+                comparing.row(row, parts);
             }
             if part.last {
                 self.over = part.day_over;

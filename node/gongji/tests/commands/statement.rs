@@ -122,6 +122,52 @@ async fn a_month_is_stated_closed_and_compared() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_hospital_behind_a_gateway_reconciles_its_aid_by_the_platforms_ids() {
+    let dir = tempfile::tempdir().expect("a folder");
+    let one = open(&dir.path().join("node")).await;
+    furnish(&one, yuan("5000.00")).await;
+    bind(&one, yuan("2000.00")).await;
+    let hospital = one.acting_as(Caller::institution(HOSPITAL));
+    let mut ids = Vec::new();
+    for (amount, bill) in [("80.00", "S1232520102"), ("30.00", "S1232520103")] {
+        let settled = one.done(hospital.settle(FATHER, HOSPITAL, yuan(amount)).bill(bill)).await;
+        ids.push(settled.settled().expect("a settlement").payment.clone());
+    }
+    for step in [pb::CancellationStep::Sent, pb::CancellationStep::Confirmed] {
+        let (payment, reference, number) = (ids[0].clone(), "C-1".into(), "S1232520104".into());
+        let step = pb::TrackCancellation { payment, reference, number, step: step.into(), booked_on: None };
+        one.done(hospital.call(step)).await;
+    }
+
+    // The platform has paid 20.00 of each share from the own account. A sandbox names the second payment by its place.
+    let file = dir.path().join("theirs.csv");
+    let (index, place) = ids[1].split_once('-').expect("an id");
+    let write = |aid: u32| {
+        let rows = format!(
+            "setl_id,psn_part_amt,acct_pay,acct_mulaid_pay,psn_cash_pay\nS1232520102,100,100,80,0\n\
+             S1232520104,-100,-100,-80,0\n410100G{index:0>13}{place:0>4},50,50,{aid},0\nS1232520105,20,20,0,0\n"
+        );
+        fs::write(&file, rows).expect("kept");
+    };
+    let day = [
+        "reconcile",
+        "--institution",
+        HOSPITAL,
+        "--day",
+        "2026-10-03",
+        "--theirs",
+        text(&file),
+        "--aid-only",
+    ];
+    write(30);
+    assert_eq!(gongji_json(&one, &day, 0).await["compared"]["theirs"]["rows"], "3");
+    write(31);
+    let differences = gongji_json(&one, &day, 8).await["compared"]["differences"].clone();
+    assert!(differences[0]["setl_id"] == *ids[1] && differences[1].is_null(), "{differences}");
+    one.node.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_day_is_reconciled_and_the_report_is_printed() {
     let dir = tempfile::tempdir().expect("a folder");
     let one = open(&dir.path().join("node")).await;

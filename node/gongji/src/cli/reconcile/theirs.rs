@@ -19,6 +19,12 @@ impl Parts {
         Parts([amount, if contains_aid { account - aid } else { account }, aid, cash])
     }
 
+    /// The aid alone, as if it were the whole share. None if there is no aid.
+    fn aid(self) -> Option<Parts> {
+        let [_, _, aid, _] = self.0;
+        (aid != 0).then_some(Parts([aid, 0, aid, 0]))
+    }
+
     pub fn plus(mut self, other: Parts) -> Parts {
         self.0.iter_mut().zip(other.0).for_each(|(one, other)| *one += other);
         self
@@ -40,6 +46,8 @@ pub struct DayRow {
     pub payment: String,
     /// The institution's own ids of the payment: its reference and the bill.
     pub own_ids: [String; 2],
+    /// The ids of the payment's cancellations at a platform. Only for a refund.
+    pub cancellations: Vec<String>,
     /// True for a refund.
     pub refund: bool,
     /// True for the reversal of a refund.
@@ -159,7 +167,7 @@ impl TheirRow {
         let sign = if is_refund && parts[0] > 0 { -1 } else { 1 };
         let parts = Parts::of_hospital(parts).0.map(|fen| sign * fen as i64); // checked above
         Ok(TheirRow {
-            id: id.into(),
+            id: gateway::sandbox_position(&id).map_or_else(|| id.into(), Into::into),
             parts,
             line: records.line().try_into().unwrap_or(u32::MAX),
             is_taken: false,
@@ -191,6 +199,17 @@ impl Theirs {
         }
     }
 
+    /// Starts a comparison of the aid alone. Rows without aid count on neither side.
+    pub fn compare_aid(mut self, most: usize) -> Comparing {
+        self.0.retain_mut(|row| {
+            let aid = row.parts().aid();
+            row.parts = aid.unwrap_or_default().0.map(|fen| fen as i64); // as it was before
+            aid.is_some()
+        });
+        self.0.sort_unstable_by(|one, other| (one.name(), one.line).cmp(&(other.name(), other.line)));
+        Comparing { aid_only: true, ..self.compare(most) }
+    }
+
     /// Starts a comparison that lists at most `most` differences.
     pub fn compare(self, most: usize) -> Comparing {
         let sum = self.0.iter().fold(Parts::default(), |sum, row| sum.plus(row.parts()));
@@ -200,7 +219,7 @@ impl Theirs {
             counted: RowResult::ALL.map(|result| (result, 0)),
             differences: Vec::new(),
         };
-        Comparing { rows: self.0, most, compared }
+        Comparing { rows: self.0, most, aid_only: false, compared }
     }
 }
 
@@ -208,6 +227,7 @@ impl Theirs {
 pub struct Comparing {
     rows: Vec<TheirRow>,
     most: usize,
+    aid_only: bool,
     compared: Compared,
 }
 
@@ -225,18 +245,28 @@ pub struct Compared {
 }
 
 impl Comparing {
+    /// The place of the other side's row for a row of the ledger, if it has one left.
+    pub fn find(&self, row: &DayRow, parts: Parts) -> Option<usize> {
+        let names = [&row.id, &row.own_ids[0], &row.own_ids[1], &row.payment].into_iter();
+        names.chain(&row.cancellations).filter(|name| !name.is_empty()).find_map(|name| {
+            // A sandbox may stand in for the platform.
+            let position = gateway::sandbox_position(name);
+            let name = (position.as_deref().unwrap_or(name), parts.0[0] < 0);
+            let first = self.rows.partition_point(|row| row.name() < name);
+            let same = self.rows[first..].iter().zip(first..).take_while(|(row, _)| row.name() == name);
+            let best = same.filter(|(row, _)| !row.is_taken).min_by_key(|(row, _)| row.parts() != parts);
+            best.map(|(_, place)| place)
+        })
+    }
+
     /// Compares a row of the ledger.
     pub fn row(&mut self, row: DayRow, parts: Parts) {
+        let Some(parts) = (if self.aid_only { parts.aid() } else { Some(parts) }) else { return };
         self.compared.centre.0 += 1;
         self.compared.centre.1 = self.compared.centre.1.plus(parts);
-        let names = [&row.id, &row.own_ids[0], &row.own_ids[1], &row.payment];
-        let theirs = names.into_iter().filter(|name| !name.is_empty()).find_map(|name| {
-            let name = (name.as_str(), parts.0[0] < 0);
-            let first = self.rows.partition_point(|row| row.name() < name);
-            let same = self.rows[first..].iter_mut().take_while(|row| row.name() == name);
-            let best = same.filter(|row| !row.is_taken).min_by_key(|row| row.parts() != parts)?;
-            best.is_taken = true;
-            Some(best.parts())
+        let theirs = self.find(&row, parts).map(|place| {
+            self.rows[place].is_taken = true;
+            self.rows[place].parts()
         });
         self.record(Difference { row, centre: Some(parts), theirs });
     }
