@@ -34,7 +34,7 @@ pub struct QueryArgs {
     #[command(flatten)]
     nodes: Nodes,
     /// The consistency of the answer: linearizable, local, or at-least=INDEX (with the index of a
-    /// receipt)
+    /// result)
     #[arg(long, value_name = "LEVEL", default_value = "linearizable", global = true)]
     consistency: ConsistencyArg,
     /// The format: table for people, json for programs
@@ -363,10 +363,18 @@ impl QueryRunner {
             }
             What::Relations { person, side } => overview::relations(self, &person, side).await?,
             What::History { person, side } => {
-                let side = side.to_proto();
-                let question = v1::ListPaymentsRequest { person, side, ..Default::default() };
+                let question = v1::ListPaymentsRequest {
+                    person: person.clone(),
+                    side: side.to_proto(),
+                    ..Default::default()
+                };
                 let (header, found) = pages!(self.list_payments(question) -> "payments");
-                let shown = table(&found.iter().map(with_sums).collect::<Vec<_>>(), &PAYMENT);
+                let shown = match side {
+                    RelationSide::Donor => table(&overview::parts_of(&person, &found), &overview::AID),
+                    RelationSide::Beneficiary => {
+                        table(&found.iter().map(with_sums).collect::<Vec<_>>(), &PAYMENT)
+                    }
+                };
                 (json!({"header": header, "payments": found}), shown)
             }
             What::Grants { person } => {

@@ -42,6 +42,9 @@ async fn a_clerk_finds_a_person_by_the_identity_number_and_learns_why_he_paid_ca
 
     one.done(suzhou.release_relation(relation)).await;
     desk.run("320500", &["query", "overview", DAUGHTER]).await.done("Paid for relatives").done(" 512.00");
+    let history =
+        desk.run("320500", &["query", "history", DAUGHTER, "--side", "donor"]).await.done(" 512.00");
+    assert!(!history.out.contains("cash"), "only her part: {}", history.out);
     desk.run("41", &["query", "relations", &father]).await.done("Relations that have ended").done(relation);
     desk.one.node.shutdown().await;
 }

@@ -46,7 +46,7 @@ const ENDED: [&str; 9] = [
 const SOURCE: [&str; 5] = ["relation", "donor", "kinship", "amount", "obstacle"];
 const PAYMENT: [&str; 9] =
     ["payment", "at", "institution", "amount", "own", "aid", "cash", "state", "obstacles"];
-const AID: [&str; 6] = ["payment", "at", "beneficiary", "institution", "amount", "refunded"];
+pub(super) const AID: [&str; 6] = ["payment", "at", "beneficiary", "institution", "amount", "refunded"];
 const BOOKING: [&str; 6] = ["at", "kind", "credit_kind", "debit_reason", "amount", "reference"];
 const APPLICATION: [&str; 6] = ["application", "made_at", "relation", "amount", "state", "reason"];
 
@@ -78,6 +78,15 @@ pub(super) fn name_person(what: &mut What) -> Result<(), CliError> {
             .because(FIELD.translate(&bad.problem))
             .next("gongji query overview --person-key FILE")
     })
+}
+
+/// A row for the part of this donor in each payment, which may have other donors.
+pub(super) fn parts_of(donor: &str, payments: &[Value]) -> Vec<Value> {
+    let is_own = |leg: &&Value| leg["donor"].as_str().is_some_and(|id| id.eq_ignore_ascii_case(donor));
+    let parts = payments.iter().flat_map(|payment| {
+        rows(&payment["legs"]).iter().filter(is_own).map(|leg| with(payment.clone(), leg.clone()))
+    });
+    parts.collect()
 }
 
 /// The relations of a person, and then those that have ended.
@@ -156,18 +165,14 @@ fn text(whole: &Value, relations: &str) -> String {
         with(with_sums(payment), json!({"obstacles": reasons.collect::<Vec<_>>().join(&tr!("; "))}))
     };
     let payments: Vec<Value> = list("payments").iter().map(payment).collect();
-    // A row has the part of this donor, and not the whole payment.
-    let parts = list("aid").iter().flat_map(|payment| {
-        let own = rows(&payment["legs"]).iter().filter(|leg| leg["donor"] == whole["person"]["person"]);
-        own.map(|leg| with(payment.clone(), leg.clone()))
-    });
+    let parts = parts_of(whole["person"]["person"].as_str().unwrap_or_default(), list("aid"));
     [
         first,
         part(&tr!("Sources, in the order of deduction"), &sources, &SOURCE),
         format!("\n\n{}", show::record(&whole["person"])),
         format!("\n\n{}\n{relations}", tr!("Relations")),
         part(&tr!("Payments for the person"), &payments, &PAYMENT),
-        part(&tr!("Paid for relatives"), &parts.collect::<Vec<_>>(), &AID),
+        part(&tr!("Paid for relatives"), &parts, &AID),
         part(&tr!("Added to quotas"), list("grants"), &GRANT),
         part(&tr!("Applications for quota"), list("applications"), &APPLICATION),
         part(&tr!("Credits with a reference, and debits"), list("bookings"), &BOOKING),
