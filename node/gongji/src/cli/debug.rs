@@ -126,6 +126,9 @@ async fn ask(first: &Reached, address: &str) -> Result<(u64, Vec<(&'static str, 
         }
         Err(status) => {
             let problem = node.refused("diagnose")(status);
+            if problem.exit == Exit::NotAllowed.code() {
+                return Err(problem.next(tr!("the same command with the certificate of an operator")));
+            }
             show::warning(&problem.what);
             texts.push(("missing.txt", problem.to_string()));
         }

@@ -51,13 +51,14 @@ async fn a_bundle_has_every_node_that_answers_and_no_id() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_hospital_gets_no_bundle() {
+async fn only_an_operator_gets_a_bundle() {
     let secured = Secured::new().await;
     let (at, out) = (secured.one.node.api_address().to_string(), secured.path("bundle.zip"));
     let with = async |certs: &str| {
         gongji(["debug", "bundle", "--addr", &at, "--out", &out, "--certs", &secured.path(certs)]).await
     };
     with("H41010000001").await.failed(7, "may not");
+    with("32").await.failed(7, "operator");
     with("certs").await.done("nodes that answered: 1");
     assert!(unzipped(Path::new(&out)).keys().any(|name| name.ends_with("/metrics.txt")));
 }
