@@ -144,4 +144,6 @@ fn another_unit_is_never_read_as_yuan() {
         let problem = rows(file).expect_err(file);
         assert!(problem.starts_with(&format!("line {line}: its amounts are in")), "{file}: {problem}");
     }
+    let bounds = rows("万元以上大额结算\nrow,amount\n1-0,0.2\n注：超过万元的须复核\n");
+    assert_eq!(bounds, Ok(vec![("1-0".to_owned(), 20)]), "a bound is no unit");
 }
