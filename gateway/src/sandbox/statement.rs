@@ -192,7 +192,11 @@ pub(super) async fn rows(visit: &Visit<'_>) -> Result<Done, Failure> {
         }
     }
     for row in ours.values() {
-        differs(row, Compared::CentreMore, "中心端多，医药机构无此结算：请用 msgid 冲正（2601）或补记");
+        let memo = match row.is_refund {
+            true => "中心端多，医药机构无此撤销：请补记。本行的 msgid 是原结算的",
+            false => "中心端多，医药机构无此结算：请用 msgid 冲正（2601）或补记",
+        };
+        differs(row, Compared::CentreMore, memo);
     }
     let packed = ArchivedText::new("result.txt", answer).pack()?;
     let until = clock::date_time(visit.now + std::time::Duration::from_secs(24 * 60 * 60));

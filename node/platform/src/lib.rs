@@ -327,7 +327,7 @@ pub fn file_id(file: &File) -> io::Result<String> {
 }
 
 /// The time from 1970 until a file was created. The kernel is asked directly, because the standard library knows this
-/// time only with glibc, and the package is built with musl.
+/// time only with glibc, and the packages of earlier versions have musl.
 fn creation_time(file: &File) -> Option<Duration> {
     let about = statx(file, "", AtFlags::EMPTY_PATH, StatxFlags::BTIME).ok()?;
     let seconds = u64::try_from(about.stx_btime.tv_sec).ok()?;

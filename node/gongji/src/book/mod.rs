@@ -30,7 +30,7 @@ const ROW_BYTES_MAX: u64 = 4 << 20;
 /// The key from which the ids of persons follow.
 #[derive(Debug, clap::Args)]
 pub struct KeyArgs {
-    /// The file with the national key for persons, as the gateway has it; needed for certificate numbers
+    /// The file with the national key for persons, as the gateway has it; needed for identity numbers
     #[arg(long, value_name = "FILE")]
     person_key: Option<PathBuf>,
 }
@@ -74,7 +74,7 @@ pub struct Book {
     key: Option<PersonKey>,
     /// The sets of columns of which the file must have one.
     tables: &'static [&'static [&'static str]],
-    /// True if a spreadsheet has rounded certificate numbers, so that none with zeros at its end is trusted.
+    /// True if a spreadsheet has rounded identity numbers, so that none with zeros at its end is trusted.
     pub is_rounded: bool,
 }
 
@@ -196,7 +196,7 @@ impl BookRows {
         }
         let lacks_key = |role: &cells::Role| self.has(role.number) && !self.has(role.id);
         if self.book.key.is_none() && cells::ROLES.iter().any(lacks_key) {
-            return Err(tr!("it has certificate numbers, whose ids need --person-key"));
+            return Err(tr!("it has identity numbers, whose ids need --person-key"));
         }
         Ok(())
     }

@@ -90,7 +90,7 @@ fn each_certificate(answer: impl Fn(&str, &str) -> String) -> Result<()> {
 pub fn certificate_of(line: &str) -> Option<(&str, &str)> {
     let text = line.trim_start_matches('\u{feff}').trim_end_matches(['\r', '\n']);
     let (kind, number) =
-        text.split_once(',').map_or((IDENTITY_CARD, text), |(kind, number)| (kind.trim(), number));
+        text.split_once([',', '，']).map_or((IDENTITY_CARD, text), |(kind, number)| (kind.trim(), number));
     let is_type = kind.len() == 2 && kind.bytes().all(|byte| byte.is_ascii_digit());
     (is_type && !number.trim().is_empty() && !number.contains([',', '，', '"'])).then_some((kind, number))
 }

@@ -70,10 +70,10 @@ fn closed(month: &str, period: Option<v1::Period>, open: bool) -> Result<Option<
             .next(tr!("repeat the command in a moment"))),
         None => Err(CliError::new(Exit::Refused, tr!("{month} is not closed", month))
             .because(tr!("a statement of an open month changes with every payment"))
-            .next(format!(
-                "gongji submit with {{\"caller\":{{\"national\":{{}}}},\"close_period\":{{\"month\":\"{month}\"}}}} \
-                 once the month is over, or --open for a preliminary statement"
-            ))),
+            .next({
+                let close = format!(r#"{{"caller":{{"national":{{}}}},"close_period":{{"month":"{month}"}}}}"#);
+                tr!("gongji submit with {close} once the month is over, or --open for a preliminary statement", close)
+            })),
     }
 }
 

@@ -79,7 +79,7 @@ impl LoadRow for BindingRow {
         }
         let freeze = if quota > 0 { rows.text("freeze") } else { String::new() };
         if !freeze.is_empty() {
-            let forms = || tr!("a text of 1 to 64 letters, digits and -_./: that is no certificate number");
+            let forms = || tr!("a text of 1 to 64 letters, digits and -_./: that is no identity number");
             let is_whole = rows.is_whole("freeze");
             rows.value("freeze", forms, |text| {
                 node::wire::reference_from_proto("", text).ok().filter(|_| is_whole)

@@ -65,7 +65,7 @@ fn rejects_name(book: &Book, number: u32) -> PathBuf {
 pub fn write_ids<R: LoadRow>(book: &Book, checked: &Checked, path: &Path) -> Result<(), CliError> {
     let mut rows = book.rows()?;
     if !rows.has(PERSON.number) {
-        return Err(book.unread(tr!("it has no certificate numbers for --ids-out")));
+        return Err(book.unread(tr!("it has no identity numbers for --ids-out")));
     }
     let mut part = Part::begin(with_ending(path, ".part"))?;
     let left_out = usize::from(!rows.has("psn_no"));

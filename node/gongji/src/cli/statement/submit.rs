@@ -121,7 +121,14 @@ pub async fn run(args: SubmitMarks) -> Result<Exit, CliError> {
 async fn check(client: &Client, marked: &MarkedLines) -> Result<(Vec<MarkState>, Vec<Sums>), CliError> {
     let province = &*marked.province.to_string();
     let lines = client.clearing(&*marked.month).province(province).page_size(1_000).all().await;
-    let lines = lines.map_err(unanswered)?;
+    let lines =
+        lines.map_err(unanswered).map_err(|problem| match problem.exit == Exit::NotAllowed.code() {
+            true => problem.because(tr!(
+                "marks are submitted with the certificate of the province {province}",
+                province
+            )),
+            false => problem,
+        })?;
     let lines =
         lines.iter().filter_map(|line| ClearingLine::read(line).map(|read| ((read.payer, read.payee), line)));
     let lines: HashMap<_, &v1::ClearingLine> = lines.collect();

@@ -11,7 +11,7 @@ import org.bouncycastle.crypto.digests.SM3Digest;
 import org.bouncycastle.crypto.macs.HMac;
 import org.bouncycastle.crypto.params.KeyParameter;
 
-/** The national key from which the ids of persons follow. It is as secret as their certificate numbers. */
+/** The national key from which the ids of persons follow. It is as secret as their identity numbers. */
 public final class PersonKey {
     /** Unicode's white space. Java's own classes for it differ between its versions. */
     private static final String SPACE = "[\\t-\\r \\x85\\xa0\\u1680\\u2000-\\u200a\\u2028\\u2029\\u202f\\u205f\\u3000]+";
