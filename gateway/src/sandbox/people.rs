@@ -8,7 +8,7 @@ use crate::failure::{Failure, done};
 use crate::fields::Fields;
 use crate::person::PersonKey;
 use client::v1::Relation;
-use client::{Caller, Client, Error, Insurance, Kinship, Outcome, Side, Yuan};
+use client::{Caller, Client, Error, Insurance, Kinship, Outcome, Reason, Side, Yuan};
 use std::collections::HashSet;
 use tokio::sync::Mutex;
 
@@ -176,6 +176,11 @@ async fn credit(client: &Client, agency: &Client, person: &str, fen: u64) -> Res
 
 /// Passes over refusals, because another gateway may have been quicker.
 fn fine(sent: Result<Outcome, Error>) -> Result<(), Failure> {
+    if matches!(sent, Err(Error::Rejected { reason: Some(Reason::CallerNotYours), .. })) {
+        return Err(Failure::refused(
+            "测试环境的网关证书须同时具有 platform、province/32 和 province/41 三种身份",
+        ));
+    }
     match done(sent) {
         Ok(_) | Err(Failure::Refused { .. }) => Ok(()),
         Err(failure) => Err(failure),
@@ -185,6 +190,13 @@ fn fine(sent: Result<Outcome, Error>) -> Result<(), Failure> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_certificate_without_the_right_to_enrol_is_named_as_the_cause() {
+        let (code, reason) = (tonic::Code::PermissionDenied, Some(Reason::CallerNotYours));
+        let failure = fine(Err(Error::Rejected { code, reason, message: String::new() }));
+        assert!(matches!(failure, Err(Failure::Refused { text, .. }) if text.contains("platform")));
+    }
 
     #[test]
     fn only_made_up_persons_are_patients() {
