@@ -263,6 +263,7 @@ def ledger(version: Path, folder: Path) -> Iterator[None]:
         ["sh", version / "ledger.sh"], cwd=folder, text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE
     )
     assert node.stdin and node.stdout
+    before = dict(os.environ)
     try:
         said = node.stdout.readline()
         if not said.startswith("GONGJI_ADDR="):
@@ -272,6 +273,9 @@ def ledger(version: Path, folder: Path) -> Iterator[None]:
     finally:
         node.stdin.close()
         node.wait()
+        # The next ledger would take this one's certificates.
+        os.environ.clear()
+        os.environ.update(before)
 
 
 def passes(program: Callable[[Path, Path], None], version: Path, folder: Path) -> bool | None:
