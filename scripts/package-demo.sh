@@ -2,7 +2,7 @@
 # Builds the four packages on a Debian for x86-64, installs each one, runs its demo, and removes it. The programs for ARM
 # run under qemu-user. Then nodes of both processors form one cluster, and must have the same digest after a load.
 # The machine stays as it is: each installation goes to an overlay that only this test sees.
-# Needs root, and the tools that docs/install.md names. Without them, the exit code is 77.
+# Needs root, Linux 6.7, and the tools that docs/install.md names. Without them, the exit code is 77.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 if [ "$(id -u) $(uname -m)" != "0 x86_64" ] || ! type rpmbuild qemu-aarch64 aarch64-linux-gnu-strip >/dev/null 2>&1; then
@@ -10,8 +10,15 @@ if [ "$(id -u) $(uname -m)" != "0 x86_64" ] || ! type rpmbuild qemu-aarch64 aarc
   exit 77
 fi
 fail() { echo "FAILED: $*"; exit 1; }
-# Runs a program for ARM, and tells it that pages have 64 KiB, as they do on Kylin.
-on_arm() { exec qemu-aarch64 -p 65536 -L /usr/aarch64-linux-gnu "$@"; }
+# Runs a program for ARM, and tells it that pages have 64 KiB, as they do on Kylin. The demo starts its nodes as processes,
+# so the kernel must know the emulator. From Linux 6.7 on, a user namespace has its own list of those.
+on_arm() {
+  export QEMU_PAGESIZE=65536 QEMU_LD_PREFIX=/usr/aarch64-linux-gnu RULE
+  RULE=":arm:M:18:\\xb7\\x00::$(command -v qemu-aarch64):"
+  # shellcheck disable=SC2016 # The inner shell expands them.
+  exec unshare --map-root-user --mount bash -ec \
+    'mount -t binfmt_misc none /proc/sys/fs/binfmt_misc; echo "$RULE" >/proc/sys/fs/binfmt_misc/register; exec "$@"' - "$@"
+}
 
 # Package, processor: everything that happens in the overlay. Leaves the program in the folder.
 try() {
@@ -54,13 +61,13 @@ try() {
   { [ ! -e /usr/bin/gongji ] && ! id gongji-bridge 2>/dev/null; } || fail "removing has left the program or an idle user"
 }
 
-# Two nodes on x86-64 and one on ARM. The one on ARM joins last, so it also reads a snapshot that another has written.
+# Two nodes on x86-64 and one on ARM, which joins later and catches up.
 mixed_cluster() {
   local gongji=$PWD/gongji-x86_64 province run program
   export GONGJI_CERTS=$PWD/client GONGJI_ADDR=127.0.0.11:7701
   "$gongji" cert ca
   "$gongji" cert request operator --out client
-  "$gongji" cert sign client/operator.csr operator national platform
+  "$gongji" cert sign client/operator.csr operator national platform province/{{11..15},{21..23},{31..37},{41..46},{50..54},{61..66}}
   cp ca/ca.crt client
   for province in 11 32 41; do
     run=env program=$gongji
@@ -78,15 +85,9 @@ mixed_cluster() {
   "$gongji" bench --addr "$GONGJI_ADDR" --rate 2000 --seconds 5
   "$gongji" cluster add-learner --wait "$(member 41)"
   "$gongji" cluster promote 41000001
-  "$gongji" bench --addr 127.0.0.41:7701 --rate 500 --seconds 10
+  "$gongji" bench --addr 127.0.0.41:7701 --rate 500 --seconds 10 >bench.txt
+  grep 'digests  *equal on all 3 nodes' bench.txt || fail "$(cat bench.txt)"
   "$gongji" audit --addr 127.0.0.41:7701
-  for _ in $(seq 60); do
-    "$gongji" status -o json >status.json
-    ! python3 -c 'import json, sys; nodes = json.load(open("status.json"))["nodes"]
-sys.exit(len(nodes) != 3 or len({node["digest"] for node in nodes}) != 1)' || { "$gongji" status; return; }
-    sleep 1
-  done
-  fail "the digests differ: $(cat status.json)"
 }
 
 folder=$(mktemp -d)
