@@ -58,8 +58,7 @@ impl fmt::Debug for PersonKey {
 /// agencies. Most patients take no part in mutual aid.
 const STRANGERS: u32 = 500;
 
-/// The persons behind `psn_no`. This is the gateway's only state, and it can be lost: the platform's
-/// answers to 1101 fill it again.
+/// The persons behind `psn_no`. This table can be lost: the platform's answers to 1101 fill it again.
 #[derive(Debug)]
 pub struct Persons {
     /// The key from which the ids follow.
