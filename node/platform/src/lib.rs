@@ -14,6 +14,9 @@ pub mod cause;
 pub mod clock;
 pub mod fatal;
 pub mod fault;
+mod opaque;
+
+pub use opaque::Opaque;
 
 use crate::fault::Fault;
 use futures::FutureExt;

@@ -24,6 +24,7 @@ use openraft::errors::{ClientWriteError, Fatal, LinearizableReadError, RaftError
 use openraft::impls::OneshotResponder;
 use openraft::{ReadPolicy, ServerState, SnapshotPolicy};
 use parking_lot::Mutex;
+use platform::Opaque;
 use platform::clock::Clock;
 use platform::fault::Fault;
 use prometheus_client::metrics::histogram::Histogram;
@@ -100,7 +101,7 @@ pub struct RaftStatus {
 #[derive(Clone)]
 pub struct Consensus {
     pub(super) node: NodeId,
-    pub(super) raft: Raft,
+    pub(super) raft: Opaque<Raft>,
     pub(super) log: LogStore,
     pub(super) pool: Arc<ConnectionPool>,
     pub(super) state: State,
@@ -172,7 +173,7 @@ impl Consensus {
         let (floor, pace, purge_early, elects, stream_ended, calls) = Default::default();
         Ok(Consensus {
             node,
-            raft,
+            raft: Opaque::new(raft),
             log,
             pool,
             state,

@@ -80,9 +80,9 @@ use inner::{Inner, Memory, Writing, checkpoint_on_request};
 use journal::Journal;
 use ledger::{At, Outcome, Stamp, Transaction};
 use parking_lot::{Mutex, RwLock, RwLockReadGuard, RwLockWriteGuard};
-use platform::Worker;
 use platform::clock::histogram;
 use platform::fault::Fault;
+use platform::{Opaque, Worker};
 use poison::{Poison, Progress};
 use prometheus_client::metrics::histogram::Histogram;
 use recover::Stored;
@@ -180,7 +180,7 @@ impl Deref for Reader<'_> {
 /// The state of a node. All clones share it.
 #[derive(Clone)]
 pub struct State {
-    inner: Arc<Inner>,
+    inner: Opaque<Arc<Inner>>,
 }
 
 impl State {
@@ -233,7 +233,7 @@ impl State {
             checkpoints,
             stall: Mutex::default(),
         });
-        Ok(State { inner })
+        Ok(State { inner: Opaque::new(inner) })
     }
 
     /// Sets the cluster of this state. Later calls have no effect.
