@@ -166,7 +166,10 @@ impl Proposer {
 
     /// Decides a message in one log entry, or in several if it is too long. A seal covers its message in one entry.
     async fn decide(&self, content: SealedTransactions, admission: Admission, forwarded: bool) -> Decision {
-        let (lane, count) = (admission.lane, content.transactions.len());
+        // A follower keeps the lanes apart, because the leader tells them by the transactions.
+        let leads = self.forwarder.consensus.leads();
+        let lane = if leads { admission.queue() } else { admission.lane };
+        let count = content.transactions.len();
         if count == 0 {
             return Ok(Answers::default());
         }
@@ -174,7 +177,7 @@ impl Proposer {
             // The services check this for clients. A peer of another version might not.
             return Err(ProposeError::Busy);
         }
-        let is_whole = !content.seals.is_empty() || !self.forwarder.consensus.leads();
+        let is_whole = !content.seals.is_empty() || !leads;
         let answers = match is_whole || count <= self.lanes.entry_max(lane) {
             true => self.queues[lane as usize].decide(content, forwarded).await?,
             false => self.decide_in_parts(content, lane, forwarded).await?,

@@ -23,10 +23,12 @@ const BULK_ENTRY_MAX: (usize, usize) = (256, 2_048);
 /// A bulk entry may have this many transactions for each millisecond that a lone transaction takes. So the round trips
 /// of a full message add up to an eighth of a second at most, however slow the lines are.
 const PER_MILLISECOND: u128 = 64;
+/// The most transactions of other short messages that share the queue of payments.
+const BESIDE_PAYMENTS_MAX: usize = BULK_ENTRY_MAX.0;
 /// The time for which bulk entries stay short after a payment.
 const PATIENTS_GONE: Duration = Duration::from_secs(60);
 
-/// A kind of message. Each kind has a queue and log entries of its own.
+/// A kind of message. Each kind has a queue and log entries of its own, but see [`Admission::queue`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Lane {
     /// Short messages with nothing but payments, holds, refunds and reversals.
@@ -125,6 +127,12 @@ pub(crate) struct Admission {
 }
 
 impl Admission {
+    /// The lane in whose queue a leader puts the message. A few short messages go with the payments, because entries of
+    /// their own would double the syncs and the messages between nodes.
+    pub(super) fn queue(&self) -> Lane {
+        if self.lane == Lane::Short && self.held <= BESIDE_PAYMENTS_MAX { Lane::Counter } else { self.lane }
+    }
+
     /// Learns from the time that the message has taken to be decided.
     pub(super) fn decided(&self) {
         let (mut loads, took) = (self.lanes.0.lock(), self.at.elapsed());
@@ -206,6 +214,18 @@ mod tests {
         advance(60_000 * MS).await;
         drop(full);
         assert!(lanes.admit(Lane::Bulk, BATCH_MAX).is_some());
+    }
+
+    #[test]
+    fn a_few_short_messages_go_with_the_payments_and_a_flood_does_not() {
+        let lanes = Lanes::new();
+        let admit = |lane| lanes.admit(lane, SHORT_MAX).expect("the lane has room");
+        let flood: Vec<_> = (0..100).map(|_| admit(Lane::Short)).collect();
+        let beside = flood.iter().filter(|admission| admission.queue() == Lane::Counter);
+        assert_eq!(beside.count() * SHORT_MAX, 256);
+        assert_eq!([Lane::Counter, Lane::Bulk].map(|lane| admit(lane).queue()), [Lane::Counter, Lane::Bulk]);
+        drop(flood);
+        assert_eq!(admit(Lane::Short).queue(), Lane::Counter);
     }
 
     #[tokio::test(start_paused = true)]
