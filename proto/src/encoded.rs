@@ -7,6 +7,14 @@ use crate::v1::{self, Seal};
 use prost::bytes::Bytes;
 use prost::{Message, Name};
 
+/// [`v1::SubmitResponse`] with an encoded result.
+#[derive(Clone, PartialEq, Message)]
+pub struct EncodedResult {
+    /// The result.
+    #[prost(bytes = "vec", tag = "1")]
+    pub result: Vec<u8>,
+}
+
 /// [`v1::SubmitBatchRequest`] with encoded transactions.
 #[derive(Clone, PartialEq, Message)]
 pub struct EncodedBatch {
@@ -64,6 +72,7 @@ macro_rules! stand_for {
 }
 
 stand_for! {
+    EncodedResult SubmitResponse,
     EncodedBatch SubmitBatchRequest,
     EncodedResults SubmitBatchResponse,
     EncodedStreamBatch SubmitStreamRequest,
@@ -74,7 +83,9 @@ pub use generated::ledger_server;
 
 #[allow(missing_docs, clippy::all)]
 mod generated {
-    use super::{SubmitBatchRequest, SubmitBatchResponse, SubmitStreamRequest, SubmitStreamResponse};
+    use super::{
+        SubmitBatchRequest, SubmitBatchResponse, SubmitResponse, SubmitStreamRequest, SubmitStreamResponse,
+    };
     use crate::v1::*;
 
     include!(concat!(env!("OUT_DIR"), "/encoded.rs"));
@@ -101,6 +112,7 @@ mod tests {
         let batch = v1::SubmitBatchRequest { transactions: transactions.clone(), seal: seal.clone() };
         assert_eq!(twin::<EncodedBatch>(&batch).transactions[0], transactions[0].encode_to_vec());
         twin::<EncodedStreamBatch>(&v1::SubmitStreamRequest { sequence: 3, transactions, seal });
+        twin::<EncodedResult>(&v1::SubmitResponse { result: Some(results[0].clone()) });
         twin::<EncodedResults>(&v1::SubmitBatchResponse { results: results.clone() });
         twin::<EncodedStreamResults>(&v1::SubmitStreamResponse { sequence: 3, results });
     }

@@ -4,8 +4,6 @@ use client::proof::EntryLeaf;
 use client::proof::tree::{self, TreeHash, leaf_hash};
 use ledger::{Answer, Caller, Stamp, Transaction};
 use platform::fault::Fault;
-use prost::Message;
-use proto::v1 as pb;
 use state::batch::SealedTransactions;
 use state::{JournalPage, JournalRecord};
 
@@ -29,11 +27,8 @@ impl DecidedEntry {
     /// were signed: `golden.txt` has some. Fails if the entry cannot be decoded.
     pub(crate) fn of(record: &JournalRecord) -> Result<DecidedEntry, Fault> {
         let decided = |(place, (transaction, answer)): (usize, (&Transaction, &Answer))| {
-            let message = pb::Decision {
-                transaction: Some(wire::transaction_to_proto(transaction)),
-                ..wire::decision_to_proto(transaction.caller, transaction.request, answer)
-            };
-            let message = message.encode_to_vec();
+            let mut message = Vec::new();
+            wire::append_decision(transaction, answer, &mut message);
             DecidedTransaction { caller: transaction.caller, place: place as u32, message }
         };
         let decisions = decisions(record)?.map(decided).collect();
@@ -46,10 +41,25 @@ impl DecidedEntry {
     }
 
     pub(crate) fn leaf(&self) -> EntryLeaf {
-        let decisions = self.decisions.len() as u64;
-        let Ok(root) = tree::root(&self.hashes()[..], decisions);
-        EntryLeaf { index: self.index, time_ms: self.time_ms, decisions, root }
+        leaf_over(self.index, self.time_ms, &self.hashes())
     }
+}
+
+fn leaf_over(index: u64, time_ms: u64, hashes: &[TreeHash]) -> EntryLeaf {
+    let decisions = hashes.len() as u64;
+    let Ok(root) = tree::root(hashes, decisions);
+    EntryLeaf { index, time_ms, decisions, root }
+}
+
+/// The same as [`DecidedEntry::leaf`], without keeping the messages. Every node makes this of every entry.
+fn leaf_of(record: &JournalRecord) -> Result<EntryLeaf, Fault> {
+    let mut message = Vec::new();
+    let hash = |(_, (transaction, answer))| {
+        message.clear();
+        wire::append_decision(transaction, answer, &mut message);
+        leaf_hash(&message)
+    };
+    Ok(leaf_over(record.index, record.stamp, &decisions(record)?.map(hash).collect::<Vec<_>>()))
 }
 
 /// The hashes of the leaves for a page of the journal, which begins at the log index `next`. Each entry is checked first.
@@ -64,7 +74,7 @@ pub(super) fn leaves(
     for record in &page.entries {
         check(record)?;
         leaves.extend((next..record.index).map(empty));
-        leaves.push(DecidedEntry::of(record)?.leaf().hash());
+        leaves.push(leaf_of(record)?.hash());
         next = record.index + 1;
     }
     leaves.extend((next..page.next).map(empty));
@@ -112,6 +122,7 @@ mod tests {
         let batch = Batch::new(stamp, vec![transaction]);
         let record = JournalRecord { index: 1311, stamp: stamp.0, batch, answers: vec![answer].into() };
         let leaf = DecidedEntry::of(&record).expect("an entry").leaf();
+        assert_eq!(leaf_of(&record).expect("an entry").hash(), leaf.hash());
         platform::fault::hex(&leaf.hash())
     }
 

@@ -7,7 +7,9 @@ use crate::shared::Shared;
 use crate::trust::identity::Identity;
 use futures::StreamExt;
 use futures::stream::BoxStream;
-use proto::encoded::{EncodedBatch, EncodedResults, EncodedStreamBatch, EncodedStreamResults, ledger_server};
+use proto::encoded::{
+    EncodedBatch, EncodedResult, EncodedResults, EncodedStreamBatch, EncodedStreamResults, ledger_server,
+};
 use proto::{status, v1 as pb};
 use std::sync::Arc;
 use tonic::{Request, Response, Status, Streaming};
@@ -28,11 +30,11 @@ impl LedgerService {
 
 #[tonic::async_trait]
 impl ledger_server::Ledger for LedgerService {
-    async fn submit(&self, request: Request<pb::SubmitRequest>) -> Reply<pb::SubmitResponse> {
+    async fn submit(&self, request: Request<pb::SubmitRequest>) -> Reply<EncodedResult> {
         let sender = Sender::of(&self.shared, &request)?;
         let pb::SubmitRequest { transaction, seal } = request.into_inner();
         let message = transaction.ok_or_else(|| status::bad_field("transaction", "is missing"))?;
-        Ok(Response::new(pb::SubmitResponse { result: Some(sender.result(message, seal).await?) }))
+        Ok(Response::new(EncodedResult { result: sender.result(message, seal).await? }))
     }
 
     async fn submit_batch(&self, request: Request<EncodedBatch>) -> Reply<EncodedResults> {

@@ -191,19 +191,21 @@ impl Sender {
         Ok(Sender { shared: shared.clone(), origin, identity })
     }
 
-    /// Returns the result of a message with one transaction.
+    /// Returns the encoded result of a message with one transaction.
     pub(super) async fn result(
         &self,
         message: pb::Transaction,
         seal: Option<pb::Seal>,
-    ) -> Result<pb::Result, Status> {
+    ) -> Result<Vec<u8>, Status> {
         let mut submitted = Submitted::new(1, seal);
         submitted.add(message);
         let mut decided = self.decide(submitted, None).await;
+        let mut result = Vec::with_capacity(RESULT_BYTES);
         match decided.each().next().expect("one transaction") {
-            Ok((request, answer)) => Ok(wire::answer_to_proto(request, answer)),
-            Err(why) => why.into_reply(),
+            Ok((request, answer)) => wire::append_result(request, answer, &mut result),
+            Err(why) => why.into_reply()?.encode(&mut result).expect("a vector grows"),
         }
+        Ok(result)
     }
 
     /// Returns the encoded results of encoded transactions, in their order. Fails, and proposes nothing, if one of them is
@@ -229,11 +231,10 @@ impl Sender {
         for (decided, message) in decided.each().zip(&messages) {
             take_turns(lengths.len()).await;
             let start = all.len();
-            let result = match decided {
-                Ok((request, answer)) => wire::answer_to_proto(request, answer),
-                Err(why) => why.into_result(message),
-            };
-            result.encode(&mut all).expect("a vector grows");
+            match decided {
+                Ok((request, answer)) => wire::append_result(request, answer, &mut all),
+                Err(why) => why.into_result(message).encode(&mut all).expect("a vector grows"),
+            }
             lengths.push(all.len() - start);
         }
         let mut all = Bytes::from(all);

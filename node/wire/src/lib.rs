@@ -35,6 +35,7 @@
 //!   words.
 //! * `calls` converts transactions, in both directions.
 //! * `events` and `answers` convert the results of transactions, and `feed` the parties of events.
+//! * `settlement` writes the bytes of ordinary payments and their results, faster than prost.
 //! * `records`, `movements` and `policy` convert the records that queries return.
 //! * [`json`] reads and writes messages as JSON.
 //! * `proto/gongji/v1/` defines the messages, and `node/ledger/src/types/` the types.
@@ -49,6 +50,7 @@ pub mod json;
 mod movements;
 mod policy;
 mod records;
+mod settlement;
 mod text;
 mod twin;
 
@@ -62,6 +64,7 @@ pub use feed::*;
 pub use movements::*;
 pub use policy::{policy_from_proto, policy_to_proto};
 pub use records::*;
+pub use settlement::{append_decision, append_result};
 pub use text::{of_day, of_fen, of_hash, of_month, of_person};
 
 use calls::{call_from_proto, call_to_proto};

@@ -5,6 +5,7 @@ mod calls;
 mod events;
 mod fuzz;
 mod malformed;
+mod settlement;
 pub(super) mod values;
 
 use super::calls::ORDER_MAX;

@@ -52,14 +52,34 @@ pub fn uuid(text: &str) -> Result<[u8; 16], Problem> {
     if bad > 0x0f { Err(FORM) } else { Ok(id) }
 }
 
-/// The end of a buffer into which digits were written.
-fn ascii(bytes: &[u8]) -> String {
-    std::str::from_utf8(bytes).expect("only ASCII was written").to_owned()
+/// A short ASCII text that needs no memory of its own: the end of the buffer.
+pub struct ShortText {
+    buffer: [u8; 36],
+    start: usize,
+}
+
+impl ShortText {
+    pub fn as_bytes(&self) -> &[u8] {
+        &self.buffer[self.start..]
+    }
+}
+
+impl From<ShortText> for String {
+    fn from(text: ShortText) -> String {
+        std::str::from_utf8(text.as_bytes()).expect("only ASCII was written").to_owned()
+    }
+}
+
+/// Writes a UUID.
+pub fn short_uuid(id: [u8; 16]) -> ShortText {
+    let mut buffer = [0; 36];
+    uuid::Uuid::from_bytes(id).hyphenated().encode_lower(&mut buffer);
+    ShortText { buffer, start: 0 }
 }
 
 /// Writes a UUID.
 pub fn of_uuid(id: [u8; 16]) -> String {
-    uuid::Uuid::from_bytes(id).hyphenated().encode_lower(&mut [0; 36]).to_owned()
+    short_uuid(id).into()
 }
 
 /// Reads a request id: a UUIDv7.
@@ -127,13 +147,18 @@ pub fn position(text: &str) -> Result<Position, Problem> {
 }
 
 /// Writes a log position.
-pub fn of_position(position: Position) -> String {
+pub fn short_position(position: Position) -> ShortText {
     // There are up to 20 digits of an index, the hyphen and 5 digits of a position.
     let mut buffer = [0; 36];
     let hyphen = digits_before(&mut buffer, 36, u64::from(position.offset)) - 1;
     buffer[hyphen] = b'-';
     let start = digits_before(&mut buffer, hyphen, position.index);
-    ascii(&buffer[start..])
+    ShortText { buffer, start }
+}
+
+/// Writes a log position.
+pub fn of_position(position: Position) -> String {
+    short_position(position).into()
 }
 
 /// Writes a number that ends before a position in the buffer. Returns its start.

@@ -1,6 +1,6 @@
 //! Reads and writes amounts of money.
 
-use super::{Problem, ascii, digits_before};
+use super::{Problem, ShortText, digits_before};
 use ledger::{Fen, Sum};
 
 /// The most digits before the point of an amount.
@@ -56,7 +56,7 @@ fn parts(text: &str) -> Result<(&[u8], &[u8; 2]), Problem> {
 }
 
 /// Writes an amount in yuan.
-pub fn of_yuan(amount: Fen) -> String {
+pub fn short_yuan(amount: Fen) -> ShortText {
     // An amount has up to 14 digits, the point and two more digits.
     let mut buffer = [0; 36];
     let (whole, decimals) = (amount.get() / 100, amount.get() % 100);
@@ -64,7 +64,12 @@ pub fn of_yuan(amount: Fen) -> String {
     buffer[34] = b'0' + (decimals / 10) as u8;
     buffer[35] = b'0' + (decimals % 10) as u8;
     let start = digits_before(&mut buffer, 33, whole);
-    ascii(&buffer[start..])
+    ShortText { buffer, start }
+}
+
+/// Writes an amount in yuan.
+pub fn of_yuan(amount: Fen) -> String {
+    short_yuan(amount).into()
 }
 
 /// Writes a sum.
