@@ -6,7 +6,10 @@ set -eu
 cd "$(dirname "$0")"
 command -v node npm >/dev/null || { echo "needs Node.js 20.19 or later, with npm"; exit 77; }
 node --test files.test.mjs search.test.mjs
-CHROMIUM=${CHROMIUM:-$(command -v chromium || command -v chromium-browser || command -v google-chrome || true)}
+# The headless shell has the same engine, and needs less processor time for a page.
+for name in chromium-headless-shell chromium chromium-browser google-chrome; do
+  CHROMIUM=${CHROMIUM:-$(command -v "$name" || true)}
+done
 [ -n "$CHROMIUM" ] || { echo "needs Chromium on PATH, or in CHROMIUM"; exit 77; }
 modules=$PWD/../../target/console
 if ! cmp -s package-lock.json "$modules/installed.json"; then
