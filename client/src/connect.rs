@@ -295,7 +295,12 @@ impl Endpoints {
     /// The number of the preferred node, and the connection to it as it is now.
     pub(crate) fn preferred(&self) -> (usize, Channel, Moment) {
         let slot = self.preferred.load(Ordering::Relaxed);
-        (slot, self.connection(slot).channel.clone(), self.slots[slot].connector.now())
+        (slot, self.channel(slot), self.slots[slot].connector.now())
+    }
+
+    /// The connection to a node.
+    pub(crate) fn channel(&self, slot: usize) -> Channel {
+        self.connection(slot).channel.clone()
     }
 
     fn connection(&self, slot: usize) -> MutexGuard<'_, Connection> {

@@ -10,7 +10,7 @@ use proto::v1::Reason;
 use std::future::Future;
 use std::hash::{BuildHasher, Hasher, RandomState};
 use std::time::Duration;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tonic::Status;
 use tonic::transport::Channel;
 
@@ -86,13 +86,24 @@ impl Client {
     /// `silences` is the number of nodes that the caller has left for this reason. Each doubles the patience, because
     /// the client's own line may be the slow one.
     pub(crate) async fn silence(&self, channel: Channel, node: Moment, silences: u32) -> Status {
+        let heard = node.heard();
+        sleep(SILENCE.0).await;
+        self.silence_since(heard, channel, &node, silences).await
+    }
+
+    /// The same for a caller that has waited for the first time of [`SILENCE`] since the node was heard so often.
+    async fn silence_since(
+        &self,
+        mut heard: usize,
+        channel: Channel,
+        node: &Moment,
+        silences: u32,
+    ) -> Status {
         if self.settings.is_bulk || self.endpoints.len() == 1 {
             return std::future::pending().await;
         }
         let patience = SILENCE.1 * (1 << silences.min(3));
         loop {
-            let heard = node.heard();
-            sleep(SILENCE.0).await;
             if node.heard() == heard {
                 let asked =
                     unary::<(), ()>(channel.clone(), "/grpc.health.v1.Health/Check", (), 2 * patience);
@@ -100,6 +111,8 @@ impl Client {
                     return Status::unavailable("the node shows no sign of life");
                 }
             }
+            heard = node.heard();
+            sleep(SILENCE.0).await;
         }
     }
 
@@ -116,15 +129,23 @@ impl Client {
             let (slot, channel, before) = self.endpoints.preferred();
             let (begun, sealed) = (Instant::now(), self.endpoints.seals());
             let limit = deadline.saturating_duration_since(begun).min(self.settings.attempt);
-            let silence = self.silence(channel.clone(), before.clone(), silences);
+            // Most calls end soon, and so need only the first timer.
+            let silence = async {
+                let heard = before.heard();
+                sleep(limit.min(SILENCE.0)).await;
+                let silence = self.silence_since(heard, self.endpoints.channel(slot), &before, silences);
+                timeout_at(begun + limit, Box::pin(silence)).await
+            };
             let (status, is_silent) = tokio::select! {
                 biased;
-                answer = timeout(limit, one(channel.clone(), limit)) => match answer {
-                    Ok(Ok(answer)) => return Ok(answer),
-                    Ok(Err(status)) => (status, false),
+                answer = one(channel, limit) => match answer {
+                    Ok(answer) => return Ok(answer),
+                    Err(status) => (status, false),
+                },
+                silence = silence => match silence {
+                    Ok(status) => (status, true),
                     Err(_) => (Status::deadline_exceeded("no reply in time"), false),
                 },
-                status = silence => (status, true),
             };
             silences += u32::from(is_silent);
             // The connection has the same time limit, and may report it first.
