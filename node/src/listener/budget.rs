@@ -3,7 +3,7 @@
 use super::ConnectionInfo;
 use client::trust;
 use parking_lot::Mutex;
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::sync::Arc;
@@ -62,7 +62,7 @@ impl Origin {
     }
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum BudgetOwner {
     Certificate(u64),
     Address(IpAddr),
@@ -82,7 +82,7 @@ pub(crate) struct Budget {
 #[derive(Debug, Default)]
 struct Held {
     all: usize,
-    by: HashMap<BudgetOwner, usize>,
+    by: BTreeMap<BudgetOwner, usize>,
 }
 
 impl Budget {

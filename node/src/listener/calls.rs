@@ -134,10 +134,13 @@ impl Service<http::Request<Body>> for LimitedRoutes {
         };
         let is_removed = self.removed.as_ref().is_some_and(|removed| *removed.borrow());
         let may = if is_removed { Err(status::status(Reason::NodeRemoved, "")) } else { may };
-        let administration =
-            self.admin_log.clone().zip(identity.as_ref()).filter(|_| is_administration(request.uri().path()));
+        let administration = self
+            .admin_log
+            .as_ref()
+            .zip(identity.as_ref())
+            .filter(|_| is_administration(request.uri().path()));
         let mut admin_call = administration.map(|(admin_log, identity)| AdminCall {
-            admin_log,
+            admin_log: admin_log.clone(),
             caller: format!("{identity} at {}", origin.address),
             what: request.uri().path().to_owned(),
             outcome: Some("the caller went away".into()),

@@ -6,6 +6,7 @@ use hyper::service::service_fn;
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use hyper_util::server::conn::auto;
 use hyper_util::server::graceful::GracefulShutdown;
+use parking_lot::Mutex;
 use std::convert::Infallible;
 use std::error::Error;
 use std::pin::pin;
@@ -52,11 +53,12 @@ pub(crate) async fn serve<S, B>(
     let ending = GracefulShutdown::new();
     let mut connections = pin!(connections.take_until(stop));
     while let Some(connection) = connections.next().await {
-        let (info, service) = (connection.info.clone(), service.clone());
+        // Only the connection's own task takes the lock. That costs less than a clone for each request.
+        let (info, service) = (connection.info.clone(), Mutex::new(service.clone()));
         let service = service_fn(move |request: http::Request<_>| {
             let mut request = request.map(Body::new);
             request.extensions_mut().insert(info.clone());
-            service.clone().call(request)
+            service.lock().call(request)
         });
         let server = if connection.is_http2 { server.clone().http2_only() } else { server.clone() };
         let served = server.serve_connection(TokioIo::new(connection), service).into_owned();

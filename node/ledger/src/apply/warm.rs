@@ -38,7 +38,9 @@ pub(super) fn read(state: &mut State, transactions: &[Transaction]) {
     let state = &*state;
     state.institutions.warm(places.iter().flatten().copied(), |place| place.area);
     persons(state, patients.iter().flatten().copied());
-    state.payments.warm(payments.iter().flatten().copied(), |paid| (paid.legs.len(), paid.own, paid.cash));
+    state.payments.warm(payments.iter().flatten().copied(), |paid| {
+        (paid.own, paid.legs.len(), paid.cash, paid.home, paid.usage)
+    });
 
     let paid = spends.iter().zip(places.iter().zip(&patients)).filter_map(|(spend, (place, patient))| {
         let (place, patient) = (state.institutions.peek((*place)?)?, state.persons.peek((*patient)?)?);
