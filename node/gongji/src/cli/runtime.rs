@@ -2,16 +2,31 @@
 
 use tokio::runtime::Builder;
 
-/// The fewest threads of the runtime. A disk that hangs holds those that apply entries and write the log, and a node must
+/// The fewest threads of a node's runtime. A disk that hangs holds those that apply entries and write the log, and a node must
 /// still tell its status then.
-const THREADS_MIN: usize = 4;
+const NODE_THREADS_MIN: usize = 4;
 
-/// Runs a command on a new runtime.
+/// Runs a command on a new runtime with a thread for each core. More would only take turns, and slow down each call.
 pub fn block_on<T, E>(command: impl Future<Output = Result<T, E>>) -> anyhow::Result<T>
 where
     anyhow::Error: From<E>,
 {
-    let threads = std::thread::available_parallelism().map_or(1, usize::from).max(THREADS_MIN);
+    with_threads(1, command)
+}
+
+/// Runs a node on a new runtime.
+pub fn block_on_node<T, E>(node: impl Future<Output = Result<T, E>>) -> anyhow::Result<T>
+where
+    anyhow::Error: From<E>,
+{
+    with_threads(NODE_THREADS_MIN, node)
+}
+
+fn with_threads<T, E>(fewest: usize, command: impl Future<Output = Result<T, E>>) -> anyhow::Result<T>
+where
+    anyhow::Error: From<E>,
+{
+    let threads = std::thread::available_parallelism().map_or(1, usize::from).max(fewest);
     let runtime = Builder::new_multi_thread().worker_threads(threads).enable_all().build()?;
     let result = runtime.block_on(command);
     // Remaining tasks can be dropped, because everything acknowledged is on disk.

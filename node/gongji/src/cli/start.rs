@@ -2,7 +2,8 @@
 
 mod again;
 
-use super::{block_on, cluster};
+use super::cluster;
+use super::runtime::block_on_node;
 use crate::cli_error::{CliError, Exit};
 use crate::config::keys::{KEYS, Key};
 use crate::config::{Config, memory, misspelt_variables, shown};
@@ -153,7 +154,7 @@ pub fn run(args: StartArgs) -> Result<Exit> {
     if let Some(bytes) = settings.state.memory_bytes {
         memory::check(bytes as u64);
     }
-    block_on(serve(settings, args.stop_with_stdin, args.clock_ahead))
+    block_on_node(serve(settings, args.stop_with_stdin, args.clock_ahead))
 }
 
 /// Converts the settings for the node.
