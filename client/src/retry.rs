@@ -91,7 +91,7 @@ impl Client {
         self.silence_since(heard, channel, &node, silences).await
     }
 
-    /// The same for a caller that has waited for the first time of [`SILENCE`] since the node was heard so often.
+    /// Like [`silence`](Self::silence), but without the first wait. `heard` is the node's count from before that wait.
     async fn silence_since(
         &self,
         mut heard: usize,

@@ -28,7 +28,7 @@ const BESIDE_PAYMENTS_MAX: usize = BULK_ENTRY_MAX.0;
 /// The time for which bulk entries stay short after a payment.
 const PATIENTS_GONE: Duration = Duration::from_secs(60);
 
-/// A kind of message. Each kind has a queue and log entries of its own, but see [`Admission::queue`].
+/// A kind of message. Each kind has a queue and log entries of its own. [`Admission::queue`] makes one exception.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Lane {
     /// Short messages with nothing but payments, holds, refunds and reversals.
@@ -128,7 +128,7 @@ pub(crate) struct Admission {
 
 impl Admission {
     /// The lane in whose queue a leader puts the message. A few short messages go with the payments, because entries of
-    /// their own would double the syncs and the messages between nodes.
+    /// their own would each cost a sync and a round of messages between nodes.
     pub(super) fn queue(&self) -> Lane {
         if self.lane == Lane::Short && self.held <= BESIDE_PAYMENTS_MAX { Lane::Counter } else { self.lane }
     }
