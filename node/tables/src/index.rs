@@ -31,6 +31,8 @@ pub struct Index {
     shards: Vec<HashTable<Entry>>,
     hasher: DefaultHashBuilder,
     len: usize,
+    /// The memory of all shards. Each eviction asks for it.
+    bytes: usize,
     /// The number of calls of [`Index::retain`].
     hand: usize,
 }
@@ -79,7 +81,7 @@ impl Index {
     /// An index with so many shards: a power of two, up to [`EVICTIONS`].
     pub fn of(shards: usize) -> Index {
         let shards = (0..shards).map(|_| HashTable::new()).collect();
-        Index { shards, hasher: DefaultHashBuilder::default(), len: 0, hand: 0 }
+        Index { shards, hasher: DefaultHashBuilder::default(), len: 0, bytes: 0, hand: 0 }
     }
 
     /// The shard of a key, and an entry for this place.
@@ -109,6 +111,9 @@ impl Index {
     /// Adds a place. Its key must be new.
     pub fn insert(&mut self, key: impl Sharded, place: usize) {
         let (shard, entry) = self.entry(key, place);
+        if self.shards[shard].len() == self.shards[shard].capacity() {
+            self.resize(shard, |full| full.reserve(1, Entry::spread));
+        }
         self.shards[shard].insert_unique(entry.spread(), entry, Entry::spread);
         self.len += 1;
     }
@@ -119,7 +124,7 @@ impl Index {
         let found = self.shards[shard].find_entry(entry.spread(), |found| found.place.get() == place);
         found.expect("every new record is in the index").remove();
         self.len -= 1;
-        Index::shrink(&mut self.shards[shard]);
+        self.shrink(shard);
     }
 
     /// Removes places that this function does not want to keep. Looks at all in [`EVICTIONS`] calls.
@@ -133,13 +138,21 @@ impl Index {
         let before = shard.len();
         shard.retain(|entry| is_kept(entry.place.get()));
         self.len -= before - shard.len();
-        Index::shrink(shard);
+        self.shrink(self.hand / calls);
     }
 
-    fn shrink(shard: &mut HashTable<Entry>) {
-        if shard.capacity() > 256 && shard.len() < shard.capacity() / 8 {
-            shard.shrink_to(2 * shard.len(), Entry::spread);
+    fn shrink(&mut self, shard: usize) {
+        let (len, capacity) = (self.shards[shard].len(), self.shards[shard].capacity());
+        if capacity > 256 && len < capacity / 8 {
+            self.resize(shard, |sparse| sparse.shrink_to(2 * len, Entry::spread));
         }
+    }
+
+    /// Changes the memory of a shard. Nothing else may do so.
+    fn resize(&mut self, shard: usize, change: impl FnOnce(&mut HashTable<Entry>)) {
+        self.bytes -= self.shards[shard].allocation_size();
+        change(&mut self.shards[shard]);
+        self.bytes += self.shards[shard].allocation_size();
     }
 
     /// The number of places.
@@ -154,6 +167,37 @@ impl Index {
 
     /// The size in memory, with what the shards have room for.
     pub fn bytes(&self) -> usize {
-        self.shards.iter().map(HashTable::allocation_size).sum()
+        self.bytes
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[derive(Hash)]
+    struct Number(usize);
+
+    impl Sharded for Number {}
+
+    #[test]
+    fn the_memory_is_known_while_shards_grow_and_shrink() {
+        let checked = |index: &Index| {
+            assert_eq!(index.bytes(), index.shards.iter().map(HashTable::allocation_size).sum());
+            index.bytes()
+        };
+        let mut index = Index::of(2);
+        for place in 0..40_000 {
+            index.insert(Number(place), place);
+            if place % 2 == 1 {
+                index.remove(Number(place / 2), place / 2);
+            }
+            checked(&index);
+        }
+        let full = checked(&index.clone());
+        (21_000..40_000).for_each(|place| index.remove(Number(place), place));
+        let sparse = checked(&index);
+        (0..EVICTIONS).for_each(|_| index.retain(|_| false));
+        assert!(checked(&index) < sparse && sparse < full);
     }
 }
