@@ -152,7 +152,9 @@ fn a_paused_leader_serves_no_stale_reads() {
         let mut scenario = Scenario::start(seed, with_learner()).await;
         for round in 0..3 {
             let sleeper = scenario.cluster.leader().await;
-            let before = credited(&scenario, &scenario.cluster.client(0)).await.expect("an answer").0;
+            // This read opens the connection. The SDK sends nothing over a new one until the node has answered there.
+            let old = scenario.cluster.client_of(sleeper).within(CONVERGE_MAX);
+            let before = credited(&scenario, &old).await.expect("an answer").0;
             scenario.cluster.pause(sleeper);
             let others: Vec<usize> = NODES.into_iter().filter(|place| *place != sleeper).collect();
             let leader = wait_for(CONVERGE_MAX, "another leader", async || {
@@ -166,7 +168,6 @@ fn a_paused_leader_serves_no_stale_reads() {
             })
             .await;
             let receipt = credit(&scenario, &scenario.cluster.client_of(leader)).await;
-            let old = scenario.cluster.client_of(sleeper).within(CONVERGE_MAX);
             // The reads are sent while the old leader is paused. It answers them when it continues,
             // and still believes that it leads.
             let asked = join_all((0..ASKED).map(|_| credited(&scenario, &old)));

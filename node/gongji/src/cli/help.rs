@@ -174,12 +174,11 @@ mod tests {
     fn the_help_of_every_command_is_in_chinese() {
         let mut paths = vec![vec!["gongji"]];
         paths.extend(EXAMPLES.lines().map(|line| line.split(' ').collect()));
-        for path in paths {
-            for end in 1..=path.len().min(3) {
-                let shown = shown(path[..end].iter().copied().chain(["--help"]));
-                let english: Vec<&str> = shown.lines().filter(|line| is_english(line)).collect();
-                assert!(english.is_empty(), "{path:?}: {english:#?}");
-            }
+        let commands = paths.iter().flat_map(|path| (1..=path.len().min(3)).map(|end| &path[..end]));
+        for path in std::collections::BTreeSet::from_iter(commands) {
+            let shown = shown(path.iter().copied().chain(["--help"]));
+            let english: Vec<&str> = shown.lines().filter(|line| is_english(line)).collect();
+            assert!(english.is_empty(), "{path:?}: {english:#?}");
         }
     }
 
