@@ -6,6 +6,7 @@ set -eu
 cd "$(dirname "$0")/.."
 export UPDATE_GOLDENFILES=1
 # The other crates need the generated code to compile.
+cargo test --workspace --quiet --test generator
 cargo test --workspace --quiet --test proto
 cargo test --workspace --quiet --test ledger -- golden:: scripts::
 cargo test --workspace --quiet --lib -- notary openapi

@@ -19,7 +19,7 @@ build() {
   git worktree add --quiet --detach "$tree" "$2"
   if [ -n "${3:-}" ]; then
     # The patch changes the API, so the code that follows from it is written again.
-    (cd "$tree" && git apply --unidiff-zero "$3" && UPDATE_GOLDENFILES=1 cargo test --quiet --workspace --test proto generated)
+    (cd "$tree" && git apply --unidiff-zero "$3" && UPDATE_GOLDENFILES=1 cargo test --quiet --workspace --test generator)
   fi
   (cd "$tree" && "${cargo[@]}")
   mv target/debug/gongji "$programs/$1"

@@ -11,7 +11,7 @@ use client::Caller;
 use client::v1::transaction::Call;
 use client::v1::{self, set_quota::Expiry};
 use country::Family;
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::StdRng;
 use rand::seq::{IndexedRandom, SliceRandom};
 use rustix::process::Signal;

@@ -25,7 +25,7 @@ pub struct ReasonText {
 
 /// All reasons except `REASON_UNSPECIFIED`, in the order of the protos. Refusals of the ledger come
 /// first, by precedence.
-pub const CATALOGUE: &[ReasonText] = include!(concat!(env!("OUT_DIR"), "/catalogue.rs"));
+pub const CATALOGUE: &[ReasonText] = include!("../generated/catalogue.rs");
 
 /// The texts for a missing reason.
 const UNSPECIFIED: ReasonText = ReasonText {

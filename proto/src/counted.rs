@@ -36,7 +36,7 @@ struct Field {
     inner: Option<usize>,
 }
 
-static HOLDERS: &[ListMessage] = include!(concat!(env!("OUT_DIR"), "/lists.rs"));
+static HOLDERS: &[ListMessage] = include!("../generated/lists.rs");
 
 /// The protobuf codec with limited lists.
 #[derive(Clone, Copy, Debug)]

@@ -88,7 +88,7 @@ mod generated {
     };
     use crate::v1::*;
 
-    include!(concat!(env!("OUT_DIR"), "/encoded.rs"));
+    include!("../generated/encoded.rs");
 }
 
 #[cfg(test)]

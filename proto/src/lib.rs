@@ -10,6 +10,7 @@ pub mod checked;
 pub mod counted;
 pub mod defaults;
 pub mod encoded;
+mod erased;
 pub mod status;
 
 use std::fmt;
@@ -25,11 +26,11 @@ pub const BY_PARTY: &str = "party";
 /// Messages, services and enums of package `gongji.v1`.
 #[allow(missing_docs, clippy::all)]
 pub mod v1 {
-    tonic::include_proto!("gongji.v1");
+    include!("../generated/v1.rs");
 }
 
 /// The Chinese names of fields and of values of enumerations. Reasons have theirs in the [`catalogue`].
-pub const CHINESE: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/chinese.rs"));
+pub const CHINESE: &[(&str, &str)] = include!("../generated/chinese.rs");
 
 impl v1::Settled {
     /// True if accounts and quotas have paid everything. Otherwise, the patient must pay `cash` at
@@ -68,4 +69,4 @@ impl fmt::Display for v1::Hint {
 
 /// The encoded descriptors of the API, with comments and custom options. They are used for
 /// reflection, for JSON and for documentation.
-pub const DESCRIPTORS: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/descriptors.bin"));
+pub const DESCRIPTORS: &[u8] = include_bytes!("../generated/descriptors.bin");

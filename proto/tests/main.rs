@@ -1,6 +1,5 @@
-//! Tests of the API, and the generator of the code that follows from it.
+//! Tests of the API.
 
 mod fuzz;
-mod generated;
 mod stable;
 mod status;

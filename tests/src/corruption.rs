@@ -1,6 +1,6 @@
 //! Copies the files of a stopped node, and damages them.
 
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 use std::path::{Path, PathBuf};
@@ -46,7 +46,7 @@ pub fn files(folder: &Path) -> Vec<(PathBuf, u64)> {
 }
 
 /// Picks a file. Half of the time every file is equally likely, else every byte is.
-pub fn pick_file<'a>(files: &'a [(PathBuf, u64)], rng: &mut impl Rng) -> &'a (PathBuf, u64) {
+pub fn pick_file<'a>(files: &'a [(PathBuf, u64)], rng: &mut impl RngExt) -> &'a (PathBuf, u64) {
     let by_length = rng.random_bool(0.5);
     let picked = files.choose_weighted(rng, |(_, length)| if by_length { *length } else { 1 });
     picked.expect("a file that is not empty")

@@ -14,7 +14,7 @@ use crate::scenario::Scenario;
 use crate::traffic::LoadConfig;
 use clap::Args;
 use futures::FutureExt;
-use rand::Rng;
+use rand::RngExt;
 use std::panic::AssertUnwindSafe;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;

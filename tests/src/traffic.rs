@@ -6,7 +6,7 @@ use client::{Client, Outcome, Reason};
 use country::{
     Ask, Family, Habits, Kind, Mix, Traffic, accept, propose, reduce_quota, release, set_quota, yuan,
 };
-use rand::Rng;
+use rand::RngExt;
 use rand::seq::IndexedRandom;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

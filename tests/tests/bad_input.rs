@@ -9,7 +9,7 @@ use client::{Caller, Reason};
 use proto::counted::{BATCH_MAX, Counted};
 use proto::encoded::{EncodedBatch, EncodedResults};
 use proto::status::{field_of, reason_of};
-use rand::{Rng, RngCore};
+use rand::{Rng, RngExt};
 use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::time::Duration;

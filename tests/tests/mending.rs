@@ -1,7 +1,7 @@
 //! Nodes mend damaged files without a person, while they run and when they start.
 
 use client::v1::NodeStatus;
-use rand::Rng;
+use rand::RngExt;
 use rand::seq::IndexedRandom;
 use std::collections::BTreeMap;
 use std::fs::File;

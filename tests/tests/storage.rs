@@ -3,7 +3,7 @@
 use node::raft::log::{LogSettings, LogStore};
 use openraft::RaftLogReader;
 use openraft::storage::{IOFlushed, RaftLogStorage};
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom;
 use std::collections::BTreeMap;

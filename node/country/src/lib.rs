@@ -12,7 +12,7 @@ use client::v1::set_quota::Expiry;
 use client::v1::{self, transaction::Call};
 use client::{Caller, InstitutionKind, Insurance, Kinship, KinshipScope, RequestId, Yuan};
 use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 /// A request, with the one who makes it.
@@ -122,7 +122,7 @@ pub fn refund(paid: &Paid, fen: u64) -> Ask {
 // ---- People ----
 
 /// A random person.
-pub fn person(rng: &mut impl Rng) -> String {
+pub fn person(rng: &mut impl RngExt) -> String {
     uuid::Builder::from_random_bytes(rng.random()).into_uuid().to_string()
 }
 

@@ -9,7 +9,7 @@ use client::v1::{self, transaction::Call};
 use client::{Caller, Premium, Reason, Yuan};
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};

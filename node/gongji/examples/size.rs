@@ -24,7 +24,7 @@ use node::raft::Member;
 use node::state::batch::Batch;
 use node::state::{Entry, LogId, State, StateSettings};
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use std::collections::VecDeque;
 use std::path::Path;
 use std::time::{Duration, Instant};

@@ -94,7 +94,7 @@ mod tests {
     use super::*;
     use ledger::audit::Sheet;
     use rand::rngs::SmallRng;
-    use rand::{Rng, SeedableRng};
+    use rand::{RngExt, SeedableRng};
 
     #[test]
     fn numbers_that_left_memory_come_back() {

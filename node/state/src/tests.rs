@@ -16,7 +16,7 @@ use super::*;
 use ledger::codec;
 use log::{Author, Shape, TestLog};
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use std::collections::BTreeMap;
 
 /// Settings that make much happen soon, and checkpoints only when they are asked for.

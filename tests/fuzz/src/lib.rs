@@ -22,7 +22,7 @@ mod mutate;
 
 pub use mutate::Mutator;
 
-use rand::Rng;
+use rand::RngExt;
 use rand::SeedableRng;
 use rand::rngs::SmallRng;
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,6 +1,6 @@
 //! Creates new inputs from old ones.
 
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::SmallRng;
 
 /// The largest input.

@@ -8,7 +8,7 @@ use crate::corruption::{self, copy_folder};
 use crate::harness::wait_for;
 use crate::program;
 use client::v1::Warning;
-use rand::Rng;
+use rand::RngExt;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};

@@ -9,7 +9,7 @@ use crate::harness::wait_for;
 use crate::program;
 use crate::sim::coverage::Phase;
 use client::v1::Role;
-use rand::Rng;
+use rand::RngExt;
 use rand::seq::IndexedRandom;
 use std::time::{Duration, Instant};
 use tokio::task::JoinHandle;

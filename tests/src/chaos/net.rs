@@ -5,7 +5,7 @@ use super::pass::{FULL_JOURNAL, FaultResult, KEEP, Pass, SERVE_MAX};
 use super::proxy::{LinkEnd, Rule};
 use crate::harness::wait_for;
 use client::Error;
-use rand::Rng;
+use rand::RngExt;
 use rand::seq::IndexedRandom;
 use std::time::Duration;
 use tokio::time::sleep;
@@ -148,7 +148,7 @@ impl Pass {
         let voters = self.voters_of(&others).await;
         for time in 1..=FLAPS {
             let rule = self.random_cut();
-            let away: Vec<usize> = voters.choose_multiple(&mut self.rng, 3).copied().collect();
+            let away: Vec<usize> = voters.sample(&mut self.rng, 3).copied().collect();
             self.proxy.set(&between(&[leader], &away), rule);
             let (cut, whole) = (self.rng.random_range(100..900), self.rng.random_range(50..300));
             self.while_disturbed(Fault::Flapping, async {

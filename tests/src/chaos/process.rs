@@ -10,7 +10,7 @@ use crate::attack::ConnectionFlood;
 use crate::harness::wait_for;
 use crate::program;
 use client::v1::{HandOverRequest, Warning};
-use rand::Rng;
+use rand::RngExt;
 use std::path::Path;
 use std::time::Duration;
 use tokio::time::sleep;

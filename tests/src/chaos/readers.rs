@@ -6,7 +6,7 @@ use crate::read_values::{ObservedRead, ReadValue};
 use crate::recorder::World;
 use client::Client;
 use parking_lot::Mutex;
-use rand::Rng;
+use rand::RngExt;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;

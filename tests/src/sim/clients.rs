@@ -17,7 +17,7 @@ use node::raft::NodeId;
 use node::read::Freshness;
 use node::state::batch::Answers;
 use parking_lot::Mutex;
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom;
 use std::sync::Arc;

@@ -9,7 +9,7 @@ use ledger::Policy;
 use node::raft::consensus::RaftSettings;
 use node::raft::log::LogSettings;
 use node::state::StateSettings;
-use rand::Rng;
+use rand::RngExt;
 use std::time::Duration;
 
 /// The time in which nodes read all their files, in seeds in which they do.

@@ -9,7 +9,7 @@
 //! If a sync failed because the disk was full, a random part of its data is on the disk. That holds
 //! after kill -9 too.
 
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::SmallRng;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};

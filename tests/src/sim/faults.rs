@@ -20,7 +20,7 @@ use crate::sim::scheduler;
 use clap::ValueEnum;
 use node::raft::NodeId;
 use parking_lot::Mutex;
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom;
 use std::collections::BTreeSet;

@@ -23,7 +23,7 @@ use node::service::peer::PeerService;
 use node::trust::identity::Identity;
 use parking_lot::Mutex;
 use proto::v1::peer_server::PeerServer;
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::SmallRng;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -6,7 +6,7 @@ use client::v1;
 use country::{Ask, Family, Habits, Kind, Mix, Plan, Traffic};
 use ledger::{Answer, Outcome, Policy, Stamp, Transaction};
 use node::wire;
-use rand::Rng;
+use rand::RngExt;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 const AREAS: [&str; 4] = ["320500", "410100", "370100", "340100"];

@@ -7,7 +7,7 @@ use futures::future::BoxFuture;
 use node::platform::fault::Fault;
 use node::platform::{SimulatedMachine, Synced, Table};
 use parking_lot::Mutex;
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::SmallRng;
 use std::io;
 use std::path::{Path, PathBuf};

@@ -12,7 +12,7 @@ use openraft::EntryPayload;
 use openraft::alias::{EntryOf, LogIdOf, VoteOf};
 use openraft::impls::leader_id_adv::LeaderId;
 use openraft::storage::{IOFlushed, RaftLogStorage};
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::SmallRng;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

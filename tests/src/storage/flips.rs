@@ -5,7 +5,7 @@ use crate::corruption;
 use crate::storage::check::{CheckError, check};
 use crate::storage::crash_host::Promised;
 use crate::storage::script::Script;
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::SmallRng;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

@@ -6,7 +6,7 @@
 //! have any length in between. The recorded operations must explain the difference between two
 //! looks at the folder; else `take` panics.
 
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::SmallRng;
 use rustix::fs::inotify::{self, CreateFlags, ReadFlags, WatchFlags};
 use rustix::io::Errno;

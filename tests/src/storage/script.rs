@@ -6,7 +6,7 @@ use client::{Caller, v1};
 use ledger::digest::Digest;
 use ledger::{Answer, At, Policy, Stamp, State, Transaction};
 use node::state::batch::Batch;
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::SmallRng;
 
 /// One log entry.

@@ -7,7 +7,7 @@ use super::hospital::{front, message, msgid, standing};
 use super::passing::incidents;
 use super::platform::closed;
 use futures::future::{join, join_all};
-use rand::Rng;
+use rand::RngExt;
 use serde_json::{Value, json};
 use testbed::cluster::CONVERGE_MAX;
 use testbed::poll;

@@ -15,7 +15,7 @@ use futures::future::{join, join_all};
 use gateway::signature::XCa;
 use gateway::{Gateway, PersonKey, Settings};
 use parking_lot::Mutex;
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::StdRng;
 use serde_json::{Value, json};
 use std::collections::HashSet;
@@ -98,7 +98,7 @@ impl Window<'_> {
     }
 
     /// A new id of a message. Programs count in each window, or end in a constant number.
-    fn msgid(&mut self, patient: &str) -> String {
+    async fn msgid(&mut self, patient: &str) -> String {
         loop {
             self.messages += 1;
             let number = match self.institution {
@@ -110,7 +110,8 @@ impl Window<'_> {
             if self.town.used.lock().insert([msgid.clone(), patient.to_owned()]) {
                 return msgid;
             }
-            std::thread::yield_now();
+            // The id has the time in seconds. Other windows go on meanwhile.
+            tokio::time::sleep(Duration::from_millis(20)).await;
         }
     }
 
@@ -154,7 +155,7 @@ impl Window<'_> {
     /// Sends a message until there is an answer, with a new id each time.
     async fn ask(&mut self, infno: &str, patient: &str, input: Value) -> Value {
         loop {
-            let msgid = self.msgid(patient);
+            let msgid = self.msgid(patient).await;
             if let Some(answer) = self.send(infno, &msgid, input.clone()).await {
                 return answer;
             }
@@ -183,7 +184,7 @@ impl Window<'_> {
             "medfee_sumamt": amount, "acct_used_flag": "1", "insutype": insurance, "med_type": kind}});
         let foreseen = self.ask(self.infno("2206"), patient, data.clone()).await;
         self.read(&foreseen);
-        let (infno, msgid) = (self.infno("2207"), self.msgid(patient));
+        let (infno, msgid) = (self.infno("2207"), self.msgid(patient).await);
         let Some(answer) = self.send(infno, &msgid, data).await else {
             self.reverse(infno, &msgid, patient).await;
             return None;
@@ -203,7 +204,7 @@ impl Window<'_> {
         let is_without = answer["warn_msg"].as_str().is_some_and(|text| text.contains("无法连接"));
         self.town.without_ledger.fetch_add(is_without.into(), Ordering::Relaxed);
         if self.rng.random_bool(0.3) {
-            let (infno, msgid) = (self.infno("2208"), self.msgid(patient));
+            let (infno, msgid) = (self.infno("2208"), self.msgid(patient).await);
             let data = json!({"data": {"psn_no": patient, "setl_id": entry.setl_id, "mdtrt_id": visit}});
             match self.send(infno, &msgid, data).await {
                 Some(answer) if answer["infcode"] == 0 => {

@@ -5,7 +5,7 @@ use super::hospital::{killed_after, message, msgid, standing, started};
 use super::platform::Platform;
 use client::Client;
 use gateway::Settings;
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::StdRng;
 use serde_json::{Value, json};
 use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};

@@ -9,7 +9,7 @@ use axum::response::{IntoResponse, Response};
 use encoding_rs::{GB18030, UTF_8};
 use gateway::signature::{Family, XCa};
 use parking_lot::Mutex;
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::StdRng;
 use serde_json::{Value, json};
 use std::sync::Arc;

@@ -8,7 +8,7 @@ use super::{country, message_time, sandbox};
 use client::Client;
 use gateway::signature::{Csb, Family, Key, Tif};
 use gateway::{Gateway, PersonKey};
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::StdRng;
 use serde_json::{Value, json};
 use std::time::SystemTime;

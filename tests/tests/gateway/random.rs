@@ -6,7 +6,7 @@ use super::national::{National, fen};
 use super::{ask, country, message_time};
 use client::Yuan;
 use gateway::PersonKey;
-use rand::Rng;
+use rand::RngExt;
 use rand::seq::IndexedRandom;
 use serde_json::{Value, json};
 use std::collections::HashSet;

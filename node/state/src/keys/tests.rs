@@ -3,7 +3,7 @@
 use super::*;
 use crate::tests::memory;
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use std::collections::BTreeSet;
 
 fn key(set: u8, number: u64, place: u8) -> StoredKey {

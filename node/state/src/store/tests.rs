@@ -6,7 +6,7 @@ use crate::parts::FILES_MAX;
 use crate::tests::{copy_dir, memory};
 use ledger::digest::Digest;
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::os::unix::fs::FileExt;

@@ -1,4 +1,4 @@
-// Generated from the API by proto/tests/generated.rs. `scripts/golden.sh` writes it again.
+// Generated from the API by proto/generator. `scripts/golden.sh` writes it again.
 
 use super::*;
 #[cfg(test)]

@@ -1,4 +1,4 @@
-// Generated from the API by proto/tests/generated.rs. `scripts/golden.sh` writes it again.
+// Generated from the API by proto/generator. `scripts/golden.sh` writes it again.
 
 #![allow(clippy::needless_update, reason = "some messages have only a part of the facts")]
 

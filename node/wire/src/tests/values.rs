@@ -3,13 +3,13 @@
 use super::*;
 use ledger::decision::{Legs, Skipped};
 use ledger::digest::Digest;
-use rand::rngs::StdRng;
+use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 /// The source of random values.
 pub struct Chance {
-    rng: StdRng,
+    rng: SmallRng,
     /// True if each type has only two values, so that equal ones are common.
     is_narrow: bool,
 }
@@ -17,7 +17,7 @@ pub struct Chance {
 impl Chance {
     /// All values are possible.
     pub fn wide(seed: u64) -> Chance {
-        Chance { rng: StdRng::seed_from_u64(seed), is_narrow: false }
+        Chance { rng: SmallRng::seed_from_u64(seed), is_narrow: false }
     }
 
     /// Each type has two values.
@@ -25,9 +25,9 @@ impl Chance {
         Chance { is_narrow: true, ..Chance::wide(seed) }
     }
 
-    fn make<T>(&mut self, make: impl FnOnce(&mut StdRng) -> T) -> T {
+    fn make<T>(&mut self, make: impl FnOnce(&mut SmallRng) -> T) -> T {
         match self.is_narrow {
-            true => make(&mut StdRng::seed_from_u64(self.rng.random_range(0..2))),
+            true => make(&mut SmallRng::seed_from_u64(self.rng.random_range(0..2))),
             false => make(&mut self.rng),
         }
     }
@@ -72,7 +72,7 @@ macro_rules! random_values {
     ($($kind:ty: $make:expr;)*) => {$(
         impl Random for $kind {
             fn random(from: &mut Chance) -> $kind {
-                let make: fn(&mut StdRng) -> $kind = $make;
+                let make: fn(&mut SmallRng) -> $kind = $make;
                 from.make(make)
             }
         }
@@ -138,7 +138,7 @@ random_values! {
 const DIGITS: &str = "0123456789";
 const LETTERS: &str = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
 
-fn text_of(rng: &mut StdRng, length: std::ops::RangeInclusive<usize>, letters: &str) -> String {
+fn text_of(rng: &mut SmallRng, length: std::ops::RangeInclusive<usize>, letters: &str) -> String {
     let letters = letters.as_bytes();
     let length = rng.random_range(length);
     (0..length).map(|_| char::from(*letters.choose(rng).expect("letters"))).collect()

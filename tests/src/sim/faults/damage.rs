@@ -6,7 +6,7 @@ use crate::sim::config::SCRUB_ROUND;
 use crate::sim::coverage::FaultEffect;
 use crate::sim::nodes::FlippedBit;
 use node::raft::NodeId;
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom;
 use std::os::unix::fs::FileExt;

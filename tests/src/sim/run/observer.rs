@@ -11,7 +11,7 @@ use node::raft::consensus::Role;
 use node::raft::{NodeId, clocks};
 use proto::encoded::ledger_server::Ledger;
 use proto::v1::watch_response::Kind;
-use rand::Rng;
+use rand::RngExt;
 use rand::seq::IndexedRandom;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;

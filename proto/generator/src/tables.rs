@@ -1,82 +1,11 @@
-//! Compiles the protos with protox, so that no protoc is needed.
-//!
-//! The results are the Rust types and services, the encoded descriptors, the error catalogue, a table of the
-//! lists in requests, and the Chinese names. The descriptors keep comments and custom options, which prost's
-//! own types would drop.
+//! The tables that follow from the API: the error catalogue, the lists in requests, and the Chinese names.
 
-use prost_build::{Service, ServiceGenerator};
 use prost_reflect::{DescriptorPool, DynamicMessage, Kind, MessageDescriptor, Value};
 use std::error::Error;
 use std::fmt::Write as _;
-use std::path::PathBuf;
-use std::{env, fs};
-
-/// The main files. Their imports are compiled, too.
-const FILES: &[&str] =
-    &["gongji/v1/ledger.proto", "gongji/v1/query.proto", "gongji/v1/cluster.proto", "gongji/v1/peer.proto"];
-
-fn main() -> Result<(), Box<dyn Error>> {
-    println!("cargo:rerun-if-changed=gongji");
-    let out = PathBuf::from(env::var("OUT_DIR")?);
-
-    let mut compiler = protox::Compiler::new(["."])?;
-    compiler.include_imports(true).include_source_info(true).open_files(FILES)?;
-    let bytes = compiler.encode_file_descriptor_set();
-    fs::write(out.join("descriptors.bin"), &bytes)?;
-    let pool = DescriptorPool::decode(bytes.as_slice())?;
-    fs::write(out.join("catalogue.rs"), catalogue(&pool)?)?;
-    fs::write(out.join("lists.rs"), lists(&pool)?)?;
-    fs::write(out.join("chinese.rs"), chinese(&pool)?)?;
-
-    let services = Services {
-        encoded: (counted().build_client(false).service_generator(), out.join("encoded.rs")),
-        counted: counted().service_generator(),
-        query: counted().generate_default_stubs(true).service_generator(),
-        checked: tonic_prost_build::configure().codec_path("crate::checked::Checked").service_generator(),
-    };
-    let mut messages = prost_build::Config::new();
-    messages
-        .bytes(["."])
-        // The table of lists is found by the name of the request.
-        .enable_type_names()
-        .service_generator(Box::new(services))
-        .compile_fds(compiler.file_descriptor_set())?;
-    Ok(())
-}
-
-fn counted() -> tonic_prost_build::Builder {
-    tonic_prost_build::configure().codec_path("crate::counted::Counted")
-}
-
-/// Selects the codecs: limited lists for the services for clients, and checksums for messages
-/// between nodes.
-struct Services {
-    /// The server of `Ledger` a second time, for the module `encoded`, and its file.
-    encoded: (Box<dyn ServiceGenerator>, PathBuf),
-    counted: Box<dyn ServiceGenerator>,
-    /// Servers of tests answer a few queries only. The node has an answer for each method in `queries`.
-    query: Box<dyn ServiceGenerator>,
-    checked: Box<dyn ServiceGenerator>,
-}
-
-impl ServiceGenerator for Services {
-    fn generate(&mut self, service: Service, code: &mut String) {
-        if service.proto_name == "Ledger" {
-            let ((generator, path), mut server) = (&mut self.encoded, String::new());
-            generator.generate(service.clone(), &mut server);
-            generator.finalize(&mut server);
-            fs::write(path, server).expect("cargo has made the folder");
-        }
-        match service.proto_name.as_str() {
-            "Peer" => self.checked.generate(service, code),
-            "Query" => self.query.generate(service, code),
-            _ => self.counted.generate(service, code),
-        }
-    }
-}
 
 /// Writes the error catalogue as the elements of a Rust array, in the order of the proto.
-fn catalogue(pool: &DescriptorPool) -> Result<String, Box<dyn Error>> {
+pub fn catalogue(pool: &DescriptorPool) -> Result<String, Box<dyn Error>> {
     let reasons = pool.get_enum_by_name("gongji.v1.Reason").ok_or("no enum Reason")?;
     let option = pool.get_extension_by_name("gongji.v1.reason_text").ok_or("no option reason_text")?;
     let mut code = String::from("&[\n");
@@ -110,7 +39,7 @@ fn catalogue(pool: &DescriptorPool) -> Result<String, Box<dyn Error>> {
 
 /// Writes the messages that have lists, directly or in inner messages, as the elements of a Rust
 /// array.
-fn lists(pool: &DescriptorPool) -> Result<String, Box<dyn Error>> {
+pub fn lists(pool: &DescriptorPool) -> Result<String, Box<dyn Error>> {
     let methods = pool.services().flat_map(|service| service.methods().collect::<Vec<_>>());
     let requests: Vec<MessageDescriptor> = methods.map(|method| method.input()).collect();
     let mut found: Vec<MessageDescriptor> = Vec::new();
@@ -159,7 +88,7 @@ fn lists(pool: &DescriptorPool) -> Result<String, Box<dyn Error>> {
 }
 
 /// Writes the Chinese names of fields and values as the elements of a Rust array. Each name has one.
-fn chinese(pool: &DescriptorPool) -> Result<String, Box<dyn Error>> {
+pub fn chinese(pool: &DescriptorPool) -> Result<String, Box<dyn Error>> {
     let extension = |name: &str| pool.get_extension_by_name(name).ok_or(format!("no option {name}"));
     let (of_field, of_value) = (extension("gongji.v1.zh")?, extension("gongji.v1.word_zh")?);
     let fields = pool.all_messages().flat_map(|message| message.fields().collect::<Vec<_>>());

@@ -1,0 +1,97 @@
+//! Writes the code that follows from the API, and checks that the committed files are up to date.
+//!
+//! The files are plain Rust and stand in the repository, so that grep, rustfmt and editors find every method. This
+//! program needs none of them, so it runs even while the other crates do not compile.
+
+mod messages;
+mod queries;
+mod tables;
+mod verbs;
+
+use prost_reflect::{DescriptorPool, MessageDescriptor};
+use std::error::Error;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::{env, fs};
+
+const HEAD: &str = "// Generated from the API by proto/generator. `scripts/golden.sh` writes it again.\n\n";
+
+/// The main files of the API. Their imports are compiled, too.
+const FILES: &[&str] =
+    &["gongji/v1/ledger.proto", "gongji/v1/query.proto", "gongji/v1/cluster.proto", "gongji/v1/peer.proto"];
+
+#[test]
+fn the_generated_files_follow_from_the_api() -> Result<(), Box<dyn Error>> {
+    let mut compiler = protox::Compiler::new([path("proto")])?;
+    compiler.include_imports(true).include_source_info(true).open_files(FILES)?;
+    // These bytes keep the custom options, which prost's own types would drop.
+    let descriptors = compiler.encode_file_descriptor_set();
+    let api = DescriptorPool::decode(descriptors.as_slice())?;
+    let (v1, encoded) = messages::code(compiler.file_descriptor_set())?;
+    let headed = |code: String| format!("{HEAD}{}\n", code.trim_end()).into_bytes();
+    let included = [
+        ("proto/generated/descriptors.bin", descriptors),
+        ("proto/generated/v1.rs", headed(v1)),
+        ("proto/generated/encoded.rs", headed(encoded)),
+        ("proto/generated/catalogue.rs", headed(tables::catalogue(&api)?)),
+        ("proto/generated/lists.rs", headed(tables::lists(&api)?)),
+        ("proto/generated/chinese.rs", headed(tables::chinese(&api)?)),
+    ];
+    for (name, bytes) in included {
+        if fs::read(path(name)).unwrap_or_default() != bytes {
+            update(name, &bytes);
+        }
+    }
+    let modules = [
+        ("client/src/call/verbs.rs", verbs::sdk(&api)),
+        ("client/src/query/records.rs", queries::sdk_records(&api)),
+        ("client/src/query/pages/lists.rs", queries::sdk_lists(&api)),
+        ("node/gongji/src/cli/query/records.rs", queries::commands(&api)),
+        ("node/src/service/query/methods.rs", queries::service(&api)),
+        ("node/wire/src/calls/verbs.rs", verbs::calls(&api)),
+        ("node/wire/src/events/kinds.rs", verbs::events(&api)),
+        ("node/wire/src/invoice/books.rs", verbs::books(&api)),
+    ];
+    for (name, code) in modules {
+        let code = format!("{HEAD}{code}");
+        if unformatted(&fs::read_to_string(path(name)).unwrap_or_default()) != unformatted(&code) {
+            update(name, code.as_bytes());
+            let formatted = Command::new("rustfmt").args(["--edition", "2024"]).arg(path(name)).status();
+            assert!(formatted.expect("rustfmt is installed").success(), "{name} is not Rust");
+        }
+    }
+    Ok(())
+}
+
+/// A path in the workspace.
+fn path(name: &str) -> PathBuf {
+    // Copies of the workspace may share this program, so the folder is not compiled in.
+    Path::new(&env::var_os("CARGO_MANIFEST_DIR").expect("cargo runs the test")).join("../..").join(name)
+}
+
+/// Replaces a file that is out of date, or fails if that was not asked for.
+fn update(name: &str, bytes: &[u8]) {
+    assert!(env::var_os("UPDATE_GOLDENFILES").is_some(), "{name} is out of date: run scripts/golden.sh");
+    fs::write(path(name), bytes).expect("the file is writable");
+}
+
+/// Code without the signs that rustfmt adds and removes. So the check needs no rustfmt.
+fn unformatted(code: &str) -> String {
+    code.chars().filter(|sign| !sign.is_whitespace() && !",{}".contains(*sign)).collect()
+}
+
+/// The code for each item, one behind the other.
+fn each<T>(items: impl IntoIterator<Item = T>, code: impl Fn(T) -> String) -> String {
+    items.into_iter().map(code).collect()
+}
+
+fn message(api: &DescriptorPool, name: &str) -> MessageDescriptor {
+    api.get_message_by_name(&format!("gongji.v1.{name}")).unwrap_or_else(|| panic!("no message {name}"))
+}
+
+/// `GetOffer` becomes `get_offer`.
+fn snake_case(name: &str) -> String {
+    let before = |letter: char| letter.is_uppercase().then_some('_');
+    let letters = name.chars().flat_map(|letter| before(letter).into_iter().chain(letter.to_lowercase()));
+    letters.skip(1).collect()
+}

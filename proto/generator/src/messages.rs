@@ -1,0 +1,63 @@
+//! The messages and services, as prost and tonic write them.
+
+use prost_build::{Service, ServiceGenerator};
+use prost_types::FileDescriptorSet;
+use std::path::PathBuf;
+use std::{fs, io};
+
+/// The code of `proto::v1`, and that of the server in `proto::encoded`.
+pub fn code(api: FileDescriptorSet) -> io::Result<(String, String)> {
+    let folder = tempfile::tempdir()?;
+    let encoded = folder.path().join("encoded.rs");
+    prost_build::Config::new()
+        .out_dir(folder.path())
+        .bytes(["."])
+        // The table of lists is found by the name of the request.
+        .enable_type_names()
+        .service_generator(Box::new(Services { encoded: encoded.clone() }))
+        .compile_fds(api)?;
+    Ok((fs::read_to_string(folder.path().join("gongji.v1.rs"))?, fs::read_to_string(encoded)?))
+}
+
+/// Selects the codecs: limited lists for the services for clients, and checksums for messages between nodes.
+struct Services {
+    /// The file for a second server of `Ledger`.
+    encoded: PathBuf,
+}
+
+impl ServiceGenerator for Services {
+    fn generate(&mut self, service: Service, code: &mut String) {
+        let by = |builder: tonic_prost_build::Builder| {
+            let mut code = String::new();
+            builder.service_generator().generate(service.clone(), &mut code);
+            code
+        };
+        let counted = || tonic_prost_build::configure().codec_path("crate::counted::Counted");
+        *code += &match service.proto_name.as_str() {
+            // Payments take this way, so their messages are not boxed.
+            "Ledger" => {
+                fs::write(&self.encoded, by(counted().build_client(false))).expect("the folder exists");
+                by(counted())
+            }
+            "Peer" => erased(&by(tonic_prost_build::configure().codec_path("crate::checked::Checked"))),
+            // Servers of tests answer a few queries only. The node has an answer for each method in `queries`.
+            "Query" => erased(&by(counted().generate_default_stubs(true))),
+            _ => erased(&by(counted())),
+        };
+    }
+}
+
+/// Leads the unary methods of a service through `proto::erased`.
+fn erased(service: &str) -> String {
+    let replace = |code: &str, old: &str, new: &str| {
+        assert!(code.contains(old), "tonic no longer writes `{old}`");
+        code.replace(old, new)
+    };
+    let service = replace(service, "self.inner.unary(", "crate::erased::call(&mut self.inner, ");
+    let service = replace(&service, "grpc.unary(method,", "grpc.unary(crate::erased::method(codec, method),");
+    let method = |code: &str| match code.contains("grpc.unary(") {
+        true => replace(code, "server::Grpc::new(codec)", "server::Grpc::new(crate::erased::codec(&codec))"),
+        false => code.to_owned(),
+    };
+    service.split_inclusive("let codec = ").map(method).collect()
+}
