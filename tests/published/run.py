@@ -76,7 +76,7 @@ def install(needs: list[str], *command: str | Path) -> None:
 def python() -> Path:
     """A Python with the packages of all programs."""
     made = TOOLS / "bin/python"
-    command = f"'{sys.executable}' -m venv '{TOOLS}' && '{made}' -m pip install --quiet {' '.join(PACKAGES)}"
+    command = f"'{sys.executable}' -m venv '{TOOLS}' && '{made}' -m pip install -q --no-compile {' '.join(PACKAGES)}"
     install([str(TOOLS / "bin" / name) for name in ("openapi-generator-cli", "schemathesis")], "sh", "-c", command)
     return made
 
