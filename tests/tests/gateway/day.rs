@@ -98,7 +98,7 @@ impl Window<'_> {
     }
 
     /// A new id of a message. Programs count in each window, or end in a constant number.
-    async fn msgid(&mut self, patient: &str) -> String {
+    fn msgid(&mut self, patient: &str) -> String {
         loop {
             self.messages += 1;
             let number = match self.institution {
@@ -110,8 +110,7 @@ impl Window<'_> {
             if self.town.used.lock().insert([msgid.clone(), patient.to_owned()]) {
                 return msgid;
             }
-            // The id has the time in seconds. Other windows go on meanwhile.
-            tokio::time::sleep(Duration::from_millis(20)).await;
+            std::thread::yield_now();
         }
     }
 
@@ -155,7 +154,7 @@ impl Window<'_> {
     /// Sends a message until there is an answer, with a new id each time.
     async fn ask(&mut self, infno: &str, patient: &str, input: Value) -> Value {
         loop {
-            let msgid = self.msgid(patient).await;
+            let msgid = self.msgid(patient);
             if let Some(answer) = self.send(infno, &msgid, input.clone()).await {
                 return answer;
             }
@@ -184,7 +183,7 @@ impl Window<'_> {
             "medfee_sumamt": amount, "acct_used_flag": "1", "insutype": insurance, "med_type": kind}});
         let foreseen = self.ask(self.infno("2206"), patient, data.clone()).await;
         self.read(&foreseen);
-        let (infno, msgid) = (self.infno("2207"), self.msgid(patient).await);
+        let (infno, msgid) = (self.infno("2207"), self.msgid(patient));
         let Some(answer) = self.send(infno, &msgid, data).await else {
             self.reverse(infno, &msgid, patient).await;
             return None;
@@ -204,7 +203,7 @@ impl Window<'_> {
         let is_without = answer["warn_msg"].as_str().is_some_and(|text| text.contains("无法连接"));
         self.town.without_ledger.fetch_add(is_without.into(), Ordering::Relaxed);
         if self.rng.random_bool(0.3) {
-            let (infno, msgid) = (self.infno("2208"), self.msgid(patient).await);
+            let (infno, msgid) = (self.infno("2208"), self.msgid(patient));
             let data = json!({"data": {"psn_no": patient, "setl_id": entry.setl_id, "mdtrt_id": visit}});
             match self.send(infno, &msgid, data).await {
                 Some(answer) if answer["infcode"] == 0 => {
