@@ -69,7 +69,7 @@ fn path(name: &str) -> PathBuf {
     Path::new(&env::var_os("CARGO_MANIFEST_DIR").expect("cargo runs the test")).join("../..").join(name)
 }
 
-/// Replaces a file that is out of date, or fails if that was not asked for.
+/// Replaces a file that is out of date, missing or unreadable, or fails if that was not asked for.
 fn update(name: &str, bytes: &[u8]) {
     assert!(env::var_os("UPDATE_GOLDENFILES").is_some(), "{name} is out of date: run scripts/golden.sh");
     fs::write(path(name), bytes).expect("the file is writable");
