@@ -5,26 +5,42 @@ use crate::cluster::Processes;
 use std::fs;
 use std::net::SocketAddrV4;
 
-/// The node whose process has connected from `from` to `to`, or none.
-pub fn find(from: SocketAddrV4, to: SocketAddrV4, processes: &Processes) -> Option<usize> {
-    let inode = inode(&fs::read_to_string("/proc/net/tcp").ok()?, from, to)?;
-    let socket = format!("socket:[{inode}]");
+/// The holder of a connection's socket.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Dialer {
+    /// The node at this place.
+    Node(usize),
+    /// No known node.
+    Unknown,
+    /// Nobody, because the socket is closed.
+    Gone,
+}
+
+/// Finds the process that has connected from `from` to `to`.
+pub fn find(from: SocketAddrV4, to: SocketAddrV4, processes: &Processes) -> Dialer {
+    let table = fs::read_to_string("/proc/net/tcp").unwrap_or_default();
+    let socket = match inode(&table, from, to) {
+        // A reader can miss a line while the table changes.
+        None => return Dialer::Unknown,
+        Some(0) => return Dialer::Gone,
+        Some(inode) => format!("socket:[{inode}]"),
+    };
     let known: Vec<(u32, usize)> = processes.lock().iter().map(|(id, place)| (*id, *place)).collect();
     let holds = |id: u32| {
         let Ok(open) = fs::read_dir(format!("/proc/{id}/fd")) else { return false };
         open.flatten().any(|file| fs::read_link(file.path()).is_ok_and(|link| link.as_os_str() == &*socket))
     };
-    known.into_iter().rev().find(|(id, _)| holds(*id)).map(|(_, place)| place)
+    known
+        .into_iter()
+        .rev()
+        .find(|(id, _)| holds(*id))
+        .map_or(Dialer::Unknown, |(_, place)| Dialer::Node(place))
 }
 
-/// The inode of a connection's socket in the system's table, or none if no process holds it.
+/// The inode of a connection's socket in the system's table. It is 0 if no process holds the socket.
 fn inode(table: &str, from: SocketAddrV4, to: SocketAddrV4) -> Option<u64> {
-    let (from, to) = (written(from), written(to));
-    table.lines().skip(1).find_map(|line| {
-        let words: Vec<&str> = line.split_whitespace().collect();
-        let ours = words.get(1) == Some(&&*from) && words.get(2) == Some(&&*to);
-        words.get(9).filter(|_| ours)?.parse().ok().filter(|inode| *inode != 0)
-    })
+    let (_, rest) = table.split_once(&format!(": {} {} ", written(from), written(to)))?;
+    rest.split_whitespace().nth(6)?.parse().ok()
 }
 
 /// Formats an address as in the system's table: the bytes in memory order, then the port.
@@ -48,10 +64,10 @@ mod tests {
         let stream = TcpStream::connect(to).expect("connected");
         let (to, from) = (v4(to), v4(stream.local_addr().expect("an address")));
         let processes = Processes::default();
-        assert_eq!(find(from, to, &processes), None, "no node has");
+        assert_eq!(find(from, to, &processes), Dialer::Unknown, "no node has");
         processes.lock().insert(std::process::id(), 3);
-        assert_eq!(find(from, to, &processes), Some(3));
+        assert_eq!(find(from, to, &processes), Dialer::Node(3));
         drop(stream);
-        assert_eq!(find(from, to, &processes), None, "it is closed");
+        assert_eq!(find(from, to, &processes), Dialer::Gone, "it is closed");
     }
 }

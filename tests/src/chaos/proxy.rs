@@ -2,7 +2,7 @@
 //! has its own rule. A rule applies to all connections between two ends, whoever opened them. A bar
 //! applies to those that one end opens.
 
-use super::dialer;
+use super::dialer::{self, Dialer};
 use crate::cluster::Processes;
 use parking_lot::Mutex;
 use rand::rngs::StdRng;
@@ -99,8 +99,8 @@ impl Proxy {
             let mut connections = JoinSet::new();
             loop {
                 // Fails if the connection has ended before it was accepted.
-                let Ok((stream, from)) = listener.accept().await else { continue };
-                connections.spawn(shared.clone().serve(stream, from, at, target, place, peers));
+                let Ok((stream, _)) = listener.accept().await else { continue };
+                connections.spawn(shared.clone().serve(stream, at, target, place, peers));
                 while connections.try_join_next().is_some() {}
             }
         });
@@ -170,25 +170,31 @@ impl ProxyState {
     async fn serve(
         self: Arc<ProxyState>,
         stream: TcpStream,
-        from: SocketAddr,
         at: SocketAddr,
         target: SocketAddr,
         place: usize,
         peers: bool,
     ) {
-        let (SocketAddr::V4(from), SocketAddr::V4(at)) = (from, at) else { return };
-        let Some(from) = self.find_dialer(from, at, peers).await else { return };
+        let SocketAddr::V4(at) = at else { return };
+        // Everybody dials a dead node again and again, and finding a dialer takes milliseconds of processor time.
+        let Ok(mut onward) = TcpStream::connect(target).await else { return };
+        let Some(from) = self.find_dialer(&stream, at, peers).await else { return };
         let to = LinkEnd::Node(place);
         if [self.rule(from, to), self.rule(to, from)].contains(&Rule::Refuse) {
             self.count_effect();
             return;
         }
         let mut changed = self.changed.subscribe();
-        while self.barred.lock().contains(&(from, to)) {
-            self.count_effect();
-            changed.changed().await.ok();
+        let is_barred = || self.barred.lock().contains(&(from, to));
+        if is_barred() {
+            drop(onward);
+            while is_barred() {
+                self.count_effect();
+                changed.changed().await.ok();
+            }
+            let Ok(again) = TcpStream::connect(target).await else { return };
+            onward = again;
         }
-        let Ok(onward) = TcpStream::connect(target).await else { return };
         stream.set_nodelay(true).ok();
         onward.set_nodelay(true).ok();
         let (near_read, near_write) = stream.into_split();
@@ -206,16 +212,19 @@ impl ProxyState {
         pumps.join_next().await;
     }
 
-    async fn find_dialer(&self, from: SocketAddrV4, at: SocketAddrV4, peers: bool) -> Option<LinkEnd> {
+    async fn find_dialer(&self, stream: &TcpStream, at: SocketAddrV4, peers: bool) -> Option<LinkEnd> {
         const LOOKS: usize = 100;
         for _ in 0..LOOKS {
+            // A connection that was reset has no address.
+            let Ok(SocketAddr::V4(from)) = stream.peer_addr() else { return None };
             let processes = self.processes.clone();
             let found = tokio::task::spawn_blocking(move || dialer::find(from, at, &processes)).await.ok()?;
             match found {
-                Some(place) => return Some(LinkEnd::Node(place)),
-                None if !peers => return Some(LinkEnd::Outside),
+                Dialer::Node(place) => return Some(LinkEnd::Node(place)),
+                _ if !peers => return Some(LinkEnd::Outside),
+                Dialer::Gone => return None,
                 // A node that has just started may not be known yet.
-                None => tokio::time::sleep(Duration::from_millis(20)).await,
+                Dialer::Unknown => tokio::time::sleep(Duration::from_millis(20)).await,
             }
         }
         None
