@@ -110,7 +110,8 @@ impl Window<'_> {
             if self.town.used.lock().insert([msgid.clone(), patient.to_owned()]) {
                 return msgid;
             }
-            std::thread::yield_now();
+            // The next second brings new ids. All windows wait, so that every program stays open during all faults.
+            std::thread::sleep(Duration::from_millis(5));
         }
     }
 
