@@ -35,7 +35,7 @@ LANGUAGES = {
                        [["mcs", "-warnaserror", f"-out:{OUT}/{main}.exe", f"-main:{main}", f"{CLIENTS}/Gongji.cs",
                          f"{HERE}/Driver.cs"] for main in ("Gongji", "Driver")],
                        ["mono", f"{OUT}/Gongji.exe"], ["mono", f"{OUT}/Driver.exe"], "H44010000001"),
-    "pascal": Language("fpc", ["fpc", "libssl-dev"],
+    "pascal": Language("fpc", ["fp-compiler", "fp-units-fcl", "fp-units-net", "libssl-dev"],
                        [["fpc", "-v0ew", "-Sew", f"-Fu{CLIENTS}", f"-FU{OUT}", f"-FE{OUT}", f"{HERE}/driver.pas"]],
                        [f"{OUT}/driver"], [f"{OUT}/driver"], "H65010000001"),
 }
