@@ -102,6 +102,8 @@ impl Sim {
                         under_way.lock().insert(seed, Instant::now());
                         let report = run_reduced(seed, keep, &self.reduction);
                         under_way.lock().remove(&seed);
+                        // This job must not begin another seed: with the same bug, that one might never end.
+                        stopped.fetch_or(!self.go_on && !report.violations.is_empty(), Ordering::Relaxed);
                         if sender.send(report).is_err() {
                             break;
                         }
@@ -117,7 +119,6 @@ impl Sim {
                     println!("seed {}: {} lines, hash {}", report.seed, report.lines, report.hash);
                 }
                 if !report.violations.is_empty() {
-                    stopped.store(!self.go_on, Ordering::Relaxed);
                     self.print(&report);
                 }
             }
