@@ -230,7 +230,7 @@ def prepare(certs):
 
 def installed(name, language):
     if not shutil.which(language.needs) and shutil.which("apt-get"):
-        subprocess.run(["apt-get", "install", "--yes", "--quiet", *language.packages], stdout=subprocess.DEVNULL,
+        subprocess.run(["apt-get", "install", "--no-install-recommends", "--yes", "--quiet", *language.packages], stdout=subprocess.DEVNULL,
                        stderr=subprocess.DEVNULL)
     found = shutil.which(language.needs)
     if not found:
