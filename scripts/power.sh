@@ -6,6 +6,6 @@ cd "$(dirname "$0")/.."
 seed=${1:-$(date +%s%N)}
 cuts=${2:-5}
 if [ "$#" -gt 2 ]; then shift 2; else shift "$#"; fi
-[ -n "${GONGJI_TEST_BIN:-}" ] || cargo build --profile test --workspace --quiet --bins
+[ -n "${GONGJI_TEST_BIN:-}" ] || cargo build --profile test --workspace --quiet --bins --examples
 export GONGJI_TEST_BIN=${GONGJI_TEST_BIN:-$PWD/target/debug/gongji}
 exec "$(dirname "$GONGJI_TEST_BIN")/tests" power --seed "$seed" --cuts "$cuts" "$@"

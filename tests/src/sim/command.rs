@@ -1,4 +1,4 @@
-//! `cargo run --profile test -p tests -- sim`.
+//! `scripts/sim.sh`.
 
 use crate::sim::coverage::table;
 use crate::sim::history::TraceMode;
@@ -169,8 +169,8 @@ impl Sim {
 
 /// The command that runs a seed again.
 pub fn replay_command(seed: u64) -> String {
-    let profile = if cfg!(debug_assertions) { "--profile test" } else { "--release" };
-    format!("replay: cargo run {profile} -p tests -- sim --seeds 1 --seed {seed}")
+    let sim = if cfg!(debug_assertions) { "scripts/sim.sh" } else { "cargo run --release -p tests -- sim" };
+    format!("replay: {sim} --seeds 1 --seed {seed}")
 }
 
 fn processors() -> usize {

@@ -194,7 +194,9 @@ fn no_folder_of_the_node_imports_one_above_it() {
 fn commands_in_the_documents_use_the_build_of_all_tests() {
     // With `-p`, cargo chooses the features of that package alone, and builds the libraries again.
     for document in files("", "md") {
-        assert!(!read(&document).contains("cargo test -p"), "{}: use --workspace", document.display());
+        for command in ["cargo test -p", "--profile test -p"] {
+            assert!(!read(&document).contains(command), "{}: use --workspace", document.display());
+        }
     }
 }
 
