@@ -11,7 +11,6 @@ import json
 import os
 import random
 import re
-import shutil
 import subprocess
 import sys
 import time
@@ -24,7 +23,8 @@ ROOT = Path(__file__).resolve().parents[2]
 COPY = ROOT / "target/mutants"
 # The arguments of cargo that build each program, and the name of its target.
 PROGRAMS = {
-    "sim": (["build", "--profile", "test", "--package", "tests", "--bin", "mutated"], "mutated"),
+    # With an example, cargo chooses the features of `cargo test --workspace`.
+    "sim": (["build", "--profile", "test", "--workspace", "--bin", "mutated", "--example", "pay"], "mutated"),
     "state": (["test", "--no-run", "--package", "state", "--package", "gongji", "--lib"], "state"),
     "system": (["test", "--no-run", "--workspace", "--test", "system"], "system"),
     "in_process": (["test", "--no-run", "--workspace", "--test", "in_process"], "in_process"),
@@ -58,24 +58,46 @@ def mutated(mutants: list[Mutant]) -> dict[str, str]:
     return texts
 
 
-def copy_with(texts: dict[str, str]) -> None:
-    """Copies the project with these texts. Unchanged files keep their times, so cargo compiles only what is new."""
-    # With another version and another name, these builds lie beside the ordinary ones, and share their libraries.
-    texts["Cargo.toml"] = re.sub(r'(?m)^(version = ".*)"', r'\1-mutated"', (ROOT / "Cargo.toml").read_text(), count=1)
+def kept_apart(texts: dict[str, str]) -> dict[str, str]:
+    """Adds the texts that keep the builds of changed crates apart from the ordinary ones. All other crates are shared."""
+    texts = {**texts, "Cargo.lock": (ROOT / "Cargo.lock").read_text()}
+    # The program `tests` gets another name, so that it lies beside the ordinary one.
     texts["tests/Cargo.toml"] = (ROOT / "tests/Cargo.toml").read_text().replace('"tests"\npath', '"mutated"\npath')
     simulation = "tests/tests/simulation.rs"
     texts[simulation] = (ROOT / simulation).read_text().replace("CARGO_BIN_EXE_tests", "CARGO_BIN_EXE_mutated")
+    # These two remember the folder in which they were compiled.
+    manifests = {"tests/fuzz/Cargo.toml", "tests/published/Cargo.toml"}
+    for file in [file for file in texts if file.endswith(".rs")]:
+        manifests.add(next(f"{up}/Cargo.toml" for up in Path(file).parents if (ROOT / up / "Cargo.toml").exists()))
+    version = tomllib.loads((ROOT / "Cargo.toml").read_text())["workspace"]["package"]["version"]
+    for manifest in manifests:
+        text = texts.get(manifest) or (ROOT / manifest).read_text()
+        texts[manifest], changes = re.subn(r"(?m)^version\.workspace = true$", f'version = "{version}-mutated"', text)
+        if changes != 1:
+            sys.exit(f"{manifest} must have the version of the workspace")
+    return texts
+
+
+def copy_with(texts: dict[str, str]) -> None:
+    """Makes a copy of the project with these texts. Other files are links, so cargo knows their crates as built."""
     listed = subprocess.check_output(["git", "ls-files", "-zco", "--exclude-standard"], cwd=ROOT, text=True)
-    files = {file for file in listed.split("\0") if (ROOT / file).is_file()}
-    for stale in [path for path in COPY.rglob("*.rs") if str(path.relative_to(COPY)) not in files]:
-        stale.unlink()
-    for file in files:
-        content = texts[file].encode() if file in texts else (ROOT / file).read_bytes()
+    # Cargo finds the project's own settings above the copy. The path of another `rustc.sh` would make another build.
+    files = {file for file in listed.split("\0") if (ROOT / file).is_file() and not file.startswith(".cargo/")}
+    for path in [path for path in COPY.rglob("*") if not path.is_dir()]:
+        file = str(path.relative_to(COPY))
+        if path.is_symlink():
+            is_current = file in files and file not in texts and path.readlink() == ROOT / file
+        else:
+            is_current = file in texts and path.read_text() == texts[file]
+        if not is_current:
+            path.unlink()
+    for file in [file for file in files if not (COPY / file).exists()]:
         to = COPY / file
-        if not to.exists() or to.read_bytes() != content:
-            to.parent.mkdir(parents=True, exist_ok=True)
-            to.write_bytes(content)
-            shutil.copymode(ROOT / file, to)
+        to.parent.mkdir(parents=True, exist_ok=True)
+        if file in texts:
+            to.write_text(texts[file])
+        else:
+            to.symlink_to(ROOT / file)
 
 
 def build(program: str) -> str:
@@ -83,9 +105,9 @@ def build(program: str) -> str:
     arguments, target = PROGRAMS[program]
     command = ["cargo", *arguments, "--quiet", "--message-format", "json-render-diagnostics"]
     # For so few runs, optimising pays only for the crates in which the simulation spends its time.
-    command += ["--config", "profile.test.opt-level=0"]
-    if program == "sim":
-        command += [f"--config=profile.test.package.{name}.opt-level=1" for name in ("node", "state", "tests")]
+    level = int(program == "sim")
+    levels = {"state": level, "node": level, "tests": level, "testbed": 0}
+    command += [f"--config=profile.test.package.{name}.opt-level={level}" for name, level in levels.items()]
     said = subprocess.check_output([*command, "--target-dir", str(ROOT / "target")], cwd=COPY, text=True)
     built = (json.loads(line) for line in said.splitlines())
     return str(next(it["executable"] for it in built if it.get("executable") and it["target"]["name"] == target))
@@ -150,7 +172,7 @@ def main() -> int:
     if asked.some is not None:
         random.Random(asked.some).shuffle(chosen)
         chosen = [mutant for mutant in chosen if mutant.program == chosen[0].program][:4]
-    copy_with(texts)
+    copy_with(kept_apart(texts))
     # `system` builds an unoptimised simulation under the same path, so the optimised one comes last.
     needed = sorted({mutant.program for mutant in chosen}, key=lambda program: program == "sim")
     programs = {program: build(program) for program in needed}
