@@ -5,7 +5,7 @@ use crate::golden::names::{AT, REQUEST, shop};
 use crate::golden::samples::{calls, events};
 use crate::golden::state::state;
 use fuzz::{Format, INPUTS, Read};
-use ledger::codec::{decode, encode};
+use ledger::codec::{VERSION, decode, encode};
 use ledger::decision::First;
 use ledger::state::Part;
 use ledger::{Answer, Caller, Event, Outcome, Position, Stamp, State, Transaction};
@@ -39,17 +39,14 @@ fn format(name: &'static str, test: &'static str, samples: Vec<Vec<u8>>) -> Form
 #[test]
 fn fuzz_transactions() {
     let samples = transactions().iter().map(encode).collect();
-    fuzz::run(
-        &format("transaction", "--workspace --test ledger fuzz::fuzz_transactions", samples),
-        same::<Transaction>,
-    );
+    fuzz::run(&format("transaction", "--test ledger fuzz::fuzz_transactions", samples), same::<Transaction>);
 }
 
 #[test]
 fn fuzz_batches() {
     let all = transactions();
     let samples = all.chunks(5).map(|some| encode(&(AT, some.to_vec()))).collect();
-    let format = format("batch", "--workspace --test ledger fuzz::fuzz_batches", samples);
+    let format = format("batch", "--test ledger fuzz::fuzz_batches", samples);
     fuzz::run(&format, same::<(Stamp, Vec<Transaction>)>);
 }
 
@@ -58,7 +55,7 @@ fn fuzz_batches() {
 fn fuzz_passed_on() {
     let all = transactions();
     let samples = all.chunks(5).map(|some| encode(&some.to_vec())).collect();
-    let format = format("passed-on", "--workspace --test ledger fuzz::fuzz_passed_on", samples);
+    let format = format("passed-on", "--test ledger fuzz::fuzz_passed_on", samples);
     fuzz::run(&format, same::<Vec<Transaction>>);
 }
 
@@ -77,23 +74,31 @@ fn fuzz_answers() {
     };
     let answers: Vec<Answer> = events().chunks(3).enumerate().map(answer).collect();
     let samples = answers.chunks(4).map(|some| encode(&some.to_vec())).collect();
-    fuzz::run(
-        &format("answers", "--workspace --test ledger fuzz::fuzz_answers", samples),
-        same::<Vec<Answer>>,
-    );
+    fuzz::run(&format("answers", "--test ledger fuzz::fuzz_answers", samples), same::<Vec<Answer>>);
 }
 
 #[test]
 fn fuzz_outcomes() {
     let done: Vec<Outcome> = events().chunks(3).map(|some| Outcome::Done(some.into())).collect();
     let samples = done.iter().map(encode).collect();
-    fuzz::run(&format("outcome", "--workspace --test ledger fuzz::fuzz_outcomes", samples), same::<Outcome>);
+    fuzz::run(&format("outcome", "--test ledger fuzz::fuzz_outcomes", samples), same::<Outcome>);
 }
 
 #[test]
 fn fuzz_events() {
     let samples = events().iter().map(encode).collect();
-    fuzz::run(&format("event", "--workspace --test ledger fuzz::fuzz_events", samples), same::<Event>);
+    fuzz::run(&format("event", "--test ledger fuzz::fuzz_events", samples), same::<Event>);
+}
+
+/// An empty place among the answers is stored as one byte, so a part of zeros has very many records.
+#[test]
+fn a_part_with_more_records_than_a_chunk_is_refused() {
+    let name = [13, 0, 0, 0, 0];
+    for (places, is_chunk) in [(0, false), (1, true), (64, true), (65, false), (1 << 20, false)] {
+        let value = [vec![VERSION], vec![0; places]].concat();
+        assert_eq!(State::new().load(&name, &value).is_ok(), is_chunk, "{places} places");
+        assert_eq!(State::check(&name, &value).is_ok(), is_chunk, "{places} places");
+    }
 }
 
 /// Parts of the state: the length of the name, the name, and the stored bytes.
@@ -109,7 +114,7 @@ fn fuzz_parts() {
     // An application refers to a relation, whose table is loaded earlier.
     let (relations, applications) = (7, 39);
     let related: Vec<Vec<u8>> = samples.iter().filter(|sample| sample[1] == relations).cloned().collect();
-    fuzz::run(&format("part", "--workspace --test ledger fuzz::fuzz_parts", samples), |bytes| {
+    fuzz::run(&format("part", "--test ledger fuzz::fuzz_parts", samples), |bytes| {
         let split = bytes.split_first().and_then(|(length, rest)| rest.split_at_checked((*length).into()));
         let Some((name, value)) = split else { return Read::Refused("no name".into()) };
         let mut state = State::new();

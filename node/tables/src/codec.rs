@@ -263,17 +263,18 @@ pub(crate) fn append_all<'a, T: Serialize + 'a>(
     }
 }
 
-/// Decodes all records behind a version byte.
-pub fn decode_all<T: DeserializeOwned>(bytes: &[u8]) -> Result<Vec<T>, DecodeError> {
-    let mut records = Vec::with_capacity(64);
+/// Decodes all records behind a version byte. It stops with an error after `most`, because a record of one byte may
+/// take hundreds in memory.
+pub(crate) fn decode_all<T: DeserializeOwned>(bytes: &[u8], most: usize) -> Result<Vec<T>, DecodeError> {
+    let mut records = Vec::with_capacity(most);
     if let Some((&VERSION, mut rest)) = bytes.split_first() {
-        while !rest.is_empty() {
+        while !rest.is_empty() && records.len() < most {
             records.push(take(&mut rest)?);
         }
-        return Ok(records);
+        return if rest.is_empty() { Ok(records) } else { Err(DecodeError::Trailing(rest.len())) };
     }
     decode_grown(bytes, |input| {
-        while !input.bytes.is_empty() {
+        while !input.bytes.is_empty() && records.len() < most {
             records.push(input.take()?);
         }
         Ok(records)

@@ -476,6 +476,6 @@ where
     }
 
     fn check(_name: &[u8], value: &[u8]) -> Result<(), DecodeError> {
-        codec::decode_all::<Row<K, R>>(value).map(drop)
+        Chunks::<Row<K, R>>::decode(value).map(drop)
     }
 }

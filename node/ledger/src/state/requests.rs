@@ -328,7 +328,7 @@ impl Kept for Requests {
     }
 
     fn check(_name: &[u8], value: &[u8]) -> Result<(), DecodeError> {
-        codec::decode_all::<Option<Answered>>(value).map(drop)
+        Chunks::<Option<Answered>>::decode(value).map(drop)
     }
 }
 

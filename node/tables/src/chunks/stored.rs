@@ -184,9 +184,18 @@ impl<T: Clone> Chunks<T> {
 }
 
 impl<T: DeserializeOwned> Chunks<T> {
+    /// Decodes the records of a stored chunk.
+    ///
+    /// # Errors
+    /// The bytes are damaged, or have no record or more than a chunk.
+    pub fn decode(bytes: &[u8]) -> Result<Vec<T>, DecodeError> {
+        let records = codec::decode_all(bytes, CHUNK)?;
+        if records.is_empty() { Err(DecodeError::Layout) } else { Ok(records) }
+    }
+
     /// Allows records to leave memory. The storage must have the last image.
     pub fn store_in(&mut self, storage: Arc<dyn Storage>, table: u8) {
-        self.storage = Some(Stored { storage, table, decode: codec::decode_all });
+        self.storage = Some(Stored { storage, table, decode: Self::decode });
     }
 
     /// Takes over stored chunks without reading them. The last one is given.
@@ -200,9 +209,9 @@ impl<T: DeserializeOwned> Chunks<T> {
     /// Loads the next stored chunk.
     pub fn load(&mut self, number: &[u8], records: &[u8]) -> Result<usize, DecodeError> {
         let next = self.full as u32; // a table has room for as many chunks
-        let records: Vec<T> = codec::decode_all(records)?;
+        let records = Self::decode(records)?;
         let loaded = records.len();
-        if !self.last.is_empty() || number != next.to_be_bytes() || !(1..=CHUNK).contains(&loaded) {
+        if !self.last.is_empty() || number != next.to_be_bytes() {
             return Err(DecodeError::Layout);
         }
         self.last = records;

@@ -91,7 +91,7 @@ fn records_that_leave_memory_come_back_as_they_were() {
                     false => disk.remove(part.name()),
                 };
             }
-            let stored = disk.values().flat_map(|bytes| codec::decode_all::<(u32, Vec<u8>)>(bytes).unwrap());
+            let stored = disk.values().flat_map(|bytes| Chunks::<(u32, Vec<u8>)>::decode(bytes).unwrap());
             assert!(stored.eq(then), "round {round}: the image is not of the moment at which it began");
             chunks.store_in(Arc::new(disk.clone()), 9);
             for _ in 0..below(&mut dice, 60) {

@@ -136,11 +136,12 @@ fn a_list_has_one_form_for_all_its_records() {
         let mut bytes = Vec::new();
         append_all(records.iter(), &mut bytes);
         assert_eq!(bytes[0], if records.len() == 1 { VERSION } else { GROWN });
-        assert_eq!(decode_all(&bytes).as_deref(), Ok(records));
+        assert_eq!(decode_all(&bytes, records.len()).as_deref(), Ok(records));
+        assert!(decode_all::<third::Record>(&bytes, records.len() - 1).is_err());
     }
     let mut old = vec![GROWN];
     grown::append(&new(None, None, None), &mut old);
-    assert_eq!(decode_all::<third::Record>(&old), Err(DecodeError::Layout));
+    assert_eq!(decode_all::<third::Record>(&old, 1), Err(DecodeError::Layout));
 }
 
 #[test]
