@@ -115,8 +115,9 @@ fn too_much(mut bytes: &[u8], holder: &ListMessage) -> Result<Option<(&'static s
         }
         let length = usize::try_from(decode_varint(&mut bytes)?).unwrap_or(usize::MAX);
         let value = &bytes[..length.min(bytes.len())];
+        // The count goes on behind an unreadable message, because an encoded batch takes any bytes for a transaction.
         if let Some(inner) = field.inner
-            && let Some(found) = too_much(value, &HOLDERS[inner])?
+            && let Ok(Some(found)) = too_much(value, &HOLDERS[inner])
         {
             return Ok(Some(found));
         }
@@ -128,6 +129,7 @@ fn too_much(mut bytes: &[u8], holder: &ListMessage) -> Result<Option<(&'static s
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::encoded::{EncodedBatch, EncodedStreamBatch};
     use crate::v1 as pb;
 
     fn refused<T: Message + Name + Default>(bytes: Vec<u8>) -> String {
@@ -151,6 +153,15 @@ mod tests {
         // The list follows a group. Groups are unknown here, and are skipped.
         let behind = [&[0x7b, 0x7c][..], &[0x0a, 0].repeat(2 << 20)].concat();
         assert_eq!(refused::<pb::SubmitBatchRequest>(behind), text);
+    }
+
+    #[test]
+    fn an_unreadable_transaction_does_not_end_the_count() {
+        // Its request id claims more bytes than it has.
+        let behind = |key: u8| [&[key, 2, 0x0a, 9][..], &[key, 0].repeat(2 << 20)].concat();
+        let text = "transactions: more than 8190 in one message";
+        assert_eq!(refused::<EncodedBatch>(behind(0x0a)), text);
+        assert_eq!(refused::<EncodedStreamBatch>(behind(0x12)), text);
     }
 
     fn ordered(count: usize) -> pb::Transaction {
