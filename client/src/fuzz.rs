@@ -10,6 +10,8 @@ use std::time::SystemTime;
 
 const REQUEST: &str = "0193f5a0-0000-7000-8000-000000000001";
 const WORDS: &[&[u8]] = &[REQUEST.as_bytes(), &[0xff; 10], &[0x08, 0x01], b"99999999999999.99"];
+/// An empty item of a list has two bytes in an answer, and hundreds in memory.
+const PER_BYTE: u64 = 2_048;
 
 fn result(outcome: pb::Outcome) -> pb::Result {
     let kind = pb::event::Kind::Settled(pb::Settled::default());
@@ -24,7 +26,7 @@ fn result(outcome: pb::Outcome) -> pb::Result {
 }
 
 fn format(name: &'static str, test: &'static str, samples: Vec<Vec<u8>>) -> Format<'static> {
-    Format { name, test, samples, words: WORDS, seal: None, inputs: INPUTS }
+    Format { name, test, samples, words: WORDS, seal: None, inputs: INPUTS, per_byte: 0 }
 }
 
 #[test]
@@ -33,7 +35,7 @@ fn fuzz_results() {
         pb::Result { first: Some(Box::new(result(outcome))), ..result(outcome) }.encode_to_vec()
     });
     let request: RequestId = REQUEST.parse().expect("an id");
-    let format = format("result", "--lib fuzz_results", samples.to_vec());
+    let format = Format { per_byte: PER_BYTE, ..format("result", "--lib fuzz_results", samples.to_vec()) };
     fuzz::run(&format, |bytes| match pb::Result::decode(bytes) {
         Ok(result) => match outcome::read(request, result.clone()) {
             Some(ItemResult::Final(ended)) => {
@@ -60,7 +62,7 @@ fn fuzz_watched() {
         more: false,
     };
     let samples = vec![entry.encode_to_vec(), pb::Entry::default().encode_to_vec()];
-    let format = format("watched", "--lib fuzz_watched", samples);
+    let format = Format { per_byte: PER_BYTE, ..format("watched", "--lib fuzz_watched", samples) };
     fuzz::run(&format, |bytes| match pb::Entry::decode(bytes) {
         Ok(entry) => match Entry::from_proto(entry.clone()) {
             Some(_) => Read::Alike(entry.encode_to_vec()),

@@ -24,7 +24,15 @@ fn fuzz_hospital_messages() {
     files.sort();
     let samples = files.iter().map(|path| fs::read(path).expect("a message")).collect();
     let test = "--lib fuzz_hospital_messages";
-    let format = Format { name: "gateway-message", test, samples, words: WORDS, seal: None, inputs: INPUTS };
+    let format = Format {
+        name: "gateway-message",
+        test,
+        samples,
+        words: WORDS,
+        seal: None,
+        inputs: INPUTS,
+        per_byte: 0,
+    };
     fuzz::run(&format, |bytes| {
         let Some(text) = Charset::read(bytes) else { return Read::Refused("no text".into()) };
         let request = match Request::read(&text) {

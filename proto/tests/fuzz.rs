@@ -16,7 +16,7 @@ fn fuzz_statuses() {
     let words: &[&[u8]] =
         &[b"type.googleapis.com/google.rpc.ErrorInfo", b"gongji.v1", b"NO_LEADER", &[0xff; 10]];
     let test = "--test proto fuzz_statuses";
-    let format = Format { name: "status", test, samples, words, seal: None, inputs: INPUTS };
+    let format = Format { name: "status", test, samples, words, seal: None, inputs: INPUTS, per_byte: 0 };
     fuzz::run(&format, |bytes| {
         let told = Status::with_details(Code::Unavailable, "", bytes.to_vec().into());
         let (reason, field) = (status::reason_of(&told), status::field_of(&told));

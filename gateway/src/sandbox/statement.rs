@@ -297,6 +297,7 @@ mod tests {
             words: &[b"PK", b"\t", b"null", b"-0.01"],
             seal: None,
             inputs: INPUTS,
+            per_byte: 0,
         };
         fuzz::run(&format, |bytes| {
             let text = ArchivedText::unpack(bytes).map(|file| file.text).ok();

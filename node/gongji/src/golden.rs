@@ -25,10 +25,11 @@ pub fn fuzz_reader(
     samples: &[&str],
     words: &'static [&[u8]],
     inputs: u64,
+    per_byte: u64,
     read: impl Fn(&[u8]) -> Result<(), String>,
 ) {
     let samples = samples.iter().map(|sample| sample.as_bytes().to_vec()).collect();
-    let format = fuzz::Format { name, test, samples, words, seal: None, inputs };
+    let format = fuzz::Format { name, test, samples, words, seal: None, inputs, per_byte };
     fuzz::run(&format, |bytes| match read(bytes) {
         Ok(()) => fuzz::Read::Same(bytes.to_vec()),
         Err(why) => fuzz::Read::Refused(why),

@@ -33,7 +33,7 @@ fn transactions() -> Vec<Transaction> {
 
 fn format(name: &'static str, test: &'static str, samples: Vec<Vec<u8>>) -> Format<'static> {
     let words: &[&[u8]] = &[b"H41010000001", &[0; 16], &[1, 0, 0, 0]];
-    Format { name, test, samples, words, seal: None, inputs: INPUTS }
+    Format { name, test, samples, words, seal: None, inputs: INPUTS, per_byte: 0 }
 }
 
 #[test]

@@ -21,7 +21,7 @@ use std::collections::BTreeMap;
 const AT: LogId = LogId { term: 3, node: 11_000_001, index: 77 };
 
 fn format(name: &'static str, test: &'static str, samples: Vec<Vec<u8>>) -> Format<'static> {
-    Format { name, test, samples, words: &[&[0xff; 4], &[0; 8]], seal: None, inputs: INPUTS }
+    Format { name, test, samples, words: &[&[0xff; 4], &[0; 8]], seal: None, inputs: INPUTS, per_byte: 0 }
 }
 
 fn membership() -> openraft::Membership<u64, Member> {

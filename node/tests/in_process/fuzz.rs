@@ -191,7 +191,7 @@ fn fuzz_doors() {
     let words: &[&[u8]] =
         &[b"2026-10", b"3-0", b"98.60", PERSON.as_bytes(), b"00000000", b"ffffffffffffffff", &[0xff; 10]];
     let test = "--test in_process fuzz_doors";
-    let format = Format { name: "door", test, samples, words, seal: None, inputs: 4_000 };
+    let format = Format { name: "door", test, samples, words, seal: None, inputs: 4_000, per_byte: 0 };
     ::fuzz::run(&format, decode);
     runtime.block_on(one.node.shutdown());
 }

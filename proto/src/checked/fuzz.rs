@@ -101,6 +101,7 @@ fn fuzz_between_nodes() {
         words,
         seal: Some(&seal),
         inputs: INPUTS,
+        per_byte: 0,
     };
     ::fuzz::run(&format, |bytes| match bytes.split_first() {
         // The messages of Append, PreVote, TransferLeader and InstallSnapshot have the same fields.

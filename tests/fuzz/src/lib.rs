@@ -4,7 +4,8 @@
 //! fuzzer mutates them and calls the decoder. Every input must follow these rules:
 //!
 //! * The decoder does not panic.
-//! * It never holds more than [`ALLOCATED_MAX`] of new memory for an input below 1 MiB.
+//! * It never holds more than [`ALLOCATED_MAX`] of new memory for an input below 1 MiB, and
+//!   what [`Format::per_byte`] adds.
 //! * An accepted value is encoded as the same bytes ([`Read::Same`]), or as bytes that decode and
 //!   encode as themselves ([`Read::Alike`]).
 //! * Every sample of the test is accepted.
@@ -73,6 +74,9 @@ pub struct Format<'a> {
     pub seal: Option<Seal<'a>>,
     /// The number of inputs: [`INPUTS`], or fewer if the decoder is slow.
     pub inputs: u64,
+    /// The further memory that each byte of an input may take. It is 0, unless a library reads whole lists that come
+    /// from a trusted source: a node's answer, or the operator's settings.
+    pub per_byte: u64,
 }
 
 /// The result of a run.
@@ -105,6 +109,7 @@ pub struct Violation {
 /// Fuzzes a decoder and prints the result. Panics if a rule is broken, after printing the input and
 /// adding it to the corpus.
 pub fn run(format: &Format<'_>, decode: impl Fn(&[u8]) -> Read) -> Tally {
+    assert!(!format.test.contains("--workspace"), "cargo refuses the replay command with this flag twice");
     let usual = format.inputs * number("FUZZ_TIMES").unwrap_or(1);
     let (seed, inputs) = (seed(), number("FUZZ_INPUTS").unwrap_or(usual));
     let replay = |inputs| {
@@ -153,13 +158,13 @@ pub fn explore(
     let mut reasons = BTreeSet::new();
     let mut pool = format.samples.clone();
     for sample in &format.samples {
-        if let Read::Refused(why) = check(sample, &decode, &mut tally)? {
+        if let Read::Refused(why) = check(format, sample, &decode, &mut tally)? {
             let what = format!("a good sample is refused: {why}");
             return Err(Violation { input: sample.clone(), number: tally.tried, what });
         }
     }
     for sample in corpus::kept(corpus) {
-        check(&sample, &decode, &mut tally)?;
+        check(format, &sample, &decode, &mut tally)?;
         pool.push(sample);
     }
     let mut interesting: BTreeMap<String, Vec<u8>> = BTreeMap::new();
@@ -170,7 +175,7 @@ pub fn explore(
         if let Some(seal) = format.seal.filter(|_| rng.random()) {
             seal(&mut input);
         }
-        let kind = match check(&input, &decode, &mut tally)? {
+        let kind = match check(format, &input, &decode, &mut tally)? {
             Read::Refused(why) => plain(&why),
             Read::Same(_) | Read::Alike(_) => format!("accepted {}", input.len().ilog2_or_zero()),
         };
@@ -189,7 +194,12 @@ pub fn explore(
 }
 
 /// Decodes an input and checks the rules.
-fn check(input: &[u8], decode: &impl Fn(&[u8]) -> Read, tally: &mut Tally) -> Result<Read, Violation> {
+fn check(
+    format: &Format<'_>,
+    input: &[u8],
+    decode: &impl Fn(&[u8]) -> Read,
+    tally: &mut Tally,
+) -> Result<Read, Violation> {
     tally.tried += 1;
     let number = tally.tried;
     let violation = |what: String| Err(Violation { input: input.to_vec(), number, what });
@@ -204,7 +214,7 @@ fn check(input: &[u8], decode: &impl Fn(&[u8]) -> Read, tally: &mut Tally) -> Re
     tally.slowest = tally.slowest.max(took);
     tally.most_bytes = tally.most_bytes.max(memory.bytes_max);
     let Some(Ok(read)) = read else { return violation("the decoder panics".into()) };
-    if input.len() < SMALL && memory.bytes_max > ALLOCATED_MAX {
+    if input.len() < SMALL && memory.bytes_max > ALLOCATED_MAX + format.per_byte * input.len() as u64 {
         return violation(format!("the decoder takes {} bytes for {}", memory.bytes_max, input.len()));
     }
     match &read {

@@ -5,6 +5,8 @@ use rand::rngs::SmallRng;
 
 /// The largest input.
 const LENGTH_MAX: usize = 256 << 10;
+/// One input in so many is flooded. Such inputs are slow.
+const FLOODED: u32 = 1_000;
 /// Bytes at the edges of comparisons.
 const BYTES: [u8; 8] = [0, 1, 2, 0x7f, 0x80, 0xc0, 0xfe, 0xff];
 /// Lengths that cause overflows.
@@ -33,14 +35,18 @@ pub struct Mutator<'a> {
 }
 
 impl Mutator<'_> {
-    /// Returns an input of the pool with one to five changes, or a few random bytes.
+    /// Returns an input of the pool with one to five changes or a flood, or a few random bytes.
     pub fn make(&self, rng: &mut SmallRng) -> Vec<u8> {
         let mut input = match self.pool.is_empty() || rng.random_ratio(1, 64) {
             true => (0..rng.random_range(0..64)).map(|_| rng.random()).collect(),
             false => self.some(rng).to_vec(),
         };
-        for _ in 0..rng.random_range(1..=5) {
-            self.change(&mut input, rng);
+        if rng.random_ratio(1, FLOODED) {
+            flood(&mut input, rng);
+        } else {
+            for _ in 0..rng.random_range(1..=5) {
+                self.change(&mut input, rng);
+            }
         }
         input.truncate(LENGTH_MAX);
         input
@@ -97,6 +103,26 @@ impl Mutator<'_> {
             }
         }
     }
+}
+
+/// Fills an input with copies of a short piece. An empty item of a list has few bytes, and may take much memory.
+fn flood(input: &mut Vec<u8>, rng: &mut SmallRng) {
+    let at = rng.random_range(0..=input.len());
+    let mut piece = input[at..].to_vec();
+    // The piece is what follows, and zeros from some byte on.
+    let most = if rng.random() { 4 } else { 64 };
+    let length = rng.random_range(1..=most);
+    piece.truncate(rng.random_range(0..=length));
+    piece.resize(length, 0);
+    if rng.random() {
+        input.truncate(at);
+    }
+    let times = LENGTH_MAX.saturating_sub(input.len()) / length;
+    // A list may begin with its length.
+    if let Some(before) = input[..at].last_chunk_mut().filter(|_| rng.random()) {
+        *before = (times as u64).to_le_bytes();
+    }
+    drop(input.splice(at..at, piece.repeat(times)));
 }
 
 /// A random part of an input. Short ones are more likely.

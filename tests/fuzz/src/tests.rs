@@ -32,8 +32,15 @@ fn seal(bytes: &mut [u8]) {
 fn explored(seed: u64, inputs: u64, decode: impl Fn(&[u8]) -> Read) -> Result<Tally, Violation> {
     let samples = vec![vec![3, 1, 2, 3, 6], vec![0, 0]];
     let words: &[&[u8]] = &[b"word"];
-    let format =
-        Format { name: "toy", test: "--lib tests::", samples, words, seal: Some(&seal), inputs: TRIES };
+    let format = Format {
+        name: "toy",
+        test: "--lib tests::",
+        samples,
+        words,
+        seal: Some(&seal),
+        inputs: TRIES,
+        per_byte: 0,
+    };
     explore(&format, decode, seed, inputs, Path::new("nowhere"))
 }
 
@@ -99,6 +106,16 @@ fn a_trusted_length_is_found() {
             let believed: Vec<u8> = Vec::with_capacity(u32::from_le_bytes(*word) as usize % (64 << 20));
             std::hint::black_box(&believed);
         }
+        sound(bytes)
+    });
+    assert!(what.as_ref().is_err_and(|what| what.starts_with("the decoder takes")), "{what:?}");
+}
+
+#[test]
+fn small_items_without_a_limit_are_found() {
+    let what = tried(|bytes| {
+        let items: Vec<[u8; 256]> = bytes.iter().map(|byte| [*byte; 256]).collect();
+        std::hint::black_box(&items);
         sound(bytes)
     });
     assert!(what.as_ref().is_err_and(|what| what.starts_with("the decoder takes")), "{what:?}");

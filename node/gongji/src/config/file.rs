@@ -113,7 +113,9 @@ mod tests {
         let folder = tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir()).expect("a folder");
         let path = folder.path().join("node.toml");
         let words: &[&[u8]] = &[b"[", b"]]", b"=", b"\"\"\"", b"{", b"a.b.c.d", b"1979-05-27", b"nan"];
-        fuzz_reader("config", "--bin gongji fuzz_config", &[text], words, 10_000, |bytes| {
+        // The parser keeps every token of the file.
+        let per_byte = 256;
+        fuzz_reader("config", "--bin gongji fuzz_config", &[text], words, 10_000, per_byte, |bytes| {
             parse(std::str::from_utf8(bytes).map_err(|_| "not UTF-8")?, "x")
                 .map_err(|why| why.to_string())?;
             // The values must not cause a panic, either.

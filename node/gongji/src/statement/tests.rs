@@ -364,7 +364,7 @@ fn fuzz_statements() {
     let test = "--bin gongji fuzz_statements";
     let samples = [&*begun("summary"), &begun("details")];
     // Each input is a file that is opened several times.
-    fuzz_reader("statement", test, &samples, words, 2_000, |bytes| {
+    fuzz_reader("statement", test, &samples, words, 2_000, 0, |bytes| {
         fs::write(&place, bytes).expect("written");
         let with = |ours: &Path| diff(ours, &place, 5).map(drop);
         let compared = with(&summary).or_else(|why| with(&details).map_err(|_| why));

@@ -14,7 +14,7 @@ fn fuzz_csv() {
         column("", "row", ColumnType::Count, 8),
         column("", "words", ColumnType::Words, 8),
     ];
-    fuzz_reader("csv", "--bin gongji fuzz_csv", &samples, words, 10_000, |bytes| {
+    fuzz_reader("csv", "--bin gongji fuzz_csv", &samples, words, 10_000, 0, |bytes| {
         let mut records = Records::begin(bytes, &[&["amount", "row"]])?;
         while records.cells(&columns)?.is_some() {}
         Ok(())

@@ -113,7 +113,8 @@ fn fuzz_version() {
     let words: &[&[u8]] =
         &[b"format ", b"node ", b"instance ", b"file ", b"cluster ", b"\n", b"+", b"18446744073709551615"];
     let test = "--lib fuzz_version";
-    let format = fuzz::Format { name: "version", test, samples, words, seal: None, inputs: fuzz::INPUTS };
+    let format =
+        fuzz::Format { name: "version", test, samples, words, seal: None, inputs: fuzz::INPUTS, per_byte: 0 };
     let folder = tempfile::tempdir().expect("a temporary folder");
     let path = folder.path().join(VERSION);
     fuzz::run(&format, |bytes| {

@@ -7,7 +7,7 @@ use ::fuzz::{Format, INPUTS, Read};
 
 fn format<'a>(name: &'static str, test: &'static str, samples: Vec<Vec<u8>>) -> Format<'a> {
     let words: &[&[u8]] = &[&[0xff; 4], &[1, 0, 0, 0], &[0x28, 0xb5, 0x2f, 0xfd]];
-    Format { name, test, samples, words, seal: None, inputs: INPUTS }
+    Format { name, test, samples, words, seal: None, inputs: INPUTS, per_byte: 0 }
 }
 
 fn read<T>(result: Result<T, Fault>, again: impl FnOnce(T) -> Read) -> Read {

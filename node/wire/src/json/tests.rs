@@ -75,7 +75,8 @@ fn fuzz_json() {
         b"\"settle\":{",
     ];
     let test = "--lib fuzz_json";
-    let format = fuzz::Format { name: "json", test, samples, words, seal: None, inputs: fuzz::INPUTS };
+    let format =
+        fuzz::Format { name: "json", test, samples, words, seal: None, inputs: fuzz::INPUTS, per_byte: 0 };
     let shape = Shape::of("Transaction");
     fuzz::run(&format, |bytes| {
         let Ok(text) = std::str::from_utf8(bytes) else { return fuzz::Read::Refused("not UTF-8".into()) };

@@ -28,7 +28,7 @@ fn fuzz_messages() {
     let words: &[&[u8]] =
         &[b"98.60", b"-1", b"99999999999999999999.99", b"H41010000001", b"2026-02-29", &[0xff; 10]];
     let test = "--lib fuzz_messages";
-    let format = Format { name: "message", test, samples, words, seal: None, inputs: INPUTS };
+    let format = Format { name: "message", test, samples, words, seal: None, inputs: INPUTS, per_byte: 0 };
     ::fuzz::run(&format, |bytes| match read(bytes) {
         Ok(transaction) => Read::Alike(sent(&transaction)),
         Err(why) => Read::Refused(why),

@@ -340,7 +340,7 @@ mod tests {
                     24-0,1000.00,0.00,1000.00,0.00\n27-0,\"1,045.10\",45.10,0.00,0.00\n";
         let words: &[&[u8]] =
             &[b"\"", b",", b"\n", b"-", b"24-0", b"9999999999999999999999999999999999999.99"];
-        fuzz_reader("theirs", "--bin gongji fuzz_theirs", &[list], words, 10_000, |bytes| {
+        fuzz_reader("theirs", "--bin gongji fuzz_theirs", &[list], words, 10_000, 0, |bytes| {
             Theirs::from_reader(bytes).map(|theirs| drop(theirs.compare(5)))
         });
     }
