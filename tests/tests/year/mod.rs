@@ -55,14 +55,18 @@ fn the_books_of_a_year_agree() {
 
         let client = Client::connect([address.clone()]).await.expect("the node answers");
         let mut all = statements::Totals::default();
+        // Some months of a random history have no debts, so there is nothing to mark in them.
+        let mut last_with_debts = None;
         for month in &history.months {
             let month = format!("{:04}-{:02}", month.year, month.month);
             let balances = months::check(&client, &month, &aid).await;
             let folder = folder.path().join(&month);
             all.add(statements::check(&address, &month, &history.provinces, &balances, &folder));
+            if !balances.is_empty() {
+                last_with_debts = Some(month);
+            }
         }
-        let last = history.months.last().expect("a month was closed");
-        let last = format!("{:04}-{:02}", last.year, last.month);
+        let last = last_with_debts.expect("a month in which provinces owe one another");
         statements::mark(&address, &client, &last, folder.path()).await;
         println!("{all:?}");
         assert!(all.owed > 0 && all.movements > 0, "the provinces owe one another nothing");
