@@ -6,7 +6,7 @@
 # on one side, so that it still applies when the list has grown.
 set -eu
 cd "$(dirname "$0")/.."
-releases=(f664c61 aade7ea) nodes=${1:-32}
+releases=(f664c61 aade7ea 7d261b66) nodes=${1:-32}
 GIT_CEILING_DIRECTORIES=$(dirname "$PWD")
 export GIT_CEILING_DIRECTORIES CARGO_TARGET_DIR=$PWD/target
 root=$PWD programs=$PWD/target/upgrade tree=$PWD/target/upgrade/tree

@@ -62,6 +62,20 @@ async fn finalize(scenario: &Scenario) {
     assert!(code == Some(0) && text.contains(&format!("rules of level {level} are in force")), "{text}");
 }
 
+/// Checks that a rule level cannot be put into force while some nodes do not know it.
+fn assert_stays_out_of_force(scenario: &Scenario, level: u32) {
+    let (code, text) = upgrade(scenario, "finalize");
+    assert!(code == Some(9) && text.contains("still has version"), "{code:?} {text}");
+    // Nobody can bring the new rules into the log now: the older nodes would stop there.
+    for (caller, answer) in
+        [(r#"{"province":"32"}"#, "NOT_PERMITTED"), (r#"{"national":{}}"#, "upgrade it first")]
+    {
+        let line = format!(r#"{{"caller":{caller},"activate_rules":{{"level":{level}}}}}"#);
+        let asked = ask(scenario, 0, &["submit"], &line);
+        assert!(asked.stdout.contains(answer), "{asked:?}");
+    }
+}
+
 #[test]
 #[ignore = "needs a newer program: run scripts/upgrade.sh"]
 fn a_cluster_is_upgraded_under_load_forth_and_back() {
@@ -72,27 +86,26 @@ fn a_cluster_is_upgraded_under_load_forth_and_back() {
         let options = Options { voters, learners: nodes - voters, ..Options::default() };
         let mut scenario = Scenario::start(seed, options).await;
         let now = scenario.cluster.settings.program.clone();
+        let older = scenario.cluster.status(0).await.expect("it runs").known_rule_level;
 
         // Half of the nodes are upgraded. The old rules stay in force, and all go back.
         install_under_load(&mut scenario, 0, 0..nodes / 2, &next).await;
-        let (code, text) = upgrade(&scenario, "finalize");
-        assert!(code == Some(9) && text.contains("still has version"), "{code:?} {text}");
-        // Nobody can bring the new rules into the log now: the older nodes would stop there.
-        let level = scenario.cluster.status(0).await.expect("it runs").known_rule_level;
-        for (caller, answer) in
-            [(r#"{"province":"32"}"#, "NOT_PERMITTED"), (r#"{"national":{}}"#, "upgrade it first")]
-        {
-            let line = format!(r#"{{"caller":{caller},"activate_rules":{{"level":{level}}}}}"#);
-            let asked = ask(&scenario, 0, &["submit"], &line);
-            assert!(asked.stdout.contains(answer), "{asked:?}");
+        let newer = scenario.cluster.status(0).await.expect("it runs").known_rule_level;
+        let has_new_rules = newer > older;
+        if has_new_rules {
+            assert_stays_out_of_force(&scenario, newer);
         }
         install_under_load(&mut scenario, 1, 0..nodes / 2, &now).await;
         install_under_load(&mut scenario, 2, 0..nodes, &next).await;
         let (code, text) = upgrade(&scenario, "status");
-        assert!(code == Some(0) && text.contains("next: gongji upgrade finalize"), "{code:?} {text}");
+        let advises_finalize = text.contains("next: gongji upgrade finalize");
+        assert!(code == Some(0) && advises_finalize == has_new_rules, "{code:?} {text}");
         let more = load(&scenario, 3);
         scenario.stop(more, 500).await;
         scenario.check(500).await.assert_clean("two versions decided alike");
+        if !has_new_rules {
+            return;
+        }
 
         // From now on, the old program cannot go on.
         let more = load(&scenario, 4);
