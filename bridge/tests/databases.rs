@@ -32,7 +32,8 @@ pub fn program(name: &str) -> Option<PathBuf> {
 
 /// The first program that is needed and not installed.
 pub fn missing() -> Option<&'static str> {
-    ["postgres", "initdb", "mariadbd", "mariadb-install-db"].into_iter().find(|name| program(name).is_none())
+    let needed = ["postgres", "initdb", "psql", "mariadbd", "mariadb-install-db", "mariadb"];
+    needed.into_iter().find(|name| program(name).is_none())
 }
 
 /// Returns the certificate of a new authority, and one that it has signed for a host, with its key.
@@ -51,6 +52,8 @@ pub fn certificates(host: &str) -> (String, String, String) {
 pub struct Database {
     /// The settings with which a client connects.
     pub settings: DatabaseSettings,
+    /// More arguments for the next start of the server.
+    pub flags: Vec<&'static str>,
     server: Option<Child>,
     folder: TempDir,
 }
@@ -107,7 +110,7 @@ impl Database {
             plain: false,
             timeout_seconds: 60,
         };
-        let mut database = Database { settings, server: None, folder };
+        let mut database = Database { settings, flags: Vec::new(), server: None, folder };
         let mut install = match kind {
             Dialect::Postgresql => {
                 database.command("initdb", "-D data -U bridge --pwfile password -A scram-sha-256 -E UTF8 --no-locale --no-sync")
@@ -170,7 +173,8 @@ impl Database {
         loop {
             // PostgreSQL ends at once while processes of a killed server are still there.
             if self.server.as_mut().is_none_or(|server| server.try_wait().is_ok_and(|exit| exit.is_some())) {
-                self.server = Some(self.command(name, &arguments).spawn().expect("it is installed"));
+                self.server =
+                    Some(self.command(name, &arguments).args(&self.flags).spawn().expect("it is installed"));
             }
             match Connection::open(&self.settings).await {
                 Ok(_) => return,
@@ -182,6 +186,46 @@ impl Database {
 
     pub async fn connect(&self) -> Connection {
         Connection::open(&self.settings).await.unwrap_or_else(|problem| panic!("{problem}\n{}", self.log()))
+    }
+
+    /// One of the database's own client programs, with the arguments by which it connects.
+    fn client(&self, name: &str) -> Command {
+        let DatabaseSettings { host, name: database, .. } = &self.settings;
+        let port = self.settings.port();
+        let arguments = match self.settings.kind {
+            Dialect::Postgresql => format!("-h {host} -p {port} -U bridge -d {database}"),
+            Dialect::Mysql => format!("--no-defaults -h {host} -P {port} -u bridge -p{PASSWORD} {database}"),
+        };
+        let mut client = self.command(name, &arguments);
+        client.env("PGPASSWORD", PASSWORD);
+        client
+    }
+
+    /// Writes all tables, views and procedures into a file of SQL.
+    pub fn dump(&self, file: &Path) {
+        let (name, flags) = match self.settings.kind {
+            Dialect::Postgresql => ("pg_dump", ["--no-owner", "--no-privileges"]),
+            Dialect::Mysql => ("mariadb-dump", ["--routines", "--skip-comments"]),
+        };
+        let dumped = self.client(name).args(flags).stdout(Stdio::piped()).output().expect("it is installed");
+        assert!(dumped.status.success(), "{}", self.log());
+        // Older clients do not know these commands, and stop at them.
+        let newer_commands = ["\\restrict", "\\unrestrict", "/*M!999999"];
+        let sql = String::from_utf8(dumped.stdout).expect("UTF-8");
+        let lines = sql
+            .split_inclusive('\n')
+            .filter(|line| !newer_commands.iter().any(|command| line.starts_with(command)));
+        fs::write(file, lines.collect::<String>()).expect("written");
+    }
+
+    /// Runs a file that [`Database::dump`] has written.
+    pub fn restore(&self, file: &Path) {
+        let (name, flag) = match self.settings.kind {
+            Dialect::Postgresql => ("psql", "--set=ON_ERROR_STOP=1"),
+            Dialect::Mysql => ("mariadb", "--batch"),
+        };
+        let restored = self.client(name).arg(flag).stdin(File::open(file).expect("a dump")).status();
+        assert!(restored.expect("it is installed").success(), "{}", self.log());
     }
 
     /// Sends a signal to the server and its children. It is stopped first, so that it starts no further ones.

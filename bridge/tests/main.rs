@@ -11,6 +11,7 @@ mod mistakes;
 mod nation;
 mod plan;
 mod province;
+mod releases;
 mod slow;
 mod speed;
 

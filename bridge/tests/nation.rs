@@ -13,6 +13,7 @@ use std::time::{Duration, SystemTime};
 use tempfile::TempDir;
 use testbed::cluster::{Cluster, READY_MAX, Settings};
 use testbed::setup;
+use tests::corruption::copy_folder;
 use tests::program;
 
 /// An area of each province.
@@ -44,6 +45,25 @@ fn give(authority: &Authority, root: &Path, folder: &str, file: &str, names: &[N
 impl Nation {
     /// Starts voters, and opens the areas.
     pub async fn start(voters: usize) -> Nation {
+        let (folder, settings) = Nation::prepare(voters);
+        let nation = Nation::of(Cluster::start(settings).await.expect("a cluster"), folder);
+        setup::register(&nation.everybody.client, None, &AREAS).await.expect("areas");
+        nation
+    }
+
+    /// Starts the only voter of a cluster from a copy of its data directory.
+    pub async fn open(data: &Path) -> Nation {
+        let (folder, settings) = Nation::prepare(1);
+        let mut cluster = Cluster::create(settings).expect("certificates");
+        copy_folder(data, &cluster.nodes[0].data);
+        cluster.nodes[0].flags.push("--copied".into());
+        cluster.start_all().await.expect("the data open");
+        cluster.converged().await.expect("the node leads");
+        Nation::of(cluster, folder)
+    }
+
+    /// Makes the folder of the nodes, with all certificates.
+    fn prepare(voters: usize) -> (TempDir, Settings) {
         let folder = tempfile::Builder::new().prefix("gongji-bridge-").tempdir().expect("a temporary folder");
         let (root, nodes) = (folder.path(), [32_000_001, 41_000_001, 11_000_001][..voters].to_vec());
         let valid = issue::from_now(Duration::from_secs(365 * 86_400));
@@ -66,9 +86,11 @@ impl Nation {
             insecure: false,
             ready_max: READY_MAX,
         };
-        let cluster = Cluster::start(settings).await.expect("a cluster");
+        (folder, settings)
+    }
+
+    fn of(cluster: Cluster, folder: TempDir) -> Nation {
         let client = cluster.client(0).within(WAIT_MAX);
-        setup::register(&client, None, &AREAS).await.expect("areas");
         Nation { cluster, everybody: Everybody { submitter: client.submitter(), client }, folder }
     }
 

@@ -1,0 +1,132 @@
+//! The bridge goes on with the tables of every release before it.
+//!
+//! `tests/releases/bridge/` has an archive for each release: a stopped node, and the dumps of two provinces' databases. The
+//! ignored test at the end adds that of a new release.
+
+use crate::databases::Database;
+use crate::nation::{Nation, application, refund};
+use crate::province::{PROVINCES, Province, gongji_bridge};
+use crate::run;
+use client::v1::ApplicationState;
+use serde::{Deserialize, Serialize};
+use std::fs;
+use std::path::{Path, PathBuf};
+use tests::corruption::copy_folder;
+use tests::program;
+
+/// The persons of a province in an archive. Each donor began with 1000.00, and a quota of 400.00.
+#[derive(Serialize, Deserialize)]
+struct Persons {
+    /// Her book has 950.00, of which 400.00 are frozen. A payment of 30.00 from her quota is not booked yet.
+    donor: String,
+    relation: String,
+    beneficiary: String,
+    hospital: String,
+    /// The book does not know her, so the freeze of her quota waits.
+    unknown_donor: String,
+}
+
+fn archives() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/releases/bridge")
+}
+
+fn tar(action: &str, archive: &Path, folder: &Path) {
+    let [archive, folder] = [archive, folder].map(|path| path.to_str().expect("UTF-8"));
+    program::tool("tar", &[action, "--gzip", "--file", archive, "-C", folder, "."]).expect("tar");
+}
+
+/// Starts a province from the files of an archive, without `init`, and lets it work.
+async fn goes_on(nation: &Nation, province: Province, files: &Path) {
+    let files = files.join(province.code);
+    province.database.restore(&files.with_extension("sql"));
+    let persons = fs::read(files.with_extension("json")).expect("the persons");
+    let persons: Persons = serde_json::from_slice(&persons).expect("JSON");
+    assert!(province.succeeds("check").await.contains("goes on at the cursor"));
+
+    let _bridge = province.run().await;
+    province.reaches(&persons.donor, 92_000, 37_000).await;
+    province.open([&persons.unknown_donor], 100_000).await;
+    province.reaches(&persons.unknown_donor, 100_000, 40_000).await;
+
+    let everybody = &nation.everybody;
+    let applied = everybody.done(country::set_quota(&persons.donor, &persons.relation, 4_000, None)).await;
+    assert_eq!(everybody.ending(&application(&applied)).await.state(), ApplicationState::Funded);
+    everybody.done(country::settle(&persons.beneficiary, &persons.hospital, 1_000)).await;
+    province.reaches(&persons.donor, 91_000, 40_000).await;
+    province.succeeds("init").await;
+    province.quiet(&everybody.client).await;
+    assert_eq!(province.agrees(nation).await, 80_000);
+}
+
+#[test]
+fn the_tables_of_every_release_can_be_used() {
+    run(async |_| {
+        let changelog = include_str!("../../CHANGELOG.md");
+        let versions = changelog.lines().filter_map(|line| line.strip_prefix("## "));
+        // The releases up to 0.2.0 had no bridge.
+        let with_bridge = versions.take_while(|version| *version != "0.2.0");
+        let released: Vec<&str> = with_bridge.filter(|version| !version.contains("unreleased")).collect();
+        assert!(!released.is_empty(), "the changelog names no release with a bridge");
+        for version in released {
+            let files = tempfile::tempdir().expect("a folder");
+            tar("--extract", &archives().join(format!("{version}.tar.gz")), files.path());
+            let nation = Nation::open(&files.path().join("node")).await;
+            let provinces = PROVINCES.map(async |(code, kind)| {
+                let province = Province::new(&nation, code, Database::start(kind).await);
+                goes_on(&nation, province, files.path()).await;
+            });
+            futures::future::join_all(provinces).await;
+            nation.audit();
+        }
+    });
+}
+
+/// Keeps the tables of two provinces with their node, under the version of the bridge.
+#[test]
+#[ignore = "writes the data of a new release"]
+fn keep_the_data_of_this_release() {
+    run(async |seed| {
+        let mut asked = testbed::server::command(gongji_bridge());
+        asked.arg("--version");
+        let said = program::finish(asked, b"").stdout;
+        let archive =
+            archives().join(format!("{}.tar.gz", said.split_whitespace().nth(1).expect("a version")));
+        assert!(!archive.exists(), "{} is the data of a release, and never changes", archive.display());
+
+        let files = tempfile::tempdir().expect("a folder");
+        let (mut nation, provinces) = Province::start_both(1).await;
+        let families = nation.families(seed, 4, 100_000, 40_000).await;
+        for (place, province) in provinces.iter().enumerate() {
+            let everybody = &nation.everybody;
+            let family = &families[place];
+            province.open([&family.donor], 100_000).await;
+            everybody.keep(province.code, true, 600).await;
+            province.fails("take-over", 8, "refused calls for 1 accounts").await;
+
+            let bridge = province.run().await;
+            let paid = everybody.pay(family, 7_000).await;
+            everybody.done(refund(family, &paid, 2_000)).await;
+            for (fen, end) in [(5_000, ApplicationState::Funded), (90_000, ApplicationState::Declined)] {
+                assert_eq!(everybody.ending(&everybody.apply(family, fen).await).await.state(), end);
+            }
+            province.reaches(&family.donor, 95_000, 40_000).await;
+            drop(bridge);
+            everybody.pay(family, 3_000).await;
+
+            let persons = Persons {
+                donor: family.donor.clone(),
+                relation: family.relation.clone(),
+                beneficiary: family.beneficiary.clone(),
+                hospital: country::hospital(family.area),
+                unknown_donor: families[place + 2].donor.clone(),
+            };
+            let files = files.path().join(province.code);
+            fs::write(files.with_extension("json"), serde_json::to_vec(&persons).expect("JSON"))
+                .expect("written");
+            province.database.dump(&files.with_extension("sql"));
+        }
+        nation.cluster.terminate(0).await;
+        copy_folder(&nation.cluster.nodes[0].data, &files.path().join("node"));
+        tar("--create", &archive, files.path());
+    });
+}
