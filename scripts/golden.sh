@@ -10,6 +10,6 @@ cargo test --workspace --quiet --test generator
 cargo test --workspace --quiet --test proto
 cargo test --workspace --quiet --test ledger -- golden:: scripts::
 cargo test --workspace --quiet --lib -- notary openapi
-cargo test --workspace --quiet --bin gongji --test sdk --test in_process --test commands are_published
+cargo test --workspace --quiet --bin gongji --test sdk --test in_process --test commands --test bridge are_published
 git add --intent-to-add .
 git diff --stat

@@ -3,7 +3,7 @@
 use std::fmt;
 
 /// The exit code of a failure. The numbers are those of `gongji`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub enum Exit {
     /// The command, a setting or a procedure is wrong.
     Usage = 2,

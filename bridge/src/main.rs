@@ -1,5 +1,6 @@
-//! `gongji-bridge`: the command line.
+//! `gongji-bridge`: starts the log, and carries out a command.
 
+use bridge::arguments::{Arguments, Command};
 use bridge::changeover::{self, Beginning};
 use bridge::database::Connection;
 use bridge::failure::{Exit, Failure, Result};
@@ -9,7 +10,6 @@ use bridge::{inspect, store};
 use clap::Parser;
 use sd_notify::NotifyState;
 use std::io::{self, Write};
-use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 use tokio::net::TcpListener;
@@ -20,58 +20,6 @@ use tracing_subscriber::util::SubscriberInitExt;
 
 /// The interval at which the service reads what waits in the tables. New events never wait for it.
 const BEAT: Duration = Duration::from_secs(1);
-
-/// Connects a province's own book of personal accounts, in PostgreSQL or MySQL, with the ledger
-#[derive(Debug, Parser)]
-#[command(name = "gongji-bridge", version, after_help = "The manual is docs/bridge.md.")]
-struct Arguments {
-    /// The settings file (TOML)
-    #[arg(long, global = true, value_name = "FILE", env = "GONGJI_BRIDGE_CONFIG")]
-    #[arg(default_value = "/etc/gongji/bridge.toml")]
-    config: PathBuf,
-    #[command(subcommand)]
-    command: Command,
-}
-
-#[derive(Debug, clap::Subcommand)]
-enum Command {
-    /// Create the bridge's tables in the database
-    Init {
-        /// Also create an example book with the four procedures, to try the bridge
-        #[arg(long)]
-        example_book: bool,
-    },
-    /// Check settings, certificate, database, procedures and nodes, without changing anything
-    Check,
-    /// Freeze the quotas in force in the book, and debit what is available in the ledger
-    TakeOver {
-        /// The book has the ledger's payments up to this log index [default: up to the changeover]
-        #[arg(long, value_name = "INDEX")]
-        booked_until: Option<u64>,
-        /// Begin again from the ledger's accounts, because the feed is lost. Nothing is unfrozen
-        #[arg(long, conflicts_with = "booked_until")]
-        again: bool,
-    },
-    /// Follow the feed, and answer applications, until stopped
-    Run,
-    /// Write what the ledger should hold for each person, and print the log index at which it should
-    Balances {
-        /// The csv file, for `gongji accounts compare --theirs`
-        #[arg(long, value_name = "FILE")]
-        out: PathBuf,
-        /// A view of your book with the columns person and amount, such as book_balances
-        #[arg(long, value_name = "NAME", default_value = "gongji_balances")]
-        view: String,
-    },
-    /// Take the frozen money out of the book, once the ledger keeps the accounts again
-    HandBack,
-    /// Decline all applications from now on, and end every quota, so that nothing stays frozen
-    Leave {
-        /// Confirm that the relations of all donors with a quota end
-        #[arg(long, required = true)]
-        end_relations: bool,
-    },
-}
 
 #[tokio::main(worker_threads = 2)]
 async fn main() -> ExitCode {

@@ -148,7 +148,8 @@ impl Monitor {
         all.into_iter().flatten().collect()
     }
 
-    fn metrics(&self) -> String {
+    /// The text of `/metrics`.
+    pub fn metrics(&self) -> String {
         let mut registry = Registry::with_prefix("gongji_bridge");
         let labels = [("version", env!("CARGO_PKG_VERSION").to_owned()), ("province", self.province.clone())];
         registry.register("build", "The program and its province", Info::new(labels));

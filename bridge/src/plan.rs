@@ -28,6 +28,8 @@ macro_rules! words {
         pub enum $name { $($(#[$doc])* $variant,)* }
 
         impl $name {
+            pub const ALL: &[$name] = &[$($name::$variant,)*];
+
             pub fn word(self) -> &'static str {
                 match self { $($name::$variant => $word,)* }
             }

@@ -3,45 +3,11 @@
 
 use crate::cli_error::Exit;
 use crate::config::keys::{KEYS, ValueKind};
-use clap::{Arg, Command, ValueEnum};
+use clap::ValueEnum;
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
-
-/// The flags of an argument, or its place.
-fn flags(argument: &Arg) -> Vec<String> {
-    let long = argument.get_long_and_visible_aliases().unwrap_or_default();
-    let short = argument.get_short_and_visible_aliases().unwrap_or_default();
-    let flags = long.into_iter().map(|name| format!("--{name}"));
-    let flags = flags.chain(short.into_iter().map(|letter| format!("-{letter}")));
-    flags.chain(argument.get_index().map(|place| format!("argument {place}"))).collect()
-}
-
-fn commands(above: &str, command: &Command, found: &mut BTreeSet<String>) {
-    let path = format!("{above}{}", command.get_name());
-    let mut needed = Vec::new();
-    for argument in command.get_arguments().filter(|argument| !argument.is_hide_set()) {
-        let value = if argument.get_action().takes_values() { " VALUE" } else { "" };
-        for flag in flags(argument) {
-            found.insert(format!("{path} {flag}{value}"));
-            let values = argument.get_possible_values();
-            found.extend(values.iter().map(|value| format!("{path} {flag} {}", value.get_name())));
-        }
-        found.extend(argument.get_env().map(|name| format!("variable {}", name.display())));
-        if argument.is_required_set() {
-            needed.extend(flags(argument).into_iter().next());
-        }
-    }
-    found.insert(format!(
-        "{path} needs {}",
-        if needed.is_empty() { "nothing".into() } else { needed.join(", ") }
-    ));
-    let below = command.get_subcommands().filter(|command| !command.is_hide_set());
-    below.filter(|command| command.get_name() != "help").for_each(|command| {
-        commands(&format!("{path} "), command, found);
-    });
-}
 
 /// The names of all fields in objects of JSON. Messages of the API are published with it.
 pub fn fields(objects: impl IntoIterator<Item = Value>) -> BTreeSet<String> {
@@ -59,10 +25,7 @@ pub fn fields(objects: impl IntoIterator<Item = Value>) -> BTreeSet<String> {
 
 #[test]
 fn commands_and_exit_codes_are_published() {
-    let mut names = BTreeSet::new();
-    let mut command = crate::cli::command();
-    command.build();
-    commands("", &command, &mut names);
+    let mut names = published::command_line(crate::cli::command());
     let codes = Exit::value_variants().iter().map(|exit| format!("exit code {} {exit:?}", exit.code()));
     names.extend(codes.chain([format!("exit code {} ReaderGone", crate::READER_GONE)]));
     published::check("commands", names);

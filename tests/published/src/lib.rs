@@ -3,6 +3,10 @@
 //!
 //! The tests of a surface say which names it has. CONTRIBUTING.md tells how a name is added or withdrawn.
 
+mod command_line;
+
+pub use command_line::command_line;
+
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::Command;

@@ -1,0 +1,56 @@
+//! The command line. Its comments are the help.
+
+use clap::Parser;
+use std::path::PathBuf;
+
+/// Connects a province's own book of personal accounts, in PostgreSQL or MySQL, with the ledger
+#[derive(Debug, Parser)]
+#[command(name = "gongji-bridge", version, after_help = "The manual is docs/bridge.md.")]
+pub struct Arguments {
+    /// The settings file (TOML)
+    #[arg(long, global = true, value_name = "FILE", env = "GONGJI_BRIDGE_CONFIG")]
+    #[arg(default_value = "/etc/gongji/bridge.toml")]
+    pub config: PathBuf,
+    #[command(subcommand)]
+    pub command: Command,
+}
+
+#[derive(Debug, clap::Subcommand)]
+pub enum Command {
+    /// Create the bridge's tables in the database
+    Init {
+        /// Also create an example book with the four procedures, to try the bridge
+        #[arg(long)]
+        example_book: bool,
+    },
+    /// Check settings, certificate, database, procedures and nodes, without changing anything
+    Check,
+    /// Freeze the quotas in force in the book, and debit what is available in the ledger
+    TakeOver {
+        /// The book has the ledger's payments up to this log index [default: up to the changeover]
+        #[arg(long, value_name = "INDEX")]
+        booked_until: Option<u64>,
+        /// Begin again from the ledger's accounts, because the feed is lost. Nothing is unfrozen
+        #[arg(long, conflicts_with = "booked_until")]
+        again: bool,
+    },
+    /// Follow the feed, and answer applications, until stopped
+    Run,
+    /// Write what the ledger should hold for each person, and print the log index at which it should
+    Balances {
+        /// The csv file, for `gongji accounts compare --theirs`
+        #[arg(long, value_name = "FILE")]
+        out: PathBuf,
+        /// A view of your book with the columns person and amount, such as book_balances
+        #[arg(long, value_name = "NAME", default_value = "gongji_balances")]
+        view: String,
+    },
+    /// Take the frozen money out of the book, once the ledger keeps the accounts again
+    HandBack,
+    /// Decline all applications from now on, and end every quota, so that nothing stays frozen
+    Leave {
+        /// Confirm that the relations of all donors with a quota end
+        #[arg(long, required = true)]
+        end_relations: bool,
+    },
+}
