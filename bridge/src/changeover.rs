@@ -204,6 +204,9 @@ pub async fn hand_back(bridge: &Bridge) -> Result<String> {
     let (mut database, mut after) = (bridge.database().await?, String::new());
     loop {
         let mut cursor = Cursor::lock(&mut database, province).await?;
+        if cursor.phase == Phase::PartlyBooked {
+            return Err(store::partly_booked());
+        }
         let persons = store::persons(&mut database, HOLDERS, &after).await?;
         let mut work =
             Work::load(&mut database, &[], &Vec::from_iter(persons.iter().map(String::as_str))).await?;

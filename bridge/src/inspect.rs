@@ -27,10 +27,10 @@ pub async fn check(settings: Settings, say: impl Fn(String)) -> Result<()> {
     let cursor = Cursor::read(&mut database, province).await?;
     say(format!("tables: {}, at index {}", cursor.phase.word(), cursor.as_of()));
     for action in [Action::Freeze, Action::Spend, Action::GiveBack, Action::Unfreeze] {
-        database.script("START TRANSACTION").await?;
+        database.begin().await?;
         let answers =
             store::call(&mut database, &[store::call_row(NOBODY, action, 1, "gongji:check", false)]).await?;
-        database.script("ROLLBACK").await?;
+        database.roll_back().await?;
         if !matches!(answers[..], [Answer::Refused(_)]) {
             let problem = format!("gongji_{} answers OK for a person who has no account", action.word());
             return Err(Failure::new(Exit::Usage, problem).next("let it answer ACCOUNT_UNKNOWN"));

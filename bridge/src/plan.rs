@@ -84,6 +84,8 @@ words! {
         /// The feed has shown that the ledger keeps the accounts again.
         Inside = "inside",
         HandedBack = "handed_back",
+        /// A procedure has committed a part of a transaction. Repeating its calls would book them twice.
+        PartlyBooked = "partly_booked",
     }
 }
 

@@ -4,7 +4,7 @@
 //! turns, and each sees what the one before has done.
 
 use crate::database::Column::{Json, Number, Time, Word};
-use crate::database::{Connection, Parameter, Table, no_tables};
+use crate::database::{Connection, Parameter, Table, no_tables, transaction_ended};
 use crate::failure::{Exit, Failure, Result};
 use crate::plan::{Account, Action, Application, Call, Phase, Plan, Stage, fen, funding, unknown};
 use crate::settings::Dialect;
@@ -145,8 +145,14 @@ impl Cursor {
 
     /// Begins a transaction, and waits for its turn.
     pub async fn lock(database: &mut Connection, province: &str) -> Result<Cursor> {
-        database.script("START TRANSACTION").await?;
-        Cursor::select(database, province, &format!("{} FOR UPDATE", Cursor::SELECT)).await
+        database.begin().await?;
+        let cursor = Cursor::select(database, province, &format!("{} FOR UPDATE", Cursor::SELECT)).await?;
+        if database.dialect() == Dialect::Mysql {
+            // `commit` replaces this state. So others see it only if a procedure commits, which PostgreSQL forbids.
+            let sql = "UPDATE gongji_cursor SET state = ? WHERE id = 1";
+            database.query(sql, &[Parameter::Text(Phase::PartlyBooked.word())]).await?;
+        }
+        Ok(cursor)
     }
 
     async fn select(database: &mut Connection, province: &str, sql: &str) -> Result<Cursor> {
@@ -170,12 +176,13 @@ impl Cursor {
         let (cluster, phase) = (Parameter::Text(&self.cluster), Parameter::Text(self.phase.word()));
         let (taken, next) = (Parameter::Number(self.taken_index), Parameter::Number(self.next_index));
         database.query(sql, &[cluster, phase, taken, next]).await?;
-        database.script("COMMIT").await
+        database.commit().await
     }
 
     /// Fails unless the bridge may follow the feed of this cluster.
     pub fn fits(&self, cluster: &str) -> Result<()> {
         let (problem, next) = match self.phase {
+            Phase::PartlyBooked => return Err(partly_booked()),
             Phase::New => ("the accounts were not taken over yet", "gongji-bridge take-over"),
             Phase::HandedBack => {
                 ("the accounts were handed back to the ledger", "systemctl disable --now gongji-bridge")
@@ -193,6 +200,15 @@ impl Cursor {
     pub fn as_of(&self) -> i64 {
         (self.next_index - 1).max(self.taken_index)
     }
+}
+
+/// The error of tables in the state [`Phase::PartlyBooked`].
+pub fn partly_booked() -> Failure {
+    Failure::new(
+        Exit::Usage,
+        "a procedure has ended the transaction with a commit, so a part of its calls is booked",
+    )
+    .next("remove COMMIT and DDL from the procedures, then see \"Recover\" in docs/bridge.md")
 }
 
 /// A reason as procedures and tables write it: `BELOW_FLOOR`.
@@ -289,6 +305,15 @@ pub async fn call(database: &mut Connection, calls: &[Value]) -> Result<Vec<Answ
     answers.collect()
 }
 
+/// Lets a transaction that has ended during its calls be tried again. The next one stops at [`Phase::PartlyBooked`] if a
+/// part of it was committed.
+fn as_deadlock(failure: Failure) -> Failure {
+    if failure != transaction_ended() {
+        return failure;
+    }
+    Failure::new(Exit::InputOutput, "database: a deadlock or a procedure has ended the transaction")
+}
+
 /// A plan, with its rows as they were read.
 #[derive(Debug, Default)]
 pub struct Work {
@@ -375,7 +400,7 @@ impl Work {
             if rows.is_empty() {
                 return Ok(());
             }
-            let mut answers = call(database, &rows).await?.into_iter();
+            let mut answers = call(database, &rows).await.map_err(as_deadlock)?.into_iter();
             let mut answer = || answers.next().ok_or_else(|| unknown("the answer of gongji_call"));
             for (account, new) in part {
                 for one in std::mem::take(&mut account.calls) {

@@ -8,6 +8,7 @@ mod crashes;
 mod databases;
 mod go_live;
 mod mistakes;
+mod mysql_transactions;
 mod names;
 mod nation;
 mod plan;

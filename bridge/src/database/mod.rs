@@ -57,6 +57,13 @@ pub fn no_tables() -> Failure {
     Failure::new(Exit::WrongState, "the database lacks a table or a view").next("gongji-bridge init")
 }
 
+/// The error of a transaction that has ended during the calls of the procedures. Either one of them has ended it, or the
+/// server has rolled it back after a deadlock, and a procedure's handler has hidden the error.
+pub fn transaction_ended() -> Failure {
+    Failure::new(Exit::Usage, "a procedure has ended the transaction")
+        .next("remove COMMIT, ROLLBACK and DDL from the procedures")
+}
+
 async fn within<T>(limit: Duration, work: impl Future<Output = Result<T>>) -> Result<T> {
     let late = |_| Err(failed(format!("no answer within {} s", limit.as_secs())));
     tokio::time::timeout(limit, work).await.unwrap_or_else(late)
@@ -100,6 +107,31 @@ impl Connection {
         match self.driver {
             Driver::Postgresql(_) => Dialect::Postgresql,
             Driver::Mysql(_) => Dialect::Mysql,
+        }
+    }
+
+    /// Begins a transaction. Nothing is committed before [`Connection::commit`], even if the server rolls back meanwhile.
+    pub async fn begin(&mut self) -> Result<()> {
+        match self.dialect() {
+            Dialect::Postgresql => self.script("START TRANSACTION").await,
+            // After `START TRANSACTION` and a deadlock, each remaining statement of a procedure would commit by itself.
+            Dialect::Mysql => self.script("SET autocommit = 0").await,
+        }
+    }
+
+    pub async fn commit(&mut self) -> Result<()> {
+        self.end("COMMIT").await
+    }
+
+    pub async fn roll_back(&mut self) -> Result<()> {
+        self.end("ROLLBACK").await
+    }
+
+    async fn end(&mut self, statement: &str) -> Result<()> {
+        self.script(statement).await?;
+        match self.dialect() {
+            Dialect::Postgresql => Ok(()),
+            Dialect::Mysql => self.script("SET autocommit = 1").await,
         }
     }
 

@@ -1,7 +1,7 @@
 //! The driver for MariaDB and MySQL.
 
-use super::{Parameter, Row, failed, no_tables};
-use crate::failure::{Exit, Failure, Result, with_causes};
+use super::{Parameter, Row, failed, no_tables, transaction_ended};
+use crate::failure::{Failure, Result, with_causes};
 use crate::settings::DatabaseSettings;
 use mysql_async::prelude::Queryable;
 use mysql_async::{Conn, Error, OptsBuilder, Params, SslOpts, Value};
@@ -9,16 +9,14 @@ use rustls::pki_types::CertificateDer;
 
 /// The number of the error for a table that does not exist.
 const NO_SUCH_TABLE: u16 = 1146;
+/// The error of `gongji_call` if the transaction has ended during its calls.
+const SAVEPOINT_GONE: &str = "a procedure has ended the transaction";
 
 pub(super) struct MysqlDriver(Conn);
 
 fn failure(error: Error) -> Failure {
     match error {
-        // `gongji_call` says so. The calls may have been committed without the cursor, so they must not be repeated.
-        Error::Server(error) if error.message == "a procedure has ended the transaction" => {
-            Failure::new(Exit::Usage, error.message)
-                .next("remove COMMIT, ROLLBACK and DDL from the procedures")
-        }
+        Error::Server(error) if error.message == SAVEPOINT_GONE => transaction_ended(),
         Error::Server(error) if error.code == NO_SUCH_TABLE && error.message.starts_with("Table") => {
             no_tables()
         }
@@ -48,6 +46,8 @@ impl MysqlDriver {
             .prefer_socket(false);
         let mut driver = MysqlDriver(Conn::new(options).await.map_err(failure)?);
         driver.script("SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED").await?;
+        // The server may have other defaults, under which a statement outside a transaction is never committed.
+        driver.script("SET SESSION autocommit = 1, completion_type = 'NO_CHAIN'").await?;
         // The server ends the transaction of a bridge that hangs. A bridge that runs is never idle for so long.
         let session = "SET SESSION innodb_lock_wait_timeout = ?, wait_timeout = ?";
         let limit = settings.timeout_seconds.cast_signed();

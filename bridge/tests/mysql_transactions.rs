@@ -1,0 +1,133 @@
+//! In MariaDB and MySQL, a transaction can end in the middle of the bridge's calls. No call may be booked twice then.
+
+use crate::databases::Database;
+use crate::nation::Nation;
+use crate::province::Province;
+use crate::{run, until};
+use bridge::settings::Dialect;
+use country::Family;
+
+const BALANCE: i64 = 100_000;
+const QUOTA: i64 = 40_000;
+const PAYMENT: i64 = 10_000;
+
+/// A province that has taken over the accounts of three donors. Each quota has paid once since, which is not booked yet.
+struct Backlog {
+    nation: Nation,
+    province: Province,
+    /// The donors, in the order of the bridge's calls.
+    donors: Vec<String>,
+}
+
+impl Backlog {
+    async fn new(seed: u64, database: Database) -> Backlog {
+        let nation = Nation::start(1).await;
+        let province = Province::new(&nation, "41", database);
+        // The example's DDL would commit what `init` has left open.
+        province.succeeds("init").await;
+        province.fails("run", 9, "not taken over yet").await;
+        province.succeeds("init --example-book").await;
+        let families = nation.families(seed, 6, BALANCE.cast_unsigned(), QUOTA.cast_unsigned()).await;
+        let ours: Vec<&Family> =
+            families.iter().filter(|family| family.donor_area.starts_with("41")).collect();
+        let mut donors: Vec<String> = ours.iter().map(|family| family.donor.clone()).collect();
+        donors.sort();
+        province.open(&donors, BALANCE).await;
+        nation.everybody.keep("41", true, 600).await;
+        province.succeeds("take-over").await;
+        for family in ours {
+            nation.everybody.pay(family, PAYMENT.cast_unsigned()).await;
+        }
+        Backlog { nation, province, donors }
+    }
+
+    /// Replaces `gongji_spend` by one with these statements before and after its change of the account.
+    async fn replace_spend(&self, before: &str, after: &str) {
+        let sql = format!(
+            "CREATE OR REPLACE PROCEDURE gongji_spend(
+               who VARCHAR(36) CHARACTER SET ascii COLLATE ascii_bin, fen BIGINT, why TEXT, OUT answer TEXT)
+             BEGIN
+               {before}
+               UPDATE book_accounts SET balance = balance - fen, frozen = frozen - fen WHERE person = who;
+               SET answer = IF(ROW_COUNT() = 1, 'OK', 'ACCOUNT_UNKNOWN');
+               {after}
+             END"
+        );
+        self.province.database.connect().await.script(&sql).await.expect("a procedure");
+    }
+
+    async fn assert_booked_once(&self) {
+        let sql = "SELECT balance FROM book_accounts";
+        let rows = self.province.database.connect().await.query(sql, &[]).await.expect("the book");
+        let balances: Vec<i64> = rows.iter().map(|row| row.number(0).expect("fen")).collect();
+        assert_eq!(balances, [BALANCE - PAYMENT; 3]);
+    }
+}
+
+#[test]
+fn a_deadlock_that_a_procedure_hides_is_tried_again_and_books_nothing_twice() {
+    run(async |seed| {
+        let backlog = Backlog::new(seed, Database::start(Dialect::Mysql).await).await;
+        let Backlog { nation, province, donors } = &backlog;
+        backlog.replace_spend("DECLARE EXIT HANDLER FOR SQLEXCEPTION SET answer = 'OTHER';", "").await;
+
+        // A job of the province holds the second account. It has written more than the bridge, which is rolled back.
+        let touch = |donor: &str| format!("UPDATE book_accounts SET minimum = 1 WHERE person = '{donor}'");
+        let many_rows = "INSERT INTO book_entries (person, action, amount, reference) \
+             SELECT 'nobody', 'note', 0, seq FROM seq_1_to_500";
+        let mut job = province.database.connect().await;
+        for sql in ["START TRANSACTION", many_rows, &touch(&donors[1])] {
+            job.script(sql).await.expect(sql);
+        }
+        let mut bridge = province.run().await;
+        let waiting = "SELECT id FROM information_schema.processlist \
+             WHERE info LIKE 'UPDATE book_accounts%' AND time_ms > 200";
+        until("the bridge to wait for the second account", async || {
+            !job.query(waiting, &[]).await.expect("the sessions").is_empty()
+        })
+        .await;
+        job.script(&touch(&donors[0])).await.expect("the job wins the deadlock");
+        job.script("COMMIT").await.expect("the job ends");
+
+        until("the bridge to meet the deadlock", async || {
+            bridge.server.stderr().contains("has ended the transaction")
+        })
+        .await;
+        assert!(bridge.server.ended().is_none(), "{}", bridge.server.stderr());
+        province.quiet(&nation.everybody.client).await;
+        backlog.assert_booked_once().await;
+        assert_eq!(province.agrees(nation).await, 3 * (QUOTA - PAYMENT));
+    });
+}
+
+#[test]
+fn calls_that_a_procedure_has_committed_are_never_repeated() {
+    run(async |seed| {
+        let backlog = Backlog::new(seed, Database::start(Dialect::Mysql).await).await;
+        let Backlog { nation, province, .. } = &backlog;
+        backlog.replace_spend("", "COMMIT;").await;
+        province.fails("run", 2, "has ended the transaction with a commit").await;
+
+        backlog.replace_spend("", "").await;
+        for command in ["run", "take-over", "check", "leave --end-relations"] {
+            province.fails(command, 2, "has ended the transaction with a commit").await;
+        }
+        province.succeeds("take-over --again").await;
+        backlog.assert_booked_once().await;
+        assert_eq!(province.agrees(nation).await, 3 * (QUOTA - PAYMENT));
+    });
+}
+
+#[test]
+fn the_defaults_of_the_server_do_not_decide_what_is_committed() {
+    run(async |seed| {
+        let mut database = Database::start(Dialect::Mysql).await;
+        database.flags = vec!["--autocommit=0", "--completion-type=RELEASE"];
+        database.kill();
+        database.restart().await;
+        let backlog = Backlog::new(seed, database).await;
+        let _bridge = backlog.province.run().await;
+        backlog.province.quiet(&backlog.nation.everybody.client).await;
+        backlog.assert_booked_once().await;
+    });
+}
