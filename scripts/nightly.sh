@@ -61,6 +61,7 @@ part upgrade 0 scripts/upgrade.sh
 part mutants 0 tests/mutants/run.py
 part package 0 scripts/package-test.sh
 part package-demo 0 scripts/package-demo.sh
+part oldest-rust 0 scripts/oldest-rust.sh
 part install 0 scripts/install-test.sh
 for what in "${skipped[@]}"; do echo "$what"; done
 for one in "${failed[@]}"; do

@@ -307,6 +307,24 @@ fn every_file_named_in_the_documents_exists() {
     assert!(count > 100, "the documents name only {count} files: has their form changed?");
 }
 
+/// Clippy refuses a call of the standard library that is newer than the `rust-version` of its crate.
+#[test]
+fn crates_and_documents_name_the_same_oldest_rust() {
+    let workspace = read(&root().join("Cargo.toml"));
+    let oldest = workspace.lines().find_map(|line| line.strip_prefix("rust-version = ")).expect("a version");
+    let oldest = format!("Rust {}", oldest.trim_matches('"'));
+    for folder in source_folders() {
+        let manifest = root().join(folder).with_file_name("Cargo.toml");
+        let inherits = read(&manifest).contains("\nrust-version.workspace = true\n");
+        assert!(inherits, "{} must inherit rust-version", manifest.display());
+    }
+    assert!(read(&root().join("README.md")).contains(&oldest), "README.md must name {oldest}");
+    for document in files("", "md").into_iter().filter(|document| !document.ends_with("CHANGELOG.md")) {
+        let names_another = read(&document).replace(&oldest, "").contains("Rust 1.");
+        assert!(!names_another, "{} must name {oldest}", document.display());
+    }
+}
+
 #[test]
 fn chinese_pages_follow_their_english_ones() {
     let printed = Command::new(root().join("scripts/translated.sh")).arg("--print").output();
