@@ -114,22 +114,16 @@
                 <relocation><pattern>okio</pattern><shadedPattern>gongji.shaded.okio</shadedPattern></relocation>
                 <relocation><pattern>org.bouncycastle</pattern><shadedPattern>gongji.shaded.bouncycastle</shadedPattern></relocation>
               </relocations>
+              <!-- Of Bouncy Castle, only the classes that HMAC and SM3 refer to are kept. -->
+              <minimizeJar>true</minimizeJar>
               <filters>
                 <filter>
                   <artifact>*:*</artifact>
                   <excludes><exclude>META-INF/**</exclude><exclude>google/**</exclude></excludes>
                 </filter>
-                <!-- Only HMAC and SM3 are needed. -->
-                <filter>
-                  <artifact>org.bouncycastle:*</artifact>
-                  <includes>
-                    <include>org/bouncycastle/crypto/*.class</include>
-                    <include>org/bouncycastle/crypto/digests/*</include>
-                    <include>org/bouncycastle/crypto/macs/HMac*</include>
-                    <include>org/bouncycastle/crypto/params/*</include>
-                    <include>org/bouncycastle/util/*.class</include>
-                  </includes>
-                </filter>
+                <!-- These stay whole, because they load classes by name, and users call protobuf themselves. -->
+                <filter><artifact>com.google.protobuf:*</artifact><includes><include>**</include></includes></filter>
+                <filter><artifact>com.squareup.*:*</artifact><includes><include>**</include></includes></filter>
               </filters>
             </configuration>
           </execution>

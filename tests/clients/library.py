@@ -195,6 +195,17 @@ def check_page() -> None:
     assert JAR.exists(), f"client/java/pom.xml must have the version {VERSION}"
 
 
+def check_jar(java: list[str]) -> None:
+    """The unit tests run before the libraries are cut down and put into the jar. This checks the result."""
+    missing = run("jdeps", "--missing-deps", JAR)
+    ours = sorted(set(re.findall(r"-> (gongji\.\S+)\s+not found", missing)))
+    assert not ours, f"the jar refers to {len(ours)} classes that it lacks, such as {ours[:5]}"
+    vectors = ROOT / "tests/vectors/persons.tsv"
+    rows = [line.split("\t") for line in vectors.read_text("utf-8").rstrip("\n").split("\n")[1:]]
+    assert run(*java, "Persons", vectors).splitlines() == [f"{row[1]} {row[4]}" for row in rows]
+    print(f"the jar lacks no class of its libraries, and computes the ids of {len(rows)} persons", flush=True)
+
+
 def check_faults(java: list[str], nodes: list[Node], earlier: int) -> int:
     """Pay.java pays each bill once, and a feed has each payment once, while the leader dies and a node is frozen.
 
@@ -283,8 +294,9 @@ def main() -> None:
     os.environ["GONGJI_LANG"] = "en"
     with tempfile.TemporaryDirectory(prefix="gongji-java-") as folder, contextlib.chdir(folder):
         javac = ["javac", *(f"-J{flag}" for flag in QUICK), "--release", "8", "-proc:none", "-d", "classes", "-cp"]
-        run(*javac, JAR, LIBRARY / "examples/Pay.java", HERE / "Scenes.java")
+        run(*javac, JAR, LIBRARY / "examples/Pay.java", HERE / "Scenes.java", HERE / "Persons.java")
         run(*javac, os.pathsep.join(LOOSE), HERE / "Verbs.java")
+        check_jar(java)
         try:
             nodes = form()
             run(*java, "Scenes", "calls", "foreign", "revoked", nodes[-1].clients, nodes[-1].process.pid)
