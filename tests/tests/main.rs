@@ -27,6 +27,7 @@ mod reads;
 mod releases;
 mod restart;
 mod simulation;
+mod slow_disks;
 mod storage;
 mod upgrade;
 mod useless_leader;

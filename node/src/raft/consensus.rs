@@ -33,7 +33,7 @@ use state::State;
 use state::batch::{Answers, Batch};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 use tokio::sync::{Notify, watch};
 use upkeep::Pace;
@@ -112,7 +112,7 @@ pub struct Consensus {
     /// The entries up to this index are not kept behind a snapshot, because their file is damaged.
     purge_early: Arc<AtomicU64>,
     /// True while this node may stand for election.
-    elects: Arc<AtomicBool>,
+    elects: watch::Sender<bool>,
     /// Notified when a leader's stream of entries has ended.
     pub(super) stream_ended: Arc<Notify>,
     /// The last call of each other node.
@@ -145,8 +145,7 @@ impl Consensus {
             // `upkeep` purges the log, because openraft would not wait for nodes that need it.
             max_in_snapshot_log_to_keep: u64::MAX,
             enable_pre_vote: Some(true),
-            // Elections are enabled once the node knows that it has kept its promises: see
-            // [`Consensus::allow_elections`].
+            // Only `succession` starts elections. openraft's timer would interrupt one that waits for slow disks.
             enable_elect: false,
             // At least the lease and the longest election timeout, which are twice the shortest one each.
             quorum_loss_probe_interval: Some(millis(settings.election) * 4),
@@ -271,9 +270,7 @@ impl Consensus {
 
     /// Sets if this node may stand for election. A node below its floor never does.
     pub fn allow_elections(&self, allowed: bool) {
-        let allowed = allowed && !self.is_below_floor();
-        self.elects.store(allowed, Ordering::Relaxed);
-        self.raft.runtime_config().elect(allowed);
+        self.elects.send_replace(allowed && !self.is_below_floor());
     }
 
     /// True if this node leads, and a quorum has heard it lately. A leader without a quorum would put

@@ -276,14 +276,24 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     }
 
     async fn save_vote(&mut self, vote: &Vote) -> Result<(), io::Error> {
+        let vote = VoteBytes::from(vote);
+        let begun = tokio::time::Instant::now();
         let written = {
             let mut log = self.log.write();
-            log.save_vote(StoredVote(VoteBytes::from(vote)))?;
+            let stored = log.log_state().vote().map(|stored| stored.0);
+            log.save_vote(StoredVote(vote))?;
+            // The node has voted for this candidate already, and now learns that it has won. That promises nothing,
+            // so it becomes durable with the leader's first entry. A sync here would use up the new leader's lease.
+            if stored == Some(VoteBytes { committed: false, ..vote }) {
+                return Ok(());
+            }
             self.durable(log)?
         };
         written.await.map_err(io::Error::other)??;
-        let (copy, vote) = (self.vote.clone(), VoteBytes::from(vote));
-        platform::blocking(move || copy.write(vote)).await?.map_err(io::Error::other)
+        let copy = self.vote.clone();
+        platform::blocking(move || copy.write(vote)).await?.map_err(io::Error::other)?;
+        *self.progress.vote_sync_time.lock() = begun.elapsed();
+        Ok(())
     }
 
     async fn save_committed(&mut self, committed: Option<RaftLogId>) -> Result<(), io::Error> {

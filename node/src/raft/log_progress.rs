@@ -5,12 +5,15 @@ use parking_lot::Mutex;
 use platform::Synced;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::time::Duration;
 
 /// The end of the log, and its syncs.
 #[derive(Debug, Default)]
 pub(super) struct LogProgress {
     /// The vote and the last entry. It is set before each sync, so it has everything that was acknowledged.
     pub promise: Mutex<Promise>,
+    /// The time that it took to make the last vote and its copy durable.
+    pub vote_sync_time: Mutex<Duration>,
     begun: AtomicU64,
     ended: AtomicU64,
 }

@@ -11,6 +11,7 @@ use super::message::write_append;
 use super::message::{AppendResponseBody, TransferLeaderBody, VoteRequestBody, VoteResponseBody};
 use super::promises::Promise;
 use super::reply::{RpcError, check_term, failed, read_reply, unreachable};
+use super::runtime::VOTE_TIMEOUT;
 use super::transport::{ConnectionPool, PeerChannel, TrafficClass};
 use super::types::{self, Member, NodeId, TypeConfig, Vote, VoteBytes};
 use super::window::Window;
@@ -135,7 +136,7 @@ impl PeerNetwork {
         let body = if pre {
             ask(option.hard_ttl(), client.pre_vote(proto::v1::PreVoteRequest { header, body })).await?.body
         } else {
-            ask(option.hard_ttl(), client.vote(proto::v1::VoteRequest { header, body })).await?.body
+            ask(VOTE_TIMEOUT, client.vote(proto::v1::VoteRequest { header, body })).await?.body
         };
         let given: VoteResponseBody = types::decode("a vote", &body).map_err(|error| failed(&error))?;
         check_term(given.vote, asked.vote.term)?;

@@ -10,6 +10,9 @@ use std::future::Future;
 use std::io;
 use std::time::Duration;
 
+/// The longest wait for a voter's answer. The voter syncs three times first, and its disk may be slow.
+pub(super) const VOTE_TIMEOUT: Duration = Duration::from_secs(20);
+
 type Seeded = DeterministicRng<TokioRuntime>;
 
 /// The runtime.
@@ -41,11 +44,13 @@ impl AsyncRuntime for Runtime {
         TokioRuntime::sleep_until(deadline)
     }
 
+    /// Never ends a call before [`VOTE_TIMEOUT`]. openraft 0.10.0-alpha.37 would drop a vote that takes longer than the
+    /// election timeout, and has no setting for that. `network` gives each of its calls a timeout of its own.
     fn timeout<R, F: Future<Output = R> + OptionalSend>(
         duration: Duration,
         future: F,
     ) -> Self::Timeout<R, F> {
-        TokioRuntime::timeout(duration, future)
+        TokioRuntime::timeout(duration.max(VOTE_TIMEOUT), future)
     }
 
     fn timeout_at<R, F: Future<Output = R> + OptionalSend>(

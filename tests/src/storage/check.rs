@@ -148,9 +148,10 @@ fn check_log(
     log: &mut LogStore,
 ) -> Result<u64, CheckError> {
     let vote = ready(log.read_vote()).expect("it is in memory");
-    let vote: Option<VoteSaved> =
-        vote.map(|vote| (vote.leader_id.term, vote.leader_id.node_id, vote.committed));
-    if vote != promised.vote && (vote.is_none() || vote != promised.vote_coming) {
+    // The promise is the term and the candidate. A crash may lose the news that this candidate has won.
+    let vote = vote.map(|vote| (vote.leader_id.term, vote.leader_id.node_id));
+    let is_found = |saved: Option<VoteSaved>| saved.map(|(term, node, _)| (term, node)) == vote;
+    if !is_found(promised.vote) && (vote.is_none() || !is_found(promised.vote_coming)) {
         return silent(format!("the vote is {vote:?}, expected {:?}", promised.vote));
     }
     let state = ready(log.get_log_state()).expect("it is in memory");

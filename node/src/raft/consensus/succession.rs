@@ -1,70 +1,87 @@
-//! Lets a voter stand for election as soon as its leader is gone.
+//! Lets a voter stand for election as soon as its leader is gone, and gives each election the time that it needs.
 //!
-//! A voter refuses other candidates for the time of a *lease* after each message of its leader. openraft waits for the
-//! lease and then for a whole election timeout, although the leader stops serving when the lease ends. So this task asks
-//! for pre-votes at the end of the lease. It gives the lease up at once if the leader's process has ended.
+//! A voter refuses other candidates for the time of a *lease* after each message of its leader. openraft's own timer waits
+//! for the lease and then for a whole election timeout, although the leader stops serving when the lease ends. So that timer
+//! is off, and this task asks for pre-votes at the end of the lease. It gives the lease up at once if the leader's process
+//! has ended.
 //!
 //! This is safe, because no read relies on the lease (see `read_index`), and a pre-vote changes nothing. A term grows only
 //! after a majority has lost the leader, each voter by itself.
+//!
+//! A new election ends the one that is under way. If each were ended before the votes are on disk, nobody would ever be
+//! elected. So the time for an election follows from the node's own disk, and doubles after each one that has failed.
 
 use super::Consensus;
-use crate::raft::types::VoteBytes;
+use crate::raft::runtime::VOTE_TIMEOUT;
+use crate::raft::types::{TypeConfig, VoteBytes};
+use openraft::alias::InstantOf;
 use openraft::async_runtime::{Instant, WatchReceiver};
 use openraft::raft::TransferLeaderRequest;
 use std::convert::Infallible;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tokio::time::{sleep, timeout};
 
 /// The longest random wait before a pre-vote, so that voters do not all stand at once. It is also the first pause between
 /// two pre-votes.
 const STEP: Duration = Duration::from_millis(150);
-/// The time for the first election. Each further one gets more, so that slow disks and lines still elect a leader.
+/// The time for the messages of an election.
 const ELECTION: Duration = Duration::from_millis(400);
 /// The number of failed calls after which a leader counts as gone. The first one may have used a dead connection.
 const FAILURES: usize = 3;
+
+/// A node's vote, and the moment at which it was cast or the leader's last message renewed it.
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct DatedVote {
+    vote: VoteBytes,
+    at: Option<InstantOf<TypeConfig>>,
+}
 
 impl Consensus {
     /// Stands for election whenever this node has no leader, for as long as the node runs.
     pub(super) async fn stand_when_needed(&self) -> Infallible {
         let step = STEP.min(self.election / 5);
         let mut changes = self.raft.server_metrics();
-        // The pre-votes since a leader was last heard, and the last message of a leader that is gone.
-        let (mut attempts, mut given_up) = (0, None);
+        let mut elects = self.elects.subscribe();
+        let mut term = self.dated_vote().await.vote.term;
+        // Both count from the last message of a leader.
+        let mut elections = 0u32;
+        let mut pre_votes = 0u32;
+        // The vote for a leader that is known to be gone.
+        let mut given_up = None;
         loop {
-            let asked = self
-                .raft
-                .with_raft_state(|state| (VoteBytes::from(state.vote_ref()), state.vote_last_modified()));
-            // Consensus has stopped, and reports it elsewhere.
-            let Ok((vote, heard)) = asked.await else { return std::future::pending().await };
-            let patience = match vote.committed {
-                true if given_up == Some((vote, heard)) => Duration::ZERO,
+            let current = self.dated_vote().await;
+            if current.vote.term != term {
+                term = current.vote.term;
+                elections = elections.saturating_add(1);
+            }
+            let patience = match current.vote.committed {
+                true if given_up == Some(current) => Duration::ZERO,
                 true => self.lease(),
-                false => (ELECTION.min(self.election / 2) * attempts.max(1)).min(self.lease()),
+                false => self.time_for_election(elections),
             };
-            let left = heard.map_or(patience, |at| patience.saturating_sub(at.elapsed()));
+            let left = current.at.map_or(Duration::ZERO, |at| patience.saturating_sub(at.elapsed()));
             if left.is_zero() && self.may_stand() {
                 sleep(step * (platform::random() % 101) as u32 / 100).await;
-                if VoteBytes::from(&changes.borrow_watched().vote) == vote {
+                if self.dated_vote().await == current {
                     self.raft.trigger().elect(true).await.ok();
-                    attempts = attempts.saturating_add(1);
-                    sleep(step.saturating_mul(attempts).min(self.lease())).await;
+                    pre_votes = pre_votes.saturating_add(1);
+                    sleep(step.saturating_mul(pre_votes).min(self.lease())).await;
                 }
                 continue;
             }
-            let has_leader = vote.committed && !left.is_zero();
+            let has_leader = current.vote.committed && !left.is_zero();
             if has_leader {
-                attempts = 0;
+                elections = 0;
+                pre_votes = 0;
             }
             tokio::select! {
                 biased;
                 _ = changes.changed() => {}
+                _ = elects.changed() => {}
                 () = self.stream_ended.notified() => {
-                    if has_leader && self.is_gone(vote).await {
-                        // This only ends the lease on this node, and only if its vote is still the same.
-                        self.raft.handle_transfer_leader(TransferLeaderRequest::new(vote.into(), vote.node, None)).await.ok();
-                        let last = self.raft.with_raft_state(|state| state.vote_last_modified()).await;
-                        given_up = last.ok().map(|heard| (vote, heard));
+                    if has_leader && self.is_gone(current.vote).await {
+                        self.end_lease(current.vote).await;
+                        given_up = Some(DatedVote { at: self.dated_vote().await.at, ..current });
                     }
                 }
                 () = sleep(if left.is_zero() { self.election } else { left }) => {}
@@ -72,24 +89,52 @@ impl Consensus {
         }
     }
 
-    /// True if this node is a voter that may stand for election, and does not lead.
+    /// The time after its last vote in which this node starts no other election. `elections` counts those that it has seen
+    /// since it last had a leader.
+    fn time_for_election(&self, elections: u32) -> Duration {
+        let Some(failed) = elections.checked_sub(1) else { return Duration::ZERO };
+        // The candidate syncs its own vote, and then the voters sync theirs.
+        let syncs = *self.log.progress.vote_sync_time.lock() * 2;
+        let first = ELECTION.min(self.election / 2) + syncs;
+        first.saturating_mul(2u32.saturating_pow(failed)).min(VOTE_TIMEOUT)
+    }
+
+    /// Returns the node's vote. While a vote is being synced, it waits for that one.
+    async fn dated_vote(&self) -> DatedVote {
+        let asked = self.raft.with_raft_state(|state| DatedVote {
+            vote: VoteBytes::from(state.vote_ref()),
+            at: state.vote_last_modified(),
+        });
+        match asked.await {
+            Ok(vote) => vote,
+            // Consensus has stopped, and reports it elsewhere.
+            Err(_) => std::future::pending().await,
+        }
+    }
+
+    /// Ends the leader's lease on this node, if the node's vote is still the same.
+    async fn end_lease(&self, vote: VoteBytes) {
+        let request = TransferLeaderRequest::new(vote.into(), vote.node, None);
+        self.raft.handle_transfer_leader(request).await.ok();
+    }
+
+    /// True if elections are allowed, and this node does not lead. openraft lets no learner stand, unless the change
+    /// that made it one is not committed yet.
     fn may_stand(&self) -> bool {
-        let is_voter = self
-            .raft
-            .server_metrics()
-            .borrow_watched()
-            .membership_config
-            .voter_ids()
-            .any(|voter| voter == self.node);
-        is_voter && self.elects.load(Ordering::Relaxed) && !self.raft.is_leader()
+        *self.elects.borrow() && !self.raft.is_leader()
+    }
+
+    fn is_voter(&self) -> bool {
+        let metrics = self.raft.server_metrics();
+        metrics.borrow_watched().membership_config.voter_ids().any(|voter| voter == self.node)
     }
 
     /// True if calls to the leader of this vote fail at once, or if it is in a later term. Silence proves nothing.
     async fn is_gone(&self, vote: VoteBytes) -> bool {
-        let Some(member) = self.pool.member(vote.node).filter(|_| vote.node != self.node && self.may_stand())
-        else {
+        if vote.node == self.node || !self.is_voter() || !self.may_stand() {
             return false;
-        };
+        }
+        let Some(member) = self.pool.member(vote.node) else { return false };
         let asked = async {
             for _ in 0..FAILURES {
                 if let Some(answer) = self.ask_briefly(vote.node, &member).await {
