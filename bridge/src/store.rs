@@ -4,7 +4,7 @@
 //! turns, and each sees what the one before has done.
 
 use crate::database::Column::{Json, Number, Time, Word};
-use crate::database::{Connection, Parameter, Table, no_tables, transaction_ended};
+use crate::database::{Connection, Parameter, Table, no_tables};
 use crate::failure::{Exit, Failure, Result};
 use crate::plan::{Account, Action, Application, Call, Phase, Plan, Stage, fen, funding, unknown};
 use crate::settings::Dialect;
@@ -208,7 +208,9 @@ pub fn partly_booked() -> Failure {
         Exit::Usage,
         "a procedure has ended the transaction with a commit, so a part of its calls is booked",
     )
-    .next("remove COMMIT and DDL from the procedures, then see \"Recover\" in docs/bridge.md")
+    .next(
+        "remove COMMIT and DDL from the procedures, then see \"A procedure has committed\" in docs/bridge.md",
+    )
 }
 
 /// A reason as procedures and tables write it: `BELOW_FLOOR`.
@@ -308,10 +310,13 @@ pub async fn call(database: &mut Connection, calls: &[Value]) -> Result<Vec<Answ
 /// Lets a transaction that has ended during its calls be tried again. The next one stops at [`Phase::PartlyBooked`] if a
 /// part of it was committed.
 fn as_deadlock(failure: Failure) -> Failure {
-    if failure != transaction_ended() {
-        return failure;
+    match failure.exit {
+        // The driver blames the procedures for nothing else.
+        Exit::Usage => {
+            Failure::new(Exit::InputOutput, format!("database: {}, or a deadlock has", failure.what))
+        }
+        _ => failure,
     }
-    Failure::new(Exit::InputOutput, "database: a deadlock or a procedure has ended the transaction")
 }
 
 /// A plan, with its rows as they were read.

@@ -1,4 +1,4 @@
-//! In MariaDB and MySQL, a transaction can end in the middle of the bridge's calls. No call may be booked twice then.
+//! In MariaDB and MySQL, a transaction or a call can end half way. No call may be booked twice then.
 
 use crate::databases::Database;
 use crate::nation::Nation;
@@ -10,6 +10,8 @@ use country::Family;
 const BALANCE: i64 = 100_000;
 const QUOTA: i64 = 40_000;
 const PAYMENT: i64 = 10_000;
+/// The usual way in which a procedure answers for any error.
+const HANDLER: &str = "DECLARE EXIT HANDLER FOR SQLEXCEPTION SET answer = 'OTHER';";
 
 /// A province that has taken over the accounts of three donors. Each quota has paid once since, which is not booked yet.
 struct Backlog {
@@ -69,7 +71,7 @@ fn a_deadlock_that_a_procedure_hides_is_tried_again_and_books_nothing_twice() {
     run(async |seed| {
         let backlog = Backlog::new(seed, Database::start(Dialect::Mysql).await).await;
         let Backlog { nation, province, donors } = &backlog;
-        backlog.replace_spend("DECLARE EXIT HANDLER FOR SQLEXCEPTION SET answer = 'OTHER';", "").await;
+        backlog.replace_spend(HANDLER, "").await;
 
         // A job of the province holds the second account. It has written more than the bridge, which is rolled back.
         let touch = |donor: &str| format!("UPDATE book_accounts SET minimum = 1 WHERE person = '{donor}'");
@@ -106,15 +108,50 @@ fn calls_that_a_procedure_has_committed_are_never_repeated() {
         let backlog = Backlog::new(seed, Database::start(Dialect::Mysql).await).await;
         let Backlog { nation, province, .. } = &backlog;
         backlog.replace_spend("", "COMMIT;").await;
-        province.fails("run", 2, "has ended the transaction with a commit").await;
+        let said = province.fails("run", 2, "has ended the transaction with a commit").await;
+        assert!(said.contains("gongji_spend has ended the transaction at gongji:P:"), "{said}");
 
         backlog.replace_spend("", "").await;
         for command in ["run", "take-over", "check", "leave --end-relations"] {
             province.fails(command, 2, "has ended the transaction with a commit").await;
         }
-        province.succeeds("take-over --again").await;
+
+        // The province follows the page. Only the first call was booked.
+        let steps = sql_of_the_steps(include_str!("../../docs/bridge.md"));
+        assert_eq!(steps, sql_of_the_steps(include_str!("../../docs/zh/bridge.md")));
+        let undo = format!(
+            "UPDATE book_accounts SET balance = balance + {PAYMENT}, frozen = frozen + {PAYMENT} WHERE person = '{}'",
+            backlog.donors[0]
+        );
+        let mut database = province.database.connect().await;
+        for sql in steps.into_iter().chain([undo.as_str()]) {
+            database.script(sql).await.expect(sql);
+        }
+        let _bridge = province.run().await;
+        province.quiet(&nation.everybody.client).await;
         backlog.assert_booked_once().await;
         assert_eq!(province.agrees(nation).await, 3 * (QUOTA - PAYMENT));
+    });
+}
+
+/// The statements of the only block of SQL in a page that stands in a numbered list.
+fn sql_of_the_steps(page: &str) -> Vec<&str> {
+    let (_, block) = page.split_once("   ```sql\n").expect("a block of SQL");
+    block.lines().map(str::trim).take_while(|line| *line != "```").collect()
+}
+
+#[test]
+fn a_call_that_fails_half_way_and_is_refused_changes_nothing() {
+    run(async |seed| {
+        let backlog = Backlog::new(seed, Database::start(Dialect::Mysql).await).await;
+        let Backlog { nation, province, .. } = &backlog;
+        backlog.replace_spend(HANDLER, "INSERT INTO no_such_journal VALUES (why);").await;
+        let bridge = province.run().await;
+        until("three refusals", async || bridge.metric("refused_accounts").await == 3.0).await;
+
+        backlog.replace_spend(HANDLER, "").await;
+        province.quiet(&nation.everybody.client).await;
+        backlog.assert_booked_once().await;
     });
 }
 

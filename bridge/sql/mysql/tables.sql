@@ -81,13 +81,14 @@ DROP PROCEDURE IF EXISTS gongji_call //
 
 -- Calls the province's procedures, many in one round trip, and returns their answers with commas between them.
 -- A call is [person, action, amount, reference, binding]. Behind a binding call that is refused, those of the same
--- person wait.
+-- person wait. A refused call is undone, because a handler of errors leaves the procedure's earlier statements in force.
 CREATE PROCEDURE gongji_call(calls MEDIUMTEXT CHARACTER SET utf8mb4) SQL SECURITY INVOKER
 BEGIN
   DECLARE who, stopped, what, why VARCHAR(64) CHARACTER SET ascii COLLATE ascii_bin DEFAULT '';
   DECLARE answer, problem VARCHAR(128) CHARACTER SET utf8mb4;
   DECLARE answers MEDIUMTEXT CHARACTER SET utf8mb4;
   DECLARE fen, is_binding BIGINT;
+  DECLARE has_answered BOOLEAN DEFAULT FALSE;
   DECLARE remaining BIGINT DEFAULT JSON_LENGTH(calls);
   DECLARE items CURSOR FOR
     SELECT c0, c1, c2, c3, c4 FROM JSON_TABLE(calls, '$[*]' COLUMNS (
@@ -96,26 +97,26 @@ BEGIN
     ORDER BY n;
   -- A procedure's own message may name a person, so it is replaced. The number of the error stays.
   DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN
-    SET problem = IF(what = '', 'a procedure has ended the transaction', CONCAT('gongji_', what, ' has failed for ', why));
+    SET problem = CONCAT('gongji_', what, IF(has_answered, ' has ended the transaction at ', ' has failed for '), why);
     RESIGNAL SET MESSAGE_TEXT = problem;
   END;
   SET what = 'call';
-  SAVEPOINT gongji_call;
   OPEN items;
   WHILE remaining > 0 DO
     FETCH items INTO who, what, fen, why, is_binding;
+    SAVEPOINT gongji_call;
     IF who = stopped THEN SET answer = 'WAITS';
     ELSEIF what = 'spend' THEN CALL gongji_spend(who, fen, why, answer);
     ELSEIF what = 'freeze' THEN CALL gongji_freeze(who, fen, why, answer);
     ELSEIF what = 'give_back' THEN CALL gongji_give_back(who, fen, why, answer);
     ELSE CALL gongji_unfreeze(who, fen, why, answer);
     END IF;
+    -- The savepoint is gone after a deadlock, or if the procedure has committed or rolled back.
+    SET has_answered = TRUE;
+    IF answer <=> 'OK' THEN RELEASE SAVEPOINT gongji_call; ELSE ROLLBACK TO SAVEPOINT gongji_call; END IF;
     IF is_binding AND NOT answer <=> 'OK' THEN SET stopped = who; END IF;
-    SET answers = CONCAT_WS(',', answers, COALESCE(answer, 'NULL')), remaining = remaining - 1;
+    SET answers = CONCAT_WS(',', answers, COALESCE(answer, 'NULL')), remaining = remaining - 1, has_answered = FALSE;
   END WHILE;
   CLOSE items;
-  -- The savepoint is gone if a procedure has committed or rolled back.
-  SET what = '';
-  RELEASE SAVEPOINT gongji_call;
   SELECT answers;
 END //

@@ -57,13 +57,6 @@ pub fn no_tables() -> Failure {
     Failure::new(Exit::WrongState, "the database lacks a table or a view").next("gongji-bridge init")
 }
 
-/// The error of a transaction that has ended during the calls of the procedures. Either one of them has ended it, or the
-/// server has rolled it back after a deadlock, and a procedure's handler has hidden the error.
-pub fn transaction_ended() -> Failure {
-    Failure::new(Exit::Usage, "a procedure has ended the transaction")
-        .next("remove COMMIT, ROLLBACK and DDL from the procedures")
-}
-
 async fn within<T>(limit: Duration, work: impl Future<Output = Result<T>>) -> Result<T> {
     let late = |_| Err(failed(format!("no answer within {} s", limit.as_secs())));
     tokio::time::timeout(limit, work).await.unwrap_or_else(late)

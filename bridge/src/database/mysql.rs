@@ -1,7 +1,7 @@
 //! The driver for MariaDB and MySQL.
 
-use super::{Parameter, Row, failed, no_tables, transaction_ended};
-use crate::failure::{Failure, Result, with_causes};
+use super::{Parameter, Row, failed, no_tables};
+use crate::failure::{Exit, Failure, Result, with_causes};
 use crate::settings::DatabaseSettings;
 use mysql_async::prelude::Queryable;
 use mysql_async::{Conn, Error, OptsBuilder, Params, SslOpts, Value};
@@ -9,14 +9,18 @@ use rustls::pki_types::CertificateDer;
 
 /// The number of the error for a table that does not exist.
 const NO_SUCH_TABLE: u16 = 1146;
-/// The error of `gongji_call` if the transaction has ended during its calls.
-const SAVEPOINT_GONE: &str = "a procedure has ended the transaction";
+/// The words of `gongji_call` if the transaction has ended during a call. Either the procedure has ended it, or the server has
+/// rolled it back after a deadlock, and the procedure's handler has hidden the error.
+const TRANSACTION_ENDED: &str = "has ended the transaction";
 
 pub(super) struct MysqlDriver(Conn);
 
 fn failure(error: Error) -> Failure {
     match error {
-        Error::Server(error) if error.message == SAVEPOINT_GONE => transaction_ended(),
+        Error::Server(error) if error.message.contains(TRANSACTION_ENDED) => {
+            Failure::new(Exit::Usage, error.message)
+                .next("remove COMMIT, ROLLBACK and DDL from the procedures")
+        }
         Error::Server(error) if error.code == NO_SUCH_TABLE && error.message.starts_with("Table") => {
             no_tables()
         }
