@@ -4,7 +4,7 @@ use std::time::Duration;
 use testbed::cluster::CONVERGE_MAX;
 use tests::chaos::disk::Strace;
 use tests::cluster::{Cluster, Options};
-use tests::harness::{has, run};
+use tests::harness::{has, run, wait_for};
 
 /// Delays every sync of a node, until the result is dropped.
 async fn slow_down(cluster: &Cluster, place: usize, delay: Duration) -> Strace {
@@ -69,5 +69,49 @@ fn a_fast_candidate_waits_for_a_slow_voter() {
         let _delayed = slow_down(&cluster, slow, Duration::from_millis(500)).await;
         cluster.resume(fast);
         register_area(&cluster, fast, "321000").await;
+    });
+}
+
+/// The size of a node's log. It grows as soon as the node votes, before that vote is synced.
+fn log_bytes(cluster: &Cluster, place: usize) -> u64 {
+    node::state::files::tree_bytes(&cluster.nodes[place].data.join("log"))
+}
+
+/// The wait for an election doubles after each failure, and would soon be longer than this test. But a candidate has no
+/// reason to wait for a voter that is down.
+#[test]
+fn a_voter_that_crashes_in_each_election_does_not_delay_the_next_one() {
+    if !has("strace") {
+        return;
+    }
+    run(async |_| {
+        let flags = vec!["--raft-election=30m".to_owned()];
+        let mut cluster = Cluster::start(Options { flags, ..Options::default() }).await;
+        cluster.converged().await;
+        let leader = cluster.leader().await;
+        let [candidate, voter] = cluster.others(leader)[..] else { panic!("three voters run") };
+        cluster.kill(voter);
+        register_area(&cluster, leader, "320900").await;
+        cluster.converged().await;
+        cluster.kill(leader);
+
+        const SYNC: Duration = Duration::from_millis(300);
+        let delayed = slow_down(&cluster, candidate, SYNC).await;
+        for _ in 0..7 {
+            let before = log_bytes(&cluster, candidate);
+            cluster.start_node(voter).await;
+            wait_for(CONVERGE_MAX, "the candidate to stand", async || {
+                let leads =
+                    cluster.status(candidate).await.is_some_and(|status| status.leader == status.node);
+                (leads || log_bytes(&cluster, candidate) > before).then_some(())
+            })
+            .await;
+            cluster.kill(voter);
+            // The candidate's request goes out after its three syncs, and must find the voter down.
+            tokio::time::sleep(SYNC * 4).await;
+        }
+        drop(delayed);
+        cluster.start_node(voter).await;
+        register_area(&cluster, candidate, "321000").await;
     });
 }

@@ -63,7 +63,7 @@ pub(crate) struct Waits {
 }
 
 impl Waits {
-    /// True if no leader has answered for longer than any election takes.
+    /// True if no leader has answered for longer than an election takes on sound disks.
     pub fn is_cut_off(&self, election: Duration) -> bool {
         self.answer.is_long() && ROUND * self.answer.rounds >= election * ELECTIONS_MAX
     }

@@ -282,8 +282,8 @@ impl RaftLogStorage<TypeConfig> for LogStore {
             let mut log = self.log.write();
             let stored = log.log_state().vote().map(|stored| stored.0);
             log.save_vote(StoredVote(vote))?;
-            // The node has voted for this candidate already, and now learns that it has won. That promises nothing,
-            // so it becomes durable with the leader's first entry. A sync here would use up the new leader's lease.
+            // openraft stores a vote again, as committed, once its candidate has won. That is no new promise, so it can
+            // wait for the sync of the leader's first entry. A sync here would use up the new leader's lease.
             if stored == Some(VoteBytes { committed: false, ..vote }) {
                 return Ok(());
             }

@@ -25,7 +25,7 @@
 //! * [`state_machine`]: applies committed entries to the ledger.
 //! * [`network`]: sends openraft's messages to other nodes, over the connections of [`transport`].
 //!   `connection_health` tells when a connection must be replaced. `message` encodes the messages, and
-//!   `entry_stream` sends log entries. `reply` checks the answers.
+//!   `entry_stream` sends log entries. `reply` checks the answers, and `open_calls` tells if any are missing.
 //! * `peer_requests`: answers the messages of other nodes.
 //! * `read_index`: confirms that this node still leads, for linearizable reads.
 //! * `members`: adds, removes and promotes members, and hands over leadership.
@@ -58,6 +58,7 @@ mod log_records;
 mod members;
 mod message;
 pub mod network;
+mod open_calls;
 mod peer_requests;
 pub(crate) mod promises;
 mod read_index;

@@ -136,7 +136,8 @@ impl PeerNetwork {
         let body = if pre {
             ask(option.hard_ttl(), client.pre_vote(proto::v1::PreVoteRequest { header, body })).await?.body
         } else {
-            ask(VOTE_TIMEOUT, client.vote(proto::v1::VoteRequest { header, body })).await?.body
+            let call = client.vote(proto::v1::VoteRequest { header, body });
+            self.pool.vote_calls.count(ask(option.hard_ttl().max(VOTE_TIMEOUT), call)).await?.body
         };
         let given: VoteResponseBody = types::decode("a vote", &body).map_err(|error| failed(&error))?;
         check_term(given.vote, asked.vote.term)?;

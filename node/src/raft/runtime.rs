@@ -10,7 +10,7 @@ use std::future::Future;
 use std::io;
 use std::time::Duration;
 
-/// The longest wait for a voter's answer. The voter syncs three times first, and its disk may be slow.
+/// The wait for a voter's answer, unless the election timeout is longer. The voter syncs three times first, and its disk may be slow.
 pub(super) const VOTE_TIMEOUT: Duration = Duration::from_secs(20);
 
 type Seeded = DeterministicRng<TokioRuntime>;
@@ -44,8 +44,9 @@ impl AsyncRuntime for Runtime {
         TokioRuntime::sleep_until(deadline)
     }
 
-    /// Never ends a call before [`VOTE_TIMEOUT`]. openraft 0.10.0-alpha.37 would drop a vote that takes longer than the
-    /// election timeout, and has no setting for that. `network` gives each of its calls a timeout of its own.
+    /// Raises each of openraft's timeouts to [`VOTE_TIMEOUT`]. openraft 0.10.0-alpha.37 would drop a vote that takes longer
+    /// than the election timeout, and has no setting for that. Heartbeats and the other calls still end in time, because
+    /// `network` has timeouts of its own. The only other use is a wait for openraft's end after a lost reply.
     fn timeout<R, F: Future<Output = R> + OptionalSend>(
         duration: Duration,
         future: F,

@@ -10,6 +10,7 @@
 
 use super::connection_health::{BodyKind, ConnectionHealth, monitored, status_in};
 use super::delivery::Deliveries;
+use super::open_calls::OpenCalls;
 use super::promises::Promises;
 use super::types::{Instance, Member, NodeId, TypeConfig};
 use crate::trust::certificate::Certificate;
@@ -150,6 +151,8 @@ pub struct ConnectionPool {
     instance: Instance,
     /// Promises that peers made to this node.
     pub(super) promises: Promises,
+    /// This node's requests for votes.
+    pub(super) vote_calls: OpenCalls,
     /// The snapshots and entries that other nodes are receiving from this node.
     pub(crate) deliveries: Deliveries,
     overrides: Mutex<HashMap<NodeId, AddressOverride>>,

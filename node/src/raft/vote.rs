@@ -5,7 +5,7 @@
 //! majority has them. But a node that has lost its vote could vote twice in a term.
 //!
 //! So the vote is also written here, after it is synced in the log and before it counts. If the log
-//! has an older vote than this file, the log is damaged.
+//! has an older vote than this file, the log is damaged. The copy is not written again when the candidate wins.
 
 use super::types::VoteBytes;
 use ledger::codec;

@@ -9,7 +9,8 @@
 //! after a majority has lost the leader, each voter by itself.
 //!
 //! A new election ends the one that is under way. If each were ended before the votes are on disk, nobody would ever be
-//! elected. So the time for an election follows from the node's own disk, and doubles after each one that has failed.
+//! elected. So the time for an election follows from the node's own disk, and doubles after each one that has failed. The
+//! wait ends early if the election is known to be over.
 
 use super::Consensus;
 use crate::raft::runtime::VOTE_TIMEOUT;
@@ -43,19 +44,21 @@ impl Consensus {
         let mut changes = self.raft.server_metrics();
         let mut elects = self.elects.subscribe();
         let mut term = self.dated_vote().await.vote.term;
-        // Both count from the last message of a leader.
+        // The new terms that this node has seen since it last had a leader.
         let mut elections = 0u32;
+        // Its pre-votes since it last had a leader or a new term.
         let mut pre_votes = 0u32;
-        // The vote for a leader that is known to be gone.
+        // The vote for a leader that is known to be gone, or in an election that is known to have failed.
         let mut given_up = None;
         loop {
             let current = self.dated_vote().await;
             if current.vote.term != term {
                 term = current.vote.term;
                 elections = elections.saturating_add(1);
+                pre_votes = 0;
             }
             let patience = match current.vote.committed {
-                true if given_up == Some(current) => Duration::ZERO,
+                _ if given_up == Some(current) => Duration::ZERO,
                 true => self.lease(),
                 false => self.time_for_election(elections),
             };
@@ -70,6 +73,7 @@ impl Consensus {
                 continue;
             }
             let has_leader = current.vote.committed && !left.is_zero();
+            let is_electing = !current.vote.committed && !left.is_zero();
             if has_leader {
                 elections = 0;
                 pre_votes = 0;
@@ -84,22 +88,41 @@ impl Consensus {
                         given_up = Some(DatedVote { at: self.dated_vote().await.at, ..current });
                     }
                 }
+                () = self.election_failed(current.vote), if is_electing => given_up = Some(current),
                 () = sleep(if left.is_zero() { self.election } else { left }) => {}
             }
         }
     }
 
-    /// The time after its last vote in which this node starts no other election. `elections` counts those that it has seen
-    /// since it last had a leader.
+    /// The time after its last vote in which this node starts no other election. `elections` counts those since it last had
+    /// a leader, with the present one. It is 0 if the vote is from before the node's start, which is not worth waiting for.
     fn time_for_election(&self, elections: u32) -> Duration {
         let Some(failed) = elections.checked_sub(1) else { return Duration::ZERO };
         // The candidate syncs its own vote, and then the voters sync theirs.
         let syncs = *self.log.progress.vote_sync_time.lock() * 2;
-        let first = ELECTION.min(self.election / 2) + syncs;
-        first.saturating_mul(2u32.saturating_pow(failed)).min(VOTE_TIMEOUT)
+        let first = self.time_for_messages() + syncs;
+        first.saturating_mul(2u32.saturating_pow(failed)).min(VOTE_TIMEOUT.max(self.lease()))
     }
 
-    /// Returns the node's vote. While a vote is being synced, it waits for that one.
+    fn time_for_messages(&self) -> Duration {
+        ELECTION.min(self.election / 2)
+    }
+
+    /// Returns when the candidate of this vote cannot win: it is this node, and no voter is left to answer, or it is gone.
+    async fn election_failed(&self, vote: VoteBytes) {
+        loop {
+            sleep(self.time_for_messages()).await;
+            let has_failed = match vote.node == self.node {
+                true => !self.pool.vote_calls.are_open(),
+                false => self.is_gone(vote).await,
+            };
+            if has_failed {
+                return;
+            }
+        }
+    }
+
+    /// Returns the node's vote. If a new vote is being synced, the call waits for the end of the sync.
     async fn dated_vote(&self) -> DatedVote {
         let asked = self.raft.with_raft_state(|state| DatedVote {
             vote: VoteBytes::from(state.vote_ref()),
@@ -118,8 +141,8 @@ impl Consensus {
         self.raft.handle_transfer_leader(request).await.ok();
     }
 
-    /// True if elections are allowed, and this node does not lead. openraft lets no learner stand, unless the change
-    /// that made it one is not committed yet.
+    /// True if elections are allowed, and this node does not lead. The check for learners is left to openraft, because a
+    /// demoted voter may still have to stand until its demotion is committed.
     fn may_stand(&self) -> bool {
         *self.elects.borrow() && !self.raft.is_leader()
     }
@@ -129,7 +152,7 @@ impl Consensus {
         metrics.borrow_watched().membership_config.voter_ids().any(|voter| voter == self.node)
     }
 
-    /// True if calls to the leader of this vote fail at once, or if it is in a later term. Silence proves nothing.
+    /// True if calls to the leader or candidate of this vote fail at once, or if it is in a later term. Silence proves nothing.
     async fn is_gone(&self, vote: VoteBytes) -> bool {
         if vote.node == self.node || !self.is_voter() || !self.may_stand() {
             return false;
