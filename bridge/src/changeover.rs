@@ -42,7 +42,8 @@ fn yuan(fen: i64) -> String {
 
 /// Waits until the accounts have a keeper, if they are to get it.
 async fn wait_for_keeper(bridge: &Bridge, outside: bool) -> Result<Sight> {
-    let (wanted, mut told) = (if outside { "outside" } else { "inside" }, false);
+    let wanted = if outside { "outside" } else { "inside" };
+    let mut told = false;
     loop {
         let sight = bridge.ledger.look().await?;
         if sight.is_outside() == outside {
@@ -136,11 +137,13 @@ async fn list(
     let opened =
         async { ledger.client.accounts(Keeper::Province(ledger.province.clone())).await.map_err(failure) };
     let mut accounts = keeping_alive(database, opened).await?;
-    let (last, index) = (accounts.index(), accounts.index().cast_signed());
+    let last = accounts.index();
+    let index = accounts.index().cast_signed();
     while let Some(rows) = keeping_alive(database, async { accounts.next().await.map_err(failure) }).await? {
         let mut with_money = Vec::new();
         for row in &rows {
-            let (available, in_force) = (fen(&row.available)?, fen(&row.reserved)? + fen(&row.held)?);
+            let available = fen(&row.available)?;
+            let in_force = fen(&row.reserved)? + fen(&row.held)?;
             if available + in_force > 0 {
                 with_money.push((row.person.as_str(), available, in_force));
             }
@@ -187,8 +190,8 @@ async fn list(
 
 /// Takes the frozen money out of the book, once the ledger keeps the accounts again. The ledger has it already.
 pub async fn hand_back(bridge: &Bridge) -> Result<String> {
-    let (province, done) =
-        (&bridge.ledger.province, "handed back: nothing is frozen for the ledger".to_owned());
+    let province = &bridge.ledger.province;
+    let done = "handed back: nothing is frozen for the ledger".to_owned();
     if Cursor::read(&mut bridge.database().await?, province).await?.phase == Phase::HandedBack {
         return Ok(done);
     }
@@ -201,7 +204,8 @@ pub async fn hand_back(bridge: &Bridge) -> Result<String> {
         progress.next_index > sight.index && progress.applications == 0 && progress.has_tried_all
     };
     bridge.follow(BEAT, is_done).await?;
-    let (mut database, mut after) = (bridge.database().await?, String::new());
+    let mut database = bridge.database().await?;
+    let mut after = String::new();
     loop {
         let mut cursor = Cursor::lock(&mut database, province).await?;
         if cursor.phase == Phase::PartlyBooked {
@@ -229,7 +233,8 @@ pub async fn hand_back(bridge: &Bridge) -> Result<String> {
 
 /// Declines all applications from now on, and ends the relations of all donors of whom the ledger holds money.
 pub async fn leave(bridge: &Bridge) -> Result<String> {
-    let (ledger, mut database) = (&bridge.ledger, bridge.database().await?);
+    let ledger = &bridge.ledger;
+    let mut database = bridge.database().await?;
     let mut cursor = Cursor::lock(&mut database, &ledger.province).await?;
     let sight = keeping_alive(&mut database, ledger.look()).await?;
     fits(&cursor, &sight)?;
@@ -242,7 +247,9 @@ pub async fn leave(bridge: &Bridge) -> Result<String> {
     cursor.commit(&mut database).await?;
     settle(bridge, sight.index, |progress| progress.applications == 0).await?;
 
-    let (mut database, mut after, mut released) = (bridge.database().await?, String::new(), 0);
+    let mut database = bridge.database().await?;
+    let mut after = String::new();
+    let mut released = 0;
     loop {
         let persons = store::persons(&mut database, HOLDERS, &after).await?;
         let Some(last) = persons.last() else { break };
@@ -267,7 +274,8 @@ pub async fn leave(bridge: &Bridge) -> Result<String> {
 
 /// Ends the relations in which a person gives quota. Returns their number.
 async fn release(bridge: &Bridge, donor: &str) -> Result<usize> {
-    let (client, mut released) = (&bridge.ledger.client, 0);
+    let client = &bridge.ledger.client;
+    let mut released = 0;
     let relations = client.relations(donor, Side::Donor).all().await.map_err(failure)?;
     for relation in
         relations.iter().filter(|one| one.state() == RelationState::Active && one.direct.is_none())

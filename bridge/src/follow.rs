@@ -114,7 +114,8 @@ struct Inbox {
 impl Inbox {
     fn open(client: &Client, from: i64) -> Inbox {
         let (sender, pages) = mpsc::channel(PAGES_MAX);
-        let (mut feed, mut reader) = (client.feed(Some(from.cast_unsigned())), JoinSet::new());
+        let mut feed = client.feed(Some(from.cast_unsigned()));
+        let mut reader = JoinSet::new();
         reader.spawn(async move {
             loop {
                 let page = feed.next().await.map_err(ledger::failure);
@@ -221,7 +222,8 @@ impl Follower<'_> {
         sight: &Sight,
         is_beat: bool,
     ) -> Result<()> {
-        let (Bridge { ledger, monitor, .. }, begun) = (self.bridge, Instant::now());
+        let Bridge { ledger, monitor, .. } = self.bridge;
+        let begun = Instant::now();
         let mut cursor = Cursor::lock(database, &ledger.province).await?;
         cursor.fits(&sight.cluster)?;
         if cursor.next_index < inbox.from {
@@ -243,7 +245,9 @@ impl Follower<'_> {
         let has_worked = !persons.is_empty();
         let ended: Vec<&str> = events.iter().filter_map(plan::ended).collect();
         let mut work = Work::load(database, &ended, &persons).await?;
-        let (province, taken_index, phase) = (ledger.province.as_str(), cursor.taken_index, cursor.phase);
+        let province = ledger.province.as_str();
+        let taken_index = cursor.taken_index;
+        let phase = cursor.phase;
         let mut context = Context { province, taken_index, phase, now: sight.now() };
         for event in &events {
             work.plan.read(event, &mut context)?;
@@ -258,7 +262,8 @@ impl Follower<'_> {
         work.call_book(database).await?;
         work.save(database).await?;
         let open = if is_beat { Some(self.read_errands(database).await?) } else { None };
-        (cursor.next_index, cursor.phase) = (next, context.phase);
+        cursor.next_index = next;
+        cursor.phase = context.phase;
         cursor.commit(database).await?;
 
         // Only now may the ledger hear of a freeze.
@@ -279,7 +284,8 @@ impl Follower<'_> {
         self.progress.next_index = next;
         report(monitor, &work, events.len(), begun);
         let mut news = monitor.news.lock();
-        (news.database_up, news.progress) = (true, self.progress.clone());
+        news.database_up = true;
+        news.progress = self.progress.clone();
         let has_more = !inbox.events.is_empty() || !inbox.pages.is_empty();
         news.booked_until = events.last().filter(|_| has_more).map(|event| time_of(event.at));
         Ok(())

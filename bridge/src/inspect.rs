@@ -19,7 +19,8 @@ const NOBODY: &str = "00000000-0000-0000-0000-000000000000";
 pub async fn check(settings: Settings, say: impl Fn(String)) -> Result<()> {
     say(format!("settings: province {}", settings.province));
     let bridge = Bridge::new(settings)?;
-    let (settings, province) = (&bridge.settings, &bridge.ledger.province);
+    let settings = &bridge.settings;
+    let province = &bridge.ledger.province;
     let mut database = bridge.database().await?;
     let secured = if settings.database.plain { "WITHOUT TLS" } else { "with TLS" };
     say(format!("database: {}:{}, {secured}", settings.database.host, settings.database.port()));

@@ -104,7 +104,8 @@ pub fn failure(error: Error) -> Failure {
 impl Ledger {
     /// Reads the certificate. Connections are made when they are needed.
     pub fn open(settings: &Settings) -> Result<Ledger> {
-        let (province, nodes) = (settings.province.to_string(), &settings.ledger.nodes);
+        let province = settings.province.to_string();
+        let nodes = &settings.ledger.nodes;
         let caller = Caller::province(&province);
         let client = match &settings.ledger.certs {
             Some(folder) => {
@@ -177,7 +178,9 @@ impl Ledger {
 
     /// Finds the index from which the feed has only events at or after a time. It is at most `last + 1`.
     pub async fn index_at(&self, time: SystemTime, last: u64) -> Result<u64> {
-        let (mut low, mut high, mut has_gap) = (1, last + 1, false);
+        let mut low = 1;
+        let mut high = last + 1;
+        let mut has_gap = false;
         while low < high {
             let middle = low + (high - low) / 2;
             match self.first_event(middle, last).await {

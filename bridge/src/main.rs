@@ -60,7 +60,8 @@ fn say(line: String) {
 /// Runs a command until it ends or a signal arrives. The database then rolls back what was not committed.
 async fn until_signal(settings: Settings, command: Command) -> Result<()> {
     let listen = |kind| signal(kind).map_err(|why| Failure::new(Exit::InputOutput, why));
-    let (mut terminate, mut interrupt) = (listen(SignalKind::terminate())?, listen(SignalKind::interrupt())?);
+    let mut terminate = listen(SignalKind::terminate())?;
+    let mut interrupt = listen(SignalKind::interrupt())?;
     let is_service = matches!(command, Command::Run);
     tokio::select! {
         ended = carry_out(settings, command) => return ended,

@@ -101,7 +101,8 @@ impl Outbox {
                 _ => self.on_their_way.len() < 2 * ERRANDS_MAX,
             };
             if has_room && !self.answered.contains(&errand) && self.on_their_way.insert(errand.clone()) {
-                let (ledger, submitter) = (self.ledger.clone(), self.submitter.clone());
+                let ledger = self.ledger.clone();
+                let submitter = self.submitter.clone();
                 self.tasks.spawn(async move {
                     let ending = carry(&errand, &ledger, &submitter, debit_until).await;
                     (errand, ending.unwrap_or_else(Ending::Failed))

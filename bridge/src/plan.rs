@@ -165,7 +165,8 @@ impl Account {
     /// refund took available money, and the book spent it from the frozen part.
     pub fn emptied(&mut self, reference: &str) {
         self.call(Action::Freeze, self.not_frozen, reference);
-        (self.not_frozen, self.debit_index) = (0, 0);
+        self.not_frozen = 0;
+        self.debit_index = 0;
     }
 
     /// Takes the ledger's amounts at an index as they are. Nothing is unfrozen: missing money may have been spent.
@@ -175,7 +176,8 @@ impl Account {
         self.amount = available + in_force;
         self.not_frozen = (self.amount - frozen).clamp(0, available);
         self.debit_index = if available > 0 { index } else { 0 };
-        (self.pending, self.listed_index) = (0, index);
+        self.pending = 0;
+        self.listed_index = index;
     }
 
     /// Lessens a freeze that the book has refused by the money that the ledger has returned since. So a quota that the
@@ -185,12 +187,15 @@ impl Account {
         if first.action != Action::Freeze || first.refusal.is_none() {
             return;
         }
-        let (mut frozen, mut spare) = (first.amount, first.amount);
+        let mut frozen = first.amount;
+        let mut spare = first.amount;
         for call in rest {
             if call.action == Action::Unfreeze {
                 let both = call.amount.min(spare).max(0);
-                (first.amount, call.amount) = (first.amount - both, call.amount - both);
-                (frozen, spare) = (frozen - both, spare - both);
+                first.amount = first.amount - both;
+                call.amount = call.amount - both;
+                frozen = frozen - both;
+                spare = spare - both;
             }
             frozen += if matches!(call.action, Action::Freeze | Action::GiveBack) {
                 call.amount
@@ -279,8 +284,9 @@ impl Plan {
                     Phase::Following => (Stage::New, None),
                     _ => (Stage::Declining, Some(DeclineReason::Other)),
                 };
-                let (person, relation, amount) =
-                    (made.donor.clone(), made.relation.clone(), fen(&made.amount)?);
+                let person = made.donor.clone();
+                let relation = made.relation.clone();
+                let amount = fen(&made.amount)?;
                 let application = Application { person, relation, amount, index, stage, reason };
                 self.applications.insert(made.application.clone(), application);
             }
@@ -330,7 +336,8 @@ impl Plan {
     fn end(&mut self, id: &str, stage: Stage, reason: Option<DeclineReason>, keeps_freeze: bool) -> bool {
         let Some(application) = self.applications.get_mut(id) else { return false };
         let was_frozen = application.stage == Stage::Frozen;
-        (application.stage, application.reason) = (stage, reason);
+        application.stage = stage;
+        application.reason = reason;
         if was_frozen {
             let account = self.accounts.entry(application.person.clone()).or_default();
             account.pending -= application.amount;
@@ -428,7 +435,9 @@ mod tests {
             event: Some(Event { kind: Some(Kind::IdReplaced(ids)) }),
             ..Default::default()
         };
-        let (person, area, amount) = ("new".into(), "320500".into(), "3.00".into());
+        let person = "new".into();
+        let area = "320500".into();
+        let amount = "3.00".into();
         let spent = Posting {
             person,
             area,

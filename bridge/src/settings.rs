@@ -122,7 +122,8 @@ impl Settings {
             let before = problem.span().and_then(|span| text.get(..span.start)).unwrap_or_default();
             wrong(format!("{} line {}: {}", path.display(), before.split('\n').count(), problem.message()))
         })?;
-        let (folder, database) = (path.parent().unwrap_or(Path::new("")), &mut settings.database);
+        let folder = path.parent().unwrap_or(Path::new(""));
+        let database = &mut settings.database;
         let files = [&mut settings.ledger.certs, &mut database.password_file, &mut database.ca_file];
         for file in files.into_iter().flatten() {
             *file = folder.join(&*file);
@@ -134,7 +135,8 @@ impl Settings {
     }
 
     fn problem(&self) -> Option<&'static str> {
-        let (ledger, database) = (&self.ledger, &self.database);
+        let ledger = &self.ledger;
+        let database = &self.database;
         let is_secured = ledger.nodes.iter().any(|node| !node.starts_with("http://"));
         let problems = [
             (!(11..=99).contains(&self.province), "province must have two digits, such as 32"),

@@ -173,8 +173,10 @@ impl Cursor {
     pub async fn commit(&self, database: &mut Connection) -> Result<()> {
         let sql = "UPDATE gongji_cursor SET cluster = ?, state = ?, taken_index = ?, next_index = ?, commits = commits + 1 \
              WHERE id = 1";
-        let (cluster, phase) = (Parameter::Text(&self.cluster), Parameter::Text(self.phase.word()));
-        let (taken, next) = (Parameter::Number(self.taken_index), Parameter::Number(self.next_index));
+        let cluster = Parameter::Text(&self.cluster);
+        let phase = Parameter::Text(self.phase.word());
+        let taken = Parameter::Number(self.taken_index);
+        let next = Parameter::Number(self.next_index);
         database.query(sql, &[cluster, phase, taken, next]).await?;
         database.commit().await
     }
@@ -242,7 +244,8 @@ fn body(event: &FeedEvent) -> Result<(String, String)> {
 
 /// Adds events with their postings.
 pub async fn record(database: &mut Connection, events: &[FeedEvent]) -> Result<()> {
-    let (mut rows, mut postings) = (Vec::new(), Vec::new());
+    let mut rows = Vec::new();
+    let mut postings = Vec::new();
     for event in events {
         let id: Vec<i64> = event.id.split('-').map_while(|part| part.parse().ok()).collect();
         let [index, place, number] = id[..] else { return Err(unknown("the id of an event")) };
@@ -251,8 +254,9 @@ pub async fn record(database: &mut Connection, events: &[FeedEvent]) -> Result<(
         rows.push(json!([index, place, number, at, kind, event.institution, body]));
         for (line, posting) in event.postings.iter().enumerate() {
             let kind = posting.kind().as_str_name().trim_start_matches("POSTING_KIND_");
-            let (person, amount, outside) =
-                (&posting.person, fen(&posting.amount)?, u8::from(posting.outside));
+            let person = &posting.person;
+            let amount = fen(&posting.amount)?;
+            let outside = u8::from(posting.outside);
             postings.push(json!([
                 index,
                 place,
@@ -364,7 +368,8 @@ impl Work {
         let mut calls = WAITING.get(database, &waiting).await?;
         calls.sort_by_cached_key(|row| row.number(1).ok());
         for row in calls {
-            let (action, refusal) = (Action::of(&row.text(2))?, reason_of(&row.text(5)));
+            let action = Action::of(&row.text(2))?;
+            let refusal = reason_of(&row.text(5));
             let call = Call { action, amount: row.number(3)?, reference: row.text(4), refusal };
             plan.account(&row.text(0)).calls.push(call);
         }
@@ -382,7 +387,8 @@ impl Work {
         }
         let mut accounts = self.plan.accounts.iter_mut();
         loop {
-            let (mut rows, mut part) = (Vec::new(), Vec::new());
+            let mut rows = Vec::new();
+            let mut part = Vec::new();
             for (person, account) in accounts.by_ref() {
                 account.offset();
                 rows.extend(
@@ -455,7 +461,9 @@ impl Work {
             ])
         });
         APPLICATIONS.put(database, applications.collect()).await?;
-        let (mut accounts, mut waited, mut waiting) = (Vec::new(), Vec::new(), Vec::new());
+        let mut accounts = Vec::new();
+        let mut waited = Vec::new();
+        let mut waiting = Vec::new();
         for (person, now, before) in self.changed() {
             let Account { amount, not_frozen, pending, debit_index, listed_index, calls } = now;
             accounts.push(json!([

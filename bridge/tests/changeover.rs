@@ -71,7 +71,8 @@ impl Story<'_> {
 
     async fn work(&self) {
         let Story { nation, province, rich, poor, unknown } = *self;
-        let (everybody, mut bridge) = (&nation.everybody, province.run().await);
+        let everybody = &nation.everybody;
+        let mut bridge = province.run().await;
         // The refused freezes are put right: one quota ends after a payment, and the other account is opened.
         self.is_declined(poor, 100, DeclineReason::AccountBlocked).await;
         everybody.pay(poor, 3_000).await;
@@ -95,7 +96,8 @@ impl Story<'_> {
         province.reaches(&rich.donor, 95_000, 40_000).await;
 
         until("a good health check", async || bridge.get("/healthz").await.contains("200 OK")).await;
-        let (metrics, page) = (bridge.get("/metrics").await, include_str!("../../docs/bridge.md"));
+        let metrics = bridge.get("/metrics").await;
+        let page = include_str!("../../docs/bridge.md");
         let words = include_str!("../../docs/monitoring/bridge-alerts.yml").split([' ', '(', '[', '{', '\n']);
         assert!(
             words.filter(|word| word.starts_with("gongji_bridge_")).all(|name| metrics.contains(name)),
@@ -115,13 +117,16 @@ impl Story<'_> {
     /// The province's own counter funds an application while the bridge is down, and one quota without any.
     async fn fund_at_the_counter(&self) {
         let Story { nation, province, rich, .. } = *self;
-        let (everybody, agency) = (&nation.everybody, Caller::province(province.code));
+        let everybody = &nation.everybody;
+        let agency = Caller::province(province.code);
         let application = everybody.apply(rich, 1_000).await;
         self.sql(&format!("UPDATE book_accounts SET frozen = frozen + 3000 WHERE person = '{}'", rich.donor))
             .await;
         let fund = v1::FundApplication { application, reference: "counter-1".into() };
         everybody.done((agency.clone(), Call::FundApplication(fund))).await;
-        let (relation, amount, reference) = (rich.relation.clone(), "20.00".into(), "counter-2".into());
+        let relation = rich.relation.clone();
+        let amount = "20.00".into();
+        let reference = "counter-2".into();
         everybody
             .done((
                 agency.clone(),
@@ -168,7 +173,8 @@ impl Story<'_> {
         province.reaches(&rich.donor, 90_000, 0).await;
         province.reaches(&unknown.donor, 40_000, 0).await;
 
-        let (mut bridge, mut rich) = (province.run().await, rich.clone());
+        let mut bridge = province.run().await;
+        let mut rich = rich.clone();
         rich.relation = everybody.done(rich.propose()).await.relation().expect("a relation").into();
         everybody.done(country::accept(&rich.beneficiary, &rich.relation)).await;
         self.is_declined(&rich, 100, DeclineReason::Other).await;

@@ -72,7 +72,8 @@ async fn live(everybody: Everybody, mut family: Family, mut rng: StdRng, shared:
                 }
             }
             6..8 => {
-                let (beneficiary, institution) = (family.beneficiary.clone(), hospital.clone());
+                let beneficiary = family.beneficiary.clone();
+                let institution = hospital.clone();
                 let hold = v1::AuthoriseSpend {
                     beneficiary,
                     institution,
@@ -80,10 +81,8 @@ async fn live(everybody: Everybody, mut family: Family, mut rng: StdRng, shared:
                     ..Default::default()
                 };
                 let Ok(held) = everybody.ask(at_counter(Call::AuthoriseSpend(hold))).await else { continue };
-                let (hold, amount) = (
-                    held.authorised().expect("a hold").hold.clone(),
-                    Some(country::yuan(fen / 2).to_string()),
-                );
+                let hold = held.authorised().expect("a hold").hold.clone();
+                let amount = Some(country::yuan(fen / 2).to_string());
                 match rng.random_range(0..3) {
                     0 => {
                         _ = everybody
@@ -127,8 +126,8 @@ async fn spend_at_home(
 ) {
     let mut database = reconnect(&settings).await;
     while !shared.is_over.load(Relaxed) {
-        let (donor, fen) =
-            (donors.choose(&mut rng).expect("donors"), rng.random_range(1..2 * AMOUNT_MAX).cast_signed());
+        let donor = donors.choose(&mut rng).expect("donors");
+        let fen = rng.random_range(1..2 * AMOUNT_MAX).cast_signed();
         let procedure = if rng.random_bool(0.6) { "book_pay" } else { "book_credit" };
         if book(&mut database, procedure, donor, fen).await.is_err() {
             database = reconnect(&settings).await;
@@ -197,10 +196,8 @@ struct World {
 
 impl World {
     async fn harm(&mut self, fault: Fault, rng: &mut StdRng) {
-        let (moment, long) = (
-            Duration::from_millis(rng.random_range(0..500)),
-            Duration::from_secs_f64(f64::from(TIMEOUT) + 0.5),
-        );
+        let moment = Duration::from_millis(rng.random_range(0..500));
+        let long = Duration::from_secs_f64(f64::from(TIMEOUT) + 0.5);
         match fault {
             Fault::KillBridges(place) => {
                 let killed = rng.random_range(1..=2);
@@ -226,7 +223,8 @@ impl World {
                 self.provinces[place].database.signal(Signal::CONT);
             }
             Fault::KillLeader | Fault::KillNode => {
-                let (cluster, any) = (&mut self.nation.cluster, rng.random_range(0..3));
+                let cluster = &mut self.nation.cluster;
+                let any = rng.random_range(0..3);
                 let place = if matches!(fault, Fault::KillNode) {
                     any
                 } else {
@@ -261,7 +259,8 @@ impl World {
 
     /// Checks each account against the ledger's own sums, once all is quiet. Returns the frozen money.
     async fn check(&self) -> i64 {
-        let (client, mut frozen) = (&self.nation.everybody.client, 0);
+        let client = &self.nation.everybody.client;
+        let mut frozen = 0;
         let sql = "SELECT b.person, balance, CONCAT(COALESCE(own, 0)) FROM book_accounts b LEFT JOIN (SELECT person, \
              SUM(CASE action WHEN 'credit' THEN amount ELSE -amount END) AS own FROM book_entries \
              WHERE action IN ('credit', 'pay') GROUP BY person) e ON e.person = b.person";
@@ -301,8 +300,8 @@ async fn run_out(everybody: &Everybody, families: &[Family]) {
 #[test]
 fn no_money_is_spent_twice_or_left_frozen_while_everything_is_killed() {
     run(async |seed| {
-        let (wanted, shared) =
-            (number_from_env("GONGJI_TEST_APPLICATIONS", 100), Arc::new(Shared::default()));
+        let wanted = number_from_env("GONGJI_TEST_APPLICATIONS", 100);
+        let shared = Arc::new(Shared::default());
         let (nation, provinces) = Province::start_both(3).await;
         let everybody = nation.everybody.clone();
         // A family applies five times a second. More than this would leave the bridges no time to catch up after a fault.
@@ -314,11 +313,12 @@ fn no_money_is_spent_twice_or_left_frozen_while_everything_is_killed() {
             Call::SetPolicy(v1::SetPolicy { effective: Some(from.into()), policy: policy.clone() })
         };
         everybody.set_soon(Caller::National, setting).await;
-        let (mut programs, mut lives) = (JoinSet::new(), JoinSet::new());
+        let mut programs = JoinSet::new();
+        let mut lives = JoinSet::new();
         for (part, province) in (1..).zip(&provinces) {
             let own = families.iter().filter(|family| family.donor_area.starts_with(province.code));
-            let (donors, settings) =
-                (own.map(|family| family.donor.clone()).collect::<Vec<_>>(), &province.database.settings);
+            let donors = own.map(|family| family.donor.clone()).collect::<Vec<_>>();
+            let settings = &province.database.settings;
             province.open(&donors, OPENING.0.cast_signed()).await;
             everybody.keep(province.code, true, TIMEOUT).await;
             province.succeeds("take-over").await;
@@ -338,11 +338,13 @@ fn no_money_is_spent_twice_or_left_frozen_while_everything_is_killed() {
         for (part, family) in (10..).zip(families) {
             lives.spawn(live(everybody.clone(), family, rng(seed, part), shared.clone()));
         }
-        let (mut world, mut rng, begun) =
-            (World { bridges, provinces, nation }, rng(seed, 0), Instant::now());
+        let mut world = World { bridges, provinces, nation };
+        let mut rng = rng(seed, 0);
+        let begun = Instant::now();
 
         // Long runs have more applications between two faults.
-        let (mut faults, between) = (0, (wanted / 500).clamp(2, 200) as f64);
+        let mut faults = 0;
+        let between = (wanted / 500).clamp(2, 200) as f64;
         while faults == 0 || shared.applications.load(Relaxed) < wanted {
             let paused = rng.random_range(0..2);
             let mut round = vec![
@@ -369,7 +371,8 @@ fn no_money_is_spent_twice_or_left_frozen_while_everything_is_killed() {
             }
         }
         shared.is_over.store(true, Relaxed);
-        let (families, took) = (lives.join_all().await, begun.elapsed());
+        let families = lives.join_all().await;
+        let took = begun.elapsed();
         programs.join_all().await;
 
         run_out(&everybody, &families).await;
@@ -379,7 +382,9 @@ fn no_money_is_spent_twice_or_left_frozen_while_everything_is_killed() {
         }
         assert_eq!(world.check().await, 0, "money is frozen without a quota");
         world.nation.audit();
-        let (made, samples, mut ended) = (shared.applications.load(Relaxed), shared.samples.load(Relaxed), 0);
+        let made = shared.applications.load(Relaxed);
+        let samples = shared.samples.load(Relaxed);
+        let mut ended = 0;
         for province in &world.provinces {
             let mut database = province.database.connect().await;
             let sql = "SELECT state, COUNT(*) FROM gongji_applications GROUP BY state \

@@ -38,12 +38,13 @@ pub fn missing() -> Option<&'static str> {
 
 /// Returns the certificate of a new authority, and one that it has signed for a host, with its key.
 pub fn certificates(host: &str) -> (String, String, String) {
-    let (mut authority, key) = (CertificateParams::default(), KeyPair::generate().expect("a key"));
+    let mut authority = CertificateParams::default();
+    let key = KeyPair::generate().expect("a key");
     authority.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     authority.distinguished_name.push(DnType::CommonName, format!("authority of {host}"));
     let own = authority.self_signed(&key).expect("a certificate").pem();
-    let (server, server_key) =
-        (CertificateParams::new([host.to_owned()]), KeyPair::generate().expect("a key"));
+    let server = CertificateParams::new([host.to_owned()]);
+    let server_key = KeyPair::generate().expect("a key");
     let signed = server.expect("a name").signed_by(&server_key, &Issuer::new(authority, key));
     (own, signed.expect("a certificate").pem(), server_key.serialize_pem())
 }
@@ -129,8 +130,8 @@ impl Database {
 
     /// A program that works in the folder. `HERE` in its arguments stands for the folder.
     fn command(&self, name: &str, arguments: &str) -> Command {
-        let (mut command, folder) =
-            (Command::new(program(name).expect("it is installed")), self.folder.path());
+        let mut command = Command::new(program(name).expect("it is installed"));
+        let folder = self.folder.path();
         command
             .args(arguments.split(' ').map(|argument| argument.replace("HERE", &folder.to_string_lossy())));
         let log = || File::options().create(true).append(true).open(folder.join("log")).expect("a log");
@@ -152,7 +153,9 @@ impl Database {
 
     /// Starts the server, and waits until it answers.
     pub async fn restart(&mut self) {
-        let (host, port, begun) = (self.settings.host.clone(), self.settings.port(), Instant::now());
+        let host = self.settings.host.clone();
+        let port = self.settings.port();
+        let begun = Instant::now();
         let (name, arguments) = match self.settings.kind {
             Dialect::Postgresql => (
                 "postgres",

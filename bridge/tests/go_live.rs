@@ -32,9 +32,10 @@ fn the_page_can_be_followed() {
     crate::run(async |seed| {
         let page = commands("go-live");
         assert_eq!(page, commands("zh/go-live"));
-        let (database, folder) =
-            (Database::start(Dialect::Postgresql).await, tempfile::tempdir().expect("a folder"));
-        let (settings, programs) = (&database.settings, folder.path().join("bin"));
+        let database = Database::start(Dialect::Postgresql).await;
+        let folder = tempfile::tempdir().expect("a folder");
+        let settings = &database.settings;
+        let programs = folder.path().join("bin");
         std::fs::create_dir(&programs).expect("a folder");
         symlink(gongji_bridge(), programs.join("gongji-bridge")).expect("a link");
         symlink(databases::program("psql").expect("it comes with the server"), programs.join("psql"))
@@ -55,7 +56,8 @@ fn the_page_can_be_followed() {
         command.env("PGSSLROOTCERT", settings.ca_file.as_ref().expect("an authority"));
         let ran =
             tokio::task::spawn_blocking(move || command.output()).await.expect("it ran").expect("sh runs");
-        let (shown, said) = (String::from_utf8_lossy(&ran.stdout), String::from_utf8_lossy(&ran.stderr));
+        let shown = String::from_utf8_lossy(&ran.stdout);
+        let said = String::from_utf8_lossy(&ran.stderr);
         assert!(ran.status.success(), "{shown}\n{said}");
         let facts = [
             "own payment of 1000.00: BALANCE_EXCEEDED",

@@ -28,7 +28,8 @@ fn run<F: Future<Output = ()>>(test: impl FnOnce(u64) -> F) {
     if let Some(program) = databases::missing() {
         return harness::skipped(&format!("it needs {program}"));
     }
-    let (_turn, seed) = (harness::turn(), harness::seed());
+    let _turn = harness::turn();
+    let seed = harness::seed();
     eprintln!("seed {seed}; {}", harness::replay(seed).replace("--test system", "--test bridge"));
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build();
     runtime.expect("a runtime needs two threads").block_on(test(seed));

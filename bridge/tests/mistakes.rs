@@ -20,7 +20,8 @@ pub async fn are_found_by_the_check(nation: &Nation, province: &Province) {
         assert!(!said.contains(PASSWORD), "{said}");
         province.set(new, old);
     };
-    let (settings, file) = (&province.database.settings, province.config.with_extension("other"));
+    let settings = &province.database.settings;
+    let file = province.config.with_extension("other");
     let [password, authority] = [&settings.password_file, &settings.ca_file]
         .map(|path| format!("{:?}", path.as_ref().expect("a file")));
     let other = format!("{file:?}");
@@ -47,13 +48,14 @@ pub async fn are_found_by_the_check(nation: &Nation, province: &Province) {
     province.set(&certs[1], &certs[0]);
 
     // The same server, under an address that its certificate does not have.
-    let (relay, server) =
-        (TcpListener::bind("127.0.0.1:0").await.expect("a port"), (settings.host.clone(), settings.port()));
+    let relay = TcpListener::bind("127.0.0.1:0").await.expect("a port");
+    let server = (settings.host.clone(), settings.port());
     let place = |host: &str, port: u16| format!("host = {host:?}\nport = {port}");
-    let (direct, relayed) =
-        (place(&server.0, server.1), place("127.0.0.1", relay.local_addr().expect("an address").port()));
+    let direct = place(&server.0, server.1);
+    let relayed = place("127.0.0.1", relay.local_addr().expect("an address").port());
     tokio::spawn(async move {
-        let (mut near, mut far) = (relay.accept().await?.0, TcpStream::connect(server).await?);
+        let mut near = relay.accept().await?.0;
+        let mut far = TcpStream::connect(server).await?;
         tokio::io::copy_bidirectional(&mut near, &mut far).await
     });
     with(&direct, &relayed, 10, "not valid for name").await;

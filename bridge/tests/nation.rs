@@ -65,7 +65,8 @@ impl Nation {
     /// Makes the folder of the nodes, with all certificates.
     fn prepare(voters: usize) -> (TempDir, Settings) {
         let folder = tempfile::Builder::new().prefix("gongji-bridge-").tempdir().expect("a temporary folder");
-        let (root, nodes) = (folder.path(), [32_000_001, 41_000_001, 11_000_001][..voters].to_vec());
+        let root = folder.path();
+        let nodes = [32_000_001, 41_000_001, 11_000_001][..voters].to_vec();
         let valid = issue::from_now(Duration::from_secs(365 * 86_400));
         let authority = Authority::create(&root.join("authority"), "gongji", valid).expect("an authority");
         let operator = Name::Operator { province: None, person: None };
@@ -182,7 +183,8 @@ impl Everybody {
     /// Changes the keeper of a province's accounts.
     pub async fn keep(&self, province: &str, outside: bool, application_seconds: u32) {
         let setting = |from: SystemTime| {
-            let (effective, application_seconds) = (Some(from.into()), Some(application_seconds));
+            let effective = Some(from.into());
+            let application_seconds = Some(application_seconds);
             Call::SetAccountKeeping(SetAccountKeeping {
                 province: province.into(),
                 effective,

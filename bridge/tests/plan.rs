@@ -74,7 +74,9 @@ fn a_debit_that_arrives_after_the_changeover_gives_everything_to_the_book() {
 #[test]
 fn a_late_application_needs_no_freeze_and_one_that_others_fund_loses_its_own() {
     let mut plan = Plan::default();
-    let (application, area, amount) = ("7-0".to_owned(), "320500".to_owned(), "1.00".to_owned());
+    let application = "7-0".to_owned();
+    let area = "320500".to_owned();
+    let amount = "1.00".to_owned();
     let lapses_at = Some((SystemTime::now() - Duration::from_secs(3_600)).into());
     let made = v1::ApplicationMade {
         application: application.clone(),

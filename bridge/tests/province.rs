@@ -45,7 +45,8 @@ impl Running {
 
     /// The value of a metric, without the beginning of its name.
     pub async fn metric(&self, name: &str) -> f64 {
-        let (all, name) = (self.get("/metrics").await, format!("gongji_bridge_{name} "));
+        let all = self.get("/metrics").await;
+        let name = format!("gongji_bridge_{name} ");
         all.lines()
             .find_map(|line| line.strip_prefix(&name)?.parse().ok())
             .unwrap_or_else(|| panic!("no {name} in {all}"))
@@ -91,7 +92,8 @@ pub fn in_fen(yuan: &str) -> i64 {
 impl Province {
     /// Writes the settings of a bridge for a database.
     pub fn new(nation: &Nation, code: &'static str, database: Database) -> Province {
-        let (settings, config) = (&database.settings, nation.path().join(format!("bridge-{code}.toml")));
+        let settings = &database.settings;
+        let config = nation.path().join(format!("bridge-{code}.toml"));
         let [password, authority] =
             [&settings.password_file, &settings.ca_file].map(|path| path.clone().expect("a file"));
         let text = format!(

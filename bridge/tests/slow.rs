@@ -10,7 +10,8 @@ use bridge::settings::Dialect;
 fn a_backlog_that_exceeds_the_time_limit_is_booked_in_smaller_parts() {
     run(async |seed| {
         let (nation, database) = tokio::join!(Nation::start(1), Database::start(Dialect::Postgresql));
-        let (province, everybody) = (Province::new(&nation, "32", database), &nation.everybody);
+        let province = Province::new(&nation, "32", database);
+        let everybody = &nation.everybody;
         province.succeeds("init --example-book").await;
         let families = nation.families(seed, 2, 10_000, 5_000).await;
         let family =

@@ -46,7 +46,8 @@ async fn apply(everybody: &Everybody, families: &[&Family], applications: u32) -
             due,
         )
     });
-    let (made, funded) = (join_all(each).await, funded.await.expect("all are funded"));
+    let made = join_all(each).await;
+    let funded = funded.await.expect("all are funded");
     let mut times: Vec<Duration> = made.iter().map(|(id, due)| funded[id] - *due).collect();
     times.sort();
     times
@@ -84,7 +85,8 @@ fn speed() {
                 |family: &&Family| country::settle(&family.beneficiary, &country::hospital(family.area), 1);
             let backlog = own.iter().cycle().take(payments).map(pay).collect();
             setup::submit(&everybody.client, None, backlog, &[]).await.expect("payments");
-            let (begun, bridge) = (Instant::now(), province.run().await);
+            let begun = Instant::now();
+            let bridge = province.run().await;
             while bridge.metric("calls_total{procedure=\"spend\"}").await < payments as f64 {
                 assert!(
                     begun.elapsed() < 10 * crate::WAIT_MAX,
@@ -93,7 +95,8 @@ fn speed() {
                 );
                 sleep(Duration::from_millis(50)).await;
             }
-            let (took, events) = (begun.elapsed(), bridge.metric("events_total").await);
+            let took = begun.elapsed();
+            let events = bridge.metric("events_total").await;
             println!(
                 "{kind:?}: {events} events of payments in {took:.1?}: {:.0} a second",
                 events / took.as_secs_f64()

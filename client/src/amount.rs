@@ -45,7 +45,8 @@ impl Yuan {
 
 impl fmt::Display for Yuan {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (whole, decimals) = (self.0 / 100, self.0 % 100);
+        let whole = self.0 / 100;
+        let decimals = self.0 % 100;
         match (f.width(), f.precision()) {
             // Every payment has an amount, and this is faster than `write!`.
             (None, None) => {

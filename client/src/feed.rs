@@ -60,7 +60,8 @@ impl Feed {
                 self.connect().await?;
             }
             let Some(message) = self.following.message().await? else { continue };
-            let (mut events, goes_on) = (Vec::new(), message.more);
+            let mut events = Vec::new();
+            let goes_on = message.more;
             self.take(message, &mut events);
             while events.len() < PAGE_EVENTS && self.ended.is_none() {
                 match self.following.arrived() {
@@ -70,7 +71,8 @@ impl Feed {
                 }
             }
             if !goes_on || !events.is_empty() {
-                let (next, committed) = (self.following.next.unwrap_or_default(), self.following.committed);
+                let next = self.following.next.unwrap_or_default();
+                let committed = self.following.committed;
                 return Ok(FeedPage { events, next, committed });
             }
         }

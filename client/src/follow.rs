@@ -61,7 +61,8 @@ impl<M> Following<M> {
         self.committed = self.committed.max(committed);
         // A node greets with a heartbeat before it knows if it has the index.
         if self.next.is_none_or(|before| before < next) {
-            (self.next, self.unable) = (Some(next), 0);
+            self.next = Some(next);
+            self.unable = 0;
         }
     }
 
@@ -137,7 +138,8 @@ impl<M> Following<M> {
             self.unable += 1;
             if self.unable >= self.client.endpoints.len() {
                 self.unable = 0;
-                let (wanted, oldest) = (self.next.unwrap_or_default(), index("oldest").unwrap_or_default());
+                let wanted = self.next.unwrap_or_default();
+                let oldest = index("oldest").unwrap_or_default();
                 return Err(if is_compacted {
                     Error::Compacted { wanted, oldest }
                 } else {

@@ -329,12 +329,15 @@ pub(crate) fn read(request: RequestId, result: pb::Result) -> Option<ItemResult>
             ItemResult::Final(Outcome::Reversed { receipt: receipt(result), by })
         }
         pb::Outcome::Refused => {
-            let (reason, number) = (result.reason(), result.reason);
+            let reason = result.reason();
+            let number = result.reason;
             let first = match result.first.and_then(|first| read(request, *first)) {
                 Some(ItemResult::Final(first)) => Some(Box::new(first)),
                 Some(ItemResult::Malformed(_) | ItemResult::Undecided(..)) | None => None,
             };
-            let (index, place, repeated) = (result.index, result.place, result.repeated);
+            let index = result.index;
+            let place = result.place;
+            let repeated = result.repeated;
             let reversed_by = Some(result.reversed_by).filter(|by| !by.is_empty());
             let refused = Refused {
                 request_id: request,

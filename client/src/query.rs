@@ -90,7 +90,8 @@ impl Client {
         institution: impl Into<String>,
         reference: impl Into<String>,
     ) -> Result<Read<Vec<pb::Payment>>, Error> {
-        let (institution, reference) = (institution.into(), reference.into());
+        let institution = institution.into();
+        let reference = reference.into();
         let question =
             pb::FindPaymentRequest { institution, reference, consistency: self.consistency.into() };
         Ok(ask!(self.find_payment(question) -> payments))
@@ -103,7 +104,8 @@ impl Client {
         person: impl Into<String>,
         institution: Option<&str>,
     ) -> Result<Read<pb::Spendable>, Error> {
-        let (person, institution) = (person.into(), institution.unwrap_or_default().to_owned());
+        let person = person.into();
+        let institution = institution.unwrap_or_default().to_owned();
         let question = pb::GetSpendableRequest { person, institution, consistency: self.consistency.into() };
         ask!(self.get_spendable(question) -> spendable).found("spendable")
     }
@@ -114,7 +116,8 @@ impl Client {
         area: impl Into<String>,
         reference: impl Into<String>,
     ) -> Result<Read<pb::Booking>, Error> {
-        let (area, reference) = (area.into(), reference.into());
+        let area = area.into();
+        let reference = reference.into();
         let question = pb::GetBookingRequest { area, reference, consistency: self.consistency.into() };
         ask!(self.get_booking(question) -> booking).found("booking")
     }
@@ -134,7 +137,9 @@ impl Client {
         premium: Premium,
         year: u16,
     ) -> Result<Read<Option<pb::TariffVersion>>, Error> {
-        let (area, premium, year) = (area.into(), premium.into(), year.into());
+        let area = area.into();
+        let premium = premium.into();
+        let year = year.into();
         let question = pb::GetTariffRequest { area, premium, year, consistency: self.consistency.into() };
         Ok(ask!(self.get_tariff(question) -> current))
     }
@@ -166,7 +171,8 @@ impl Client {
         province: impl Into<String>,
         month: impl Into<String>,
     ) -> Result<Read<pb::Fund>, Error> {
-        let (province, month) = (province.into(), month.into());
+        let province = province.into();
+        let month = month.into();
         let question = pb::GetFundRequest { province, month, consistency: self.consistency.into() };
         ask!(self.get_fund(question) -> fund).found("fund")
     }

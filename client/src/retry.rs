@@ -124,10 +124,13 @@ impl Client {
     {
         let mut backoff = Backoff::new();
         let mut reached = false;
-        let (mut failures, mut silences, mut was_busy) = (0_usize, 0, false);
+        let mut failures = 0_usize;
+        let mut silences = 0;
+        let mut was_busy = false;
         loop {
             let (slot, channel, before) = self.endpoints.preferred();
-            let (begun, sealed) = (Instant::now(), self.endpoints.seals());
+            let begun = Instant::now();
+            let sealed = self.endpoints.seals();
             let limit = deadline.saturating_duration_since(begun).min(self.settings.attempt);
             // Most calls end soon, and so need only the first timer.
             let silence = async {

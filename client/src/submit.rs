@@ -72,7 +72,8 @@ impl Client {
         let mut results: Vec<Option<Result<Outcome, Error>>> =
             batch.iter().map(|prepared| prepared.check_size().err().map(Err)).collect();
         let mut reached = false;
-        let (mut backoff, mut was_busy) = (Backoff::new(), false);
+        let mut backoff = Backoff::new();
+        let mut was_busy = false;
         let cause = loop {
             let open = message_of(batch, (0..batch.len()).filter(|i| results[*i].is_none()));
             if open.is_empty() {
@@ -89,7 +90,8 @@ impl Client {
             let sender = Client { settings: ConnectSettings { is_bulk, ..self.settings }, ..self.clone() };
             match sender.send_batch(deadline, batch, &open).await {
                 Ok(answers) => {
-                    let (mut undecided, mut asked) = (false, None);
+                    let mut undecided = false;
+                    let mut asked = None;
                     for (i, result) in open.into_iter().zip(answers) {
                         match result {
                             ItemResult::Final(outcome) => results[i] = Some(Ok(outcome)),
@@ -98,7 +100,8 @@ impl Client {
                                 if reason == Reason::SealMissing {
                                     self.endpoints.begin_sealing();
                                 }
-                                (undecided, asked) = (true, pause);
+                                undecided = true;
+                                asked = pause;
                                 reached |= may_be_decided(reason);
                             }
                         }

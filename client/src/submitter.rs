@@ -292,7 +292,8 @@ impl Driver {
             self.in_flight.push_front(batch);
             return Err(Status::unknown("an answer that does not fit its batch"));
         }
-        let (mut undecided, mut asked) = (false, None);
+        let mut undecided = false;
+        let mut asked = None;
         let mut misfit = false;
         for (job, result) in batch.jobs.into_iter().zip(answer.results) {
             let Some(mut job) = job else { continue };
@@ -306,7 +307,8 @@ impl Driver {
                     catalogue::text(reason).en.clone_into(&mut self.last);
                     job.reached |= may_be_decided(reason);
                     self.waiting.push_back(job);
-                    (undecided, asked) = (true, pause);
+                    undecided = true;
+                    asked = pause;
                 }
                 None => {
                     job.reached = true;
@@ -325,7 +327,8 @@ impl Driver {
             }
         } else {
             self.backoff.reset();
-            (self.failures, self.silences) = (0, 0);
+            self.failures = 0;
+            self.silences = 0;
             self.window = (self.window + 1).min(IN_FLIGHT_MAX);
         }
         Ok(())

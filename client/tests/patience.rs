@@ -52,7 +52,8 @@ async fn a_busy_node_is_asked_again_after_its_pause() {
             Way::Alone => Act::Say(status::overloaded(pause)),
             Way::InBatch | Way::BySubmitter => Act::Busy(pause),
         };
-        let (first, second) = (Fake::start(&book, [busy]).await, Fake::start(&book, []).await);
+        let first = Fake::start(&book, [busy]).await;
+        let second = Fake::start(&book, []).await;
         let client = quick(&[&first.address, &second.address]).within(HOUR).attempting(HOUR);
         let begun = Instant::now();
         pay(&client, way).await.expect("answered").done().expect("done");
@@ -65,7 +66,8 @@ async fn a_busy_node_is_asked_again_after_its_pause() {
 async fn a_node_that_stays_busy_is_left() {
     let book = Arc::new(Book::default());
     let busy = vec![Act::Say(status::overloaded(Duration::from_millis(1))); 9];
-    let (first, second) = (Fake::start(&book, busy).await, Fake::start(&book, []).await);
+    let first = Fake::start(&book, busy).await;
+    let second = Fake::start(&book, []).await;
     let client = quick(&[&first.address, &second.address]).within(HOUR).attempting(HOUR);
     pay(&client, Way::Alone).await.expect("answered").done().expect("done");
     assert_eq!((first.calls(), second.calls()), (2, 1));
@@ -89,7 +91,8 @@ async fn a_silent_node_is_left_before_the_attempt_ends() {
 async fn a_node_that_lives_is_waited_for() {
     let each = WAYS.map(async |way| {
         let book = Arc::new(Book::default());
-        let (slow, other) = (Fake::start(&book, [Act::Lose]).await, Fake::start(&book, []).await);
+        let slow = Fake::start(&book, [Act::Lose]).await;
+        let other = Fake::start(&book, []).await;
         let client = quick(&[&slow.address, &other.address]).within(Duration::from_secs(3)).attempting(HOUR);
         let outcome = pay(&client, way).await;
         assert!(matches!(outcome, Ok(Outcome::Unknown(_))), "{way:?}: {outcome:?}");

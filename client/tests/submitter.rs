@@ -126,7 +126,8 @@ async fn what_is_reported_as_not_sent_does_not_leave_when_the_connection_is_made
     let door = TcpListener::bind("127.0.0.1:0").await.expect("a port");
     let address = format!("http://{}", door.local_addr().expect("an address"));
     let client = quick(&[&address]).within(Duration::from_millis(100)).attempting(Duration::from_secs(60));
-    let (submitter, call) = (client.submitter(), payment(&client));
+    let submitter = client.submitter();
+    let call = payment(&client);
     let ended = submitter.submit(&call).await;
     assert!(matches!(ended, Err(Error::NotSent { .. })), "{ended:?}");
     // Only now does the node accept the connection that has waited all the time.
@@ -208,7 +209,8 @@ async fn row(
     let submitter = client.submitter();
     let mut tasks = JoinSet::new();
     for number in 1..=callers {
-        let (submitter, call) = (submitter.clone(), payment(client).prepare());
+        let submitter = submitter.clone();
+        let call = payment(client).prepare();
         tasks.spawn(async move { (call.clone(), submitter.submit(call).await) });
         sent(number).await;
     }
@@ -246,7 +248,8 @@ async fn what_was_on_a_stream_that_broke_is_never_called_not_sent() {
 
 #[tokio::test]
 async fn what_was_never_on_a_connection_is_not_sent() {
-    let (one, other) = (nobody(), nobody());
+    let one = nobody();
+    let other = nobody();
     let client = quick(&[&one, &other]).within(Duration::from_millis(200));
     let apart = async |_| sleep(Duration::from_millis(10)).await;
     let not_sent = |outcome: &Result<Outcome, Error>| match outcome {

@@ -63,7 +63,8 @@ async fn a_watch_starts_where_it_is_told() {
 #[tokio::test]
 async fn a_watch_carries_transactions_when_asked_to() {
     let book = book_of(1..=3);
-    let (first, second) = (Fake::start(&book, []).await, Fake::start(&book, []).await);
+    let first = Fake::start(&book, []).await;
+    let second = Fake::start(&book, []).await;
     let mut plain = quick(&[&first]).watch(1);
     assert_eq!(plain.next().await.expect("an entry").decisions[0].transaction, None);
     // The next node may still have these entries.
@@ -108,11 +109,14 @@ async fn what_one_node_no_longer_keeps_another_may() {
 async fn a_feed_has_whole_entries_once_however_its_streams_break() {
     let indexes: Vec<u64> = (1..=40).filter(|index| index % 7 != 0).collect();
     let book = book_of(indexes.clone());
-    let (first, second) = (Fake::start(&book, []).await, Fake::start(&book, []).await);
+    let first = Fake::start(&book, []).await;
+    let second = Fake::start(&book, []).await;
     // Streams break within entries, between them and at once, and repeat some entries at the start.
     script(&first, [4, 0, 17], 2, 0);
     script(&second, [2, 30], 0, 0);
-    let (mut feed, mut seen, mut next) = (quick(&[&first, &second]).feed(Some(1)), Vec::new(), 1);
+    let mut feed = quick(&[&first, &second]).feed(Some(1));
+    let mut seen = Vec::new();
+    let mut next = 1;
     while next <= 40 {
         let page = timeout(Duration::from_secs(5), feed.next()).await.expect("goes on").expect("no error");
         assert!(page.events.iter().all(|event| (next..page.next).contains(&event.index)), "{page:?}");
@@ -140,7 +144,8 @@ async fn a_feed_leaves_nodes_that_cannot_send_it() {
     let book = book_of(1..=20);
     let old = Fake::start(&book, [Act::Say(Status::unimplemented(""))]).await;
     let alone = Fake::start(&book, [Act::Say(status::status(Reason::NoLeader, ""))]).await;
-    let (short, whole) = (Fake::start(&book, []).await, Fake::start(&book, []).await);
+    let short = Fake::start(&book, []).await;
+    let whole = Fake::start(&book, []).await;
     script(&short, [], 0, 10);
     let found = first_events(quick(&[&old, &alone, &short, &whole]).feed(Some(5))).await;
     assert_eq!((found.expect("the last one can")[0], whole.calls()), (5, 1));
@@ -152,7 +157,8 @@ async fn a_feed_leaves_nodes_that_cannot_send_it() {
 #[tokio::test]
 async fn a_watch_by_party_takes_nothing_from_nodes_that_ignore_the_filter() {
     let book = book_of(1..=3);
-    let (first, second) = (Fake::start(&book, []).await, Fake::start(&book, []).await);
+    let first = Fake::start(&book, []).await;
+    let second = Fake::start(&book, []).await;
     let error = quick(&[&first, &second]).watch(1).by_party().next().await.expect_err("both are too old");
     assert!(error.to_string().contains("by party"), "{error}");
     assert_eq!((first.calls(), second.calls()), (1, 1));

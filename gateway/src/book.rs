@@ -43,7 +43,8 @@ pub fn clr_type(med_type: &str) -> &'static str {
 
 /// The days between two fields of `data`.
 pub fn period(data: &Fields, names: [&str; 2]) -> Result<Vec<String>, Failure> {
-    let (from, to) = (data.needed(names[0])?, data.needed(names[1])?);
+    let from = data.needed(names[0])?;
+    let to = data.needed(names[1])?;
     clock::days(&from, &to).ok_or_else(|| Failure::wrong(&names.join("、"), "应为 yyyy-MM-dd，且最多 31 天"))
 }
 

@@ -71,7 +71,8 @@ fn midnight(text: &str) -> Option<SystemTime> {
 
 /// The days from one date to another, at most 31. Times behind the dates do not count.
 pub fn days(from: &str, to: &str) -> Option<Vec<String>> {
-    let (mut at, last) = (midnight(from)?, midnight(to)?);
+    let mut at = midnight(from)?;
+    let last = midnight(to)?;
     let mut days = Vec::new();
     while at <= last && days.len() < 31 {
         days.push(date(at));

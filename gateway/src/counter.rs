@@ -178,7 +178,8 @@ impl Counter {
         if requests.len() == 1 {
             return Ok(requests[0]);
         }
-        let (hash, paid) = (self.hash(infno, msgid), self.find(&ids::reference(msgid)).await?);
+        let hash = self.hash(infno, msgid);
+        let paid = self.find(&ids::reference(msgid)).await?;
         let first = paid.iter().find(|payment| ids::is_of(&payment.request_id, &hash));
         Ok(first.and_then(|payment| payment.request_id.parse().ok()).unwrap_or(requests[0]))
     }

@@ -82,7 +82,8 @@ impl Gateway {
     /// # Errors
     /// A setting is wrong, or a file with a secret cannot be read.
     pub fn new(client: Client, settings: &Settings) -> Result<Gateway, BadSettings> {
-        let (keys, monitor) = (Keys::read(settings)?, Arc::new(Monitor::new()));
+        let keys = Keys::read(settings)?;
+        let monitor = Arc::new(Monitor::new());
         let platform = match &settings.upstream {
             Some(address) => {
                 let persons = Persons::new(settings.person_key()?);
@@ -172,7 +173,9 @@ impl Gateway {
     /// Answers one request. If the returned future is dropped, the outcome is unknown, and the hospital
     /// reverses the transaction.
     pub async fn answer(&self, head: &Parts, body: Bytes) -> Response {
-        let (received, begun, keys) = (clock::now(), Instant::now(), self.keys());
+        let received = clock::now();
+        let begun = Instant::now();
+        let keys = self.keys();
         let peer = head.extensions.get::<Peer>().map(|peer| peer.0);
         let text =
             Charset::read(&body).ok_or_else(|| Failure::refused("报文不正确：既不是 UTF-8 也不是 GBK"));

@@ -43,7 +43,8 @@ fn fuzz_hospital_messages() {
         ids::moment(&request.msgid).map(|at| ids::request(&hash, at));
         if let Ok(data) = request.input(&["data", "signIn"]) {
             for name in ["medfee_sumamt", "psn_no", "setl_id", "in"] {
-                let (fen, text) = (data.fen(name), data.text(name));
+                let fen = data.fen(name);
+                let text = data.text(name);
                 assert!(fen.is_err() || text.is_none() || fen.is_ok_and(|fen| fen.abs() < 1 << 54));
                 data.bytes(name);
                 data.list(name);

@@ -103,7 +103,8 @@ pub fn bill(setl_id: &str) -> String {
 /// The id of a settlement or of a refund in messages: the area, a letter, and its place in the log.
 pub fn settlement(area: &str, position: &str) -> Option<String> {
     let (index, place) = position.split_once('-')?;
-    let (index, place): (u64, u16) = (index.parse().ok()?, place.parse().ok()?);
+    let index: u64 = index.parse().ok()?;
+    let place: u16 = place.parse().ok()?;
     Some(format!("{area}G{index:013}{place:04}"))
 }
 
@@ -125,7 +126,8 @@ mod tests {
             let at = moment(msgid).expect("a time");
             request(&hash("H41010000001", "2207", msgid, patient), at).to_string()
         };
-        let (long, short) = ("H41010000001202611231015300001", "261123101530-H41010000001-0001");
+        let long = "H41010000001202611231015300001";
+        let short = "261123101530-H41010000001-0001";
         assert_eq!(about(long, ""), "01a2062f-ddd0-7737-add9-7023088b2c04");
         assert_eq!(about(short, ""), "01a2062f-ddd0-7b60-9763-7e6be9b1ad67");
         assert!(about(short, "1") != about(short, "2") && about(short, "1") != about(short, ""));

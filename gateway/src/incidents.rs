@@ -50,7 +50,9 @@ pub(crate) fn note(kind: Incident, request: &Request, what: &'static str, cause:
         Failure::NotSent => Some("not sent"),
         Failure::Unknown => Some("no answer"),
     });
-    let (infno, institution, msgid) = (&request.infno, &request.institution, ids::reference(&request.msgid));
+    let infno = &request.infno;
+    let institution = &request.institution;
+    let msgid = ids::reference(&request.msgid);
     tracing::warn!(incident = NAMES[kind as usize], %infno, %institution, %msgid, cause, "{what}");
 }
 

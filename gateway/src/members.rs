@@ -33,7 +33,8 @@ pub struct Members {
 impl Members {
     /// Reads the secrets.
     pub fn read(settings: &Settings) -> Result<Members, BadSettings> {
-        let (pass_unlisted, is_sandbox) = (settings.pass_unlisted, settings.upstream.is_none());
+        let pass_unlisted = settings.pass_unlisted;
+        let is_sandbox = settings.upstream.is_none();
         Ok(Members { listed: settings.members()?, pass_unlisted, is_sandbox })
     }
 

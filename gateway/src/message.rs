@@ -141,7 +141,8 @@ impl Request {
             let is_code = code.len() <= CODE_MAX && code.bytes().all(|byte| byte.is_ascii_alphanumeric());
             if is_code { Ok(code) } else { Err(Failure::wrong(name, "应为字母和数字")) }
         };
-        let (infno, msgid) = (plain(&code("infno")?).to_owned(), head.text("msgid").unwrap_or_default());
+        let infno = plain(&code("infno")?).to_owned();
+        let msgid = head.text("msgid").unwrap_or_default();
         let institution = match head.text("fixmedins_code") {
             Some(_) => code("fixmedins_code")?,
             None => ids::institution(&msgid).unwrap_or_default().to_owned(),

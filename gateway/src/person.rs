@@ -76,7 +76,8 @@ impl Persons {
 
     /// Remembers the person of an answer that has `psn_no` and the certificate. Returns the id.
     pub fn learn(&self, about: &Fields) -> Option<String> {
-        let (kind, number) = (about.text("psn_cert_type")?, about.text("certno")?);
+        let kind = about.text("psn_cert_type")?;
+        let number = about.text("certno")?;
         let person = self.key.person(&kind, &number);
         if let Some(psn_no) = about.text("psn_no") {
             let mut known = self.known.write();

@@ -70,7 +70,9 @@ impl Gateway {
         let warning = tokio::spawn(self.clone().warn());
         let server = Arc::new(Server::new(self, monitoring.is_some()));
         let monitoring = monitoring.map(|listener| tokio::spawn(server.clone().monitor(listener)));
-        let (ending, stopping, mut stop) = (GracefulShutdown::new(), watch::Sender::new(()), pin!(stop));
+        let ending = GracefulShutdown::new();
+        let stopping = watch::Sender::new(());
+        let mut stop = pin!(stop);
         loop {
             let accepted = tokio::select! {
                 accepted = listener.accept() => accepted,
@@ -79,7 +81,8 @@ impl Gateway {
             match accepted {
                 Ok((stream, peer)) => {
                     let place = server.connections.clone().try_acquire_owned().ok();
-                    let (watcher, stopping) = (ending.watcher(), stopping.subscribe());
+                    let watcher = ending.watcher();
+                    let stopping = stopping.subscribe();
                     tokio::spawn(server.clone().connection(stream, peer.ip(), place, watcher, stopping));
                 }
                 Err(why) => {
@@ -138,7 +141,8 @@ impl Server {
         // Without this, answers are only slower.
         stream.set_nodelay(true).ok();
         let has_asked = Arc::new(AtomicBool::new(false));
-        let (server, asked) = (self.clone(), has_asked.clone());
+        let server = self.clone();
+        let asked = has_asked.clone();
         let service = service_fn(move |request: Request<Incoming>| {
             asked.store(true, Ordering::Relaxed);
             let answer = server.clone().request(request.map(Body::new), peer, is_spare);
@@ -229,7 +233,8 @@ impl Server {
         let take = |places: &Arc<Semaphore>| places.clone().try_acquire_owned().map_err(|_| Refusal::Busy);
         let most = (self.gateway.settings.max_request_mib as usize) << 20;
         let announced = usize::try_from(body.size_hint().lower()).unwrap_or(usize::MAX);
-        let (mut bytes, mut places) = (BytesMut::new(), vec![take(&self.requests)?]);
+        let mut bytes = BytesMut::new();
+        let mut places = vec![take(&self.requests)?];
         loop {
             let size = announced.max(bytes.len());
             if size > most {
@@ -252,7 +257,8 @@ impl Server {
                 let needs_ledger = address.query() != Some("exclude=ledger");
                 let ledger = async { if needs_ledger { Some(gateway.ledger_is_up().await) } else { None } };
                 let (platform, ledger) = tokio::join!(gateway.platform_is_up(), ledger);
-                let (mut status, mut text) = (StatusCode::OK, String::new());
+                let mut status = StatusCode::OK;
+                let mut text = String::new();
                 for (name, is_up) in [("platform", platform), ("ledger", ledger)] {
                     let Some(is_up) = is_up else { continue };
                     text += &format!("{name} {}\n", if is_up { "up" } else { "down" });
@@ -270,9 +276,12 @@ impl Server {
     }
 
     async fn metrics(&self) -> String {
-        let (gateway, settings, keys) = (&self.gateway, &self.gateway.settings, self.gateway.keys());
+        let gateway = &self.gateway;
+        let settings = &self.gateway.settings;
+        let keys = self.gateway.keys();
         let (platform, ledger) = tokio::join!(gateway.platform_is_up(), gateway.ledger_is_up());
-        let (connections, requests) = (f64::from(settings.max_connections), f64::from(settings.max_requests));
+        let connections = f64::from(settings.max_connections);
+        let requests = f64::from(settings.max_requests);
         let free = |places: &Semaphore| places.available_permits() as f64;
         let is_current = gateway.has_current_settings.load(Ordering::Relaxed);
         let gauges = [
@@ -314,7 +323,8 @@ mod tests {
         let mut hospital =
             TcpStream::connect(port.local_addr().expect("an address")).await.expect("connected");
         let (stream, peer) = port.accept().await.expect("a connection");
-        let (ending, stopping) = (GracefulShutdown::new(), watch::Sender::new(()));
+        let ending = GracefulShutdown::new();
+        let stopping = watch::Sender::new(());
         let place = server.connections.clone().try_acquire_owned().ok();
         server.clone().connection(stream, peer.ip(), place, ending.watcher(), stopping.subscribe()).await;
         assert_eq!(hospital.read(&mut [0]).await.expect("an end"), 0);

@@ -43,7 +43,8 @@ mod tests {
             let text = format!(r#"{{{head},"input":{{"data":{{"psn_no":"{psn_no}"}}}}}}"#);
             Request::read(&text).expect("a request")
         };
-        let (turns, request) = (Turns::default(), about("H1", "1"));
+        let turns = Turns::default();
+        let request = about("H1", "1");
         let first = turns.take(&request).await.expect("nobody is before");
         for other in [about("H1", "2"), about("H2", "1")] {
             turns.take(&other).await.expect("another patient");

@@ -89,7 +89,8 @@ pub struct Answer {
 impl Upstream {
     /// Creates connections when they are needed.
     pub fn new(base: &str, authorities: Option<TlsConnector>, monitor: Arc<Monitor>) -> Upstream {
-        let (connector, mut builder) = (Connector::new(authorities), Client::builder(TokioExecutor::new()));
+        let connector = Connector::new(authorities);
+        let mut builder = Client::builder(TokioExecutor::new());
         let client =
             builder.pool_timer(TokioTimer::new()).pool_idle_timeout(IDLE_MAX).build(connector.clone());
         Upstream { client, connector, base: base.trim_end_matches('/').to_owned(), monitor }

@@ -140,7 +140,9 @@ impl Node {
             return Err(Fault::config("signatures of senders cannot be checked without certificates", hint));
         }
         let (stored, pool) = open_files(&settings, |pool| pool.with_certificate(certificate.clone())).await?;
-        let (peers, clients, browsers) = (peers.listen()?, clients.listen()?, browsers.listen()?);
+        let peers = peers.listen()?;
+        let clients = clients.listen()?;
+        let browsers = browsers.listen()?;
         let spares = pool.clone();
         stored.state.fetch_parts_with(move |membership, part| spares.wait_for_part(membership, part));
         let admin_log = Arc::new(AdminLog::open(&settings.data_dir));
@@ -148,7 +150,8 @@ impl Node {
         let console = settings.console.clone();
         let mut node = Node::assemble(settings, stored, pool, addresses).await?;
         let admin_log = node.shared.admin_log.get_or_init(|| admin_log);
-        let (shared, fatal) = (&node.shared, &node.fatal);
+        let shared = &node.shared;
+        let fatal = &node.fatal;
         let limits = ConnectionLimits::of_this_process();
         let id = shared.pool.node();
         let keyring = certificate.as_ref().map(|certificate| certificate.keyring());
@@ -199,7 +202,8 @@ impl Node {
         let clock = settings.clock.clone();
         let last_logged = log.last();
         let has_sessions = settings.keyring.is_some() && settings.console.drill.is_none();
-        let (raft, ours) = (&settings.raft, state.clone());
+        let raft = &settings.raft;
+        let ours = state.clone();
         let consensus = Consensus::start(node, raft, log, ours, pool.clone(), clock, applied_sender).await?;
         consensus.removed.send_replace(data_dir.is_removed());
         if data_dir.is_copy() {
@@ -417,7 +421,9 @@ async fn open_files(
     settings: &Settings,
     connect: impl FnOnce(ConnectionPool) -> ConnectionPool,
 ) -> Result<(Stored, Arc<ConnectionPool>), Fault> {
-    let (dir, node, expected) = (settings.data_dir.clone(), settings.node, settings.expected);
+    let dir = settings.data_dir.clone();
+    let node = settings.node;
+    let expected = settings.expected;
     let data_dir = platform::blocking(move || DataDir::open_for(&dir, node, expected)).await??;
     let pool = connect(ConnectionPool::new(node, data_dir.instance, data_dir.cluster()));
     for (moved, member) in &settings.moved {

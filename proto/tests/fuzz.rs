@@ -19,7 +19,8 @@ fn fuzz_statuses() {
     let format = Format { name: "status", test, samples, words, seal: None, inputs: INPUTS, per_byte: 0 };
     fuzz::run(&format, |bytes| {
         let told = Status::with_details(Code::Unavailable, "", bytes.to_vec().into());
-        let (reason, field) = (status::reason_of(&told), status::field_of(&told));
+        let reason = status::reason_of(&told);
+        let field = status::field_of(&told);
         let oldest = status::metadata_of(&told, "oldest");
         match (reason, field, oldest) {
             (None, None, None) => Read::Refused("it says nothing".into()),

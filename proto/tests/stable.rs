@@ -47,7 +47,8 @@ fn surface() -> BTreeSet<String> {
     for method in pool.services().flat_map(|service| service.methods().collect::<Vec<_>>()) {
         let stream = |streams: bool| if streams { "stream " } else { "" };
         let name = method.full_name().trim_start_matches(PACKAGE);
-        let (input, output) = (method.input(), method.output());
+        let input = method.input();
+        let output = method.output();
         lines.insert(format!(
             "method {name}({}{}) -> {}{}",
             stream(method.is_client_streaming()),

@@ -46,7 +46,8 @@ impl ConnectionFlood {
     pub async fn start(at: &str) -> ConnectionFlood {
         let at: SocketAddr = at.parse().expect("a node's address");
         let turned_away = Arc::new(AtomicUsize::new(0));
-        let (count, mut connecting) = (turned_away.clone(), JoinSet::new());
+        let count = turned_away.clone();
+        let mut connecting = JoinSet::new();
         connecting.spawn(async move {
             let mut held: Vec<(Instant, TcpStream)> = Vec::new();
             loop {
@@ -121,7 +122,8 @@ impl HostileCalls {
         connections: usize,
         each: usize,
     ) -> HostileCalls {
-        let (mut calls, mut message) = (JoinSet::new(), head(MESSAGE));
+        let mut calls = JoinSet::new();
+        let mut message = head(MESSAGE);
         message.resize(bytes, 0);
         for _ in 0..connections {
             let channel = channel(at).await;
@@ -137,7 +139,8 @@ impl HostileCalls {
         let mut calls = JoinSet::new();
         let message = [head(MESSAGE), [0x0a, 0].repeat(MESSAGE as usize / 2)].concat();
         for _ in 0..callers {
-            let (channel, message) = (channel(at).await, message.clone());
+            let channel = channel(at).await;
+            let message = message.clone();
             calls.spawn(async move {
                 loop {
                     let path = "/gongji.v1.Ledger/SubmitBatch";
@@ -152,7 +155,8 @@ impl HostileCalls {
 
     /// Cancels calls as soon as they are made, again and again.
     pub async fn taken_back(at: &str) -> HostileCalls {
-        let (mut calls, at) = (JoinSet::new(), at.to_owned());
+        let mut calls = JoinSet::new();
+        let at = at.to_owned();
         calls.spawn(async move {
             loop {
                 let mut stub = ClusterClient::new(channel(&at).await);
@@ -189,7 +193,8 @@ pub async fn unread<T>(
     count: usize,
     call: impl AsyncFn(Channel) -> Result<T, Status>,
 ) -> (Vec<T>, usize) {
-    let (mut open, mut refused) = (Vec::new(), 0);
+    let mut open = Vec::new();
+    let mut refused = 0;
     let mut connection = channel(at).await;
     for number in 0..count {
         if number % 20 == 0 {

@@ -19,7 +19,8 @@ pub fn copy_folder(from: &Path, to: &Path) {
         std::fs::read_dir(from).unwrap_or_else(|problem| panic!("list {}: {problem}", from.display()))
     {
         let entry = entry.expect("a folder's entry");
-        let (path, copy) = (entry.path(), to.join(entry.file_name()));
+        let path = entry.path();
+        let copy = to.join(entry.file_name());
         if path.is_dir() {
             copy_folder(&path, &copy);
         } else {

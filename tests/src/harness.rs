@@ -31,7 +31,8 @@ pub fn run_alone<Fut: Future<Output = ()>>(test: impl FnOnce(u64) -> Fut) {
 }
 
 fn run_now<'a>(test: Box<dyn FnOnce(u64) -> LocalBoxFuture<'a, ()> + 'a>) {
-    let (seed, name) = (seed(), test_name());
+    let seed = seed();
+    let name = test_name();
     eprintln!("seed {seed}; {}", replay(seed));
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build();
     let runtime = runtime.expect("a runtime needs two threads");
@@ -51,7 +52,8 @@ fn test_name() -> String {
 
 /// The command that runs this test again with a seed, and with the same settings.
 pub fn replay(seed: u64) -> String {
-    let (settings, name) = (other_settings(), test_name());
+    let settings = other_settings();
+    let name = test_name();
     format!(
         "replay: GONGJI_TEST_SEED={seed} {settings}cargo test{AS_BUILT} --workspace --test system {name} -- --nocapture"
     )
@@ -92,7 +94,8 @@ pub fn number_from_env(name: &str, usual: u64) -> u64 {
 /// The other test settings in the environment, as they stand in a command line.
 fn other_settings() -> String {
     let set = std::env::vars_os().filter_map(|(name, value)| {
-        let (name, value) = (name.into_string().ok()?, value.into_string().ok()?);
+        let name = name.into_string().ok()?;
+        let value = value.into_string().ok()?;
         let ours = name.starts_with("GONGJI_TEST_")
             && !["GONGJI_TEST_SEED", "GONGJI_TEST_SKIP_NONE"].contains(&&*name);
         ours.then(|| format!("{name}={value} "))

@@ -186,7 +186,8 @@ impl Power {
                 report.violations
             }
         };
-        let (cuts, took) = (self.cuts, started.elapsed().as_secs_f64());
+        let cuts = self.cuts;
+        let took = started.elapsed().as_secs_f64();
         if self.lie {
             assert!(!violations.is_empty(), "{cuts} cuts without syncs, and no data is missing");
             violations.iter().take(8).for_each(|violation| println!("{violation}"));

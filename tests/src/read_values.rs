@@ -26,7 +26,8 @@ pub struct ObservedRead {
 impl ObservedRead {
     /// Describes the difference from a reference ledger at the same index, if there is one.
     fn difference(&self, state: &State) -> Option<String> {
-        let (node, index) = (self.node, self.time.index);
+        let node = self.node;
+        let index = self.time.index;
         match value_in(state, &self.shown) {
             None => Some(format!("node {node} returns an invalid record at index {index}")),
             Some(held) if held.as_ref() == Some(&self.shown) => None,

@@ -24,7 +24,8 @@ pub struct World {
 impl World {
     /// Creates the test data. Every step must succeed.
     pub async fn create(client: &Client, history: &History, seed: u64) -> World {
-        let (areas, families) = (AREAS.to_vec(), FAMILIES);
+        let areas = AREAS.to_vec();
+        let families = FAMILIES;
         let plan = Plan { areas, families, credit: 5_000_000, quota: 200_000, with_account: 0.5, seed };
         let registered = register(client, Some(history), &AREAS).await;
         registered.unwrap_or_else(|error| panic!("the setup failed: {error}"));

@@ -207,8 +207,8 @@ impl Drop for Scenario {
 impl CheckReport {
     /// Checks a stream, and compares it with a complete one.
     fn compare(&mut self, whole: &(String, EntryStream), other: &(String, EntryStream)) {
-        let (ours, theirs) =
-            ((whole.0.as_str(), &whole.1.entries[..]), (other.0.as_str(), &other.1.entries[..]));
+        let ours = (whole.0.as_str(), &whole.1.entries[..]);
+        let theirs = (other.0.as_str(), &other.1.entries[..]);
         self.add("stream in order", checker::stream_in_order(theirs.0, theirs.1));
         self.add("streams equal", checker::streams_equal(ours, theirs, other.1.from));
     }

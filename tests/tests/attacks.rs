@@ -136,7 +136,8 @@ fn one_hostile_client_slows_down_nobody_else() {
     run_alone(async |seed| {
         let target = target(seed).await;
         let node = &target.scenario.cluster.nodes[target.place];
-        let (clients, peers) = (node.clients.clone(), node.peers.clone());
+        let clients = node.clients.clone();
+        let peers = node.peers.clone();
 
         let crowd = target.under("silent connections", ConnectionFlood::start(&clients)).await;
         let at_peers = target.under("silent peers", ConnectionFlood::start(&peers)).await;

@@ -57,7 +57,8 @@ impl Machines {
 
     fn shell(&self, machine: &str, line: &str) -> Command {
         let mut command = server::command("sh");
-        let (line, program) = (self.here(machine, line), program::gongji());
+        let line = self.here(machine, line);
+        let program = program::gongji();
         let folder = program.parent().expect("the program lies in a folder").display();
         let path = std::env::var("PATH").unwrap_or_default();
         command.args(["-c", &line]).env("PATH", format!("{folder}:{path}"));
@@ -90,7 +91,8 @@ impl Machines {
         let commands = commands.unwrap_or_else(|| panic!("no block {block} under {heading}"));
         let (first, commands) = commands.split_once('\n').expect("a line that names the machine");
         let machine = first.strip_prefix("# on ").expect("a line that names the machine");
-        let (mut ran, mut before) = (Vec::new(), String::new());
+        let mut ran = Vec::new();
+        let mut before = String::new();
         for line in commands.lines() {
             if line.starts_with("export ") {
                 before = format!("{line}; ");

@@ -56,7 +56,9 @@ fn asked(call: Call) -> Transaction {
 }
 
 fn settle(beneficiary: &str, institution: &str, amount: &str) -> Transaction {
-    let (beneficiary, institution, amount) = (beneficiary.into(), institution.into(), amount.into());
+    let beneficiary = beneficiary.into();
+    let institution = institution.into();
+    let amount = amount.into();
     asked(Call::Settle(v1::Settle { beneficiary, institution, amount, ..v1::Settle::default() }))
 }
 
@@ -216,10 +218,12 @@ fn garbage_on_both_ports_disturbs_nobody() {
             let info = scenario.cluster.stub(place).server_info(v1::ServerInfoRequest {}).await;
             let instance = info.expect("a node that answers").into_inner().instance;
             let mut peers = PeerClient::new(channel(&node.peers).await);
-            let (from, to) = (scenario.cluster.nodes[0].id, node.id);
+            let from = scenario.cluster.nodes[0].id;
+            let to = node.id;
             let ours = uuid::Uuid::parse_str(&scenario.cluster.id).expect("a cluster's id");
             let right = || {
-                let (cluster, instance) = (ours.as_bytes().to_vec().into(), instance.clone());
+                let cluster = ours.as_bytes().to_vec().into();
+                let instance = instance.clone();
                 v1::PeerHeader { cluster, from, to, instance, promise: None }
             };
             for _ in 0..8 {

@@ -130,7 +130,8 @@ fn a_node_that_reads_its_data_takes_no_connections_and_can_be_stopped() {
         let aside = cluster.path().join("CURRENT");
         std::fs::rename(&current, &aside).expect("moved aside");
         rustix::fs::mkfifoat(rustix::fs::CWD, &current, Mode::RWXU).expect("a pipe");
-        let (id, data) = (node.id.to_string(), node.data.display().to_string());
+        let id = node.id.to_string();
+        let data = node.data.display().to_string();
         let mut command = program::command(["start", "--insecure", "--node", &id, "--data-dir", &data]);
         command.args(["--listen-peer", "127.0.0.1:0", "--listen-console", "127.0.0.1:0"]);
         command.args(["--listen-api", &node.clients]);
@@ -156,8 +157,8 @@ fn a_node_does_not_open_foreign_data() {
 
         // Two processes with one data directory.
         let data = scenario.cluster.nodes[0].data.clone();
-        let (id, other) =
-            (scenario.cluster.nodes[0].id.to_string(), scenario.cluster.nodes[1].id.to_string());
+        let id = scenario.cluster.nodes[0].id.to_string();
+        let other = scenario.cluster.nodes[1].id.to_string();
         let ran = start(&data, &["--node", &id]);
         clear(ran.code, &ran.stderr, 9, &[&data.display().to_string(), "in use"]);
 
@@ -212,7 +213,8 @@ fn a_node_does_not_open_foreign_data() {
 fn commands_name_the_step_that_failed() {
     run(async |seed| {
         let scenario = Scenario::start(seed, Options::default()).await;
-        let (node, address) = (&scenario.cluster.nodes[0], scenario.cluster.address(0));
+        let node = &scenario.cluster.nodes[0];
+        let address = scenario.cluster.address(0);
         let nowhere = TcpListener::bind("127.0.0.1:0").expect("a port").local_addr().expect("its address");
         let nowhere = format!("http://{nowhere}");
         let ran = program::run(["status", "--addr", &nowhere], b"");
@@ -241,7 +243,8 @@ fn malformed_lines_are_reported_and_skipped() {
     run(async |seed| {
         let scenario = Scenario::start(seed, Options::default()).await;
         let family = &scenario.world.families[0];
-        let (institution, beneficiary) = (hospital(family.area), &family.beneficiary);
+        let institution = hospital(family.area);
+        let beneficiary = &family.beneficiary;
         let settle = |amount: &str, id: &str| {
             format!(
                 r#"{{"request_id":"{id}","caller":{{"institution":"{institution}"}},"settle":{{"beneficiary":"{beneficiary}","institution":"{institution}","amount":"{amount}"}}}}"#
@@ -270,7 +273,9 @@ fn malformed_lines_are_reported_and_skipped() {
         let results: Vec<Value> =
             ran.stdout.lines().map(|line| serde_json::from_str(line).expect("a result is JSON")).collect();
         let outcomes: Vec<&str> = results.iter().filter_map(|result| result["outcome"].as_str()).collect();
-        let (done, refused, malformed) = ("OUTCOME_DONE", "OUTCOME_REFUSED", "OUTCOME_MALFORMED");
+        let done = "OUTCOME_DONE";
+        let refused = "OUTCOME_REFUSED";
+        let malformed = "OUTCOME_MALFORMED";
         assert_eq!(
             outcomes,
             [done, malformed, malformed, malformed, refused, malformed, done, done],

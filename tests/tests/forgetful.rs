@@ -134,7 +134,8 @@ async fn forgets(voters: usize, loss: DiskLoss, leader_hangs: bool) {
     let place = cluster.add_node();
     cluster.nodes[place].id = cluster.nodes[forgetful].id + 1;
     cluster.start_node(place).await;
-    let (member, lost) = (cluster.member(place), cluster.nodes[forgetful].id.to_string());
+    let member = cluster.member(place);
+    let lost = cluster.nodes[forgetful].id.to_string();
     let new = format!("{}={},{}", member.node, member.peer_address, member.api_address);
     let asked = cluster.address(leader);
     let ran = tokio::task::spawn_blocking(move || {
@@ -231,7 +232,8 @@ fn a_copied_disk_votes_only_after_it_has_caught_up() {
         let mut cluster = Cluster::start(Options::default()).await;
         let recorder = enrolled(&cluster).await;
         let leader = cluster.leader().await;
-        let (copied, away) = ((leader + 1) % 3, (leader + 2) % 3);
+        let copied = (leader + 1) % 3;
+        let away = (leader + 2) % 3;
         cluster.kill(copied);
         let copy = cluster.copy_data(copied, "copy");
         cluster.start_node(copied).await;

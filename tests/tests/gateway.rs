@@ -142,7 +142,8 @@ fn the_page_can_be_followed() {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
         let address = listener.local_addr().expect("an address");
         tokio::spawn(sandbox(&client).serve(listener, std::future::pending()));
-        let (script, folder) = (commands("gateway"), tempfile::tempdir().expect("a folder"));
+        let script = commands("gateway");
+        let folder = tempfile::tempdir().expect("a folder");
         assert_eq!(script, commands("zh/gateway"));
         let mut command = server::command("timeout");
         command.args(["60", "sh", "-eu", "-c", &script]).current_dir(folder.path());
@@ -206,12 +207,17 @@ fn a_killed_gateway_leaves_no_bill_half_paid() {
         let (_cluster, client) = country().await;
         let platform = Platform::default();
         let settings = settings(&platform.serve().await, "");
-        let (number, killed) = (AtomicU32::new(0), Default::default());
+        let number = AtomicU32::new(0);
+        let killed = Default::default();
         let clerks = (0..CLERKS).map(async |clerk| {
             let patient = format!("TEST-ID-{clerk}");
             enrol(&client, &patient).await;
-            let (number, killed, platform) = (&number, &killed, &platform);
-            let (rng, client, settings) = (rng(seed, clerk), &client, &settings);
+            let number = &number;
+            let killed = &killed;
+            let platform = &platform;
+            let rng = rng(seed, clerk);
+            let client = &client;
+            let settings = &settings;
             let mut clerk = Clerk { client, settings, number, killed, platform, rng, patient };
             let mut bills: Vec<Bill> = Vec::new();
             for _ in 0..BILLS {

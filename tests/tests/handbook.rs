@@ -29,7 +29,9 @@ fn the_ledger_can_be_used_with_curl_alone() {
         let folder = tempfile::tempdir().expect("a folder");
         // As in `gongji demo`.
         let nodes = [11, 32, 41].map(|province| province * 1_000_000 + 1).to_vec();
-        let (program, data, flags) = (program::gongji().into(), folder.path().into(), Vec::new());
+        let program = program::gongji().into();
+        let data = folder.path().into();
+        let flags = Vec::new();
         let settings = Settings {
             program,
             folder: data,
@@ -46,7 +48,8 @@ fn the_ledger_can_be_used_with_curl_alone() {
         command.args(["100", "sh", "-eux", "-c", &commands("http")]).current_dir(folder.path());
         command.env("GONGJI_ADDR", addresses).env("GONGJI_CERTS", folder.path().join("certs"));
         let ran = command.output().expect("sh runs");
-        let (shown, said) = (String::from_utf8_lossy(&ran.stdout), String::from_utf8_lossy(&ran.stderr));
+        let shown = String::from_utf8_lossy(&ran.stdout);
+        let said = String::from_utf8_lossy(&ran.stderr);
         let is_bad = shown.contains("OUTCOME_REFUSED") || shown.contains("\"error\"");
         assert!(ran.status.success() && !is_bad, "{shown}\n{said}");
         assert!(shown.matches("OUTCOME_DONE").count() > 10, "{shown}");
@@ -66,7 +69,8 @@ fn the_chinese_drill_pays_with_aid_closes_a_month_and_restores_everything() {
     // No other test uses these addresses.
     command.env("NET", format!("127.251.{}", std::process::id() % 256)).env("GONGJI_LANG", "zh");
     let ran = command.output().expect("sh runs");
-    let (shown, said) = (String::from_utf8_lossy(&ran.stdout), String::from_utf8_lossy(&ran.stderr));
+    let shown = String::from_utf8_lossy(&ran.stdout);
+    let said = String::from_utf8_lossy(&ran.stderr);
     assert!(ran.status.success(), "{shown}\n{said}");
     assert!(shown.contains(r#""amount":"300.00","unused":"100.00"}],"cash":"0.00""#), "no aid: {shown}");
     assert!(shown.contains(r#""lines":1,"total":"300.00""#), "the month lacks the payment: {shown}");
@@ -89,7 +93,8 @@ fn the_handbook_can_be_followed() {
         command.env("GONGJI", program::gongji()).env("DIR", folder.path().join("cluster"));
         command.env("PORT", port(seed).to_string()).env("GONGJI_LANG", "zh");
         let ran = command.output().expect("sh runs");
-        let (shown, said) = (String::from_utf8_lossy(&ran.stdout), String::from_utf8_lossy(&ran.stderr));
+        let shown = String::from_utf8_lossy(&ran.stdout);
+        let said = String::from_utf8_lossy(&ran.stderr);
         assert!(ran.status.success(), "{shown}\n{said}");
         assert!(shown.contains("查验通过") && !said.contains("拒绝 1"), "{shown}\n{said}");
     });

@@ -33,20 +33,26 @@ async fn nothing_is_lost_on_hosts_with_delays() {
     let is_thin: Vec<bool> = hosts.split_whitespace().map(|host| host.contains(':')).collect();
     let (thin, wide): (Vec<usize>, Vec<usize>) = (0..is_thin.len()).partition(|place| is_thin[*place]);
     let number = |name, usual| u32::try_from(number_from_env(name, usual)).expect("a smaller number");
-    let (rate, kills) = (number("GONGJI_TEST_RATE", 1_500), number("GONGJI_TEST_KILLS", 10));
+    let rate = number("GONGJI_TEST_RATE", 1_500);
+    let kills = number("GONGJI_TEST_KILLS", 10);
     let round = Duration::from_secs(number_from_env("GONGJI_TEST_SECONDS", 60));
-    let (_turn, seed) = (turn_alone(), seed());
+    let _turn = turn_alone();
+    let seed = seed();
     let folder = tempfile::Builder::new().prefix("gongji-hosts-").tempdir().expect("a folder").keep();
     eprintln!("seed {seed}, hosts {hosts}; after a failure, the nodes' data stay in {}", folder.display());
 
     let mut cluster =
         start(&folder, is_thin.len(), wide.len().min(number("GONGJI_TEST_VOTERS", 7) as usize)).await;
-    let (history, client) = (History::new(), cluster.client(0).within(PATIENCE).attempting(PATIENCE));
-    let (areas, credit, quota) = (AREAS.to_vec(), 1_000_000_000, 500_000_000);
+    let history = History::new();
+    let client = cluster.client(0).within(PATIENCE).attempting(PATIENCE);
+    let areas = AREAS.to_vec();
+    let credit = 1_000_000_000;
+    let quota = 500_000_000;
     let plan = Plan { areas, families: 1_000, credit, quota, with_account: 0.0, seed };
     register(&client, Some(&history), &AREAS).await.expect("areas");
     let families = settle_families(&client, Some(&history), &plan).await.expect("families");
-    let (setup_ops, setup_index) = (history.sent(), history.last_index());
+    let setup_ops = history.sent();
+    let setup_index = history.last_index();
     let mix = Mix(vec![(Kind::Settle, 1)]);
     let traffic =
         Traffic::new(families, Habits { mix, amount_max: 30_000, all_or_nothing: 0.0, odd: 0.0 }, seed);
@@ -54,7 +60,8 @@ async fn nothing_is_lost_on_hosts_with_delays() {
     let patient = |place: &usize| cluster.client(*place).within(PATIENCE).attempting(PATIENCE);
     let callers = wide.iter().map(|place| Recorder::new(&patient(place), &history));
 
-    let (began, payments) = (Instant::now(), (round * kills * rate).as_secs());
+    let began = Instant::now();
+    let payments = (round * kills * rate).as_secs();
     let load = tokio::spawn(pay(callers.collect(), traffic, rate, payments));
     for kill in 0..kills {
         // The bytes are counted between the failures, while no node with a wide line has to catch up.
@@ -66,7 +73,8 @@ async fn nothing_is_lost_on_hosts_with_delays() {
         cluster.kill(last);
         let killed = Instant::now();
         leader(&cluster).await;
-        let (at, leaderless) = ((killed - began).as_secs(), killed.elapsed());
+        let at = (killed - began).as_secs();
+        let leaderless = killed.elapsed();
         cluster.restart(last).await.unwrap_or_else(|exit| panic!("host {} does not start: {exit}", last + 1));
         eprintln!(
             "{at} s: killed host {}; a new leader after {leaderless:.1?}, back after {:.1?}",
@@ -79,7 +87,8 @@ async fn nothing_is_lost_on_hosts_with_delays() {
     assert!(unanswered.len() as u64 <= payments / 100, "the cluster has not kept up with the rate");
     history.settle(&client, &unanswered).await.expect("every payment is decided in the end");
 
-    let (ended, last) = (Instant::now(), history.last_index());
+    let ended = Instant::now();
+    let last = history.last_index();
     for place in thin {
         let applied = catch_up(&cluster, place, last).await;
         eprintln!(
@@ -104,7 +113,8 @@ async fn nothing_is_lost_on_hosts_with_delays() {
     let stream = EntryStream::read(&cluster.client_of(0), index).await.expect("the ledger");
     assert_eq!(stream.from, 1, "the first host has the whole journal");
     drop(cluster);
-    let (ops, entries) = (history.ops(), stream.entries);
+    let ops = history.ops();
+    let entries = stream.entries;
     assert_clean(&checker::stream_in_order("the first host", &entries));
     assert_clean(&checker::acknowledged_once(&ops, &entries));
     assert_clean(&checker::only_client_requests(&ops, &entries));
@@ -136,7 +146,8 @@ async fn start(folder: &Path, hosts: usize, voters: usize) -> Cluster {
     };
     let mut cluster = Cluster::create(settings).expect("the certificates are there");
     for ((host, node), address) in (1..).zip(&mut cluster.nodes).zip(addresses) {
-        (node.peers, node.clients) = (format!("{address}:7700"), format!("{address}:7701"));
+        node.peers = format!("{address}:7700");
+        node.clients = format!("{address}:7701");
         node.runner = ["ip", "netns", "exec", &format!("host{host}")].map(str::to_owned).to_vec();
     }
     cluster.start_all().await.unwrap_or_else(|error| panic!("{error}"));
@@ -146,7 +157,9 @@ async fn start(folder: &Path, hosts: usize, voters: usize) -> Cluster {
 
 /// Sends payments at a fixed rate, whether earlier ones are answered or not. Returns those without an answer.
 async fn pay(callers: Vec<Recorder>, mut traffic: Traffic, rate: u32, payments: u64) -> Vec<OpId> {
-    let (began, mut calls, mut unanswered) = (Instant::now(), JoinSet::new(), Vec::new());
+    let began = Instant::now();
+    let mut calls = JoinSet::new();
+    let mut unanswered = Vec::new();
     for (number, caller) in (0..payments).zip(callers.into_iter().cycle()) {
         sleep_until(began + Duration::from_secs(number) / rate).await;
         let ask = traffic.ask(SystemTime::now());
@@ -210,10 +223,13 @@ async fn measure(
     until: Instant,
 ) -> String {
     let count = || cluster.running().into_iter().map(|place| bytes(cluster, place)).collect::<Vec<_>>();
-    let (began, answered, before) = (Instant::now(), history.answered(), count());
+    let began = Instant::now();
+    let answered = history.answered();
+    let before = count();
     sleep_until(until).await;
-    let (seconds, payments, after) =
-        (began.elapsed().as_secs_f64(), (history.answered() - answered) as f64, count());
+    let seconds = began.elapsed().as_secs_f64();
+    let payments = (history.answered() - answered) as f64;
+    let after = count();
     let each = |place: usize, way: usize| (after[place][way] - before[place][way]) as f64 / payments;
     let followers: Vec<usize> = wide.iter().copied().filter(|place| *place != leader).collect();
     let mean = |way| followers.iter().map(|place| each(*place, way)).sum::<f64>() / followers.len() as f64;

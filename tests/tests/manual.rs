@@ -52,7 +52,8 @@ impl Site {
     }
 
     fn shell(&self, machine: u64, script: &str) -> Command {
-        let (mut command, root) = (server::command("sh"), self.root(machine));
+        let mut command = server::command("sh");
+        let root = self.root(machine);
         let path = format!("{}/bin:{}", root.display(), std::env::var("PATH").unwrap_or_default());
         command.args(["-eu", "-c", &self.here(machine, script)]).current_dir(&root).env("PATH", path);
         command.env("HOME", &root).env_remove("XDG_CONFIG_HOME").env("GONGJI_LANG", "zh");
@@ -71,7 +72,8 @@ impl Site {
     /// Runs a script that must succeed, and returns its output.
     fn sh(&self, machine: u64, script: &str) -> String {
         let ran = self.shell(machine, script).output().expect("sh runs");
-        let (shown, said) = (String::from_utf8_lossy(&ran.stdout), String::from_utf8_lossy(&ran.stderr));
+        let shown = String::from_utf8_lossy(&ran.stdout);
+        let said = String::from_utf8_lossy(&ran.stderr);
         assert!(ran.status.success(), "on machine {machine}:\n{script}\n{shown}{said}");
         shown.into_owned()
     }

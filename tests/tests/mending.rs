@@ -16,7 +16,8 @@ use tests::scenario::Scenario;
 use tests::traffic::LoadConfig;
 
 fn flip(path: &Path, at: u64) -> std::io::Result<()> {
-    let (file, mut byte) = (File::options().read(true).write(true).open(path)?, [0]);
+    let file = File::options().read(true).write(true).open(path)?;
+    let mut byte = [0];
     file.read_exact_at(&mut byte, at)?;
     file.write_all_at(&[byte[0] ^ 1 << (at % 8)], at)
 }
@@ -70,7 +71,8 @@ fn bits_flip_under_load_and_no_node_needs_a_person() {
         }
         for kind in KINDS.iter().cycle().take(number_from_env("GONGJI_TEST_BITS", 12) as usize) {
             scenario.progress(20).await;
-            let (cluster, rng) = (&mut scenario.cluster, &mut scenario.rng);
+            let cluster = &mut scenario.cluster;
+            let rng = &mut scenario.rng;
             let place = rng.random_range(0..3);
             let before = cluster.server(place).stderr().matches("damaged data").count();
             let Some((path, length)) = files_with(cluster, place, kind).choose(rng).cloned() else {
@@ -133,7 +135,8 @@ fn each_voter_has_another_damaged_part_and_its_readers_wait_for_it() {
 #[test]
 fn a_node_that_was_damaged_while_it_was_stopped_mends_itself_when_it_starts() {
     type Place = fn(u64) -> u64;
-    let (middle, end): (Place, Place) = (|length| length / 2, |length| length - 1);
+    let middle: Place = |length| length / 2;
+    let end: Place = |length| length - 1;
     run(async |seed| {
         let mut scenario = at_rest(seed).await;
         for (words, at, said) in [

@@ -46,9 +46,10 @@ async fn import(file: &Path) -> (Cluster, String) {
     let mut cluster = Cluster::create(ALONE);
     let free = || TcpListener::bind("127.0.0.1:0").and_then(|port| port.local_addr()).expect("a port");
     let node = &mut cluster.nodes[0];
-    (node.peers, node.clients) = (free().to_string(), free().to_string());
-    let (data, node) =
-        (node.data.display().to_string(), format!("{}={},{}", node.id, node.peers, node.clients));
+    node.peers = free().to_string();
+    node.clients = free().to_string();
+    let data = node.data.display().to_string();
+    let node = format!("{}={},{}", node.id, node.peers, node.clients);
     let file = file.to_str().expect("UTF-8");
     let ran = program::run(["ledger", "import", file, "--data-dir", &data, "--node", &node], b"");
     assert_eq!(ran.code, Some(0), "{}", ran.stderr);
@@ -84,7 +85,8 @@ fn an_export_gives_the_same_ledger() {
         }
         for question in questions {
             let answer = |cluster: &Cluster| {
-                let (address, asked) = (cluster.address(0), question.iter().copied());
+                let address = cluster.address(0);
+                let asked = question.iter().copied();
                 let asked = ["query", "-o", "json", "--addr", &address].into_iter().chain(asked);
                 let ran = program::run(asked, b"");
                 assert_eq!(ran.code, Some(0), "{}", ran.stderr);
@@ -142,7 +144,8 @@ fn an_official_case_number_waits_for_the_end_of_the_upgrade() {
             let ran = program::run([command, &["--addr", &address]].concat(), input.as_bytes());
             (ran.code, ran.stdout + &ran.stderr)
         };
-        let (shop, number) = (country::hospital("410100"), "豫医保罚〔2026〕3号");
+        let shop = country::hospital("410100");
+        let number = "豫医保罚〔2026〕3号";
         let suspend = format!(
             r#"{{"caller":{{"national":{{}}}},"suspend":{{"party":{{"institution":"{shop}"}},"reason":"SUSPENSION_REASON_OTHER","file":"{number}"}}}}"#
         );
@@ -180,7 +183,8 @@ fn a_refused_request_for_newer_rules_stays_out_of_the_log() {
             let ran = program::run(["submit", "--addr", &cluster.address(0)], line.as_bytes());
             serde_json::from_str::<Value>(&ran.stdout).unwrap_or_else(|_| panic!("{ran:?}"))
         };
-        let (nation, late) = (r#"{"national":{}}"#, r#""not_after":"2020-01-01T00:00:00Z","#);
+        let nation = r#"{"national":{}}"#;
+        let late = r#""not_after":"2020-01-01T00:00:00Z","#;
         assert_eq!(ask(r#"{"institution":"H41010000001"}"#, "")["reason"], "REASON_NOT_PERMITTED");
         assert_eq!(ask(nation, late)["reason"], "REASON_DEADLINE_PASSED");
         assert_eq!(ask(nation, "")["outcome"], "OUTCOME_DONE");

@@ -141,7 +141,8 @@ fn a_cluster_survives_new_addresses_of_all_nodes() {
         recorder.expect_done(&Caller::National, |client| client.register_area("320500")).await;
         cluster.kill_all();
         for node in &mut cluster.nodes {
-            (node.peers, node.clients) = (elsewhere(&node.peers), elsewhere(&node.clients));
+            node.peers = elsewhere(&node.peers);
+            node.clients = elsewhere(&node.clients);
         }
         let members: Vec<Member> = (0..3).map(|place| cluster.member(place)).collect();
         for place in 0..3 {

@@ -13,9 +13,11 @@ const SEEDS: [u64; 3] = [1, 2, 3];
 fn a_seed_gives_the_same_trace_twice() {
     let _turn = turn();
     for seed in SEEDS {
-        let (first, second) = (run_seed(seed, TraceMode::All), run_seed(seed, TraceMode::All));
+        let first = run_seed(seed, TraceMode::All);
+        let second = run_seed(seed, TraceMode::All);
         let lines = |report: &tests::sim::run::SimReport| report.all.clone().expect("all lines are kept");
-        let (first_lines, second_lines) = (lines(&first), lines(&second));
+        let first_lines = lines(&first);
+        let second_lines = lines(&second);
         let differ = first_lines.lines().zip(second_lines.lines()).find(|(first, second)| first != second);
         assert_eq!(differ, None, "seed {seed} is not deterministic");
         assert_eq!(
@@ -44,7 +46,8 @@ fn a_seed_gives_the_same_trace_in_another_process() {
 
 #[test]
 fn seeds_have_no_violations() {
-    let (_turn, first) = (turn(), seed());
+    let _turn = turn();
+    let first = seed();
     for seed in (0..8).map(|next| first.wrapping_add(next)) {
         let report = run_seed(seed, TraceMode::Last);
         assert!(

@@ -118,7 +118,9 @@ fn watched(
     seed: u64,
 ) -> (Arc<CrashHost>, Arc<parking_lot::Mutex<ImageCounts>>) {
     let counted = Arc::new(parking_lot::Mutex::new(ImageCounts::default()));
-    let (count, script, spare) = (counted.clone(), script.clone(), image_folder.join("damaged"));
+    let count = counted.clone();
+    let script = script.clone();
+    let spare = image_folder.join("damaged");
     let mut random = rng(seed, 3);
     // The replay begins with this script.
     let again = replay(seed);
@@ -161,7 +163,8 @@ fn watched(
 fn run_script(seed: u64, entries: u64) -> (ImageCounts, u64) {
     let mut random = rng(seed, 1);
     let script = Arc::new(Script::random(entries, &mut random));
-    let (root, image_folder) = (memory(), memory());
+    let root = memory();
+    let image_folder = memory();
     let (crash_host, counted) = watched(&script, root.path(), image_folder.path(), seed);
     StorageDriver::begin(&script, crash_host.clone(), root.path()).run(&mut random);
     let count = counted.lock().clone();
@@ -172,7 +175,9 @@ fn run_installation(seed: u64) -> (ImageCounts, u64) {
     let mut random = rng(seed, 4);
     let script = Arc::new(Script::random(40, &mut random));
     // The sender of the snapshot is not checked.
-    let (sender, root, image_folder) = (memory(), memory(), memory());
+    let sender = memory();
+    let root = memory();
+    let image_folder = memory();
     let quiet = CrashHost::new(sender.path(), image_folder.path(), 0, rng(seed, 5), Box::new(|_| {}))
         .expect("a crash host");
     let mut source = StorageDriver::begin(&script, quiet, sender.path());
@@ -207,10 +212,14 @@ fn run_installation(seed: u64) -> (ImageCounts, u64) {
 
 #[test]
 fn a_crash_at_any_moment_leaves_what_was_promised() {
-    let (_turn, seed, wanted) = (turn(), seed(), number_from_env("GONGJI_TEST_IMAGES", 400));
+    let _turn = turn();
+    let seed = seed();
+    let wanted = number_from_env("GONGJI_TEST_IMAGES", 400);
     eprintln!("seed {seed}; {}", replay(seed));
     let started = Instant::now();
-    let (mut all, mut points, mut runs) = (ImageCounts::default(), 0, 0);
+    let mut all = ImageCounts::default();
+    let mut points = 0;
+    let mut runs = 0;
     while all.images < wanted || (wanted > MANY && runs < 3) {
         // Each script depends on its own seed only.
         let (counts, passed) = match (seed + runs) % 3 {
@@ -243,7 +252,8 @@ fn a_crash_at_any_moment_leaves_what_was_promised() {
 #[test]
 fn overruled_entries_do_not_come_back() {
     let script = Arc::new(Script::random(10, &mut rng(1, 1)));
-    let (root, image_folder) = (memory(), memory());
+    let root = memory();
+    let image_folder = memory();
     let (crash_host, counted) = watched(&script, root.path(), image_folder.path(), 1);
     let mut driver = StorageDriver::begin(&script, crash_host.clone(), root.path());
     driver.vote((1, 1, true));
@@ -262,7 +272,8 @@ fn overruled_entries_do_not_come_back() {
 #[test]
 fn unsynced_log_data_is_synced_at_the_next_start() {
     let script = Arc::new(Script::random(10, &mut rng(1, 1)));
-    let (root, spare) = (memory(), memory());
+    let root = memory();
+    let spare = memory();
     let crash_host =
         CrashHost::new(root.path(), spare.path(), 0, rng(1, 2), Box::new(|_| {})).expect("a crash host");
     let mut driver = StorageDriver::begin(&script, crash_host, root.path());
@@ -272,7 +283,8 @@ fn unsynced_log_data_is_synced_at_the_next_start() {
     std::fs::remove_file(root.path().join("VOTE")).expect("removed");
     let synced = tests::storage::driver::synced_by_opening_its_log(root.path());
     let place = |name: &str| synced.iter().position(|path| path.to_string_lossy().contains(name));
-    let (log, vote) = (place(".wal"), place("VOTE"));
+    let log = place(".wal");
+    let vote = place("VOTE");
     assert!(log.is_some() && vote.is_some() && log < vote, "{synced:?}");
     assert!(synced.iter().any(|path| path.ends_with("log")), "its names: {synced:?}");
 }
@@ -297,13 +309,15 @@ async fn entries_of_an_older_term_are_read_after_a_truncation() {
     for index in 0..3 {
         log.append([of_term(1, index)], IOFlushed::noop()).await.expect("appended");
     }
-    let (mut next, first) = (3, files());
+    let mut next = 3;
+    let first = files();
     while files() == first {
         log.append([of_term(2, next)], IOFlushed::noop()).await.expect("appended");
         next += 1;
     }
     log.truncate_after(Some(log_id(1, 2))).await.expect("cut");
-    let (mut next, second) = (3, files());
+    let mut next = 3;
+    let second = files();
     while files() == second {
         log.append([of_term(1, next)], IOFlushed::noop()).await.expect("appended");
         next += 1;
@@ -331,7 +345,9 @@ fn at_rest(script: &Arc<Script>, root: &Path, seed: u64) -> Promised {
 
 #[test]
 fn a_flipped_bit_of_any_file_is_reported_repaired_or_harmless() {
-    let (_turn, seed, wanted) = (turn(), seed(), number_from_env("GONGJI_TEST_FLIPS", 600));
+    let _turn = turn();
+    let seed = seed();
+    let wanted = number_from_env("GONGJI_TEST_FLIPS", 600);
     let replay = replay(seed);
     eprintln!("seed {seed}; {replay}");
     let started = Instant::now();
@@ -339,7 +355,8 @@ fn a_flipped_bit_of_any_file_is_reported_repaired_or_harmless() {
     let runs = 6;
     for driver in 0..runs {
         let script = Arc::new(Script::random(40, &mut rng(seed + driver, 1)));
-        let (root, image_folder) = (memory(), memory());
+        let root = memory();
+        let image_folder = memory();
         let promised = at_rest(&script, root.path(), seed + driver);
         check(&script, root.path(), &promised, true).unwrap_or_else(|broken| panic!("undamaged: {broken:?}"));
         let whole: PathBuf = image_folder.path().join("whole");
@@ -380,7 +397,9 @@ fn a_flipped_bit_of_any_file_is_reported_repaired_or_harmless() {
 #[test]
 fn a_vote_lost_by_a_flipped_bit_is_noticed_by_its_copy() {
     let script = Arc::new(Script::random(10, &mut rng(1, 1)));
-    let (root, image_folder, spare) = (memory(), memory(), memory());
+    let root = memory();
+    let image_folder = memory();
+    let spare = memory();
     let crash_host =
         CrashHost::new(root.path(), spare.path(), 0, rng(1, 2), Box::new(|_| {})).expect("a crash host");
     let mut driver = StorageDriver::begin(&script, crash_host.clone(), root.path());

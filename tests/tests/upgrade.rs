@@ -165,7 +165,9 @@ fn new_fields_are_kept_from_the_upgrade_on() {
         let mut scenario = Scenario::start(seed, Options::default()).await;
         install_under_load(&mut scenario, 0, 0..3, &next()).await;
         let family = scenario.world.families[0].clone();
-        let (agency, shop, person) = (family.area, country::hospital(family.area), uuid::Uuid::now_v7());
+        let agency = family.area;
+        let shop = country::hospital(family.area);
+        let person = uuid::Uuid::now_v7();
         let settle = |request: &RequestId, till: u32| {
             format!(
                 r#"{{"request_id":"{request}","caller":{{"institution":"{shop}"}},"settle":{{"beneficiary":"{}","institution":"{shop}","amount":"1.00","till":{till}}}}}"#,
@@ -239,7 +241,8 @@ fn a_backup_from_before_the_upgrade_is_restored_with_the_log_behind_it() {
     let next = next();
     run_alone(async |seed| {
         let mut scenario = Scenario::start(seed, Options::default()).await;
-        let (old, address) = (scenario.cluster.settings.program.clone(), scenario.cluster.address(0));
+        let old = scenario.cluster.settings.program.clone();
+        let address = scenario.cluster.address(0);
         let couples = number_from_env("GONGJI_TEST_COUPLES", 500);
         // A node reads the whole ledger when it starts after an upgrade.
         scenario.cluster.settings.ready_max += Duration::from_millis(couples);

@@ -120,7 +120,8 @@ fn a_backup_without_a_leader_is_saved_and_fails() {
     run(async |_| {
         let mut cluster = Cluster::start(Options::default()).await;
         cluster.converged().await;
-        let (folder, address) = (tempfile::tempdir().expect("a folder"), cluster.address(0));
+        let folder = tempfile::tempdir().expect("a folder");
+        let address = cluster.address(0);
         let out = folder.path().to_str().expect("UTF-8");
         cluster.kill(1);
         cluster.kill(2);

@@ -77,7 +77,8 @@ fn authorities(settings: &DatabaseSettings) -> Result<Option<(Vec<CertificateDer
 
 impl Connection {
     pub async fn open(settings: &DatabaseSettings) -> Result<Connection> {
-        let (password, timeout) = (settings.password()?, settings.timeout());
+        let password = settings.password()?;
+        let timeout = settings.timeout();
         let (certificates, store) = authorities(settings)?.unzip();
         let open = async {
             Ok(match settings.kind {

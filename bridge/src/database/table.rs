@@ -56,7 +56,8 @@ fn given_keys(dialect: Dialect) -> (&'static str, &'static str) {
 
 /// Runs a statement for all rows, in as few parts as possible.
 async fn run(database: &mut Connection, sql: &str, rows: impl Iterator<Item = Value>) -> Result<Vec<Row>> {
-    let (mut rows, mut answers) = (rows.peekable(), Vec::new());
+    let mut rows = rows.peekable();
+    let mut answers = Vec::new();
     while rows.peek().is_some() {
         let mut part = Vec::new();
         while let Some(row) = rows.next_if(|_| part.len() < STATEMENT_BYTES) {
@@ -96,7 +97,8 @@ impl Table {
             Column::Time => "TIMESTAMP '1970-01-01 00:00:00' + INTERVAL ? * 1000 MICROSECOND",
             Column::Number | Column::Word | Column::Json => "?",
         });
-        let (row, mut rest) = (format!("({})", each.collect::<Vec<_>>().join(", ")), &rows[..]);
+        let row = format!("({})", each.collect::<Vec<_>>().join(", "));
+        let mut rest = &rows[..];
         while let Some((part, later)) = ROWS_AT_ONCE.iter().find_map(|count| rest.split_at_checked(*count)) {
             let sql = format!("{begin} VALUES {} {end}", vec![row.as_str(); part.len()].join(", "));
             let values = part.iter().filter_map(Value::as_array).flatten();
@@ -128,7 +130,9 @@ impl Table {
     /// Returns the rows that have one of these values in the first column, in any order.
     pub async fn get(&self, database: &mut Connection, wanted: &[&str]) -> Result<Vec<Row>> {
         let (source, value) = given_keys(database.dialect());
-        let (table, key, names) = (self.name, self.columns[0].0, self.names("kept."));
+        let table = self.name;
+        let key = self.columns[0].0;
+        let names = self.names("kept.");
         // Both look up one key after the other, whatever the statistics say about a table that grows.
         let sql = match database.dialect() {
             Dialect::Postgresql => format!(
@@ -144,7 +148,8 @@ impl Table {
     /// Deletes the rows that have one of these values in the first column.
     pub async fn delete(&self, database: &mut Connection, unwanted: &[&str]) -> Result<()> {
         let (source, value) = given_keys(database.dialect());
-        let (table, key) = (self.name, self.columns[0].0);
+        let table = self.name;
+        let key = self.columns[0].0;
         let sql = match database.dialect() {
             Dialect::Postgresql => {
                 format!("DELETE FROM {table} WHERE {key} = ANY (ARRAY(SELECT {value} FROM {source}))")

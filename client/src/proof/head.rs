@@ -86,7 +86,8 @@ impl FromStr for SignedHead {
         let read = || {
             let (head, signatures) = text.split_once("\n\n")?;
             let mut lines = head.split('\n');
-            let (origin, size) = (lines.next()?.to_owned(), lines.next()?.parse().ok()?);
+            let origin = lines.next()?.to_owned();
+            let size = lines.next()?.parse().ok()?;
             let root = BASE64_STANDARD.decode(lines.next()?).ok()?.try_into().ok()?;
             let signature = |line: &str| {
                 let (name, bytes) = line.strip_prefix("— ")?.split_once(' ')?;
@@ -170,7 +171,8 @@ impl FromStr for WitnessKey {
     fn from_str(text: &str) -> Result<WitnessKey, Unreadable> {
         let read = || {
             let mut parts = text.splitn(3, '+');
-            let (name, _id) = (parts.next()?.to_owned(), parts.next()?);
+            let name = parts.next()?.to_owned();
+            let _id = parts.next()?;
             let typed = BASE64_STANDARD.decode(parts.next()?).ok()?;
             let public = typed.strip_prefix(&[COSIGNATURE])?.try_into().ok()?;
             Some(WitnessKey { name, public })

@@ -85,7 +85,8 @@ impl WitnessPolicy {
     }
 
     fn count(&self, signed: &SignedHead) -> Result<Quorum, Unreadable> {
-        let (mut have, mut latest) = (BTreeSet::new(), 0);
+        let mut have = BTreeSet::new();
+        let mut latest = 0;
         for (name, key) in &self.witnesses {
             for signature in &signed.signatures {
                 if let Some(time) = key.check(&signed.head, signature)? {
@@ -117,7 +118,9 @@ impl FromStr for WitnessPolicy {
     type Err = Unreadable;
 
     fn from_str(text: &str) -> Result<WitnessPolicy, Unreadable> {
-        let (mut witnesses, mut groups, mut quorum) = (Vec::<(String, WitnessKey)>::new(), Vec::new(), None);
+        let mut witnesses = Vec::<(String, WitnessKey)>::new();
+        let mut groups = Vec::new();
+        let mut quorum = None;
         // The number of times that each name counts.
         let mut used: HashMap<String, bool> = HashMap::new();
         let text = rewrapped(text);

@@ -64,7 +64,8 @@ fn the_tree_is_that_of_rfc_6962() {
     // These are published with Certificate Transparency.
     assert_eq!(hex(&root(1)), "6e340b9cffb37a989ca544e6bb780a2c78901d3fb33738768511a30617afa01d");
     assert_eq!(hex(&root(8)), "5dc9da79a70659a9ad559cb701ded9a2ab9d823aad2f4960cfe370eff4604328");
-    let (mut inclusion, mut consistency) = (Vec::new(), Vec::new());
+    let mut inclusion = Vec::new();
+    let mut consistency = Vec::new();
     for size in 1..=leaves.len() as u64 {
         for leaf in 0..size {
             let path = inclusion_path(&hashes[..], leaf, size).expect("in memory");
@@ -174,7 +175,8 @@ fn sample(nodes: &[u64]) -> Proof {
     let entry = EntryLeaf { index: 1311, time_ms: 1_790_994_120_000, decisions: 3, root: within };
     let mut entries: Vec<TreeHash> = (0..1_400).map(|index| EntryLeaf::empty(index).hash()).collect();
     entries[1311] = entry.hash();
-    let (Ok(root), Ok(path)) = (root(&entries[..], 1_400), inclusion_path(&entries[..], 1311, 1_400));
+    let Ok(root) = root(&entries[..], 1_400);
+    let Ok(path) = inclusion_path(&entries[..], 1311, 1_400);
     let head = TreeHead { origin: ORIGIN.into(), size: 1_400, root };
     let signatures = nodes.iter().map(|node| secret(*node).sign(&head, 1_790_994_180)).collect();
     Proof::new(
@@ -206,7 +208,8 @@ fn a_proof_holds_with_the_witnesses_alone() {
 
 #[test]
 fn a_proof_holds_however_it_was_wrapped() {
-    let (proof, head) = (sample(&NODES), head(1_000, 1_400, None));
+    let proof = sample(&NODES);
+    let head = head(1_000, 1_400, None);
     let wrap: [fn(&str) -> String; 6] = [
         |text| text.replace('\n', "\r\n"),
         |text| text.replace('\n', "\r"),
@@ -245,7 +248,8 @@ fn a_forged_proof_never_shows_anything_else() {
     let witnesses: WitnessPolicy = policy().parse().expect("a policy");
     let whole = sample(&NODES);
     let truth = whole.verify(&witnesses).expect("it holds");
-    let (encoded, rest) = (whole.entry.encode_to_vec(), whole.rest());
+    let encoded = whole.entry.encode_to_vec();
+    let rest = whole.rest();
     let mut accepted = 0;
     let mut check = |entry: &[u8], rest: &[u8]| {
         let (Ok(mut entry), Ok(rest)) = (pb::ProvedEntry::decode(entry), std::str::from_utf8(rest)) else {
@@ -280,7 +284,8 @@ fn a_forged_proof_never_shows_anything_else() {
 fn head(since: u64, size: u64, changed: Option<usize>) -> Continuation {
     let mut entries: Vec<TreeHash> = (0..size).map(|index| EntryLeaf::empty(index).hash()).collect();
     changed.into_iter().for_each(|index| entries[index] = [7; 32]);
-    let (Ok(root), Ok(path)) = (root(&entries[..], size), consistency_path(&entries[..], since, size));
+    let Ok(root) = root(&entries[..], size);
+    let Ok(path) = consistency_path(&entries[..], since, size);
     let head = TreeHead { origin: ORIGIN.into(), size, root };
     let signatures = NODES.iter().map(|node| secret(*node).sign(&head, 1_790_994_180)).collect();
     Continuation::new(since, path, SignedHead { head, signatures })
@@ -289,7 +294,8 @@ fn head(since: u64, size: u64, changed: Option<usize>) -> Continuation {
 #[test]
 fn the_head_of_a_month_proves_that_the_history_before_was_kept() {
     let witnesses: WitnessPolicy = policy().parse().expect("a policy");
-    let (september, october) = (head(0, 1_000, None), head(1_000, 1_400, None));
+    let september = head(0, 1_000, None);
+    let october = head(1_000, 1_400, None);
     golden("october.head", &october.to_string());
     let earlier = september.head();
     assert!(october.verify(Some(earlier), &witnesses).expect("it continues").is_reached());

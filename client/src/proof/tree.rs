@@ -103,7 +103,9 @@ pub fn inclusion_path<S: Subtrees + ?Sized>(
     size: u64,
 ) -> Result<Vec<TreeHash>, S::Error> {
     assert!(leaf < size, "leaf {leaf} is not among {size}");
-    let (mut first, mut size, mut path) = (0, size, Vec::new());
+    let mut first = 0;
+    let mut size = size;
+    let mut path = Vec::new();
     while size > 1 {
         let left = left_half(size);
         if leaf < first + left {
@@ -111,7 +113,8 @@ pub fn inclusion_path<S: Subtrees + ?Sized>(
             size = left;
         } else {
             path.push(part(tree, first, left)?);
-            (first, size) = (first + left, size - left);
+            first = first + left;
+            size = size - left;
         }
     }
     path.reverse();
@@ -131,7 +134,9 @@ pub fn consistency_path<S: Subtrees + ?Sized>(
     size: u64,
 ) -> Result<Vec<TreeHash>, S::Error> {
     assert!(old <= size, "{old} leaves are more than {size}");
-    let (mut first, mut size, mut path) = (0, size, Vec::new());
+    let mut first = 0;
+    let mut size = size;
+    let mut path = Vec::new();
     while old > 0 && old < first + size {
         let left = left_half(size);
         if old <= first + left {
@@ -139,7 +144,8 @@ pub fn consistency_path<S: Subtrees + ?Sized>(
             size = left;
         } else {
             path.push(part(tree, first, left)?);
-            (first, size) = (first + left, size - left);
+            first = first + left;
+            size = size - left;
         }
     }
     // The verifier knows the root of the older tree, but not the hash of a part of it.
@@ -159,7 +165,8 @@ pub fn root_of_path(hash: TreeHash, leaf: u64, size: u64, path: &[TreeHash]) -> 
     if size == 1 {
         return path.is_empty().then_some(hash);
     }
-    let ((beside, below), left) = (path.split_last()?, left_half(size));
+    let (beside, below) = path.split_last()?;
+    let left = left_half(size);
     Some(match leaf < left {
         true => parent_hash(&root_of_path(hash, leaf, left, below)?, beside),
         false => parent_hash(beside, &root_of_path(hash, leaf - left, size - left, below)?),
@@ -193,7 +200,8 @@ fn roots_of_path(
         };
         return shared.map(|hash| (hash, hash));
     }
-    let ((beside, below), left) = (path.split_last()?, left_half(size));
+    let (beside, below) = path.split_last()?;
+    let left = left_half(size);
     if old <= left {
         let (before, after) = roots_of_path(known, old, left, whole, below)?;
         return Some((before, parent_hash(&after, beside)));

@@ -90,7 +90,8 @@ impl Accounts {
         let status = match timeout(SILENCE_MAX, self.stream.message()).await {
             Ok(Ok(Some(message))) => {
                 self.header = self.header.or(message.header);
-                (self.rows, self.totals) = (message.rows, message.totals);
+                self.rows = message.rows;
+                self.totals = message.totals;
                 return Ok(());
             }
             Ok(Ok(None)) => Status::unavailable("the list ended without totals"),

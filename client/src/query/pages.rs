@@ -55,7 +55,8 @@ impl<Q: PagedQuestion> Pages<Q> {
             return Ok(None);
         }
         let deadline = Instant::now() + self.client.settings.deadline;
-        let (client, question) = (&self.client, &self.question);
+        let client = &self.client;
+        let question = &self.question;
         let attempts = client
             .attempt(deadline, async |channel, limit| question.clone().ask(client, channel, limit).await);
         let (header, rows, token) = attempts.await.map_err(RetryError::into_error)?;

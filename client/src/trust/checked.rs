@@ -47,7 +47,10 @@ impl<S> Checked<S> {
         let keys = keyring.keys();
         let chain: Vec<_> = chain.unwrap_or_default().iter().map(|der| der.clone().into_owned()).collect();
         let holder = keys.authorities().check(ledger, &chain, UnixTime::now(), usage)?;
-        let (keyring, ledger, until, at) = (keyring.clone(), ledger.to_owned(), holder.until, Instant::now());
+        let keyring = keyring.clone();
+        let ledger = ledger.to_owned();
+        let until = holder.until;
+        let at = Instant::now();
         Ok((Checked { stream, keyring, keys, ledger, chain, usage, until, at }, holder))
     }
 

@@ -139,7 +139,8 @@ impl Keyring {
         });
         match read {
             Ok((keys, files)) => {
-                let (at, keys) = (Instant::now(), Arc::new(keys));
+                let at = Instant::now();
+                let keys = Arc::new(keys);
                 let read = Mutex::new(LastRead { at, checking: false, files, keys, trouble: None });
                 Ok(Keyring(Arc::new(Inner { folder, lists: None, read })))
             }
@@ -165,7 +166,9 @@ impl Keyring {
     /// there are ignored.
     pub fn with_lists(&self, lists: PathBuf) -> Keyring {
         let read = self.read();
-        let (files, keys, trouble) = (read.files.clone(), read.keys.clone(), read.trouble.clone());
+        let files = read.files.clone();
+        let keys = read.keys.clone();
+        let trouble = read.trouble.clone();
         let read = Mutex::new(LastRead { at: read.at, checking: false, files, keys, trouble });
         let keyring = Keyring(Arc::new(Inner { folder: self.0.folder.clone(), lists: Some(lists), read }));
         keyring.check_files();
@@ -220,10 +223,13 @@ impl Keyring {
             (files, renewed, unread)
         });
         let mut read = self.read();
-        (read.at, read.checking) = (Instant::now(), false);
+        read.at = Instant::now();
+        read.checking = false;
         match found {
             Ok((files, Some((keys, trouble)), unread)) => {
-                (read.files, read.keys, read.trouble) = (files, Arc::new(keys), unread.or(trouble));
+                read.files = files;
+                read.keys = Arc::new(keys);
+                read.trouble = unread.or(trouble);
             }
             Ok((_, None, None)) => {}
             Ok((_, None, unread)) => read.trouble = unread,
@@ -258,7 +264,8 @@ impl Inner {
 
 /// The certificates, keys and revocation lists in a folder.
 fn files_in(folder: &Path) -> io::Result<Found> {
-    let (mut files, mut unread) = (Files::new(), BTreeMap::new());
+    let mut files = Files::new();
+    let mut unread = BTreeMap::new();
     for entry in fs::read_dir(folder)? {
         let path = entry?.path();
         let wanted =
@@ -367,7 +374,8 @@ impl Keys {
     /// Combines these certificates with newer ones from the files, as far as those are valid. Also
     /// returns the problem with one that is not.
     fn renewed(&self, files: &Files) -> (Keys, Option<String>) {
-        let (mut read, mut trouble) = (Vec::new(), None);
+        let mut read = Vec::new();
+        let mut trouble = None;
         for pair in CertificateKeyPair::all(files) {
             match pair {
                 Ok(pair) => read.push(Arc::new(pair)),
@@ -404,7 +412,8 @@ impl Keys {
         read: &[Arc<CertificateKeyPair>],
         authorities: &Authorities,
     ) -> (Vec<Arc<CertificateKeyPair>>, Option<String>) {
-        let (mut pairs, mut trouble) = (self.pairs.clone(), None);
+        let mut pairs = self.pairs.clone();
+        let mut trouble = None;
         for new in read {
             let Some(old) = pairs.iter_mut().find(|old| old.file == new.file) else {
                 pairs.push(new.clone());

@@ -194,7 +194,8 @@ fn client_config(
     pair: &CertificateKeyPair,
     node: Option<u64>,
 ) -> Result<ClientConfig, Error> {
-    let (optional, wanted) = (false, Vec::new());
+    let optional = false;
+    let wanted = Vec::new();
     let check = Check { keys: keys.clone(), ledger: pair.ledger.clone(), node, optional, wanted };
     let config = ClientConfig::builder_with_provider(provider().clone());
     let config = config.with_protocol_versions(&[&TLS13])?.dangerous();
@@ -274,8 +275,8 @@ impl NodeConnector {
         let met = stream.fill_buf().await.map(drop);
         let theirs = stream.get_ref().1.peer_certificates().map(<[_]>::to_vec);
         if let Err(refused) = met {
-            let (ours, theirs) =
-                (issuer_of(&pair.chain[0]), theirs.as_deref().and_then(<[_]>::first).map(issuer_of));
+            let ours = issuer_of(&pair.chain[0]);
+            let theirs = theirs.as_deref().and_then(<[_]>::first).map(issuer_of);
             let issuers = match theirs {
                 Some(theirs) if theirs != ours => {
                     format!(", which was issued by {ours}; its own was issued by {theirs}")

@@ -13,7 +13,8 @@ impl Client {
         insurance: Insurance,
         area: impl Into<String>,
     ) -> Call<pb::EnrolPerson> {
-        let (person, area) = (person.into(), area.into());
+        let person = person.into();
+        let area = area.into();
         Call::new(self, pb::EnrolPerson { person, insurance: insurance as i32, area, retired: false })
     }
 
@@ -24,7 +25,8 @@ impl Client {
         amount: Yuan,
         period: impl Into<String>,
     ) -> Call<pb::CreditAccount> {
-        let (person, period) = (person.into(), period.into());
+        let person = person.into();
+        let period = period.into();
         Call::new(self, pb::CreditAccount { person, amount: amount.to_string(), period })
     }
 

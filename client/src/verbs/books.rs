@@ -19,7 +19,9 @@ impl Client {
         kind: CreditKind,
         reference: impl Into<String>,
     ) -> Call<pb::BookCredit> {
-        let (person, amount, reference) = (person.into(), amount.to_string(), reference.into());
+        let person = person.into();
+        let amount = amount.to_string();
+        let reference = reference.into();
         Call::new(self, pb::BookCredit { person, amount, kind: kind as i32, reference, period: None })
     }
 
@@ -43,7 +45,8 @@ impl Client {
         reason: DebitReason,
         reference: impl Into<String>,
     ) -> Call<pb::DebitAccount> {
-        let (person, reference) = (person.into(), reference.into());
+        let person = person.into();
+        let reference = reference.into();
         Call::new(self, pb::DebitAccount { person, amount: None, reason: reason as i32, reference })
     }
 
@@ -55,7 +58,8 @@ impl Client {
         effective: SystemTime,
         outside: bool,
     ) -> Call<pb::SetAccountKeeping> {
-        let (province, effective) = (province.into(), Some(effective.into()));
+        let province = province.into();
+        let effective = Some(effective.into());
         Call::new(self, pb::SetAccountKeeping { province, effective, outside, application_seconds: None })
     }
 
@@ -84,7 +88,9 @@ impl Client {
         amount: Yuan,
         reference: impl Into<String>,
     ) -> Call<pb::FundQuota> {
-        let (relation, amount, reference) = (relation.into(), amount.to_string(), reference.into());
+        let relation = relation.into();
+        let amount = amount.to_string();
+        let reference = reference.into();
         Call::new(self, pb::FundQuota { relation, amount, reference, expiry: None, imported: false })
     }
 
@@ -97,7 +103,9 @@ impl Client {
         kinship: Kinship,
         since: impl Into<String>,
     ) -> Call<pb::ImportRelation> {
-        let (donor, beneficiary, since) = (donor.into(), beneficiary.into(), since.into());
+        let donor = donor.into();
+        let beneficiary = beneficiary.into();
+        let since = since.into();
         Call::new(
             self,
             pb::ImportRelation { donor, beneficiary, kinship: kinship as i32, since, direct: None },

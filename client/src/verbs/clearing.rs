@@ -20,7 +20,10 @@ impl Client {
         payee: impl Into<String>,
         amount: impl Into<String>,
     ) -> Call<pb::ConfirmClearing> {
-        let (month, payer, payee, amount) = (month.into(), payer.into(), payee.into(), amount.into());
+        let month = month.into();
+        let payer = payer.into();
+        let payee = payee.into();
+        let amount = amount.into();
         Call::new(self, pb::ConfirmClearing { month, payer, payee, amount })
     }
 
@@ -33,7 +36,10 @@ impl Client {
         reason: DisputeReason,
         file: impl Into<String>,
     ) -> Call<pb::DisputeClearing> {
-        let (month, payer, payee, file) = (month.into(), payer.into(), payee.into(), file.into());
+        let month = month.into();
+        let payer = payer.into();
+        let payee = payee.into();
+        let file = file.into();
         Call::new(self, pb::DisputeClearing { month, payer, payee, reason: reason as i32, file })
     }
 
@@ -45,7 +51,10 @@ impl Client {
         payee: impl Into<String>,
         amount: Yuan,
     ) -> Call<pb::PayClearing> {
-        let (month, payer, payee, amount) = (month.into(), payer.into(), payee.into(), amount.to_string());
+        let month = month.into();
+        let payer = payer.into();
+        let payee = payee.into();
+        let amount = amount.to_string();
         Call::new(self, pb::PayClearing { month, payer, payee, amount })
     }
 

@@ -41,7 +41,8 @@ impl Client {
         effective: SystemTime,
         terms: pb::AreaTerms,
     ) -> Call<pb::SetAreaTerms> {
-        let (area, effective) = (area.into(), Some(Timestamp::from(effective)));
+        let area = area.into();
+        let effective = Some(Timestamp::from(effective));
         Call::new(self, pb::SetAreaTerms { area, effective, terms: Some(terms) })
     }
 
@@ -52,7 +53,8 @@ impl Client {
         effective: SystemTime,
         terms: pb::ProvinceTerms,
     ) -> Call<pb::SetProvinceTerms> {
-        let (province, effective) = (province.into(), Some(Timestamp::from(effective)));
+        let province = province.into();
+        let effective = Some(Timestamp::from(effective));
         Call::new(self, pb::SetProvinceTerms { province, effective, terms: Some(terms) })
     }
 
@@ -107,7 +109,8 @@ impl Client {
         area: impl Into<String>,
         wallet_open: bool,
     ) -> Call<pb::RegisterInstitution> {
-        let (institution, area) = (institution.into(), area.into());
+        let institution = institution.into();
+        let area = area.into();
         Call::new(self, pb::RegisterInstitution { institution, kind: kind as i32, area, wallet_open })
     }
 

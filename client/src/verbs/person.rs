@@ -31,7 +31,8 @@ impl Client {
         beneficiary: impl Into<String>,
         kinship: Kinship,
     ) -> Call<pb::ProposeRelation> {
-        let (donor, beneficiary) = (donor.into(), beneficiary.into());
+        let donor = donor.into();
+        let beneficiary = beneficiary.into();
         Call::new(self, pb::ProposeRelation { donor, beneficiary, kinship: kinship as i32, direct: None })
     }
 
@@ -66,7 +67,8 @@ impl Client {
     /// The expiry of the quota does not change, unless you use [`Call::expires_at`] or
     /// [`Call::never_expires`].
     pub fn set_quota(&self, relation: impl Into<String>, amount: Yuan) -> Call<pb::SetQuota> {
-        let (relation, amount) = (relation.into(), amount.to_string());
+        let relation = relation.into();
+        let amount = amount.to_string();
         Call::new(self, pb::SetQuota { relation, amount, expiry: None })
     }
 

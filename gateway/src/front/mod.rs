@@ -78,7 +78,8 @@ impl Passage<'_> {
         change(&mut data)?;
         input.set(name, data);
         message.set("input", input);
-        let (mut head, body) = (self.head.clone(), charset.write(message.to_string()));
+        let mut head = self.head.clone();
+        let body = charset.write(message.to_string());
         if FAMILIES.iter().any(|family| family.signs_body() && family.key(&head.headers).is_some()) {
             let Some((family, key)) = self.member.and_then(|member| member.signs.as_ref()) else {
                 return Ok(None);
@@ -166,7 +167,8 @@ impl Front {
     ) -> Result<Answer, Failure> {
         self.keeping.note(&request.institution);
         let read = request.check_head().and_then(|()| request.input(&["data", "druginfo"]));
-        let (is_read, data) = (read.is_ok(), read.unwrap_or_default());
+        let is_read = read.is_ok();
+        let data = read.unwrap_or_default();
         let counter = Counter::new(&self.client, &request.institution).about(data.text("psn_no"));
         let counter = counter.with_patience(self.patience.get());
         let passage = Passage { request, data, head, body, member, counter };

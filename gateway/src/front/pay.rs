@@ -16,7 +16,8 @@ use std::time::SystemTime;
 impl Front {
     /// Adds the aid to the answer of a settlement or a forecast.
     pub(super) async fn pay(&self, passage: &Passage<'_>, answer: &mut Answer) -> Result<(), Failure> {
-        let (request, counter) = (passage.request, &passage.counter);
+        let request = passage.request;
+        let counter = &passage.counter;
         let is_forecast = Money::of(&request.infno) == Some(Money::Forecast);
         let tell = |kind, what, cause: Option<&Failure>| {
             if !is_forecast {
@@ -240,9 +241,11 @@ fn keep_out(counter: Counter, id: RequestId, request: &Request) {
         let at = payment.at.and_then(|at| SystemTime::try_from(at).ok());
         at.is_some_and(|at| at > between)
     };
-    let (msgid, hash) = (request.msgid.clone(), counter.hash(&request.infno, &request.msgid));
+    let msgid = request.msgid.clone();
+    let hash = counter.hash(&request.infno, &request.msgid);
     later(move || {
-        let (counter, msgid) = (counter.clone(), msgid.clone());
+        let counter = counter.clone();
+        let msgid = msgid.clone();
         async move {
             match counter.paid_by(&msgid).await {
                 Ok(payments) if payments.iter().any(is_later) => true,

@@ -55,7 +55,8 @@ impl Sum {
         let Some(first) = rows.first() else { return };
         let ours = [Some(first.insurance.to_string()), Some(first.clearing_type.to_string()), None];
         let theirs = payment.booked_as.split('/').chain([""; 3]);
-        let (mut fits, mut is_assumed) = (true, false);
+        let mut fits = true;
+        let mut is_assumed = false;
         for (((_, name), theirs), ours) in CLASSES.into_iter().zip(theirs).zip(ours) {
             match data.text(name) {
                 None => {}

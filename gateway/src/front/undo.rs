@@ -30,7 +30,8 @@ impl Tracked {
     }
 
     fn new(counter: &Counter, payment: &Payment, msgid: &str) -> Tracked {
-        let (payment, reference) = (payment.payment.clone(), Tracked::name(counter, msgid));
+        let payment = payment.payment.clone();
+        let reference = Tracked::name(counter, msgid);
         Tracked {
             counter: counter.clone(),
             step: TrackCancellation { payment, reference, ..Default::default() },
@@ -82,7 +83,8 @@ impl Tracked {
         }
         // Another gateway may have confirmed it just before the withdrawal.
         if before.confirmed || now.number != before.number {
-            (self.step.number, self.step.booked_on) = (now.number, now.booked_on);
+            self.step.number = now.number;
+            self.step.booked_on = now.booked_on;
             return after_platform(request, self.note(Step::Confirmed).await);
         }
         if !now.reversed && !now.number.is_empty() {
@@ -142,7 +144,8 @@ pub(super) fn waits() -> Failure {
 impl Front {
     /// Refunds the aid, and cancels the settlement. If the platform refuses, the refund is undone.
     pub(super) async fn cancel(&self, passage: &Passage<'_>) -> Result<Answer, Failure> {
-        let (request, counter) = (passage.request, &passage.counter);
+        let request = passage.request;
+        let counter = &passage.counter;
         let Some(bill) = passage.data.text("setl_id").map(|setl_id| ids::bill(&setl_id)) else {
             return self.unexamined(passage).await;
         };
@@ -187,7 +190,8 @@ impl Front {
         id: RequestId,
         payment: &Payment,
     ) -> Result<Answer, Failure> {
-        let (counter, refunds) = (&passage.counter, is_standing(payment));
+        let counter = &passage.counter;
+        let refunds = is_standing(payment);
         if refunds {
             counter.refund(id, &payment.payment).await?;
         }
@@ -244,7 +248,8 @@ impl Front {
 
     /// Reverses a transaction in the ledger, and then at the platform.
     pub(super) async fn reverse(&self, passage: &Passage<'_>) -> Result<Answer, Failure> {
-        let (request, counter) = (passage.request, &passage.counter);
+        let request = passage.request;
+        let counter = &passage.counter;
         let Some((original, infno)) = passage.data.text("omsgid").zip(passage.data.text("oinfno")) else {
             return self.unexamined(passage).await;
         };
@@ -323,7 +328,8 @@ impl Front {
         original: &str,
         reversed: Result<(), Failure>,
     ) -> Result<Answer, Failure> {
-        let (request, counter) = (passage.request, &passage.counter);
+        let request = passage.request;
+        let counter = &passage.counter;
         let found = counter.find(&Tracked::name(counter, original)).await?.into_iter().find_map(|payment| {
             let tracked = Tracked::new(counter, &payment, original);
             tracked.within(&payment).map(|before| (tracked, before))

@@ -193,7 +193,8 @@ mod tests {
 
     #[test]
     fn a_certificate_without_the_right_to_enrol_is_named_as_the_cause() {
-        let (code, reason) = (tonic::Code::PermissionDenied, Some(Reason::CallerNotYours));
+        let code = tonic::Code::PermissionDenied;
+        let reason = Some(Reason::CallerNotYours);
         let failure = fine(Err(Error::Rejected { code, reason, message: String::new() }));
         assert!(matches!(failure, Err(Failure::Refused { text, .. }) if text.contains("platform")));
     }

@@ -10,7 +10,8 @@ use crate::message::{Done, Money, SETTLEMENTS, plain};
 /// Reverses a transaction. It may be repeated, and may come before the transaction that it reverses.
 pub(super) async fn reverse(visit: &Visit<'_>) -> Result<Done, Failure> {
     let data = visit.request.input(&["data"])?;
-    let (original, infno) = (data.needed("omsgid")?, data.needed("oinfno")?);
+    let original = data.needed("omsgid")?;
+    let infno = data.needed("oinfno")?;
     let infno = plain(&infno);
     data.needed("psn_no")?;
     if infno == "2401" {

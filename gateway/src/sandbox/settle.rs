@@ -177,7 +177,8 @@ pub(super) fn settlement(
         .with("clr_way", "1")
         .with("clr_type", book::clr_type(&payment.med_type));
     let amount = |amount: &Option<String>| amount.as_deref().map(fen);
-    let (total, fund) = (amount(&payment.total), amount(&payment.fund).unwrap_or_default());
+    let total = amount(&payment.total);
+    let fund = amount(&payment.fund).unwrap_or_default();
     money(info, total.unwrap_or_else(|| fen(&payment.amount)), fund, payment.into(), sign, visit.habits)
 }
 

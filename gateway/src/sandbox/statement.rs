@@ -141,7 +141,9 @@ pub(super) async fn totals(visit: &Visit<'_>) -> Result<Done, Failure> {
     let sum = |of: fn(&Row) -> i64| -> i64 {
         rows.iter().map(|row| if row.is_refund { -of(row) } else { of(row) }).sum()
     };
-    let (total, fund, account) = (sum(|row| row.total), sum(|row| row.fund), sum(|row| row.account));
+    let total = sum(|row| row.total);
+    let fund = sum(|row| row.fund);
+    let account = sum(|row| row.account);
     let theirs = |name: &str| data.fen(name).map(i64::abs);
     let is_balanced = theirs("medfee_sumamt")? == total.abs()
         && theirs("fund_pay_sumamt")? == fund.abs()

@@ -16,7 +16,9 @@ pub(super) fn register(visit: &Visit<'_>) -> Result<Done, Failure> {
         _ => ("data", "ipt_otp_no", "data"),
     };
     let data = visit.request.input(&[input])?;
-    let (patient, name, number) = (Patient::of(&data)?, number, data.needed(number)?);
+    let patient = Patient::of(&data)?;
+    let name = number;
+    let number = data.needed(number)?;
     let text = [visit.request.institution.as_str(), &patient.number, &number].join("\0");
     let hash = digest::digest(&digest::SHA256, text.as_bytes());
     let first: &[u8; 8] = hash.as_ref().first_chunk().expect("a hash is longer");
@@ -32,7 +34,8 @@ pub(super) fn fees(visit: &Visit<'_>) -> Result<Done, Failure> {
         return Err(Failure::wrong("input.feedetail", "不能为空"));
     }
     let checked = fees.iter().map(|fee| {
-        let (number, fen) = (fee.needed("feedetl_sn")?, fee.fen("det_item_fee_sumamt")?);
+        let number = fee.needed("feedetl_sn")?;
+        let fen = fee.fen("det_item_fee_sumamt")?;
         let line = Fields::default().with("feedetl_sn", number).with_fen("det_item_fee_sumamt", fen);
         Ok(line.with_fen("inscp_scp_amt", fen).with_fen("fulamt_ownpay_amt", 0).with("chrgitm_lv", "01"))
     });

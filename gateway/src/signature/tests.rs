@@ -51,14 +51,16 @@ fn signatures_are_those_of_other_programs() {
 
 #[test]
 fn x_ca_covers_the_bytes_of_the_body() {
-    let (now, key) = (UNIX_EPOCH + AT, key("H41010000001", "made-up-secret"));
+    let now = UNIX_EPOCH + AT;
+    let key = key("H41010000001", "made-up-secret");
     let signed = headers(&XCa.sign(&key, BODY, now, ""));
     assert!(!XCa.check(&key.secret, &signed, &BODY[1..], now));
 }
 
 #[test]
 fn tif_may_be_written_in_capital_letters() {
-    let (now, key) = (UNIX_EPOCH + AT, key("a", "made-up-token"));
+    let now = UNIX_EPOCH + AT;
+    let key = key("a", "made-up-token");
     let mut signed = Tif.sign(&key, BODY, now, "n");
     signed.last_mut().expect("a signature").1.make_ascii_uppercase();
     assert!(Tif.check(&key.secret, &headers(&signed), BODY, now));

@@ -58,7 +58,8 @@ pub fn area_of(institution: &str) -> &str {
 pub fn begin(genesis: v1::Genesis, areas: &[&str], opening: SystemTime) -> Vec<Ask> {
     let mut asks = vec![(Caller::National, Call::Genesis(genesis))];
     for area in areas {
-        let (province, kinship) = (area[..2].to_owned(), KinshipScope::Wide.into());
+        let province = area[..2].to_owned();
+        let kinship = KinshipScope::Wide.into();
         let call = v1::RegisterProvince { province, kinship, effective: None };
         asks.push((Caller::National, Call::RegisterProvince(call)));
         asks.extend(register(area));
@@ -72,7 +73,8 @@ pub fn register(area: &str) -> Vec<Ask> {
     let institutions =
         [(hospital(area), InstitutionKind::Hospital), (pharmacy(area), InstitutionKind::Pharmacy)];
     let institutions = institutions.map(|(institution, kind)| {
-        let (kind, province) = (kind.into(), Caller::province(&area[..2]));
+        let kind = kind.into();
+        let province = Caller::province(&area[..2]);
         let call = v1::RegisterInstitution { institution, kind, area: area.into(), wallet_open: true };
         (province, Call::RegisterInstitution(call))
     });
@@ -102,14 +104,18 @@ pub fn month_of(moment: SystemTime) -> String {
 
 /// The agency of an area pays money into an account.
 pub fn credit(person: &str, area: &str, fen: u64, now: SystemTime) -> Ask {
-    let (person, amount, period) = (person.to_owned(), yuan(fen).to_string(), month_of(now));
+    let person = person.to_owned();
+    let amount = yuan(fen).to_string();
+    let period = month_of(now);
     (Caller::agency(area), Call::CreditAccount(v1::CreditAccount { person, amount, period }))
 }
 
 /// An institution takes a personal share.
 pub fn settle(beneficiary: &str, institution: &str, fen: u64) -> Ask {
-    let (caller, amount) = (Caller::institution(institution), yuan(fen).to_string());
-    let (beneficiary, institution) = (beneficiary.to_owned(), institution.to_owned());
+    let caller = Caller::institution(institution);
+    let amount = yuan(fen).to_string();
+    let beneficiary = beneficiary.to_owned();
+    let institution = institution.to_owned();
     (caller, Call::Settle(v1::Settle { beneficiary, institution, amount, ..Default::default() }))
 }
 
@@ -128,7 +134,8 @@ pub fn person(rng: &mut impl RngExt) -> String {
 
 /// Enrols a person, who opens the wallet. An employee's account gets some money.
 pub fn enrol(person: &str, insurance: Insurance, area: &str, fen: u64, now: SystemTime) -> Vec<Ask> {
-    let (id, insured) = (person.to_owned(), insurance.into());
+    let id = person.to_owned();
+    let insured = insurance.into();
     let enrolled =
         v1::EnrolPerson { person: id.clone(), insurance: insured, area: area.into(), retired: false };
     let mut asks = vec![
@@ -141,7 +148,9 @@ pub fn enrol(person: &str, insurance: Insurance, area: &str, fen: u64, now: Syst
 
 /// One of two people proposes that the donor helps the beneficiary.
 pub fn propose(by: &str, donor: &str, beneficiary: &str) -> Ask {
-    let (donor, beneficiary, kinship) = (donor.into(), beneficiary.into(), Kinship::Parent.into());
+    let donor = donor.into();
+    let beneficiary = beneficiary.into();
+    let kinship = Kinship::Parent.into();
     let call = v1::ProposeRelation { donor, beneficiary, kinship, direct: None };
     (Caller::person(by), Call::ProposeRelation(call))
 }
@@ -158,13 +167,15 @@ pub fn release(by: &str, relation: &str) -> Ask {
 
 /// The donor sets the quota.
 pub fn set_quota(donor: &str, relation: &str, fen: u64, expiry: Option<Expiry>) -> Ask {
-    let (relation, amount) = (relation.into(), yuan(fen).to_string());
+    let relation = relation.into();
+    let amount = yuan(fen).to_string();
     (Caller::person(donor), Call::SetQuota(v1::SetQuota { relation, amount, expiry }))
 }
 
 /// The donor takes back a part of the quota.
 pub fn reduce_quota(donor: &str, relation: &str, fen: u64) -> Ask {
-    let (relation, amount) = (relation.into(), yuan(fen).to_string());
+    let relation = relation.into();
+    let amount = yuan(fen).to_string();
     (Caller::person(donor), Call::ReduceQuota(v1::ReduceQuota { relation, amount }))
 }
 
@@ -233,7 +244,9 @@ impl Plan {
         let to = if is_away { (at + rng.random_range(1..count)) % count } else { at };
         let insurance =
             if rng.random_bool(self.with_account) { Insurance::Employee } else { Insurance::Resident };
-        let (donor, beneficiary, relation) = (person(rng), person(rng), String::new());
+        let donor = person(rng);
+        let beneficiary = person(rng);
+        let relation = String::new();
         Family { donor, donor_area: self.areas[at], beneficiary, area: self.areas[to], insurance, relation }
     }
 }

@@ -118,7 +118,8 @@ pub struct Traffic {
 
 impl Traffic {
     pub fn new(families: Arc<[Family]>, habits: Habits, seed: u64) -> Traffic {
-        let (rng, payments) = (SmallRng::seed_from_u64(seed), Vec::new());
+        let rng = SmallRng::seed_from_u64(seed);
+        let payments = Vec::new();
         let (new, holds, offers) = Default::default();
         Traffic { families, rng, habits, payments, new, holds, offers }
     }
@@ -159,7 +160,8 @@ impl Traffic {
             }
             Kind::Credit => credit(donor, family.donor_area, fen, now),
             Kind::PayPremium => {
-                let (premium, amount) = (Premium::Resident.into(), yuan(40_000).to_string());
+                let premium = Premium::Resident.into();
+                let amount = yuan(40_000).to_string();
                 let beneficiary = beneficiary.clone();
                 // The insured may refund only the premium of a year that has not begun.
                 let year = crate::month_of(now)[..4].parse::<u32>().expect("a year") + 1;
@@ -190,8 +192,10 @@ impl Traffic {
             Kind::Settle | Kind::Hold | Kind::Refund | Kind::Confirm | Kind::AcceptOffer => {
                 let area = if is_odd(rng) { stranger.area } else { family.area };
                 let institution = if rng.random() { hospital(area) } else { pharmacy(area) };
-                let (caller, amount) = (Caller::institution(&institution), yuan(fen).to_string());
-                let (beneficiary, use_own_account) = (beneficiary.clone(), is_odd(rng).then_some(false));
+                let caller = Caller::institution(&institution);
+                let amount = yuan(fen).to_string();
+                let beneficiary = beneficiary.clone();
+                let use_own_account = is_odd(rng).then_some(false);
                 let all_or_nothing = rng.random_bool(habits.all_or_nothing);
                 let call = match kind {
                     Kind::Hold => Call::AuthoriseSpend(v1::AuthoriseSpend {
@@ -220,7 +224,8 @@ impl Traffic {
     pub fn wrong(&mut self, now: SystemTime) -> (Ask, Reason) {
         let Traffic { families, rng, payments, .. } = self;
         let family = families.choose(rng).expect("a country with people");
-        let (shop, nobody) = (pharmacy(family.area), person(rng));
+        let shop = pharmacy(family.area);
+        let nobody = person(rng);
         let elsewhere = families.iter().find(|other| other.donor_area != family.donor_area);
         let elsewhere = elsewhere.map_or(family.area, |other| other.donor_area);
         match (rng.random_range(0..5), payments.choose(rng)) {

@@ -79,8 +79,8 @@ fn apply(state: &State, asks: impl IntoIterator<Item = Ask>) -> Result<Duration>
     let of_ledger = |ask| node::wire::transaction_from_proto(&country::transaction(ask));
     let transactions = asks.into_iter().map(of_ledger).collect::<Result<Vec<_>, _>>()?;
     let last = state.applied().log.unwrap_or(LogId { term: 1, node: NODE, index: 0 });
-    let (log, batch) =
-        (LogId { index: last.index + 1, ..last }, Some(Batch::new(clock::now(), transactions)));
+    let log = LogId { index: last.index + 1, ..last };
+    let batch = Some(Batch::new(clock::now(), transactions));
     let begun = Instant::now();
     let answers = state.apply(Entry { log, membership: None, batch })?;
     let took = begun.elapsed();
@@ -129,21 +129,26 @@ impl Inventor {
 
     fn add(&mut self, ledger: &mut ledger::State, nth: u64) {
         let code = AREAS[self.rng.random_range(0..AREAS.len())].parse().expect("digits");
-        let (mut record, credit) = (self.person.clone(), self.fen(2_000_000));
+        let mut record = self.person.clone();
+        let credit = self.fen(2_000_000);
         let account = record.account.as_mut().expect("an employee");
         record.area = Area::new(code).expect("an area");
-        (account.area, account.available, account.credited) = (record.area, credit, credit);
+        account.area = record.area;
+        account.available = credit;
+        account.credited = credit;
         let beneficiary = ledger.persons.add(Person(person(nth).into_bytes()), record);
         self.numbers.truncate(AWAY[1] - 1);
         self.numbers.push_front(beneficiary);
         for (away, offset) in AWAY.into_iter().zip(0..) {
             let Some(donor) = self.numbers.get(away - 1).copied() else { continue };
-            let (position, amount) = (Position { index: 1_000 + nth, offset }, self.fen(200_000));
+            let position = Position { index: 1_000 + nth, offset };
+            let amount = self.fen(200_000);
             let like = self.relation.clone();
             let record = RelationRecord { donor, beneficiary, limit: amount, unused: amount, ..like };
             let relation = ledger.relations.add(RelationId(position), record);
             ledger.persons[beneficiary].donors.push(relation);
-            let (at, previous) = (ledger.now, ledger.persons[donor].last.grant);
+            let at = ledger.now;
+            let previous = ledger.persons[donor].last.grant;
             let grant =
                 ledger.grants.add(position, GrantRecord { relation, amount, at, previous, agency: None });
             ledger.persons[donor].last.grant = Some(grant);
@@ -191,7 +196,8 @@ fn open(dir: &Path, mib: u64) -> Result<State> {
 /// Says how long calls took, and how long a payment took if a call had so many.
 fn tell(what: &str, mut took: Vec<Duration>, payments: Option<f64>) {
     took.sort_unstable();
-    let (sum, len) = (took.iter().sum::<Duration>(), took.len());
+    let sum = took.iter().sum::<Duration>();
+    let len = took.len();
     let each =
         payments.map(|payments| format!("{:.1} µs each; ", sum.as_secs_f64() * 1e6 / len as f64 / payments));
     let [p50, p99, longest] = [len / 2, len * 99 / 100, len - 1].map(|place| took[place]);
@@ -220,12 +226,14 @@ fn pay(state: &State, persons: u64, entries: u64) -> Result<()> {
 #[tokio::main]
 async fn load(address: &str, persons: u64, rate: u64, seconds: u64, kind: fn(Ask) -> Ask) -> Result<()> {
     let submitter = Client::connect(address.split(',')).await?.within(Duration::from_secs(60)).submitter();
-    let (mut rng, begun, mut calls) = (SmallRng::seed_from_u64(clock::now().0), Instant::now(), Vec::new());
+    let mut rng = SmallRng::seed_from_u64(clock::now().0);
+    let begun = Instant::now();
+    let mut calls = Vec::new();
     for number in 0..rate * seconds {
         let due = begun + Duration::from_secs_f64(number as f64 / rate as f64);
         tokio::time::sleep_until(due.into()).await;
-        let (submitter, asked) =
-            (submitter.clone(), Prepared::new(&country::transaction(kind(payment(&mut rng, persons))))?);
+        let submitter = submitter.clone();
+        let asked = Prepared::new(&country::transaction(kind(payment(&mut rng, persons))))?;
         calls.push(tokio::spawn(async move {
             (matches!(submitter.submit(asked).await, Ok(Outcome::Done(_))), due.elapsed())
         }));

@@ -125,7 +125,8 @@ impl Config {
                 fits(key, &given.text).map_err(|what| self.wrong(key.name, &what))?;
             }
         }
-        let (heartbeat, election) = (self.duration("raft.heartbeat"), self.election());
+        let heartbeat = self.duration("raft.heartbeat");
+        let election = self.election();
         let least = |name, least| (name, self.count(name) >= least, tr!("must be at least {least}", least));
         let checks = [
             ("raft.heartbeat", !heartbeat.is_zero(), tr!("must be longer than 0")),
@@ -153,7 +154,8 @@ impl Config {
         let number = |name: &str| self.given(name).map(|_| self.count(name));
         let id = match (number("node"), number("province"), number("incarnation")) {
             (Some(id), province, incarnation) => {
-                let (first, last) = (id / 1_000_000, id % 1_000_000);
+                let first = id / 1_000_000;
+                let last = id % 1_000_000;
                 for (name, given, part) in [("province", province, first), ("incarnation", incarnation, last)]
                 {
                     if given.is_some_and(|given| given != part) {

@@ -173,10 +173,11 @@ impl Write for Draft {
 /// A file cannot be renamed. The files before it already have their final names.
 pub fn publish(dir: &Path, list: &str, drafts: Vec<Draft>) -> Result<Vec<(PathBuf, PathBuf)>, CliError> {
     let before = fs::read_to_string(dir.join(list)).unwrap_or_default();
-    let (mut list, mut kept) = (Draft::begin(dir, list.to_owned())?, Vec::new());
+    let mut list = Draft::begin(dir, list.to_owned())?;
+    let mut kept = Vec::new();
     for Draft { name, mut part, hash, .. } in drafts {
-        let (path, line) =
-            (dir.join(&name), |hash: Context| format!("{}  {name}", hex(hash.finish().as_ref())));
+        let path = dir.join(&name);
+        let line = |hash: Context| format!("{}  {name}", hex(hash.finish().as_ref()));
         let own = line(hash);
         let is_ours = |there: String| there == own || before.lines().any(|line| line == there);
         if fs::symlink_metadata(&path).is_ok() && !sha256(&path).map(line).is_ok_and(is_ours) {
@@ -194,7 +195,9 @@ pub fn publish(dir: &Path, list: &str, drafts: Vec<Draft>) -> Result<Vec<(PathBu
 }
 
 fn sha256(path: &Path) -> io::Result<Context> {
-    let (mut file, mut hash, mut buffer) = (File::open(path)?, Context::new(&SHA256), vec![0; 1 << 18]);
+    let mut file = File::open(path)?;
+    let mut hash = Context::new(&SHA256);
+    let mut buffer = vec![0; 1 << 18];
     loop {
         match file.read(&mut buffer)? {
             0 => return Ok(hash),
@@ -255,7 +258,8 @@ pub fn replace(path: &Path, text: &str) -> Result<(), CliError> {
 
 /// The hash of a file's bytes.
 pub fn hash(file: &File) -> io::Result<blake3::Hash> {
-    let (mut hasher, mut buffer) = (blake3::Hasher::new(), vec![0; 1 << 18]);
+    let mut hasher = blake3::Hasher::new();
+    let mut buffer = vec![0; 1 << 18];
     loop {
         match file.read_at(&mut buffer, hasher.count())? {
             0 => return Ok(hasher.finalize()),
@@ -328,7 +332,8 @@ pub fn unwritten(path: &Path, why: &io::Error) -> CliError {
 /// The error for a failed step on any other file.
 pub fn failed(step: &str, path: &Path, why: &io::Error) -> CliError {
     let exit = if why.kind() == io::ErrorKind::NotFound { Exit::NotFound } else { Exit::InputOutput };
-    let (folder, place) = (folder_of(path).display(), path.display());
+    let folder = folder_of(path).display();
+    let place = path.display();
     let next = match why.kind() {
         io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => format!("df -h {folder}; make room"),
         _ => format!("ls -ld {folder} {place}"),

@@ -101,7 +101,8 @@ pub fn holes(template: &str) -> impl Iterator<Item = (&str, &str)> {
 
 /// Puts each value into the first free hole with its name.
 fn fill(template: &str, mut values: Vec<(&str, String)>) -> String {
-    let (mut filled, mut holes) = (String::new(), holes(template));
+    let mut filled = String::new();
+    let mut holes = holes(template);
     for text in texts(template) {
         filled += text;
         let place = holes.next().and_then(|(name, _)| values.iter().position(|(given, _)| *given == name));

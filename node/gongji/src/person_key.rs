@@ -23,7 +23,8 @@ pub fn read(path: &Path) -> Result<KeyFile, String> {
     if text.is_empty() {
         return Err(tr!("it is empty"));
     }
-    let (mut warnings, file) = (Vec::new(), path.display());
+    let mut warnings = Vec::new();
+    let file = path.display();
     if text.len() < SHORT {
         warnings.push(tr!(
             "warning: the key for persons in {file} is short enough to be guessed; see docs/persons.md",

@@ -45,7 +45,9 @@ pub fn check_table(input: &str, sample: &str, read: &dyn Fn(&[u8]) -> Result<Str
 
 fn check(input: &str, sample: &[u8], all: Vec<Saved>, read: &dyn Fn(&[u8]) -> Result<String, String>) {
     let should = read(sample).unwrap_or_else(|why| panic!("{input}: {why}"));
-    let (mut same, mut told, mut wrong) = (0, 0, Vec::new());
+    let mut same = 0;
+    let mut told = 0;
+    let mut wrong = Vec::new();
     for Saved { way, bytes, same: must } in &all {
         match read(bytes) {
             Ok(found) if found == should => same += 1,
@@ -114,7 +116,8 @@ impl Table {
 
     /// The cells in other places.
     fn layouts(&self) -> Vec<Saved> {
-        let (text, headings) = (self.text(","), self.text(",").lines().next().unwrap_or_default().to_owned());
+        let text = self.text(",");
+        let headings = self.text(",").lines().next().unwrap_or_default().to_owned();
         let rows = |change: &dyn Fn(&mut Vec<String>)| {
             let mut rows = self.0.clone();
             rows.iter_mut().for_each(change);

@@ -72,7 +72,9 @@ pub fn utf16_of(head: &[u8]) -> Option<&'static Encoding> {
 fn utf16(head: &[u8]) -> Option<&'static Encoding> {
     let zeros = |first: usize| head.iter().skip(first).step_by(2).filter(|byte| **byte == 0).count();
     // A single zero may stand behind a text, as programs with fixed columns write it.
-    let (even, odd, least) = (zeros(0), zeros(1), head.len() / 20);
+    let even = zeros(0);
+    let odd = zeros(1);
+    let least = head.len() / 20;
     match even.cmp(&odd) {
         Ordering::Less if odd > least => Some(UTF_16LE),
         Ordering::Greater if even > least => Some(UTF_16BE),
@@ -140,7 +142,8 @@ pub fn day(text: &str) -> Option<String> {
         "月" => matches!(end, "日" | ""),
         _ => end.is_empty() && between == parts[0].1,
     };
-    let (month, day): (u8, u8) = (month.parse().ok()?, day.parse().ok()?);
+    let month: u8 = month.parse().ok()?;
+    let day: u8 = day.parse().ok()?;
     let day = format!("{year}-{month:02}-{day:02}");
     (fits && year.len() == 4 && node::wire::day_from_proto("", &day).is_ok()).then_some(day)
 }
@@ -156,7 +159,8 @@ pub fn month(text: &str) -> Option<String> {
 
 /// Splits a text into numbers, each with the text behind it.
 fn numbers(text: &str) -> Option<Vec<(&str, &str)>> {
-    let (mut rest, mut found) = (text, Vec::new());
+    let mut rest = text;
+    let mut found = Vec::new();
     while !rest.is_empty() {
         let digits = rest.find(|letter: char| !letter.is_ascii_digit()).unwrap_or(rest.len());
         let (number, behind) = rest.split_at(digits);

@@ -29,7 +29,8 @@ fn sources(folder: &str) -> Vec<String> {
 /// All Rust files of a folder, without the files and folders that have one of these names.
 fn sources_without(folder: &str, names: &[&str]) -> Vec<String> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
-    let (mut texts, mut folders) = (Vec::new(), vec![root.join(folder)]);
+    let mut texts = Vec::new();
+    let mut folders = vec![root.join(folder)];
     while let Some(folder) = folders.pop() {
         for entry in fs::read_dir(&folder).expect("a folder").map(|entry| entry.expect("an entry").path()) {
             if entry.file_stem().is_some_and(|stem| names.iter().any(|name| stem == *name)) {
@@ -65,7 +66,10 @@ fn string(text: &str) -> Option<String> {
 
 /// The values of a call, from the text that begins with its first argument.
 fn values(call: &str) -> Vec<&str> {
-    let (mut found, mut start, mut depth, mut quoted) = (Vec::new(), 0, 0, false);
+    let mut found = Vec::new();
+    let mut start = 0;
+    let mut depth = 0;
+    let mut quoted = false;
     for (at, letter) in call.char_indices() {
         match letter {
             '"' if !call[..at].ends_with('\\') => quoted = !quoted,
@@ -139,7 +143,9 @@ fn help(command: &Command, found: &mut BTreeSet<String>) {
 fn fields() -> (BTreeSet<String>, BTreeSet<String>) {
     let message = |name: &str| POOL.get_message_by_name(&format!("gongji.v1.{name}")).expect("a message");
     let mut open: Vec<MessageDescriptor> = RECORDS.split(' ').map(message).collect();
-    let (mut seen, mut names, mut values) = (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
+    let mut seen = BTreeSet::new();
+    let mut names = BTreeSet::new();
+    let mut values = BTreeSet::new();
     while let Some(message) = open.pop() {
         if !seen.insert(message.full_name().to_owned()) || !message.full_name().starts_with("gongji.") {
             continue;
@@ -280,7 +286,8 @@ fn one_thing_has_one_word() {
         Some((before, rest)) => format!("{before}{}", rest.split_once("\n];").expect("their end").1),
         None => text.clone(),
     }));
-    let (terms, mut found) = (terms(list), Vec::new());
+    let terms = terms(list);
+    let mut found = Vec::new();
     assert!(terms.iter().any(|(_, others)| !others.is_empty()));
     for (known, others) in terms {
         for other in others {

@@ -26,8 +26,10 @@ pub fn grouped(fen: i128) -> String {
 /// The amount in capitals, as Chinese forms have it (大写金额): `人民币壹仟贰佰叁拾肆元伍角整`.
 pub fn capitals(fen: i128) -> String {
     let sign = if fen < 0 { "负" } else { "" };
-    let (yuan, fen) = (fen.unsigned_abs() / 100, (fen.unsigned_abs() % 100) as usize);
-    let (ten, one) = (fen / 10, fen % 10);
+    let yuan = fen.unsigned_abs() / 100;
+    let fen = (fen.unsigned_abs() % 100) as usize;
+    let ten = fen / 10;
+    let one = fen % 10;
     let mut text = format!("人民币{sign}");
     if yuan > 0 || fen == 0 {
         text += &format!("{}元", numeral(yuan));
@@ -51,7 +53,8 @@ fn numeral(number: u128) -> String {
     let Some((unit, name)) = UNITS.into_iter().find(|(unit, _)| number >= *unit) else {
         return DIGITS[number as usize].to_owned(); // below ten
     };
-    let (above, rest) = (number / unit, number % unit);
+    let above = number / unit;
+    let rest = number % unit;
     let between = if rest > 0 && rest < unit / 10 { "零" } else { "" };
     let below = if rest > 0 { numeral(rest) } else { String::new() };
     format!("{}{name}{between}{below}", numeral(above))
@@ -111,7 +114,8 @@ pub fn written(written: &str) -> Option<i128> {
         return Some(0);
     }
     if let Some(before) = text.strip_suffix('-').filter(|_| !negative) {
-        (negative, text) = (true, before.trim_end());
+        negative = true;
+        text = before.trim_end();
     }
     let fen = parse(text).or_else(|| calculated(text))?;
     match negative {

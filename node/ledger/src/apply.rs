@@ -46,7 +46,8 @@ pub fn preview<T>(state: &mut State, at: At, question: impl FnOnce(&State) -> T)
 
 /// Decides one transaction: checks its identity, then applies its rule (rules 5b.3 and 5d.2).
 fn decide(state: &mut State, transaction: &Transaction) -> Answer {
-    let (position, key) = (state.position, (transaction.request, transaction.caller));
+    let position = state.position;
+    let key = (transaction.request, transaction.caller);
     let signed = fingerprint(transaction, &transaction.signature, &mut state.buffer);
     // From level 2 on, only the call and the deadline identify a request.
     let fingerprint = match transaction.signature.is_empty() || state.rule_level() < 2 {
@@ -99,7 +100,8 @@ fn decide(state: &mut State, transaction: &Transaction) -> Answer {
 
 /// Checks the deadline and the caller's rights, then applies the rule.
 fn rule(state: &mut State, transaction: &Transaction) -> RuleResult {
-    let (verb, caller) = (transaction.call.verb(), &transaction.caller);
+    let verb = transaction.call.verb();
+    let caller = &transaction.caller;
     ensure(transaction.not_after.is_none_or(|moment| state.now <= moment), Refusal::DeadlinePassed)?;
     let is_permitted = verb.permits(caller) || state.rule_level() >= 5 && verb.also_permits(caller);
     ensure(is_permitted, Refusal::NotPermitted)?;

@@ -349,7 +349,8 @@ fn areas_that_owe_something_else_are_found() {
 
 #[test]
 fn a_closed_month_that_changed_is_found() {
-    let (february, jiangsu) = (line(2).0, Province::new(32).expect("Jiangsu"));
+    let february = line(2).0;
+    let jiangsu = Province::new(32).expect("Jiangsu");
     damage(Closed, |state| debt(state, 2).charged = Sum::new(4_001));
     damage(Closed, |state| state.lines.at(line(2)).amount = Sum::new(4_001));
     damage(Closed, |state| state.lines.at(line(2)).paid = Sum::new(4_001));

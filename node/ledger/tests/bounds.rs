@@ -25,7 +25,8 @@ fn a_donor_has_no_more_offers_than_the_account_counts() {
     let relation = RelationId(stage.position("R").expect("a relation"));
     let quota = SetQuota { relation, amount: Fen::new(1).expect("a fen"), expiry: Expiry::Keep };
     let mut offer = |index| {
-        let (request, caller) = (stage.request(None, stage.now.0), Caller::Person(person("A")));
+        let request = stage.request(None, stage.now.0);
+        let caller = Caller::Person(person("A"));
         let call = Call::SetQuota(quota.clone());
         let transaction = Transaction { request, caller, not_after: None, signature: vec![], call };
         let answer = apply(&mut stage.state, At { index, stamp: stage.now }, &[transaction]).remove(0);

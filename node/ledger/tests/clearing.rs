@@ -90,14 +90,17 @@ fn a_large_month_is_closed_in_steps_to_the_same_lines() {
         .flat_map(|base| (1..=18).map(move |n| area(base + n * 100)))
         .collect();
     // The simple calculation of the lines.
-    let (mut debts, mut seed) = (Vec::new(), 1);
+    let mut debts = Vec::new();
+    let mut seed = 1;
     let mut nets: BTreeMap<(Area, Area), i128> = BTreeMap::new();
     for payer in &areas {
         for payee in areas.iter().filter(|payee| *payee != payer) {
             for usage in Use::ALL {
                 if dice(&mut seed, 10) < 6 {
-                    let (charged, refunded) = (dice(&mut seed, 1_000), dice(&mut seed, 700));
-                    let (charged, refunded) = (u128::from(charged), u128::from(refunded));
+                    let charged = dice(&mut seed, 1_000);
+                    let refunded = dice(&mut seed, 700);
+                    let charged = u128::from(charged);
+                    let refunded = u128::from(refunded);
                     debts.push((*payer, *payee, usage, charged, refunded));
                     *nets.entry((*payer, *payee)).or_default() += charged as i128 - refunded as i128;
                 }
@@ -188,17 +191,21 @@ fn lines_are_confirmed_by_both_sides_disputed_and_paid() {
     test.owe(MARCH, suzhou(), zhengzhou(), Use::Institution, 700, 0);
     test.owe(MARCH, lianyungang(), zhengzhou(), Use::Institution, 100, 0);
     test.owe(MARCH, lianyungang(), suzhou(), Use::Institution, 5, 0);
-    let (month, payer, payee) = (MARCH, suzhou(), zhengzhou());
+    let month = MARCH;
+    let payer = suzhou();
+    let payee = zhengzhou();
     let confirm =
         |amount| Call::ConfirmClearing(ConfirmClearing { month, payer, payee, amount: Sum::new(amount) });
     let pay = |amount| Call::PayClearing(PayClearing { month, payer, payee, amount: fen(amount) });
-    let (jiangsu, henan) = (Caller::Province(province(32)), Caller::Province(province(41)));
+    let jiangsu = Caller::Province(province(32));
+    let henan = Caller::Province(province(41));
     test.refused(jiangsu, confirm(700), Refusal::PeriodOpen);
     test.refused(jiangsu, pay(1), Refusal::PeriodOpen);
 
     test.now = APRIL.start();
     let events = test.close(MARCH);
-    let (province_32, balance) = (province(32), Fen::ZERO);
+    let province_32 = province(32);
+    let balance = Fen::ZERO;
     let advanced = Event::PrepaymentAdvanced { month, province: province_32, amount: fen(600), balance };
     let alarm = Event::PrepaymentAlarm { month, province: province_32, percent: 80, red: false };
     assert_eq!((&events[0], &events[2], events.len()), (&advanced, &alarm, 3));
@@ -223,7 +230,9 @@ fn lines_are_confirmed_by_both_sides_disputed_and_paid() {
 
     // The payment refills the fund first.
     let paid = |amount, refilled, outstanding| {
-        let (amount, refilled, outstanding) = (fen(amount), fen(refilled), Sum::new(outstanding));
+        let amount = fen(amount);
+        let refilled = fen(refilled);
+        let outstanding = Sum::new(outstanding);
         [Event::ClearingPaid { month, payer, payee, amount, refilled, outstanding }]
     };
     assert_eq!(test.done(jiangsu, pay(400)), paid(400, 400, 300));

@@ -112,7 +112,8 @@ fn fuzz_parts() {
     };
     let samples: Vec<Vec<u8>> = state().parts().iter().map(joined).collect();
     // An application refers to a relation, whose table is loaded earlier.
-    let (relations, applications) = (7, 39);
+    let relations = 7;
+    let applications = 39;
     let related: Vec<Vec<u8>> = samples.iter().filter(|sample| sample[1] == relations).cloned().collect();
     fuzz::run(&format("part", "--test ledger fuzz::fuzz_parts", samples), |bytes| {
         let split = bytes.split_first().and_then(|(length, rest)| rest.split_at_checked((*length).into()));

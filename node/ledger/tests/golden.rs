@@ -118,7 +118,8 @@ fn later() -> Vec<(String, Vec<u8>)> {
     let (_, person) = state.persons.iter().next().expect("a person");
     let (_, relation) = state.relations.iter().next().expect("a relation");
     let (_, grant) = state.grants.iter().next().expect("a grant");
-    let (own_skipped, agency) = (Some(Refusal::AccountOutside), Some(Caller::Agency(area(320_500))));
+    let own_skipped = Some(Refusal::AccountOutside);
+    let agency = Some(Caller::Agency(area(320_500)));
     let account = person.account.map(|account| Account { debited: Some(fen(8)), ..account });
     let ended = Some(Caller::Province(province(41)));
     let counter = Some(Box::new(Counter { since: Some(Day(9)), proposed: agency, accepted: None, ended }));
@@ -132,7 +133,8 @@ fn later() -> Vec<(String, Vec<u8>)> {
         confirmed: true,
         reversed: false,
     };
-    let (refund, all) = (state.refunds.numbers().next(), [cancellation].into_iter().collect());
+    let refund = state.refunds.numbers().next();
+    let all = [cancellation].into_iter().collect();
     let cancellations = Some(Box::new(ledger::state::Cancellations { refund, all }));
     vec![
         ("payment.cancellations".into(), encode(&PaymentRecord { cancellations, ..payment.clone() })),
@@ -160,8 +162,8 @@ fn histories(state: &State) -> Vec<(String, Vec<u8>)> {
     let (_, relation) = state.relations.iter().next().expect("a relation");
     let (_, payment) = state.payments.iter().next().expect("a payment");
     let (_, refund) = state.refunds.iter().next().expect("a refund");
-    let (end, number) =
-        (Some(Box::new(End { position: RELATION.0, at: AT })), state.refunds.numbers().next());
+    let end = Some(Box::new(End { position: RELATION.0, at: AT }));
+    let number = state.refunds.numbers().next();
     vec![
         ("relation.end".into(), encode(&RelationRecord { end, ..relation.clone() })),
         ("payment.last_refund".into(), encode(&PaymentRecord { last_refund: number, ..payment.clone() })),
@@ -171,8 +173,10 @@ fn histories(state: &State) -> Vec<(String, Vec<u8>)> {
 
 /// The same for the fields of corrections.
 fn corrected(state: &State) -> Vec<(String, Vec<u8>)> {
-    let (number, month) = (state.persons.numbers().next().expect("a person"), Month { year: 2026, month: 2 });
-    let (by, file) = (Caller::Province(province(41)), names::file());
+    let number = state.persons.numbers().next().expect("a person");
+    let month = Month { year: 2026, month: 2 };
+    let by = Caller::Province(province(41));
+    let file = names::file();
     let mut person = state.persons[number].clone();
     person.suspended.as_mut().expect("a suspension").by = Some(by);
     person.life = Some(Box::new(Life {
@@ -209,7 +213,8 @@ fn corrected(state: &State) -> Vec<(String, Vec<u8>)> {
 /// A state after a payment to another province and its refund. Records were added, changed and
 /// removed, and the root covers all of that.
 fn begun() -> State {
-    let (home, place) = (area(320_500), area(410_100));
+    let home = area(320_500);
+    let place = area(410_100);
     let [insurer, shop_, beneficiary] =
         [Caller::Agency(home), Caller::Institution(shop()), Caller::Person(USER)];
     let province_ = Caller::Province(province(41));
@@ -389,7 +394,8 @@ fn case_numbers_of_both_forms_are_read_again() {
         let both = (file, PaymentRecord { skipped: Some([].into()), ..payment });
         assert_eq!((encode(&both)[0], decode(&encode(&both))), (GROWN, Ok(both)));
     }
-    let (long, longer) = ("9".repeat(25), format!("医{longest}"));
+    let long = "9".repeat(25);
+    let longer = format!("医{longest}");
     for text in [
         "",
         &long,

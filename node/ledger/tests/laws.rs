@@ -82,7 +82,8 @@ fn the_naive_ledger_agrees() {
 /// Plays worlds until so many transactions were decided.
 fn worlds(seed: u64, transactions: u64) -> Report {
     let mut report = Report::new();
-    let (mut done, mut world) = (0, seed);
+    let mut done = 0;
+    let mut world = seed;
     while done < transactions {
         let replay = Replay(world);
         report.turn();
@@ -121,7 +122,8 @@ fn every_verb_and_every_refusal_happens() {
 
 #[test]
 fn long() {
-    let (seed, transactions) = (seed(fuzz::fresh()), number("LAWS_TRANSACTIONS", 10_000));
+    let seed = seed(fuzz::fresh());
+    let transactions = number("LAWS_TRANSACTIONS", 10_000);
     println!("seed {seed}; replay: LAWS_SEED={seed} LAWS_TRANSACTIONS={transactions} {LONG}");
     let report = worlds(seed, transactions);
     println!("pairs that never met: {:?}", report.pairs_never());

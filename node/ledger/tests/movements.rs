@@ -38,7 +38,8 @@ fn sums(rows: &[Movement]) -> Lines {
 }
 
 fn movements(state: &State, month: Month, province: Option<Province>, most: PageLimits) -> Vec<Movement> {
-    let (mut rows, mut after) = (Vec::new(), None::<Position>);
+    let mut rows = Vec::new();
+    let mut after = None::<Position>;
     loop {
         let found = page(state, month, province, after, most);
         rows.extend(found.rows);

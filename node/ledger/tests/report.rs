@@ -95,7 +95,8 @@ fn shop(province: u8, letter: char) -> Institution {
 /// The donor of a province, or the beneficiary in the donor's area or elsewhere in the province.
 fn person(province: u8, role: u8) -> Person {
     let mut id = [0; 16];
-    (id[0], id[15]) = (province, role);
+    id[0] = province;
+    id[15] = role;
     Person(id)
 }
 
@@ -124,14 +125,16 @@ fn begin() -> Ledger {
                 .map(|elsewhere| national(Call::RegisterArea(RegisterArea { area: area(code, elsewhere) }))),
         );
         for (kind, letter) in [(InstitutionKind::Hospital, 'H'), (InstitutionKind::Pharmacy, 'P')] {
-            let (institution, area) = (shop(code, letter), area(code, false));
+            let institution = shop(code, letter);
+            let area = area(code, false);
             let call =
                 Call::RegisterInstitution(RegisterInstitution { institution, kind, area, wallet_open: true });
             calls.push((Caller::Province(province), call));
         }
         let people = [(DONOR, Insurance::Employee), (0, Insurance::Resident), (1, Insurance::Resident)];
         for (role, insurance) in people {
-            let (person, area) = (person(code, role), area(code, role == 1));
+            let person = person(code, role);
+            let area = area(code, role == 1);
             calls.push((
                 Caller::Agency(area),
                 Call::EnrolPerson(EnrolPerson { person, insurance, area, retired: false }),
@@ -161,7 +164,8 @@ fn begin() -> Ledger {
 
 /// The payment of a relative: a personal share, or the premium of a year that fits the month.
 fn payment(province: u8, role: u8, usage: usize, amount: u64, october: bool) -> (Caller, Call) {
-    let (beneficiary, amount) = (person(province, role), Fen::new(amount).expect("an amount"));
+    let beneficiary = person(province, role);
+    let amount = Fen::new(amount).expect("an amount");
     let (letter, med_type) = match usage {
         0 => ('H', MedType::OUTPATIENT),
         1 => ('P', MedType::PHARMACY),
@@ -208,8 +212,10 @@ fn payments(counts: [u64; 2], amounts: Amounts, factor: u64, october: bool) -> V
             for (place, (code, ..)) in PROVINCES.iter().enumerate() {
                 // One payment is a premium. Of the rest, a tenth are at pharmacies,
                 // and a hundredth are for other services.
-                let (count, amount) = (by_count[place] - 1, by_amount[place]);
-                let (pharmacy, other) = (count / 10, (count / 100).max(1));
+                let count = by_count[place] - 1;
+                let amount = by_amount[place];
+                let pharmacy = count / 10;
+                let other = (count / 100).max(1);
                 let count = [count - pharmacy - other, pharmacy, 1, other][usage];
                 for number in 0..count {
                     let part = amount / count + u64::from(number < amount % count);
@@ -251,7 +257,9 @@ fn number(value: &Value) -> i128 {
 fn the_published_report_comes_out_to_the_last_digit() {
     let factor = factor();
     let scaled_down = |count: u64| (count + factor / 2) / factor;
-    let (same, across, growth) = (scaled_down(SAME_AREA), scaled_down(IN_PROVINCE), scaled_down(GROWTH));
+    let same = scaled_down(SAME_AREA);
+    let across = scaled_down(IN_PROVINCE);
+    let growth = scaled_down(GROWTH);
     let october_across = across / 8;
     let october = [growth - october_across, october_across];
     let before = [same - october[0], across - october[1]];
@@ -304,9 +312,12 @@ fn as_printed(report: &Report) {
 fn as_in_the_fixture(report: &Report) {
     let fixture = published();
     let figure = |value: &Value| Figure { count: number(&value["count"]), fen: number(&value["fen"]) };
-    let (total, scope, usage) = (&fixture["total"], &fixture["scope"], &fixture["use"]);
+    let total = &fixture["total"];
+    let scope = &fixture["scope"];
+    let usage = &fixture["use"];
     let growth = figure(&fixture["growth_vs_prev"]);
-    let (same, across) = (figure(&scope["same_area"]), figure(&scope["province_cross_area"]));
+    let same = figure(&scope["same_area"]);
+    let across = figure(&scope["province_cross_area"]);
     for count in ["count_published", "count_sum_of_scopes"] {
         let total = Figure { count: number(&total[count]), fen: number(&total["fen"]) };
         assert_eq!(report.total.sum.count_in_yi(), total.count_in_yi());

@@ -12,7 +12,8 @@ fn send(stage: &mut Stage, request: &str, signature: &[u8]) -> (Answer, Transact
 }
 
 fn send_call(stage: &mut Stage, request: &str, signature: &[u8], call: Call) -> (Answer, Transaction) {
-    let (request, caller) = (stage.request(Some(request), stage.now.0), Caller::National);
+    let request = stage.request(Some(request), stage.now.0);
+    let caller = Caller::National;
     let transaction = Transaction { request, caller, not_after: None, signature: signature.to_vec(), call };
     let index = stage.state.position.index + 1;
     let answer = apply(&mut stage.state, At { index, stamp: stage.now }, std::slice::from_ref(&transaction));

@@ -112,7 +112,8 @@ fn the_first_moment_and_the_last() {
 
 #[test]
 fn the_next_six_o_clock() {
-    let (today, tomorrow) = (day(2026, 3, 31), day(2026, 4, 1));
+    let today = day(2026, 3, 31);
+    let tomorrow = day(2026, 4, 1);
     for (from, next) in [
         (at(today, 0, 0), at(today, 6, 0)),
         (Stamp(at(today, 6, 0).0 - 1), at(today, 6, 0)),

@@ -36,8 +36,10 @@ type Tally = (u8, u8, u8, Scope, Use, u128, u128, u64, u64);
 
 fn tallies(state: &State) -> Vec<Tally> {
     let all = state.tallies.iter().map(|(&(month, giving, using, scope, usage), record)| {
-        let (paid, refunded) = (record.paid.get(), record.refunded.get());
-        let (giving, using) = (giving.code(), using.code());
+        let paid = record.paid.get();
+        let refunded = record.refunded.get();
+        let giving = giving.code();
+        let using = using.code();
         (month.month, giving, using, scope, usage, paid, refunded, record.count, record.count_back)
     });
     let mut all: Vec<Tally> = all.collect();

@@ -37,7 +37,8 @@ impl FatalSignal {
 
     /// Runs a task that the node cannot do without. If it panics, a fault is reported.
     pub fn guard(&self, name: &'static str, task: impl Future<Output = ()> + Send + 'static) -> Task<()> {
-        let (fatal, task) = (self.clone(), AbortOnDrop(crate::spawn(task)));
+        let fatal = self.clone();
+        let task = AbortOnDrop(crate::spawn(task));
         crate::spawn(async move {
             if let Some(error) = task.panicked().await {
                 fatal.report(Fault::Stopped { reason: format!("{name}: {error}") });

@@ -389,7 +389,8 @@ mod tests {
     #[test]
     fn the_id_of_a_file_is_the_one_that_earlier_programs_have_stored() {
         let file = tempfile::tempfile().expect("a file");
-        let (id, about) = (file_id(&file).expect("an id"), file.metadata().expect("it is there"));
+        let id = file_id(&file).expect("an id");
+        let about = file.metadata().expect("it is there");
         assert!(is_same_file(&about.ino().to_string(), &id), "with musl: {id}");
         if let Ok(made) = about.created() {
             let made = made.duration_since(std::time::UNIX_EPOCH).expect("after 1970");

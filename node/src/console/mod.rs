@@ -136,7 +136,8 @@ fn sign_in(shared: &Shared, request: &Request) -> Response {
         let text = "This link was used before, or is too old. Get a new one: gongji console\n";
         return (StatusCode::FORBIDDEN, text).into_response();
     };
-    let (name, seconds) = (cookie(shared), listener::SESSION_TIME.as_secs());
+    let name = cookie(shared);
+    let seconds = listener::SESSION_TIME.as_secs();
     let cookie = format!("{name}={secret}; Path=/; Max-Age={seconds}; Secure; HttpOnly; SameSite=Strict");
     (StatusCode::SEE_OTHER, [("location", "/"), ("set-cookie", &cookie)]).into_response()
 }
@@ -153,7 +154,8 @@ fn identified(shared: &Shared, mut request: Request) -> Result<Request, (StatusC
         Identity::Anyone | Identity::Named(_) => return Ok(request),
         Identity::Nobody => {}
     }
-    let (origin, name) = (connection.origin, cookie(shared));
+    let origin = connection.origin;
+    let name = cookie(shared);
     let cookies = request.headers().get_all("cookie").iter().filter_map(|cookies| cookies.to_str().ok());
     let mut cookies = cookies.flat_map(|cookies| cookies.split("; ")).filter_map(|pair| pair.split_once('='));
     let secret = cookies.find(|(found, _)| *found == name).map(|(_, secret)| secret);

@@ -60,7 +60,8 @@ impl Second {
         *self.provinces.entry(payee).or_default() += 1;
         for leg in payment.legs.iter().filter(|leg| leg.area.province() != payee) {
             let (sum, payments) = self.flows.entry((leg.area.province(), payee)).or_default();
-            (*sum, *payments) = (sum.plus(leg.amount), *payments + 1);
+            *sum = sum.plus(leg.amount);
+            *payments = *payments + 1;
         }
     }
 }
@@ -95,7 +96,8 @@ impl Activity {
         counted.catch_up(state, from)?;
         let seconds = &counted.seconds;
         let by_second = (from..until).map(|second| seconds.get(&second).map_or(0, |second| second.payments));
-        let (mut provinces, mut flows) = (BTreeMap::new(), Flows::new());
+        let mut provinces = BTreeMap::new();
+        let mut flows = Flows::new();
         for (_, second) in seconds.range(until.saturating_sub(PROVINCE_SECONDS)..until) {
             for (province, payments) in &second.provinces {
                 *provinces.entry(*province).or_default() += payments;
@@ -104,7 +106,8 @@ impl Activity {
         for (_, second) in seconds.range(until.saturating_sub(FLOW_SECONDS)..until) {
             for (pair, (amount, payments)) in &second.flows {
                 let (sum, count) = flows.entry(*pair).or_default();
-                (*sum, *count) = (sum.and(*amount), *count + payments);
+                *sum = sum.and(*amount);
+                *count = *count + payments;
             }
         }
         Ok(RecentPayments { by_second: by_second.collect(), provinces, flows })

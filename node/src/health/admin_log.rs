@@ -49,7 +49,8 @@ impl Looks {
     /// Counts a look. Returns the words for it, if it needs a line.
     fn count(&mut self, period: u64, who: &str, whose: &str) -> Option<String> {
         if self.period != period {
-            (self.period, self.by_reader) = (period, HashMap::new());
+            self.period = period;
+            self.by_reader = HashMap::new();
         }
         let seen = self.by_reader.entry(who.to_owned()).or_default();
         if seen.len() > LOOKS_NAMED || !seen.insert(whose.to_owned()) {
@@ -170,7 +171,9 @@ fn days(folder: &Path) -> std::io::Result<Vec<PathBuf>> {
 pub fn read(data_dir: &Path) -> Result<(Vec<String>, Option<String>), Fault> {
     let folder = data_dir.join("trail");
     let failed = |source| Fault::io("read the admin log", &folder, source);
-    let (mut lines, mut broken, mut before) = (Vec::new(), None, None);
+    let mut lines = Vec::new();
+    let mut broken = None;
+    let mut before = None;
     for day in days(&folder).map_err(failed)? {
         let text = fs::read(&day).map_err(failed)?;
         for (number, line) in String::from_utf8_lossy(&text).lines().enumerate() {

@@ -161,7 +161,8 @@ pub(crate) fn margin(
     leader: Option<NodeId>,
 ) -> Margin {
     let verdicts = || voters.iter().filter_map(|voter| answers.get(voter).copied());
-    let (needed, reachable) = (voters.len() as i32 / 2 + 1, verdicts().count() as i32);
+    let needed = voters.len() as i32 / 2 + 1;
+    let reachable = verdicts().count() as i32;
     let unfit = verdicts().filter(|fitness| !counts(*fitness)).count() as i32;
     let spare = reachable - unfit - needed;
     let spare = match leader.and_then(|leader| answers.get(&leader)) {
@@ -223,7 +224,8 @@ mod tests {
 
     #[test]
     fn the_verdict_names_the_reason_that_explains_the_others() {
-        let (well, rest) = (Facts::default(), Waits::default());
+        let well = Facts::default();
+        let rest = Waits::default();
         for (facts, waits, expected) in [
             (well, rest, Fit),
             (Facts { is_removed: true, ..well }, Waits { answer: LONG, ..rest }, Fitness::Removed),

@@ -211,14 +211,16 @@ mod tests {
     }
 
     fn named(names: &[trust::Name], address: &str, connection: u64) -> Origin {
-        let (names, until) = (names.to_vec(), std::time::SystemTime::UNIX_EPOCH);
+        let names = names.to_vec();
+        let until = std::time::SystemTime::UNIX_EPOCH;
         origin(address, connection).of_holder(&trust::Holder { names, serial: String::new(), until })
     }
 
     #[test]
     fn certificates_count_where_there_are_any() {
         let budget = Budget::new(64);
-        let (hospital, pharmacy) = ([trust::Name::Platform], [trust::Name::Auditor]);
+        let hospital = [trust::Name::Platform];
+        let pharmacy = [trust::Name::Auditor];
         let from = |place: u64| named(&hospital, &format!("192.0.2.{}", place % 8), place);
         let took: Vec<Share> = (0..).map_while(|place| budget.take(from(place), 1)).collect();
         assert_eq!(took.len(), 32, "one certificate at eight addresses");
@@ -228,7 +230,8 @@ mod tests {
 
     #[test]
     fn a_rate_lets_somebody_be_ahead_for_a_while() {
-        let (rate, began) = (Rate::new(100), Instant::now());
+        let rate = Rate::new(100);
+        let began = Instant::now();
         let hospital = named(&[trust::Name::Platform], "192.0.2.1", 1);
         let take = |seconds: u64| rate.take(hospital, 100, began + Duration::from_secs(seconds));
         assert_eq!((0..20).filter(|_| take(0)).count(), 11);

@@ -79,7 +79,9 @@ impl LimitedRoutes {
     pub(crate) async fn read(&self, origin: Origin, mut body: Body) -> Result<Vec<u8>, Status> {
         let most = self.message_max;
         let read = async {
-            let (mut bytes, mut length, mut _share) = (Vec::new(), 0, None);
+            let mut bytes = Vec::new();
+            let mut length = 0;
+            let mut _share = None;
             while let Some(frame) = body.frame().await {
                 let Ok(more) = frame?.into_data() else { continue };
                 length += more.len();
@@ -160,8 +162,11 @@ impl Service<http::Request<Body>> for LimitedRoutes {
             let refused = status::status(Reason::Overloaded, "too many calls are open").into_http();
             return Box::pin(std::future::ready(Ok(refused)));
         };
-        let (messages, message_max) = (self.messages.clone(), self.message_max);
-        let (times, method, begun) = (self.times.clone(), request.uri().clone(), Instant::now());
+        let messages = self.messages.clone();
+        let message_max = self.message_max;
+        let times = self.times.clone();
+        let method = request.uri().clone();
+        let begun = Instant::now();
         let body = |body| RequestBody::new(body, origin, messages, message_max).limited();
         let answered = self.routes.call(request.map(body));
         Box::pin(async move {
@@ -226,7 +231,8 @@ impl FramePosition {
                 if self.headed == HEAD_BYTES {
                     let [_, length @ ..] = self.head;
                     self.length = u32::from_be_bytes(length) as usize;
-                    (self.left, self.headed) = (self.length, 0);
+                    self.left = self.length;
+                    self.headed = 0;
                     ended |= self.length == 0;
                 }
                 took
@@ -297,20 +303,23 @@ impl RequestBody {
             Ok(frame)
         });
         if frame.is_err() {
-            (self.share, self.due) = (None, None);
+            self.share = None;
+            self.due = None;
         }
         Some(frame)
     }
 
     fn pass(&mut self, bytes: &[u8]) -> Result<(), Status> {
         if self.position.pass(bytes) {
-            (self.share, self.due) = (None, None);
+            self.share = None;
+            self.due = None;
         }
         if self.position.is_between_messages() {
             return Ok(());
         }
         if self.position.left > 0 && self.share.is_none() {
-            let (length, most) = (self.position.length, self.message_max);
+            let length = self.position.length;
+            let most = self.message_max;
             if length > most {
                 let text = format!("the message is too large: {length} bytes, at most {most}");
                 return Err(status::status(Reason::MessageTooLarge, &text));
@@ -353,8 +362,8 @@ mod tests {
         let (sender, pieces) = mpsc::unbounded_channel();
         let pieces = tokio_stream::wrappers::UnboundedReceiverStream::new(pieces);
         let frames = pieces.map(|piece: Vec<u8>| Ok::<_, Status>(Frame::data(Bytes::from(piece))));
-        let (body, origin) =
-            (Body::new(StreamBody::new(frames)), Origin::new([192, 0, 2, 1].into(), connection));
+        let body = Body::new(StreamBody::new(frames));
+        let origin = Origin::new([192, 0, 2, 1].into(), connection);
         (sender, RequestBody::new(body, origin, messages.clone(), 1_000))
     }
 

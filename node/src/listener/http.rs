@@ -54,7 +54,8 @@ pub(crate) async fn serve<S, B>(
     let mut connections = pin!(connections.take_until(stop));
     while let Some(connection) = connections.next().await {
         // Only the connection's own task takes the lock. That costs less than a clone for each request.
-        let (info, service) = (connection.info.clone(), Mutex::new(service.clone()));
+        let info = connection.info.clone();
+        let service = Mutex::new(service.clone());
         let service = service_fn(move |request: http::Request<_>| {
             let mut request = request.map(Body::new);
             request.extensions_mut().insert(info.clone());

@@ -290,7 +290,9 @@ impl TlsIdentity {
                 config
             }
         };
-        let (keyring, ledger, audience) = (self.keyring.clone(), pair.ledger.clone(), self.audience);
+        let keyring = self.keyring.clone();
+        let ledger = pair.ledger.clone();
+        let audience = self.audience;
         Ok(async move {
             let first = timeout(OPENING_TIMEOUT, stream.peek(&mut [0])).await;
             if !matches!(first, Ok(Ok(1..))) {
@@ -364,8 +366,8 @@ impl Acceptor {
             stream.set_nodelay(true).ok();
             let opening = Some((0, Box::pin(tokio::time::sleep(OPENING_TIMEOUT))));
             let Some(tls) = &mut self.tls else {
-                let (stream, info) =
-                    (Either::Left(stream), ConnectionInfo { origin, identity: Identity::Anyone });
+                let stream = Either::Left(stream);
+                let info = ConnectionInfo { origin, identity: Identity::Anyone };
                 return Connection { stream, is_http2: false, info, opening, _share: share };
             };
             let handshake = tls.handshake(stream, &self.admin_log);
@@ -395,8 +397,8 @@ mod tests {
     /// The connections at a port, and its address.
     async fn listening() -> (SocketAddr, BoxStream<'static, Connection>) {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
-        let (address, dir) =
-            (listener.local_addr().expect("an address"), tempfile::tempdir().expect("a folder"));
+        let address = listener.local_addr().expect("an address");
+        let dir = tempfile::tempdir().expect("a folder");
         let admin_log = Arc::new(AdminLog::open(dir.path()));
         (address, connections(listener, "tests", 16, None, admin_log).boxed())
     }

@@ -56,7 +56,8 @@ impl Sessions {
         let mut open = self.open.lock();
         // Their shares return to the budget first.
         open.retain(|_, session| session.is_valid(&keys));
-        let (share, until) = (self.budget.take(origin, 1)?, clock::time_of_day() + LINK_TIME);
+        let share = self.budget.take(origin, 1)?;
+        let until = clock::time_of_day() + LINK_TIME;
         let secret = hex(&random_secret());
         open.insert(secret.clone(), Session { is_link: true, holder, until, keys, _share: share });
         Some(secret)
@@ -66,8 +67,10 @@ impl Sessions {
     pub(crate) fn sign_in(&self, link: &str, keys: &Arc<Keys>) -> Option<String> {
         let mut open = self.open.lock();
         open.get(link).filter(|session| session.is_link && session.is_valid(keys))?;
-        let (secret, mut session) = (hex(&random_secret()), open.remove(link)?);
-        (session.is_link, session.until) = (false, clock::time_of_day() + SESSION_TIME);
+        let secret = hex(&random_secret());
+        let mut session = open.remove(link)?;
+        session.is_link = false;
+        session.until = clock::time_of_day() + SESSION_TIME;
         open.insert(secret.clone(), session);
         Some(secret)
     }

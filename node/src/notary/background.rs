@@ -31,10 +31,12 @@ impl Background {
         work: impl Fn() -> T + Send + Sync + 'static,
         wanted: impl Future<Output = ()>,
     ) -> Result<T, TaskError> {
-        let (work, mut wanted) = (Arc::new(work), std::pin::pin!(wanted));
+        let work = Arc::new(work);
+        let mut wanted = std::pin::pin!(wanted);
         if wanted.as_mut().now_or_never().is_none() {
             // A job that waits must not keep the state of a node that stops.
-            let (weak, (reply, done)) = (Arc::downgrade(&work), oneshot::channel());
+            let weak = Arc::downgrade(&work);
+            let (reply, done) = oneshot::channel();
             // Nobody may need the result any more.
             self.0
                 .offer(Box::new(move || _ = weak.upgrade().map(|work| work()).map(|done| reply.send(done))));
@@ -68,7 +70,8 @@ mod tests {
 
     #[tokio::test]
     async fn wanted_work_does_not_wait_for_a_thread_that_gets_no_time() {
-        let (background, end) = (Background::start().expect("a thread"), Arc::new(Barrier::new(2)));
+        let background = Background::start().expect("a thread");
+        let end = Arc::new(Barrier::new(2));
         let (begins, mut begun) = tokio::sync::mpsc::unbounded_channel();
         let stuck = end.clone();
         let work = move || {

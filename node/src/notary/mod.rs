@@ -215,7 +215,8 @@ impl Notary {
                 files.clear().map_err(io)?;
             }
         }
-        let (seed, secret) = (secret, WitnessSecret::new(&origin, self.node, &secret));
+        let seed = secret;
+        let secret = WitnessSecret::new(&origin, self.node, &secret);
         let own = |signed| OwnHead { signed, key: secret.key().to_string() };
         if signed.clone().map(own).is_some_and(|own| compare(self.node, &own, &own) == Comparison::Unsigned) {
             let damage = Fault::corrupt(
@@ -260,7 +261,8 @@ impl Notary {
             Ok::<_, Fault>((tree.first, tree.files.size(), signed))
         });
         let (first, size, signed) = opened.await??;
-        let (state, next) = (self.state.clone(), first + size);
+        let state = self.state.clone();
+        let next = first + size;
         let page =
             self.background.run(move || state.journal_read(next, PAGE_BYTES), self.wanted(next)).await??;
         if let Some((_, last)) = page.missing {
@@ -287,7 +289,8 @@ impl Notary {
     /// Checks the seals of entries from this log index on, from which this node has signed nothing yet. Older ones were
     /// checked before, and their authorities may be gone when a damaged tree is built again.
     fn seal_check(&self, unsigned_from: u64) -> impl Fn(&JournalRecord) -> Result<(), Fault> + use<> {
-        let (seals, found) = (self.seals.clone(), self.unsealed.clone());
+        let seals = self.seals.clone();
+        let found = self.unsealed.clone();
         move |record| {
             let content = entry::content(record)?;
             let seals = seals.as_ref().filter(|_| record.index >= unsigned_from);
@@ -326,7 +329,9 @@ impl Notary {
                 ours => ours.map_err(io)?,
             };
             if ours != head.root {
-                let (ours, signed, size) = (hex(&ours[..8]), hex(&head.root[..8]), head.size);
+                let ours = hex(&ours[..8]);
+                let signed = hex(&head.root[..8]);
+                let size = head.size;
                 let what = format!(
                     "the journal leads to {ours} after {size} entries, but this node has signed {signed}"
                 );
@@ -361,7 +366,9 @@ impl Notary {
         entry: &EntryLeaf,
         head: &TreeHead,
     ) -> Result<Option<(u64, Vec<TreeHash>)>, Fault> {
-        let (index, hash, head) = (entry.index, entry.hash(), head.clone());
+        let index = entry.index;
+        let hash = entry.hash();
+        let head = head.clone();
         self.with_tree(move |tree, notary| {
             let leaf = index - tree.first;
             let io = |e| Fault::io("read tree", &notary.dir, e);

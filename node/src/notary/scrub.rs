@@ -14,7 +14,9 @@ impl Notary {
     /// read, and the next tile.
     pub(crate) async fn scrub(self: &Arc<Self>, first: Tile) -> Result<(u64, Option<Tile>), Fault> {
         let scrubbed = self.with_tree(move |tree, notary| {
-            let (io, mut next, mut read) = (|e| Fault::io("read tree", &notary.dir, e), Some(first), 0);
+            let io = |e| Fault::io("read tree", &notary.dir, e);
+            let mut next = Some(first);
+            let mut read = 0;
             for _ in 0..TILES {
                 let Some(tile) = next else { break };
                 let Some(bytes) = tree.files.check(tile).map_err(io)? else {
@@ -25,7 +27,8 @@ impl Notary {
                     notary.state.repaired(&damage, "the tree is built again");
                     return Ok(None);
                 };
-                (read, next) = (read + bytes, tree.files.after(tile));
+                read = read + bytes;
+                next = tree.files.after(tile);
             }
             let key = (notary.state.dir().join(SECRET), tree.seed.to_vec());
             let head =

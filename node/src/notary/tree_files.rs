@@ -65,7 +65,8 @@ impl Level {
         self.file.set_len(length.min(first * 32))?;
         self.file.write_all_at(last.as_flattened(), first * 32)?;
         self.file.set_len(count * 32)?;
-        (self.count, self.last) = (count, last);
+        self.count = count;
+        self.last = last;
         Ok(())
     }
 
@@ -136,7 +137,8 @@ impl TreeFiles {
     /// Compares a tile with its hash in the next level, or with memory if it is not full. Returns its size, or none if
     /// they differ.
     pub(super) fn check(&self, (level, tile): Tile) -> io::Result<Option<u64>> {
-        let (ours, first) = (&self.levels[level], tile * TILE as u64);
+        let ours = &self.levels[level];
+        let first = tile * TILE as u64;
         let count = ours.count.saturating_sub(first).min(TILE as u64) as usize;
         let is_whole = ours.read(first, count).and_then(|hashes| match count {
             0 => Ok(true),
@@ -175,7 +177,8 @@ impl Subtrees for TreeFiles {
     type Error = io::Error;
 
     fn subtree(&self, height: u32, place: u64) -> io::Result<TreeHash> {
-        let (level, height) = (height as usize / 8, height % 8);
+        let level = height as usize / 8;
+        let height = height % 8;
         let hashes = self.levels[level].read(place << height, 1 << height)?;
         let Ok(hash) = tree::root(&hashes[..], hashes.len() as u64);
         Ok(hash)
@@ -202,7 +205,8 @@ impl Subtrees for Ends<'_> {
     type Error = std::convert::Infallible;
 
     fn subtree(&self, height: u32, place: u64) -> Result<TreeHash, Self::Error> {
-        let (level, height) = (height as usize / 8, height % 8);
+        let level = height as usize / 8;
+        let height = height % 8;
         // The complete subtrees of a root lie behind the last full tile of their level.
         let before = (self.size >> (8 * level)) / TILE as u64 * TILE as u64;
         let first = ((place << height) - before) as usize;
@@ -241,7 +245,8 @@ mod tests {
 
     #[test]
     fn a_tree_continues_without_its_oldest_leaves() {
-        let (old, new) = (tempfile::tempdir().expect("a folder"), tempfile::tempdir().expect("a folder"));
+        let old = tempfile::tempdir().expect("a folder");
+        let new = tempfile::tempdir().expect("a folder");
         let leaves = leaves(140_000);
         let mut whole = TreeFiles::open(old.path()).expect("opened");
         whole.add(&leaves).expect("written");

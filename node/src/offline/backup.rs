@@ -132,7 +132,8 @@ pub fn archive_name(head: &ArchiveHead) -> String {
 /// Reads the cluster and the indexes from an archive's file name. The rest of the head stays empty.
 fn named(path: &Path) -> Option<ArchiveHead> {
     let mut parts = path.file_name()?.to_str()?.strip_suffix(ARCHIVE)?.rsplitn(3, '-');
-    let (until, from) = (parts.next()?.parse().ok()?, parts.next()?.parse().ok()?);
+    let until = parts.next()?.parse().ok()?;
+    let from = parts.next()?.parse().ok()?;
     Some(ArchiveHead { cluster: parts.next()?.into(), from, until, ..ArchiveHead::default() })
 }
 
@@ -300,7 +301,8 @@ fn clear(dir: &Path) {
 
 /// Turns a directory with a state into the data directory of a new cluster's first node.
 fn found(founder: &Founder, data_dir: &DataDir, state: State, last: LogId) -> Result<Founded, Fault> {
-    let (now, node) = (clock::now(), founder.node);
+    let now = clock::now();
+    let node = founder.node;
     let cluster = restores::cluster_of(now, last.index);
     let ledger_time = state.applied().time;
     let index = beginning(last.index, now)?;

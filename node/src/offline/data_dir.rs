@@ -126,7 +126,8 @@ impl DataDir {
             files::sync_dir(parent)?;
         }
         keep_private(&path.canonicalize().unwrap_or_else(|_| path.to_path_buf()));
-        let (instance, cluster) = (platform::random_id(), Mutex::new(None));
+        let instance = platform::random_id();
+        let cluster = Mutex::new(None);
         Ok(DataDir { path: path.to_path_buf(), node, instance, cluster, _lock: lock })
     }
 
@@ -268,7 +269,8 @@ fn lock(path: &Path) -> Result<File, Fault> {
 
 fn read_version(path: &Path) -> Result<Option<Version>, Fault> {
     let read = || -> io::Result<(Vec<u8>, String)> {
-        let (mut file, mut bytes) = (File::open(path)?, Vec::new());
+        let mut file = File::open(path)?;
+        let mut bytes = Vec::new();
         file.read_to_end(&mut bytes)?;
         Ok((bytes, platform::file_id(&file)?))
     };

@@ -90,7 +90,8 @@ impl Lanes {
 
     /// Admits a message unless its lane is full. A lane that has any room takes a message of any length.
     pub(super) fn admit(&self, lane: Lane, count: usize) -> Option<Admission> {
-        let (mut loads, at) = (self.0.lock(), Instant::now());
+        let mut loads = self.0.lock();
+        let at = Instant::now();
         if loads.held[lane as usize] >= loads.room[lane as usize] {
             return None;
         }
@@ -135,7 +136,8 @@ impl Admission {
 
     /// Learns from the time that the message has taken to be decided.
     pub(super) fn decided(&self) {
-        let (mut loads, took) = (self.lanes.0.lock(), self.at.elapsed());
+        let mut loads = self.lanes.0.lock();
+        let took = self.at.elapsed();
         // No message is faster than a lone one. One slow lone message may be chance.
         let lone = match loads.lone {
             Some(lone) if took > lone && self.is_lone => lone + (took - lone) / 8,
@@ -184,7 +186,8 @@ mod tests {
 
     /// Offers messages of 1000 without end to a node that needs this long for each. Returns the last one's wait.
     async fn wait_under_overload(lanes: &Lanes, each: Duration) -> Duration {
-        let (mut queue, mut waited) = (VecDeque::new(), Duration::ZERO);
+        let mut queue = VecDeque::new();
+        let mut waited = Duration::ZERO;
         for _ in 0..500 {
             queue.extend(std::iter::from_fn(|| lanes.admit(Lane::Bulk, 1_000)));
             advance(each).await;

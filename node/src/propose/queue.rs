@@ -126,7 +126,8 @@ pub(super) struct Batcher {
 impl Batcher {
     /// Runs until the node stops.
     pub(super) async fn run(mut self, forwarder: Arc<Forwarder>, lanes: Lanes) {
-        let (lane, in_flight) = (self.lane, Arc::new(Semaphore::new(IN_FLIGHT_MAX)));
+        let lane = self.lane;
+        let in_flight = Arc::new(Semaphore::new(IN_FLIGHT_MAX));
         // The leader shortens what other nodes forward.
         let most = || if forwarder.consensus.leads() { lanes.entry_max(lane) } else { BATCH_MAX };
         loop {
@@ -170,7 +171,8 @@ impl Batcher {
         tokio::task::yield_now().await;
         let Submission { content, mut bytes, forwarded, waiter } = first;
         let mut group = Group { lane: self.lane, content, forwarded, waiters: vec![waiter] };
-        let (most, mut passed) = (most(), Vec::new());
+        let most = most();
+        let mut passed = Vec::new();
         while passed.len() < BATCH_MAX
             && let Some(next) = self.take_waiting()
         {

@@ -69,7 +69,8 @@ impl Arrival {
         let Progress { total, first, last } =
             (*self.progress.lock()).filter(|known| known.last.1.elapsed() < SILENCE_MAX)?;
         let percent = last.0 * 100 / total.max(1);
-        let (came, took) = (last.0 - first.0, last.1.duration_since(first.1));
+        let came = last.0 - first.0;
+        let took = last.1.duration_since(first.1);
         Some(match came {
             _ if last.0 == total => READ.into(),
             0 => format!("a copy of the ledger arrives: {percent} %"),

@@ -26,13 +26,15 @@ pub(super) struct ClusterEvents {
 
 impl ClusterEvents {
     pub fn new(node: NodeId, silence: Duration) -> ClusterEvents {
-        let (silent, looked) = (BTreeSet::new(), Instant::now());
+        let silent = BTreeSet::new();
+        let looked = Instant::now();
         ClusterEvents { node, silence, leader: None, members: None, silent, leads_since: None, looked }
     }
 
     /// Logs the changes since the last call.
     pub fn log_changes(&mut self, metrics: &RaftMetrics<TypeConfig>) {
-        let (term, leader) = (metrics.current_term, metrics.current_leader);
+        let term = metrics.current_term;
+        let leader = metrics.current_leader;
         if self.leader.replace((term, leader)) != Some((term, leader)) {
             self.silent.clear();
             self.leads_since = (leader == Some(self.node)).then(Instant::now);

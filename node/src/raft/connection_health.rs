@@ -160,7 +160,8 @@ mod tests {
     fn one_kind_of_call_that_is_broken_ends_a_connection_on_which_others_succeed() {
         let health = ConnectionHealth::new();
         let connected_at = health.0.lock().connected_at;
-        let (soon, later) = (connected_at + SILENCE_MAX / 2, connected_at + SILENCE_MAX * 2);
+        let soon = connected_at + SILENCE_MAX / 2;
+        let later = connected_at + SILENCE_MAX * 2;
         health.request_sent();
         health.response_ended(Some(Code::Ok));
         assert!(!health.is_unhealthy(later), "all is well");

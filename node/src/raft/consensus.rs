@@ -168,7 +168,8 @@ impl Consensus {
         running.map_err(|fatal| cause(&log, &state, &fatal))?;
         pool.watch_membership(raft.server_metrics());
         let clocks = Arc::new(Clocks::new(clock));
-        let (election, removed) = (settings.election, watch::Sender::new(false));
+        let election = settings.election;
+        let removed = watch::Sender::new(false);
         let (floor, pace, purge_early, elects, stream_ended, calls) = Default::default();
         Ok(Consensus {
             node,

@@ -104,7 +104,8 @@ impl Deliveries {
 
     /// Records that a node asks for a snapshot by itself. Returns the list of its pages.
     pub(crate) fn lend(&self, to: NodeId, snapshot: Snapshot) -> Result<Vec<u8>, Fault> {
-        let (mut parcel, mut list) = (Parcel::open(snapshot, true)?, Vec::new());
+        let mut parcel = Parcel::open(snapshot, true)?;
+        let mut list = Vec::new();
         parcel.file.read_to_end(&mut list).map_err(|e| Fault::io("read file", &parcel.snapshot.path, e))?;
         self.snapshot(to, &Arc::new(parcel));
         Ok(list)
@@ -129,10 +130,12 @@ impl Deliveries {
 
     /// Records that a node takes a snapshot.
     pub(super) fn snapshot(&self, to: NodeId, parcel: &Arc<Parcel>) {
-        let (mut open, new) = (self.open.lock(), Arc::downgrade(parcel));
+        let mut open = self.open.lock();
+        let new = Arc::downgrade(parcel);
         open.retain(|known| known.strong_count() > 0 && !known.ptr_eq(&new));
         open.push(new);
-        let (has, at) = (parcel.snapshot.applied.index(), Instant::now());
+        let has = parcel.snapshot.applied.index();
+        let at = Instant::now();
         self.all.lock().insert(to, Delivery { has, snapshot: Some(parcel.clone()), at });
     }
 

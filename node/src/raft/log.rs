@@ -107,7 +107,9 @@ impl LogStore {
         vote.compare(dir, log.log_state().vote().map(|vote| vote.0))?;
         let progress = Arc::new(LogProgress::default());
         *progress.promise.lock() = promise_of(&log);
-        let (log, folder, sync_times) = (Arc::new(RwLock::new(log)), Arc::from(dir), histogram());
+        let log = Arc::new(RwLock::new(log));
+        let folder = Arc::from(dir);
+        let sync_times = histogram();
         Ok(LogStore { log, folder, vote, sync_times, progress, pages: Arc::default(), fault: Arc::default() })
     }
 
@@ -243,7 +245,8 @@ impl RaftLogReader<TypeConfig> for LogStore {
     /// still ask for it. Entries after a gap would stop the followers.
     async fn limited_get_log_entries(&mut self, from: u64, until: u64) -> Result<Vec<Entry>, io::Error> {
         let log = self.log.read();
-        let (mut entries, mut bytes) = (Vec::new(), 0);
+        let mut entries = Vec::new();
+        let mut bytes = 0;
         for read in log.read(from, until) {
             let (id, payload) = self.noted(read)?;
             if id.0.index != from + entries.len() as u64 {
@@ -319,8 +322,10 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         let entries = entries.into_iter().inspect(|entry| bytes += types::entry_size(entry));
         let entries = entries.map(|entry| with_batch(entry, Batch::lean));
         log.append(entries.map(|entry| (StoredLogId(types::mark(&entry.log_id())), StoredEntry(entry))))?;
-        let (sync_times, begun) = (self.sync_times.clone(), Instant::now());
-        let (pages, folder) = (self.pages.clone(), self.folder.clone());
+        let sync_times = self.sync_times.clone();
+        let begun = Instant::now();
+        let pages = self.pages.clone();
+        let folder = self.folder.clone();
         let on_flushed = move |result| {
             sync_times.observe(begun.elapsed().as_secs_f64());
             done.io_completed(result);

@@ -111,7 +111,8 @@ impl Encode for StoredVote {
 
 impl Decode for StoredVote {
     fn decode<R: io::Read>(mut from: R) -> io::Result<Self> {
-        let (term, node) = (read_u64(&mut from)?, read_u64(&mut from)?);
+        let term = read_u64(&mut from)?;
+        let node = read_u64(&mut from)?;
         let mut flag = [0];
         from.read_exact(&mut flag)?;
         match flag[0] {

@@ -101,7 +101,8 @@ impl PeerNetwork {
         request: &AppendEntriesRequest<TypeConfig>,
         option: &RPCOption,
     ) -> Result<StreamAppendResult<TypeConfig>, RpcError> {
-        let (header, body) = (self.header(), write_append(request));
+        let header = self.header();
+        let body = write_append(request);
         let mut client = self.client(TrafficClass::Control)?;
         let message = proto::v1::AppendRequest { header, body };
         let body = ask(option.hard_ttl(), client.append(message)).await?.body;
@@ -131,7 +132,8 @@ impl PeerNetwork {
             last: request.last_log_id.as_ref().map(types::mark),
             transfer: request.leadership_transfer,
         };
-        let (header, body) = (self.header(), Bytes::from(codec::encode(&asked)));
+        let header = self.header();
+        let body = Bytes::from(codec::encode(&asked));
         let mut client = self.client(TrafficClass::Control)?;
         let body = if pre {
             ask(option.hard_ttl(), client.pre_vote(proto::v1::PreVoteRequest { header, body })).await?.body
@@ -161,7 +163,8 @@ impl PeerNetwork {
             name.clone_from(&snapshot.id);
             answer = offset_of(&name).await?;
         }
-        let (known, snapshot) = (self.pool.deliveries.parcel(&snapshot.id, by_parts), snapshot.clone());
+        let known = self.pool.deliveries.parcel(&snapshot.id, by_parts);
+        let snapshot = snapshot.clone();
         let open = move || known.map_or_else(|| Parcel::open(snapshot, by_parts).map(Arc::new), Ok);
         let parcel = platform::blocking(open).await.map_err(|e| failed(&e))?;
         let parcel = parcel.inspect_err(|_| self.pool.deliveries.doubt()).map_err(|fault| failed(&fault))?;
@@ -176,7 +179,9 @@ impl PeerNetwork {
         let (parcel, name, offset) = self.parcel(&snapshot).await?;
         self.pool.deliveries.snapshot(self.to, &parcel);
         let mut client = self.client(TrafficClass::Snapshot)?;
-        let (header, total, term) = (self.header(), parcel.bytes, vote.leader_id.term);
+        let header = self.header();
+        let total = parcel.bytes;
+        let term = vote.leader_id.term;
         let mut members = Bytes::from(codec::encode(&self.pool.members()));
         let body = Bytes::from(codec::encode(&VoteBytes::from(&vote)));
         let (sender, pieces) = tokio::sync::mpsc::channel(4);
@@ -185,7 +190,8 @@ impl PeerNetwork {
         let reading = async move {
             let mut at = offset.min(total);
             loop {
-                let (parcel, length) = (parcel.clone(), SNAPSHOT_CHUNK.min((total - at) as usize));
+                let parcel = parcel.clone();
+                let length = SNAPSHOT_CHUNK.min((total - at) as usize);
                 let read = platform::blocking(move || {
                     let mut chunk = vec![0; length];
                     parcel.file.read_exact_at(&mut chunk, at).map(|()| chunk)
@@ -333,7 +339,8 @@ impl RaftNetworkV2<TypeConfig> for PeerNetwork {
             to: *request.to_node_id(),
             last: request.last_log_id().map(types::mark),
         };
-        let (header, body) = (self.header(), Bytes::from(codec::encode(&asked)));
+        let header = self.header();
+        let body = Bytes::from(codec::encode(&asked));
         let mut client = self.client(TrafficClass::Control)?;
         let message = proto::v1::TransferLeaderRequest { header, body };
         let body = ask(option.hard_ttl(), client.transfer_leader(message)).await?.body;
@@ -406,7 +413,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_stream_that_nobody_reads_ends_and_leaves_openrafts_lock() {
-        let (folder, stuck) = (tempfile::tempdir().expect("a folder"), Arc::new(Stuck::default()));
+        let folder = tempfile::tempdir().expect("a folder");
+        let stuck = Arc::new(Stuck::default());
         let mut link = link(folder.path(), stuck.clone()).await;
         // openraft holds a lock while it waits for the next entry, and needs it for the next stream.
         let lock = Arc::new(tokio::sync::Mutex::new(()));
@@ -426,7 +434,8 @@ mod tests {
 
     #[tokio::test]
     async fn heartbeats_do_not_wait_behind_entries() {
-        let (folder, nowhere) = (tempfile::tempdir().expect("a folder"), Arc::new(Nowhere::default()));
+        let folder = tempfile::tempdir().expect("a folder");
+        let nowhere = Arc::new(Nowhere::default());
         let mut link = link(folder.path(), nowhere.clone()).await;
         // openraft's heartbeats and replication use these kinds of streams.
         let heartbeat = Box::pin(futures::stream::once(async move { request() }));

@@ -44,9 +44,11 @@ impl Consensus {
         requests: impl Stream<Item = bytes::Bytes> + Send + 'static,
     ) -> impl Stream<Item = Result<Vec<u8>, Status>> + Send + 'static {
         let refused = Arc::new(parking_lot::Mutex::new(None));
-        let (consensus, refuse) = (self.clone(), refused.clone());
+        let consensus = self.clone();
+        let refuse = refused.clone();
         let requests = requests.scan(EndNotice(self.stream_ended.clone()), move |_, bytes| {
-            let (consensus, refuse) = (consensus.clone(), refuse.clone());
+            let consensus = consensus.clone();
+            let refuse = refuse.clone();
             async move {
                 let request = consensus.read_append(&bytes).await;
                 request.map_err(|error| *refuse.lock() = Some(Status::from(error))).ok()
@@ -74,7 +76,8 @@ impl Consensus {
     /// Answers a single append request, such as a heartbeat.
     pub async fn on_append(&self, body: &[u8]) -> Result<Vec<u8>, Status> {
         let request = self.read_append(body).await?;
-        let (prev, last) = (request.prev_log_id, request.entries.last().map(|entry| entry.log_id));
+        let prev = request.prev_log_id;
+        let last = request.entries.last().map(|entry| entry.log_id);
         let reply = self.raft.append_entries(request).await.map_err(stopped)?;
         Ok(codec::encode(&AppendResponseBody::of(reply.into_stream_result(prev, last.or(prev)))))
     }

@@ -103,7 +103,8 @@ impl Salvage {
     pub fn read(dir: &Path) -> Result<Salvage, Fault> {
         let (earlier, run, vote) = Default::default();
         let mut salvage = Salvage { dir: dir.to_path_buf(), earlier, run, vote, is_torn: false };
-        let (found, mut end) = (log_files(dir)?, None);
+        let found = log_files(dir)?;
+        let mut end = None;
         for (number, (begin, path)) in found.iter().enumerate() {
             let bytes = std::fs::read(path).map_err(|e| Fault::io("read the Raft log", path, e))?;
             if end.replace(begin + bytes.len() as u64).is_some_and(|end| end != *begin) {
@@ -115,7 +116,8 @@ impl Salvage {
     }
 
     fn read_file(&mut self, bytes: &[u8], file: Arc<Path>, is_last: bool) {
-        let (mut at, mut is_lost) = (0, false);
+        let mut at = 0;
+        let mut is_lost = false;
         while at < bytes.len() {
             let mut rest = &bytes[at..];
             // Each record begins with a small number.
@@ -123,7 +125,8 @@ impl Salvage {
             match may_be.then(|| Record::decode(&mut rest)) {
                 Some(Ok(record)) => {
                     self.take(record, &file, at as u64);
-                    (at, is_lost) = (bytes.len() - rest.len(), false);
+                    at = bytes.len() - rest.len();
+                    is_lost = false;
                 }
                 Some(Err(error)) if !is_lost => {
                     let is_cut = error.kind() == io::ErrorKind::UnexpectedEof;
@@ -133,7 +136,8 @@ impl Salvage {
                         return;
                     }
                     self.end_run();
-                    (at, is_lost) = (at + 1, true);
+                    at = at + 1;
+                    is_lost = true;
                 }
                 _ => at += 1,
             }
@@ -159,7 +163,8 @@ impl Salvage {
                 run.entries.insert(id.index, Placed { id, file: file.clone(), at });
             }
             WALRecord::Action(RaftLogAction::TruncateAfter(last)) => {
-                let (last, index) = (last.map(|id| id.0), |id: Option<LogId>| id.map(|id| id.index));
+                let last = last.map(|id| id.0);
+                let index = |id: Option<LogId>| id.map(|id| id.index);
                 run.entries.split_off(&last.map_or(0, |last| last.index + 1));
                 run.anchor = Some(run.anchor.filter(|anchor| index(*anchor) < index(last)).unwrap_or(last));
             }
@@ -225,7 +230,8 @@ impl Salvage {
         let failed = |e| Fault::io("write the Raft log", &new, e);
         let vote = self.vote().ok_or_else(|| failed(io::Error::other("the copy of the vote is gone")))?;
         let leader = behind.map(|id| VoteBytes { term: id.term, node: id.node, committed: false });
-        let (run, next) = (&self.run, behind.map_or(0, |id| id.index + 1));
+        let run = &self.run;
+        let next = behind.map_or(0, |id| id.index + 1);
         let ours = behind.and_then(|id| run.entries.get(&id.index)).map(|placed| placed.id);
         // With another entry in the place of the applied one, all later ones are overruled.
         let continues = run.anchor.is_some_and(|anchor| ours.or(anchor) == behind);

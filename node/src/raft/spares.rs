@@ -49,7 +49,8 @@ impl ConnectionPool {
         let others = members.iter().filter(|(node, _)| **node != self.node());
         let mut asked = FuturesUnordered::new();
         for (node, member) in others {
-            let (header, wanted) = (Some(self.header(*node, member)), wanted.clone());
+            let header = Some(self.header(*node, member));
+            let wanted = wanted.clone();
             asked.push(async move {
                 let mut client = self.client(*node, member, TrafficClass::Snapshot).ok()?;
                 let answer = client.get_parts(pb::GetPartsRequest { header, wanted, most_bytes: 1 }).await;

@@ -106,7 +106,8 @@ impl Service<GrpcRequest> for PeerChannel {
             PeerChannel::Connected(channel, health) => {
                 let streams = request.uri().path().ends_with("/AppendStream");
                 let request = request.map(|body| monitored(body, health, BodyKind::Request));
-                let (call, health) = (channel.call(request), health.clone());
+                let call = channel.call(request);
+                let health = health.clone();
                 Box::pin(async move {
                     let response = call.await.map_err(StdError::from)?;
                     let status = status_in(response.headers());

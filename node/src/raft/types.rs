@@ -194,7 +194,8 @@ impl Register {
 
 /// Creates the register of a cluster with one voter. `log` is the entry that it stands for.
 pub(crate) fn founding(log: LogId, node: NodeId, member: Member) -> Vec<u8> {
-    let (configs, members) = (vec![BTreeSet::from([node])], BTreeMap::from([(node, member)]));
+    let configs = vec![BTreeSet::from([node])];
+    let members = BTreeMap::from([(node, member)]);
     codec::encode(&Register::default().next(MembershipBytes { log: Some(log), configs, members }))
 }
 
@@ -279,7 +280,9 @@ pub(super) fn read_entry(mut from: impl std::io::Read) -> std::io::Result<Entry>
     let mut prefix = [0; 12];
     from.read_exact(&mut prefix)?;
     let word = |at: usize| u32::from_le_bytes(prefix[at..at + 4].try_into().expect("four bytes"));
-    let (length, complement, crc) = (word(0), word(4), word(8));
+    let length = word(0);
+    let complement = word(4);
+    let crc = word(8);
     if length != !complement || length as usize > HEAD_MAX {
         return Err(bad("a log entry", "its head's length is damaged").into());
     }

@@ -34,7 +34,8 @@ impl VoteCopy {
         let known = self.read()?;
         // None is less than any vote.
         if known > found {
-            let (place, copy) = (log.display(), self.path.display());
+            let place = log.display();
+            let copy = self.path.display();
             let what = format!(
                 "the vote in the Raft log is older than the one in {copy}: the end of the log is lost"
             );
@@ -68,7 +69,8 @@ impl VoteCopy {
     pub(super) fn read(&self) -> Result<Option<VoteBytes>, Fault> {
         let Some(bytes) = files::read(&self.path)? else { return Ok(None) };
         decode(&bytes).map(Some).map_err(|what| {
-            let (place, aside) = (self.path.display(), self.path.with_file_name("quarantine"));
+            let place = self.path.display();
+            let aside = self.path.with_file_name("quarantine");
             let hint = format!("mv {place} {}/; start again: the log has the vote, too", aside.display());
             Fault::corrupt(place, what, hint)
         })

@@ -120,7 +120,9 @@ mod tests {
     /// time for an answer, once the window had its time to fit.
     async fn slowest_answer(rate: f64, mut left: usize) -> Duration {
         let window = Window::default();
-        let (mut slowest, mut free, whole) = (Duration::ZERO, Instant::now(), left);
+        let mut slowest = Duration::ZERO;
+        let mut free = Instant::now();
+        let whole = left;
         let mut due = VecDeque::new();
         while left > 0 {
             let bytes = window.message_bytes().min(left);

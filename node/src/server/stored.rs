@@ -59,10 +59,8 @@ impl Stored {
         pool: &ConnectionPool,
     ) -> Result<Stored, Fault> {
         let state = StateSettings { cluster: data_dir.cluster(), ..state.clone() };
-        let (opener, mut repairs) = (
-            Opener { dir: data_dir.path.clone(), node: data_dir.node, state, log },
-            Vec::<(Fault, &str)>::new(),
-        );
+        let opener = Opener { dir: data_dir.path.clone(), node: data_dir.node, state, log };
+        let mut repairs = Vec::<(Fault, &str)>::new();
         loop {
             let ours = opener.clone();
             match platform::blocking(move || ours.open()).await?? {
@@ -76,8 +74,8 @@ impl Stored {
                 Opened::Mended(damage, how) => repairs.push((damage, how)),
                 Opened::Lacking(damage, ..) if data_dir.is_removed() => return Err(alone(damage)),
                 Opened::Lacking(damage, log, members) => {
-                    let (collected, ours) =
-                        (opener.collect(&damage, log.needs(), &members, pool).await?, opener.clone());
+                    let collected = opener.collect(&damage, log.needs(), &members, pool).await?;
+                    let ours = opener.clone();
                     platform::blocking(move || ours.install(&collected, &log)).await??;
                     repairs.push((damage, "mended with the snapshot of another node"));
                 }
@@ -142,7 +140,8 @@ impl Opener {
 
     /// Checks that the log and the state belong together. Returns damage that a snapshot can mend.
     fn compare(&self, state: &State, log: &LogStore) -> Result<Option<Fault>, Fault> {
-        let (purged, applied) = (log.purged(), state.applied().index());
+        let purged = log.purged();
+        let applied = state.applied().index();
         if applied > 0 && !log.has_voted() {
             let what = format!(
                 "the state is at entry {applied}, but the log has no vote: it is not the log of this state"

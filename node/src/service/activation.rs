@@ -33,7 +33,8 @@ impl Shared {
         }
         self.fresh(None).await.map_err(|_| Reason::NoLeader)?;
         let in_force = self.state.reader().map_err(|_| Reason::NodeUnwell)?.rule_level();
-        let (now, mut oldest) = (self.consensus.now().await, None);
+        let now = self.consensus.now().await;
+        let mut oldest = None;
         let mut all = Vec::with_capacity(transactions.len());
         for asked in transactions {
             let level = level_of(asked);

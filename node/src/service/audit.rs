@@ -23,7 +23,8 @@ pub(super) type Step = Result<pb::AuditResponse, Status>;
 pub(super) fn start(shared: &Arc<Shared>, room: &Arc<Semaphore>) -> Result<mpsc::Receiver<Step>, Status> {
     let permit = room.clone().try_acquire_owned().map_err(|_| status::status(Reason::AuditUnderWay, ""))?;
     let run = Arc::new(Run::default());
-    let (state, node) = (shared.state.clone(), shared.pool.node());
+    let state = shared.state.clone();
+    let node = shared.pool.node();
     let mut work = tokio::task::spawn_blocking({
         let run = run.clone();
         move || {

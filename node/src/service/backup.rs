@@ -42,7 +42,8 @@ pub(super) fn send(
     let cluster = formed(shared)?;
     let share = backups.take(origin, 1);
     let share = share.ok_or_else(|| status::status(Reason::Overloaded, "other backups are being taken"))?;
-    let (state, node) = (shared.state.clone(), shared.pool.node());
+    let state = shared.state.clone();
+    let node = shared.pool.node();
     // The work continues even if its client has gone, so it keeps the share of the budget.
     let open = move || write(&state, since, cluster, node).map(|backup| (Box::new(backup), share));
     let sending = Sending::Opening(async { platform::blocking(open).await.map_err(task_status)? }.boxed());
@@ -98,7 +99,8 @@ pub(super) fn read_log(
     let cluster = formed(shared)?;
     let begin = (shared.clone(), from.max(1), shared.open_watch(origin)?);
     let applied = shared.state.applied();
-    let (until, digest) = (applied.index(), hex(&applied.digest));
+    let until = applied.index();
+    let digest = hex(&applied.digest);
     let first = pb::ReadLogResponse { until, digest, cluster, entries: Vec::new() };
     let entries = stream::try_unfold(begin, move |(shared, from, share)| async move {
         if from > until {

@@ -212,7 +212,8 @@ impl pb::cluster_server::Cluster for ClusterService {
         &self,
         request: Request<pb::BackupChangesRequest>,
     ) -> Reply<Self::BackupChangesStream> {
-        let (origin, since) = (Origin::of(request.extensions()), request.get_ref().since);
+        let origin = Origin::of(request.extensions());
+        let since = request.get_ref().since;
         let pieces = super::backup::send(&self.shared, &self.backups, Some(since), origin)?;
         Ok(Response::new(Box::pin(pieces.map_ok(|piece| pb::BackupChangesResponse { backup: Some(piece) }))))
     }
@@ -234,7 +235,8 @@ impl pb::cluster_server::Cluster for ClusterService {
     }
 
     async fn open_console(&self, request: Request<pb::OpenConsoleRequest>) -> Reply<pb::OpenConsoleResponse> {
-        let (origin, identity) = (Origin::of(request.extensions()), Identity::of(request.extensions())?);
+        let origin = Origin::of(request.extensions());
+        let identity = Identity::of(request.extensions())?;
         let address = self.shared.addresses.console.to_string();
         let secret = match (identity, &self.shared.sessions, self.shared.pool.certificate()) {
             (Identity::Named(holder), Some(sessions), Some(certificate)) => {

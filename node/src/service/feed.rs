@@ -27,7 +27,8 @@ pub(super) fn feed(
     shared: &Arc<Shared>,
     request: &Request<pb::FeedRequest>,
 ) -> Result<BoxStream<'static, Result<pb::FeedResponse, Status>>, Status> {
-    let (origin, viewer) = (Origin::of(request.extensions()), Viewer::of(request)?);
+    let origin = Origin::of(request.extensions());
+    let viewer = Viewer::of(request)?;
     viewer.record_look(shared, "the feed");
     follow::open(shared, origin, request.get_ref().from_index, Feed(viewer))
 }
@@ -58,12 +59,15 @@ impl Telling for Feed {
 
 /// Divides the events before `next` into messages of at most so many bytes.
 fn messages(events: Vec<pb::FeedEvent>, committed: u64, next: u64, most: usize) -> Vec<pb::FeedResponse> {
-    let (mut messages, mut open, mut bytes) = (Vec::new(), Vec::<pb::FeedEvent>::new(), 0);
+    let mut messages = Vec::new();
+    let mut open = Vec::<pb::FeedEvent>::new();
+    let mut bytes = 0;
     for event in events {
         // Each event has a tag and a length, too.
         let length = event.encoded_len() + 4;
         if let Some(last) = open.last().filter(|_| bytes + length > most) {
-            let (next, more) = (event.index, last.index == event.index);
+            let next = event.index;
+            let more = last.index == event.index;
             messages.push(pb::FeedResponse { events: std::mem::take(&mut open), next, committed, more });
             bytes = 0;
         }
@@ -110,7 +114,8 @@ impl Decided<'_> {
     /// The events that concern a reader. A refusal has none.
     pub(super) fn told(&self, state: &::ledger::State, viewer: &Viewer) -> Result<Told, Status> {
         let Outcome::Done(events) = &self.answer.outcome else { return Ok(Told::default()) };
-        let (position, caller) = (self.answer.position, self.transaction.caller);
+        let position = self.answer.position;
+        let caller = self.transaction.caller;
         let occasion = Occasion { position, at: self.at, caller };
         let all = feed::concerned(state, occasion, events);
         let all =

@@ -88,7 +88,8 @@ fn check_kept(shared: &Shared, from: u64) -> Result<(), Status> {
         "the ledger was restored to index {to}: forget what came after it, and go on from {}",
         to + 1
     );
-    let (to, begins) = (to.to_string(), begins.to_string());
+    let to = to.to_string();
+    let begins = begins.to_string();
     let metadata = [("newest", to.as_str()), ("restored", to.as_str()), ("begins", begins.as_str())];
     Err(status::with_metadata(Reason::IndexInFuture, &text, &metadata))
 }
@@ -115,7 +116,8 @@ async fn in_future(shared: &Shared, from: u64) -> Status {
 
 /// Returns an error once this node has been cut off for long. Its silence would pass for that of the ledger.
 async fn cut_off(shared: &Shared) -> Status {
-    let (mut applied, election) = (shared.applied.clone(), shared.consensus.election());
+    let mut applied = shared.applied.clone();
+    let election = shared.consensus.election();
     let mut confirmed = Instant::now();
     while !shared.is_cut_off() {
         // A node remembers a leader that it has lost, so only new entries and the leader's answer count.

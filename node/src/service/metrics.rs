@@ -125,7 +125,8 @@ fn add_work(metrics: &mut Metrics, shared: &Shared) {
         .iter()
         .map(|(refusal, count)| (*refusal, count - replayed.refused.get(refusal).copied().unwrap_or(0)));
     let refused: BTreeMap<Refusal, u64> = refused.filter(|(_, count)| *count > 0).collect();
-    let (done, repeated) = (all.done - replayed.done, all.repeated - replayed.repeated);
+    let done = all.done - replayed.done;
+    let repeated = all.repeated - replayed.repeated;
     let outcomes = [("done", done), ("refused", refused.values().sum()), ("repeated", repeated)];
     let outcomes = outcomes.map(|(outcome, count)| (outcome.to_owned(), count)).to_vec();
     metrics.counters("transactions", "Transactions in applied entries", "outcome", outcomes);

@@ -195,8 +195,9 @@ impl Shared {
         let Some(certificate) = self.pool.certificate().filter(|ours| ours.wants(node, hash)).cloned() else {
             return;
         };
-        let (shared, address, header) =
-            (self.clone(), self.pool.resolve(node, member).peer, Some(self.pool.header(node, member)));
+        let shared = self.clone();
+        let address = self.pool.resolve(node, member).peer;
+        let header = Some(self.pool.header(node, member));
         platform::spawn(async move {
             let asked = async {
                 let dialled = shared.pool.client_at(node, address, TrafficClass::Control);

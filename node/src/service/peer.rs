@@ -225,11 +225,12 @@ impl pb::peer_server::Peer for PeerService {
         wanted.truncate(NAMES_MAX);
         self.shared.pool.deliveries.goes_on(header.as_ref().map_or(0, |header| header.to));
         let sent: Vec<_> = self.shared.pool.deliveries.parts().into_iter().map(|(_, parts)| parts).collect();
-        let (state, most) = (self.shared.state.clone(), asked.most_bytes.min(PARTS_BYTES_MAX) as usize);
+        let state = self.shared.state.clone();
+        let most = asked.most_bytes.min(PARTS_BYTES_MAX) as usize;
         let parts =
             platform::blocking(move || state.parts_for(&wanted, &sent, most)).await.map_err(task_status)?;
-        let (parts, stored_bytes) =
-            (parts.into_iter().map(Bytes::from).collect(), self.shared.state.parts_bytes());
+        let parts = parts.into_iter().map(Bytes::from).collect();
+        let stored_bytes = self.shared.state.parts_bytes();
         Ok(Response::new(pb::GetPartsResponse { header, parts, stored_bytes }))
     }
 
@@ -252,7 +253,8 @@ impl pb::peer_server::Peer for PeerService {
     async fn get_records(&self, request: Request<pb::GetRecordsRequest>) -> Reply<pb::GetRecordsResponse> {
         let (identity, asked) = opened(request)?;
         let header = Some(self.check_member(&identity, asked.header.as_ref())?);
-        let (state, most) = (self.shared.state.clone(), asked.most_bytes.min(PARTS_BYTES_MAX) as usize);
+        let state = self.shared.state.clone();
+        let most = asked.most_bytes.min(PARTS_BYTES_MAX) as usize;
         let records =
             platform::blocking(move || state.journal_records(asked.from, most)).await.map_err(task_status)?;
         Ok(Response::new(pb::GetRecordsResponse { header, records: records.map_err(fault_status)?.into() }))

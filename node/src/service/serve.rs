@@ -49,8 +49,10 @@ pub(crate) fn client_services(shared: Arc<Shared>) -> LimitedRoutes {
     let reflection_v1 = reflection().build_v1().expect("the descriptors are made with the binary");
     // Older tools ask for this version.
     let reflection_alpha = reflection().build_v1alpha().expect("the descriptors are made with the binary");
-    let (node, admin_log) = (shared.pool.node(), shared.admin_log.get().cloned());
-    let (times, removed) = (shared.call_times.clone(), shared.consensus.removed.subscribe());
+    let node = shared.pool.node();
+    let admin_log = shared.admin_log.get().cloned();
+    let times = shared.call_times.clone();
+    let removed = shared.consensus.removed.subscribe();
     let ledger =
         LedgerServer::new(LedgerService::new(shared.clone())).max_decoding_message_size(API_MESSAGE_MAX);
     let routes = Routes::new(WithDeadline(ledger))

@@ -96,7 +96,8 @@ fn turned_away(messages: Vec<Bytes>) -> Result<Vec<Bytes>, Status> {
         retry_after_ms: pause_ms(Reason::Overloaded),
         ..Default::default()
     };
-    let (rest, mut all) = (rest.encode_to_vec(), BytesMut::with_capacity(messages.len() * RESULT_BYTES / 2));
+    let rest = rest.encode_to_vec();
+    let mut all = BytesMut::with_capacity(messages.len() * RESULT_BYTES / 2);
     let one = |message: Bytes| {
         // A result has the request id in the same field.
         let mut id = OnlyId::decode(message).map_err(|error| Status::internal(error.to_string()))?;
@@ -136,7 +137,8 @@ struct Submitted {
 
 impl Submitted {
     fn new(count: usize, seal: Option<pb::Seal>) -> Submitted {
-        let (requests, transactions) = (Vec::with_capacity(count), Vec::with_capacity(count));
+        let requests = Vec::with_capacity(count);
+        let transactions = Vec::with_capacity(count);
         Submitted { requests, transactions, sealed: seal.map(|seal| (seal, Vec::with_capacity(count))) }
     }
 
@@ -187,7 +189,8 @@ impl Decided {
 
 impl Sender {
     pub(super) fn of<T>(shared: &Arc<Shared>, request: &Request<T>) -> Result<Sender, Status> {
-        let (origin, identity) = (Origin::of(request.extensions()), Identity::of(request.extensions())?);
+        let origin = Origin::of(request.extensions());
+        let identity = Identity::of(request.extensions())?;
         Ok(Sender { shared: shared.clone(), origin, identity })
     }
 

@@ -31,7 +31,8 @@ pub(super) fn watch(
         Some(filter) if filter == proto::BY_PARTY => true,
         Some(_) => return Err(status::bad_field(proto::FILTER, "must be party, or be left out")),
     };
-    let (asked, origin) = (*request.get_ref(), Origin::of(request.extensions()));
+    let asked = *request.get_ref();
+    let origin = Origin::of(request.extensions());
     let watch = Watch { viewer: Viewer::of(request)?, asked, by_party, part_bytes: part_bytes(request) };
     watch.viewer.record_look(shared, "the journal");
     let mut response = Response::new(follow::open(shared, origin, asked.from_index, watch)?);
@@ -128,9 +129,11 @@ fn parts(mut entry: pb::Entry, most: usize) -> Vec<pb::Entry> {
     if entry.encoded_len() <= most {
         return vec![entry];
     }
-    let (decisions, seals) = (std::mem::take(&mut entry.decisions), std::mem::take(&mut entry.seals));
+    let decisions = std::mem::take(&mut entry.decisions);
+    let seals = std::mem::take(&mut entry.seals);
     // Each part says its index and its time, and each of its messages has a tag and a length.
-    let (empty, head) = (entry.encoded_len() + 16, 6);
+    let empty = entry.encoded_len() + 16;
+    let head = 6;
     let mut parts = vec![pb::Entry { more: true, ..entry.clone() }];
     let mut bytes = empty;
     let mut part_for = |length: usize| {

@@ -166,7 +166,8 @@ impl Shared {
     /// leaves in a tree that differs. If the node does not help, this is the last index of that tree.
     async fn first_difference(self: &Arc<Self>, node: NodeId, size: u64) -> u64 {
         let member = self.consensus.status().members.remove(&node);
-        let (mut same, mut different) = (0, size);
+        let mut same = 0;
+        let mut different = size;
         while different - same > 1 {
             let middle = same + (different - same) / 2;
             let theirs = async {

@@ -54,8 +54,10 @@ async fn ask_the_leader(shared: &Shared) -> Infallible {
 }
 
 fn sample(shared: &Shared) {
-    let (consensus, progress) = (&shared.consensus, &shared.progress);
-    let (status, applied) = (consensus.status(), *shared.applied.borrow());
+    let consensus = &shared.consensus;
+    let progress = &shared.progress;
+    let status = consensus.status();
+    let applied = *shared.applied.borrow();
     let committed = status.committed.max(progress.committed.load(Relaxed));
     let leads = status.role == Role::Leader;
     let leader = status.leader.filter(|_| !leads).map(|leader| progress.told.fitness(leader));
@@ -64,7 +66,8 @@ fn sample(shared: &Shared) {
     };
     let is_called = status.voters.iter().filter(calls).count() * 2 > status.voters.len();
     let is_undecided = status.last_log > committed || clocks::is_off(consensus.clock_ahead_ms());
-    let ((syncs_wait, synced), (survey_waits, surveyed)) = (consensus.syncs(), shared.surveys.progress());
+    let (syncs_wait, synced) = consensus.syncs();
+    let (survey_waits, surveyed) = shared.surveys.progress();
 
     let mut waits = progress.waits.lock();
     waits.answer.note(progress.asks.load(Relaxed) && !status.members.is_empty(), 0);

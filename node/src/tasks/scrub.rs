@@ -39,12 +39,14 @@ pub(crate) async fn run(shared: Arc<Shared>, round: Duration) {
 async fn rounds(shared: &Arc<Shared>, round: Duration) -> Infallible {
     sleep(round.min(SETTLING)).await;
     loop {
-        let (begun, ours) = (Instant::now(), shared.clone());
+        let begun = Instant::now();
+        let ours = shared.clone();
         let mut all = platform::blocking(move || all_files(&ours)).await.unwrap_or_default();
         // A node that is often restarted still gets to all of them.
         let first = platform::random() as usize % all.len().max(1);
         all.rotate_left(first);
-        let (total, mut done) = (all.iter().map(|(_, bytes)| bytes).sum::<u64>().max(1), 0);
+        let total = all.iter().map(|(_, bytes)| bytes).sum::<u64>().max(1);
+        let mut done = 0;
         // A tenth of the time is left for the reading itself.
         let rate = RATE.0.max(total as f64 / round.mul_f64(0.9).as_secs_f64());
         for (files, bytes) in all {
@@ -67,8 +69,10 @@ fn all_files(shared: &Shared) -> Vec<(Files, u64)> {
 
 /// Scrubs the files in which readers have met damage, and those that still have some. Also notes new members.
 async fn hurry(shared: &Arc<Shared>) -> Infallible {
-    let (mut pause, mut tried) = (RETRY.0, (BTreeSet::new(), Instant::now()));
-    let (mut doubted, mut membership) = (BTreeSet::new(), None);
+    let mut pause = RETRY.0;
+    let mut tried = (BTreeSet::new(), Instant::now());
+    let mut doubted = BTreeSet::new();
+    let mut membership = None;
     loop {
         sleep(RETRY.0).await;
         let now = shared.consensus.status().membership;
@@ -138,8 +142,10 @@ impl Scrubber<'_> {
 
     /// Fails with the first damage that stays.
     async fn state(&mut self, piece: &Piece) -> Result<(), Fault> {
-        let (shared, mut stays) = (self.shared, Ok(()));
-        let (state, repairs) = (&shared.state, shared.state.repairs());
+        let shared = self.shared;
+        let mut stays = Ok(());
+        let state = &shared.state;
+        let repairs = shared.state.repairs();
         let scrub = Arc::new(parking_lot::Mutex::new(state.scrub(piece.clone())));
         loop {
             match on_disk(&scrub, Scrub::step).await? {
@@ -156,7 +162,9 @@ impl Scrubber<'_> {
                 }
                 Scrubbed::Lost(damage) => {
                     if self.may_leave(piece).await {
-                        let (state, piece, damage) = (state.clone(), piece.clone(), damage.clone());
+                        let state = state.clone();
+                        let piece = piece.clone();
+                        let damage = damage.clone();
                         platform::blocking(move || state.start_anew(&piece, damage)).await?;
                     }
                     return Err(damage);
@@ -172,7 +180,8 @@ impl Scrubber<'_> {
 
     /// Mends damage with the bytes of another node. Returns false if none has them.
     async fn fetch(&self, scrub: &Arc<parking_lot::Mutex<Scrub>>, want: Want) -> Result<bool, Fault> {
-        let (pool, mut members) = (&self.shared.pool, self.shared.consensus.status().members);
+        let pool = &self.shared.pool;
+        let mut members = self.shared.consensus.status().members;
         members.remove(&pool.node());
         let supply = async |bytes: Option<bytes::Bytes>| match bytes {
             Some(bytes) => on_disk(scrub, move |scrub| scrub.supply(&bytes)).await,
@@ -207,7 +216,8 @@ impl Scrubber<'_> {
     async fn log(&mut self, path: &Path) -> Result<(), Fault> {
         let mut at = 0;
         let damage = loop {
-            let (consensus, file) = (self.shared.consensus.clone(), path.to_path_buf());
+            let consensus = self.shared.consensus.clone();
+            let file = path.to_path_buf();
             match platform::blocking(move || consensus.check_log(&file, at)).await? {
                 Ok(Some(next)) => self.pace(next - std::mem::replace(&mut at, next)).await,
                 Ok(None) => return Ok(()),
@@ -239,7 +249,8 @@ impl Scrubber<'_> {
                 shared.state.repaired(&damage, "written again");
             }
             // A node that has stopped no longer has its directory.
-            let (members, data_dir) = (shared.consensus.status().members, shared.data_dir.lock());
+            let members = shared.consensus.status().members;
+            let data_dir = shared.data_dir.lock();
             data_dir.as_ref().map_or(Ok(()), |dir| note_members(&dir.path, &members))
         };
         platform::blocking(check).await?

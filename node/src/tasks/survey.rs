@@ -31,7 +31,8 @@ impl Shared {
     pub(crate) async fn survey(self: &Arc<Self>, patience: Duration) -> Arc<Survey> {
         let patience = if fitness::counts(self.fitness()) { patience } else { BRIEF };
         let taken = async {
-            let (turn, shared) = (self.surveys.turn.clone().lock_owned().await, self.clone());
+            let turn = self.surveys.turn.clone().lock_owned().await;
+            let shared = self.clone();
             let take = move || {
                 let survey = Arc::new(shared.look());
                 *shared.surveys.last.lock() = survey;
@@ -53,7 +54,9 @@ impl Shared {
 
     fn look(&self) -> Survey {
         let number = self.surveys.last.lock().number + 1;
-        let (sizes, disk_free, warnings) = (self.state.sizes(), self.disk_free(), self.warnings());
+        let sizes = self.state.sizes();
+        let disk_free = self.disk_free();
+        let warnings = self.warnings();
         let survey = Survey { number, sizes, disk_free, warnings, ..Survey::default() };
         // If the state is gone, the node stops and reports the reason elsewhere.
         let Ok(state) = self.state.reader() else { return survey };

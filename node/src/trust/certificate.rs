@@ -79,7 +79,9 @@ impl Certificate {
             }
             checked => _ = checked.map_err(|refused| bad(refused.to_string()))?,
         }
-        let (lists, asked, writing) = (Mutex::default(), Mutex::default(), Mutex::default());
+        let lists = Mutex::default();
+        let asked = Mutex::default();
+        let writing = Mutex::default();
         Ok(Certificate { node, keyring, taken, lists, asked, writing })
     }
 
@@ -161,7 +163,8 @@ impl Certificate {
     /// Fails if the data directory cannot be written.
     pub(crate) fn take(&self, mut lists: &[u8]) -> Result<usize, Fault> {
         let _writing = self.writing.lock();
-        let (keys, ours) = (self.keyring.keys(), self.lists());
+        let keys = self.keyring.keys();
+        let ours = self.lists();
         let mut took = 0;
         for _ in 0..LISTS_MAX {
             let Ok((rest, _)) = CertificateRevocationList::from_der(lists) else { break };
@@ -241,7 +244,8 @@ mod tests {
             fs::write(path(name).join("issued"), "").expect("written");
             authority
         };
-        let (trusted, stranger) = (make("trusted"), make("stranger"));
+        let trusted = make("trusted");
+        let stranger = make("stranger");
         // A node may trust several authorities.
         let both =
             [folder.join("ca.crt"), path("trusted/ca.crt")].map(|file| fs::read(file).expect("it is there"));

@@ -83,7 +83,8 @@ impl Authority {
         params.subject_alt_names = vec![uri(&Name::National, ledger)?];
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
         params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
-        (params.not_before, params.not_after) = (date(valid.start).into(), date(valid.end).into());
+        params.not_before = date(valid.start).into();
+        params.not_after = date(valid.end).into();
         params.serial_number = Some(serial());
         let certificate = params.self_signed(&key).map_err(failed("make the authority's certificate"))?.pem();
         fs::create_dir_all(folder).map_err(failed(format!("make {}", folder.display())))?;
@@ -135,7 +136,8 @@ impl Authority {
         params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
         params.extended_key_usages =
             vec![ExtendedKeyUsagePurpose::ClientAuth, ExtendedKeyUsagePurpose::ServerAuth];
-        (params.not_before, params.not_after) = (date(valid.start).into(), date(valid.end).into());
+        params.not_before = date(valid.start).into();
+        params.not_after = date(valid.end).into();
         let serial = serial();
         params.serial_number = Some(serial.clone());
         params.use_authority_key_identifier_extension = true;
@@ -163,7 +165,8 @@ impl Authority {
         if !path.exists() {
             return Ok(None);
         }
-        let (keys, issued) = (read(&path)?, read(&self.folder.join("issued"))?);
+        let keys = read(&path)?;
+        let issued = read(&self.folder.join("issued"))?;
         let revoked = issued.lines().filter(|line| line.split(' ').nth(3).is_some());
         let revoked: HashSet<&str> = revoked.filter_map(|line| line.split(' ').next()).collect();
         let mut same =
@@ -182,7 +185,8 @@ impl Authority {
         let before = lines.iter().filter_map(|line| line.split(' ').nth(3)?.parse().ok()).max().map(at);
         let now =
             clock::time_of_day().max(before.map_or(SystemTime::UNIX_EPOCH, |at| at + Duration::from_secs(1)));
-        let (mut revoked, mut count) = (Vec::new(), 0);
+        let mut revoked = Vec::new();
+        let mut count = 0;
         for line in &mut lines {
             let [number, _, names, rest @ ..] = &line.split(' ').collect::<Vec<_>>()[..] else { continue };
             let wanted = serial.is_none_or(|serial| serial == *number);

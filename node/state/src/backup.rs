@@ -160,7 +160,8 @@ impl Outgoing {
     /// About the size of the file that [`Outgoing::open`] writes. Fails if the snapshot cannot be read.
     pub fn room_needed(snapshot: &Snapshot, since: Option<u64>) -> Result<u64, Fault> {
         let Some(index) = base_of(snapshot, since) else { return Ok(snapshot.bytes) };
-        let ((_, parts), mut bytes) = (snapshot.by_parts()?, 0);
+        let (_, parts) = snapshot.by_parts()?;
+        let mut bytes = 0;
         parts.rows(&[], END, |name, row| {
             let changed = if parts.has_changed(&row, index) { row.place.length } else { 0 };
             bytes += name.len() as u64 + u64::from(changed);
@@ -290,7 +291,8 @@ pub fn without_base(path: &Path, head: &BackupHead) -> Fault {
 /// damaged, or cannot be read.
 pub fn check(path: &Path) -> Result<BackupHead, Fault> {
     let (head, root, mut source) = parts_of(path)?;
-    let (mut ledger, mut damage) = (ledger::State::new(), None);
+    let mut ledger = ledger::State::new();
+    let mut damage = None;
     source.each(&mut |name, bytes| {
         let read = if name == [OWN] {
             ledger.load(name, bytes).map(drop)

@@ -47,7 +47,8 @@ impl Batch {
     /// A copy for the log's cache. It does not keep the decoded transactions, which are several times as large as the
     /// bytes.
     pub fn lean(&self) -> Batch {
-        let (bytes, original) = (self.0.bytes.clone(), Arc::downgrade(&self.0));
+        let bytes = self.0.bytes.clone();
+        let original = Arc::downgrade(&self.0);
         Batch(Arc::new(BatchInner { bytes, decoded: OnceLock::new(), original }))
     }
 

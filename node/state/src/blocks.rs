@@ -134,7 +134,8 @@ impl BlockWriter {
             }
         };
         let stored = packed.as_deref().unwrap_or(&raw);
-        let (stored_length, raw_length) = (length(stored.len()), length(raw.len()));
+        let stored_length = length(stored.len());
+        let raw_length = length(raw.len());
         let crc = crc_of(&[&stored_length, &raw_length, stored]);
         self.put(&[BLOCK_TAG])?;
         self.put(&stored_length)?;
@@ -248,8 +249,8 @@ impl BlockReader {
         let stored_length: [u8; 4] = self.take()?;
         let raw_length: [u8; 4] = self.take()?;
         let crc: [u8; 4] = self.take()?;
-        let (stored, raw) =
-            (u32::from_le_bytes(stored_length) as usize, u32::from_le_bytes(raw_length) as usize);
+        let stored = u32::from_le_bytes(stored_length) as usize;
+        let raw = u32::from_le_bytes(raw_length) as usize;
         if stored > raw || raw > BLOCK_MAX {
             return Err(self.damaged(start, "a block of an impossible length"));
         }

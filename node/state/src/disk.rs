@@ -107,7 +107,9 @@ fn side_by_side<A: Copy + Send + 'static, B: Send + 'static>(
     let shares = items.chunks(items.len().div_ceil(WORKERS.len()));
     let count = shares.len();
     for ((place, share), worker) in shares.enumerate().zip(WORKERS.iter()) {
-        let (sender, read, share) = (sender.clone(), read.clone(), share.to_vec());
+        let sender = sender.clone();
+        let read = read.clone();
+        let share = share.to_vec();
         worker.send(Box::new(move || {
             // The caller waits for all results.
             sender.send((place, share.iter().map(read).collect::<Result<Vec<B>, Fault>>())).ok();

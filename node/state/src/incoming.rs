@@ -85,7 +85,8 @@ impl State {
     /// It looks in these snapshots, and in its last checkpoint. A single part mends damage, so all snapshots are searched.
     pub fn parts_for(&self, wanted: &[Named], sent: &[Arc<Parts>], most: usize) -> Vec<Vec<u8>> {
         let own = self.inner.store.read().parts();
-        let (mut found, mut bytes) = (Vec::new(), 0);
+        let mut found = Vec::new();
+        let mut bytes = 0;
         for (name, digest) in wanted {
             let look = |parts: &Arc<Parts>| {
                 let stored = self.doubting(parts.spare(name, *digest));
@@ -138,7 +139,9 @@ impl Incoming {
             }
         };
         has.sweep()?;
-        let (has, bytes, pages) = (Arc::new(has.born_at(head.applied.index())), summary.bytes(), (pages, 0));
+        let has = Arc::new(has.born_at(head.applied.index()));
+        let bytes = summary.bytes();
+        let pages = (pages, 0);
         Ok(Incoming {
             _turn: None,
             steps: Steps::default(),
@@ -173,7 +176,8 @@ impl Incoming {
     }
 
     fn has_page(&self, page: usize) -> Result<bool, Fault> {
-        let (from, until) = (self.first(page), self.first(page + 1));
+        let from = self.first(page);
+        let until = self.first(page + 1);
         let add = |sum: Digest, (_, digest): Named| sum.plus(digest);
         let sum = match self.has.sum_of_page(from, until) {
             Some(sum) => sum,
@@ -221,7 +225,8 @@ impl Incoming {
     /// Takes the stored bytes of wanted parts. Returns those that are still wanted, because the bytes are not theirs.
     pub fn take(&mut self, parts: Vec<(Named, bytes::Bytes)>) -> Result<Vec<Named>, Fault> {
         self.mending(|this| {
-            let (mut missing, index) = (Vec::new(), this.head.applied.index());
+            let mut missing = Vec::new();
+            let index = this.head.applied.index();
             for ((name, digest), stored) in parts {
                 if !is_part(&name, &stored, digest) {
                     missing.push((name, digest));
@@ -276,7 +281,8 @@ impl Incoming {
     fn mending<T>(&mut self, step: impl FnOnce(&mut Incoming) -> Result<T, Fault>) -> Result<T, Fault> {
         let done = step(self);
         if matches!(done, Err(Fault::Corrupt { .. })) {
-            (self.writer, self.has) = (None, Arc::new(Parts::none(&self.folder, HINT)));
+            self.writer = None;
+            self.has = Arc::new(Parts::none(&self.folder, HINT));
             self.keep()?;
         }
         done

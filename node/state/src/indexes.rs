@@ -32,7 +32,9 @@ fn follow(older: &Arc<Store>, store: &Arc<Store>, manifest: &Manifest, steps: &S
     // Damage in the old state must not end the node that is about to replace it.
     let tables = |store: &Arc<Store>| load::tables(&Arc::new(Disk::new(store.clone(), Arc::default())));
     let write = |names: Vec<Vec<u8>>| {
-        let (old, new, mut changes) = (tables(older)?, tables(store)?, Vec::new());
+        let old = tables(older)?;
+        let new = tables(store)?;
+        let mut changes = Vec::new();
         for name in names {
             let differs = || store.corrupt(format!("part {} does not continue the old state", hex(&name)));
             changes.extend(new.key_changes(&old, &name).ok_or_else(differs)?);

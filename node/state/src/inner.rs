@@ -196,7 +196,8 @@ impl Inner {
             memory.applied.membership = membership;
         }
         self.applied.lock().clone_from(&memory.applied);
-        let (digest, time) = (memory.applied.digest, memory.ledger.now.0);
+        let digest = memory.applied.digest;
+        let time = memory.ledger.now.0;
         drop(memory);
         self.remember(index, digest);
         let answers = Answers::from(answers.unwrap_or_default());
@@ -238,7 +239,8 @@ impl Inner {
         if !self.is_checkpoint_due() {
             return Ok(());
         }
-        let (now, most) = (Instant::now(), self.settings.write_stall);
+        let now = Instant::now();
+        let most = self.settings.write_stall;
         let stall = stall.get_or_insert_with(|| StallDetector::new(&self.progress, most, now));
         self.poison.guard(stall.check(&self.progress, &self.dir, now))
     }
@@ -352,7 +354,8 @@ impl Inner {
     /// Refuses a snapshot that is older than the state. At the same index, the digests must be the same.
     fn check_newer(&self, snapshot: &Snapshot) -> Result<(), Fault> {
         let ours = self.memory.read().applied.clone();
-        let (index, theirs) = (snapshot.applied.index(), snapshot.applied.digest);
+        let index = snapshot.applied.index();
+        let theirs = snapshot.applied.digest;
         if index < ours.index() {
             let what = format!("a snapshot at {index}, but entries up to {} are applied here", ours.index());
             let hint = "report this: a snapshot must be newer than the state that it replaces";
@@ -367,7 +370,8 @@ impl Inner {
     fn install_verified(&self, path: &Path, writing: &mut Writing) -> Result<Snapshot, Fault> {
         let steps = &self.settings.steps;
         let (head, source, _) = snapshot::open(path, self.cluster.get().copied())?;
-        let (from, older) = (Some((head.applied, source)), Some(&writing.store));
+        let from = Some((head.applied, source));
+        let older = Some(&writing.store);
         let Stored { store, manifest, ledger } =
             recover::generation(&self.dir, from, older, &self.settings, &self.poison)?;
         let applied = manifest.applied.clone();

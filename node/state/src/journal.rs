@@ -143,7 +143,8 @@ impl Journal {
             // MARK must have the gap before entries behind it are written. Otherwise a crash would hide it.
             writer.sync(covered)?;
         }
-        let (steps, place) = (settings.steps.clone(), dir.to_path_buf());
+        let steps = settings.steps.clone();
+        let place = dir.to_path_buf();
         let mut journal_writer = JournalWriter { writer, poison: poison.clone(), steps, dir: place };
         let writer =
             Worker::start("journal", QUEUE, move |(command, reply)| journal_writer.execute(command, reply))
@@ -197,7 +198,8 @@ impl Journal {
 
     /// Returns entries from an index on, up to this many uncompressed bytes, but at least one.
     pub(crate) fn read(&self, from: u64, most_bytes: usize, mending: &Mending) -> Result<JournalPage, Fault> {
-        let (covered, from) = (self.covered(), from.max(1));
+        let covered = self.covered();
+        let from = from.max(1);
         let gaps = self.shared.gaps.read().clone();
         let missing = gaps.iter().find(|(gap_from, gap_to)| (*gap_from..=*gap_to).contains(&from));
         let missing = missing.map(|(_, gap_to)| (from, *gap_to));
@@ -271,7 +273,8 @@ impl Recent {
         if self.records.front().is_none_or(|first| first.index > start) {
             return (start > stop).then(Default::default);
         }
-        let (mut found, mut bytes) = (Vec::new(), 0);
+        let mut found = Vec::new();
+        let mut bytes = 0;
         let place = self.records.partition_point(|record| record.index < start);
         for record in self.records.range(place..).take_while(|record| record.index <= stop) {
             found.push(record.clone());

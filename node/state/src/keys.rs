@@ -95,7 +95,8 @@ impl KeyFiles {
         files::make_dir(dir)?;
         let numbers = files::list(dir)?.into_iter().filter_map(|(name, _)| number_of(&name, ".keys"));
         let next = AtomicU64::new(numbers.max().unwrap_or(0) + 1);
-        let (runs, is_whole) = (RwLock::default(), AtomicBool::new(false));
+        let runs = RwLock::default();
+        let is_whole = AtomicBool::new(false);
         Ok(KeyFiles { dir: dir.to_path_buf(), runs, merges: Mutex::default(), pace: PACE, next, is_whole })
     }
 
@@ -137,7 +138,9 @@ impl KeyFiles {
 
     /// Checks the list of the last checkpoint, and its owner.
     pub(crate) fn check_list(&self, manifest: &Manifest) -> Result<(), Fault> {
-        let (listed, runs, path) = (self.listed(manifest.file)?, self.runs(), self.owner_path(manifest.file));
+        let listed = self.listed(manifest.file)?;
+        let runs = self.runs();
+        let path = self.owner_path(manifest.file);
         let is_owned = files::read(&path)?.is_none_or(|owner| owner == runs.owner(manifest));
         match is_owned && runs.0.iter().map(|run| run.number).eq(listed) {
             true => Ok(()),
@@ -202,7 +205,8 @@ impl KeyFiles {
             |runs: &[Arc<Run>], number| runs.iter().position(|run| run.number == number).expect("a run");
         let mut merges = self.merges.lock();
         let free = merges.last().map_or(0, |merge| place(&runs, merge.runs.1) + 1);
-        let (mut first, mut newer) = (runs.len() - 1, runs[runs.len() - 1].bytes);
+        let mut first = runs.len() - 1;
+        let mut newer = runs[runs.len() - 1].bytes;
         while first > free && runs[first - 1].bytes < newer.saturating_mul(MUCH_LARGER) {
             first -= 1;
             newer += runs[first].bytes;
@@ -256,7 +260,8 @@ impl KeyFiles {
         if !self.is_whole.load(Ordering::Acquire) {
             return Ok(());
         }
-        let (checkpoint, runs) = (manifest.file, self.runs());
+        let checkpoint = manifest.file;
+        let runs = self.runs();
         let mut kept: Vec<u64> = runs.0.iter().map(|run| run.number).collect();
         // This also makes the names of the runs durable.
         files::replace(&self.owner_path(checkpoint), &runs.owner(manifest))?;

@@ -193,7 +193,8 @@ impl State {
         let (Stored { store, manifest, ledger }, snapshots) =
             recover::open(dir, &settings, &poison, &mut notes)?;
         let applied = manifest.applied.clone();
-        let (known, mending) = (notes.len(), Arc::<mending::Mending>::default());
+        let known = notes.len();
+        let mending = Arc::<mending::Mending>::default();
         store.mend_with(&mending);
         let journal =
             Journal::open(&dir.join("journal"), applied.index(), &settings, poison.clone(), &mut notes)?;

@@ -39,7 +39,9 @@ pub(super) fn lazily(
     settings: &StateSettings,
     step: &mut dyn FnMut(),
 ) -> Result<Box<ledger::State>, Fault> {
-    let (mut ledger, parts, mut loaded) = (ledger_on(disk), disk.parts(), 0usize);
+    let mut ledger = ledger_on(disk);
+    let parts = disk.parts();
+    let mut loaded = 0usize;
     for &table in ledger::State::TABLES {
         if ledger::State::opens(table) {
             take_over(&mut ledger, disk, table)?;
@@ -66,14 +68,18 @@ pub(super) fn with_keys(
     settings: &StateSettings,
     step: &mut dyn FnMut(),
 ) -> Result<Box<ledger::State>, Fault> {
-    let (mut ledger, keys, mut loaded) = (ledger_on(disk), &disk.store.keys, 0usize);
+    let mut ledger = ledger_on(disk);
+    let keys = &disk.store.keys;
+    let mut loaded = 0usize;
     let write_keys = |ledger: &mut ledger::State| {
         ledger.begin_keys();
         keys.change(ledger.take_keys(usize::MAX), &settings.steps)?;
         ledger.image_stored();
         Ok::<(), Fault>(())
     };
-    let (parts, mut read, mut told) = (disk.parts(), 0, 0);
+    let parts = disk.parts();
+    let mut read = 0;
+    let mut told = 0;
     parts.rows(&[], END, |name, row| {
         step();
         loaded += 1;

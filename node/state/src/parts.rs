@@ -85,7 +85,8 @@ impl std::fmt::Debug for Parts {
 impl Parts {
     /// No parts at all, in this folder.
     pub(crate) fn none(dir: &Path, hint: &'static str) -> Parts {
-        let (files, page_files) = (Files::new(dir.join("parts")), Files::new(dir.join("pages")));
+        let files = Files::new(dir.join("parts"));
+        let page_files = Files::new(dir.join("pages"));
         Parts { dir: dir.to_path_buf(), pages: Vec::new(), born: 0, files, page_files, hint, mending: None }
     }
 
@@ -227,8 +228,8 @@ impl Parts {
     /// The sum of the digests in a range of names, if a page has just this range. Nothing is read.
     pub(crate) fn sum_of_page(&self, from: &[u8], until: &[u8]) -> Option<Digest> {
         let number = self.page_of(from);
-        let (page, next) =
-            (self.pages.get(number)?, self.pages.get(number + 1).map_or(END, |next| &next.first));
+        let page = self.pages.get(number)?;
+        let next = self.pages.get(number + 1).map_or(END, |next| &next.first);
         (page.first == from && next == until).then_some(page.digest)
     }
 
@@ -306,8 +307,8 @@ impl Parts {
 
     /// Links all files into another folder, and makes this durable. Returns the parts as they are there.
     pub(crate) fn link(&self, dir: &Path, hint: &'static str) -> Result<Parts, Fault> {
-        let (files, page_files) =
-            (self.files.link(dir.join("parts"))?, self.page_files.link(dir.join("pages"))?);
+        let files = self.files.link(dir.join("parts"))?;
+        let page_files = self.page_files.link(dir.join("pages"))?;
         sync_tree(&dir.join("parts"))?;
         sync_tree(&dir.join("pages"))?;
         Ok(Parts {

@@ -98,7 +98,8 @@ impl StallDetector {
     pub(crate) fn check(&mut self, progress: &Progress, dir: &Path, now: Instant) -> Result<(), Fault> {
         let (count, step) = *progress.0.lock();
         if count != self.seen {
-            (self.seen, self.since) = (count, now);
+            self.seen = count;
+            self.since = now;
         }
         if now - self.since <= self.most {
             return Ok(());
@@ -115,7 +116,9 @@ mod tests {
 
     #[test]
     fn a_slow_write_is_not_taken_for_one_that_hangs() {
-        let (progress, begun, most) = (Progress::default(), Instant::now(), Duration::from_secs(10));
+        let progress = Progress::default();
+        let begun = Instant::now();
+        let most = Duration::from_secs(10);
         let mut stall = StallDetector::new(&progress, most, begun);
         let mut check =
             |seconds| stall.check(&progress, Path::new("/d"), begun + Duration::from_secs(seconds));

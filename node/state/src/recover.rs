@@ -97,8 +97,10 @@ pub(crate) fn open(
         (Some(older), Some(newest)) if older.manifest.applied.index() < newest.applied.index() => {
             // Either an install was interrupted, or sled returned old data. The log may
             // have been purged up to the snapshot.
-            let (index, newer) = (older.manifest.applied.index(), newest.applied.index());
-            let (place, snapshot) = (older.store.dir.display(), newest.path.display());
+            let index = older.manifest.applied.index();
+            let newer = newest.applied.index();
+            let place = older.store.dir.display();
+            let snapshot = newest.path.display();
             notes.push(format!(
                 "{place} stands at {index} and {snapshot} at {newer}: rebuilt from the snapshot"
             ));
@@ -235,8 +237,10 @@ fn verify(
     let place = generation_dir(dir, number);
     let progress = Arc::new(AtomicU64::new(0));
     let opened = {
-        let (place, progress) = (place.clone(), progress.clone());
-        let (settings, poison) = (settings.clone(), poison.clone());
+        let place = place.clone();
+        let progress = progress.clone();
+        let settings = settings.clone();
+        let poison = poison.clone();
         platform::start_thread("open-state", move || {
             open_generation(&place, number, &settings, &poison, &progress)
         })
@@ -255,7 +259,8 @@ fn verify(
             Err(RecvTimeoutError::Timeout) => {
                 let now = progress.load(Ordering::Relaxed);
                 if now != seen {
-                    (seen, moved) = (now, Instant::now());
+                    seen = now;
+                    moved = Instant::now();
                 } else if moved.elapsed() > limit {
                     return Err(RecoveryError::Rebuild(format!("no progress for {} s", limit.as_secs())));
                 }
@@ -293,7 +298,8 @@ fn open_generation(
     if store.is_condemned() {
         return Err(RecoveryError::Rebuild("a part could not be read".into()));
     }
-    let (progress, told) = (progress.clone(), settings.steps.clone());
+    let progress = progress.clone();
+    let told = settings.steps.clone();
     let steps = Steps::new(move |step| {
         progress.fetch_add(1, Ordering::Relaxed);
         told.at(step);

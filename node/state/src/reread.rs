@@ -46,7 +46,10 @@ impl State {
         let disk = Arc::new(Disk::as_now(writing.store.clone(), inner.poison.clone()));
         drop(writing);
         inner.poison.attempt("read state", &inner.dir, || {
-            let (parts, mut same, mut different, mut ended) = (disk.parts(), 0, 0, false);
+            let parts = disk.parts();
+            let mut same = 0;
+            let mut different = 0;
+            let mut ended = false;
             let read = parts.rows_while(&[], super::parts::END, &mut |name, row| {
                 let (name, content) = hashes(name, &parts.read(name, row.place)?);
                 match held.remove(&name).is_none_or(|held| held == content) {
@@ -74,7 +77,8 @@ impl State {
         ledger: &mut ledger::State,
         goes_on: &dyn Fn(usize) -> bool,
     ) -> Result<Option<Audit>, Fault> {
-        let (inner, settings) = (&self.inner, self.inner.settings.for_audit());
+        let inner = &self.inner;
+        let settings = self.inner.settings.for_audit();
         let memory = settings.memory_bytes.unwrap_or(usize::MAX);
         let mut sheet = ScratchSheet::new(&inner.dir.join("snap"), ledger::audit::cells(ledger), memory)?;
         let audit = || Ok(ledger::audit::audit_at(&mut Auditing { ledger, settings, goes_on }, &mut sheet));

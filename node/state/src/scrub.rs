@@ -211,7 +211,8 @@ impl Scrub {
     }
 
     fn replace_snapshot(&mut self, damage: &Fault) -> Result<Scrubbed, Fault> {
-        (self.at, self.damaged) = (At::End, Vec::new());
+        self.at = At::End;
+        self.damaged = Vec::new();
         if let Some(snapshot) = self.snapshot() {
             self.state.replace_snapshot(&snapshot)?;
             self.state.repaired(damage, "the snapshot was replaced");

@@ -313,7 +313,8 @@ impl<R: Read> Records<R> {
         let mut head = [0; RECORD_HEAD];
         self.fill(&mut head)?;
         let word = |at: usize| u32::from_le_bytes(head[at..at + 4].try_into().expect("four bytes"));
-        let (length, raw_length) = (word(0) as usize, word(24) as usize);
+        let length = word(0) as usize;
+        let raw_length = word(24) as usize;
         let Some(body_length) = length.checked_sub(RECORD_HEAD - 8) else {
             return Ok(Step::Damage("a record of an impossible length"));
         };
@@ -344,7 +345,8 @@ pub(crate) fn read(
     most: usize,
     doubt: &dyn Fn(u64),
 ) -> Result<Vec<Blob>, Fault> {
-    let (mut blobs, mut bytes) = (Vec::new(), 0);
+    let mut blobs = Vec::new();
+    let mut bytes = 0;
     let segments: Vec<Arc<Segment>> = shared.segments.read().clone();
     let start = segments.partition_point(|segment| segment.first <= from).saturating_sub(1);
     for segment in segments.iter().skip(start).take_while(|segment| segment.first <= until) {

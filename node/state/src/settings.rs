@@ -88,7 +88,8 @@ impl StateSettings {
     /// Removes some unused records from memory if there are too many.
     pub(crate) fn evict(&self, ledger: &mut ledger::State) -> Room {
         let Some(memory) = self.memory_bytes else { return Room::Enough };
-        let (bytes, share) = (ledger.resident_bytes(), memory / 2);
+        let bytes = ledger.resident_bytes();
+        let share = memory / 2;
         if bytes <= share {
             // Whole chunks would soon push out the records that are used.
             ledger.keep_whole_chunks(bytes <= share / 2);

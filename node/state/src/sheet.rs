@@ -34,7 +34,8 @@ impl ScratchSheet {
     /// Creates a sheet with so many cells, and with so many bytes of them in memory. Fails if the others would take more
     /// than half of the free space in the folder.
     pub(crate) fn new(folder: &Path, cells: u64, memory: usize) -> Result<ScratchSheet, Fault> {
-        let (path, needed) = (folder.join("audit.tmp"), cells.div_ceil(CELLS as u64));
+        let path = folder.join("audit.tmp");
+        let needed = cells.div_ceil(CELLS as u64);
         let slots = needed.min((memory / BYTES) as u64).max(1);
         let file = (slots < needed).then(|| nameless(&path, needed * BYTES as u64)).transpose();
         let file = file.map_err(|e| Fault::io("create file", &path, e))?;
@@ -49,7 +50,8 @@ impl ScratchSheet {
 
     /// The slot of a cell, and its position there.
     fn slot(&mut self, cell: u64) -> (&mut Slot, usize) {
-        let (number, count) = (cell / CELLS as u64, self.slots.len() as u64);
+        let number = cell / CELLS as u64;
+        let count = self.slots.len() as u64;
         let slot = &mut self.slots[(number % count) as usize];
         if let Some(file) = self.file.as_ref().filter(|_| slot.number != number) {
             let written = match std::mem::take(&mut slot.has_changed) {
@@ -98,12 +100,14 @@ mod tests {
 
     #[test]
     fn numbers_that_left_memory_come_back() {
-        let (folder, mut rng) = (tempfile::tempdir().expect("a folder"), SmallRng::seed_from_u64(1));
+        let folder = tempfile::tempdir().expect("a folder");
+        let mut rng = SmallRng::seed_from_u64(1);
         for memory in [0, 3 * BYTES, 1 << 20] {
-            let (mut sheet, mut plain) =
-                (ScratchSheet::new(folder.path(), 1_001, memory).expect("a sheet"), vec![0; 1_001]);
+            let mut sheet = ScratchSheet::new(folder.path(), 1_001, memory).expect("a sheet");
+            let mut plain = vec![0; 1_001];
             for _ in 0..5_000 {
-                let (cell, number) = (rng.random_range(0..1_001), rng.random());
+                let cell = rng.random_range(0..1_001);
+                let number = rng.random();
                 assert_eq!(sheet.get(cell), plain[cell as usize], "cell {cell} with {memory} bytes");
                 sheet.set(cell, number);
                 plain[cell as usize] = number;

@@ -150,7 +150,8 @@ pub(crate) fn write_list(folder: &Path, head: &Head, parts: &Parts, steps: &Step
 pub(crate) fn read_list(path: &Path, cluster: Option<[u8; 16]>) -> Result<(Head, Summary, Vec<Page>), Fault> {
     let snapshot = path.parent().filter(|_| path.ends_with(LIST)).unwrap_or(path);
     let mut reader = BlockReader::open(path, LIST_MAGIC, true, REPLACE.into())?;
-    let ((head, summary), mut pages): ((Head, Summary), _) = (head_of(&reader)?, Vec::new());
+    let (head, summary): (Head, Summary) = head_of(&reader)?;
+    let mut pages = Vec::new();
     check_cluster(snapshot, &head, cluster)?;
     while let Some(block) = reader.block()? {
         for (_, page) in block.changes() {
@@ -260,7 +261,8 @@ fn check_cluster(path: &Path, head: &Head, cluster: Option<[u8; 16]>) -> Result<
     if let Some(ours) =
         cluster.filter(|ours| *ours != head.cluster && *ours != [0; 16] && head.cluster != [0; 16])
     {
-        let (theirs, ours) = (hex(&head.cluster), hex(&ours));
+        let theirs = hex(&head.cluster);
+        let ours = hex(&ours);
         let what = format!("it is a snapshot of cluster {theirs}, this node is of {ours}");
         let hint = format!("move {} elsewhere; check which peers this node is given", path.display());
         return Err(Fault::wrong_directory(path, what, hint));

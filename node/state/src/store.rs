@@ -97,7 +97,8 @@ impl Store {
         }
         let place = dir.join("index");
         let index = platform::open_table(&place, || SledTable::open(&place, cache_bytes))?;
-        let (keys, parts) = (KeyFiles::open(&dir.join("keys"))?, Arc::new(Parts::none(dir, REBUILD)).into());
+        let keys = KeyFiles::open(&dir.join("keys"))?;
+        let parts = Arc::new(Parts::none(dir, REBUILD)).into();
         Ok(Store { index, dir: dir.to_path_buf(), number, keys, parts, is_alone: AtomicBool::new(false) })
     }
 
@@ -175,7 +176,8 @@ impl Store {
     /// Enters the pages of a file, and then its head.
     fn enter_pages(&self, number: u64, steps: &Steps) -> Result<(), Fault> {
         let mut reader = BlockReader::open(&self.path("pages", number), PAGES_MAGIC, false, REBUILD.into())?;
-        let (mut rows, mut head) = (Vec::new(), None);
+        let mut rows = Vec::new();
+        let mut head = None;
         while let Some(block) = reader.block()? {
             for (first, bytes) in
                 block.changes().into_iter().filter_map(|(first, bytes)| Some((first, bytes?)))

@@ -51,7 +51,8 @@ mod tests {
     #[test]
     fn the_digest_is_the_hash_of_all_bytes_however_they_are_cut() {
         for length in [0, 100, PIECE - 40, PIECE, 3 * PIECE + 1] {
-            let (mut changes, mut all) = (Changes::behind(&[7; 32], vec![1, 2, 3]), vec![7; 32]);
+            let mut changes = Changes::behind(&[7; 32], vec![1, 2, 3]);
+            let mut all = vec![7; 32];
             for value in (0..5).map(|byte: u8| vec![byte; length]) {
                 changes.add(&value);
                 codec::append(&value, &mut all);

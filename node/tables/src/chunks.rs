@@ -122,7 +122,8 @@ impl<T> Index<usize> for Chunks<T> {
     type Output = T;
 
     fn index(&self, place: usize) -> &T {
-        let (number, offset) = (place / CHUNK, place % CHUNK);
+        let number = place / CHUNK;
+        let offset = place % CHUNK;
         if number >= self.full {
             return &self.last[place - self.full * CHUNK];
         }
@@ -230,7 +231,8 @@ impl<T> Chunks<T> {
     fn fill(&mut self) {
         if self.last.len() == CHUNK {
             let records = Records::Own(core::mem::replace(&mut self.last, Vec::with_capacity(CHUNK)).into());
-            let (number, marks) = (self.full, core::mem::take(&mut self.last_marks));
+            let number = self.full;
+            let marks = core::mem::take(&mut self.last_marks);
             self.grow(number + 1);
             if marks.unstored != 0 {
                 self.unstored.add(number);
@@ -263,7 +265,8 @@ impl<T: Clone> Chunks<T> {
 
     /// The record at this place, for a change. The caller must mark it first.
     pub fn change(&mut self, place: usize) -> &mut T {
-        let (number, offset) = (place / CHUNK, place % CHUNK);
+        let number = place / CHUNK;
+        let offset = place % CHUNK;
         if number >= self.full {
             return &mut self.last[offset];
         }
@@ -289,7 +292,8 @@ impl<T: Clone> Chunks<T> {
                 let chunk = core::mem::take(self.chunk_mut(number));
                 self.resident -= chunk.resident.count_ones() as usize;
                 if number == full {
-                    (self.last, self.last_marks) = (chunk.records.to_vec(), chunk.marks);
+                    self.last = chunk.records.to_vec();
+                    self.last_marks = chunk.marks;
                 }
             }
             self.heads -= self.groups.len() - full.div_ceil(GROUP);

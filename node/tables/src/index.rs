@@ -142,7 +142,8 @@ impl Index {
     }
 
     fn shrink(&mut self, shard: usize) {
-        let (len, capacity) = (self.shards[shard].len(), self.shards[shard].capacity());
+        let len = self.shards[shard].len();
+        let capacity = self.shards[shard].capacity();
         if capacity > 256 && len < capacity / 8 {
             self.resize(shard, |sparse| sparse.shrink_to(2 * len, Entry::spread));
         }

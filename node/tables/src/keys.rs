@@ -114,7 +114,8 @@ type Before<K> = (Vec<(K, Option<bool>)>, Option<K>);
 
 impl<K> Default for Keys<K> {
     fn default() -> Keys<K> {
-        let (changed, imaged) = (BTreeMap::new(), BTreeMap::new());
+        let changed = BTreeMap::new();
+        let imaged = BTreeMap::new();
         Keys { changed, imaged, taken: None, cleared: None, storage: None, before: None }
     }
 }

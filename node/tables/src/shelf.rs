@@ -33,7 +33,8 @@ pub struct Shelf<K, R> {
 
 impl<K, R> Default for Shelf<K, R> {
     fn default() -> Shelf<K, R> {
-        let (held, removed) = (Map::default(), BTreeSet::new());
+        let held = Map::default();
+        let removed = BTreeSet::new();
         Shelf { held, removed, storage: None, is_whole: true, may_evict: false }
     }
 }

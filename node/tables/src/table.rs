@@ -83,7 +83,9 @@ type Before<R> = (usize, Vec<(RecordNo<R>, R)>);
 
 impl<K, R> Default for Table<K, R> {
     fn default() -> Table<K, R> {
-        let (index, lasts, rows) = (Index::default(), VecDeque::new(), Chunks::default());
+        let index = Index::default();
+        let lasts = VecDeque::new();
+        let rows = Chunks::default();
         Table {
             index,
             lasts,
@@ -122,7 +124,8 @@ impl<K, R> Table<K, R> {
     /// The number of records before the first one for which this is false. It must be false for all
     /// later ones, too.
     pub fn partition_point(&self, is_before: impl Fn(&R) -> bool) -> usize {
-        let (mut low, mut high) = (0, self.len());
+        let mut low = 0;
+        let mut high = self.len();
         while low < high {
             let middle = low + (high - low) / 2;
             if is_before(&self.rows[middle].record) { low = middle + 1 } else { high = middle }
@@ -172,7 +175,8 @@ impl<K: Key, R> Table<K, R> {
     fn first_from(&self, key: K) -> usize {
         // The search looks into one chunk only.
         let chunk = self.chunk_of(key);
-        let (mut low, mut high) = (chunk * CHUNK, self.len().min((chunk + 1) * CHUNK));
+        let mut low = chunk * CHUNK;
+        let mut high = self.len().min((chunk + 1) * CHUNK);
         while low < high {
             let middle = low + (high - low) / 2;
             if self.rows[middle].key < key { low = middle + 1 } else { high = middle }
@@ -227,7 +231,8 @@ impl<K: Key, R> Table<K, R> {
             self.rows.read_ahead(keys.iter().map(|key| self.chunk_of(*key) * CHUNK + CHUNK / 2));
             return keys.into_iter().map(|key| self.find(key)).collect();
         }
-        let (mut found, mut absent) = (Vec::new(), Vec::new());
+        let mut found = Vec::new();
+        let mut absent = Vec::new();
         for key in keys {
             // A record leaves memory before it leaves the index.
             let may_be_it = |place: usize| !self.rows.is_resident(place) || self.rows[place].key == key;
@@ -382,7 +387,8 @@ impl<K: Key + DeserializeOwned, R: Clone + DeserializeOwned> Collection for Tabl
 
     fn evict(&mut self) {
         self.rows.evict();
-        let (rows, indexed) = (&self.rows, self.indexed);
+        let rows = &self.rows;
+        let indexed = self.indexed;
         self.index.retain(|place| place >= indexed || rows.is_resident(place));
         let surplus = self.lasts.len().saturating_sub(LASTS_KEPT).min(indexed / CHUNK - self.lasts_from);
         self.lasts.drain(..surplus);

@@ -90,7 +90,8 @@ pub fn stream_in_order(name: &str, entries: &[Entry]) -> Violations {
             violations
                 .push(format!("{name}: ledger time runs backwards from entry {last} to {}", entry.index));
         }
-        (last, time) = (entry.index, entry.time);
+        last = entry.index;
+        time = entry.time;
         let mut next_place = 0;
         for Decision { outcome, .. } in &entry.decisions {
             let request = outcome.request_id();
@@ -116,7 +117,8 @@ pub fn no_person_in_log(node: &str, log: &str, persons: &[&str]) -> Violations {
 /// Checks that two nodes stream the same entries, from an index on that both have.
 pub fn streams_equal(first: (&str, &[Entry]), second: (&str, &[Entry]), from: u64) -> Violations {
     let behind = |entries: &[Entry]| entries.partition_point(|entry| entry.index < from);
-    let (ours, theirs) = (&first.1[behind(first.1)..], &second.1[behind(second.1)..]);
+    let ours = &first.1[behind(first.1)..];
+    let theirs = &second.1[behind(second.1)..];
     if let Some((ours, theirs)) = ours.iter().zip(theirs).find(|(ours, theirs)| ours != theirs) {
         return vec![format!("{} streams {ours:?}, {} streams {theirs:?}", first.0, second.0)];
     }
@@ -168,7 +170,8 @@ pub fn acknowledged_once(ops: &[Op], entries: &[Entry]) -> Violations {
     let mut forgotten: HashMap<Position, &Outcome> = HashMap::new();
     let mut kept_out: HashMap<Identity, Position> = HashMap::new();
     for decision in entries.iter().flat_map(|entry| &entry.decisions) {
-        let (caller, outcome) = (&decision.caller, &decision.outcome);
+        let caller = &decision.caller;
+        let outcome = &decision.outcome;
         let Some(position) = position(outcome) else { continue };
         if is_forgotten(outcome) {
             forgotten.insert(position, outcome);
@@ -269,7 +272,9 @@ pub fn as_expected(ops: &[Op]) -> Violations {
                 (Expect::Done, Some(_)) | (Expect::Refused(_) | Expect::Reused, None) => false,
             };
             if !fits {
-                let (request, expect, what) = (op.request, op.expect, &op.transaction.call);
+                let request = op.request;
+                let expect = op.expect;
+                let what = &op.transaction.call;
                 violations
                     .push(format!("{request}: expected {expect:?}, got {:?} for {what:?}", attempt.reply));
             }

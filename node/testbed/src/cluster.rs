@@ -196,7 +196,8 @@ impl Cluster {
     /// # Errors
     /// The program cannot be started.
     pub fn spawn(&mut self, place: usize) -> Result<(), Exit> {
-        let (command, stderr) = (self.start_command(place), self.stderr_path(place));
+        let command = self.start_command(place);
+        let stderr = self.stderr_path(place);
         let node = &mut self.nodes[place];
         let server = Server::start(command, &stderr, node.log.as_ref());
         node.server = Some(server.map_err(|error| Exit { code: None, stderr: error.to_string() })?);
@@ -253,7 +254,8 @@ impl Cluster {
         let members: Vec<Member> = (0..self.nodes.len()).map(|place| self.member(place)).collect();
         let (voters, learners) = members.split_at(self.settings.voters);
         let request = InitRequest { voters: voters.to_vec(), ..InitRequest::default() };
-        let (begun, mut tried) = (Instant::now(), false);
+        let begun = Instant::now();
+        let mut tried = false;
         self.id = loop {
             let late = Error::TooLate { what: "the cluster to be formed", limit: CONVERGE_MAX };
             let mut stub = self.stub(0);

@@ -44,7 +44,8 @@ impl Relays {
 async fn relay(near: TcpStream, target: SocketAddr, delay: Duration) -> io::Result<()> {
     let far = TcpStream::connect(target).await?;
     near.set_nodelay(true).and(far.set_nodelay(true))?;
-    let (near, far) = (near.into_split(), far.into_split());
+    let near = near.into_split();
+    let far = far.into_split();
     tokio::try_join!(one_way(near.0, far.1, delay), one_way(far.0, near.1, delay)).map(drop)
 }
 

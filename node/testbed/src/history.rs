@@ -239,7 +239,8 @@ impl History {
             let what = op.transaction.call.as_ref();
             writeln!(text, "{} {:?} expects {:?}: {what:?}", op.request, op.caller, op.expect).ok();
             for attempt in &op.attempts {
-                let (from, to) = (attempt.invoked.as_secs_f64(), attempt.returned.as_secs_f64());
+                let from = attempt.invoked.as_secs_f64();
+                let to = attempt.returned.as_secs_f64();
                 writeln!(text, "  {from:.6} to {to:.6} {:?}", attempt.reply).ok();
             }
         }

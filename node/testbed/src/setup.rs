@@ -97,7 +97,8 @@ pub async fn settle_families(
     history: Option<&History>,
     plan: &Plan,
 ) -> Result<Arc<[Family]>, Error> {
-    let (now, mut families) = (now(history), plan.families());
+    let now = now(history);
+    let mut families = plan.families();
     for part in families.chunks_mut(BATCH_MAX / TRANSACTIONS_PER_FAMILY) {
         let enrolled = part.iter().flat_map(|family| family.enrol(plan.credit, now)).collect();
         submit(client, history, enrolled, &[]).await?;

@@ -10,12 +10,14 @@ use client::{Caller, CreditKind, DebitReason, Error, Insurance, Keeper, Prepared
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn accounts_and_references_are_shown_to_their_keepers_only() {
     let scene = Scene::new().await;
-    let (one, suzhou) = (&scene.one, scene.one.acting_as(Caller::agency(SUZHOU)));
+    let one = &scene.one;
+    let suzhou = scene.one.acting_as(Caller::agency(SUZHOU));
     bind(one, yuan("400.00")).await;
     let credit = suzhou.book_credit(DAUGHTER, yuan("1.50"), CreditKind::Interest, "I/1").period("2026-10");
     let booked = one.done(credit).await;
     one.done(suzhou.debit_account(DAUGHTER, yuan("0.50"), DebitReason::Correction, "D/1")).await;
-    let (hers, his) = (format!("platform:{DAUGHTER}"), format!("platform:{FATHER}"));
+    let hers = format!("platform:{DAUGHTER}");
+    let his = format!("platform:{FATHER}");
     for (reader, area, province, booking) in [
         ("national", true, true, true),
         ("auditor", true, true, true),

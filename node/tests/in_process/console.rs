@@ -187,7 +187,8 @@ async fn get_secure(nation: &Nation, node: &Node, path: &str, headers: &str) -> 
 /// Officials have certificates for other systems, and some browsers send one without asking.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_browser_with_a_certificate_for_something_else_opens_the_console() {
-    let (nation, other) = (Nation::new(), Nation::new());
+    let nation = Nation::new();
+    let other = Nation::new();
     let node = nation.formed().await;
     let open = async |folder: &Path| {
         let stream = connect(&nation, node.console_address(), &TLS13, Some(folder)).await;

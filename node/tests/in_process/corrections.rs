@@ -28,7 +28,8 @@ async fn pay(one: &One) -> String {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_person_is_read_by_both_ids() {
     let scene = Scene::new().await;
-    let (one, payment) = (&scene.one, pay(&scene.one).await);
+    let one = &scene.one;
+    let payment = pay(&scene.one).await;
     let replace = pb::ReplaceId { person: FATHER.into(), new_id: NEW_ID.into(), file: "K-1".into() };
     correct(one, Caller::agency(ZHENGZHOU), Call::ReplaceId(replace)).await;
 
@@ -48,7 +49,8 @@ async fn a_person_is_read_by_both_ids() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_successor_reads_the_payments_of_the_old_code() {
     let scene = Scene::new().await;
-    let (one, payment) = (&scene.one, pay(&scene.one).await);
+    let one = &scene.one;
+    let payment = pay(&scene.one).await;
     let henan = one.acting_as(Caller::province("41"));
     one.done(henan.register_institution(SUCCESSOR, InstitutionKind::Hospital, ZHENGZHOU, true)).await;
     let successor = scene.reader(&format!("institution/{SUCCESSOR}"));

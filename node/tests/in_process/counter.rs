@@ -25,7 +25,8 @@ async fn pay(one: &One, amount: &str) -> String {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_ended_relation_is_found_by_its_persons_and_hidden_from_the_hospital() {
     let scene = Scene::new().await;
-    let (one, suzhou) = (&scene.one, scene.one.acting_as(Caller::agency(SUZHOU)));
+    let one = &scene.one;
+    let suzhou = scene.one.acting_as(Caller::agency(SUZHOU));
     let present = async || one.client.relations(FATHER, Side::Beneficiary).all().await.expect("a list");
     bind(one, yuan("100.00")).await;
     let first = present().await.remove(0).relation;
@@ -62,7 +63,8 @@ async fn an_ended_relation_is_found_by_its_persons_and_hidden_from_the_hospital(
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_donor_finds_her_credits_debits_and_applications() {
     let scene = Scene::new().await;
-    let (one, suzhou) = (&scene.one, scene.one.acting_as(Caller::agency(SUZHOU)));
+    let one = &scene.one;
+    let suzhou = scene.one.acting_as(Caller::agency(SUZHOU));
     one.done(suzhou.book_credit(DAUGHTER, yuan("40.00"), CreditKind::Interest, "LX-1")).await;
     one.done(suzhou.debit_account(DAUGHTER, yuan("15.00"), DebitReason::Correction, "GZ-1")).await;
     bind(one, yuan("100.00")).await;
@@ -91,12 +93,15 @@ async fn a_donor_finds_her_credits_debits_and_applications() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_refund_counts_in_its_own_month_and_payments_are_listed_by_day_and_state() {
     let scene = Scene::new().await;
-    let (one, counter) = (&scene.one, scene.one.acting_as(Caller::institution(HOSPITAL)));
+    let one = &scene.one;
+    let counter = scene.one.acting_as(Caller::institution(HOSPITAL));
     // No day ends before the first payments are made.
     crate::one::set(&one.clock, one.clock.now().day().next().start().0);
     bind(one, yuan("900.00")).await;
-    let (payment, other, first_day, first_month) =
-        (pay(one, "650.00").await, pay(one, "10.00").await, today(one), month(one));
+    let payment = pay(one, "650.00").await;
+    let other = pay(one, "10.00").await;
+    let first_day = today(one);
+    let first_month = month(one);
     one.done(counter.refund(&payment).only(yuan("50.00"))).await;
     one.later(31 * DAY);
     // The ledger may have begun in the month before.

@@ -57,7 +57,8 @@ impl Scene {
 
     /// Jiangsu keeps its accounts in its own book from now on.
     pub async fn keep_outside(&self) {
-        let (one, soon) = (&self.one, self.one.now() + Duration::from_secs(60));
+        let one = &self.one;
+        let soon = self.one.now() + Duration::from_secs(60);
         one.done(one.acting_as(Caller::province("32")).set_account_keeping("32", soon, true)).await;
         one.later(Duration::from_secs(61));
     }
@@ -65,7 +66,8 @@ impl Scene {
 
 /// The events of a feed between two indexes, without the ends of ticks.
 pub async fn events(client: &Client, from: u64, last: u64) -> Vec<FeedEvent> {
-    let (mut feed, mut events) = (client.feed(Some(from)), Vec::new());
+    let mut feed = client.feed(Some(from));
+    let mut events = Vec::new();
     while feed.next_index().is_some_and(|next| next <= last) {
         events.extend(timeout(PATIENCE, feed.next()).await.expect("in time").expect("a page").events);
     }
@@ -99,7 +101,8 @@ fn app(person: &str) -> String {
 
 /// The daughter's quota pays in Henan, gets a refund, and ends. Returns the first index of this.
 async fn pay_and_release(one: &One) -> u64 {
-    let (hers, his) = (one.acting_as(Caller::person(DAUGHTER)), one.acting_as(Caller::person(FATHER)));
+    let hers = one.acting_as(Caller::person(DAUGHTER));
+    let his = one.acting_as(Caller::person(FATHER));
     let hospital = one.acting_as(Caller::institution(HOSPITAL));
     let relation = propose(one).await;
     one.done(his.accept_relation(&relation)).await;
@@ -160,7 +163,8 @@ async fn a_province_and_a_donor_hear_what_happens_to_their_money() {
     );
 
     // Settings go to provinces and areas, and funds only to their province.
-    let (one, from) = (&scene.one, scene.one.index() + 1);
+    let one = &scene.one;
+    let from = scene.one.index() + 1;
     one.done(one.national().set_calendar(2030, ["2030-01-01"], ["2030-01-05"])).await;
     one.done(one.national().adjust_prepayment("32", yuan("200.00"))).await;
     for (reader, expected) in [
@@ -182,11 +186,13 @@ async fn a_province_and_a_donor_hear_what_happens_to_their_money() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_watch_by_party_has_the_transactions_of_others_but_not_their_secrets() {
     let scene = Scene::new().await;
-    let (one, from) = (&scene.one, pay_and_release(&scene.one).await);
+    let one = &scene.one;
+    let from = pay_and_release(&scene.one).await;
     bind(one, yuan("50.00")).await;
     one.done(one.acting_as(Caller::agency(ZHENGZHOU)).register_death(FATHER)).await;
     let decisions = async |watch: client::Watch| {
-        let (mut watch, mut found) = (watch.with_transactions(), Vec::new());
+        let mut watch = watch.with_transactions();
+        let mut found = Vec::new();
         while let Some(entry) = watch.next_until(one.index()).await.expect("entries") {
             found.extend(entry.decisions);
         }
@@ -218,7 +224,8 @@ async fn a_watch_by_party_has_the_transactions_of_others_but_not_their_secrets()
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn donors_do_not_learn_of_each_others_quotas_and_hospitals_not_of_their_moves() {
     let scene = Scene::new().await;
-    let (one, hefei) = (&scene.one, scene.one.acting_as(Caller::agency(HEFEI)));
+    let one = &scene.one;
+    let hefei = scene.one.acting_as(Caller::agency(HEFEI));
     bind(one, yuan("50.00")).await;
     one.done(hefei.enrol_person(SON, Insurance::Employee, HEFEI)).await;
     one.done(hefei.credit_account(SON, yuan("300.00"), month(one))).await;
@@ -303,8 +310,10 @@ async fn events_stay_with_the_areas_of_their_moment() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn applications_are_between_the_donor_and_her_province() {
     let scene = Scene::new().await;
-    let (one, jiangsu) = (&scene.one, scene.one.acting_as(Caller::province("32")));
-    let (hers, his) = (one.acting_as(Caller::person(DAUGHTER)), one.acting_as(Caller::person(FATHER)));
+    let one = &scene.one;
+    let jiangsu = scene.one.acting_as(Caller::province("32"));
+    let hers = one.acting_as(Caller::person(DAUGHTER));
+    let his = one.acting_as(Caller::person(FATHER));
     let relation = propose(one).await;
     one.done(his.accept_relation(&relation)).await;
     scene.keep_outside().await;
@@ -344,7 +353,8 @@ async fn applications_are_between_the_donor_and_her_province() {
         let expected = if is_hers { whole } else { "QuotaSet, QuotaSet, QuotaExpired" };
         assert_eq!(story(&scene.feed(reader, debited.index).await), expected, "{reader}");
         let client = scene.reader(reader);
-        let (there, nowhere) = (client.application(&application).await, client.application("1-0").await);
+        let there = client.application(&application).await;
+        let nowhere = client.application("1-0").await;
         let nowhere = nowhere.expect_err("there is none").to_string();
         let expected = if is_hers { Ok(pb::ApplicationState::Funded) } else { Err(nowhere) };
         assert_eq!(there.map(|it| it.value.state()).map_err(|error| error.to_string()), expected, "{reader}");
@@ -362,7 +372,8 @@ async fn sent_events(
 ) -> Vec<(String, Option<serde_json::Value>)> {
     let response = Http::of(&one.node).await.ask("GET", "/v1/feed?from_index=1", headers, "").await;
     assert_eq!(response.headers()["content-type"], "text/event-stream");
-    let (mut body, mut bytes) = (response.into_body(), Vec::new());
+    let mut body = response.into_body();
+    let mut bytes = Vec::new();
     while !bytes.ends_with(format!("id: {last}\n\n").as_bytes()) {
         let frame = timeout(PATIENCE, body.frame()).await.expect("in time").expect("it goes on");
         bytes.extend_from_slice(frame.expect("a frame").data_ref().expect("data"));
@@ -411,7 +422,8 @@ async fn over_http_a_feed_goes_on_behind_any_event() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_that_is_cut_off_sends_what_it_has_and_says_so() {
-    let (dir, mut nodes) = (tempfile::tempdir().expect("a folder"), Vec::new());
+    let dir = tempfile::tempdir().expect("a folder");
+    let mut nodes = Vec::new();
     for id in [32_000_001, 41_000_001] {
         let mut settings = settings(id, &dir.path().join(id.to_string()));
         settings.raft.election = Duration::from_secs(1);
@@ -421,7 +433,8 @@ async fn a_node_that_is_cut_off_sends_what_it_has_and_says_so() {
     let last = national.register_area(SUZHOU).send().await.expect("an outcome").done().expect("done").index;
     // The follower stays. It never forgets who has led.
     let leader = nodes.iter().position(|node| node.consensus().leads()).unwrap_or(0);
-    let (leader, follower) = (nodes.remove(leader), nodes.remove(0));
+    let leader = nodes.remove(leader);
+    let follower = nodes.remove(0);
     client_of(&follower).reading(client::Consistency::AtLeast(last)).area(SUZHOU).await.expect("it is there");
     leader.kill().await;
 

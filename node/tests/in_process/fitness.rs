@@ -36,7 +36,9 @@ async fn measured(node: &Node, line: &str) {
 
 /// Holds the lock of a node's ledger until the result is dropped.
 fn hold_the_ledger(node: &Node) -> mpsc::Sender<()> {
-    let (state, (release, released), (tell, held)) = (node.state().clone(), mpsc::channel(), mpsc::channel());
+    let state = node.state().clone();
+    let (release, released) = mpsc::channel();
+    let (tell, held) = mpsc::channel();
     std::thread::spawn(move || {
         state.invent(|_| {
             tell.send(()).expect("the test waits");
@@ -50,7 +52,8 @@ fn hold_the_ledger(node: &Node) -> mpsc::Sender<()> {
 /// An address that leads to another one while the switch is on.
 async fn relay(to: String) -> (String, watch::Sender<bool>) {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
-    let (address, (switch, is_on)) = (listener.local_addr().expect("an address"), watch::channel(true));
+    let address = listener.local_addr().expect("an address");
+    let (switch, is_on) = watch::channel(true);
     tokio::spawn(async move {
         let mut connections = JoinSet::new();
         while let (Ok((mut from, _)), Ok(mut to)) = (listener.accept().await, TcpStream::connect(&to).await) {
@@ -69,7 +72,8 @@ async fn relay(to: String) -> (String, watch::Sender<bool>) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_voter_that_cannot_be_called_or_installs_a_snapshot_is_not_spare() {
-    let (dir, mut nodes) = (tempfile::tempdir().expect("a folder"), Vec::new());
+    let dir = tempfile::tempdir().expect("a folder");
+    let mut nodes = Vec::new();
     let (release, released) = mpsc::channel::<()>();
     let released = Mutex::new(released);
     let steps = Steps::new(move |step| {
@@ -79,10 +83,12 @@ async fn a_voter_that_cannot_be_called_or_installs_a_snapshot_is_not_spare() {
     });
     for id in IDS {
         let mut settings = settings(id, &dir.path().join(id.to_string()));
-        (settings.raft.keep_entries, settings.state.steps) = (1, steps.clone());
+        settings.raft.keep_entries = 1;
+        settings.state.steps = steps.clone();
         nodes.push(Node::start(settings).await.expect("it starts"));
     }
-    let (leader, late) = (&nodes[0], &nodes[2]);
+    let leader = &nodes[0];
+    let late = &nodes[2];
     let (peer_address, switch) = relay(late.peer_address().to_string()).await;
     let voters = vec![member(leader), member(&nodes[1]), pb::Member { peer_address, ..member(late) }];
     let mut door = ClusterClient::connect(address(leader)).await.expect("it listens");
@@ -119,7 +125,8 @@ async fn a_voter_that_cannot_be_called_or_installs_a_snapshot_is_not_spare() {
 async fn a_follower_whose_ledger_hangs_answers_and_is_not_spare() {
     let dir = tempfile::tempdir().expect("a folder");
     let (nodes, client) = formed(dir.path(), &IDS).await;
-    let (leader, stuck) = (&nodes[0], &nodes[1]);
+    let leader = &nodes[0];
+    let stuck = &nodes[1];
     told(leader, stuck, Fitness::Fit, 1).await;
     let held = hold_the_ledger(stuck);
     sent(client.acting_as(Caller::National).register_area("320500")).await.done().expect("done");
@@ -147,7 +154,8 @@ async fn a_leader_that_hangs_without_work_is_not_ready() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_that_has_long_had_no_leader_refuses_to_wait_for_news() {
-    let (dir, mut nodes) = (tempfile::tempdir().expect("a folder"), Vec::new());
+    let dir = tempfile::tempdir().expect("a folder");
+    let mut nodes = Vec::new();
     for id in &IDS[..2] {
         let mut settings = settings(*id, &dir.path().join(id.to_string()));
         settings.raft.election = Duration::from_secs(1);
@@ -155,7 +163,8 @@ async fn a_node_that_has_long_had_no_leader_refuses_to_wait_for_news() {
     }
     crate::one::form(&nodes).await;
     let leader = nodes.iter().position(|node| node.consensus().leads()).unwrap_or(0);
-    let (leader, left) = (nodes.remove(leader), nodes.remove(0));
+    let leader = nodes.remove(leader);
+    let left = nodes.remove(0);
     client_of(&left).policy().await.expect("it has caught up");
     leader.kill().await;
     assert!(told(&left, &left, Fitness::CutOff, -1).await.starts_with("it reaches no leader"));

@@ -157,7 +157,8 @@ fn fuzz_doors() {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
     let dir = tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir()).expect("a folder");
     let one = runtime.block_on(One::formed(dir.path()));
-    let (doors, channel) = (doors(), one.client.channel());
+    let doors = doors();
+    let channel = one.client.channel();
     assert!(doors.len() > 30, "{} doors", doors.len());
     let sample =
         |(place, door): (usize, &Door)| [vec![place as u8], filled(&door.request).encode_to_vec()].concat();

@@ -155,7 +155,8 @@ async fn a_watch_goes_on_behind_the_last_event() {
     let watch = async |path: &str, headers: &[(&str, &str)], until: &str| {
         let response = Http::of(&one.node).await.ask("GET", path, headers, "").await;
         assert_eq!(response.headers()["content-type"], "text/event-stream");
-        let (mut body, mut text) = (response.into_body(), String::new());
+        let mut body = response.into_body();
+        let mut text = String::new();
         let heard = async {
             while !text.contains(until) {
                 let frame = body.frame().await.expect("it goes on").expect("a frame");

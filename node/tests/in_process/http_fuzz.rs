@@ -178,12 +178,14 @@ async fn fuzz_http() {
         }),
     );
     let paths = document["paths"].as_object().expect("paths");
-    let (mut tried, mut answered) = (BTreeSet::new(), BTreeSet::new());
+    let mut tried = BTreeSet::new();
+    let mut answered = BTreeSet::new();
     for number in 0..REQUESTS {
         let (path, methods) = paths.iter().nth(api.rng.random_range(0..paths.len())).expect("a path");
         let (method, operation) =
             methods.as_object().and_then(|methods| methods.iter().next()).expect("a method");
-        let (mut address, mut query) = (path.clone(), String::new());
+        let mut address = path.clone();
+        let mut query = String::new();
         for parameter in operation["parameters"].as_array().expect("a list") {
             let name = parameter["name"].as_str().expect("a name");
             let value = api.value(name, &parameter["schema"], 0);
@@ -217,7 +219,8 @@ async fn fuzz_http() {
             answered.insert(path);
             continue;
         }
-        let (code, answer) = (code, read(response).await.1);
+        let code = code;
+        let answer = read(response).await.1;
         assert!(code < 500 || BUSY.contains(&code), "request {number}: {request}\n{code} {answer}");
         let described = match code {
             200 => &operation["responses"]["200"],

@@ -88,7 +88,8 @@ impl Nation {
         params.distinguished_name = rcgen::DistinguishedName::new();
         params.distinguished_name.push(rcgen::DnType::CommonName, name);
         params.is_ca = rcgen::IsCa::Ca(rcgen::BasicConstraints::Unconstrained);
-        (params.not_before, params.not_after) = (valid.start.into(), valid.end.into());
+        params.not_before = valid.start.into();
+        params.not_after = valid.end.into();
         params.self_signed(&key).expect("a certificate").pem()
     }
 

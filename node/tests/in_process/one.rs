@@ -43,7 +43,8 @@ pub fn settings(node: u64, data_dir: &Path) -> Settings {
 
 /// A node as a member of the cluster.
 pub fn member(node: &Node) -> pb::Member {
-    let (peer_address, api_address) = (node.peer_address().to_string(), node.api_address().to_string());
+    let peer_address = node.peer_address().to_string();
+    let api_address = node.api_address().to_string();
     pb::Member { node: node.id(), peer_address, api_address }
 }
 

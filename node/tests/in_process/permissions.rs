@@ -120,8 +120,8 @@ async fn what_is_anothers_and_what_is_not_there_get_the_same_answer() {
         (client("agency/320100"), false),
         (client("institution/H32050000001"), false),
     ] {
-        let (there, nowhere) =
-            (who.person(PERSON).await, who.person("0193f5a0-0000-7000-8000-00000000000a").await);
+        let there = who.person(PERSON).await;
+        let nowhere = who.person("0193f5a0-0000-7000-8000-00000000000a").await;
         let nowhere = nowhere.expect_err("nobody").to_string();
         match there {
             Ok(_) => assert!(sees, "{who:?}"),

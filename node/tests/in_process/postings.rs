@@ -55,19 +55,26 @@ impl History<'_> {
 
     /// A request that has a fair chance to be done.
     fn ask(&mut self) -> Option<Prepared> {
-        let (one, random) = (self.one, &mut self.random);
-        let (choice, coin, id) = (random.random_range(0..100), random.random_bool(0.5), one.id());
+        let one = self.one;
+        let random = &mut self.random;
+        let choice = random.random_range(0..100);
+        let coin = random.random_bool(0.5);
+        let id = one.id();
         let amount = Yuan::from_fen(random.random_range(1..3_000))?;
         let [someone, other] = [(); 2].map(|()| person(random.random_range(0..PERSONS)));
-        let (to, reference) = (*AREAS.choose(random)?, random.random::<u64>().to_string());
+        let to = *AREAS.choose(random)?;
+        let reference = random.random::<u64>().to_string();
         let unbound = || ["1-0".to_owned(), someone.clone(), other.clone()];
         let [relation, donor, beneficiary] = recent(random, &self.relations, 6).unwrap_or_else(unbound);
-        let (waiting, hold) = (recent(random, &self.waiting, 2), recent(random, &self.holds, 2));
-        let (payment, request) = (recent(random, &self.payments, 12), recent(random, &self.requests, 4));
+        let waiting = recent(random, &self.waiting, 2);
+        let hold = recent(random, &self.holds, 2);
+        let payment = recent(random, &self.payments, 12);
+        let request = recent(random, &self.requests, 4);
         let parties = waiting.as_ref().and_then(|(_, of)| self.relations.iter().find(|it| it[0] == *of));
         let acting = |person: &str| one.acting_as(Caller::person(person));
         let keeping = |person: &str| one.acting_as(Caller::agency(self.record(person).area));
-        let (agency, hospital) = (keeping(&someone), one.acting_as(Caller::institution(HOSPITAL)));
+        let agency = keeping(&someone);
+        let hospital = one.acting_as(Caller::institution(HOSPITAL));
         let soon = one.now() + Duration::from_secs(600);
         macro_rules! ask {
             ($call:expr) => {
@@ -117,7 +124,8 @@ impl History<'_> {
                     });
                 };
                 let record = one.node.state().reader().expect("the state").cases.get(case)?.clone();
-                let (new, case) = (one.acting_as(Caller::agency(record.to.to_string())), mover.transfer);
+                let new = one.acting_as(Caller::agency(record.to.to_string()));
+                let case = mover.transfer;
                 match record.state {
                     ledger::state::CaseState::Applied => ask!(new.accept_transfer(case)),
                     ledger::state::CaseState::Accepted => ask!(agency.send_transfer(case)),
@@ -213,7 +221,8 @@ async fn the_postings_of_a_random_history_add_up_to_every_account() {
     let one =
         One::with(Settings { tick_interval: Duration::from_millis(20), ..settings(NODE, dir.path()) }).await;
     furnish(&one, yuan("1.00")).await;
-    let (national, soon) = (one.national(), one.now() + Duration::from_secs(60));
+    let national = one.national();
+    let soon = one.now() + Duration::from_secs(60);
     one.done(national.register_area(AREAS[1])).await;
     one.done(national.set_area_open(AREAS[1], soon)).await;
     one.done(national.set_account_keeping("41", soon, true)).await;
@@ -248,7 +257,8 @@ async fn the_postings_of_a_random_history_add_up_to_every_account() {
     let journal = one.node.state().journal_read(1, usize::MAX).expect("the journal");
     let mut state = State::new();
     for record in journal.entries.iter().filter(|record| record.index <= last) {
-        let ((stamp, transactions), before) = (record.batch.content().expect("an entry"), balances(&state));
+        let (stamp, transactions) = record.batch.content().expect("an entry");
+        let before = balances(&state);
         let answers = ledger::apply(&mut state, At { index: record.index, stamp }, transactions);
         let events: Vec<_> = fed.iter().filter(|event| event.index == record.index).collect();
         check(&events, &before, &balances(&state));

@@ -17,7 +17,8 @@ async fn a_node_in_doubt_takes_no_part_until_nobody_repeats_the_doubt() {
     let ask = || {
         let vote = (one.node.consensus().term(), 12_000_001_u64, false);
         let body = codec::encode(&(vote, None::<LogId>, false)).into();
-        let (mut peer, asked) = (peer.clone(), pb::PreVoteRequest { header: header(None), body });
+        let mut peer = peer.clone();
+        let asked = pb::PreVoteRequest { header: header(None), body };
         async move { peer.pre_vote(asked).await }
     };
     let doubt = || {

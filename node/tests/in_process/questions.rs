@@ -25,7 +25,8 @@ async fn open() -> (TempDir, One) {
 
 /// The daughter binds her father, with a quota of 200 yuan.
 async fn bind(one: &One) -> String {
-    let (hers, his) = (one.acting_as(Caller::person(DAUGHTER)), one.acting_as(Caller::person(FATHER)));
+    let hers = one.acting_as(Caller::person(DAUGHTER));
+    let his = one.acting_as(Caller::person(FATHER));
     let relation = propose(one).await;
     let waiting = one.client.relations(FATHER, Side::Beneficiary).all().await.expect("answered");
     let states: Vec<_> = waiting.iter().map(|found| (found.relation.as_str(), found.state())).collect();
@@ -127,7 +128,8 @@ async fn a_month_can_be_followed_to_its_last_payment() {
     let (_dir, one) = open().await;
     bind(&one).await;
     let national = one.national();
-    let (jiangsu, henan) = (one.acting_as(Caller::province("32")), one.acting_as(Caller::province("41")));
+    let jiangsu = one.acting_as(Caller::province("32"));
+    let henan = one.acting_as(Caller::province("41"));
     let hospital = one.acting_as(Caller::institution(HOSPITAL));
     let month = month(&one);
 
@@ -189,7 +191,8 @@ async fn what_governance_set_can_be_read_back() {
     one.done(national.register_area("320700")).await;
     assert_eq!(one.client.policy().await.expect("answered").value, stricter);
 
-    let (province, area) = (one.client.province("32").await, one.client.area(SUZHOU).await);
+    let province = one.client.province("32").await;
+    let area = one.client.area(SUZHOU).await;
     assert_eq!(province.expect("answered").value.kinship(), KinshipScope::Wide);
     let area = area.expect("answered").value;
     assert!(area.open && area.openings.len() == 1 && area.openings[0].until.is_none());
@@ -216,7 +219,8 @@ async fn offers_and_cases_can_be_followed() {
     let (_dir, one) = open().await;
     let relation = bind(&one).await;
     let national = one.national();
-    let (hers, his) = (one.acting_as(Caller::person(DAUGHTER)), one.acting_as(Caller::person(FATHER)));
+    let hers = one.acting_as(Caller::person(DAUGHTER));
+    let his = one.acting_as(Caller::person(FATHER));
     let policy = wire::policy_to_proto(&Policy { offers: true, ..Policy::NATIONAL_2026 });
     one.done(national.set_policy(one.now() + Duration::from_millis(500), policy)).await;
     one.later(Duration::from_secs(2));

@@ -15,7 +15,8 @@ use std::time::SystemTime;
 async fn a_revoked_certificate_ends_its_connection_and_nobody_elses() {
     let nation = Nation::new();
     let node = nation.formed().await;
-    let (gone, stays) = (nation.client(&node, &["province/41"]), nation.client(&node, &["province/32"]));
+    let gone = nation.client(&node, &["province/41"]);
+    let stays = nation.client(&node, &["province/32"]);
     let status = async |client: &Client| {
         let mut door = pb::cluster_client::ClusterClient::new(client.channel());
         door.server_info(pb::ServerInfoRequest {}).await
@@ -57,7 +58,8 @@ async fn certificates_are_renewed_and_revoked_under_load_without_a_failed_call()
             "platform" => Caller::person(PERSON),
             _ => Caller::province("32"),
         };
-        let (client, done) = (client.within(PATIENCE).acting_as(caller), done.clone());
+        let client = client.within(PATIENCE).acting_as(caller);
+        let done = done.clone();
         tokio::spawn(async move {
             let mut calls = 0;
             while !done.load(Ordering::Relaxed) {

@@ -50,7 +50,8 @@ async fn senders_sign_once_a_node_asks_for_it_and_anybody_can_check_that() {
     let auditor = nation.client(&nodes[2], &["auditor"]);
     let authorities = Authorities::open(nation.path("ca")).expect("the authority");
     let mut watch = auditor.watch(1).with_transactions().with_seals();
-    let (mut signed, mut last_seal) = (Vec::new(), None);
+    let mut signed = Vec::new();
+    let mut last_seal = None;
     while let Some(entry) = watch.next_until(streamed.index).await.expect("entries") {
         for seal in &entry.seals {
             let hashes = seal.hashes.as_chunks::<32>().0;
@@ -91,7 +92,8 @@ async fn a_stolen_node_cannot_forward_what_it_has_invented() {
     // The ports ask for signatures before the log needs them, because messages wait until they are in the log.
     let nodes = formed(&nation, 1_000, [true; 3]).await;
     let place = leader(&nodes).await;
-    let (leader, thief) = (&nodes[place], &nodes[(place + 1) % 3]);
+    let leader = &nodes[place];
+    let thief = &nodes[(place + 1) % 3];
     let client = nation.client(leader, &["national"]).acting_as(Caller::National);
     let invented = client.register_area("320500").transaction();
     let invented = node::wire::transaction_from_proto(&invented).expect("well-formed");

@@ -35,8 +35,8 @@ fn refused(outcome: Outcome) -> Refused {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_payment_is_found_and_reversed_by_its_reference() {
     let (_dir, one) = open().await;
-    let (hers, hospital) =
-        (one.acting_as(Caller::person(DAUGHTER)), one.acting_as(Caller::institution(HOSPITAL)));
+    let hers = one.acting_as(Caller::person(DAUGHTER));
+    let hospital = one.acting_as(Caller::institution(HOSPITAL));
     let settle = || {
         let settle = hospital.settle(DAUGHTER, HOSPITAL, yuan("20.00")).reference("T7/1").bill("B-1");
         settle.total(yuan("100.00")).fund(yuan("80.00"))

@@ -108,7 +108,8 @@ impl Country<'_> {
     /// A person with an open wallet. An employee has more than 1,000 yuan.
     async fn person(&mut self, insurance: Insurance, area: &str) -> String {
         self.persons += 1;
-        let (one, id) = (self.one, format!("6f9619ff-8b86-4011-b42d-{:012}", self.persons));
+        let one = self.one;
+        let id = format!("6f9619ff-8b86-4011-b42d-{:012}", self.persons);
         let agency = one.acting_as(Caller::agency(area));
         one.done(agency.enrol_person(&id, insurance, area)).await;
         if insurance == Insurance::Employee {
@@ -127,8 +128,11 @@ impl Country<'_> {
             Unfunded => SHENZHEN,
             _ => HOMES.choose(&mut self.random).expect("an area").0,
         };
-        let (one, donor, amount) = (self.one, self.person(Insurance::Employee, area).await, self.amount());
-        let (hers, agency) = (one.acting_as(Caller::person(&donor)), one.acting_as(Caller::agency(area)));
+        let one = self.one;
+        let donor = self.person(Insurance::Employee, area).await;
+        let amount = self.amount();
+        let hers = one.acting_as(Caller::person(&donor));
+        let agency = one.acting_as(Caller::agency(area));
         let import = agency.import_relation(&donor, patient, Kinship::Parent, "2025-03-01");
         let receipt = match fate {
             Proposed => one.done(hers.propose_relation(&donor, patient, Kinship::Parent)).await,
@@ -156,9 +160,11 @@ impl Country<'_> {
     }
 
     async fn family(&mut self) -> Family {
-        let (one, home) = (self.one, *HOMES.choose(&mut self.random).expect("an area"));
+        let one = self.one;
+        let home = *HOMES.choose(&mut self.random).expect("an area");
         let insurance = *[Insurance::Resident, Insurance::Employee].choose(&mut self.random).expect("a kind");
-        let (patient, mut relatives) = (self.person(insurance, home.0).await, BTreeMap::new());
+        let patient = self.person(insurance, home.0).await;
+        let mut relatives = BTreeMap::new();
         for _ in 0..self.random.random_range(0..5) {
             let fate = *FATES.choose(&mut self.random).expect("a fate");
             relatives.insert(self.relative(&patient, home.0, fate).await, fate);
@@ -183,7 +189,8 @@ impl Country<'_> {
 /// Areas, hospitals, direct aid, and a hard stop at a fund that is too small.
 async fn furnish_more(one: &One, own_account_first: bool) {
     furnish(one, yuan("1.00")).await;
-    let (national, soon) = (one.national(), one.now() + Duration::from_secs(60));
+    let national = one.national();
+    let soon = one.now() + Duration::from_secs(60);
     for area in [HEFEI, SHENZHEN] {
         one.done(national.register_area(area)).await;
     }

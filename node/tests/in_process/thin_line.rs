@@ -41,11 +41,13 @@ async fn thin_line(to: String) -> String {
     socket.bind(([127, 0, 0, 1], 0).into()).expect("a port");
     let listener: TcpListener = socket.listen(64).expect("it listens");
     let address = listener.local_addr().expect("an address").to_string();
-    let (there, back) = (Arc::new(Mutex::new(Instant::now())), Arc::new(Mutex::new(Instant::now())));
+    let there = Arc::new(Mutex::new(Instant::now()));
+    let back = Arc::new(Mutex::new(Instant::now()));
     tokio::spawn(async move {
         while let Ok((near, _)) = listener.accept().await {
             let Ok(far) = TcpStream::connect(&to).await else { continue };
-            let ((near_in, near_out), (far_in, far_out)) = (near.into_split(), far.into_split());
+            let (near_in, near_out) = near.into_split();
+            let (far_in, far_out) = far.into_split();
             tokio::spawn(pass(near_in, far_out, there.clone()));
             tokio::spawn(pass(far_in, near_out, back.clone()));
         }

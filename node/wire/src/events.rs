@@ -18,8 +18,10 @@ pub fn event_to_proto(event: &Event) -> pb::Event {
 #[cfg(test)]
 pub(super) fn random_events(from: &mut crate::tests::values::Chance) -> Vec<Event> {
     use crate::tests::values::Random;
-    let ((payment, hold), (premium, own)) = (Random::random(from), Random::random(from));
-    let ((legs, cash), skipped) = (Random::random(from), Random::random(from));
+    let (payment, hold) = Random::random(from);
+    let (premium, own) = Random::random(from);
+    let (legs, cash) = Random::random(from);
+    let skipped = Random::random(from);
     let mut events = kinds::random_events(from);
     events.push(Event::Settled {
         payment,

@@ -247,7 +247,8 @@ impl<'de> Visitor<'de> for Fields<'_> {
     fn visit_seq<A: SeqAccess<'de>>(self, mut list: A) -> Result<(), A::Error> {
         let Fields { path, problem, limited } = self;
         let is_batch = path.last().is_some_and(|name| name == "transactions");
-        let (most, mut count) = (if is_batch { BATCH_MAX } else { LIST_MAX }, 0);
+        let most = if is_batch { BATCH_MAX } else { LIST_MAX };
+        let mut count = 0;
         while list.next_element_seed(Fields { path, problem, limited })?.is_some() {
             count += 1;
             if limited && count > most {

@@ -45,7 +45,8 @@ pub fn uuid(text: &str) -> Result<[u8; 16], Problem> {
     let mut id = [0; 16];
     let mut bad = 0;
     for (byte, at) in id.iter_mut().zip(AT) {
-        let (high, low) = (HEX[usize::from(bytes[at])], HEX[usize::from(bytes[at + 1])]);
+        let high = HEX[usize::from(bytes[at])];
+        let low = HEX[usize::from(bytes[at + 1])];
         bad |= high | low;
         *byte = high << 4 | low & 0x0f;
     }
@@ -163,7 +164,8 @@ pub fn of_position(position: Position) -> String {
 
 /// Writes a number that ends before a position in the buffer. Returns its start.
 fn digits_before(buffer: &mut [u8], end: usize, number: u64) -> usize {
-    let (mut at, mut rest) = (end, number);
+    let mut at = end;
+    let mut rest = number;
     loop {
         at -= 1;
         buffer[at] = b'0' + (rest % 10) as u8;

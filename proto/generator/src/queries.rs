@@ -19,7 +19,9 @@ struct Lookup {
 impl Lookup {
     /// The id that is asked for comes first in a request, and the header first in an answer.
     fn of(method: MethodDescriptor) -> Lookup {
-        let (input, output, call) = (method.input(), method.output(), snake_case(method.name()));
+        let input = method.input();
+        let output = method.output();
+        let call = snake_case(method.name());
         let id = input.fields().find(|field| field.kind() == Kind::String);
         let part = output.fields().find(|field| field.name() != "header");
         let (Some(id), Some((Kind::Message(record), part))) = (id, part.map(|part| (part.kind(), part)))
@@ -138,7 +140,8 @@ pub fn sdk_lists(api: &DescriptorPool) -> String {
 pub fn commands(api: &DescriptorPool) -> String {
     let command = |lookup: &Lookup| lookup.method.name().trim_start_matches("Get").to_owned();
     let variants = each(records(api), |lookup| {
-        let ((help, argument), id) = (lookup.texts(), &lookup.id);
+        let (help, argument) = lookup.texts();
+        let id = &lookup.id;
         format!(
             "#[command(about = {help:?})]\n{} {{\n#[arg(help = {argument:?})]\n{id}: String }},\n",
             command(&lookup)
@@ -174,8 +177,11 @@ pub fn commands(api: &DescriptorPool) -> String {
 /// The node's service, which answers each query with the method of `QueryCall` that has the same name.
 pub fn service(api: &DescriptorPool) -> String {
     let methods = each(methods(api), |method| {
-        let (call, input, output) = (snake_case(method.name()), method.input(), method.output());
-        let (question, answer) = (input.name(), format!("pb::{}", output.name()));
+        let call = snake_case(method.name());
+        let input = method.input();
+        let output = method.output();
+        let question = input.name();
+        let answer = format!("pb::{}", output.name());
         let answer = if method.is_server_streaming() { format!("BoxStream<{answer}>") } else { answer };
         format!(
             "

@@ -74,7 +74,9 @@ pub fn lists(pool: &DescriptorPool) -> Result<String, Box<dyn Error>> {
                 return Err(format!("{}: lists of numbers are not counted yet", field.full_name()).into());
             }
             if field.is_list() || inner.is_some() {
-                let (number, name, is_list) = (field.number(), field.name(), field.is_list());
+                let number = field.number();
+                let name = field.name();
+                let is_list = field.is_list();
                 writeln!(
                     code,
                     "Field {{ number: {number}, name: {name:?}, is_list: {is_list}, inner: {inner:?} }},"
@@ -90,7 +92,8 @@ pub fn lists(pool: &DescriptorPool) -> Result<String, Box<dyn Error>> {
 /// Writes the Chinese names of fields and values as the elements of a Rust array. Each name has one.
 pub fn chinese(pool: &DescriptorPool) -> Result<String, Box<dyn Error>> {
     let extension = |name: &str| pool.get_extension_by_name(name).ok_or(format!("no option {name}"));
-    let (of_field, of_value) = (extension("gongji.v1.zh")?, extension("gongji.v1.word_zh")?);
+    let of_field = extension("gongji.v1.zh")?;
+    let of_value = extension("gongji.v1.word_zh")?;
     let fields = pool.all_messages().flat_map(|message| message.fields().collect::<Vec<_>>());
     let fields = fields.filter(|field| field.options().has_extension(&of_field));
     let fields =

@@ -87,7 +87,8 @@ pub fn events(api: &DescriptorPool) -> String {
     // The ledger has the shorter names for moments: `expires` for `expires_at`.
     let own = |field: &str| field.strip_suffix("_at").unwrap_or(field).to_owned();
     let writes = each(&events, |event| {
-        let (name, taken) = (event.name(), each(fields(event), |field| own(&field) + ","));
+        let name = event.name();
+        let taken = each(fields(event), |field| own(&field) + ",");
         let given = each(fields(event), |field| format!("{field}: {}.write(),", own(&field)));
         format!("Event::{name} {{ {taken} }} => Kind::{name}(pb::{name} {{ {given} }}),\n")
     });

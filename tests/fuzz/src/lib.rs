@@ -111,7 +111,8 @@ pub struct Violation {
 pub fn run(format: &Format<'_>, decode: impl Fn(&[u8]) -> Read) -> Tally {
     assert!(!format.test.contains("--workspace"), "cargo refuses the replay command with this flag twice");
     let usual = format.inputs * number("FUZZ_TIMES").unwrap_or(1);
-    let (seed, inputs) = (seed(), number("FUZZ_INPUTS").unwrap_or(usual));
+    let seed = seed();
+    let inputs = number("FUZZ_INPUTS").unwrap_or(usual);
     let replay = |inputs| {
         format!(
             "replay: FUZZ_SEED={seed} FUZZ_INPUTS={inputs} cargo test{AS_BUILT} --workspace {}",
@@ -122,7 +123,8 @@ pub fn run(format: &Format<'_>, decode: impl Fn(&[u8]) -> Read) -> Tally {
     match explore(format, decode, seed, inputs, &corpus::folder(format.name)) {
         Ok(tally) => {
             let Tally { tried, accepted, reasons, trace, slowest, most_bytes } = tally;
-            let (ms, kib) = (slowest.as_secs_f64() * 1e3, most_bytes >> 10);
+            let ms = slowest.as_secs_f64() * 1e3;
+            let kib = most_bytes >> 10;
             println!(
                 "fuzz {}: {tried} inputs, {accepted} accepted, {reasons} reasons to refuse, trace {trace:016x}, at most {ms:.1} ms and {kib} KiB",
                 format.name

@@ -79,7 +79,8 @@ mod tests {
     #[test]
     fn a_name_goes_only_with_a_reason() {
         let set = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect::<BTreeSet<String>>();
-        let (names, listed) = (set(&["a", "new"]), set(&["a", "b", "b c"]));
+        let names = set(&["a", "new"]);
+        let listed = set(&["a", "b", "b c"]);
         let left = |withdrawn: &str| gone("http", &names, &listed, withdrawn).len();
         assert_eq!(left(""), 2);
         assert_eq!(left("http: b # nobody has sent it since 2027\n"), 1);

@@ -23,7 +23,9 @@ fn ids(page: &str) -> impl Iterator<Item = String> {
 
 /// The fields, variants, methods and traits of an item.
 fn members(item: &str, page: &str) -> Vec<String> {
-    let (mut found, mut owner, mut is_trait) = (vec![item.to_owned()], item.to_owned(), false);
+    let mut found = vec![item.to_owned()];
+    let mut owner = item.to_owned();
+    let mut is_trait = false;
     for id in ids(page) {
         // Repeated ids of a page end in a number.
         let id = id.trim_end_matches(|sign: char| sign.is_ascii_digit()).strip_suffix('-').unwrap_or(&id);

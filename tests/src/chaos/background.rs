@@ -122,7 +122,8 @@ impl Pass {
     }
 
     fn move_member(&self, asked: usize) -> impl Future<Output = Result<MoveResponse, Status>> + use<> {
-        let (client, node) = (self.scenario.cluster.client_of(asked), self.scenario.cluster.nodes[asked].id);
+        let client = self.scenario.cluster.client_of(asked);
+        let node = self.scenario.cluster.nodes[asked].id;
         let mut stub = self.scenario.cluster.stub(asked);
         async move {
             let known = stub.status(StatusRequest { local: true, ..Default::default() }).await?.into_inner();

@@ -52,9 +52,13 @@ impl Chaos {
         let mut seed = self.seed.unwrap_or_else(harness::seed);
         let started = Instant::now();
         let mut all = Table::default();
-        let (mut passes, mut transactions, mut reads, mut took) = (0, 0, 0, Duration::ZERO);
+        let mut passes = 0;
+        let mut transactions = 0;
+        let mut reads = 0;
+        let mut took = Duration::ZERO;
         let mut leaderless = Duration::ZERO;
-        let (mut these, mut again) = (self.only.clone(), 0);
+        let mut these = self.only.clone();
+        let mut again = 0;
         loop {
             let names: Vec<String> = these.iter().map(|fault| format!("{fault:?}")).collect();
             let only_these =

@@ -62,7 +62,8 @@ mod tests {
         let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
         let to = listener.local_addr().expect("an address");
         let stream = TcpStream::connect(to).expect("connected");
-        let (to, from) = (v4(to), v4(stream.local_addr().expect("an address")));
+        let to = v4(to);
+        let from = v4(stream.local_addr().expect("an address"));
         let processes = Processes::default();
         assert_eq!(find(from, to, &processes), Dialer::Unknown, "no node has");
         processes.lock().insert(std::process::id(), 3);

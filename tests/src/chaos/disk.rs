@@ -27,7 +27,8 @@ struct SmallDisk(PathBuf);
 
 impl SmallDisk {
     fn mount(at: &Path, bytes: u64) -> Result<SmallDisk, String> {
-        let (size, place) = (format!("size={bytes}"), at.to_str().expect("a plain name"));
+        let size = format!("size={bytes}");
+        let place = at.to_str().expect("a plain name");
         program::tool("mount", &["-t", "tmpfs", "-o", &size, "tmpfs", place])?;
         Ok(SmallDisk(at.to_path_buf()))
     }

@@ -171,7 +171,8 @@ mod tests {
 
     #[test]
     fn a_cell_that_was_never_seen_is_missed() {
-        let (mut table, faults) = (Table::default(), Fault::value_variants());
+        let mut table = Table::default();
+        let faults = Fault::value_variants();
         assert_eq!(table.missed().len(), faults.len() * PHASES.len());
         for fault in faults.iter().copied() {
             table.install(fault);

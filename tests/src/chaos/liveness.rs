@@ -36,7 +36,9 @@ impl Pass {
             is_over.store(true, Ordering::Relaxed);
         };
         let payments = async {
-            let (mut count, mut slowest, mut is_last) = (0, Duration::ZERO, false);
+            let mut count = 0;
+            let mut slowest = Duration::ZERO;
+            let mut is_last = false;
             while !is_last {
                 is_last = is_over.load(Ordering::Relaxed);
                 let begun = Instant::now();
@@ -45,7 +47,8 @@ impl Pass {
                     paid.is_ok(),
                     "[liveness] a payment has no answer after {BOUND:?} under {fault:?}, although the nodes {sound:?} are sound"
                 );
-                (count, slowest) = (count + 1, slowest.max(begun.elapsed()));
+                count = count + 1;
+                slowest = slowest.max(begun.elapsed());
             }
             eprintln!("{fault:?}: {count} payments were answered, the slowest in {slowest:.1?}");
         };
@@ -71,8 +74,10 @@ impl Pass {
         for (place, family) in
             all.iter().cycle().zip(self.scenario.world.families.iter().cycle()).take(BULK_CALLERS)
         {
-            let (client, history) = (self.scenario.cluster.client(*place), self.scenario.history.clone());
-            let (family, is_over) = (family.clone(), is_over.clone());
+            let client = self.scenario.cluster.client(*place);
+            let history = self.scenario.history.clone();
+            let family = family.clone();
+            let is_over = is_over.clone();
             callers.spawn(async move {
                 while !is_over.load(Ordering::Relaxed) {
                     let ask = || credit(&family.donor, family.donor_area, 1, SystemTime::now());

@@ -150,7 +150,8 @@ impl Pass {
             let rule = self.random_cut();
             let away: Vec<usize> = voters.sample(&mut self.rng, 3).copied().collect();
             self.proxy.set(&between(&[leader], &away), rule);
-            let (cut, whole) = (self.rng.random_range(100..900), self.rng.random_range(50..300));
+            let cut = self.rng.random_range(100..900);
+            let whole = self.rng.random_range(50..300);
             self.while_disturbed(Fault::Flapping, async {
                 sleep(Duration::from_millis(cut)).await;
                 if time == FLAPS {

@@ -174,7 +174,8 @@ impl Pass {
     async fn wait_until_healthy(&self, fault: Fault) -> f64 {
         let what = format!("a healthy cluster before {fault:?}: {RATE_MIN} answers a second");
         wait_for(SERVE_MAX, what, async || {
-            let (before, started) = (self.scenario.history.answered(), Instant::now());
+            let before = self.scenario.history.answered();
+            let started = Instant::now();
             tokio::time::sleep(HEALTHY).await;
             let answers = (self.scenario.history.answered() - before) as f64;
             let rate = answers / started.elapsed().as_secs_f64();

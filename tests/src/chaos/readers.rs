@@ -32,7 +32,8 @@ pub struct Readers {
 impl Readers {
     /// Creates readers without nodes.
     pub fn new(seed: u64, history: &History, world: &World) -> Readers {
-        let (history, world) = (history.clone(), world.clone());
+        let history = history.clone();
+        let world = world.clone();
         Readers { seed, history, world, tasks: BTreeMap::new(), answers: Arc::default() }
     }
 
@@ -41,7 +42,9 @@ impl Readers {
         let member = cluster.member(place);
         let client = Client::connect_lazy([format!("http://{}", member.api_address)]);
         let client = client.expect("a good address").within(TIMEOUT);
-        let (answers, history, world) = (self.answers.clone(), self.history.clone(), self.world.clone());
+        let answers = self.answers.clone();
+        let history = self.history.clone();
+        let world = self.world.clone();
         let mut rng = rng(self.seed, 3_000 + place as u64);
         let task = tokio::spawn(async move {
             loop {

@@ -141,7 +141,8 @@ impl SharedClientState {
     /// Asks a node for a forecast of a transaction, which must not change its state.
     async fn forecast(&self, id: NodeId, transaction: &v1::Transaction) {
         let Some((node, machine)) = self.nodes.node(id) else { return };
-        let (now, transaction) = (self.now(), of_ledger(transaction));
+        let now = self.now();
+        let transaction = of_ledger(transaction);
         machine.run(async move { node.state().forecast(now, &transaction).is_ok() }).await;
     }
 
@@ -175,7 +176,8 @@ impl SharedClientState {
 
     /// Creates the ledger and the test data. Panics if a step fails.
     pub async fn create_ledger(&self, rng: &mut SmallRng, config: &SimConfig, cluster: [u8; 16]) {
-        let (now, opening) = (self.now(), self.now().plus_ms(2_000));
+        let now = self.now();
+        let opening = self.now().plus_ms(2_000);
         let begun = self.workload.lock().begin(&config.policy, cluster, now, opening);
         self.submit_all(rng, begun).await;
         let proposed = self.workload.lock().propose();

@@ -81,7 +81,8 @@ impl Sim {
         let until = self.minutes.map(|minutes| began + Duration::from_secs(minutes * 60));
         let keep = if self.all { TraceMode::Print } else { TraceMode::Last };
         let jobs = if self.all { 1 } else { self.jobs.unwrap_or_else(processors) };
-        let (next, stopped) = (AtomicU64::new(self.seed), AtomicBool::new(false));
+        let next = AtomicU64::new(self.seed);
+        let stopped = AtomicBool::new(false);
         let most = AtomicU64::new(if self.strict { 2 * self.seeds } else { self.seeds });
         let (sender, reports) = mpsc::channel();
         let mut totals = Totals::default();
@@ -192,7 +193,8 @@ impl Totals {
         self.live += u64::from(report.liveness.payments > 0);
         sum.liveness.payments += report.liveness.payments;
         if report.liveness.slowest > sum.liveness.slowest {
-            (self.slowest, sum.liveness.slowest) = (report.seed, report.liveness.slowest);
+            self.slowest = report.seed;
+            sum.liveness.slowest = report.liveness.slowest;
         }
         sum.transactions += report.transactions;
         sum.reads += report.reads;

@@ -316,7 +316,8 @@ mod tests {
     #[test]
     fn synced_data_survives_and_the_rest_may_be_lost() {
         let root = tempfile::tempdir().expect("a folder");
-        let (from, to) = (root.path().join("from"), root.path().join("to"));
+        let from = root.path().join("from");
+        let to = root.path().join("to");
         fs::create_dir(&from).expect("made");
         fs::write(from.join("a"), b"synced").expect("written");
         fs::write(from.join("old"), b"old").expect("written");
@@ -324,7 +325,10 @@ mod tests {
         fs::write(from.join("a"), b"synced and more").expect("written");
         fs::write(from.join("b"), b"new").expect("written");
         fs::remove_file(from.join("old")).expect("removed");
-        let (mut cut, mut missing, mut back, mut all) = (0, 0, 0, 0);
+        let mut cut = 0;
+        let mut missing = 0;
+        let mut back = 0;
+        let mut all = 0;
         for seed in 0..200 {
             let loss = disk.image(&to, false, &mut rng(seed, 0)).expect("copied");
             let a = fs::read(to.join("a")).expect("it was synced");
@@ -350,7 +354,8 @@ mod tests {
     #[test]
     fn data_of_a_failed_sync_may_be_lost_without_a_power_cut() {
         let root = tempfile::tempdir().expect("a folder");
-        let (from, to) = (root.path().join("from"), root.path().join("to"));
+        let from = root.path().join("from");
+        let to = root.path().join("to");
         fs::create_dir(&from).expect("made");
         fs::write(from.join("a"), b"synced").expect("written");
         fs::write(from.join("b"), b"old").expect("written");
@@ -369,7 +374,9 @@ mod tests {
         assert_eq!(gentle(&disk, 1), whole);
         disk.refuse(&from.join("a"));
         disk.refuse(&from);
-        let (mut half, mut back, mut all) = (0, 0, 0);
+        let mut half = 0;
+        let mut back = 0;
+        let mut all = 0;
         for seed in 0..200 {
             let found = gentle(&disk, seed);
             assert!(found.0.starts_with(b"synced"), "{found:?}");

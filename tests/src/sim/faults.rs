@@ -166,7 +166,8 @@ impl FaultInjector {
             }
             FaultAction::Drift => {
                 let Some(node) = self.leader_or_any(rng) else { return };
-                let (rate, steps) = (rng.random_range(-40..=40) * 5, rng.random_range(5..40));
+                let rate = rng.random_range(-40..=40) * 5;
+                let steps = rng.random_range(5..40);
                 note!(self.trace, "the clock of node {node} drifts by {rate} ms in 100");
                 let this = self.clone();
                 node::platform::spawn(async move {
@@ -221,7 +222,8 @@ impl FaultInjector {
         let mut links = BTreeSet::new();
         for from in &all {
             for to in &all {
-                let (inside, outside) = (side.contains(from), side.contains(to));
+                let inside = side.contains(from);
+                let outside = side.contains(to);
                 let cut = match one_way {
                     None => inside != outside,
                     Some(true) => inside && !outside,
@@ -241,8 +243,10 @@ impl FaultInjector {
         if self.nodes.leader() == Some(node)
             && let Some((leader, _)) = self.nodes.node(node)
         {
-            let (standing, phase) = (leader.consensus().status(), self.coverage.phase());
-            let (term, last_log) = (standing.term, standing.last_log);
+            let standing = leader.consensus().status();
+            let phase = self.coverage.phase();
+            let term = standing.term;
+            let last_log = standing.last_log;
             self.clock_changes.lock().push(ClockChange { node, term, last_log, fault, phase });
         }
     }

@@ -300,7 +300,8 @@ impl SimulatedMachine for Machine {
             (machine_disk.log_free_at, slow, machine_disk.log_ended)
         };
         let marks = Disk::log_marks(folder);
-        let (this, folder) = (self.this.upgrade().expect("its tasks hold it"), folder.to_path_buf());
+        let this = self.this.upgrade().expect("its tasks hold it");
+        let folder = folder.to_path_buf();
         let of_task = this.clone();
         this.spawn(async move {
             tokio::time::sleep_until(due).await;

@@ -187,8 +187,8 @@ impl Net {
         if late {
             after += most * inner.rng.random_range(5..40);
         }
-        let (lost, twice) =
-            (inner.rng.random_ratio(network.loss, 1_000), inner.rng.random_ratio(network.twice, 1_000));
+        let lost = inner.rng.random_ratio(network.loss, 1_000);
+        let twice = inner.rng.random_ratio(network.twice, 1_000);
         let cut = inner.cut.contains(&(from, to));
         if cut || lost {
             // A message to a node that is down does not count as lost.
@@ -256,7 +256,9 @@ impl Net {
         };
         let came = Arc::new(AtomicU32::new(0));
         if let Some(again) = way.again {
-            let (net, twin, came) = (self.clone(), message(body.clone()), came.clone());
+            let net = self.clone();
+            let twin = message(body.clone());
+            let came = came.clone();
             if let Some((_, machine)) = self.target(to) {
                 machine.spawn(async move {
                     tokio::time::sleep(again).await;

@@ -252,7 +252,9 @@ impl SimNodes {
             note!(self.trace, "node {id}: {}", self.without_folder(&repaired));
         }
         self.net.connect(id, node.peer_service(), machine.clone());
-        let (events, watched, number) = (self.events.clone(), node.clone(), machine.number);
+        let events = self.events.clone();
+        let watched = node.clone();
+        let number = machine.number;
         machine.spawn(async move {
             let fault = watched.failed().await;
             events.send(NodeEvent::Stopped(id, number, fault)).ok();
@@ -307,7 +309,8 @@ impl SimNodes {
         self.net.disconnect(id);
         let loss = machine.crash(&to, gentle).await;
         note!(self.trace, "node {id} is down, lost {loss:?}");
-        let (log, others) = (loss.log_bytes > 0, loss.other_bytes + loss.zeros + loss.names > 0);
+        let log = loss.log_bytes > 0;
+        let others = loss.other_bytes + loss.zeros + loss.names > 0;
         // Without a power cut, only data that a full disk refused can be lost.
         let torn = [
             (log && !gentle, FaultEffect::TornLog),

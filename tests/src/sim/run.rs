@@ -120,8 +120,10 @@ pub fn run_reduced(seed: u64, mode: TraceMode, reduction: &Reduction) -> SimRepo
     report.seed = seed;
     report.polls = scheduler.polls();
     if let Some(trace) = trace {
-        (report.hash, report.lines, report.last, report.all) =
-            (trace.hash(), trace.lines(), trace.last(), trace.all());
+        report.hash = trace.hash();
+        report.lines = trace.lines();
+        report.last = trace.last();
+        report.all = trace.all();
     }
     report
 }
@@ -298,7 +300,8 @@ impl Simulation {
                 else {
                     continue;
                 };
-                let (consensus, id) = (leader.consensus().clone(), *learner);
+                let consensus = leader.consensus().clone();
+                let id = *learner;
                 let member = self.nodes().member(id);
                 let added = machine
                     .run(async move { consensus.add_learner(id, member, &consensus.status()).await })

@@ -204,7 +204,8 @@ impl Executor {
             self.order.extend(ready.into_iter().filter(|task| self.jobs.contains_key(task)));
             self.order.shuffle(&mut self.rng);
             if Instant::now() > self.moment {
-                (self.moment, self.rounds) = (Instant::now(), 0);
+                self.moment = Instant::now();
+                self.rounds = 0;
             }
             self.rounds += 1;
             assert!(self.rounds < ROUNDS_MAX, "tasks wake each other for ever, and no time passes");

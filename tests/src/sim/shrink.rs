@@ -7,7 +7,8 @@ use crate::sim::run::{SimReport, run_reduced};
 
 /// Returns the smallest reduction with the same kind of violation, and the number of runs.
 pub fn shrink(failed: &SimReport, from: Reduction) -> (Reduction, u32) {
-    let (mut least, mut played) = (from, 0);
+    let mut least = from;
+    let mut played = 0;
     let kind = failed.violations.first().map(|violation| violation_kind(violation)).unwrap_or_default();
     loop {
         let mut config = SimConfig::from_seed(failed.seed);
@@ -36,7 +37,8 @@ mod tests {
 
     #[test]
     fn violations_of_one_kind_differ_by_numbers_only() {
-        let (one, two) = ("[once] op 12 was answered by 3", "[once] op 7 was answered by 44");
+        let one = "[once] op 12 was answered by 3";
+        let two = "[once] op 7 was answered by 44";
         assert_eq!(violation_kind(one), violation_kind(two));
         assert_ne!(violation_kind(one), violation_kind("[present] node 3 does not hold op 1"));
     }

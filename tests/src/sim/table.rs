@@ -62,7 +62,8 @@ impl Table for MemoryTable {
     fn sync(&self) -> Result<(), Fault> {
         let mut bytes = codec::encode(&*self.rows.read());
         bytes.extend_from_slice(&crc32fast::hash(&bytes).to_le_bytes());
-        let (path, temporary) = (self.folder.join("rows"), self.folder.join("rows.tmp"));
+        let path = self.folder.join("rows");
+        let temporary = self.folder.join("rows.tmp");
         let write = || -> io::Result<()> {
             let mut file = File::create(&temporary)?;
             file.write_all(&bytes)?;

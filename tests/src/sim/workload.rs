@@ -52,7 +52,8 @@ pub fn of_ledger(transaction: &v1::Transaction) -> Transaction {
 
 impl Workload {
     pub fn new(seed: u64) -> Workload {
-        let (areas, families) = (AREAS.to_vec(), FAMILIES);
+        let areas = AREAS.to_vec();
+        let families = FAMILIES;
         let plan = Plan { areas, families, credit: CREDIT, quota: QUOTA, with_account: 0.5, seed };
         let habits = Habits { mix: Mix(MIX.to_vec()), amount_max: 80_000, all_or_nothing: 0.25, odd: 0.4 };
         Workload { traffic: Traffic::new(plan.families().into(), habits, seed), made: 0 }
@@ -66,7 +67,8 @@ impl Workload {
 
     /// Creates the ledger, its areas and its people. The areas open later.
     pub fn begin(&self, policy: &Policy, cluster: [u8; 16], now: Stamp, opening: Stamp) -> Vec<Ask> {
-        let (cluster, policy) = (wire::cluster_to_proto(cluster), Some(wire::policy_to_proto(policy)));
+        let cluster = wire::cluster_to_proto(cluster);
+        let policy = Some(wire::policy_to_proto(policy));
         let begun = country::begin(v1::Genesis { cluster, policy }, &AREAS, time(opening));
         let people = self.traffic.families.iter().flat_map(|family| family.enrol(CREDIT, time(now)));
         begun.into_iter().chain(people).collect()
@@ -101,7 +103,8 @@ impl Workload {
     /// Remembers what a transaction has created.
     pub fn learn(&mut self, transaction: &v1::Transaction, answer: &Answer) {
         if let (Outcome::Done(_), false) = (&answer.outcome, answer.repeated) {
-            let (index, place) = (answer.position.index, answer.position.offset.into());
+            let index = answer.position.index;
+            let place = answer.position.offset.into();
             self.traffic.done(transaction, index, place);
         }
     }

@@ -195,7 +195,8 @@ fn check_log(
 /// Compares the digest and the records with the script.
 fn check_state(script: &Script, state: &State) -> Result<(), CheckError> {
     let reader = state.reader().map_err(|fault| CheckError::fault(&fault))?;
-    let (applied, step) = (reader.applied(), script.step(reader.applied().index()));
+    let applied = reader.applied();
+    let step = script.step(reader.applied().index());
     match (applied.digest, content(&reader)) == (step.root, step.content) {
         true => Ok(()),
         false => silent(format!("the state at {} differs from the reference ledger", applied.index())),

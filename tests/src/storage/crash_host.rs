@@ -150,7 +150,8 @@ impl CrashHostState {
         // within.
         let most = if self.promised.purging { 4 * self.random_images } else { self.random_images };
         for _ in 0..most.min(recorded.operations.len() as u32) {
-            let (done, in_part) = (self.rng.random_range(1..=recorded.operations.len()), self.rng.random());
+            let done = self.rng.random_range(1..=recorded.operations.len());
+            let in_part = self.rng.random();
             self.image_between(&recorded, done, in_part, &mut on_image);
         }
         self.on_image = Some(on_image);
@@ -165,11 +166,13 @@ impl CrashHostState {
     ) {
         let path = self.image_folder.join("image");
         if recorded.image(done, in_part, &path, &mut self.rng).expect("an image") {
-            let (last, all) = (&recorded.operations[done - 1], recorded.operations.len());
+            let last = &recorded.operations[done - 1];
+            let all = recorded.operations.len();
             let cut = if in_part { ", in part" } else { "" };
             let point = format!("after point {}, operation {done} of {all} ({last}{cut})", self.points);
             let promised = self.promised.clone();
-            let (operation, place) = (Some(last.kind()), last.path());
+            let operation = Some(last.kind());
+            let place = last.path();
             on_image(&CrashImage { path: &path, point, promised, loss: Loss::default(), operation, place });
             std::fs::remove_dir_all(&path).expect("an image is removed");
         }
@@ -243,7 +246,8 @@ impl SimulatedMachine for CrashHost {
         if synced.is_ok() {
             inner.promised.synced = inner.promised.written;
             if inner.promised.cut {
-                (inner.promised.conflict, inner.promised.cut) = (None, false);
+                inner.promised.conflict = None;
+                inner.promised.cut = false;
             }
         }
         inner.images("after the sync of the log", place);
@@ -298,9 +302,10 @@ mod tests {
     /// Replaces a file many times. Returns the number of images without it, at syncs and between
     /// them.
     fn lacking(replace: impl Fn(&Path, &Path)) -> (u32, u32) {
-        let (root, image_folder) =
-            (tempfile::tempdir().expect("a folder"), tempfile::tempdir().expect("a folder"));
-        let (file, new) = (root.path().join("CURRENT"), root.path().join("tmp"));
+        let root = tempfile::tempdir().expect("a folder");
+        let image_folder = tempfile::tempdir().expect("a folder");
+        let file = root.path().join("CURRENT");
+        let new = root.path().join("tmp");
         fs::write(&file, b"gen-1").expect("written");
         let lacking = Arc::new(Mutex::new((0, 0)));
         let counted = lacking.clone();

@@ -147,7 +147,8 @@ impl<'a> StorageDriver<'a> {
     /// Appends the next entries of the script.
     pub fn append(&mut self, count: u64) {
         let _host = platform::enter(self.crash_host.clone());
-        let (from, until) = (self.next, (self.next + count).min(self.script.last() + 1));
+        let from = self.next;
+        let until = (self.next + count).min(self.script.last() + 1);
         self.crash_host.promise(|promised| promised.written = until - 1);
         let entries: Vec<_> = (from..until).map(|index| entry(self.script, term_of(index), index)).collect();
         ready(self.parts().1.append(entries, IOFlushed::noop())).expect("appended");

@@ -172,7 +172,8 @@ impl FolderWatcher {
             let writes = writes.map(|(number, _)| number).collect();
             files.insert(target, FileContents { bytes, before, writes });
         }
-        (self.names, self.open_files) = (now, open_files);
+        self.names = now;
+        self.open_files = open_files;
         Ok(RecordedOperations { operations, names, files })
     }
 
@@ -196,7 +197,8 @@ impl FolderWatcher {
         let (names, open_files) = self.scan()?;
         let mut contents = BTreeMap::new();
         for (inode, OpenFile { file, .. }) in self.open_files.iter().chain(&open_files) {
-            let (mut file, mut bytes) = (file, Vec::new());
+            let mut file = file;
+            let mut bytes = Vec::new();
             file.seek(SeekFrom::Start(0))?;
             file.read_to_end(&mut bytes)?;
             contents.insert(*inode, bytes);
@@ -274,12 +276,14 @@ impl FolderWatcher {
     }
 
     fn scan(&self) -> io::Result<(Names, Files)> {
-        let (mut names, mut open_files) = (Names::new(), BTreeMap::new());
+        let mut names = Names::new();
+        let mut open_files = BTreeMap::new();
         let mut folders = vec![PathBuf::new()];
         while let Some(folder) = folders.pop() {
             for entry in fs::read_dir(self.root.join(&folder))? {
                 let entry = entry?;
-                let (path, meta) = (folder.join(entry.file_name()), entry.metadata()?);
+                let path = folder.join(entry.file_name());
+                let meta = entry.metadata()?;
                 if meta.is_dir() {
                     folders.push(path.clone());
                     names.insert(path, NameTarget::Folder);
@@ -334,7 +338,8 @@ impl RecordedOperations {
                 fs::create_dir_all(&place)?;
                 continue;
             };
-            let (before, end) = ((*before).min(bytes.len()), bytes.len());
+            let before = (*before).min(bytes.len());
+            let end = bytes.len();
             let first = writes.first().is_none_or(|first| *first >= done);
             let last = writes.last().is_none_or(|last| *last < done);
             let cut = in_part && writes.contains(&(done.wrapping_sub(1)));
@@ -363,7 +368,8 @@ mod tests {
     #[test]
     fn the_state_between_two_operations_is_restored() {
         let root = tempfile::tempdir().expect("a folder");
-        let (from, to) = (root.path().join("from"), root.path().join("to"));
+        let from = root.path().join("from");
+        let to = root.path().join("to");
         fs::create_dir(&from).expect("made");
         fs::write(from.join("log"), b"old.").expect("written");
         fs::write(from.join("purged"), b"kept open").expect("written");
@@ -422,20 +428,23 @@ mod tests {
     /// file that is longer than the first, which is written to first.
     #[test]
     fn writes_during_a_look_keep_their_order() {
-        let (root, image_folder) =
-            (tempfile::tempdir().expect("a folder"), tempfile::tempdir().expect("a folder"));
+        let root = tempfile::tempdir().expect("a folder");
+        let image_folder = tempfile::tempdir().expect("a folder");
         let mut watcher = FolderWatcher::new(root.path()).expect("a watcher");
         let folder = root.path().to_path_buf();
-        let (first, second) = (folder.join("first"), folder.join("second"));
+        let first = folder.join("first");
+        let second = folder.join("second");
         let writer = std::thread::spawn(move || {
-            let (mut first, mut second) = (File::create(first)?, File::create(second)?);
+            let mut first = File::create(first)?;
+            let mut second = File::create(second)?;
             for _ in 0..5_000 {
                 first.write_all(b".")?;
                 second.write_all(b".")?;
             }
             Ok::<(), io::Error>(())
         });
-        let (mut looks, mut ended) = (0, false);
+        let mut looks = 0;
+        let mut ended = false;
         while !ended {
             ended = writer.is_finished();
             let recorded = watcher.take().expect("operations");
@@ -444,7 +453,8 @@ mod tests {
                 recorded.image(recorded.operations.len(), false, &to, &mut rng(1, looks)).expect("restored")
             );
             let length = |name| fs::read(to.join(name)).map_or(0, |bytes| bytes.len());
-            let (first, second) = (length("first"), length("second"));
+            let first = length("first");
+            let second = length("second");
             assert!(first == second || first == second + 1, "look {looks}: {first} and {second} bytes");
             looks += 1;
         }

@@ -34,9 +34,11 @@ const BEGUN: u64 = 1_772_323_200_000;
 impl Script {
     /// Creates a log with so many entries.
     pub fn random(entries: u64, rng: &mut SmallRng) -> Script {
-        let (mut second, mut workload) = (State::new(), Workload::new(rng.random()));
+        let mut second = State::new();
+        let mut workload = Workload::new(rng.random());
         let step = |batch, answers, second: &State| {
-            let (root, content) = (second.root, content(second));
+            let root = second.root;
+            let content = content(second);
             Step { batch, answers, root, content }
         };
         let mut steps = vec![step(None, Vec::new(), &second)];

@@ -47,7 +47,8 @@ impl Town {
 fn a_repeated_settlement_shows_the_aid_that_was_paid() {
     run(async |_| {
         let town = Town::start().await;
-        let (first, second) = (msgid(1), msgid(2));
+        let first = msgid(1);
+        let second = msgid(2);
         assert!(town.settle(&first, "TEST-ID-1", "M1").await);
         assert!(town.settle(&first, "", "M1").await, "this gateway does not know the patient");
         assert!(town.settle(&first, "TEST-ID-2", "M1").await, "the patient has another certificate");
@@ -63,7 +64,8 @@ fn a_refused_cancellation_tells_that_the_aid_has_gone_back() {
         let town = Town::start().await;
         // The platform does not cancel visits with this number.
         assert!(town.settle(&msgid(1), "TEST-ID-1", "M7").await);
-        let (cancel, data) = (msgid(2), json!({"setl_id": "M7"}));
+        let cancel = msgid(2);
+        let data = json!({"setl_id": "M7"});
         let wrong = front(&town.client, &format!("{}/lost", town.upstream));
         assert_eq!(ask(&wrong, &message("2208", &cancel, &data)).await, "", "the outcome is unknown");
         for msgid in [cancel, msgid(3)] {
@@ -109,7 +111,8 @@ fn a_reversal_needs_no_right_clock() {
 fn the_ledger_agrees_with_the_last_answer() {
     run(async |_| {
         let mut town = Town::start().await;
-        let (later, before) = (msgid(1), msgid(2));
+        let later = msgid(1);
+        let before = msgid(2);
         assert!(town.settle(&before, "TEST-ID-1", "M2").await);
         town.cluster.kill(0);
         // Each of them takes five seconds. The last one lets the others wait for their next attempt.

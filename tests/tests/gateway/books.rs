@@ -201,10 +201,8 @@ fn the_sums_name_a_cancellation_without_an_answer() {
 fn payments_of_the_older_rules_stay_in_the_books() {
     run(async |seed| {
         let mut cluster = Cluster::create(Options { voters: 1, ..Options::default() });
-        let (archive, data) = (
-            Path::new(env!("CARGO_MANIFEST_DIR")).join("releases/0.2.0.tar.gz"),
-            cluster.nodes[0].data.clone(),
-        );
+        let archive = Path::new(env!("CARGO_MANIFEST_DIR")).join("releases/0.2.0.tar.gz");
+        let data = cluster.nodes[0].data.clone();
         std::fs::create_dir(&data).expect("a folder");
         let unpacked = Command::new("tar")
             .args(["--extract", "--exclude=expected", "--file"])

@@ -73,8 +73,8 @@ fn copies_at_two_gateways_cost_no_donor_money() {
         let town = Town::start().await;
         let slow = front(&town.client, &format!("{}/late", town.upstream));
         for (number, infno) in [(10, "2208"), (20, "2601")] {
-            let ([paid, cancel, reversal], visit) =
-                ([1, 2, 3].map(|one| msgid(number + one)), format!("M{number}"));
+            let [paid, cancel, reversal] = [1, 2, 3].map(|one| msgid(number + one));
+            let visit = format!("M{number}");
             assert!(town.settle(&paid, "TEST-ID-1", &visit).await);
             let data = json!({"setl_id": visit, "omsgid": cancel, "oinfno": "2208"});
             let overtakes = async {
@@ -169,7 +169,8 @@ fn a_repeated_cancellation_can_be_reversed() {
 fn messages_at_the_same_time_leave_both_books_equal() {
     run(async |seed| {
         let town = Town::start().await;
-        let (gateways, mut rng) = ([(); 3].map(|()| front(&town.client, &town.upstream)), rng(seed, 0));
+        let gateways = [(); 3].map(|()| front(&town.client, &town.upstream));
+        let mut rng = rng(seed, 0);
         let mut stood = 0;
         for number in 0..SETTLEMENTS {
             let [paid, again, first, second, last] = [0, 1, 2, 3, 4].map(|place| msgid(number * 5 + place));
@@ -193,7 +194,8 @@ fn messages_at_the_same_time_leave_both_books_equal() {
                 }
                 ask(&gateways[*gateway], message).await
             }));
-            let (answers, stands) = (answers.await, town.platform.stands(&paid));
+            let answers = answers.await;
+            let stands = town.platform.stands(&paid);
             let expected = if stands { 2_000 } else { 0 };
             assert_eq!(standing(&town.client, &visit).await, expected, "{sent:?} {answers:?}");
             stood += u32::from(stands);

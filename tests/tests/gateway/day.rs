@@ -175,8 +175,8 @@ impl Window<'_> {
         let certificate = patient.trim_start_matches("PSN");
         self.ask("1101", patient, json!({"data": {"certno": certificate}})).await;
         let fee = [2_000, 2_000, 6_860, 20_000][self.rng.random_range(0..4)];
-        let (insurance, kind) =
-            (["310", "390", "340"][self.rng.random_range(0..3)], ["11", "51"][self.rng.random_range(0..2)]);
+        let insurance = ["310", "390", "340"][self.rng.random_range(0..3)];
+        let kind = ["11", "51"][self.rng.random_range(0..2)];
         let amount: Value = serde_json::from_str(&style(self.institution).write(fee)).expect("a number");
         let visit = format!("V{}", self.rng.random_range(0..u32::MAX));
         let name = if self.is_pharmacy() { "druginfo" } else { "data" };
@@ -184,7 +184,8 @@ impl Window<'_> {
             "medfee_sumamt": amount, "acct_used_flag": "1", "insutype": insurance, "med_type": kind}});
         let foreseen = self.ask(self.infno("2206"), patient, data.clone()).await;
         self.read(&foreseen);
-        let (infno, msgid) = (self.infno("2207"), self.msgid(patient));
+        let infno = self.infno("2207");
+        let msgid = self.msgid(patient);
         let Some(answer) = self.send(infno, &msgid, data).await else {
             self.reverse(infno, &msgid, patient).await;
             return None;
@@ -204,7 +205,8 @@ impl Window<'_> {
         let is_without = answer["warn_msg"].as_str().is_some_and(|text| text.contains("无法连接"));
         self.town.without_ledger.fetch_add(is_without.into(), Ordering::Relaxed);
         if self.rng.random_bool(0.3) {
-            let (infno, msgid) = (self.infno("2208"), self.msgid(patient));
+            let infno = self.infno("2208");
+            let msgid = self.msgid(patient);
             let data = json!({"data": {"psn_no": patient, "setl_id": entry.setl_id, "mdtrt_id": visit}});
             match self.send(infno, &msgid, data).await {
                 Some(answer) if answer["infcode"] == 0 => {
@@ -240,7 +242,8 @@ impl Window<'_> {
         let all = Row::sums(&rows, json!({"begndate": first, "enddate": last}));
         for (infno, sums) in groups(&rows).into_iter().map(|sums| ("3201", sums)).chain([("3203", all)]) {
             let answer = self.ask(infno, "", json!({"data": sums})).await;
-            let (result, warning) = (&answer["output"]["stmtinfo"]["stmt_rslt"], &answer["warn_msg"]);
+            let result = &answer["output"]["stmtinfo"]["stmt_rslt"];
+            let warning = &answer["warn_msg"];
             assert!(result == "0" && warning.is_null(), "{infno} {} {sums} {answer}", self.institution);
         }
         for day in [first, last] {
@@ -267,7 +270,8 @@ async fn harm(cluster: &mut Cluster, mut rng: StdRng, is_over: &AtomicBool, town
     (0..2).for_each(|place| cluster.resume(place));
     while !is_over.load(Ordering::Relaxed) {
         tokio::time::sleep(Duration::from_millis(rng.random_range(500..2_500))).await;
-        let (place, other) = (rng.random_range(0..3), rng.random_range(0..3));
+        let place = rng.random_range(0..3);
+        let other = rng.random_range(0..3);
         let a_while = Duration::from_millis(rng.random_range(200..4_000));
         match rng.random_range(0..3) {
             0 => {
@@ -300,7 +304,8 @@ fn all_books_agree_at_the_end_of_a_day() {
         let client = cluster.client(0);
         register(&client, None, &["320500", "410100", "110000", "370100"]).await.expect("registered");
         let platform = National::new(rng(seed, 1), 0.1);
-        let (upstream, mut text) = (platform.serve().await, String::new());
+        let upstream = platform.serve().await;
+        let mut text = String::new();
         for institution in INSTITUTIONS {
             text += &match institution.starts_with('P') {
                 true => format!(
@@ -359,7 +364,8 @@ fn all_books_agree_at_the_end_of_a_day() {
         cluster.leader().await;
 
         let settlements: Vec<Settlement> = platform.0.lock().settlements.clone();
-        let (mut aided, mut stood) = (0, 0);
+        let mut aided = 0;
+        let mut stood = 0;
         for (institution, entry) in
             books.iter().flat_map(|(code, book)| book.iter().map(move |entry| (*code, entry)))
         {

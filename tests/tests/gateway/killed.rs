@@ -61,7 +61,8 @@ impl Clerk<'_> {
 
     /// Settles a bill, and sometimes cancels it. Whatever has no answer is reversed.
     pub async fn serve(&mut self) -> Bill {
-        let (msgid, fee) = (self.msgid(), self.rng.random_range(1..20) * 2);
+        let msgid = self.msgid();
+        let fee = self.rng.random_range(1..20) * 2;
         let data = json!({"mdtrt_cert_no": self.patient, "medfee_sumamt": fee});
         let Some(answer) = self.send("2207", &msgid, data).await else {
             let places = [self.platform.stands(&msgid), standing(self.client, &msgid).await > 0];

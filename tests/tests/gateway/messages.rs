@@ -98,7 +98,9 @@ pub async fn replay(now: &Moment, hospital: &str, send: impl AsyncFn(Vec<u8>) ->
         let status = answer.status().as_u16();
         (status, to_bytes(answer.into_body(), 1 << 20).await.expect("a body"))
     };
-    let (mut all, mut settlement, mut file) = (String::new(), String::new(), String::new());
+    let mut all = String::new();
+    let mut settlement = String::new();
+    let mut file = String::new();
     let order = [
         "01-sign-in",
         "02-person",

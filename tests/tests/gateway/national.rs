@@ -222,7 +222,8 @@ impl Books {
                 })
             }
             "2601" => {
-                let (original, patient) = (field("omsgid"), field("psn_no"));
+                let original = field("omsgid");
+                let patient = field("psn_no");
                 let ours = self.settlements.iter_mut().filter(|one| {
                     one.institution == institution && one.patient == patient && !one.is_reversed
                 });
@@ -371,7 +372,8 @@ fn info(numbers: Numbers, one: &Settlement, sign: i64) -> String {
     let amount = |fen: i64| numbers.write(sign * fen);
     let cash = one.total - one.fund - one.own;
     let certificate = one.patient.trim_start_matches("PSN");
-    let ([insurance, class, agency], day) = (&one.classes, &one.day);
+    let [insurance, class, agency] = &one.classes;
+    let day = &one.day;
     format!(
         r#"{{"setlinfo":{{"setl_id":"{}","psn_no":"{}","psn_cert_type":"01","certno":"{certificate}","insutype":"{insurance}","clr_type":"{class}","clr_optins":"{agency}","setl_time":"{day} 23:59:59","pool_prop_selfpay":0.5,"medfee_sumamt":{},"fund_pay_sumamt":{},"psn_part_amt":{},"acct_pay":{},"acct_mulaid_pay":{},"psn_cash_pay":{}}}}}"#,
         one.setl_id,

@@ -14,7 +14,8 @@ use tokio::net::TcpListener;
 /// Settles and reverses a bill. The ledger cannot pay a part of it.
 async fn stays_cash(client: &Client) {
     let gateway = front(client, &Platform::default().serve().await);
-    let (paid, fee) = (msgid(1), json!({"mdtrt_cert_no": "TEST-ID-1", "medfee_sumamt": 120}));
+    let paid = msgid(1);
+    let fee = json!({"mdtrt_cert_no": "TEST-ID-1", "medfee_sumamt": 120});
     let answer = ask(&gateway, &message("2207", &paid, &fee)).await;
     assert!(answer.contains(r#""psn_cash_pay":60"#) && answer.contains("共济账本暂时无法连接"), "{answer}");
     let original = json!({"omsgid": paid, "oinfno": "2207"});

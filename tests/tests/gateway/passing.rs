@@ -19,7 +19,8 @@ fn warning(answer: &Value) -> &str {
 #[test]
 fn odd_and_old_messages_reach_the_platform() {
     run(async |seed| {
-        let (desk, before) = (Desk::open(seed).await, incidents("unexamined"));
+        let desk = Desk::open(seed).await;
+        let before = incidents("unexamined");
         let old =
             json!({"psn_no": "PSN1", "omsgid": format!("{HOSPITAL}202001011015300001"), "oinfno": "2208"});
         let inputs = [
@@ -51,7 +52,8 @@ fn without_the_ledger_settlements_without_aid_are_undone() {
         desk.platform.0.lock().cash = None;
         desk.cluster.kill(0);
         desk.cancel(&own).await;
-        let (lost, fee) = (desk.msgid(), json!({"psn_no": "PSN3", "medfee_sumamt": 30}));
+        let lost = desk.msgid();
+        let fee = json!({"psn_no": "PSN3", "medfee_sumamt": 30});
         desk.platform.0.lock().loses = true;
         assert!(desk.send_as("2207", &lost, &fee).await.is_null());
         let reversed = desk.send("2601", &json!({"psn_no": "PSN3", "omsgid": lost, "oinfno": "2207"})).await;
@@ -71,10 +73,8 @@ fn aid_needs_no_right_clock() {
     run(async |seed| {
         let desk = Desk::open(seed).await;
         for year in [2020, 2099] {
-            let (msgid, fee) = (
-                format!("{HOSPITAL}{year}01011015300001"),
-                json!({"psn_no": "PSNTEST-ID-1", "medfee_sumamt": 20}),
-            );
+            let msgid = format!("{HOSPITAL}{year}01011015300001");
+            let fee = json!({"psn_no": "PSNTEST-ID-1", "medfee_sumamt": 20});
             assert_eq!(Row::of(&desk.send_as("2207", &msgid, &fee).await).aid(), 900);
             desk.send("2601", &json!({"psn_no": "PSNTEST-ID-1", "omsgid": msgid, "oinfno": "2207"})).await;
             assert_eq!(standing(&desk.client, &msgid).await, 0);
@@ -85,7 +85,8 @@ fn aid_needs_no_right_clock() {
 #[test]
 fn an_amount_is_read_or_reported() {
     run(async |seed| {
-        let (desk, before) = (Desk::open(seed).await, incidents("amount_unreadable"));
+        let desk = Desk::open(seed).await;
+        let before = incidents("amount_unreadable");
         let fee = json!({"psn_no": "PSNTEST-ID-1", "medfee_sumamt": 10});
         desk.platform.0.lock().spelling = Some([r#""acct_pay":0.50"#, r#""acct_pay":".50""#]);
         let paid = Row::of(&desk.send("2207", &fee).await);

@@ -77,7 +77,8 @@ impl Platform {
         let text = |name: &str| message[name].as_str().unwrap_or_default().to_owned();
         let data = &message["input"]["data"];
         let field = |name: &str| data[name].as_str().unwrap_or_default().to_owned();
-        let (msgid, mut all) = (text("msgid"), self.settlements.lock());
+        let msgid = text("msgid");
+        let mut all = self.settlements.lock();
         let refused = json!({"infcode": -1, "err_msg": "不能办理", "output": null});
         let settlement = match text("infno").as_str() {
             "2207" => {
@@ -104,7 +105,8 @@ impl Platform {
                 let Some(found) = found.filter(|found| found.stands && !wanted.ends_with('7')) else {
                     return refused;
                 };
-                (found.stands, found.cancelled_by) = (false, Some(msgid));
+                found.stands = false;
+                found.cancelled_by = Some(msgid);
                 found
             }
             "2601" if field("oinfno") == "2208" => {
@@ -112,7 +114,8 @@ impl Platform {
                 let Some(found) = all.values_mut().find(|settlement| settlement.cancelled_by == by) else {
                     return refused;
                 };
-                (found.stands, found.cancelled_by) = (true, None);
+                found.stands = true;
+                found.cancelled_by = None;
                 return json!({"infcode": 0, "output": null});
             }
             "2601" => {

@@ -90,7 +90,8 @@ impl Program<'_> {
         if self.shape.names_institution {
             message["fixmedins_code"] = HOSPITAL.into();
         }
-        let (body, version) = (message.to_string(), self.shape.http);
+        let body = message.to_string();
+        let version = self.shape.http;
         let mut head = format!(
             "POST /fsi/api HTTP/{version}\r\nhost: {}\r\nconnection: close\r\ncontent-length: {}\r\n",
             self.address,
@@ -147,7 +148,8 @@ impl Program<'_> {
             self.done("1101", json!({"data": {"psn_cert_type": "01", "certno": patient}})).await;
         let psn_no = &person["output"]["baseinfo"]["psn_no"];
         let reversal = |original: &str, infno: &str| json!({"data": {"psn_no": psn_no, "omsgid": original, "oinfno": infno}});
-        let ((_, kept), (_, cancelled)) = (self.settle(psn_no).await, self.settle(psn_no).await);
+        let (_, kept) = self.settle(psn_no).await;
+        let (_, cancelled) = self.settle(psn_no).await;
         let refund = Row::of(&self.done("2208", json!({"data": cancelled.named()})).await.1);
         assert_eq!(refund.aid(), -cancelled.aid(), "{}", self.shape.name);
         let (unanswered, _) = self.settle(psn_no).await;
@@ -176,7 +178,9 @@ async fn all_work(seed: u64, client: &Client, gateway: Gateway) {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
     let address = listener.local_addr().expect("an address").to_string();
     tokio::spawn(gateway.serve(listener, std::future::pending()));
-    let (mut rng, mut number, mut book) = (rng(seed, 2), 0, Vec::new());
+    let mut rng = rng(seed, 2);
+    let mut number = 0;
+    let mut book = Vec::new();
     for (place, shape) in shapes().into_iter().enumerate() {
         let patient = format!("TEST-ID-{place}");
         enrol(client, &patient).await;

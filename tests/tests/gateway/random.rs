@@ -30,8 +30,11 @@ fn no_answer_has_wrong_sums_or_the_aid_of_another_patient() {
         }
         let platform = National::new(rng(seed, 1), 0.0);
         let gateway = front(&client, &platform.serve().await);
-        let (mut rng, time) = (rng(seed, 2), message_time());
-        let (mut settled, mut aided, mut odd) = (vec![String::new()], 0, 0);
+        let mut rng = rng(seed, 2);
+        let time = message_time();
+        let mut settled = vec![String::new()];
+        let mut aided = 0;
+        let mut odd = 0;
         // Aid for settlements whose cash was replaced.
         let mut replaced = HashSet::new();
         for _ in 0..number_from_env("GONGJI_TEST_MESSAGES", 400) {

@@ -49,12 +49,17 @@ impl History {
     /// Creates a history of roughly this many transactions. `first` is the log index of its first
     /// entry.
     pub fn new(seed: u64, transactions: u64, first: u64) -> History {
-        let (mut dice, mut sender) = (Dice::with_verbs(seed, verbs()), Sender::new());
-        let (mut model, mut entries, mut months) = (Model::new(), Vec::new(), Vec::new());
+        let mut dice = Dice::with_verbs(seed, verbs());
+        let mut sender = Sender::new();
+        let mut model = Model::new();
+        let mut entries = Vec::new();
+        let mut months = Vec::new();
         let pause = 365 * DAY_MS * AT_ONCE * (1 + ENTRY_MAX) / 2 / transactions;
-        let (mut asked, mut policies) = (sender.prelude(0, first), POLICIES.into_iter().peekable());
+        let mut asked = sender.prelude(0, first);
+        let mut policies = POLICIES.into_iter().peekable();
         while months.len() < 12 {
-            let (index, stamp) = (first + entries.len() as u64, Stamp(sender.stamp));
+            let index = first + entries.len() as u64;
+            let stamp = Stamp(sender.stamp);
             let month = model.clearing;
             model.open_entry(stamp.0);
             let answer = |(offset, asked)| model.answer(Position { index, offset }, asked);

@@ -41,7 +41,8 @@ pub async fn check(client: &Client, month: &str, aid: &Aid) -> BTreeMap<String, 
 
     let mut by_province: BTreeMap<String, Balance> = BTreeMap::new();
     for ((payer, payee), amount) in due {
-        let (payer, payee) = (&payer[..2], &payee[..2]);
+        let payer = &payer[..2];
+        let payee = &payee[..2];
         if payer != payee {
             by_province.entry(payer.to_string()).or_default().0 += amount;
             by_province.entry(payee.to_string()).or_default().1 += amount;
@@ -49,7 +50,8 @@ pub async fn check(client: &Client, month: &str, aid: &Aid) -> BTreeMap<String, 
     }
     let mut answered = BTreeMap::new();
     for row in &positions {
-        let (owes, is_owed) = (fen(&row.owes), fen(&row.is_owed));
+        let owes = fen(&row.owes);
+        let is_owed = fen(&row.is_owed);
         assert_eq!(fen(&row.net), is_owed - owes, "{row:?}");
         answered.insert(row.province.clone(), (owes, is_owed));
     }

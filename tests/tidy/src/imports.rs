@@ -70,7 +70,8 @@ fn way_back<'a>(imports: &'a Imports, start: &'a Module, next: &'a Module) -> Op
 /// The absolute paths in a module's source text, apart from its tests.
 fn paths(module: &Module, text: &str, modules: &BTreeMap<Module, String>) -> Paths {
     let tokens = tokens(text.split("\n#[cfg(test)]\nmod tests {").next().unwrap_or_default());
-    let (mut paths, mut at) = (Paths::default(), 0);
+    let mut paths = Paths::default();
+    let mut at = 0;
     while at < tokens.len() {
         let is_export = at > 1 && tokens[at - 1] == "use" && ["pub", ")"].contains(&tokens[at - 2]);
         let mut found = Vec::new();
@@ -91,7 +92,8 @@ fn is_word(token: &str) -> bool {
 
 /// The words and signs of a source text, without spaces, comments and strings.
 fn tokens(text: &str) -> Vec<&str> {
-    let (mut tokens, mut rest) = (Vec::new(), text);
+    let mut tokens = Vec::new();
+    let mut rest = text;
     while let Some(first) = rest.chars().next() {
         let end = |at: Option<usize>| at.unwrap_or(rest.len());
         let length = match first {

@@ -276,9 +276,12 @@ fn prose(document: &Path) -> String {
 
 #[test]
 fn every_file_named_in_the_documents_exists() {
-    let (root, mut count, mut missing) = (root(), 0, Vec::new());
+    let root = root();
+    let mut count = 0;
+    let mut missing = Vec::new();
     for document in files("", "md") {
-        let (text, folder) = (prose(&document), document.parent().expect("a folder"));
+        let text = prose(&document);
+        let folder = document.parent().expect("a folder");
         let mut check = |path: &str, exists: bool| {
             count += 1;
             if !exists {

@@ -39,7 +39,9 @@ fn read(request_id: RequestId, result: &Value) -> Option<Outcome> {
         }
         v1::Outcome::Refused => {
             let reason = Reason::from_str_name(result["reason"].as_str()?)?;
-            let (first, reversed_by, hint) = (None, None, None);
+            let first = None;
+            let reversed_by = None;
+            let hint = None;
             let number = reason.into();
             let refused =
                 Refused { request_id, reason, number, index, place, repeated, first, reversed_by, hint };

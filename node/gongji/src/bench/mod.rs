@@ -150,7 +150,8 @@ async fn measure(args: BenchArgs) -> Result<Exit> {
 
     // Declared in this order: the children are dropped before their directory is removed.
     let scratch;
-    let (mut relays, mut local) = (Relays::default(), None);
+    let mut relays = Relays::default();
+    let mut local = None;
     let mut nodes = Nodes { addresses: args.addresses, certs: args.certs };
     if nodes.addresses.is_empty() {
         let place = match args.dir {
@@ -188,7 +189,8 @@ async fn measure(args: BenchArgs) -> Result<Exit> {
         began.elapsed().as_secs_f64()
     );
     eprintln!("{text}");
-    let (seconds, warm_up) = (args.seconds, args.warm_up);
+    let seconds = args.seconds;
+    let warm_up = args.warm_up;
     eprintln!(
         "{}",
         tr!(

@@ -119,7 +119,9 @@ pub async fn run(client: &Client, families: &Arc<[Family]>, work: &Work) -> Resu
     // Each caller draws from all families: two callers rarely meet at one account, as in life.
     for number in 0..work.clients as u64 {
         let traffic = Traffic::new(families.clone(), work.habits.clone(), work.seed.wrapping_add(number));
-        let (client, phase, schedule) = (client.clone(), phase.clone(), schedule.clone());
+        let client = client.clone();
+        let phase = phase.clone();
+        let schedule = schedule.clone();
         let (counts, latencies) = Default::default();
         let caller = Caller { client, traffic, phase, schedule, counts, latencies };
         match work.mode {
@@ -130,14 +132,15 @@ pub async fn run(client: &Client, families: &Arc<[Family]>, work: &Work) -> Resu
     tokio::time::sleep(work.warm_up).await;
     let own = std::process::id();
     let cpu = |processes: &[u32]| processes.iter().map(|process| process::cpu(*process)).sum::<Duration>();
-    let (servers, this) = (cpu(&work.servers), process::cpu(own));
+    let servers = cpu(&work.servers);
+    let this = process::cpu(own);
     let began = Instant::now();
     phase.store(MEASURE, Ordering::Relaxed);
     tokio::time::sleep(work.length).await;
     phase.store(STOP, Ordering::Relaxed);
     let time = began.elapsed();
-    let (cpu_servers, cpu_client) =
-        (cpu(&work.servers).saturating_sub(servers), process::cpu(own).saturating_sub(this));
+    let cpu_servers = cpu(&work.servers).saturating_sub(servers);
+    let cpu_client = process::cpu(own).saturating_sub(this);
     let most = work.servers.iter().map(|process| process::memory(*process).0).max().unwrap_or(0);
 
     let mut measured = Measured {

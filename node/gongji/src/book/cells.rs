@@ -149,7 +149,8 @@ impl BookRows {
 
     /// False if a spreadsheet has made a date or a rounded number of a cell, such as `4.1E+17`.
     pub fn is_whole(&self, name: &str) -> bool {
-        let (raw, text) = (self.raw(name).unwrap_or_default(), self.text(name));
+        let raw = self.raw(name).unwrap_or_default();
+        let text = self.text(name);
         let is_typed = |mark: char| raw.first().is_some_and(|first| char::from(*first) == mark);
         let is_long = is_typed(NUMBER) && text.len() > DIGITS_MAX;
         !(is_long || is_typed(DATE) || is_shortened(&text.to_ascii_uppercase()))

@@ -97,7 +97,8 @@ impl Book {
             true => SavedAs::Workbook,
             false => utf16_of(&head).map_or(SavedAs::Bytes, SavedAs::Utf16),
         };
-        let (file, opened) = (Arc::new(file), (found.len(), found.modified().ok()));
+        let file = Arc::new(file);
+        let opened = (found.len(), found.modified().ok());
         Ok(Book { path: path.to_owned(), saved, file, opened, key, tables, is_rounded: false })
     }
 
@@ -228,7 +229,8 @@ impl BookRows {
 
     /// True if the row has the word "total", and no person. A total may have a count in place of the person.
     fn is_total(&self) -> bool {
-        let (row, is_total) = (self.records.row(), |cell: &[u8]| crate::table::is_total(&decoded(cell)));
+        let row = self.records.row();
+        let is_total = |cell: &[u8]| crate::table::is_total(&decoded(cell));
         let is_no_person = |cell: &[u8]| match plain(&decoded(cell)).trim_end_matches(['人', '条']) {
             "" => true,
             count if count.parse::<u32>().is_ok() => row.get(0).is_some_and(is_total),

@@ -30,7 +30,8 @@ pub struct Rejects {
 impl Rejects {
     /// Writes the headings. `has_gbk` is true if most rows with Chinese are GB18030.
     pub fn begin(part: Part, rows: &BookRows, has_gbk: bool) -> Result<Rejects, CliError> {
-        let (headings, saved) = (rows.records.headings(), rows.book.saved);
+        let headings = rows.records.headings();
+        let saved = rows.book.saved;
         let is_gbk = is_gbk(headings).unwrap_or(has_gbk);
         let mut rejects = Rejects { part, saved, is_gbk, book: Workbook::new(), rows: 0 };
         match saved {
@@ -82,7 +83,8 @@ impl Rejects {
 
     /// Writes a row of the workbook. A number stays one, so that a rounded one never passes for a text.
     fn cells<'a>(&mut self, cells: impl Iterator<Item = Cow<'a, str>>) -> Result<(), XlsxError> {
-        let (sheet, as_text) = (self.book.worksheet_from_index(0)?, Format::new().set_num_format("@"));
+        let sheet = self.book.worksheet_from_index(0)?;
+        let as_text = Format::new().set_num_format("@");
         for (column, cell) in (0..).zip(cells) {
             match cell.strip_prefix(NUMBER).and_then(|number| number.parse::<f64>().ok()) {
                 Some(number) => sheet.write_number(self.rows, column, number)?,

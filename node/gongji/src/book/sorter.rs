@@ -28,7 +28,9 @@ impl Keyed {
     }
 
     fn read(run: &mut impl Read) -> io::Result<Keyed> {
-        let (mut key, mut line, mut fen) = ([0; 16], [0; 8], [0; 8]);
+        let mut key = [0; 16];
+        let mut line = [0; 8];
+        let mut fen = [0; 8];
         run.read_exact(&mut key)?;
         run.read_exact(&mut line)?;
         run.read_exact(&mut fen)?;

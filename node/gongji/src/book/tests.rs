@@ -22,7 +22,8 @@ fn read(bytes: impl AsRef<[u8]>) -> Result<Vec<Row>, String> {
     let file = tempfile::NamedTempFile::new().expect("a file");
     fs::write(file.path(), bytes).expect("written");
     let all = || {
-        let (mut rows, mut found) = (book(file.path())?.rows()?, Vec::new());
+        let mut rows = book(file.path())?.rows()?;
+        let mut found = Vec::new();
         while rows.advance()? {
             found.push(rows.person(PERSON).and_then(|id| Ok((id.to_string(), rows.money("balance")?))));
         }
@@ -116,7 +117,8 @@ fn rejected_rows_keep_their_form_and_can_be_read_again() {
         .expect("written");
     let folder = tempfile::tempdir().expect("a folder");
     let copied = |bytes: &[u8]| {
-        let (file, copy) = (folder.path().join("in"), folder.path().join("out"));
+        let file = folder.path().join("in");
+        let copy = folder.path().join("out");
         fs::write(&file, bytes).expect("written");
         let mut rows = book(&file).and_then(|book| book.rows()).expect("rows");
         let mut rejects =

@@ -90,7 +90,9 @@ fn total(row: &v1::AccountRow) -> Result<i128, CliError> {
 async fn list(whose: &Whose, format: RowFormat) -> Result<Exit> {
     let (client, scope) = whose.connect().await?;
     let mut accounts = client.accounts(scope.keeper()).await.map_err(CliError::from)?;
-    let (mut out, mut count, mut sum) = (io::BufWriter::new(io::stdout()), 0_u64, 0);
+    let mut out = io::BufWriter::new(io::stdout());
+    let mut count = 0_u64;
+    let mut sum = 0;
     if format == RowFormat::Csv {
         out.write_all(csv_line(&COLUMNS).as_bytes())?;
     }
@@ -98,7 +100,8 @@ async fn list(whose: &Whose, format: RowFormat) -> Result<Exit> {
     while let Some(rows) = accounts.next().await.map_err(broken)? {
         for row in &rows {
             let fen = total(row)?;
-            (count, sum) = (count + 1, sum + fen);
+            count = count + 1;
+            sum = sum + fen;
             let v1::AccountRow { person, area, available, reserved, held, credited, debited } = row;
             let total = yuan::text(fen);
             let cells =
@@ -114,7 +117,8 @@ async fn list(whose: &Whose, format: RowFormat) -> Result<Exit> {
         }
     }
     out.flush()?;
-    let (sum, index) = (yuan::grouped(sum), accounts.index());
+    let sum = yuan::grouped(sum);
+    let index = accounts.index();
     eprintln!("{}", tr!("{count} accounts with {sum} yuan, as of index {index}", count, sum, index));
     Ok(Exit::Done)
 }

@@ -124,7 +124,8 @@ fn file_of(name: &Name) -> String {
 fn request(name: &Name, folder: &Path) -> Result<(), CliError> {
     let file = file_of(name);
     let fingerprint = issue::request(folder, &file, name).map_err(|why| {
-        let (key, problem) = (folder.join(format!("{file}.key")), CliError::from(why));
+        let key = folder.join(format!("{file}.key"));
+        let problem = CliError::from(why);
         let next =
             tr!("to renew, sign {file}.csr again; for a new key, move {} away first", file, key.display());
         if key.exists() { problem.next(next) } else { problem }

@@ -139,7 +139,8 @@ pub async fn run(command: ClusterCommand) -> Result<Exit, CliError> {
             let operator = Operator::reach(&nodes).await?;
             let reply = operator.init(&voters, &learners).await?;
             output.print(&reply, || {
-                let (voters, learners) = (voters.len(), learners.len());
+                let voters = voters.len();
+let learners = learners.len();
                 show::line(tr!(
                     "cluster {} is formed: {voters} voters, {learners} learners; the ledger begins at index {}",
                     reply.cluster,
@@ -151,7 +152,8 @@ pub async fn run(command: ClusterCommand) -> Result<Exit, CliError> {
             });
         }
         ClusterCommand::AddLearner { nodes, member, wait, output } => {
-            let (operator, added) = (Operator::reach(&nodes).await?, member.node);
+            let operator = Operator::reach(&nodes).await?;
+            let added = member.node;
             let reply = operator.add_learner(&member).await?;
             if wait {
                 operator.catch_up(added, reply.index).await?;
@@ -321,8 +323,11 @@ impl Operator {
 
     /// Waits until a new member has applied a log index, even if the leader changes.
     async fn catch_up(&self, node: u64, index: u64) -> Result<(), CliError> {
-        let (mut client, refused) = (self.node.cluster(), self.node.refused("add-learner --wait"));
-        let (begun, mut answered, mut was_member) = (Instant::now(), Instant::now(), false);
+        let mut client = self.node.cluster();
+        let refused = self.node.refused("add-learner --wait");
+        let begun = Instant::now();
+        let mut answered = Instant::now();
+        let mut was_member = false;
         while begun.elapsed() < CATCH_UP {
             match client.status(v1::StatusRequest::default()).await {
                 Ok(known) => {
@@ -354,7 +359,8 @@ mod tests {
 
     #[test]
     fn a_member_is_a_node_and_two_addresses() {
-        let (peer_address, api_address) = ("10.0.0.1:7700".into(), "10.0.0.1:7701".into());
+        let peer_address = "10.0.0.1:7700".into();
+        let api_address = "10.0.0.1:7701".into();
         let right = Member { node: 32_000_001, peer_address, api_address };
         assert_eq!(member("32000001=10.0.0.1:7700,10.0.0.1:7701"), Ok(right));
         let nodes = ["32000001", "x=a:1,b:2", "32=a:1,b:2", "99000001=a:1,b:2", "32000000=a:1,b:2"];

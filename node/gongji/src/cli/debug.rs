@@ -105,7 +105,8 @@ impl Bundle {
         let missing: Vec<String> = self.missing.iter().map(ToString::to_string).collect();
         let about = format!("gongji {}\n\n{}\n", crate::version::TEXT.as_str(), missing.join("\n\n"));
         self.texts.insert("about.txt".into(), about);
-        let (mut mask, mut zip) = (Mask::default(), zip::ZipWriter::new(Cursor::new(Vec::new())));
+        let mut mask = Mask::default();
+        let mut zip = zip::ZipWriter::new(Cursor::new(Vec::new()));
         for (name, text) in &self.texts {
             zip.start_file(name.as_str(), zip::write::SimpleFileOptions::default())?;
             zip.write_all(mask.apply(text).as_bytes())?;

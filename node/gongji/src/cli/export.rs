@@ -123,8 +123,10 @@ async fn export(args: ExportArgs) -> Result<Exit, CliError> {
     };
     bar.finish_and_clear();
     let check = |until: u64, digest: &str| {
-        let (cluster, from) = (plan.cluster.clone(), plan.from.to_string());
-        let (until, digest) = (until.to_string(), digest.into());
+        let cluster = plan.cluster.clone();
+        let from = plan.from.to_string();
+        let until = until.to_string();
+        let digest = digest.into();
         CheckLine { cluster, from, until, digest, by: args.by, ..CheckLine::default() }
     };
     match copied {
@@ -152,7 +154,8 @@ async fn export(args: ExportArgs) -> Result<Exit, CliError> {
             }
             let path = export.finish(check(reached, ""), Some(reached))?;
             let so_far = tr!("indexes {} to {reached} are in {}", plan.from, reached, path.display());
-            let (from, until) = (reached + 1, plan.until);
+            let from = reached + 1;
+            let until = plan.until;
             let next = format!("gongji ledger export --from {from} --until {until} --out {again}");
             Err(problem.because(so_far).next(next))
         }
@@ -161,7 +164,8 @@ async fn export(args: ExportArgs) -> Result<Exit, CliError> {
 
 /// Finds the first node that can say up to which index the export goes.
 async fn current(args: &ExportArgs) -> Result<(Reached, ExportRange), CliError> {
-    let (mut nodes, mut cut_off) = (args.nodes.clone(), None::<CliError>);
+    let mut nodes = args.nodes.clone();
+    let mut cut_off = None::<CliError>;
     loop {
         let node = match (reach(&nodes, Purpose::Read).await, &cut_off) {
             (Err(_), Some(cut_off)) => return Err(cut_off.clone()),

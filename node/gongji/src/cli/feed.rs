@@ -80,7 +80,9 @@ pub async fn run(args: FeedArgs) -> Result<Exit> {
     if file.is_none() {
         print(&head)?;
     }
-    let (mut events, mut next, mut count) = (Events::new(&client, from, until), from, 0);
+    let mut events = Events::new(&client, from, until);
+    let mut next = from;
+    let mut count = 0;
     let copy = async {
         while let Some(page) = events.next().await? {
             let lines: String = page.events.iter().map(|event| lines(event, args.output)).collect();
@@ -88,7 +90,8 @@ pub async fn run(args: FeedArgs) -> Result<Exit> {
                 Some(file) => file.append(&lines, page.next)?,
                 None => print(&lines)?,
             }
-            (next, count) = (page.next, count + page.events.len());
+            next = page.next;
+            count = count + page.events.len();
             // The feed may come faster than it is written. Signals are heard here.
             tokio::task::yield_now().await;
         }

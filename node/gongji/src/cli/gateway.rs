@@ -115,7 +115,8 @@ async fn listen(address: SocketAddr, next: &str) -> Result<TcpListener, CliError
 /// Reads the settings again at each signal.
 async fn reload(gateway: Arc<Gateway>, path: PathBuf, listen: Option<SocketAddr>, mut signal: Signal) {
     while signal.recv().await.is_some() {
-        let (gateway, path) = (gateway.clone(), path.clone());
+        let gateway = gateway.clone();
+        let path = path.clone();
         // A province has thousands of files with secrets.
         let reloaded = tokio::task::spawn_blocking(move || {
             let why = |problem: CliError| format!("{}: {}", problem.what, problem.why.join(": "));

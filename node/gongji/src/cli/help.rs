@@ -57,8 +57,8 @@ fn with_examples(above: &str, command: Command) -> Command {
             |help| format!("{}\n\n{examples}", chinese(&help).unwrap_or(&help)),
         )
     };
-    let (short, long) =
-        (with(command.get_after_help()), command.get_after_long_help().map(|help| with(Some(help))));
+    let short = with(command.get_after_help());
+    let long = command.get_after_long_help().map(|help| with(Some(help)));
     let command = long.into_iter().fold(command.after_help(short), Command::after_long_help);
     command.mut_subcommands(|command| with_examples(&path, command))
 }
@@ -66,8 +66,10 @@ fn with_examples(above: &str, command: Command) -> Command {
 /// Replaces the texts of a command, and of the commands below it, by those of the catalogue.
 fn translated(mut command: Command) -> Command {
     let text = |english: Option<&StyledStr>| chinese(&english?.to_string());
-    let (about, long_about) = (text(command.get_about()), text(command.get_long_about()));
-    let (after, long_after) = (text(command.get_after_help()), text(command.get_after_long_help()));
+    let about = text(command.get_about());
+    let long_about = text(command.get_long_about());
+    let after = text(command.get_after_help());
+    let long_after = text(command.get_after_long_help());
     command = about.into_iter().fold(command, Command::about);
     command = long_about.into_iter().fold(command, Command::long_about);
     command = after.into_iter().fold(command, Command::after_help);

@@ -166,7 +166,9 @@ async fn load<R: LoadRow>(args: &LoadArgs, options: Options) -> Result<Exit, Cli
     agency.allow_credited = options.allow_credited;
     R::prepare(&mut agency, checked.count).await?;
 
-    let (file, cluster, scope) = (book.fingerprint()?, agency.cluster.clone(), agency.scope.0.clone());
+    let file = book.fingerprint()?;
+    let cluster = agency.cluster.clone();
+    let scope = agency.scope.0.clone();
     let beginning = Beginning::new(file, cluster, scope, agency.seen());
     let taken = args.rejects.as_deref().filter(|path| path.exists()).map(output::taken);
     let mut progress = LoadProgress::open(&args.file, R::NAME, beginning, args.restart, taken)?;
@@ -175,7 +177,8 @@ async fn load<R: LoadRow>(args: &LoadArgs, options: Options) -> Result<Exit, Cli
         () = interrupted() => Err(CliError::new(Exit::Interrupted, tr!("the load was interrupted"))),
     };
     sent.map_err(|problem| {
-        let (done, count) = (progress.tally.rows(), checked.count);
+        let done = progress.tally.rows();
+        let count = checked.count;
         let problem = problem.because(tr!(
             "{done} of {count} rows are finished, and some of the next ones may be done",
             done,

@@ -59,7 +59,8 @@ pub fn run(command: PersonCommand) -> Result<Exit> {
             each_certificate(|kind, number| key.person(kind, number))?;
         }
         PersonCommand::ChangeKey { old, new_key, province, case_number } => {
-            let (old, new) = (read_key(&old.person_key)?, read_key(&new_key)?);
+            let old = read_key(&old.person_key)?;
+            let new = read_key(&new_key)?;
             let caller = province.map_or_else(|| json!({"national": {}}), |code| json!({"province": code}));
             each_certificate(|kind, number| {
                 let [person, new_id] = [&old, &new].map(|key| key.person(kind, number));

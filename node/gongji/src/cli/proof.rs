@@ -123,7 +123,8 @@ fn policy_of(path: &Path) -> Result<(String, WitnessPolicy), CliError> {
 /// Checks a receipt or a head.
 fn verify(path: &Path, since: Option<&Path>, witnesses: &Path) -> Result<Exit, CliError> {
     let (_, witnesses) = policy_of(witnesses)?;
-    let (text, since) = (read(path)?, since.map(earlier).transpose()?);
+    let text = read(path)?;
+    let since = since.map(earlier).transpose()?;
     let said = if text.starts_with("old ") {
         let head = text.parse::<Continuation>().map_err(Into::into);
         head.and_then(|head| Ok(head_page(&head, since.as_ref(), &head.verify(since.as_ref(), &witnesses)?)))

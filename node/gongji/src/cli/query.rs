@@ -267,8 +267,10 @@ macro_rules! ask {
 macro_rules! pages {
     ($runner:ident.$method:ident($question:expr) -> $rows:literal) => {{
         let mut question = $question;
-        (question.page_size, question.consistency) = (PAGE_ROWS, $runner.consistency);
-        let (mut header, mut found) = (Value::Null, Vec::new());
+        question.page_size = PAGE_ROWS;
+        question.consistency = $runner.consistency;
+        let mut header = Value::Null;
+        let mut found = Vec::new();
         loop {
             let mut page = ask!($runner.$method(question.clone()));
             header = if header.is_null() { page["header"].take() } else { header };
@@ -324,7 +326,8 @@ impl QueryRunner {
                     Premium::Resident => (v1::Premium::Resident, tr!("none set: any amount")),
                     Premium::Care => (v1::Premium::Care, tr!("none set: not offered")),
                 };
-                let (premium, year) = (premium.into(), year.into());
+                let premium = premium.into();
+                let year = year.into();
                 let question = v1::GetTariffRequest { area, premium, year, consistency };
                 match record(ask!(self.get_tariff(question)), "current") {
                     (whole, _) if whole["current"].is_null() => (whole, absent),

@@ -148,7 +148,8 @@ impl Day {
         request: v1::ReconcileRequest,
         comparing: &mut Option<Comparing>,
     ) -> Result<(), CliError> {
-        let (failed, day) = (node.refused("reconcile"), request.day.clone());
+        let failed = node.refused("reconcile");
+        let day = request.day.clone();
         let mut client = QueryClient::new(node.channel.clone()).max_decoding_message_size(64 << 20);
         let mut stream = client.reconcile(request).await.map_err(&failed)?.into_inner();
         while let Some(part) = stream.message().await.map_err(&failed)? {
@@ -165,7 +166,9 @@ impl Day {
                 let parts = row.parts.as_ref().and_then(parts);
                 let parts = parts.ok_or_else(|| node.unread(tr!("a row without its amounts")))?;
                 let undone = !row.is_refund && !row.refund.is_empty();
-                let (id, payment, own_ids) = (row.position, row.payment, [row.reference, row.bill]);
+                let id = row.position;
+                let payment = row.payment;
+                let own_ids = [row.reference, row.bill];
                 let mut row =
                     DayRow { id, payment, own_ids, cancellations: Vec::new(), refund: row.is_refund, undone };
                 if row.refund && comparing.find(&row, parts).is_none() {
@@ -195,7 +198,8 @@ impl Day {
                 Some(known) => {
                     let (count, sum) = net(&[known.clone(), total]);
                     let [amount, own, aid, cash] = sum.0.map(yuan::text);
-                    (known.count, known.parts) = (count, Some(v1::ReconcileParts { amount, own, aid, cash }));
+                    known.count = count;
+                    known.parts = Some(v1::ReconcileParts { amount, own, aid, cash });
                 }
                 None => self.totals.push(total),
             }

@@ -85,7 +85,8 @@ pub fn recover(args: &Recover) -> Result<Exit, CliError> {
 fn left(remains: &Remains) -> String {
     let Remains { node, cluster, last, time, committed, cut } = remains;
     let time = time.map(|time| tr!(", of {}", moment(time))).unwrap_or_default();
-    let (index, term) = (last.index, last.term);
+    let index = last.index;
+    let term = last.term;
     let mut lines = vec![
         tr!(
             "node {node} of cluster {cluster}: its log ends at index {index}, term {term}",

@@ -137,7 +137,8 @@ pub fn run(args: StartArgs) -> Result<Exit> {
         (false, false) => Expected::Kept,
     };
     let moved = args.moved.into_iter().map(|member| {
-        let (peer, api) = (member.peer_address, member.api_address);
+        let peer = member.peer_address;
+        let api = member.api_address;
         (member.node, Member { peer, api, ..Member::default() })
     });
     let settings = settings(&config)?;
@@ -149,7 +150,8 @@ pub fn run(args: StartArgs) -> Result<Exit> {
             .next("--log-level info")
     })?;
     node::health::process::keep_settings(shown(&config, true));
-    let (version, rule_level) = (env!("CARGO_PKG_VERSION"), ledger::rules::ActivateRules::KNOWN);
+    let version = env!("CARGO_PKG_VERSION");
+    let rule_level = ledger::rules::ActivateRules::KNOWN;
     tracing::info!(%version, commit = %settings.commit, rule_level, node = settings.node, "gongji starts");
     if let Some(bytes) = settings.state.memory_bytes {
         memory::check(bytes as u64);

@@ -197,7 +197,8 @@ fn differences(diff: &Diff) -> String {
     };
     let mut lines = vec![tr!("{page}: ours {}, theirs {}", page, whose(&diff.ours), whose(&diff.theirs))];
     if let Some((one, other)) = diff.between {
-        let (ours, theirs) = (diff.ours.passed_over, diff.theirs.passed_over);
+        let ours = diff.ours.passed_over;
+        let theirs = diff.theirs.passed_over;
         lines.push(match one.area.or(other.area) {
             Some(_) => {
                 tr!("rows that concern both only; {ours} of ours and {theirs} of theirs do not", ours, theirs)
@@ -375,7 +376,8 @@ mod tests {
         let json = diff_json(&diff);
         assert_eq!(json["differences"][2]["also"][0]["theirs"], "510300");
         assert!(json["theirs"]["preliminary"] == true && json["equal"] == false, "{json}");
-        (diff.lines, diff.between) = (Vec::new(), None);
+        diff.lines = Vec::new();
+        diff.between = None;
         (diff.only_ours, diff.only_theirs, diff.different) = Default::default();
         assert!(differences(&diff).ends_with("difference 12.00 元\nequal"));
     }

@@ -123,7 +123,8 @@ pub async fn run(args: SubmitArgs) -> Result<Exit, CliError> {
     }
     eprintln!("{}", tr!("{} lines: {tally}", tally.total(), tally));
     if tally.repeated > 0 && sending.ids.is_some_and(|ids| ids.is_known()) {
-        let (repeated, file) = (tally.repeated, args.file.display());
+        let repeated = tally.repeated;
+        let file = args.file.display();
         let text = tr!(
             "{repeated} of them had been done when {file} was sent before, and were not done again",
             repeated,
@@ -183,14 +184,17 @@ pub async fn send(
     file: &Path,
     transactions: Vec<(v1::Transaction, String)>,
 ) -> Result<Vec<Result<Outcome, Error>>, CliError> {
-    let (node, client) = (reach(nodes, Purpose::Read).await?, nodes.client()?);
+    let node = reach(nodes, Purpose::Read).await?;
+    let client = nodes.client()?;
     let mut sending = FileSubmission { client, node, file, ids: None, tally: OutcomeCounts::default() };
     let mut names = ids::Names::default();
     let lines = (1..).zip(transactions).map(|(number, (transaction, cause))| {
-        let (bytes, name) = (transaction.encoded_len(), Some(names.next_for(&transaction, &cause)));
+        let bytes = transaction.encoded_len();
+        let name = Some(names.next_for(&transaction, &cause));
         InputLine { number, bytes, read: Ok(LineRequest { transaction, name }) }
     });
-    let (mut lines, mut results) = (lines.collect::<Vec<_>>(), Vec::new());
+    let mut lines = lines.collect::<Vec<_>>();
+    let mut results = Vec::new();
     while !lines.is_empty() {
         let rest = lines.split_off(fitting(&lines));
         let ended = sending.decide(&lines).await?;
@@ -241,7 +245,8 @@ impl FileSubmission<'_> {
             lines.iter().enumerate().filter_map(|(place, line)| Some((place, line.read.as_ref().ok()?)));
         let mut open: Vec<(usize, &LineRequest)> = good.collect();
         while !open.is_empty() {
-            let (mut batch, mut sent) = (Vec::new(), Vec::new());
+            let mut batch = Vec::new();
+            let mut sent = Vec::new();
             for (place, item) in std::mem::take(&mut open) {
                 let request = match &item.name {
                     None => None,
@@ -259,7 +264,8 @@ impl FileSubmission<'_> {
             // Each message uses the certificate for its callers.
             let senders: Vec<Client> =
                 sent.iter().map(|(_, item)| self.client.sending(&item.transaction)).collect();
-            let (mut results, mut rest) = (Vec::with_capacity(batch.len()), &batch[..]);
+            let mut results = Vec::with_capacity(batch.len());
+            let mut rest = &batch[..];
             for senders in senders.chunk_by(Client::shares_connections) {
                 let (message, behind) = rest.split_at(senders.len());
                 results.extend(senders[0].submit_batch(message).await);

@@ -139,7 +139,9 @@ mod tests {
             nodes: nodes.to_vec(),
             ..Default::default()
         };
-        let (new, old, silent) = (node(32_000_001, 2), node(41_000_001, 1), node(44_000_001, 0));
+        let new = node(32_000_001, 2);
+        let old = node(41_000_001, 1);
+        let silent = node(44_000_001, 0);
         assert_eq!(newest(&status(&[new.clone(), new.clone()]), &[]), Ok(2));
         let mixed = status(&[new.clone(), old.clone()]);
         let problem = newest(&mixed, &[41_000_001]).expect_err("one is old");

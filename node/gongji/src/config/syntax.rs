@@ -24,7 +24,8 @@ fn setting(message: &str) -> Option<String> {
     let mut names = message.split('`').skip(1).step_by(2);
     Some(match message.split([':', '`']).next()?.trim() {
         "unknown field" => {
-            let (name, known) = (names.next()?, names.collect::<Vec<_>>().join(", "));
+            let name = names.next()?;
+            let known = names.collect::<Vec<_>>().join(", ");
             tr!("there is no key {name}; the keys are {known}", name, known)
         }
         "missing field" => tr!("this section needs the key {}", names.next()?),

@@ -147,7 +147,8 @@ async fn show(args: DemoArgs) -> Result<Exit> {
     ));
 
     say.part(&tr!("Last month: the clocks of the nodes are set back to {month}", month));
-    let (client, then) = (cluster.client(0), Some(&last.history));
+    let client = cluster.client(0);
+    let then = Some(&last.history);
     let areas: Vec<&str> = provinces.iter().map(|province| province.area).collect();
     register(&client, then, &areas).await.map_err(CliError::from)?;
     let plan = Plan { areas, families: COUPLES, credit: CREDIT, quota: QUOTA, with_account: 0.0, seed };

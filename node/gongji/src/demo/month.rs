@@ -31,7 +31,8 @@ pub struct LastMonth {
 impl LastMonth {
     /// Sets the clocks back for nodes that start with these flags.
     pub fn begin(folder: &Path, flags: &mut Vec<String>, history: &History) -> Result<LastMonth, CliError> {
-        let (behind, file) = (behind(time_of_day()), folder.join("clock"));
+        let behind = behind(time_of_day());
+        let file = folder.join("clock");
         let written = std::fs::write(&file, format!("-{}", behind.as_millis()));
         written.map_err(|error| Fault::io("write file", &file, error))?;
         flags.extend(["--clock-ahead".to_owned(), file.display().to_string()]);

@@ -37,7 +37,8 @@ pub struct Told {
 /// Tells the story and checks every balance on the way.
 pub async fn tell(client: &Client, seed: u64, say: &mut Say) -> Result<Told, CliError> {
     let mut rng = SmallRng::seed_from_u64(seed ^ 0xFA41);
-    let (daughter, father) = (person(&mut rng), person(&mut rng));
+    let daughter = person(&mut rng);
+    let father = person(&mut rng);
     let mut family = Family { client: client.clone(), daughter, father, step: 0 };
     let relation = family.bind(say).await?;
     let (stay, medicine) = family.spend(say, &relation).await?;
@@ -78,7 +79,8 @@ impl Family {
 
     /// They are insured, and she gives him a quota.
     async fn bind(&mut self, say: &mut Say) -> Result<String, CliError> {
-        let (daughter, father) = (self.daughter.clone(), self.father.clone());
+        let daughter = self.daughter.clone();
+        let father = self.father.clone();
         let suzhou = self.client.acting_as(Caller::agency(SUZHOU));
         let henan = self.client.acting_as(Caller::agency(ZHENGZHOU));
         done(suzhou.enrol_person(&daughter, Insurance::Employee, SUZHOU)).await?;

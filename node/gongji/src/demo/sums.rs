@@ -24,7 +24,9 @@ pub async fn check_accounts(
     last: u64,
     say: &mut Say,
 ) -> Result<(), CliError> {
-    let (mut owners, mut paid_in, mut spent) = (Vec::new(), 0, 0);
+    let mut owners = Vec::new();
+    let mut paid_in = 0;
+    let mut spent = 0;
     for decision in entries.iter().flat_map(|entry| &entry.decisions) {
         let (Outcome::Done(receipt) | Outcome::Reversed { receipt, .. }) = &decision.outcome else {
             continue;

@@ -77,7 +77,8 @@ pub fn is_english(text: &str) -> bool {
 fn values<'a>(template: &'a str, said: &'a str) -> Option<Vec<(&'a str, &'a str)>> {
     let texts: Vec<&str> = texts(template).collect();
     let [first, between @ .., last] = &texts[..] else { return None };
-    let (mut rest, mut values) = (said.strip_prefix(first)?.strip_suffix(last)?, Vec::new());
+    let mut rest = said.strip_prefix(first)?.strip_suffix(last)?;
+    let mut values = Vec::new();
     for text in between {
         let (value, behind) = rest.split_once(text)?;
         values.push(value);

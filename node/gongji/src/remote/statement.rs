@@ -167,7 +167,9 @@ impl Fetch {
     /// Reads all obligations of the month. Returns those of the owner, the number of all, and their
     /// digest. An area reads only its own.
     async fn obligations(&mut self) -> Result<(Vec<Obligation>, u64, Digest), CliError> {
-        let (mut own, mut count, mut digest) = (Vec::new(), 0, Digest::default());
+        let mut own = Vec::new();
+        let mut count = 0;
+        let mut digest = Digest::default();
         let month = wire::of_month(self.month);
         let request = v1::ListObligationsRequest {
             month,

@@ -105,7 +105,8 @@ fn quorum(status: &v1::StatusResponse) -> Option<String> {
             .join(", ")
     };
     // A node with a reason runs, even if it does not answer.
-    let (silent, unfit) = (named(|node| !role(node.role()).1 && !is_unfit(node)), named(is_unfit));
+    let silent = named(|node| !role(node.role()).1 && !is_unfit(node));
+    let unfit = named(is_unfit);
     let what = match margin.spare {
         1.. => return None,
         0 => tr!("payments stop if another voter fails"),
@@ -315,7 +316,9 @@ mod tests {
             page(&status)
         );
         let node = &mut status.nodes[0];
-        (node.version, node.commit, node.known_rule_level) = ("0.3.0".into(), "5f1c09ab".into(), 4);
+        node.version = "0.3.0".into();
+        node.commit = "5f1c09ab".into();
+        node.known_rule_level = 4;
         let both = format!(
             "{old}: on 11000001, 41000001\ngongji 0.3.0, commit 5f1c09ab, knows rule level 4: on 32000001"
         );

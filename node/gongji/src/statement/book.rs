@@ -87,7 +87,8 @@ pub fn write<R: Read>(
 
 /// The owner and the month: `广东省　2026年10月`.
 fn subject(facts: &Facts) -> String {
-    let (year, month) = (facts.month.year, facts.month.month);
+    let year = facts.month.year;
+    let month = facts.month.month;
     let open = if facts.closed.is_none() { "（未关账，仅供参考）" } else { "" };
     let owner = facts.owner.area.map_or_else(|| words::full_province(facts.owner.province), words::full_area);
     format!("{owner}　{year}年{month}月{open}")
@@ -220,8 +221,12 @@ impl<'a> SheetWriter<'a> {
     }
 
     fn head(&mut self, facts: &Facts) -> Result<(), XlsxError> {
-        let (Form { title, groups, hint, hidden, .. }, is_signed) = (self.form, self.is_signed());
-        let (right, first, styles, is_check) = (self.right(), self.first, self.styles, self.is_check());
+        let Form { title, groups, hint, hidden, .. } = self.form;
+        let is_signed = self.is_signed();
+        let right = self.right();
+        let first = self.first;
+        let styles = self.styles;
+        let is_check = self.is_check();
         let sheet = &mut *self.sheet;
         sheet.set_default_row_height(ROW_HEIGHT);
         sheet.set_row_height(0, 30)?.merge_range(0, 0, 0, right, title, &styles.title)?;
@@ -278,7 +283,8 @@ impl<'a> SheetWriter<'a> {
     fn cell(&mut self, place: u16, kind: ColumnType, cell: &Cell, variant: usize) -> Result<(), XlsxError> {
         let styles = self.styles;
         let style = if self.is_long(kind) { &styles.long } else { &styles.of(kind)[variant] };
-        let (sheet, row) = (&mut *self.sheet, self.next);
+        let sheet = &mut *self.sheet;
+        let row = self.next;
         match cell {
             Cell::Text(text) => {
                 let day = (kind == ColumnType::Day).then(|| ExcelDateTime::parse_from_str(text).ok());
@@ -307,7 +313,8 @@ impl<'a> SheetWriter<'a> {
         if self.next == self.first {
             return Ok(());
         }
-        let (bottom, last) = (self.next - 1, self.columns.len() as u16 - 1); // some dozens
+        let bottom = self.next - 1;
+        let last = self.columns.len() as u16 - 1; // some dozens
         if !self.is_signed() {
             self.sheet.autofilter(self.first - 1, 0, bottom, last)?;
         }
@@ -343,7 +350,8 @@ impl<'a> SheetWriter<'a> {
     }
 
     fn end(self) -> Result<(), XlsxError> {
-        let (last, bottom) = (self.columns.len() as u16 - 1, self.next.max(self.first + 1) - 1);
+        let last = self.columns.len() as u16 - 1;
+        let bottom = self.next.max(self.first + 1) - 1;
         let right = self.right();
         self.sheet.set_name(self.form.sheet.name)?.set_print_area(0, 0, bottom, right)?;
         // Codes are text on purpose, so Excel should not warn about them.

@@ -206,6 +206,8 @@ pub fn fen(sum: Sum) -> i128 {
 /// The day and the time in the scheme's time zone: `2026-10-03` and `23:59:58`.
 pub fn clock(at: Stamp) -> (String, String) {
     let second = at.0.saturating_sub(at.day().start().0) / 1_000;
-    let (hours, minutes, seconds) = (second / 3_600, second / 60 % 60, second % 60);
+    let hours = second / 3_600;
+    let minutes = second / 60 % 60;
+    let seconds = second % 60;
     (of_day(at.day()), format!("{hours:02}:{minutes:02}:{seconds:02}"))
 }

@@ -96,7 +96,8 @@ pub fn cover(facts: &Facts, pairs: &[Pair]) -> Form {
             amounts
                 .map(|amount| facts.closed.as_ref().map_or(Cell::Blank, |_| Cell::Money(sum(ours, amount))))
         };
-        let (payable, receivable) = (sum(true, |side| side.amount), sum(false, |side| side.amount));
+        let payable = sum(true, |side| side.amount);
+        let receivable = sum(false, |side| side.amount);
         let mut row = vec![text(name), Cell::Money(payable)];
         row.extend(status(true, [Side::advanced, Side::paid, Side::outstanding]));
         row.push(Cell::Money(receivable));
@@ -261,7 +262,8 @@ pub fn order(facts: &Facts, pairs: &[Pair]) -> Form {
         cells.extend(parts.map(|fen| if pays { Cell::Money(fen) } else { Cell::Blank }));
         cells
     };
-    let (mut rows, mut totals) = (Vec::new(), Vec::new());
+    let mut rows = Vec::new();
+    let mut totals = Vec::new();
     for (direction, lines) in &groups {
         let mut by_province: BTreeMap<Province, Vec<ClearingLine>> = BTreeMap::new();
         for line in lines {

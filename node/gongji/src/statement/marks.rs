@@ -141,21 +141,25 @@ fn lines<R: TableInput>(open: impl Fn() -> Result<R, String>) -> Result<MarkedLi
     let mut orders =
         orders::read(&open).map_err(|why| tr!("sheet {ORDER_SHEET}: {why}", ORDER_SHEET, why))?;
     let mut records = Records::begin(open()?, &[columns]).map_err(|why| unmarkable(open(), &why))?;
-    let (mut lines, mut rows, mut of) = (Vec::<MarkedLine>::new(), HashMap::new(), None);
+    let mut lines = Vec::<MarkedLine>::new();
+    let mut rows = HashMap::new();
+    let mut of = None;
     while records.advance()? {
-        let (row, own) = (records.line(), mark(&records)?);
+        let row = records.line();
+        let own = mark(&records)?;
         if records.cell("payer")?.is_empty() && own.is_some() {
             return Err(tr!("row {row} has a mark, but is no clearing line: mark each line by itself", row));
         }
         if own.is_none() && orders.is_empty() || records.cell("payer")?.is_empty() {
             continue;
         }
-        let (payer, payee) =
-            (records.read("payer", &expected_area(), area)?, records.read("payee", &expected_area(), area)?);
+        let payer = records.read("payer", &expected_area(), area)?;
+        let payee = records.read("payee", &expected_area(), area)?;
         let Some((mark, number)) = orders::cover(&mut orders, &records, (payer, payee), own)? else {
             continue;
         };
-        let (amount, outstanding) = (records.fen("line")?, records.fen("outstanding")?);
+        let amount = records.fen("line")?;
+        let outstanding = records.fen("outstanding")?;
         let paid = paid(&records, mark, outstanding)?;
         let mut identity = StatementId::default();
         identity.of_row(&records)?;
@@ -178,7 +182,8 @@ fn lines<R: TableInput>(open: impl Fn() -> Result<R, String>) -> Result<MarkedLi
 
 /// The mark of the current row, with its number.
 fn mark(records: &Records<impl Read>) -> Result<Option<(Mark, String)>, String> {
-    let (row, number) = (records.line(), records.written("number")?);
+    let row = records.line();
+    let number = records.written("number")?;
     if records.cell("mark")?.is_empty() {
         return match (number.is_empty(), part(records)?) {
             (true, 0) => Ok(None),

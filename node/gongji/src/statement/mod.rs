@@ -98,7 +98,8 @@ impl Statement {
         let Statement { dir, details_max, details, facts, tally } = self;
         let mut details = details.end().map_err(|why| failed("write", &dir, &why))?;
         let pairs = summary::pairs(&facts);
-        let (summary, provinces) = (summary::summary(&facts, &pairs), summary::provinces(&facts, &pairs));
+        let summary = summary::summary(&facts, &pairs);
+        let provinces = summary::provinces(&facts, &pairs);
 
         let mut written = Vec::new();
         let mut drafts = Vec::new();

@@ -95,7 +95,8 @@ pub fn pairs(facts: &Facts) -> Vec<Pair> {
     let pair = |(inside, ours, theirs): (bool, Area, Area)| {
         let out = nets.get(&(ours, theirs)).copied().unwrap_or_default();
         let back = nets.get(&(theirs, ours)).copied().unwrap_or_default();
-        let (out_sum, back_sum): (i128, i128) = (out.iter().sum(), back.iter().sum());
+        let out_sum: i128 = out.iter().sum();
+        let back_sum: i128 = back.iter().sum();
         // If refunds exceed payments over all uses, the amount is owed in the opposite direction,
         // as in the ledger's close.
         let payable = out_sum.max(0) + (-back_sum).max(0);
@@ -229,7 +230,8 @@ fn due(pairs: &[&Pair], inside: bool, closed: bool) -> Vec<Cell> {
 /// The payable, the receivable, the net amount and their status.
 fn amounts(pairs: &[&Pair], inside: bool, closed: bool) -> Vec<Cell> {
     let sum = |ours: bool, amount: fn(&Side) -> i128| total(pairs, inside, ours, amount);
-    let (payable, receivable) = (sum(true, |side| side.amount), sum(false, |side| side.amount));
+    let payable = sum(true, |side| side.amount);
+    let receivable = sum(false, |side| side.amount);
     let mut cells = vec![Cell::Money(payable), Cell::Money(receivable), Cell::Money(receivable - payable)];
     for ours in [true, false] {
         let sums = [sum(ours, Side::advanced), sum(ours, Side::paid), sum(ours, Side::outstanding)];

@@ -87,7 +87,8 @@ fn facts(state: &State, province: u8) -> Facts {
     let concerns = |payer: Area, payee: Area| [payer.province(), payee.province()].contains(&province);
     let mut obligations = clearing::obligations(state, OCTOBER, None, usize::MAX);
     let digests = obligations.iter().map(|one| one.record.digest(OCTOBER, one.payer, one.payee, one.usage));
-    let (digest, count) = (digests.fold(Digest::default(), Digest::plus), obligations.len() as u64);
+    let digest = digests.fold(Digest::default(), Digest::plus);
+    let count = obligations.len() as u64;
     obligations.retain(|one| concerns(one.payer, one.payee));
     let positions = clearing::positions(state, OCTOBER);
     let position = positions.provinces.iter().find(|position| position.province == province);
@@ -140,7 +141,8 @@ fn charge(facts: &mut Facts, fen: i128) {
 
 /// The statement of Jiangsu for the closed month, and its folder.
 fn jiangsu() -> (Stage, Report, tempfile::TempDir) {
-    let (stage, dir) = (stage(&[STORY, CLOSE]), tempfile::tempdir().expect("a folder"));
+    let stage = stage(&[STORY, CLOSE]);
+    let dir = tempfile::tempdir().expect("a folder");
     let report = build(&stage.state, 32, dir.path());
     (stage, report, dir)
 }
@@ -304,7 +306,8 @@ fn amounts_beyond_what_a_spreadsheet_keeps_are_text() {
     ] {
         let mut large = facts(&stage.state, 32);
         let line = &mut large.closed.as_mut().expect("closed").lines[0];
-        (line.amount, line.advanced) = (fen, fen);
+        line.amount = fen;
+        line.advanced = fen;
         let report = write(&stage.state, large, dir.path(), book::DETAILS_MAX);
         assert!(!report.agrees(), "what was changed is noticed");
         let cover = workbook(&dir, "gongji-2026-10-32.xlsx").worksheet_range("对账单").expect("the cover");

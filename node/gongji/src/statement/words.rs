@@ -115,7 +115,8 @@ pub fn place(area: Area, home: Province) -> String {
 
 /// The name of an area with that of its province.
 pub fn full_area(area: Area) -> String {
-    let (name, province) = (chinese(self::area(area)), province(area.province()));
+    let name = chinese(self::area(area));
+    let province = province(area.province());
     // Municipalities have the name of their province.
     if name.starts_with(province) { name.to_owned() } else { format!("{province}{name}") }
 }

@@ -96,7 +96,8 @@ pub fn sheet(
     names: &[Naming],
 ) -> Result<(usize, HeadingsPlace), String> {
     let mut nearest = Missing { found: 0, why: tr!("it is empty") };
-    let (mut found, mut hidden): (Option<(usize, HeadingsPlace)>, _) = (None, None);
+    let mut found: Option<(usize, HeadingsPlace)> = None;
+    let mut hidden = None;
     for (number, tab) in book.tabs.iter().enumerate() {
         let name = &tab.name;
         match (HeadingsPlace::find(&book.head(number, HEAD_BYTES)?, tables, names), &found) {
@@ -160,7 +161,8 @@ fn headings(
         reader(head, delimiter).byte_records().take(HEAD_LINES).map_while(Result::ok).collect();
     let attempt = |at: usize| {
         let upper = at.checked_sub(1).map(|above| &rows[above]).filter(|upper| may_be_upper(upper));
-        let (upper, lower) = (upper.cloned().unwrap_or_default(), &rows[at]);
+        let upper = upper.cloned().unwrap_or_default();
+        let lower = &rows[at];
         let headings = joined(&upper, lower, &name);
         let mut columns = Headings::new();
         for (place, heading) in headings.iter().enumerate() {
@@ -176,7 +178,8 @@ fn headings(
                 return Ok(HeadingsPlace { delimiter, records: at + 1, columns, needed, headings, upper });
             }
             if found > nearest.found {
-                let (line, missing) = (lower.position().map_or(0, csv::Position::line), listed(&missing));
+                let line = lower.position().map_or(0, csv::Position::line);
+                let missing = listed(&missing);
                 nearest = Missing { found, why: tr!("line {line} has no column {missing}", line, missing) };
             }
         }
@@ -211,7 +214,8 @@ fn may_be_upper(row: &ByteRecord) -> bool {
 
 /// True for a row below the headings that divides one of them into several columns that are not needed.
 fn is_lower(place: &HeadingsPlace, row: &ByteRecord) -> bool {
-    let (cells, upper) = (filled(row), filled(&place.headings));
+    let cells = filled(row);
+    let upper = filled(&place.headings);
     let is_heading = |(at, cell): &(usize, String)| {
         !place.needed.contains(at) && !cell.contains(|letter: char| letter.is_numeric())
     };

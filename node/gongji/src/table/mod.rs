@@ -267,7 +267,8 @@ impl<R: Read> Records<R> {
         // The rows of a sheet end with their last filled cell.
         let cell = self.record.get(place).or(self.sheet.as_ref().map(|_| &b""[..]));
         cell.map(decoded).ok_or_else(|| {
-            let (line, heading) = (self.line(), self.heading(name));
+            let line = self.line();
+            let heading = self.heading(name);
             tr!("line {line} ends before column {heading:?}", line, heading)
         })
     }
@@ -288,7 +289,8 @@ impl<R: Read> Records<R> {
     /// # Errors
     /// A spreadsheet has made a date of it, or has rounded it.
     pub fn id(&self, name: &str) -> Result<String, String> {
-        let (raw, cell) = (self.raw(name)?, self.cell(name)?);
+        let raw = self.raw(name)?;
+        let cell = self.cell(name)?;
         let is_number = raw.starts_with(workbook::NUMBER) && cell.len() > DIGITS_MAX;
         match is_number || raw.starts_with(workbook::DATE) || is_shortened(&cell) {
             true => Err(self.changed(name, &cell)),
@@ -309,7 +311,8 @@ impl<R: Read> Records<R> {
     }
 
     fn changed(&self, name: &str, cell: &str) -> String {
-        let (line, column) = (self.line(), self.heading(name));
+        let line = self.line();
+        let column = self.heading(name);
         tr!(
             "line {line}, column {column:?}: the spreadsheet has made {cell:?} of what was written there. Format the \
              cell as text, and write it again",
@@ -323,7 +326,8 @@ impl<R: Read> Records<R> {
     pub fn read<T>(&self, name: &str, what: &str, read: impl Fn(&str) -> Option<T>) -> Result<T, String> {
         let cell = self.cell(name)?;
         read(narrow(&cell).trim()).ok_or_else(|| {
-            let (line, column) = (self.line(), self.heading(name));
+            let line = self.line();
+            let column = self.heading(name);
             tr!("line {line}, column {column:?}: {cell:?} is not a valid {what}", line, column, cell, what)
         })
     }
@@ -341,7 +345,8 @@ impl<R: Read> Records<R> {
     /// An amount in fen. An empty cell is zero, as in spreadsheets.
     pub fn fen(&self, name: &str) -> Result<i128, String> {
         if self.raw(name)?.ends_with(MERGED) {
-            let (line, column) = (self.line(), self.heading(name));
+            let line = self.line();
+            let column = self.heading(name);
             return Err(tr!("line {line}, column {column:?}: {why}", line, column, merged_amount()));
         }
         let read = |text: &str| if text.is_empty() { Some(0) } else { yuan::written(text) };

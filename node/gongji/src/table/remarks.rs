@@ -70,11 +70,13 @@ pub fn is_note(cells: &[&str], goes_on: bool) -> bool {
 
 /// The unit that a title, a heading or a note names, if it is not yuan. An amount such as `5万元` or `万元以上` names none.
 pub fn other_unit(text: &str) -> Option<&'static str> {
-    let (written, text) = (narrow(text), bare(text).replace(['_', '-', '*'], ""));
+    let written = narrow(text);
+    let text = bare(text).replace(['_', '-', '*'], "");
     let is_numeral = |letter: char| letter.is_ascii_digit() || NUMERALS.contains(letter);
     let is_named = |unit: &&str| {
         let amounts = written.match_indices(*unit).filter(|(at, _)| {
-            let (before, after) = (&written[..*at], &written[at + unit.len()..]);
+            let before = &written[..*at];
+            let after = &written[at + unit.len()..];
             before.ends_with(is_numeral)
                 || ["超过", "不足", "不满"].iter().any(|word| before.ends_with(word))
                 || ["以上", "以下", "以内", "及以上"].iter().any(|word| after.starts_with(word))

@@ -136,7 +136,9 @@ impl Page {
     /// The next row with a cell, behind the empty lines above it. Nothing after the last one.
     fn line(&mut self) -> Result<Vec<u8>, String> {
         let Some(first) = self.cells.next().transpose()? else { return Ok(Vec::new()) };
-        let (row, mut texts, mut next) = (first.row, Vec::new(), Some(first));
+        let row = first.row;
+        let mut texts = Vec::new();
+        let mut next = Some(first);
         while let Some(cell) = next {
             *at(&mut texts, cell.column) = cell.text;
             next = self.cells.next_if(|cell| !cell.as_ref().is_ok_and(|cell| cell.row != row)).transpose()?;
@@ -199,7 +201,8 @@ fn damaged() -> String {
 
 /// The name of a cell, such as `B7`. Rows and columns count from 0.
 pub fn cell_name(row: u64, column: usize) -> String {
-    let (mut letters, mut left) = (String::new(), column + 1);
+    let mut letters = String::new();
+    let mut left = column + 1;
     while left > 0 {
         letters.insert(0, char::from(b'A' + ((left - 1) % 26) as u8)); // a letter
         left = (left - 1) / 26;

@@ -19,11 +19,12 @@ async fn a_book_is_compared_as_of_its_index_and_every_difference_is_named() {
     desk.run("41", &["accounts", "list", "--province", "32"]).await.failed(7, "");
 
     // The ledger goes on: a payment in Henan, a refund, and a new account.
-    let (hospital, suzhou) =
-        (one.acting_as(Caller::institution(HOSPITAL)), one.acting_as(Caller::agency(SUZHOU)));
+    let hospital = one.acting_as(Caller::institution(HOSPITAL));
+    let suzhou = one.acting_as(Caller::agency(SUZHOU));
     let paid = one.done(hospital.settle(FATHER, HOSPITAL, yuan("98.60"))).await;
     one.done(hospital.refund(&paid.settled().expect("a payment").payment).only(yuan("8.60"))).await;
-    let (new, stranger) = (DAUGHTER.replace("6f", "7f"), DAUGHTER.replace("6f", "8f"));
+    let new = DAUGHTER.replace("6f", "7f");
+    let stranger = DAUGHTER.replace("6f", "8f");
     one.done(suzhou.enrol_person(&new, Insurance::Employee, SUZHOU)).await;
     one.done(suzhou.credit_account(&new, yuan("7.00"), "2026-10")).await;
     desk.run("320500", &["accounts", "sum"]).await.done("417.00").done("as of index");

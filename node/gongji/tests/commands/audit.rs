@@ -100,7 +100,9 @@ async fn audits_take_turns_end_with_their_caller_and_keep_nobody_waiting() {
     many(&one).await;
     let mut door = v1::cluster_client::ClusterClient::new(one.client.channel());
     // Whoever reads the state again keeps an audit waiting: it is under way for as long as this test wants.
-    let (state, (begun, begins), (done, ends)) = (one.node.state().clone(), channel(), channel::<()>());
+    let state = one.node.state().clone();
+    let (begun, begins) = channel();
+    let (done, ends) = channel::<()>();
     let reading = std::thread::spawn(move || {
         let waits = |_| {
             begun.send(()).ok();

@@ -16,7 +16,8 @@ async fn changes_are_restored_with_their_backup_and_keep_it_from_growing_old() {
     // The first one is whole.
     save().await.done(".backup\n");
     let whole = fs::read_dir(&folder).expect("a folder").next().expect("a backup").expect("a file").path();
-    let (base, month_ago) = (one.index(), SystemTime::now() - Duration::from_secs(30 * 86_400));
+    let base = one.index();
+    let month_ago = SystemTime::now() - Duration::from_secs(30 * 86_400);
     File::open(&whole).and_then(|file| file.set_modified(month_ago)).expect("made old");
     furnish(&one, yuan("500.00")).await;
     save().await.done(".changes\n");
@@ -83,7 +84,8 @@ async fn a_damaged_backup_is_replaced_and_never_passes_for_fresh() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_archive_goes_on_behind_a_gap_once_there_is_a_newer_backup() {
     let dir = tempfile::tempdir().expect("a folder");
-    let (folder, data) = (dir.path().join("backups"), dir.path().join("node"));
+    let folder = dir.path().join("backups");
+    let data = dir.path().join("node");
     let settings = with_addresses(NODE, &data);
     let one = One::with(settings.clone()).await;
     fs::create_dir(&folder).expect("a folder");

@@ -35,7 +35,9 @@ async fn every_example_is_a_transaction_that_the_node_understands() {
 async fn an_empty_receipt_or_list_of_witnesses_is_called_empty() {
     let empty = tempfile::NamedTempFile::new().expect("a file");
     let vector = |name: &str| format!("{}/../../tests/vectors/{name}", env!("CARGO_MANIFEST_DIR"));
-    let (empty, receipt, witnesses) = (text(empty.path()), vector("receipt.tlog-proof"), vector("witnesses"));
+    let empty = text(empty.path());
+    let receipt = vector("receipt.tlog-proof");
+    let witnesses = vector("witnesses");
     for (receipt, witnesses, code) in [(empty, &*witnesses, 8), (&*receipt, empty, 2)] {
         gongji(["verify", receipt, "--witnesses", witnesses, "--lang", "zh"])
             .await

@@ -23,7 +23,8 @@ struct Three {
 
 impl Three {
     async fn formed(dir: &Path) -> Three {
-        let (mut nodes, mut clocks) = (Vec::new(), Vec::new());
+        let mut nodes = Vec::new();
+        let mut clocks = Vec::new();
         for id in [11_000_001, 12_000_001, 13_000_001] {
             let clock = Clock::default();
             let settings = Settings { clock: clock.clone(), ..settings(id, &dir.join(id.to_string())) };
@@ -151,7 +152,8 @@ async fn no_message_moves_terms_or_ledger_time_far_ahead() {
     let mut three = Three::formed(dir.path()).await;
     assert!(matches!(three.register_area().await, Outcome::Done(_)));
     let leader = three.leader().expect("one leads");
-    let (from, victim) = (three.nodes[leader].id(), &three.nodes[(leader + 1) % 3]);
+    let from = three.nodes[leader].id();
+    let victim = &three.nodes[(leader + 1) % 3];
     let standing = three.nodes[leader].consensus().status();
     let reached = standing.last_log;
     three.until("a follower that has everything", |_| victim.state().applied().index() == reached).await;
@@ -164,7 +166,8 @@ async fn no_message_moves_terms_or_ledger_time_far_ahead() {
     let cluster = bytes::Bytes::copy_from_slice(cluster.as_bytes());
     let instance = bytes::Bytes::copy_from_slice(&standing.members[&victim.id()].instance);
     let header = || {
-        let (cluster, instance) = (cluster.clone(), instance.clone());
+        let cluster = cluster.clone();
+        let instance = instance.clone();
         Some(pb::PeerHeader { cluster, from, to: victim.id(), instance, promise: None })
     };
     for term in [u64::MAX, u64::MAX / 2, standing.term + 2_000_000] {

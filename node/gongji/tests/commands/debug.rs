@@ -25,9 +25,11 @@ async fn a_bundle_has_every_node_that_answers_and_no_id() {
     let nodes = [start(11_000_001).await, start(12_000_001).await, start(13_000_001).await];
     form(&nodes).await;
     let [first, second, third] = nodes;
-    let (at, silent) = (address(&first), third.api_address().to_string());
+    let at = address(&first);
+    let silent = third.api_address().to_string();
     third.shutdown().await;
-    let (log, out) = (dir.path().join("stopped.log"), dir.path().join("bundle.zip"));
+    let log = dir.path().join("stopped.log");
+    let out = dir.path().join("bundle.zip");
     std::fs::write(&log, format!("stopped at {PERSON}\n")).expect("written");
     node::health::process::keep_log(format!("running with {PERSON}\n").as_bytes());
 
@@ -53,7 +55,8 @@ async fn a_bundle_has_every_node_that_answers_and_no_id() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn only_an_operator_gets_a_bundle() {
     let secured = Secured::new().await;
-    let (at, out) = (secured.one.node.api_address().to_string(), secured.path("bundle.zip"));
+    let at = secured.one.node.api_address().to_string();
+    let out = secured.path("bundle.zip");
     let with = async |certs: &str| {
         gongji(["debug", "bundle", "--addr", &at, "--out", &out, "--certs", &secured.path(certs)]).await
     };

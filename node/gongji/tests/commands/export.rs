@@ -87,7 +87,8 @@ async fn the_journal_is_exported_whole_and_goes_on_where_it_ended() {
     let last = one.index();
     let name = format!("journal-{:012}-{last:012}.jsonl", first_last - 2);
     assert!(text(next_day).ends_with(&name), "{names:?}");
-    let ((mut both, first_check), (more, _)) = (read(one_day), read(next_day));
+    let (mut both, first_check) = read(one_day);
+    let (more, _) = read(next_day);
     assert!(first_check["digest"].is_string(), "the digest of a recent index is remembered: {first_check}");
     both.extend(more);
     assert_eq!(both[..lines.len()], lines[..], "two parts are the whole");
@@ -126,7 +127,8 @@ async fn the_senders_signatures_in_an_export_are_checked_with_the_authority_alon
     let settings = Settings { keyring, seals_from: Some(1), ..settings(NODE, Path::new(&path("node"))) };
     let node = Node::start(settings).await.expect("it starts");
     let run = async |words: &[&str]| {
-        let (address, certs) = (node.api_address().to_string(), path("certs"));
+        let address = node.api_address().to_string();
+        let certs = path("certs");
         gongji([words, &["--addr", &address, "--certs", &certs]].concat()).await.done("");
     };
     let member = format!("{NODE}={},{}", node.peer_address(), node.api_address());
@@ -210,15 +212,14 @@ pub async fn hanging(node: String, most: usize) -> (String, mpsc::Receiver<()>) 
     let (told, hangs) = mpsc::channel(8);
     tokio::spawn(async move {
         while let Ok((near, _)) = listener.accept().await {
-            let (far, told) = (
-                TcpStream::connect(node.trim_start_matches("http://")).await.expect("the node"),
-                told.clone(),
-            );
-            let ((mut near_in, mut near_out), (mut far_in, mut far_out)) =
-                (near.into_split(), far.into_split());
+            let far = TcpStream::connect(node.trim_start_matches("http://")).await.expect("the node");
+            let told = told.clone();
+            let (mut near_in, mut near_out) = near.into_split();
+            let (mut far_in, mut far_out) = far.into_split();
             tokio::spawn(async move { tokio::io::copy(&mut near_in, &mut far_out).await.ok() });
             tokio::spawn(async move {
-                let (mut left, mut bytes) = (most, [0_u8; 1024]);
+                let mut left = most;
+                let mut bytes = [0_u8; 1024];
                 while left > 0 {
                     let read = far_in.read(&mut bytes[..left.min(1024)]).await.unwrap_or(0);
                     if read == 0 || near_out.write_all(&bytes[..read]).await.is_err() {
@@ -289,7 +290,8 @@ async fn an_export_by_party_has_what_others_did_with_our_money_and_says_so() {
     bind(&desk.one, yuan("200.00")).await;
     let hospital = desk.one.acting_as(client::Caller::institution(HOSPITAL));
     desk.one.done(hospital.settle(FATHER, HOSPITAL, yuan("98.60"))).await;
-    let (own, party) = (desk.path("own.jsonl"), desk.path("party.jsonl"));
+    let own = desk.path("own.jsonl");
+    let party = desk.path("party.jsonl");
     desk.run("32", &["ledger", "export", "--out", &own]).await.done("");
     desk.run("32", &["ledger", "export", "--by", "party", "--out", &party]).await.done("--by party");
     for (file, by, payments) in [(&own, "caller", 0), (&party, "party", 1)] {
@@ -312,7 +314,8 @@ async fn a_node_without_a_leader_does_not_pass_for_current() {
     form(&nodes).await;
     let [cut_off, gone] = nodes;
     gone.shutdown().await;
-    let (alone, both) = (address(&cut_off), format!("{},{}", address(&cut_off), well.address()));
+    let alone = address(&cut_off);
+    let both = format!("{},{}", address(&cut_off), well.address());
     let export = async |name: &str, addresses: &str, more: &[&str]| {
         let out = dir.path().join(name);
         gongji([&["ledger", "export", "--out", text(&out), "--addr", addresses], more].concat()).await

@@ -14,7 +14,9 @@ async fn a_file_gets_every_event_once_through_a_kill() {
     let pay = async |amount| {
         one.done(one.acting_as(Caller::institution(HOSPITAL)).settle(FATHER, HOSPITAL, yuan(amount))).await
     };
-    let (file, address, certs) = (desk.path("feed.csv"), one.node.api_address().to_string(), desk.path("32"));
+    let file = desk.path("feed.csv");
+    let address = one.node.api_address().to_string();
+    let certs = desk.path("32");
     let read = || fs::read_to_string(&file).unwrap_or_default();
     let feed = ["feed", "-o", "csv", "--out", &file];
     desk.run("32", &feed).await.done("");

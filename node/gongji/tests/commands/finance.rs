@@ -26,7 +26,8 @@ fn next_month(office: &Secured) {
 /// month, and the first payment.
 async fn spend(office: &Secured) -> (String, String) {
     close(office, &month(&office.one)).await;
-    let (one, national) = (&office.one, office.one.national());
+    let one = &office.one;
+    let national = office.one.national();
     one.done(national.register_area(LUOYANG)).await;
     one.done(national.set_area_open(LUOYANG, one.now() + Duration::from_secs(60))).await;
     one.later(Duration::from_secs(120));
@@ -143,7 +144,8 @@ async fn a_month_is_paid_from_the_sheets_alone() {
     const CONFIRM: &[(&str, &str)] = &[("处理", "确认")];
     const ORDERED: [&str; 3] = ["付给收方", "归还预付金", "待双方确认"];
     let office = Secured::new().await;
-    let (one, mut bank) = (&office.one, Bank::default());
+    let one = &office.one;
+    let mut bank = Bank::default();
     let (first, payment) = spend(&office).await;
     close(&office, &first).await;
     let second = month(one);
@@ -189,7 +191,8 @@ async fn a_month_is_paid_from_the_sheets_alone() {
     let sheet = build(&office, "32", &first).await;
     assert_eq!(sheet.yuan("付款单", "河南省", ORDERED), [50, 0, 300]);
     sheet.write("清算", "河南洛阳", CONFIRM).approve().await;
-    let (sheet, henan) = (build(&office, "32", &first).await, build(&office, "41", &first).await);
+    let sheet = build(&office, "32", &first).await;
+    let henan = build(&office, "41", &first).await;
     let [to_payee, to_fund, _] = sheet.yuan("付款单", "河南省", ORDERED);
     bank.wire(SUZHOU, "Henan", to_payee);
     bank.wire(SUZHOU, "fund", to_fund);
@@ -227,7 +230,8 @@ async fn a_city_has_its_statement_and_a_hospital_its_month() {
     let one = &office.one;
     let (month, payment) = spend(&office).await;
     // Nanjing owes Zhengzhou, too, and Suzhou must not see it.
-    let (nanjing, other) = ("320100", "6f9619ff-8b86-4011-b42d-00c04fc96401");
+    let nanjing = "320100";
+    let other = "6f9619ff-8b86-4011-b42d-00c04fc96401";
     one.done(one.national().register_area(nanjing)).await;
     one.done(one.national().set_area_open(nanjing, one.now() + Duration::from_secs(60))).await;
     one.later(Duration::from_secs(86_400));

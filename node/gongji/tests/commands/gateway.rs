@@ -59,7 +59,8 @@ async fn both_sides_have_tls_and_get_new_certificates_without_a_restart() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn hospitals_and_secrets_change_without_a_restart_and_refusals_are_logged() {
     let (folder, one) = ledger().await;
-    let (folder, (upstream, _status)) = (folder.path(), platform(None).await);
+    let folder = folder.path();
+    let (upstream, _status) = platform(None).await;
     configure(folder, &upstream, &section(folder, HOSPITAL, "first"));
     let site = Site::start(folder, &address(&one.node)).await;
     site.gets(signed(HOSPITAL, "first"), DONE).await;
@@ -79,7 +80,8 @@ async fn hospitals_and_secrets_change_without_a_restart_and_refusals_are_logged(
     site.shows("/metrics", &[r#"refusals_total{reason="unlisted"} 2"#, r#"requests_total{kind="other"} 2"#])
         .await;
 
-    let (hospital, pharmacy) = (section(folder, HOSPITAL, "second"), section(folder, PHARMACY, "other"));
+    let hospital = section(folder, HOSPITAL, "second");
+    let pharmacy = section(folder, PHARMACY, "other");
     configure(folder, &upstream, &format!("{pharmacy}{hospital}old_secret_file = 'first'"));
     site.reload().await;
     // None of these is taken.
@@ -109,7 +111,8 @@ async fn hospitals_and_secrets_change_without_a_restart_and_refusals_are_logged(
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn readiness_knows_platform_and_ledger() {
     let (folder, one) = ledger().await;
-    let (folder, (upstream, status)) = (folder.path(), platform(None).await);
+    let folder = folder.path();
+    let (upstream, status) = platform(None).await;
     configure(folder, &upstream, "");
     let site = Site::start(folder, &address(&one.node)).await;
     site.shows("/readyz", &[" 200 ", "platform up\nledger up\n"]).await;
@@ -128,7 +131,8 @@ async fn readiness_knows_platform_and_ledger() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn limits_refuse_clearly_and_a_stop_waits_for_answers() {
     let (folder, one) = ledger().await;
-    let (folder, (upstream, status)) = (folder.path(), platform(None).await);
+    let folder = folder.path();
+    let (upstream, status) = platform(None).await;
     configure(folder, &upstream, "max_request_mib = 1\nmax_requests = 1\nmax_connections = 3");
     let mut site = Site::start(folder, &address(&one.node)).await;
     let large = " ".repeat(8 << 20);

@@ -30,7 +30,8 @@ impl Secured {
 
     /// Writes a table and loads it. No message has a name or a number of it.
     async fn load(&self, who: &str, kind: &str, name: &str, table: impl AsRef<[u8]>, more: &[&str]) -> Ran {
-        let (file, key) = (self.path(name), self.path("key"));
+        let file = self.path(name);
+        let key = self.path("key");
         fs::write(&file, table).expect("written");
         let ran =
             self.run(who, &[&["load", kind, &file, "--person-key", &key, "-o", "json"], more].concat()).await;
@@ -194,7 +195,8 @@ async fn a_load_that_was_killed_goes_on_days_later_with_the_same_counts() {
         "person,insurance,area,status,balance\n".to_owned()
             + &numbers.into_iter().map(row).collect::<String>()
     };
-    let (before, file) = (dir.path().join("before.csv"), dir.path().join("all.csv"));
+    let before = dir.path().join("before.csv");
+    let file = dir.path().join("all.csv");
     fs::write(&before, table(vec![20, 4_020, 8_000])).expect("written");
     let all = table((1..=12_000).collect());
     fs::write(&file, &all).expect("written");

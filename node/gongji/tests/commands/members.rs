@@ -66,7 +66,8 @@ async fn a_node_is_asked_who_it_is_before_it_is_added() {
     form(std::slice::from_ref(&first)).await;
     cluster(&first, &["move", &wrong]).await.failed(3, "address for other nodes");
     let learner = started(44_000_001, dir.path()).await;
-    let (peers, clients) = (learner.peer_address(), learner.api_address());
+    let peers = learner.peer_address();
+    let clients = learner.api_address();
     let good = format!("44000001={peers},{clients}");
     for (member, why) in [
         (format!("44000001=127.0.0.1:1,{clients}"), "address for other nodes"),
@@ -167,7 +168,8 @@ impl Address {
 async fn a_member_moves_again_and_back_under_one_leader() {
     let dir = tempfile::tempdir().expect("a folder");
     let nodes = three(dir.path()).await;
-    let (leader, mover) = (&nodes[0], &nodes[2]);
+    let leader = &nodes[0];
+    let mover = &nodes[2];
     let here = Some(mover.peer_address());
     let places = [Address::of(here).await, Address::of(None).await, Address::of(None).await];
     let mut voters: Vec<pb::Member> = nodes.iter().map(member).collect();
@@ -215,7 +217,8 @@ async fn a_member_with_another_directory_is_not_taken_for_the_one_that_is_known(
 /// A door before a node: the first to come is let through, the others once it is open.
 async fn gate(before: &Node, mut open: watch::Receiver<bool>) -> String {
     let gate = TcpListener::bind("127.0.0.1:0").await.expect("a port");
-    let (address, behind) = (gate.local_addr().expect("an address").to_string(), before.peer_address());
+    let address = gate.local_addr().expect("an address").to_string();
+    let behind = before.peer_address();
     tokio::spawn(async move {
         let mut first = true;
         while let Ok((mut from, _)) = gate.accept().await {
@@ -241,7 +244,8 @@ async fn a_learner_is_waited_for_while_the_leader_hands_over() {
     let (open, opened) = watch::channel(false);
     let peer_address = gate(&learner, opened).await;
     let words = format!("44000001={peer_address},{}", learner.api_address());
-    let (asked, led) = (address(&nodes[2]), status(&mut door).await.leader);
+    let asked = address(&nodes[2]);
+    let led = status(&mut door).await.leader;
     let adding = async move { gongji(["cluster", "add-learner", &words, "--wait", "--addr", &asked]).await };
     let adding = tokio::spawn(adding);
     let is_member = async || status(&mut door).await.nodes.iter().any(|known| known.node == 44_000_001);

@@ -13,10 +13,11 @@ const KEY: &str = "made-up-key";
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_clerk_finds_a_person_by_the_identity_number_and_learns_why_he_paid_cash() {
     let desk = Secured::new().await;
-    let (one, father) = (&desk.one, PersonKey::new(KEY).person("01", NUMBER));
+    let one = &desk.one;
+    let father = PersonKey::new(KEY).person("01", NUMBER);
     furnish(one, yuan("5000.00")).await;
-    let (suzhou, hospital) =
-        (one.acting_as(Caller::agency(SUZHOU)), one.acting_as(Caller::institution(HOSPITAL)));
+    let suzhou = one.acting_as(Caller::agency(SUZHOU));
+    let hospital = one.acting_as(Caller::institution(HOSPITAL));
     one.done(one.acting_as(Caller::agency(ZHENGZHOU)).enrol_person(&father, Insurance::Resident, ZHENGZHOU))
         .await;
     let bound = one.done(suzhou.import_relation(DAUGHTER, &father, Kinship::Parent, "2025-03-01")).await;

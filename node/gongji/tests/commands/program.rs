@@ -66,7 +66,8 @@ impl One {
     /// Starts the only voter of a cluster that has its data already.
     pub async fn again(settings: Settings) -> One {
         let settings = Settings { expected: node::offline::data_dir::Expected::Kept, ..settings };
-        let (clock, node) = (settings.clock.clone(), Node::start(settings).await.expect("it starts"));
+        let clock = settings.clock.clone();
+        let node = Node::start(settings).await.expect("it starts");
         let client = Client::connect([address(&node)]).await.expect("a client");
         One { node, clock, client }
     }
@@ -152,7 +153,8 @@ impl Secured {
         }
         let keyring = Some(Keyring::open(path("own")).expect("a keyring"));
         let settings = Settings { keyring, ..settings(NODE, Path::new(&path("node"))) };
-        let (clock, node) = (settings.clock.clone(), Node::start(settings).await.expect("it starts"));
+        let clock = settings.clock.clone();
+        let node = Node::start(settings).await.expect("it starts");
         let address = node.api_address().to_string();
         let voter = format!("{NODE}={},{address}", node.peer_address());
         gongji(["cluster", "init", "--voter", &voter, "--addr", &address, "--certs", &path("certs")])
@@ -169,7 +171,8 @@ impl Secured {
 
     /// Runs the program with the certificate of a province or an area.
     pub async fn run(&self, who: &str, arguments: &[&str]) -> Ran {
-        let (address, certs) = (self.one.node.api_address().to_string(), self.path(who));
+        let address = self.one.node.api_address().to_string();
+        let certs = self.path(who);
         gongji([arguments, &["--addr", &address, "--certs", &certs]].concat()).await
     }
 }

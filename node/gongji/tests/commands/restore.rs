@@ -74,7 +74,8 @@ async fn exports_from_before_and_after_a_restore_import_together() {
 /// Checks that a node refuses a watch and a feed from an index, because the ledger was restored to another.
 async fn assert_told(node: &Node, from: u64, kept: u64) {
     let client = Client::connect([address(node)]).await.expect("a client");
-    let (mut watch, mut feed) = (client.watch(from), client.feed(Some(from)));
+    let mut watch = client.watch(from);
+    let mut feed = client.feed(Some(from));
     let ended = timeout(HANG, async { [watch.next().await.map(drop), feed.next().await.map(drop)] });
     for ended in ended.await.expect("both end") {
         let Err(Error::Rejected { reason: Some(Reason::IndexInFuture), message, .. }) = &ended else {
@@ -89,7 +90,9 @@ async fn assert_told(node: &Node, from: u64, kept: u64) {
 async fn those_who_follow_are_told_of_a_restore_by_every_node_and_after_another_one() {
     let (dir, old) = one().await;
     let dir = dir.path();
-    let (events, journal, file) = (dir.join("events"), dir.join("journal"), dir.join("day.jsonl"));
+    let events = dir.join("events");
+    let journal = dir.join("journal");
+    let file = dir.join("day.jsonl");
     let kept = register(&old, "320100").await;
     let backup = save(&old, dir).await;
     let seen = register(&old, "320200").await;

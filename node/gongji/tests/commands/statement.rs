@@ -134,7 +134,9 @@ async fn a_hospital_behind_a_gateway_reconciles_its_aid_by_the_platforms_ids() {
         ids.push(settled.settled().expect("a settlement").payment.clone());
     }
     for step in [pb::CancellationStep::Sent, pb::CancellationStep::Confirmed] {
-        let (payment, reference, number) = (ids[0].clone(), "C-1".into(), "S1232520104".into());
+        let payment = ids[0].clone();
+        let reference = "C-1".into();
+        let number = "S1232520104".into();
         let step = pb::TrackCancellation { payment, reference, number, step: step.into(), booked_on: None };
         one.done(hospital.call(step)).await;
     }
@@ -215,7 +217,8 @@ async fn a_month_of_a_province_with_its_own_book_adds_up() {
     let dir = tempfile::tempdir().expect("a folder");
     let one = open(&dir.path().join("node")).await;
     furnish(&one, yuan("50.00")).await;
-    let (jiangsu, hers) = (one.acting_as(Caller::province("32")), one.acting_as(Caller::person(DAUGHTER)));
+    let jiangsu = one.acting_as(Caller::province("32"));
+    let hers = one.acting_as(Caller::person(DAUGHTER));
     one.done(jiangsu.set_account_keeping("32", one.now() + Duration::from_secs(30), true)).await;
     one.later(Duration::from_secs(60));
     one.done(jiangsu.debit_available(DAUGHTER, DebitReason::Returned, "TH-1")).await;
@@ -229,8 +232,8 @@ async fn a_month_of_a_province_with_its_own_book_adds_up() {
     one.done(jiangsu.fund_quota(relation, yuan("100.00"), "DJ-2")).await;
 
     // Frozen money is not debited, and the refusal says which relation holds it.
-    let (file, debit) =
-        (dir.path().join("debit.jsonl"), one.gongji(["submit", "--example", "debit_account"]).await);
+    let file = dir.path().join("debit.jsonl");
+    let debit = one.gongji(["submit", "--example", "debit_account"]).await;
     fs::write(&file, debit.out).expect("written");
     let refused = one.gongji(["submit", "--file", text(&file)]).await.json(3);
     assert_eq!(refused["possible"], serde_json::json!({"at_most": "0.00", "frozen_for": [relation]}));

@@ -136,7 +136,9 @@ async fn lines_that_were_wrong_or_refused_are_corrected_in_the_same_file() {
     let other = enrol().replace("6f9619ff", "7f9619ff");
     let other_credit = credit("3.00").replace("6f9619ff", "7f9619ff");
     let lines = |middle: &str| format!("{}\n{middle}\n{other_credit}\n{}\n", credit("1.00"), credit("1.00"));
-    let (done, refused, malformed) = ("OUTCOME_DONE", "OUTCOME_REFUSED", "OUTCOME_MALFORMED");
+    let done = "OUTCOME_DONE";
+    let refused = "OUTCOME_REFUSED";
+    let malformed = "OUTCOME_MALFORMED";
     let expect = |should: &[(&str, bool)]| -> Vec<(String, bool)> {
         should.iter().map(|(outcome, repeated)| ((*outcome).to_owned(), *repeated)).collect()
     };
@@ -192,7 +194,8 @@ async fn a_file_is_sent_again_after_its_ids_were_forgotten() {
     let refused = credit("1.00").replace("320500", "320600");
     let mut file = File::create(&desk.file).expect("a file");
     write!(file, "{}\n{refused}\n{}\n", credit("1.00"), credit("1.00")).expect("written");
-    let (done, no) = ("OUTCOME_DONE".to_owned(), "OUTCOME_REFUSED".to_owned());
+    let done = "OUTCOME_DONE".to_owned();
+    let no = "OUTCOME_REFUSED".to_owned();
     assert_eq!(desk.send().await, [(done.clone(), false), (no.clone(), false), (done.clone(), false)]);
 
     desk.one.later(Duration::from_secs(2 * 3_600));

@@ -24,7 +24,8 @@ async fn start(dir: &Path, [peer, api]: [&str; 2], arguments: &[&str]) -> (Serve
     let mut server = Server::start(command, &dir.join("log"), None).expect("the program runs");
     let line = server.ready(TIMEOUT).await.unwrap_or_else(|exit| panic!("{exit}"));
     let value = |name: &str| line.split(' ').find_map(|word| word.strip_prefix(name)).map(str::to_owned);
-    let (peer, api) = (value("peers=").expect("an address"), value("clients=").expect("an address"));
+    let peer = value("peers=").expect("an address");
+    let api = value("clients=").expect("an address");
     (server, pb::Member { node: 32_000_001, peer_address: peer, api_address: api })
 }
 

@@ -19,7 +19,9 @@ struct Aid {
 }
 
 pub(super) fn read(state: &mut State, transactions: &[Transaction]) {
-    let (mut spends, mut refunds, mut quotas) = (Few::new(), Few::new(), Few::new());
+    let mut spends = Few::new();
+    let mut refunds = Few::new();
+    let mut quotas = Few::new();
     for transaction in transactions {
         match &transaction.call {
             Call::Settle(Settle(spend)) | Call::AuthoriseSpend(AuthoriseSpend(spend)) => spends.push(spend),
@@ -43,7 +45,8 @@ pub(super) fn read(state: &mut State, transactions: &[Transaction]) {
     });
 
     let paid = spends.iter().zip(places.iter().zip(&patients)).filter_map(|(spend, (place, patient))| {
-        let (place, patient) = (state.institutions.peek((*place)?)?, state.persons.peek((*patient)?)?);
+        let place = state.institutions.peek((*place)?)?;
+        let patient = state.persons.peek((*patient)?)?;
         let relation = *patient.donors.first().filter(|_| !pays_alone(state, patient, spend))?;
         Some(Aid {
             relation,
@@ -76,7 +79,8 @@ fn persons(state: &State, persons: impl Iterator<Item = PersonNo>) {
 
 /// The debts between areas, and the statistics.
 fn sums(state: &State, aids: &[Aid]) {
-    let (mut debts, mut tallies) = (Few::new(), Few::new());
+    let mut debts = Few::new();
+    let mut tallies = Few::new();
     for &Aid { relation, home, payee, usage } in aids {
         let donor = state.relations.peek(relation).and_then(|relation| state.persons.peek(relation.donor));
         let Some(payer) = donor.map(|donor| donor.paying_area()) else { continue };

@@ -53,7 +53,9 @@ fn refund(
     paid_from: Area,
 ) {
     let payment = &state.payments[record.payment];
-    let (month, usage, amount) = (record.at.month(), payment.usage, part.amount);
+    let month = record.at.month();
+    let usage = payment.usage;
+    let amount = part.amount;
     let onward = match part.to {
         Destination::Quota(area) | Destination::Account(area) => Some((month, area)),
         // This part was posted when the transfer ended, to the area that then had the balance.
@@ -80,7 +82,8 @@ fn tally(tallies: &mut Tallies, record: &PaymentRecord) {
     let mut widest = Scope::SameArea;
     let mut live = false;
     for leg in &record.legs {
-        let (giving, scope) = (leg.area.province(), Scope::between(leg.area, record.home));
+        let giving = leg.area.province();
+        let scope = Scope::between(leg.area, record.home);
         tallies.entry((giving, using, scope, record.usage)).or_default().0 +=
             wide(leg.amount) - wide(leg.refunded);
         live |= leg.refunded < leg.amount;
@@ -97,7 +100,8 @@ fn tally(tallies: &mut Tallies, record: &PaymentRecord) {
 impl Auditor<'_, '_> {
     /// Adds a payment to the sums of obligations and statistics.
     pub(super) fn add_payment(&mut self, record: &PaymentRecord) {
-        let (lines, month) = (&mut self.totals.lines, record.at.month());
+        let lines = &mut self.totals.lines;
+        let month = record.at.month();
         for leg in &record.legs {
             charge(lines, month, leg.area, record.area, record.usage, leg.amount);
         }
@@ -110,7 +114,9 @@ impl Auditor<'_, '_> {
 
     /// Adds a refund to the sums of obligations.
     pub(super) fn add_refund(&mut self, record: &RefundRecord) {
-        let (state, lines, carried) = (self.state, &mut self.totals.lines, &mut self.totals.carried);
+        let state = self.state;
+        let lines = &mut self.totals.lines;
+        let carried = &mut self.totals.carried;
         let payment = &state.payments[record.payment];
         for part in &record.legs {
             if let Some(leg) = payment.legs.get(usize::from(part.place)) {
@@ -140,7 +146,8 @@ impl Auditor<'_, '_> {
 
     /// Checks invariant 13 for the debts that moved with transfers.
     pub(super) fn transferred(&mut self) {
-        let (state, mut carried) = (self.state, core::mem::take(&mut self.totals.carried));
+        let state = self.state;
+        let mut carried = core::mem::take(&mut self.totals.carried);
         for (place, record) in state.portability.iter() {
             let end = ending(&state.cases[record.case]);
             let mut holds = end == Some((record.at, record.to)) && !record.lines.is_empty();
@@ -258,7 +265,8 @@ impl Auditor<'_, '_> {
     /// totals to their lines.
     fn lines(&mut self, month: Month, period: &PeriodRecord) {
         let state = self.state;
-        let (mut digest, mut obligations) = (Digest::default(), 0);
+        let mut digest = Digest::default();
+        let mut obligations = 0;
         // A negative net amount is a debt in the opposite direction.
         let mut owed: BTreeMap<(Area, Area), u128> = BTreeMap::new();
         let pairs = state
@@ -285,7 +293,8 @@ impl Auditor<'_, '_> {
             "the obligations have changed since the month was closed",
         );
         let mut provinces: BTreeMap<Province, (u128, u128)> = BTreeMap::new();
-        let (mut count, mut total) = (0, 0);
+        let mut count = 0;
+        let mut total = 0;
         for (ref place, record) in state.lines_of(month, None) {
             let (_, payer, payee) = *place;
             let due = owed.remove(&(payer, payee)).unwrap_or(0);
@@ -308,7 +317,8 @@ impl Auditor<'_, '_> {
                 refill_first,
                 "the payee was paid before the fund was refilled",
             );
-            (count, total) = (count + 1, total + record.amount.get());
+            count = count + 1;
+            total = total + record.amount.get();
             if payer.province() == payee.province() {
                 let none = record.advanced.get() == 0;
                 audit.expect(

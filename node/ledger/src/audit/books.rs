@@ -13,7 +13,8 @@ impl Auditor<'_, '_> {
         let bookings = state.bookings.within(places);
         state.persons.read_numbers(&bookings.clone().map(|(.., record)| record.person).collect::<Vec<_>>());
         for (booking, key, record) in bookings {
-            let (area, id) = (key.0, &record.position);
+            let area = key.0;
+            let id = &record.position;
             let is_first = state.bookings.find(*key) == Some(booking);
             self.audit.check(
                 Invariant::OneEffect,

@@ -36,7 +36,8 @@ impl Auditor<'_, '_> {
 
     /// Checks invariant 8 for the next grants.
     pub(super) fn grants(&mut self, places: Range<usize>) {
-        let (relations, grants) = (&self.state.relations, self.state.grants.within(places));
+        let relations = &self.state.relations;
+        let grants = self.state.grants.within(places);
         relations.read_numbers(&grants.clone().map(|(.., record)| record.relation).collect::<Vec<_>>());
         for (number, id, record) in grants {
             let follows = self.follows(

@@ -142,8 +142,8 @@ impl Auditor<'_, '_> {
 
     /// Checks the parties of a relation, and that their areas were open when the quota was set.
     fn parties(&mut self, record: &RelationRecord, id: &crate::RelationId) {
-        let (donor, beneficiary) =
-            (&self.state.persons[record.donor], &self.state.persons[record.beneficiary]);
+        let donor = &self.state.persons[record.donor];
+        let beneficiary = &self.state.persons[record.beneficiary];
         let account = donor.account.is_some() || record.state == RelationState::Closed;
         self.audit.expect(Invariant::OnePair, id, account, "the donor has no account");
         if !record.is_active() {
@@ -206,7 +206,8 @@ impl Auditor<'_, '_> {
     pub(super) fn cases(&mut self, places: Range<usize>) {
         for (case, id, record) in self.state.cases.within(places) {
             let person = &self.state.persons[record.person];
-            let (open, account) = (record.state.is_open(), person.account.as_ref());
+            let open = record.state.is_open();
+            let account = person.account.as_ref();
             let in_time = self.in_time(record.applied);
             let home = if record.state == CaseState::Received { record.to } else { record.from };
             let there = self.are_one(person.area, home)

@@ -106,7 +106,8 @@ pub struct Occasion {
 
 /// The ledger time of each transaction in an entry. `end` is the time after the entry: time may be set back within it.
 pub fn times(answers: &[Answer], end: Stamp) -> Vec<Stamp> {
-    let (mut times, mut at) = (alloc::vec![end; answers.len()], end);
+    let mut times = alloc::vec![end; answers.len()];
+    let mut at = end;
     for (time, answer) in times.iter_mut().zip(answers).rev() {
         *time = at;
         if let Outcome::Done(events) = &answer.outcome
@@ -354,7 +355,8 @@ impl<'a> Search<'a> {
     }
 
     fn donor(&mut self, relation: RelationNo) -> FeedParty {
-        let (donor, id) = (self.state.relations[relation].donor, self.state.relations.key(relation));
+        let donor = self.state.relations[relation].donor;
+        let id = self.state.relations.key(relation);
         self.party(donor, PartyRole::Donor, Some(id), self.occasion.position)
     }
 
@@ -371,7 +373,8 @@ impl<'a> Search<'a> {
     }
 
     fn areas(&mut self, areas: impl IntoIterator<Item = Area>) {
-        let (state, month) = (self.state, self.occasion.at.month());
+        let state = self.state;
+        let month = self.occasion.at.month();
         self.found.others.extend(areas.into_iter().map(|area| Caller::Agency(state.area_in(area, month))));
     }
 

@@ -93,7 +93,8 @@ fn indexed<R>(
     after: Option<RecordNo<R>>,
     most: usize,
 ) -> Vec<RecordNo<R>> {
-    let (after, oldest) = (Reverse(after.unwrap_or(RecordNo::MAX)), Reverse(RecordNo::MIN));
+    let after = Reverse(after.unwrap_or(RecordNo::MAX));
+    let oldest = Reverse(RecordNo::MIN);
     let of = |record| index.range((Excluded((record, after)), Included((record, oldest)))).take(most);
     let mut found: Vec<_> = state.records_of(person).flat_map(of).map(|(_, item)| item).collect();
     found.sort_unstable();

@@ -63,7 +63,8 @@ pub fn spendable(state: &State, person: PersonNo, institution: Option<Institutio
     let place = institution.and_then(|institution| state.institutions.get(institution));
     let area = place.map_or(state.home(person), |place| state.area_now(place.area));
     let planned = largest_bill(state, person, institution).and_then(|bill| pay::plan(state, &bill));
-    let (record, plan) = (&state.persons[person], planned.as_ref().ok());
+    let record = &state.persons[person];
+    let plan = planned.as_ref().ok();
     let source = |relation| match plan {
         Some(plan) => part_of(state, plan, relation),
         None => Source { relation, amount: Fen::ZERO, obstacle: None },
@@ -78,8 +79,13 @@ pub fn spendable(state: &State, person: PersonNo, institution: Option<Institutio
 }
 
 fn largest_bill(state: &State, person: PersonNo, institution: Option<Institution>) -> Result<Bill, Refusal> {
-    let (id, amount, med_type) = (state.id_of(person), Fen::MAX, MedType::OUTPATIENT);
-    let (use_own_account, all_or_nothing, quota_first, invoice) = (true, false, false, None);
+    let id = state.id_of(person);
+    let amount = Fen::MAX;
+    let med_type = MedType::OUTPATIENT;
+    let use_own_account = true;
+    let all_or_nothing = false;
+    let quota_first = false;
+    let invoice = None;
     if let Some(institution) = institution {
         let credential = Credential { kind: CredentialKind::IdentityCard, holder: id };
         let spend = Spend {
@@ -127,7 +133,8 @@ fn part_of(state: &State, plan: &Plan, relation: Option<RelationNo>) -> Source {
 /// The reasons why a payment has left cash: first that of the own account, and then one for each relative. The payment's
 /// record has those of the rules. The others follow from the relations that the beneficiary had.
 pub fn obstacles(state: &State, payment: PaymentNo) -> Vec<(Option<RelationNo>, Obstacle)> {
-    let (record, position) = (&state.payments[payment], state.payments.key(payment).0);
+    let record = &state.payments[payment];
+    let position = state.payments.key(payment).0;
     if record.cash.is_zero() {
         return Vec::new();
     }

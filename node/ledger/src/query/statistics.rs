@@ -102,7 +102,8 @@ impl Report {
         let by_use = |usage| uses.get(&usage).copied().unwrap_or_default();
         let by_scope = |scope| scopes.get(&scope).copied().unwrap_or_default();
         let provinces: Vec<(Province, ReportLine)> = provinces.into_iter().collect();
-        let (institution, pharmacy) = (by_use(Use::Institution), by_use(Use::Pharmacy));
+        let institution = by_use(Use::Institution);
+        let pharmacy = by_use(Use::Pharmacy);
         let premium = by_use(Use::ResidentPremium) + by_use(Use::CarePremium);
         let other = by_use(Use::Other);
         Report {

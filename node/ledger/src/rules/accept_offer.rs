@@ -34,7 +34,8 @@ impl Verb for AcceptOffer {
         let record = &state.offers[offer];
         let OfferRecord { relation, amount, expiry, .. } = *record;
         let between = &state.relations[relation];
-        let (donor, beneficiary) = (&state.persons[between.donor], &state.persons[between.beneficiary]);
+        let donor = &state.persons[between.donor];
+        let beneficiary = &state.persons[between.beneficiary];
         let overflow = between.cannot_hold(amount);
         ensure_none(&[
             donor.not_acting(),

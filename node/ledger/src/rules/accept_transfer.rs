@@ -28,7 +28,8 @@ impl Verb for AcceptTransfer {
         let case = transfer::standing(state, self.case, &[CaseState::Applied])?;
 
         // From here on the acceptance must succeed.
-        let (now, today) = (state.now, state.now.day());
+        let now = state.now;
+        let today = state.now.day();
         let source_due = calendar::working_day_after(state, today, state.policy.source_days);
         let due = calendar::working_day_after(state, today, state.policy.transfer_days);
         transfer::change(state, case, |record| {

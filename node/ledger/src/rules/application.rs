@@ -40,16 +40,20 @@ pub(super) fn make(
     let late: Vec<ApplicationNo> = late.collect();
     let mut events: Events = late.into_iter().map(|late| lapse(state, late)).collect();
     let donor = state.relations[relation].donor;
-    let (id, made, area) = (ApplicationId(state.position), state.now, state.keeper(donor));
+    let id = ApplicationId(state.position);
+    let made = state.now;
+    let area = state.keeper(donor);
     let keeping = state.provinces.get(area.province()).expect("it keeps the account").keeping_at(made);
     let lapses = made.plus_ms(u64::from(keeping.application_seconds) * 1_000);
-    let (open, agency) = (ApplicationState::Open, caller.agency());
+    let open = ApplicationState::Open;
+    let agency = caller.agency();
     let record = ApplicationRecord { relation, amount, expiry, made, lapses, state: open, agency };
     let application = state.applications.add(id, record);
     state.applications_by_deadline.add((lapses, application));
     state.applications_by_relation.add((relation, application));
     state.applications_by_donor.add((donor, Reverse(application)));
-    let (relation, donor) = (state.relations.key(relation), state.persons.key(donor));
+    let relation = state.relations.key(relation);
+    let donor = state.persons.key(donor);
     events.push(Event::ApplicationMade { application: id, relation, donor, area, amount, lapses });
     events
 }

@@ -33,7 +33,8 @@ impl Verb for ApplyTransfer {
         let &ApplyTransfer { person: id, to } = self;
         ensure(state.areas.get(to).is_some(), Refusal::AreaUnknown)?;
         let person = state.person(id)?;
-        let (from, to) = (state.home(person), state.area_now(to));
+        let from = state.home(person);
+        let to = state.area_now(to);
         let record = &state.persons[person];
         ensure_none(&[record.not_insured()])?;
         let over = none_open(state, person)?;

@@ -28,9 +28,12 @@ impl Verb for AuthoriseSpend {
 
         // From here on the authorisation must succeed.
         let id = HoldId(state.position);
-        let (at, expires) = (state.now, state.now.plus_ms(state.policy.hold_ms));
+        let at = state.now;
+        let expires = state.now.plus_ms(state.policy.hold_ms);
         let (legs, held) = pay::hold_parts(state, &plan.parts);
-        let (own, cash, own_skipped) = (plan.own, plan.cash, plan.own_skipped);
+        let own = plan.own;
+        let cash = plan.cash;
+        let own_skipped = plan.own_skipped;
         let beneficiary = &mut state.persons[bill.beneficiary];
         beneficiary.holds += 1;
         if !own.is_zero() {

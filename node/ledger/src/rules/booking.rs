@@ -56,7 +56,8 @@ pub(super) fn keep(
     amount: Fen,
     reference: Option<Reference>,
 ) {
-    let (position, at) = (state.position, state.now);
+    let position = state.position;
+    let at = state.now;
     let name = reference.map_or(BookingName::Position(position), BookingName::Reference);
     let key = (state.keeper(person), name);
     let booking = state.bookings.add(key, BookingRecord { person, booked, amount, position, at });
@@ -82,7 +83,8 @@ pub(super) fn debit(
     keep(state, person, Booked::Debit(reason), amount, reference);
     let account = state.persons[person].account();
     account.debit(amount);
-    let (available, area) = (account.available, state.keeper(person));
+    let available = account.available;
+    let area = state.keeper(person);
     Event::AccountDebited { person: state.persons.key(person), area, amount, reason, reference, available }
 }
 

@@ -8,7 +8,8 @@ use crate::state::State;
 /// The n-th working day after this one. The first is the next working day (rule 4.30). The search
 /// ends after [`WORKING_DAY_SEARCH_DAYS`] days, even if a calendar has too few working days.
 pub(super) fn working_day_after(state: &State, day: Day, n: u8) -> Day {
-    let (mut at, mut left) = (day, n);
+    let mut at = day;
+    let mut left = n;
     for _ in 0..WORKING_DAY_SEARCH_DAYS {
         if left == 0 {
             break;

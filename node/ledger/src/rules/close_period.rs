@@ -91,7 +91,8 @@ fn post(state: &mut State, month: Month, period: &mut PeriodRecord) {
     let of_month = (month, payer, payee)..(month.next(), Area::MIN, Area::MIN);
     // The search finds the last pair of the step before again, and skips it.
     let most = OBLIGATIONS_PER_STEP + Use::ALL.len();
-    let (mut seen, mut pairs) = (0, Vec::<Pair>::new());
+    let mut seen = 0;
+    let mut pairs = Vec::<Pair>::new();
     for key @ (_, payer, payee) in state.obligations_by_pair.range(of_month) {
         let debts = state.obligations.get(key).expect("the index names obligations");
         let mut pair = Pair { payer, payee, net: 0, obligations: 0, digest: Digest::default() };
@@ -139,7 +140,8 @@ fn advance(state: &mut State, month: Month, period: &mut PeriodRecord, events: &
         period.reached = Some((payer, payee));
         period.lines += 1;
         period.total = period.total.and(amount);
-        let (owing, owed) = (payer.province(), payee.province());
+        let owing = payer.province();
+        let owed = payee.province();
         if owing == owed {
             continue;
         }

@@ -33,7 +33,8 @@ impl Verb for ConfirmClearing {
         let province = is_side(caller, payer, payee).ok_or(Refusal::NotPermitted)?;
         let record = line(state, month, payer, payee)?;
         ensure(amount == record.amount, Refusal::LineDiffers)?;
-        let (by_payer, by_payee) = (payer.province() == province, payee.province() == province);
+        let by_payer = payer.province() == province;
+        let by_payee = payee.province() == province;
         let news = by_payer && !record.payer_confirmed || by_payee && !record.payee_confirmed;
         ensure(news, Refusal::LineConfirmed)?;
 

@@ -42,8 +42,10 @@ impl Verb for ConfirmRecall {
 
         // From here on it must succeed.
         let record = state.lines.at((month, payer, payee));
-        (record.paid, record.recall) = (record.paid.less(Sum::ZERO.plus(amount)), None);
-        let (again, outstanding) = (record.refilled.less(record.paid), record.outstanding());
+        record.paid = record.paid.less(Sum::ZERO.plus(amount));
+        record.recall = None;
+        let again = record.refilled.less(record.paid);
+        let outstanding = record.outstanding();
         record.refilled = record.refilled.less(again);
         if again != Sum::ZERO {
             state.funds.get_mut(payer.province()).expect("it has advanced the line").advance(again);

@@ -38,7 +38,8 @@ impl Verb for DeactivateWallet {
 
         // From here on it must succeed.
         let record = &mut state.persons[person];
-        (record.wallet_active, record.wallet_closed) = (false, true);
+        record.wallet_active = false;
+        record.wallet_closed = true;
         done(Event::WalletDeactivated { person: self.person })
     }
 }

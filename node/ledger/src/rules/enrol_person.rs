@@ -82,7 +82,8 @@ impl EnrolPerson {
         ensure(!self.is_barred_by(record, here), Refusal::PersonEnrolled)?;
         let over = none_open(state, known)?;
         // Money of an account that is kept outside stays in that book (rule 5g.5).
-        let (leaves_money, left) = (self.leaves_money(record, here), record.areas());
+        let leaves_money = self.leaves_money(record, here);
+        let left = record.areas();
         let may_leave = || state.is_outside(known) && release::all_end_at_once(state, known);
         ensure(!leaves_money || may_leave(), Refusal::TransferNeeded)?;
 

@@ -71,7 +71,8 @@ pub(super) fn fund(
 ) -> Event {
     let donor = state.relations[relation].donor;
     booking::fund(state, donor, amount, reference);
-    let (area, donor) = (state.keeper(donor), state.persons.key(donor));
+    let area = state.keeper(donor);
+    let donor = state.persons.key(donor);
     Event::QuotaFunded {
         application,
         relation: state.relations.key(relation),

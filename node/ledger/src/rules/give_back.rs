@@ -76,8 +76,12 @@ pub(super) fn give_back(
     if !split.legs.is_empty() {
         tally::refunded(state, &after, &split.legs);
     }
-    let (at, cash, previous) = (state.now, split.cash, link_next(state, payment));
-    let (undoes, undone, recovery) = (None, false, None);
+    let at = state.now;
+    let cash = split.cash;
+    let previous = link_next(state, payment);
+    let undoes = None;
+    let undone = false;
+    let recovery = None;
     state.refunds.add(
         refund,
         RefundRecord { payment, at, amount, cash, own, legs, undoes, undone, recovery, previous },

@@ -76,7 +76,8 @@ pub(crate) fn hint(state: &State, caller: &Caller, call: &Call, refusal: Refusal
             Call::ProposeRelation(ProposeRelation { donor, beneficiary, .. })
             | Call::ImportRelation(ImportRelation { donor, beneficiary, .. }),
         ) => {
-            let (donor, beneficiary) = (state.find_person(*donor)?, state.find_person(*beneficiary)?);
+            let donor = state.find_person(*donor)?;
+            let beneficiary = state.find_person(*beneficiary)?;
             let standing = release::between(state, donor, beneficiary)?;
             Some(Hint::Earlier(vec![state.relations.key(standing).0]))
         }
@@ -193,7 +194,8 @@ fn raise_max(state: &State, relation: RelationId) -> Option<Fen> {
 /// far as it is known.
 fn opening(state: &State, relation: &RelationRecord) -> Option<Stamp> {
     let area = |person: PersonNo| state.areas.get(state.home(person));
-    let (one, other) = (area(relation.donor)?, area(relation.beneficiary)?);
+    let one = area(relation.donor)?;
+    let other = area(relation.beneficiary)?;
     let openings = one.openings.iter().chain(&other.openings).map(|(from, _)| *from);
     openings.filter(|from| *from > state.now && one.open_at(*from) && other.open_at(*from)).min()
 }

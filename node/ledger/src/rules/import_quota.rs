@@ -47,7 +47,8 @@ impl Verb for ImportQuota {
 /// Checks all conditions of an import, except those of the account.
 pub(super) fn check(state: &State, relation: RelationNo, amount: Fen) -> RuleResult<()> {
     let record = &state.relations[relation];
-    let (donor, beneficiary) = (&state.persons[record.donor], &state.persons[record.beneficiary]);
+    let donor = &state.persons[record.donor];
+    let beneficiary = &state.persons[record.beneficiary];
     ensure_none(&[donor.not_insured(), beneficiary.not_insured(), record.cannot_hold(amount)])?;
     ensure(record.is_usable(donor, beneficiary), Refusal::RelationNotActive)?;
     ensure(record.direct.is_none(), Refusal::RelationKindDiffers)?;

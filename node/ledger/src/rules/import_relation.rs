@@ -42,7 +42,8 @@ impl Verb for ImportRelation {
         let &ImportRelation { donor, beneficiary, kinship, since, direct } = self;
         let proposal = ProposeRelation { donor, beneficiary, kinship, direct };
         ensure(since <= state.now.day(), Refusal::DateInFuture)?;
-        let (donor, beneficiary) = (state.person(donor)?, state.person(beneficiary)?);
+        let donor = state.person(donor)?;
+        let beneficiary = state.person(beneficiary)?;
         ensure_none(&[state.persons[donor].not_insured(), state.persons[beneficiary].not_insured()])?;
         related(state, donor, beneficiary, kinship)?;
         proposal.check_room(state, donor, beneficiary)?;

@@ -33,7 +33,8 @@ impl Verb for MoveInstitution {
         let &MoveInstitution { institution, area, file } = self;
         ensure(state.areas.get(area).is_some(), Refusal::AreaUnknown)?;
         let known = state.institutions.find(institution).ok_or(Refusal::InstitutionUnknown)?;
-        let (from, to) = (state.area_now(state.institutions[known].area), state.area_now(area));
+        let from = state.area_now(state.institutions[known].area);
+        let to = state.area_now(area);
         ensure(from != to, Refusal::SameArea)?;
 
         // From here on the move must succeed.

@@ -32,14 +32,17 @@ impl Verb for MoveWithinProvince {
         let &MoveWithinProvince { person: id, to } = self;
         ensure(state.areas.get(to).is_some(), Refusal::AreaUnknown)?;
         let person = state.person(id)?;
-        let (record, from, to) = (&state.persons[person], state.home(person), state.area_now(to));
+        let record = &state.persons[person];
+        let from = state.home(person);
+        let to = state.area_now(to);
         ensure_none(&[record.not_insured()])?;
         let over = none_open(state, person)?;
         ensure(from != to, Refusal::SameArea)?;
         ensure(from.province() == to.province(), Refusal::OtherProvince)?;
 
         // From here on the move must succeed.
-        let (left, takes_account) = (record.areas(), state.keeper(person) == from);
+        let left = record.areas();
+        let takes_account = state.keeper(person) == from;
         let mut events = sweep(state, over);
         release::give_all_late(state, person, &mut events);
         let record = &mut state.persons[person];

@@ -38,7 +38,8 @@ pub(super) fn room(state: &State, relation: RelationNo) -> RuleResult<()> {
 
 /// Creates an offer of money that is already frozen. It waits until the next hour of return.
 pub(super) fn make(state: &mut State, relation: RelationNo, amount: Fen, expiry: Expiry) -> Event {
-    let (made, returns) = (state.now, state.now.next_at_minute(state.policy.offer_return_minute));
+    let made = state.now;
+    let returns = state.now.next_at_minute(state.policy.offer_return_minute);
     let id = OfferId(state.position);
     let record = OfferRecord { relation, amount, expiry, made, returns, state: OfferState::Open };
     let offer = state.offers.add(id, record);

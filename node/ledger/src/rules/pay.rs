@@ -172,7 +172,8 @@ type Short = SmallVec<[(RelationNo, Refusal); 4]>;
 /// Finds the parts that the quotas pay, in the beneficiary's order. Notes relations that have money
 /// but are skipped. If the payee's area is closed, all donors of other provinces are skipped.
 fn quotas(state: &State, bill: &Bill, plan: &mut Plan, rest: &mut Fen) -> Short {
-    let (beneficiary, home) = (&state.persons[bill.beneficiary], state.home(bill.beneficiary));
+    let beneficiary = &state.persons[bill.beneficiary];
+    let home = state.home(bill.beneficiary);
     let mut short = Short::new();
     for relation in &beneficiary.donors {
         if rest.is_zero() {
@@ -182,7 +183,8 @@ fn quotas(state: &State, bill: &Bill, plan: &mut Plan, rest: &mut Fen) -> Short 
         let donor = &state.persons[record.donor];
         let area = state.area_now(donor.paying_area());
         let reach = reach(state, record);
-        let (amount, is_direct) = (reach.min(*rest), record.direct.is_some());
+        let amount = reach.min(*rest);
+        let is_direct = record.direct.is_some();
         // From level 3 on, a donor of direct aid is named who has reached a limit.
         if reach.is_zero() && !(is_direct && state.rule_level() >= 3) {
             short.extend(emptied(state, record).map(|reason| (*relation, reason)));
@@ -254,7 +256,8 @@ pub(super) fn not_paying(state: &State, relation: &RelationRecord) -> Option<Ref
 /// True if a quota may pay this bill under the terms of the beneficiary's `home`. Inside one province,
 /// quotas pay at every institution (rules 5c.5 and 5c.6).
 fn pays(state: &State, bill: &Bill, home: Area, donor: Area) -> bool {
-    let (terms, province) = (state.area_terms(home), home.province());
+    let terms = state.area_terms(home);
+    let province = home.province();
     match bill.payee {
         Payee::Premium(..) => terms.pays_premiums,
         Payee::Institution(..) if [bill.area, donor].iter().all(|area| area.province() == province) => true,
@@ -329,7 +332,8 @@ pub(super) fn hold_parts(state: &mut State, parts: &[PlannedLeg]) -> (Vec<HeldLe
 pub(super) fn pay(state: &mut State, bill: Bill, plan: Plan) -> Event {
     let Plan { own, own_area, own_first, parts, cash, skipped, own_skipped } = plan;
     let beneficiary = &state.persons[bill.beneficiary];
-    let (insurance, home) = (beneficiary.insurance, state.area_now(beneficiary.area));
+    let insurance = beneficiary.insurance;
+    let home = state.area_now(beneficiary.area);
     if !own.is_zero() {
         state.persons[bill.beneficiary].account().spend(own);
     }
@@ -395,8 +399,11 @@ pub(super) fn book(
         Payee::Premium(premium, year) => Some((premium, year)),
         Payee::Institution(..) => None,
     };
-    let (own, cash, own_skipped) = (record.own.amount, record.cash, record.own_skipped);
-    let (payee, invoice) = (record.payee, record.invoice.as_deref().copied());
+    let own = record.own.amount;
+    let cash = record.cash;
+    let own_skipped = record.own_skipped;
+    let payee = record.payee;
+    let invoice = record.invoice.as_deref().copied();
     let number = state.payments.next();
     record.previous = state.persons[record.beneficiary].last.payment.replace(number);
     for leg in &mut record.legs {

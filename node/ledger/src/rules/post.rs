@@ -19,7 +19,8 @@ pub(super) fn refund(state: &mut State, payer: Area, payee: Area, usage: Use, am
 
 fn post(state: &mut State, payer: Area, payee: Area, usage: Use, amount: Fen, is_refund: bool) {
     // Old payments name areas that may have been merged since (rule 5g.13).
-    let (payer, payee) = (state.area_now(payer), state.area_now(payee));
+    let payer = state.area_now(payer);
+    let payee = state.area_now(payee);
     if payer == payee || amount.is_zero() {
         return;
     }
@@ -55,7 +56,8 @@ fn net_of(uses: &[ObligationRecord]) -> i128 {
 /// Updates the sum that the province would owe others if the month closed now. `before` and `after`
 /// are net debts of one of its areas to an area of another province. Negative ones count as zero.
 fn owe(state: &mut State, province: Province, before: i128, after: i128) {
-    let (before, after) = (positive(before), positive(after));
+    let before = positive(before);
+    let after = positive(after);
     if before == after {
         return;
     }

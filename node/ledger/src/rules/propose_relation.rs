@@ -147,8 +147,10 @@ pub(super) fn agree(
     kinship: Kinship,
     alone: bool,
 ) -> RuleResult<(PersonNo, PersonNo)> {
-    let (donor_no, beneficiary_no) = (state.person(donor)?, state.person(beneficiary)?);
-    let (donor_record, beneficiary_record) = (&state.persons[donor_no], &state.persons[beneficiary_no]);
+    let donor_no = state.person(donor)?;
+    let beneficiary_no = state.person(beneficiary)?;
+    let donor_record = &state.persons[donor_no];
+    let beneficiary_record = &state.persons[beneficiary_no];
     let barred = if alone { PersonRecord::barred } else { PersonRecord::not_acting };
     let giving = donor_record.not_giving(&state.policy).filter(|_| alone || state.rule_level() >= 5);
     let closed = beneficiary_record.wallet_closed.then_some(Refusal::WalletInactive);
@@ -164,7 +166,8 @@ pub(super) fn related(
     beneficiary: PersonNo,
     kinship: Kinship,
 ) -> RuleResult<()> {
-    let (donor_record, beneficiary_record) = (&state.persons[donor], &state.persons[beneficiary]);
+    let donor_record = &state.persons[donor];
+    let beneficiary_record = &state.persons[beneficiary];
     ensure(donor != beneficiary, Refusal::SamePerson)?;
     ensure(donor_record.insurance == Insurance::Employee, Refusal::DonorNotEligible)?;
     ensure(scope(state, donor_record, beneficiary_record)?.includes(kinship), Refusal::KinshipOutOfScope)?;
@@ -205,7 +208,8 @@ pub(super) fn begin(state: &mut State, relation: RelationNo) -> Event {
     ledger.accepted += 1;
     let sequence = ledger.accepted;
     let record = &mut state.relations[relation];
-    let (beneficiary, before) = (record.beneficiary, record.state);
+    let beneficiary = record.beneficiary;
+    let before = record.state;
     record.state = RelationState::Active;
     record.sequence = sequence;
     if let RelationState::Proposed { lapses, .. } = before {

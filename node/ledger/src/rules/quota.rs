@@ -59,7 +59,9 @@ pub(super) fn raise(
 pub(super) fn expire(state: &mut State, relation: RelationNo, events: &mut Events) {
     let record = &mut state.relations[relation];
     record.swept = true;
-    let (returned, donor, expires) = (record.free_unused(), record.donor, record.expires);
+    let returned = record.free_unused();
+    let donor = record.donor;
+    let expires = record.expires;
     state.persons[donor].account().free(returned);
     if let Some(at) = expires {
         state.quotas_by_expiry.remove((at, relation));

@@ -38,7 +38,8 @@ impl Verb for RecallImport {
         ensure(amount != Some(Fen::ZERO), Refusal::AmountZero)?;
         let relation = state.relation(id)?;
         let record = &state.relations[relation];
-        let (donor, amount) = (record.donor, amount.unwrap_or(record.historic()));
+        let donor = record.donor;
+        let amount = amount.unwrap_or(record.historic());
         ensure(
             record.is_usable(&state.persons[donor], &state.persons[record.beneficiary]),
             Refusal::RelationNotActive,
@@ -49,7 +50,8 @@ impl Verb for RecallImport {
         state.relations[relation].recall_import(amount);
         let account = state.persons[donor].account();
         account.free(amount);
-        let (available, unused) = (account.available, state.relations[relation].unused);
+        let available = account.available;
+        let unused = state.relations[relation].unused;
         let reduced = Event::QuotaReduced { relation: id, amount, unused, available };
         Ok([reduced, Event::ImportRecalled { relation: id, file }].into_iter().collect())
     }

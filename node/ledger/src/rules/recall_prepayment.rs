@@ -37,7 +37,8 @@ impl Verb for RecallPrepayment {
 
         // From here on it must succeed.
         let fund = state.funds.at(province);
-        (fund.balance, fund.returned) = (balance, fund.returned.plus(amount));
+        fund.balance = balance;
+        fund.returned = fund.returned.plus(amount);
         done(Event::PrepaymentRecalled { province, amount, balance, file })
     }
 }

@@ -29,7 +29,9 @@ impl Verb for ReceiveTransfer {
 
         // From here on the receipt must succeed.
         let record = &state.cases[case];
-        let (person, to, amount) = (record.person, record.to, record.balance);
+        let person = record.person;
+        let to = record.to;
+        let amount = record.balance;
         let owner = &mut state.persons[person];
         let left = owner.areas();
         owner.area = to;

@@ -30,7 +30,8 @@ impl Verb for RegisterInstitution {
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
         let &RegisterInstitution { institution, kind, area, wallet_open } = self;
         ensure(state.areas.get(area).is_some(), Refusal::AreaUnknown)?;
-        let (known, area) = (state.institutions.find(institution), state.area_now(area));
+        let known = state.institutions.find(institution);
+        let area = state.area_now(area);
         if let Some(known) = known {
             let record = &state.institutions[known];
             ensure(record.kind == kind && state.area_now(record.area) == area, Refusal::InstitutionDiffers)?;

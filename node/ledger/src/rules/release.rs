@@ -53,7 +53,9 @@ pub(super) fn one(
     events: &mut Events,
 ) {
     let record = &state.relations[relation];
-    let (donor, beneficiary, expires) = (record.donor, record.beneficiary, record.expires);
+    let donor = record.donor;
+    let beneficiary = record.beneficiary;
+    let expires = record.expires;
     let is_late = leaver != Some(donor)
         && state.persons[donor].not_insured().is_none()
         && !record.unused.is_zero()
@@ -76,7 +78,8 @@ pub(super) fn one(
     if let Some(at) = expires {
         state.quotas_by_expiry.remove((at, relation));
     }
-    let (number, relation) = (relation, state.relations.key(relation));
+    let number = relation;
+    let relation = state.relations.key(relation);
     events.push(Event::RelationReleased { relation, returned, cause });
     if is_late {
         let returns = delay(state, donor, unused);

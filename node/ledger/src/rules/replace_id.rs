@@ -41,7 +41,8 @@ impl Verb for ReplaceId {
     fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {
         let &ReplaceId { person, new_id, file } = self;
         let person = state.person(person)?;
-        let (former, known) = (state.id_of(person), state.find_person(new_id));
+        let former = state.id_of(person);
+        let known = state.find_person(new_id);
         let other = known.filter(|other| *other != person);
         ensure(new_id != former, Refusal::StatusUnchanged)?;
         let join = other.map(|other| self.check_join(state, caller, person, other)).transpose()?;
@@ -49,7 +50,8 @@ impl Verb for ReplaceId {
 
         // From here on the change must succeed.
         let mut events = join.map(|join| join.carry_out(state)).unwrap_or_default();
-        let (person, position) = (state.owner(person), state.position);
+        let person = state.owner(person);
+        let position = state.position;
         if known.is_none() {
             state.aliases.add(new_id, AliasRecord { person });
         }
@@ -133,7 +135,8 @@ impl Join {
             state.persons[stays].account.get_or_insert(Account::empty(account.area)).take_totals(&account);
             state.note_move(stays, left);
         }
-        let (position, records): (_, Vec<PersonNo>) = (state.position, state.records_of(ends).collect());
+        let position = state.position;
+        let records: Vec<PersonNo> = state.records_of(ends).collect();
         state.persons[stays].change_life(|life| life.joined.extend(records));
         state.persons[ends].change_life(|life| life.joined_to = Some((position, stays)));
         events

@@ -34,8 +34,10 @@ impl Verb for ReplaceInstitution {
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
         let &ReplaceInstitution { institution, successor, file } = self;
         let find = |code| state.institutions.find(code).ok_or(Refusal::InstitutionUnknown);
-        let (old, new) = (find(institution)?, find(successor)?);
-        let (before, after) = (&state.institutions[old], &state.institutions[new]);
+        let old = find(institution)?;
+        let new = find(successor)?;
+        let before = &state.institutions[old];
+        let after = &state.institutions[new];
         ensure(old != new && before.kind == after.kind, Refusal::InstitutionDiffers)?;
         ensure(before.successor().or(after.successor()).is_none(), Refusal::InstitutionReplaced)?;
         let predecessors = [after.predecessors(), &[institution], before.predecessors()].concat();

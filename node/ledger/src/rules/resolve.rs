@@ -70,11 +70,14 @@ pub(super) fn resolve(state: &mut State, hold: HoldNo, amount: Fen, ended: HoldS
     if record.own_first {
         own = pay::take(&mut rest, record.own);
     }
-    let (mut legs, mut paid, mut back) = (Vec::new(), Legs::new(), Legs::new());
+    let mut legs = Vec::new();
+    let mut paid = Legs::new();
+    let mut back = Legs::new();
     for leg in &record.legs {
         let amount = pay::take(&mut rest, leg.amount);
         let freed = less(leg.amount, amount);
-        let (relation, now) = (state.relations.key(leg.relation), state.now);
+        let relation = state.relations.key(leg.relation);
+        let now = state.now;
         let quota = &state.relations[leg.relation];
         let donor = quota.donor;
         let to_quota = quota.takes_back(&state.persons[donor], &state.persons[record.beneficiary], now);
@@ -115,7 +118,8 @@ pub(super) fn resolve(state: &mut State, hold: HoldNo, amount: Fen, ended: HoldS
         account.spend_held(own);
         account.unhold(own_freed);
     }
-    let (freed, id) = (less(record.amount, amount), state.holds.key(hold));
+    let freed = less(record.amount, amount);
+    let id = state.holds.key(hold);
     let released = (!freed.is_zero()).then_some(Event::HoldReleased {
         hold: id,
         amount: freed,

@@ -77,7 +77,8 @@ impl Reverse {
 
         // From here on the tombstone must stand.
         let outcome = Outcome::Refused(Refusal::ReversedBeforeArrival, None);
-        let (position, at) = (state.position, state.now);
+        let position = state.position;
+        let at = state.now;
         let mut tombstone = RequestRecord::new(ANY_BODY, position, at, &outcome, &mut Vec::new());
         tombstone.reversed_by = Some(Box::new(position));
         state.requests.set((original, *caller), tombstone);

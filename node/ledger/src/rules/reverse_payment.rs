@@ -34,7 +34,8 @@ impl Verb for ReversePayment {
         let last = *known.last().ok_or(Refusal::ReferenceUnknown)?;
         let mut paid =
             known.iter().copied().filter(|(payment, _)| !state.payments[*payment].left().is_zero());
-        let (first, second) = (paid.next(), paid.next());
+        let first = paid.next();
+        let second = paid.next();
         let was_reversed = known.iter().any(|(payment, _)| state.payments[*payment].reversed);
         let is_clear = second.is_none() && !(first.is_some() && was_reversed);
         // A full list may lack older payments.

@@ -72,8 +72,9 @@ impl Raise {
     pub(super) fn check(&self, state: &State) -> RuleResult<()> {
         let &Raise { relation, amount, expiry } = self;
         let record = &state.relations[relation];
-        let (donor, beneficiary, policy) =
-            (&state.persons[record.donor], &state.persons[record.beneficiary], &state.policy);
+        let donor = &state.persons[record.donor];
+        let beneficiary = &state.persons[record.beneficiary];
+        let policy = &state.policy;
         let wallet = (!beneficiary.wallet_active).then_some(Refusal::WalletInactive);
         let overflow = record.cannot_hold(amount);
         ensure_none(&[
@@ -88,7 +89,8 @@ impl Raise {
         ensure(state.open_between(donor.area, beneficiary.area), Refusal::AreaClosed)?;
 
         let terms = state.province_terms(donor.area.province());
-        let (raises, raises_max) = (donor.raises_on(state.now.day()), raises_max(state, donor));
+        let raises = donor.raises_on(state.now.day());
+        let raises_max = raises_max(state, donor);
         ensure(raises_max == 0 || raises < raises_max, Refusal::RaisesExhausted)?;
         let most = terms.raise_max.unwrap_or(policy.raise_max);
         ensure(most.is_zero() || amount <= most, Refusal::RaiseTooLarge)?;
@@ -102,7 +104,8 @@ impl Raise {
     /// Freezes available money. It becomes quota, or an offer if the policy requires that.
     pub(super) fn freeze(&self, state: &mut State, caller: &Caller) -> Event {
         let &Raise { relation, amount, expiry } = self;
-        let (donor, today) = (state.relations[relation].donor, state.now.day());
+        let donor = state.relations[relation].donor;
+        let today = state.now.day();
         let record = &state.persons[donor];
         let is_limited = raises_max(state, record) > 0 || !record.life().raises.is_empty();
         let open = (is_limited && state.rule_level() >= 5).then(|| state.ledger().clearing);
@@ -130,7 +133,9 @@ pub(super) fn closed_hours(state: &State) -> Option<Refusal> {
 
 /// True if quotas cannot be set at this time of the day. These hours may include midnight.
 fn is_closed_at(policy: &Policy, now: Stamp) -> bool {
-    let (from, until, minute) = (policy.closed_from_minute, policy.closed_until_minute, now.minute());
+    let from = policy.closed_from_minute;
+    let until = policy.closed_until_minute;
+    let minute = now.minute();
     match from <= until {
         true => (from..until).contains(&minute),
         false => minute >= from || minute < until,

@@ -21,7 +21,8 @@ impl Verb for SetTimeBack {
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
-        let (from, to) = (state.now, state.stamp.min(state.now));
+        let from = state.now;
+        let to = state.stamp.min(state.now);
         let month = to.month();
         let is_open = state.periods.get(month).is_none() && state.ledger().clearing <= month;
         ensure(is_open, Refusal::PeriodClosed)?;
@@ -37,7 +38,8 @@ impl Verb for SetTimeBack {
             ledger.begun = ledger.begun.min(to);
             ledger.day = to.day();
             ledger.forgotten_before_ms = cutoff;
-            (state.now, state.month) = (to, month);
+            state.now = to;
+            state.month = month;
             state.refresh_policy();
         }
         let requests_from = Stamp(state.ledger().forgotten_before_ms);

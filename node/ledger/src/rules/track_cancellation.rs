@@ -107,8 +107,10 @@ impl TrackCancellation {
                 one.possible = one.possible.saturating_sub(1);
             }
             CancellationStep::Confirmed => {
-                (one.unanswered, one.confirmed) = (one.unanswered.saturating_sub(1), true);
-                (one.number, one.booked_on) = (self.number, self.booked_on);
+                one.unanswered = one.unanswered.saturating_sub(1);
+                one.confirmed = true;
+                one.number = self.number;
+                one.booked_on = self.booked_on;
             }
             CancellationStep::Withdrawn => (one.unanswered, one.confirmed) = (0, false),
             CancellationStep::Reversed => {
@@ -117,7 +119,8 @@ impl TrackCancellation {
         }
         // The platform has reversed every copy that it can have done.
         if one.reversed && one.possible == 0 {
-            (one.unanswered, one.confirmed) = (0, false);
+            one.unanswered = 0;
+            one.confirmed = false;
         }
     }
 }

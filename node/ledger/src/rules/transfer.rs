@@ -74,8 +74,10 @@ pub(super) fn overdue(state: &mut State, at: Stamp, case: CaseNo, events: &mut E
 /// may be paid out. Once it has been received, the new insurance begins. Then the lines for refunds
 /// are posted, as debts to the area that has the balance now.
 pub(super) fn end(state: &mut State, case: CaseNo, events: &mut Events) {
-    let (record, id) = (&state.cases[case], state.cases.key(case));
-    let (person, returned) = (record.person, record.balance);
+    let record = &state.cases[case];
+    let id = state.cases.key(case);
+    let person = record.person;
+    let returned = record.balance;
     let (ended, keeper, event) = match record.state {
         CaseState::Applied | CaseState::Accepted => {
             (CaseState::Abandoned, record.from, Event::TransferAbandoned { case: id })
@@ -94,7 +96,8 @@ pub(super) fn end(state: &mut State, case: CaseNo, events: &mut Events) {
         owner.failed_transfer = None;
         owner.status = InsuranceStatus::Normal;
     }
-    let (mut waiting, now) = (Vec::new(), state.now);
+    let mut waiting = Vec::new();
+    let now = state.now;
     change(state, case, |record| {
         record.state = ended;
         record.balance = Fen::ZERO;

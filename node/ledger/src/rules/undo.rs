@@ -17,7 +17,8 @@ use alloc::vec::Vec;
 /// itself was reversed.
 pub(super) fn undo(state: &mut State, caller: &Caller, undoes: RefundNo) -> RuleResult<Events> {
     let first = &state.refunds[undoes];
-    let (payment, record) = (first.payment, &state.payments[first.payment]);
+    let payment = first.payment;
+    let record = &state.payments[first.payment];
     if first.undone || record.reversed {
         return Ok(Events::new());
     }
@@ -35,7 +36,8 @@ pub(super) fn undo(state: &mut State, caller: &Caller, undoes: RefundNo) -> Rule
     ensure(!is_taken && is_there(state, record, first), Refusal::ReversalImpossible)?;
 
     // From here on the undoing must succeed.
-    let (first, record) = (first.clone(), record.clone());
+    let first = first.clone();
+    let record = record.clone();
     let mut events = Events::new();
     for relation in unswept(state, &record, &first) {
         quota::expire(state, relation, &mut events);
@@ -97,7 +99,9 @@ pub(super) fn undo(state: &mut State, caller: &Caller, undoes: RefundNo) -> Rule
         tally::reinstated(state, &after, &legs);
     }
     state.refunds[undoes].undone = true;
-    let (at, undoes, previous) = (state.now, Some(undoes), link_next(state, payment));
+    let at = state.now;
+    let undoes = Some(undoes);
+    let previous = link_next(state, payment);
     let record = RefundRecord { at, own, legs, undoes, undone: false, recovery: None, previous, ..first };
     state.refunds.add(refund, record);
     events.push(event);

@@ -11,7 +11,8 @@ impl State {
     /// Finishes the loading of parts. Sets the time and the policy to those of the last entry.
     pub fn loaded(&mut self) {
         self.now = self.time();
-        (self.stamp, self.month) = (self.now, self.now.month());
+        self.stamp = self.now;
+        self.month = self.now.month();
         self.policy = policy_at(&self.policies, self.now);
         self.begin(false);
     }
@@ -47,7 +48,8 @@ impl State {
 
     /// Ends an entry: notes the first one of a day, and hashes all changes.
     pub(crate) fn close(&mut self) {
-        let (today, index) = (self.now.day(), self.position.index);
+        let today = self.now.day();
+        let index = self.position.index;
         if let Some(ledger) = self.ledger.as_mut().filter(|ledger| ledger.day < today) {
             ledger.day = today;
             self.days.set(today, index);

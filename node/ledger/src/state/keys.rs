@@ -80,7 +80,8 @@ impl Sorted for Month {
     }
 
     fn read(from: &mut KeyBytes) -> Month {
-        let (year, [month]) = (u16::from_be_bytes(from.take()), from.take());
+        let year = u16::from_be_bytes(from.take());
+        let [month] = from.take();
         Month { year, month }
     }
 }

@@ -217,7 +217,8 @@ impl Account {
     /// Takes over the totals of an account without money. The credits of both must fit into one amount.
     pub(crate) fn take_totals(&mut self, of: &Account) {
         let both = |one: Fen, other| one.checked_add(other).expect("no more than both were credited");
-        (self.credited, self.paid_out) = (both(self.credited, of.credited), both(self.paid_out, of.paid_out));
+        self.credited = both(self.credited, of.credited);
+        self.paid_out = both(self.paid_out, of.paid_out);
         self.debited =
             of.debited.map(|debited| both(debited, self.debited.unwrap_or_default())).or(self.debited);
     }

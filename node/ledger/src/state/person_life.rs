@@ -36,7 +36,8 @@ impl PersonRecord {
         let times = self.raises_on(today).saturating_add(1);
         let account = self.account();
         let left = (account.raised_on, account.raises);
-        (account.raised_on, account.raises) = (today, times);
+        account.raised_on = today;
+        account.raises = times;
         if let Some(open) = open.filter(|_| left.0 != today) {
             self.change_life(|life| uses::turn(&mut life.raises, left, today, |day| day.month() >= open));
         }

@@ -133,9 +133,12 @@ impl Direct {
     /// Goes on in a month. The use of the last one is kept, unless it is before the first `open` one.
     pub(crate) fn turn_to(&mut self, month: Month, open: Month) {
         if self.month != month {
-            let (spent, mut others) = (self.spent_in(month), self.others.take().unwrap_or_default());
+            let spent = self.spent_in(month);
+            let mut others = self.others.take().unwrap_or_default();
             uses::turn(&mut others, (self.month, self.spent), month, |other| other >= open);
-            (self.month, self.spent, self.others) = (month, spent, (!others.is_empty()).then_some(others));
+            self.month = month;
+            self.spent = spent;
+            self.others = (!others.is_empty()).then_some(others);
         }
     }
 
@@ -212,7 +215,8 @@ impl RelationRecord {
     pub(crate) fn redraw(&mut self, amount: Fen, month: Month) {
         let Some(direct) = &mut self.direct else { return };
         let before = if direct.month == month { direct.spent } else { Fen::ZERO };
-        (direct.month, direct.spent) = (month, before.checked_add(amount).unwrap_or(Fen::MAX));
+        direct.month = month;
+        direct.spent = before.checked_add(amount).unwrap_or(Fen::MAX);
     }
 
     /// Counts money again in the month of its payment, after a refund was undone, if its use is still known.

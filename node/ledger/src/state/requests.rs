@@ -237,7 +237,8 @@ impl Requests {
     /// Forgets the oldest answers that no longer count, up to this number. Returns how many
     /// there were, and the id of the last one.
     pub(crate) fn forget(&mut self, cutoff: u64, most: usize) -> (usize, Option<RequestId>) {
-        let (mut forgotten, mut last) = (0, None);
+        let mut forgotten = 0;
+        let mut last = None;
         while forgotten < most {
             if let Some(mut first) = self.by_second.first_entry().filter(|first| !first.get().sorted) {
                 let Second { places, sorted } = first.get_mut();
@@ -246,7 +247,8 @@ impl Requests {
             }
             let Some(identity) = self.forgettable(cutoff) else { break };
             self.remove(identity);
-            (forgotten, last) = (forgotten + 1, Some(identity.0));
+            forgotten = forgotten + 1;
+            last = Some(identity.0);
         }
         (forgotten, last)
     }

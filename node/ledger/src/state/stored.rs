@@ -11,7 +11,8 @@ use tables::{KeyChange, Part, PartName, Storage};
 impl State {
     /// The numbers of all tables. The names of their parts begin with them.
     pub const TABLES: &[u8] = &{
-        let (mut numbers, mut place) = ([OWN; 1 + KEPT.len()], 0);
+        let mut numbers = [OWN; 1 + KEPT.len()];
+        let mut place = 0;
         while place < KEPT.len() {
             numbers[1 + place] = KEPT[place].number;
             place += 1;
@@ -70,7 +71,8 @@ impl State {
         let chunk = u32::from_be_bytes(chunk) as usize;
         let mut changes = field(table)?.keys_behind(self, older, table, chunk)?;
         let [old, new] = [older, self].map(|state| state.derive(state.in_chunk(table, chunk)));
-        let (old, new) = (BTreeSet::from_iter(old.ok()?), BTreeSet::from_iter(new.ok()?));
+        let old = BTreeSet::from_iter(old.ok()?);
+        let new = BTreeSet::from_iter(new.ok()?);
         changes.extend(old.symmetric_difference(&new).map(|key| (*key, new.contains(key))));
         Some(changes)
     }

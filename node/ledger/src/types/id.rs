@@ -286,7 +286,8 @@ impl<'de> Deserialize<'de> for FileNumber {
             }
 
             fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<FileNumber, A::Error> {
-                let (mut bytes, mut read) = ([0; FileNumber::OFFICIAL_BYTES], 0);
+                let mut bytes = [0; FileNumber::OFFICIAL_BYTES];
+                let mut read = 0;
                 while read < FileNumber::stored(&bytes).len() {
                     bytes[read] = items.next_element()?.ok_or_else(|| Error::invalid_length(read, &self))?;
                     read += 1;

@@ -60,7 +60,8 @@ impl Sender {
             }
             Verb::DisputeClearing => {
                 let number = if d % 2 == 0 { "D-1" } else { "豫医保异〔2026〕3号" };
-                let (reason, file) = (DisputeReason::SumDiffers, FileNumber::new(number).expect("a number"));
+                let reason = DisputeReason::SumDiffers;
+                let file = FileNumber::new(number).expect("a number");
                 let call = Call::DisputeClearing(DisputeClearing { month, payer, payee, reason, file });
                 (Caller::Province(side.province()), call)
             }

@@ -19,11 +19,13 @@ impl Sender {
             0 => Call::SetPolicy(SetPolicy { effective, policy: Policy::default() }),
             1 => Call::SetAreaOpen(SetAreaOpen { area: area(7), from: effective, until: None }),
             2 => {
-                let (premium, tariff) = (Premium::Care, Tariff::AnyAmount);
+                let premium = Premium::Care;
+                let tariff = Tariff::AnyAmount;
                 Call::SetTariff(SetTariff { area: area(3), premium, year: 2030, effective, tariff })
             }
             3 => {
-                let (province, kinship) = (province(6), KinshipScope::Wide);
+                let province = province(6);
+                let kinship = KinshipScope::Wide;
                 Call::RegisterProvince(RegisterProvince { province, kinship, effective: Some(effective) })
             }
             9 => {
@@ -53,7 +55,8 @@ impl Sender {
         let Some((relation, donor)) = living.get(usize::from(pick) % living.len().max(1)).copied() else {
             return vec![];
         };
-        let (amount, expiry) = (Fen::new(1).expect("an amount"), Expiry::Keep);
+        let amount = Fen::new(1).expect("an amount");
+        let expiry = Expiry::Keep;
         let mut sent = vec![];
         if !model.policy().offers && model.begun.is_some() {
             let policy = Policy { offers: true, ..model.policy() };
@@ -70,7 +73,8 @@ impl Sender {
         if model.begun.is_none() {
             return vec![];
         }
-        let (province, effective) = (place.province(), model.now.max(Stamp(self.stamp)));
+        let province = place.province();
+        let effective = model.now.max(Stamp(self.stamp));
         let keeping = SetAccountKeeping { province, effective, outside: true, application_seconds: None };
         let level = (model.rule_level < 5).then(|| Call::from(ActivateRules { level: 5 }));
         level.into_iter().chain([keeping.into()]).map(|call| self.plain(Caller::National, call)).collect()
@@ -82,7 +86,8 @@ impl Sender {
         let mut sent = vec![];
         for (relation, bond) in living.skip(usize::from(pick / 16 % 2)).take(3) {
             sent.extend(self.change_over(model, model.human(bond.donor).area));
-            let (amount, expiry) = (Fen::new(1).expect("an amount"), Expiry::Never);
+            let amount = Fen::new(1).expect("an amount");
+            let expiry = Expiry::Never;
             let call = Call::SetQuota(SetQuota { relation: *relation, amount, expiry });
             sent.extend((0..17).map(|_| self.plain(Caller::Person(bond.donor), call.clone())));
         }
@@ -91,7 +96,8 @@ impl Sender {
 
     /// Many payments with one reference, more than it can find.
     fn payments(&mut self, model: &Model, pick: u8) -> Vec<Transaction> {
-        let (beneficiary, institution) = (self.someone(model, pick), shop(0));
+        let beneficiary = self.someone(model, pick);
+        let institution = shop(0);
         let reference = Reference::new("flood").expect("a reference");
         let spend = Spend {
             beneficiary,
@@ -115,7 +121,8 @@ impl Sender {
         if model.begun.is_none() {
             return vec![];
         }
-        let (person, file) = (self.someone(model, pick), file(pick));
+        let person = self.someone(model, pick);
+        let file = file(pick);
         let level = (model.rule_level < 5).then(|| Call::from(ActivateRules { level: 5 }));
         let changes =
             (0..34).map(|number| ReplaceId { person, new_id: Person([0x80 | number; 16]), file }.into());
@@ -127,7 +134,8 @@ impl Sender {
         if model.begun.is_none() {
             return vec![];
         }
-        let (month, file) = (model.now.month().next(), file(pick));
+        let month = model.now.month().next();
+        let file = file(pick);
         let level = (model.rule_level < 5).then(|| Call::from(ActivateRules { level: 5 }));
         let changes = (0..10).map(area).flat_map(|area| {
             [beside(area, 0), area, beside(area, 1), area]
@@ -138,7 +146,8 @@ impl Sender {
 
     fn disputes(&mut self, model: &Model, pick: u8) -> Vec<Transaction> {
         let (month, payer, payee) = self.line(model, pick, 0, |_| true);
-        let (reason, file) = (DisputeReason::CountedTwice, FileNumber::new("D-2").expect("a number"));
+        let reason = DisputeReason::CountedTwice;
+        let file = FileNumber::new("D-2").expect("a number");
         let call = Call::DisputeClearing(DisputeClearing { month, payer, payee, reason, file });
         (0..17).map(|_| self.plain(Caller::Province(payee.province()), call.clone())).collect()
     }
@@ -158,7 +167,8 @@ impl Sender {
         for number in 0..260_u16 {
             let mut id = [0x60; 16];
             id[14..].copy_from_slice(&number.to_be_bytes());
-            let (beneficiary, insurance) = (Person(id), Insurance::Resident);
+            let beneficiary = Person(id);
+            let insurance = Insurance::Resident;
             let kinship = Kinship::Child;
             if !model.people.contains_key(&beneficiary) {
                 let enrol = Call::EnrolPerson(EnrolPerson {
@@ -194,7 +204,8 @@ impl Sender {
                     .into()
             }
             2..5 => {
-                let (insurance, area) = (Insurance::Resident, place);
+                let insurance = Insurance::Resident;
+                let area = place;
                 Call::EnrolPerson(EnrolPerson { person: donor, insurance, area, retired: false })
             }
             _ => {

@@ -17,7 +17,8 @@ impl Sender {
         let (owner, call) = match ask.verb {
             Verb::SetAccountKeeping => return self.keeping(ask),
             Verb::BookCredit => {
-                let (person, kind) = (self.someone(model, a), self.any(model, c));
+                let person = self.someone(model, a);
+                let kind = self.any(model, c);
                 let period = (d < 128).then(|| model.now.month());
                 (person, BookCredit { person, amount: amount(b), kind, reference, period }.into())
             }
@@ -31,7 +32,8 @@ impl Sender {
             Verb::FundQuota => {
                 let relation = self.funded_outside(model, a).filter(|_| d < 200);
                 let relation = relation.unwrap_or_else(|| self.relation(model, a));
-                let (expiry, imported) = (self.expiry(c), d.is_multiple_of(4));
+                let expiry = self.expiry(c);
+                let imported = d.is_multiple_of(4);
                 let call = FundQuota { relation, amount: amount(b), reference, expiry, imported };
                 (donor(model, relation), call.into())
             }
@@ -47,8 +49,10 @@ impl Sender {
             Verb::ImportRelation => {
                 let (_, Call::ProposeRelation(wish)) = self.propose(model, ask) else { panic!("a proposal") };
                 let since = Day((model.now.day().0 + 1).saturating_sub(u32::from(ask.pick[7] / 16).pow(2)));
-                let (donor, beneficiary, kinship, direct) =
-                    (wish.donor, wish.beneficiary, wish.kinship, wish.direct);
+                let donor = wish.donor;
+                let beneficiary = wish.beneficiary;
+                let kinship = wish.kinship;
+                let direct = wish.direct;
                 (donor, ImportRelation { donor, beneficiary, kinship, since, direct }.into())
             }
             other => panic!("{other:?} is no verb of a province's book"),
@@ -61,7 +65,8 @@ impl Sender {
     fn keeping(&self, ask: &Ask) -> (Caller, Call) {
         let [a, b, c, d, e, ..] = ask.pick;
         let number = if a > 245 { 9 } else { [0, 0, 2, 6][usize::from(a) % 4] };
-        let (province, effective) = (province(number), self.moment(b));
+        let province = province(number);
+        let effective = self.moment(b);
         let seconds =
             [None, None, None, Some(1), Some(3_600), Some(86_400), Some(86_400), Some(86_401), Some(0)];
         let application_seconds = seconds[usize::from(d) % seconds.len()];

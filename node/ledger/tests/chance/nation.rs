@@ -42,7 +42,8 @@ impl Sender {
                 Call::SetPolicy(SetPolicy { effective: self.moment(ask.pick[6]), policy })
             }
             Verb::RegisterInstitution => {
-                let (institution, mut place) = (shop(a), area(SHOPS[usize::from(a) % SHOPS.len()].1));
+                let institution = shop(a);
+                let mut place = area(SHOPS[usize::from(a) % SHOPS.len()].1);
                 let mut kind = kind(institution);
                 match b {
                     0..200 => {}
@@ -67,12 +68,14 @@ impl Sender {
                     1 => Tariff::Exactly(amount(d)),
                     _ => Tariff::AnyAmount,
                 };
-                let (year, effective) = (2026 + u16::from(e % 3), self.moment(ask.pick[5]));
+                let year = 2026 + u16::from(e % 3);
+                let effective = self.moment(ask.pick[5]);
                 Call::SetTariff(SetTariff { area: area(a), premium, year, effective, tariff })
             }
             Verb::SetCalendar => self.calendar(model, ask),
             Verb::SetAreaTerms => {
-                let (area, effective) = (area(a), self.moment(b));
+                let area = area(a);
+                let effective = self.moment(b);
                 // Most flags are set, because few quotas can pay otherwise.
                 let terms = AreaTerms {
                     floor: if c < 128 { Fen::ZERO } else { amount(c % 10) },
@@ -86,7 +89,8 @@ impl Sender {
                 return (by, Call::SetAreaTerms(SetAreaTerms { area, effective, terms }));
             }
             Verb::SetProvinceTerms => {
-                let (province, effective) = (province(if a > 250 { 9 } else { a % 8 }), self.moment(b));
+                let province = province(if a > 250 { 9 } else { a % 8 });
+                let effective = self.moment(b);
                 let terms = ProvinceTerms {
                     raises_per_day: (c < 60).then_some(u16::from(c % 5)),
                     raise_max: (d < 50).then(|| amount(6 + d % 5)),

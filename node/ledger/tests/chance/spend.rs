@@ -170,7 +170,8 @@ impl Sender {
             Some(Tariff::Exactly(asked)) if d < 220 => asked,
             _ => amount(d),
         };
-        let (use_own_account, all_or_nothing) = (!c.is_multiple_of(3), c.is_multiple_of(7));
+        let use_own_account = !c.is_multiple_of(3);
+        let all_or_nothing = c.is_multiple_of(7);
         let call = Call::PayPremium(PayPremium {
             beneficiary,
             premium,
@@ -190,7 +191,9 @@ impl Sender {
         invoice.reference = pick.is_multiple_of(2).then(|| bill_number(pick / 16));
         invoice.bill = pick.is_multiple_of(3).then(|| bill_number(pick / 6));
         invoice.total = Some(amount(pick));
-        (invoice.treated_on, invoice.booked_as, invoice.booked_on) = (None, None, None);
+        invoice.treated_on = None;
+        invoice.booked_as = None;
+        invoice.booked_on = None;
         invoice.fund = pick.is_multiple_of(7).then(|| amount(pick / 2));
         (pick < 230).then(|| Box::new(invoice))
     }

@@ -159,7 +159,8 @@ pub fn prelude(now: Stamp, first_policy: u8, index: u64) -> Vec<(Caller, Call)> 
         calls.push((national, Call::SetAreaOpen(SetAreaOpen { area: area(number), from: now, until: None })));
     }
     for number in 0..DESIGNATED {
-        let (institution, area) = (shop(number), area(SHOPS[usize::from(number)].1));
+        let institution = shop(number);
+        let area = area(SHOPS[usize::from(number)].1);
         let kind = kind(institution);
         let call = Call::RegisterInstitution(RegisterInstitution {
             institution,
@@ -170,13 +171,14 @@ pub fn prelude(now: Stamp, first_policy: u8, index: u64) -> Vec<(Caller, Call)> 
         calls.push((Caller::Province(area.province()), call));
     }
     for (number, (insurance, place, wallet)) in (0..).zip(ENROLLED) {
-        let (person, area) = (person(number), area(place));
+        let person = person(number);
+        let area = area(place);
         let agency = Caller::Agency(area);
         calls
             .push((agency, Call::EnrolPerson(EnrolPerson { person, insurance, area, retired: number == 9 })));
         if insurance == Insurance::Employee {
-            let (amount, period) =
-                (Fen::new(if number % 2 == 0 { 6_100 } else { 60_000 }).expect("an amount"), now.month());
+            let amount = Fen::new(if number % 2 == 0 { 6_100 } else { 60_000 }).expect("an amount");
+            let period = now.month();
             calls.push((agency, Call::CreditAccount(CreditAccount { person, amount, period })));
         }
         if wallet {
@@ -193,7 +195,8 @@ pub fn prelude(now: Stamp, first_policy: u8, index: u64) -> Vec<(Caller, Call)> 
         (1, 2, Kinship::Child, Some(limits)),
         (3, 8, Kinship::Parent, Some(DirectLimits::default())),
     ] {
-        let (donor, beneficiary) = (person(donor), person(beneficiary));
+        let donor = person(donor);
+        let beneficiary = person(beneficiary);
         let relation = RelationId(Position { index, offset: calls.len() as u16 });
         calls.push((
             Caller::Person(donor),
@@ -208,7 +211,8 @@ pub fn prelude(now: Stamp, first_policy: u8, index: u64) -> Vec<(Caller, Call)> 
     }
     for (place, tariff) in [(0, Tariff::Exactly(Fen::new(1_000).expect("an amount"))), (4, Tariff::AnyAmount)]
     {
-        let (area, premium) = (area(place), ledger::command::Premium::Care);
+        let area = area(place);
+        let premium = ledger::command::Premium::Care;
         calls.push((
             national,
             Call::SetTariff(SetTariff { area, premium, year: 2026, effective: now, tariff }),
@@ -217,7 +221,8 @@ pub fn prelude(now: Stamp, first_policy: u8, index: u64) -> Vec<(Caller, Call)> 
     // In every fourth history, a province with quotas and balances changes over at once.
     if first_policy % 4 == 3 {
         calls.push((national, ActivateRules { level: 5 }.into()));
-        let (province, outside) = (province(first_policy / 4 % 6), true);
+        let province = province(first_policy / 4 % 6);
+        let outside = true;
         calls.push((
             national,
             SetAccountKeeping { province, effective: now, outside, application_seconds: None }.into(),

@@ -50,8 +50,12 @@ pub struct Pair {
 
 impl Pair {
     pub fn new(care: Care) -> Pair {
-        let (plain, forecasting) = (Replica::default(), Replica::default());
-        let (model, sender, log, answers) = (Model::new(), Sender::new(), vec![], vec![]);
+        let plain = Replica::default();
+        let forecasting = Replica::default();
+        let model = Model::new();
+        let sender = Sender::new();
+        let log = vec![];
+        let answers = vec![];
         Pair { plain, forecasting, model, sender, log, answers, care }
     }
 
@@ -141,7 +145,8 @@ impl Pair {
     fn store(&mut self) -> Law {
         self.plain.store()?;
         self.forecasting.store()?;
-        let (plain, forecasting) = (&self.plain.stored(), &self.forecasting.stored());
+        let plain = &self.plain.stored();
+        let forecasting = &self.forecasting.stored();
         let mut names = plain.keys().chain(forecasting.keys());
         if let Some(name) = names.find(|name| plain.get(*name) != forecasting.get(*name)) {
             return Err(format!("part {name:?} is stored differently after forecasts and restarts"));

@@ -115,7 +115,9 @@ const ANY: u8 = 127;
 /// The states of a relation before and after a verb, or none if the verb touches no relation.
 fn stands(verb: Verb) -> Option<(u8, u8)> {
     use Verb::*;
-    let (over, alive, spent) = (ENDED | DROPPED, FRESH | LIVING | UNDRAWN | DIRECT, LIVING | DIRECT | ENDED);
+    let over = ENDED | DROPPED;
+    let alive = FRESH | LIVING | UNDRAWN | DIRECT;
+    let spent = LIVING | DIRECT | ENDED;
     Some(match verb {
         Genesis | RegisterProvince | RegisterArea | SetAreaOpen | SetPolicy | RegisterInstitution
         | SetTariff | SetCalendar | ClosePeriod | ConfirmClearing | DisputeClearing | PayClearing

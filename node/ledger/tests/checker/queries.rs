@@ -51,7 +51,8 @@ impl Pair {
     }
 
     fn obligations(&self, month: Month) -> Law {
-        let (state, model) = (&self.plain.state, &self.model);
+        let state = &self.plain.state;
+        let model = &self.model;
         let of_month = model.books.iter().filter(|((of, ..), _)| *of == month);
         let should = of_month.map(|(&(_, payer, payee, usage), &(charged, refunded))| {
             let record = ObligationRecord { charged: Sum::new(charged), refunded: Sum::new(refunded) };
@@ -75,7 +76,8 @@ impl Pair {
 
     /// Checks the debts between provinces, and the usage of their funds.
     fn positions(&self, month: Month) -> Law {
-        let (state, model) = (&self.plain.state, &self.model);
+        let state = &self.plain.state;
+        let model = &self.model;
         let debts = model.debts(month, &[]);
         let mut should = vec![];
         for province in Province::ALL.into_iter().filter_map(Province::new) {
@@ -125,7 +127,8 @@ impl Pair {
     /// large one.
     fn movements(&self, month: Month) -> Law {
         let read = |most: PageLimits| {
-            let (mut rows, mut after) = (vec![], None);
+            let mut rows = vec![];
+            let mut after = None;
             loop {
                 let page = movements::page(&self.plain.state, month, None, after, most);
                 rows.extend(page.rows);
@@ -183,7 +186,8 @@ impl Pair {
 
     /// Checks the active relations and proposals of each person.
     fn relations(&self) -> Law {
-        let (state, model) = (&self.plain.state, &self.model);
+        let state = &self.plain.state;
+        let model = &self.model;
         for person in state.persons.numbers() {
             let id = state.persons.key(person);
             let stands = |bond: &Bond| matches!(bond.phase, Phase::Waiting | Phase::Living);
@@ -193,7 +197,8 @@ impl Pair {
                 let bonds = model.bonds.iter().filter(|(_, bond)| counts(bond));
                 bonds.filter_map(|(id, _)| state.relations.find(*id)).collect()
             };
-            let (given, proposed) = (of(&given), of(&proposed));
+            let given = of(&given);
+            let proposed = of(&proposed);
             same("relations given", relations::given(state, person, None).collect(), given.clone())?;
             same("proposals", relations::proposed(state, person, None).collect(), proposed)?;
             if let Some(second) = given.get(1) {
@@ -206,7 +211,8 @@ impl Pair {
 
     /// Checks the areas of everybody who has moved: at the beginning, and before and after each move.
     fn areas(&self) -> Law {
-        let (state, model) = (&self.plain.state, &self.model);
+        let state = &self.plain.state;
+        let model = &self.model;
         for (at, (id, _)) in &model.moves {
             let person = state.persons.find(*id).ok_or("a person who has moved is missing")?;
             for at in [Position { index: 0, offset: 0 }, *at, at.following()] {
@@ -218,7 +224,8 @@ impl Pair {
 
     /// Checks that a person who was joined from several has the payments of all, page by page.
     fn histories(&self) -> Law {
-        let (state, model) = (&self.plain.state, &self.model);
+        let state = &self.plain.state;
+        let model = &self.model;
         for (id, _) in model
             .people
             .iter()

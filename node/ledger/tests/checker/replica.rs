@@ -83,7 +83,8 @@ impl Replica {
     /// Stores what has changed, and checks that the stored parts are the whole state.
     pub fn store(&mut self) -> Law {
         self.state.begin_image(false);
-        let (parts, keys) = (self.state.take_image(usize::MAX), self.state.take_keys(usize::MAX));
+        let parts = self.state.take_image(usize::MAX);
+        let keys = self.state.take_keys(usize::MAX);
         // Parts read the old ones while they are written.
         let mut changes = Vec::new();
         for part in parts {

@@ -27,7 +27,8 @@ impl ClearingTest {
         };
         test.done(Caller::National, Call::Genesis(Genesis { cluster: [7; 16], policy }));
         for code in [32, 34, 41, 51] {
-            let (province, kinship) = (province(code), KinshipScope::Wide);
+            let province = province(code);
+            let kinship = KinshipScope::Wide;
             test.done(
                 Caller::National,
                 Call::RegisterProvince(RegisterProvince { province, kinship, effective: None }),
@@ -107,7 +108,8 @@ impl ClearingTest {
 
     /// All lines, in pages of three.
     pub fn lines(&self, month: Month) -> BTreeMap<(Area, Area), ClearingRecord> {
-        let (mut all, mut after) = (BTreeMap::new(), None);
+        let mut all = BTreeMap::new();
+        let mut after = None;
         loop {
             let page = clearing::lines(&self.state, month, after, 3);
             let Some(last) = page.last() else { return all };

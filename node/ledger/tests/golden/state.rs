@@ -55,7 +55,8 @@ fn registers(state: &mut State) {
     record.terms.push((AT, province_terms()));
     let openings = vec![(Stamp(1), None), (Stamp(2), Some(Stamp(3)))];
     state.areas.set(area, AreaRecord { openings, terms: vec![(AT, area_terms())] });
-    let (kind, suspended) = (InstitutionKind::Pharmacy, Some(suspension()));
+    let kind = InstitutionKind::Pharmacy;
+    let suspended = Some(suspension());
     state
         .institutions
         .add(shop(), InstitutionRecord { kind, area, wallet_open: true, suspended, lineage: None });
@@ -126,7 +127,9 @@ fn relation(state: &mut State, donor: PersonNo, beneficiary: PersonNo) -> Relati
         end: None,
     };
     let relation = state.relations.add(RELATION, record);
-    let (made, returns, state_of) = (Stamp(1), AT, OfferState::Released);
+    let made = Stamp(1);
+    let returns = AT;
+    let state_of = OfferState::Released;
     let offer =
         OfferRecord { relation, amount: fen(1), expiry: Expiry::Never, made, returns, state: state_of };
     let offer = state.offers.add(OFFER, offer);
@@ -229,7 +232,9 @@ fn spending(state: &mut State, beneficiary: PersonNo, relation: RelationNo, case
 
 /// The debts of areas and provinces, and the statistics.
 fn clearing(state: &mut State) {
-    let (payer, payee, province) = (area(320_500), area(410_100), province(32));
+    let payer = area(320_500);
+    let payee = area(410_100);
+    let province = province(32);
     let period = PeriodRecord {
         begun: Position { index: 300, offset: 1 },
         closed: Some(AT),
@@ -256,7 +261,8 @@ fn clearing(state: &mut State) {
     let fund =
         PrepaymentRecord { size: fen(1), balance: fen(2), drawn: sum(3), funded: sum(4), returned: sum(5) };
     state.funds.set(province, fund);
-    let (charged, refunded) = (sum(10_000), sum(1_000));
+    let charged = sum(10_000);
+    let refunded = sum(1_000);
     state.obligations.at((MONTH, payer, payee))[0] = ObligationRecord { charged, refunded };
     let tally = TallyRecord { paid: charged, refunded, count: 3, count_back: 1 };
     *state.tallies.at((MONTH, province, province, Scope::CrossProvince, Use::CarePremium)) = tally;

@@ -40,12 +40,15 @@ impl Model {
         let waiting = waiting.filter(|one| self.awaits_answer(one)).count();
         reasons.when(waiting >= WAITING, Refusal::ApplicationsFull);
         reasons.end()?;
-        let (now, donor) = (self.now, self.bonds[&relation].donor);
+        let now = self.now;
+        let donor = self.bonds[&relation].donor;
         let mut events = self.lapse(|one| one.relation == relation && one.lapses <= now);
         let area = kept_in(self.human(donor));
         let seconds = self.own_book(area).expect("the account is kept outside").application_seconds;
         let lapses = Stamp(now.0 + 1_000 * u64::from(seconds));
-        let (application, state, agency) = (ApplicationId(at), ApplicationState::Open, office(caller));
+        let application = ApplicationId(at);
+        let state = ApplicationState::Open;
+        let agency = office(caller);
         let record = Application { relation, amount, expiry, made: now, lapses, state, agency };
         self.applications.insert(application, record);
         events.push(Event::ApplicationMade {

@@ -133,7 +133,8 @@ impl Model {
 
     pub(super) fn import_bond(&mut self, at: Position, caller: &Caller, wish: &ImportRelation) -> RuleResult {
         let ImportRelation { donor, beneficiary, kinship, since, direct } = *wish;
-        let (wish, relation) = (ProposeRelation { donor, beneficiary, kinship, direct }, RelationId(at));
+        let wish = ProposeRelation { donor, beneficiary, kinship, direct };
+        let relation = RelationId(at);
         let mut reasons = Reasons::new();
         reasons.when(since > self.now.day(), Refusal::DateInFuture);
         self.suits(&mut reasons, &wish, Consent::Earlier, None)?;
@@ -196,8 +197,9 @@ impl Model {
         let mut reasons = Reasons::new();
         let Some(bond) = self.bonds.get(&id) else { return reasons.stop(Refusal::RelationUnknown) };
         reasons.when(!self.waits(bond), Refusal::RelationNotPending);
-        let (donor, beneficiary, direct) =
-            (self.whole(bond.donor), self.whole(bond.beneficiary), bond.aid.map(|aid| aid.limits));
+        let donor = self.whole(bond.donor);
+        let beneficiary = self.whole(bond.beneficiary);
+        let direct = bond.aid.map(|aid| aid.limits);
         let wish = ProposeRelation { donor, beneficiary, kinship: bond.kin, direct };
         self.suits(&mut reasons, &wish, Consent::Both, Some(id))?;
         reasons.end()?;
@@ -258,7 +260,8 @@ impl Model {
         let human = self.human(donor);
         let stays =
             leaver != Some(donor) && human.lasts() && human.transfer.is_none() && human.releasing.is_none();
-        let (mut returned, mut late) = (0, None);
+        let mut returned = 0;
+        let mut late = None;
         // An expired quota belongs to the donor already.
         let waits = stays && !self.is_expired(&self.bonds[&id]);
         if waits && self.terms_in(kept_in(self.human(donor))).returns_late {
@@ -335,7 +338,8 @@ impl Model {
 
     /// Continues to release relations, in a tick.
     pub(super) fn sweep_releases(&mut self) -> Vec<Event> {
-        let (mut events, mut ended) = (vec![], 0);
+        let mut events = vec![];
+        let mut ended = 0;
         let people = self.people.iter();
         let under_way: Vec<(Person, ReleaseCause)> =
             people.filter_map(|(id, human)| Some((*id, human.releasing?))).collect();

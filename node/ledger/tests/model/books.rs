@@ -34,7 +34,8 @@ pub fn owes(debts: &BTreeMap<(Province, Province), u128>, province: Province) ->
 
 impl Model {
     pub(super) fn book(&mut self, side: Side, payer: Area, payee: Area, usage: Use, amount: u64) {
-        let (payer, payee) = (self.counts_as(payer), self.counts_as(payee));
+        let payer = self.counts_as(payer);
+        let payee = self.counts_as(payee);
         if payer == payee || amount == 0 {
             return;
         }

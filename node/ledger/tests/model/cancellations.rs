@@ -17,8 +17,10 @@ pub(super) fn may_be_done(one: &Cancellation) -> bool {
 
 /// A cancellation after a step.
 fn after(old: Cancellation, wish: &TrackCancellation) -> Cancellation {
-    let (unanswered, possible) = (old.unanswered.max(1) - 1, old.possible.max(1) - 1);
-    let (number, booked_on) = (wish.number, wish.booked_on);
+    let unanswered = old.unanswered.max(1) - 1;
+    let possible = old.possible.max(1) - 1;
+    let number = wish.number;
+    let booked_on = wish.booked_on;
     let new = match wish.step {
         Step::Sent => Cancellation { unanswered: old.unanswered + 1, possible: old.possible + 1, ..old },
         Step::Failed => Cancellation { unanswered, possible, ..old },
@@ -35,7 +37,8 @@ fn after(old: Cancellation, wish: &TrackCancellation) -> Cancellation {
 impl Model {
     /// The payments and holds that keep a bill from being paid. A cancelled one comes last.
     pub(super) fn in_the_way(&self, spend: &Spend) -> Vec<Position> {
-        let (shop, noted) = (spend.institution, spend.invoice.as_deref());
+        let shop = spend.institution;
+        let noted = spend.invoice.as_deref();
         let name = noted.and_then(|noted| noted.bill);
         let is_cancelled = |bill: &PaymentRecord| {
             bill.cancellations.iter().any(may_be_done)
@@ -58,7 +61,8 @@ impl Model {
         wish: &TrackCancellation,
     ) -> RuleResult {
         let bill = self.bills.get(&wish.payment).ok_or(Refusal::PaymentUnknown)?.clone();
-        let (mut all, reference) = (bill.cancellations.clone(), wish.reference);
+        let mut all = bill.cancellations.clone();
+        let reference = wish.reference;
         if all.iter().all(|one| one.reference != reference) {
             if all.len() == KEPT {
                 all.remove(all.iter().position(|one| !may_be_done(one)).ok_or(Refusal::ReferenceAmbiguous)?);
@@ -84,7 +88,8 @@ impl Model {
             (false, _, None) => (vec![], None),
         };
         let noted = self.bills.get_mut(&wish.payment).expect("known");
-        (noted.cancellations, noted.cancelled_by) = (all, cancelled_by);
+        noted.cancellations = all;
+        noted.cancelled_by = cancelled_by;
         let shop = payee(&bill).expect("only institutions get here");
         for name in names.map(|bill| Invoice { bill, ..Invoice::default() }) {
             if self.claimed(shop, Some(&name)).is_empty() {

@@ -31,7 +31,8 @@ impl Model {
         reasons.when(account.is_none(), Refusal::AccountMissing);
         reasons.when(self.rule_level >= 5 && human.suspended.is_some(), Refusal::PersonSuspended);
         reasons.end()?;
-        let (case, from) = (CaseId(at), human.area);
+        let case = CaseId(at);
+        let from = human.area;
         let record = CaseRecord {
             person,
             from,
@@ -68,7 +69,8 @@ impl Model {
         let mut reasons = Reasons::new();
         self.case(&mut reasons, case, &[CaseState::Applied])?;
         reasons.end()?;
-        let (now, policy) = (self.now, self.policy());
+        let now = self.now;
+        let policy = self.policy();
         let source_due = self.working_day(now.day(), policy.source_days);
         let due = self.working_day(now.day(), policy.transfer_days);
         self.change_case(case, |record| {
@@ -140,7 +142,8 @@ impl Model {
     }
 
     fn complete(&mut self, at: Position, case: CaseId) -> Event {
-        let (person, to) = (self.cases[&case].person, self.cases[&case].to);
+        let person = self.cases[&case].person;
+        let to = self.cases[&case].to;
         self.end_case(at, case, CaseState::Completed, to);
         let human = self.human_mut(person);
         human.status = InsuranceStatus::Normal;
@@ -155,7 +158,8 @@ impl Model {
     }
 
     fn fail(&mut self, at: Position, case: CaseId) -> Event {
-        let (person, from) = (self.cases[&case].person, self.cases[&case].from);
+        let person = self.cases[&case].person;
+        let from = self.cases[&case].from;
         let returned = self.pour(Pocket::Transit(case), Pocket::Available(person));
         self.end_case(at, case, CaseState::Failed, from);
         self.human_mut(person).failed = Some(case);
@@ -165,7 +169,8 @@ impl Model {
     /// Ends a transfer. The area that keeps the account now is owed the lines that have waited
     /// for this.
     fn end_case(&mut self, at: Position, case: CaseId, state: CaseState, keeper: Area) {
-        let (now, record) = (self.now, self.cases[&case].clone());
+        let now = self.now;
+        let record = self.cases[&case].clone();
         let mut lines = record.waiting.clone();
         lines.retain(|(payer, ..)| *payer != keeper);
         for (payer, usage, amount) in &lines {

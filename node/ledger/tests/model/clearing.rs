@@ -59,8 +59,9 @@ impl Model {
             }
             *nets.entry((*payer, *payee)).or_default() += *charged as i128 - *refunded as i128;
             obligations += 1;
-            let (year, payer, payee) =
-                (of.year.to_be_bytes(), payer.code().to_be_bytes(), payee.code().to_be_bytes());
+            let year = of.year.to_be_bytes();
+            let payer = payer.code().to_be_bytes();
+            let payee = payee.code().to_be_bytes();
             let key = [&[12], &year[..], &[of.month], &payer, &payee, &[*usage as u8]].concat();
             let value = [&[3], &charged.to_le_bytes()[..], &refunded.to_le_bytes()].concat();
             digest = digest.plus(Digest::of(&key, &value));
@@ -79,7 +80,8 @@ impl Model {
         for ((payer, payee), amount) in &amounts {
             let mut line = ClearingRecord { amount: Sum::new(*amount), ..ClearingRecord::default() };
             total += amount;
-            let (owing, owed) = (payer.province(), payee.province());
+            let owing = payer.province();
+            let owed = payee.province();
             if owing != owed {
                 positions.entry(owing).or_default().0 += amount;
                 positions.entry(owed).or_default().1 += amount;
@@ -97,7 +99,8 @@ impl Model {
             let balance = self.funds[&province].balance;
             events.push(Event::PrepaymentAdvanced { month, province, amount: fen(amount), balance });
         }
-        let (lines, total) = (amounts.len() as u32, Sum::new(total));
+        let lines = amounts.len() as u32;
+        let total = Sum::new(total);
         events.push(Event::PeriodClosed { month, lines, total, digest });
         let policy = self.policy();
         for (province, (owes, _)) in &positions {
@@ -108,7 +111,8 @@ impl Model {
             let percent = owes * 100 / u128::from(size);
             let red = percent >= u128::from(policy.red_percent);
             if red || percent >= u128::from(policy.yellow_percent) {
-                let (province, percent) = (*province, percent as u64);
+                let province = *province;
+                let percent = percent as u64;
                 events.push(Event::PrepaymentAlarm { month, province, percent, red });
             }
         }
@@ -192,7 +196,8 @@ impl Model {
             fund.drawn = less(fund.drawn, Sum::new(u128::from(refilled)));
         }
         let outstanding = Sum::new(outstanding.get() - u128::from(amount));
-        let (amount, refilled) = (fen(amount), fen(refilled));
+        let amount = fen(amount);
+        let refilled = fen(refilled);
         Ok(vec![Event::ClearingPaid { month, payer, payee, amount, refilled, outstanding }])
     }
 

@@ -25,7 +25,8 @@ fn same<K: Copy + Debug, R: PartialEq + Debug>(
     should: impl Fn(K) -> Option<R>,
 ) -> Result<(), String> {
     for key in keys {
-        let (is, should) = (is(key), should(key));
+        let is = is(key);
+        let should = should(key);
         if is != should {
             return Err(format!("{table} {key:?}\n  is        {is:?}\n  should be {should:?}"));
         }
@@ -41,7 +42,8 @@ impl Model {
                 same!($table, $number, $should, Clone::clone)
             };
             ($table:ident, $number:expr, $should:expr, $part:expr) => {{
-                let (name, table) = (stringify!($table), &state.$table);
+                let name = stringify!($table);
+                let table = &state.$table;
                 let keys = match whole {
                     true => table.iter().map(|(key, _)| *key).collect(),
                     false => table.changed().collect(),
@@ -54,7 +56,8 @@ impl Model {
         }
         macro_rules! same_on_shelf {
             ($table:ident, $number:expr, $should:expr) => {{
-                let (name, table) = (stringify!($table), &state.$table);
+                let name = stringify!($table);
+                let table = &state.$table;
                 let keys: Vec<_> = match whole {
                     true => table.iter().map(|(key, _)| key).collect(),
                     false => table.changed().collect(),
@@ -137,7 +140,8 @@ impl Model {
         });
         same!(tallies, self.tallies.len(), |key| {
             let [paid, refunded, count, back] = *self.tallies.get(&key)?;
-            let (paid, refunded) = (Sum::new(paid), Sum::new(refunded));
+            let paid = Sum::new(paid);
+            let refunded = Sum::new(refunded);
             Some(TallyRecord { paid, refunded, count: count as u64, count_back: back as u64 })
         });
         same!(periods, self.periods.len(), |month| self.periods.get(&month).cloned());
@@ -227,7 +231,8 @@ impl Model {
     fn application_in(&self, state: &State, id: ApplicationId) -> Option<ApplicationRecord> {
         let Application { relation, amount, expiry, made, lapses, state: standing, agency } =
             *self.applications.get(&id)?;
-        let (relation, amount) = (state.relations.find(relation)?, fen(amount));
+        let relation = state.relations.find(relation)?;
+        let amount = fen(amount);
         Some(ApplicationRecord { relation, amount, expiry, made, lapses, state: standing, agency })
     }
 
@@ -240,7 +245,8 @@ impl Model {
             Phase::Dropped => RelationState::Closed,
             Phase::Over(cause) => RelationState::Released { cause },
         };
-        let (held, unused) = (self.held(id), self.unused(id));
+        let held = self.held(id);
+        let unused = self.unused(id);
         let limit = bond.used + held + unused;
         Some(RelationRecord {
             donor: state.persons.find(bond.donor)?,

@@ -43,7 +43,8 @@ impl Model {
     pub(super) fn revoke_death(&mut self, &RevokeDeath { person, file }: &RevokeDeath) -> RuleResult {
         let status = self.before_death(Reasons::new(), person)?;
         let human = self.human_mut(person);
-        (human.status, human.story.death) = (status, None);
+        human.status = status;
+        human.story.death = None;
         Ok(vec![Event::DeathRevoked { person, status, file }])
     }
 
@@ -127,8 +128,8 @@ impl Model {
             fund.balance = fen(fund.balance.get() - from_fund as u64);
             fund.drawn = Sum::new(fund.drawn.get() + from_fund);
         }
-        let (outstanding, file) =
-            (Sum::new(record.amount.get() - record.paid.get()), asked.expect("asked").file);
+        let outstanding = Sum::new(record.amount.get() - record.paid.get());
+        let file = asked.expect("asked").file;
         self.lines.insert((month, payer, payee), record);
         Ok(vec![Event::ClearingRecalled { month, payer, payee, amount, outstanding, file }])
     }
@@ -151,7 +152,8 @@ impl Model {
         let mut reasons = Reasons::new();
         reasons.when(amount == Some(fen(0)), Refusal::AmountZero);
         let Some(bond) = self.bonds.get(&relation) else { return reasons.stop(Refusal::RelationUnknown) };
-        let (donor, most) = (bond.donor, self.historic(relation));
+        let donor = bond.donor;
+        let most = self.historic(relation);
         let back = amount.map_or(most, Fen::get);
         reasons.when(!self.is_alive(bond), Refusal::RelationNotActive);
         reasons.when(most == 0 || back > most, Refusal::CorrectionTooLarge);
@@ -161,7 +163,8 @@ impl Model {
         let bond = self.bond_mut(relation);
         bond.historic_until -= back;
         bond.imported = bond.imported.map(|imported| imported - back).filter(|left| *left > 0);
-        let (unused, available) = (fen(self.unused(relation)), fen(self.available(donor)));
+        let unused = fen(self.unused(relation));
+        let available = fen(self.available(donor));
         let reduced = Event::QuotaReduced { relation, amount: fen(back), unused, available };
         Ok(vec![reduced, Event::ImportRecalled { relation, file }])
     }

@@ -71,7 +71,8 @@ impl Model {
     pub(super) fn exhausted(&self, id: RelationId) -> Option<Refusal> {
         let bond = &self.bonds[&id];
         bond.aid?;
-        let (donor, beneficiary) = (self.human(bond.donor), self.human(bond.beneficiary));
+        let donor = self.human(bond.donor);
+        let beneficiary = self.human(bond.beneficiary);
         Some(match self.pays(donor, true) {
             Err(reason) => reason,
             Ok(()) if self.is_outside(bond.donor) => Refusal::AccountOutside,
@@ -98,8 +99,10 @@ impl Model {
 
     /// Takes money that a relation gives.
     pub(super) fn draw(&mut self, id: RelationId, amount: u64, to: Pocket) {
-        let (donor, month) = (self.bonds[&id].donor, self.now.month());
-        let (open, keeps) = (self.clearing, self.rule_level >= 5);
+        let donor = self.bonds[&id].donor;
+        let month = self.now.month();
+        let open = self.clearing;
+        let keeps = self.rule_level >= 5;
         let bond = self.bond_mut(id);
         if let Some(aid) = &mut bond.aid {
             if keeps {

@@ -48,7 +48,8 @@ impl Model {
             self.people.insert(person, fresh);
             return Ok(vec![said]);
         };
-        let (moves, ended) = (human.area != area, human.status == InsuranceStatus::Terminated);
+        let moves = human.area != area;
+        let ended = human.status == InsuranceStatus::Terminated;
         let money = human.account.is_some() && self.has_money(person);
         reasons.when(human.status == InsuranceStatus::Deceased, Refusal::PersonDeceased);
         reasons.when(human.transfer.is_some(), Refusal::CaseOpen);

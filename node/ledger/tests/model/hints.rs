@@ -42,7 +42,8 @@ impl Model {
                 Some(Hint::From(next_at(self.now, self.policy().closed_until_minute)))
             }
             (Call::SetQuota(_) | Call::FundQuota(_), Refusal::RaisesExhausted) => {
-                let (midnight, policy) = (self.now.day().next().start(), self.policy());
+                let midnight = self.now.day().next().start();
+                let policy = self.policy();
                 let hour = policy.closed_until_minute;
                 let from = if is_closed(&policy, midnight) { next_at(midnight, hour) } else { midnight };
                 Some(Hint::From(from))

@@ -80,7 +80,8 @@ impl Model {
     }
 
     pub(super) fn by_first_ids(&self, asked: &Transaction) -> (Caller, Call) {
-        let (mut caller, mut call) = (asked.caller, asked.call.clone());
+        let mut caller = asked.caller;
+        let mut call = asked.call.clone();
         each_person(&mut caller, &mut call, |id| self.whole(id));
         (caller, call)
     }
@@ -120,7 +121,8 @@ impl Model {
 
     /// True if nothing would be lost if this record ended.
     pub fn is_idle(&self, id: Person) -> bool {
-        let (human, bonds) = (self.human(id), self.standing(id));
+        let human = self.human(id);
+        let bonds = self.standing(id);
         let lives =
             bonds.iter().any(|id| self.bonds[id].phase == Phase::Living || self.waits(&self.bonds[id]));
         let is_busy = human.transfer.is_some() || human.releasing.is_some() || self.is_held(id);
@@ -132,7 +134,8 @@ impl Model {
         if !self.people.contains_key(&person) {
             return Err(Refusal::PersonUnknown);
         }
-        let (former, other) = (self.present_id(person), self.whole(new_id));
+        let former = self.present_id(person);
+        let other = self.whole(new_id);
         let joined = other != person && self.people.contains_key(&other);
         let changes = |id| self.human(id).story.ids.len() + self.human(id).story.joined.len();
         let mut reasons = Reasons::new();

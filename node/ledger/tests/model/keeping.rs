@@ -126,7 +126,8 @@ impl Model {
     ) -> Event {
         self.shift(amount, Pocket::Available(person), Pocket::Debited(person));
         let area = self.enter(at, person, Booked::Debit(reason), amount, reference);
-        let (amount, available) = (fen(amount), fen(self.available(person)));
+        let amount = fen(amount);
+        let available = fen(self.available(person));
         Event::AccountDebited { person, area, amount, reason, reference, available }
     }
 

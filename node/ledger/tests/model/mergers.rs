@@ -26,13 +26,15 @@ impl Model {
             let (area, account) = self.human(id).filed;
             let (area, account) = (self.counts_as(area), account.map(|area| self.counts_as(area)));
             let human = self.human_mut(id);
-            (human.area, human.account) = (area, account);
+            human.area = area;
+            human.account = account;
         }
     }
 
     pub(super) fn merge_area(&mut self, wish: &MergeArea) -> RuleResult {
         let &MergeArea { area, pool, month, file } = wish;
-        let (reached, withdraws) = (self.now.max(self.past.latest), pool == area);
+        let reached = self.now.max(self.past.latest);
+        let withdraws = pool == area;
         let mut reasons = Reasons::new();
         reasons.when(month.start() <= reached, Refusal::EffectiveInPast);
         reasons
@@ -59,7 +61,8 @@ impl Model {
         let Some(shop) = self.shops.get(&institution) else {
             return reasons.stop(Refusal::InstitutionUnknown);
         };
-        let (from, to) = (self.counts_as(shop.area), self.counts_as(area));
+        let from = self.counts_as(shop.area);
+        let to = self.counts_as(area);
         reasons.when(from == to, Refusal::SameArea);
         reasons.end()?;
         let shop = self.shops.get_mut(&institution).expect("known");
@@ -92,7 +95,8 @@ impl Model {
         let (Some(old), Some(new)) = (self.shops.get(&institution), self.shops.get(&successor)) else {
             return Err(Refusal::InstitutionUnknown);
         };
-        let (before, after) = (self.namesakes(institution), self.namesakes(successor));
+        let before = self.namesakes(institution);
+        let after = self.namesakes(successor);
         let mut reasons = Reasons::new();
         reasons.when(institution == successor || old.kind != new.kind, Refusal::InstitutionDiffers);
         reasons.when(before[0] != institution || after[0] != successor, Refusal::InstitutionReplaced);

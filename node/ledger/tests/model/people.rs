@@ -144,7 +144,8 @@ impl Model {
         reason: SuspensionReason,
         file: FileNumber,
     ) -> RuleResult {
-        let (since, by) = (self.now, (self.rule_level >= 5).then_some(*caller));
+        let since = self.now;
+        let by = (self.rule_level >= 5).then_some(*caller);
         let place = self.suspension(party)?;
         if place.is_some() {
             return Err(Refusal::AlreadySuspended);

@@ -32,7 +32,8 @@ fn expires_sooner(bond: &Bond, expiry: Expiry) -> bool {
 }
 
 pub(super) fn is_closed(policy: &Policy, now: Stamp) -> bool {
-    let (from, until) = (u64::from(policy.closed_from_minute), u64::from(policy.closed_until_minute));
+    let from = u64::from(policy.closed_from_minute);
+    let until = u64::from(policy.closed_until_minute);
     let now = minute(now);
     if from <= until { from <= now && now < until } else { from <= now || now < until }
 }
@@ -63,8 +64,11 @@ impl Model {
 
     /// Notes all reasons against more quota that hold whenever it is frozen, and whoever keeps the account.
     pub(super) fn against_raise(&self, reasons: &mut Reasons, id: RelationId, amount: u64, expiry: Expiry) {
-        let (policy, now, bond) = (self.policy(), self.now, &self.bonds[&id]);
-        let (donor_record, beneficiary_record) = (self.human(bond.donor), self.human(bond.beneficiary));
+        let policy = self.policy();
+        let now = self.now;
+        let bond = &self.bonds[&id];
+        let donor_record = self.human(bond.donor);
+        let beneficiary_record = self.human(bond.beneficiary);
         reasons.acting(donor_record);
         reasons.giving(donor_record, &policy);
         reasons.insured(beneficiary_record);
@@ -105,7 +109,9 @@ impl Model {
     }
 
     pub(super) fn set_quota(&mut self, at: Position, caller: &Caller, wish: &SetQuota) -> RuleResult {
-        let (id, amount, expiry) = (wish.relation, wish.amount.get(), wish.expiry);
+        let id = wish.relation;
+        let amount = wish.amount.get();
+        let expiry = wish.expiry;
         let mut reasons = self.against_request(id, amount, expiry)?;
         let donor = self.bonds[&id].donor;
         if self.is_outside(donor) {
@@ -119,18 +125,22 @@ impl Model {
 
     /// Turns available money into quota or into an offer.
     pub(super) fn freeze(&mut self, at: Position, id: RelationId, amount: u64, expiry: Expiry) -> Event {
-        let (policy, now, donor) = (self.policy(), self.now, self.bonds[&id].donor);
+        let policy = self.policy();
+        let now = self.now;
+        let donor = self.bonds[&id].donor;
         let account = Pocket::Available(donor);
         let times =
             self.terms_of(self.human(donor).area.province()).raises_per_day.unwrap_or(policy.raises_per_day);
-        let (open, keeps) = (self.clearing, self.rule_level >= 5 && times > 0);
+        let open = self.clearing;
+        let keeps = self.rule_level >= 5 && times > 0;
         let human = self.human_mut(donor);
         if let Some(last) = human.raises.last().filter(|_| keeps || !human.story.days.is_empty()) {
             turn(&mut human.story.days, *last, now.day(), |day| day.month() >= open);
         }
         human.raises.push(now.day());
         if policy.offers {
-            let (offer, returns) = (OfferId(at), next_at(now, policy.offer_return_minute));
+            let offer = OfferId(at);
+            let returns = next_at(now, policy.offer_return_minute);
             self.shift(amount, account, Pocket::Offer(offer));
             let state = OfferState::Open;
             let record = OfferRecord { relation: id, amount: fen(amount), expiry, made: now, returns, state };
@@ -140,7 +150,8 @@ impl Model {
         }
         self.shift(amount, account, Pocket::Quota(id));
         let expires = self.raise(id, expiry);
-        let (unused, available) = (fen(self.unused(id)), fen(self.available(donor)));
+        let unused = fen(self.unused(id));
+        let available = fen(self.available(donor));
         Event::QuotaSet { relation: id, amount: fen(amount), unused, available, expires }
     }
 
@@ -168,7 +179,8 @@ impl Model {
         let donor = bond.donor;
         self.shift(amount, Pocket::Quota(id), Pocket::Available(donor));
         self.limit_historic(id);
-        let (unused, available) = (fen(self.unused(id)), fen(self.available(donor)));
+        let unused = fen(self.unused(id));
+        let available = fen(self.available(donor));
         Ok(vec![Event::QuotaReduced { relation: id, amount: fen(amount), unused, available }])
     }
 
@@ -203,14 +215,16 @@ impl Model {
         let donor = self.bonds[&id].donor;
         let until = self.bonds[&id].used + self.held(id) + amount;
         let bond = self.bond_mut(id);
-        (bond.imported, bond.historic_until) = (Some(amount), until);
+        bond.imported = Some(amount);
+        bond.historic_until = until;
         self.shift(amount, Pocket::Available(donor), Pocket::Quota(id));
         let raised = self.bonds[&id].raised;
         self.raise(id, Expiry::Keep);
         if self.rule_level >= 3 {
             self.bond_mut(id).raised = raised;
         }
-        let (unused, available) = (fen(self.unused(id)), fen(self.available(donor)));
+        let unused = fen(self.unused(id));
+        let available = fen(self.available(donor));
         Event::QuotaImported { relation: id, amount: fen(amount), unused, available }
     }
 
@@ -218,7 +232,8 @@ impl Model {
         let mut reasons = Reasons::new();
         let Some(offer) = self.offers.get(&id).copied() else { return reasons.stop(Refusal::OfferUnknown) };
         let bond = &self.bonds[&offer.relation];
-        let (donor_record, beneficiary_record) = (self.human(bond.donor), self.human(bond.beneficiary));
+        let donor_record = self.human(bond.donor);
+        let beneficiary_record = self.human(bond.beneficiary);
         reasons.acting(donor_record);
         reasons.giving(donor_record, &self.policy());
         reasons.acting(beneficiary_record);

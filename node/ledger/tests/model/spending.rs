@@ -104,8 +104,10 @@ impl Model {
     /// the areas, then those of the fund.
     fn passed_over(&self, id: RelationId, wish: &Wish, part: u64, taken: &[(Area, u64)]) -> Option<Refusal> {
         let bond = &self.bonds[&id];
-        let (donor, beneficiary) = (self.human(bond.donor), self.human(wish.person));
-        let (direct, area) = (bond.aid.is_some(), kept_in(donor));
+        let donor = self.human(bond.donor);
+        let beneficiary = self.human(wish.person);
+        let direct = bond.aid.is_some();
+        let area = kept_in(donor);
         let open = match wish.is_premium {
             true => self.terms_in(beneficiary.area).pays_premiums,
             false => self.quota_pays(beneficiary.area, area, wish.area),
@@ -134,7 +136,9 @@ impl Model {
             own = reach.min(rest);
             rest -= own;
         }
-        let (mut legs, mut skipped, mut short) = (vec![], vec![], vec![]);
+        let mut legs = vec![];
+        let mut skipped = vec![];
+        let mut short = vec![];
         // The own part counts against the fund of its province, too.
         let mut taken = vec![(kept_in(human), own)];
         for id in self.donors(wish.person).into_iter().filter(|_| human.lasts()) {
@@ -245,7 +249,8 @@ impl Model {
         self.book(Side::Charged, bill.own.area, bill.area, bill.usage, split.own);
         let mut paid = vec![];
         for (relation, donor, amount) in &split.legs {
-            let (relation, donor) = (*relation, *donor);
+            let relation = *relation;
+            let donor = *donor;
             let spent = Pocket::Spent(id, Some(relation));
             match hold {
                 Some(hold) => self.shift(*amount, Pocket::HeldLeg(hold, relation), spent),
@@ -315,9 +320,11 @@ impl Model {
 
     pub(super) fn authorise(&mut self, at: Position, spend: &Spend) -> RuleResult {
         let (shop, split) = self.at_counter(spend)?;
-        let (hold, expires) = (HoldId(at), self.now.plus_ms(self.policy().hold_ms));
+        let hold = HoldId(at);
+        let expires = self.now.plus_ms(self.policy().hold_ms);
         self.shift(split.own, Pocket::Available(spend.beneficiary), Pocket::HeldOwn(hold));
-        let (mut legs, mut held) = (vec![], vec![]);
+        let mut legs = vec![];
+        let mut held = vec![];
         for (relation, donor, amount) in &split.legs {
             self.draw(*relation, *amount, Pocket::HeldLeg(hold, *relation));
             legs.push(HeldLeg { relation: *relation, donor: *donor, amount: fen(*amount) });
@@ -344,7 +351,8 @@ impl Model {
         };
         self.claim(spend.institution, spend.invoice.as_deref(), at);
         self.holds.insert(hold, record);
-        let (own, cash) = (fen(split.own), fen(split.cash));
+        let own = fen(split.own);
+        let cash = fen(split.cash);
         Ok(vec![Event::SpendAuthorised {
             hold,
             own,
@@ -420,7 +428,10 @@ fn settled(
     split: &Split,
     legs: Vec<LegPaid>,
 ) -> Event {
-    let (own, cash, skipped) = (fen(split.own), fen(split.cash), split.skipped.clone());
-    let (payment, own_skipped) = (PaymentId(at), split.own_skipped);
+    let own = fen(split.own);
+    let cash = fen(split.cash);
+    let skipped = split.skipped.clone();
+    let payment = PaymentId(at);
+    let own_skipped = split.own_skipped;
     Event::Settled { payment, hold, premium, own, legs: legs.into(), cash, skipped, own_skipped }
 }

@@ -53,7 +53,8 @@ impl Model {
 
     /// Sets ledger time back. Entries of later days count as entries of today.
     pub(super) fn set_time_back(&mut self, at: Position) -> RuleResult {
-        let (was, today) = (self.now, self.stamp.day());
+        let was = self.now;
+        let today = self.stamp.day();
         if self.stamp < was {
             if self.clearing > self.stamp.month() || self.periods.contains_key(&self.stamp.month()) {
                 return Err(Refusal::PeriodClosed);
@@ -65,7 +66,8 @@ impl Model {
             past.since = if past.latest.0 > 0 { past.since.min(first) } else { first };
             past.latest = past.latest.max(was);
             self.edge = past.forgotten_until_ms;
-            (self.now, self.day) = (self.stamp, today);
+            self.now = self.stamp;
+            self.day = today;
             self.begun = self.begun.min(Some(self.stamp));
             self.move_edge();
         }

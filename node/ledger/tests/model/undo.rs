@@ -67,7 +67,10 @@ impl Model {
         order.insert(if bill.own_first { 0 } else { order.len() }, Part::Own);
         order.push(Part::Cash);
         let mut rest = amount;
-        let (mut cash, mut own, mut parts, mut said) = (0, None, vec![], vec![]);
+        let mut cash = 0;
+        let mut own = None;
+        let mut parts = vec![];
+        let mut said = vec![];
         for part in order.into_iter().rev() {
             let bill = &self.bills[&id];
             let (paid, back) = match part {
@@ -83,7 +86,8 @@ impl Model {
             match part {
                 Part::Cash => cash = share,
                 Part::Own => {
-                    let (area, pocket) = (bill.own.area, Pocket::Spent(id, None));
+                    let area = bill.own.area;
+                    let pocket = Pocket::Spent(id, None);
                     let to = self.back_to_account(bill.beneficiary, area, &bill.clone(), share, pocket);
                     own = Some(RefundPart { place: 0, amount: fen(share), to });
                 }
@@ -212,7 +216,8 @@ impl Model {
             let bond = &self.bonds[&leg.relation];
             if bond.aid.is_some() && self.rule_level < 3 {
                 // This was like another payment from the donor's account.
-                let (donor, beneficiary) = (self.human(bond.donor), self.human(bond.beneficiary));
+                let donor = self.human(bond.donor);
+                let beneficiary = self.human(bond.beneficiary);
                 let gives = self.pays(donor, true).is_ok() && self.may_draw(donor, beneficiary);
                 return self.is_alive(bond) && gives && part.amount.get() <= self.reach(leg.relation);
             }
@@ -254,13 +259,17 @@ impl Model {
             return Err(Refusal::ReversalImpossible);
         }
         let was_back = aid_is_back(&bill);
-        let (mut legs, mut said, mut events) = (vec![], vec![], vec![]);
+        let mut legs = vec![];
+        let mut said = vec![];
+        let mut events = vec![];
         for part in &first.legs {
             let place = usize::from(part.place);
-            let (leg, share) = (bill.legs[place], part.amount.get());
+            let leg = bill.legs[place];
+            let share = part.amount.get();
             let donor = self.whole(leg.donor);
             let keeper = self.human(donor).account.expect("a donor has an account");
-            let (bond, was_quota) = (&self.bonds[&leg.relation], matches!(part.to, Destination::Quota(_)));
+            let bond = &self.bonds[&leg.relation];
+            let was_quota = matches!(part.to, Destination::Quota(_));
             let to_quota = was_quota && self.quota_lives(leg.relation);
             if was_quota && bond.phase == Phase::Living && self.is_expired(bond) && !bond.swept {
                 events.push(self.expire(leg.relation));

@@ -39,7 +39,8 @@ fn owed(stage: &Stage) -> Vec<String> {
         .flat_map(|(pair, debts)| Use::ALL.into_iter().zip(debts).map(move |debt| (pair, debt)));
     let debts = debts.filter(|(_, (_, record))| **record != ObligationRecord::default());
     let line = |(&(month, payer, payee), (usage, record)): (&_, (Use, &ObligationRecord))| {
-        let (charged, refunded) = (record.charged.get(), record.refunded.get());
+        let charged = record.charged.get();
+        let refunded = record.refunded.get();
         let pair = format!("{} owes {}", place(payer), place(payee));
         format!("{} {pair} ({usage:?}): {charged} - {refunded}", span_of(month))
     };
@@ -48,7 +49,9 @@ fn owed(stage: &Stage) -> Vec<String> {
 
 fn clearing(stage: &Stage) -> Vec<String> {
     let line = |(&(month, payer, payee), record): (&_, &ledger::state::ClearingRecord)| {
-        let (amount, paid, advanced) = (record.amount.get(), record.paid.get(), record.advanced.get());
+        let amount = record.amount.get();
+        let paid = record.paid.get();
+        let advanced = record.advanced.get();
         let mut line = format!("{} {} owes {}: {amount}", span_of(month), place(payer), place(payee));
         line += &format!(", advanced {advanced}, paid {paid}, refilled {}", record.refilled.get());
         for (confirmed, side) in [(record.payer_confirmed, "payer"), (record.payee_confirmed, "payee")] {
@@ -66,8 +69,11 @@ fn clearing(stage: &Stage) -> Vec<String> {
 
 fn funds(stage: &Stage) -> Vec<String> {
     let funds = stage.state.funds.iter().map(|(province, record)| {
-        let (size, balance, drawn) = (record.size.get(), record.balance.get(), record.drawn.get());
-        let (funded, returned) = (record.funded.get(), record.returned.get());
+        let size = record.size.get();
+        let balance = record.balance.get();
+        let drawn = record.drawn.get();
+        let funded = record.funded.get();
+        let returned = record.returned.get();
         format!(
             "fund of {province}: size {size}, balance {balance}, drawn {drawn}, in {funded}, back {returned}"
         )
@@ -78,7 +84,8 @@ fn funds(stage: &Stage) -> Vec<String> {
 fn periods(stage: &Stage) -> Vec<String> {
     let periods = stage.state.periods.iter().map(|(month, record)| {
         let state = if record.closed.is_some() { "closed" } else { "being closed" };
-        let (lines, total) = (record.lines, record.total.get());
+        let lines = record.lines;
+        let total = record.total.get();
         let mut line = format!("{} {state}: {} obligations", span_of(*month), record.obligations);
         line += &format!(", {lines} lines, {total}");
         for (province, owes, owed) in &record.provinces {
@@ -92,8 +99,10 @@ fn periods(stage: &Stage) -> Vec<String> {
 fn tallies(stage: &Stage) -> Vec<String> {
     let tallies: BTreeMap<_, _> = stage.state.tallies.iter().collect();
     let tallies = tallies.into_iter().map(|((month, giving, using, scope, usage), record)| {
-        let (paid, refunded) = (record.paid.get(), record.refunded.get());
-        let (count, back) = (record.count, record.count_back);
+        let paid = record.paid.get();
+        let refunded = record.refunded.get();
+        let count = record.count;
+        let back = record.count_back;
         let row = format!("{} {giving} for {using}, {scope:?}, {usage:?}", span_of(*month));
         format!("{row}: {paid} - {refunded}, count {count} - {back}")
     });

@@ -103,7 +103,8 @@ fn until(expires: Option<Stamp>) -> String {
 fn split(stage: &Stage, own: Fen, legs: &[LegPaid], cash: Fen, skipped: &[Skipped]) -> String {
     let mut text = format!("own {}", own.get());
     for leg in legs {
-        let (amount, unused) = (leg.amount.get(), leg.unused.get());
+        let amount = leg.amount.get();
+        let unused = leg.unused.get();
         write!(text, ", {} {amount} (left {unused})", made(stage, leg.relation.0)).expect("text");
     }
     text + &format!(", cash {}{}", cash.get(), passed_over(stage, skipped))
@@ -226,12 +227,16 @@ pub fn event(stage: &Stage, event: &Event) -> String {
         }
         Event::ReleasesUnderWay { person } => format!("{}'s relations are being released", name(*person)),
         Event::QuotaSet { relation, amount, unused, available, expires } => {
-            let (amount, unused, available) = (amount.get(), unused.get(), available.get());
+            let amount = amount.get();
+            let unused = unused.get();
+            let available = available.get();
             let until = until(*expires);
             format!("{} quota +{amount}, unused {unused}, donor has {available}{until}", made(relation.0))
         }
         Event::OfferMade { offer, relation, amount, returns, available } => {
-            let (amount, available, returns) = (amount.get(), available.get(), clock(*returns));
+            let amount = amount.get();
+            let available = available.get();
+            let returns = clock(*returns);
             let relation = made(relation.0);
             format!(
                 "{} offers {amount} for {relation}, returns {returns}, donor has {available}",
@@ -239,7 +244,9 @@ pub fn event(stage: &Stage, event: &Event) -> String {
             )
         }
         Event::OfferAccepted { offer, relation, amount, unused, expires } => {
-            let (amount, unused, until) = (amount.get(), unused.get(), until(*expires));
+            let amount = amount.get();
+            let unused = unused.get();
+            let until = until(*expires);
             format!(
                 "{} accepted: {} quota +{amount}, unused {unused}{until}",
                 made(offer.0),
@@ -256,7 +263,9 @@ pub fn event(stage: &Stage, event: &Event) -> String {
             format!("{} quota expired, {} returned", made(relation.0), returned.get())
         }
         Event::QuotaReduced { relation, amount, unused, available } => {
-            let (amount, unused, available) = (amount.get(), unused.get(), available.get());
+            let amount = amount.get();
+            let unused = unused.get();
+            let available = available.get();
             format!("{} quota -{amount}, unused {unused}, donor has {available}", made(relation.0))
         }
         Event::PrioritySet { beneficiary } => format!("{} ordered the donors", name(*beneficiary)),
@@ -274,15 +283,22 @@ pub fn event(stage: &Stage, event: &Event) -> String {
             format!("{} settled{held}{}: {split}", made(payment.0), kind(premium))
         }
         Event::Refunded { refund, payment, amount, cash, legs, own, late } => {
-            let (legs, late) = (back(stage, legs, "to"), if *late { ", late" } else { "" });
+            let legs = back(stage, legs, "to");
+            let late = if *late { ", late" } else { "" };
             let known = stage.named.values().any(|known| *known == refund.0);
             let known = if known { format!("{}: ", made(refund.0)) } else { String::new() };
-            let (amount, cash, own) = (amount.get(), cash.get(), own.get());
+            let amount = amount.get();
+            let cash = cash.get();
+            let own = own.get();
             format!("{known}{} refunded {amount}: cash {cash}{legs}, own {own}{late}", made(payment.0))
         }
         Event::RefundUndone { refund: _, undoes, payment, amount, cash, legs, own } => {
-            let (legs, amount, cash, own) = (back(stage, legs, "from"), amount.get(), cash.get(), own.get());
-            let (undoes, payment) = (made(undoes.0), made(payment.0));
+            let legs = back(stage, legs, "from");
+            let amount = amount.get();
+            let cash = cash.get();
+            let own = own.get();
+            let undoes = made(undoes.0);
+            let payment = made(payment.0);
             format!("{undoes} undone: {payment} paid again {amount}: cash {cash}{legs}, own {own}")
         }
         Event::Reversed { original, found } => {
@@ -295,7 +311,8 @@ pub fn event(stage: &Stage, event: &Event) -> String {
             format!("{} closed: {lines} lines, {}", span_of(*month), total.get())
         }
         Event::PrepaymentAdvanced { month, province, amount, balance } => {
-            let (amount, balance) = (amount.get(), balance.get());
+            let amount = amount.get();
+            let balance = balance.get();
             format!("fund of {province} advanced {amount} for {}, {balance} left", span_of(*month))
         }
         Event::PrepaymentAlarm { month, province, percent, red } => {
@@ -315,7 +332,9 @@ pub fn event(stage: &Stage, event: &Event) -> String {
             format!("{} disputed", line(*month, *payer, *payee))
         }
         Event::ClearingPaid { month, payer, payee, amount, refilled, outstanding } => {
-            let (amount, refilled, outstanding) = (amount.get(), refilled.get(), outstanding.get());
+            let amount = amount.get();
+            let refilled = refilled.get();
+            let outstanding = outstanding.get();
             let line = line(*month, *payer, *payee);
             format!("{line} paid {amount}, {refilled} of it to the fund, {outstanding} outstanding")
         }
@@ -336,7 +355,9 @@ pub fn event(stage: &Stage, event: &Event) -> String {
         }
         Event::QuotaReturned { donor, amount } => format!("{} returned to {}", amount.get(), name(*donor)),
         Event::QuotaImported { relation, amount, unused, available } => {
-            let (amount, unused, available) = (amount.get(), unused.get(), available.get());
+            let amount = amount.get();
+            let unused = unused.get();
+            let available = available.get();
             format!("{} imported {amount}, unused {unused}, donor has {available}", made(relation.0))
         }
         Event::DirectLimitsSet { relation } => format!("limits of {} set", made(relation.0)),
@@ -353,7 +374,9 @@ pub fn event(stage: &Stage, event: &Event) -> String {
         }
         Event::AccountDebited { person, area, amount, reason, reference, available } => {
             let named = reference.map_or(String::new(), |reference| format!(" as {}", reference.as_str()));
-            let (who, amount, available) = (name(*person), amount.get(), available.get());
+            let who = name(*person);
+            let amount = amount.get();
+            let available = available.get();
             format!(
                 "{who} debited {amount} in {}{named} ({}), available {available}",
                 place(*area),

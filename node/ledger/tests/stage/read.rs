@@ -34,7 +34,9 @@ pub fn read<'b>(
     verb: &str,
     args: &mut BTreeMap<&'b str, &'b str>,
 ) -> super::Result<(Caller, Call)> {
-    let (items, parties, base) = (vec![], vec![], serde_json::Value::Null);
+    let items = vec![];
+    let parties = vec![];
+    let base = serde_json::Value::Null;
     let mut words = Words { stage, verb, args, items, base, beneficiary: None, parties };
     let mut call = fields::build(&mut words).map_err(|why| why.to_string())?;
     if let Some(word) = words.items.pop() {
@@ -58,7 +60,8 @@ fn usual(stage: &mut Stage, parties: Vec<Caller>, call: &Call) -> Caller {
     let at = At { index: stage.index + 1, stamp: stage.now };
     let may = |caller: &Caller| {
         let request = stage.request(None, stage.now.0);
-        let (call, caller) = (call.clone(), *caller);
+        let call = call.clone();
+        let caller = *caller;
         let asked = Transaction { request, caller, not_after: None, signature: vec![], call };
         !matches!(forecast(&mut stage.state, at, &asked), Outcome::Refused(Refusal::NotPermitted, _))
     };
@@ -104,7 +107,8 @@ impl Words<'_, '_> {
     /// The id of an earlier request, or of one that has not been sent.
     fn original(&mut self, name: &str) -> super::Result<RequestId> {
         let mut moved = |word| self.args.remove(word).map_or(Ok(0), span);
-        let (back, on) = (moved("original-age")?, moved("original-ahead")?);
+        let back = moved("original-age")?;
+        let on = moved("original-ahead")?;
         let id = self.stage.request(Some(name), self.stage.now.0 + on - back);
         self.parties
             .push(self.stage.sent.get(&id).map_or(Caller::Person(person("nobody")), |sent| sent.caller));

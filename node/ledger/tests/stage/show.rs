@@ -106,7 +106,9 @@ fn relation(stage: &Stage, record: &RelationRecord) -> String {
         RelationState::Closed => "closed".to_string(),
         RelationState::Released { cause: why } => format!("released {}", cause(why)),
     };
-    let (limit, used, unused) = (record.limit.get(), record.used.get(), record.unused.get());
+    let limit = record.limit.get();
+    let used = record.used.get();
+    let unused = record.unused.get();
     let held = if record.held.is_zero() { String::new() } else { format!(" + held {}", record.held.get()) };
     let mut line = format!("{state}, limit {limit} = used {used}{held} + unused {unused}");
     if !record.historic().is_zero() {
@@ -139,7 +141,8 @@ fn application(stage: &Stage, record: &ApplicationRecord) -> String {
         ApplicationState::Declined(reason) => format!("declined ({})", words(reason)),
         state => lower(state),
     };
-    let (amount, relation) = (record.amount.get(), through(stage, record.relation));
+    let amount = record.amount.get();
+    let relation = through(stage, record.relation);
     format!(
         "{state}, {amount} for {relation}, until {}{}",
         clock(record.lapses),
@@ -148,7 +151,8 @@ fn application(stage: &Stage, record: &ApplicationRecord) -> String {
 }
 
 fn offer(stage: &Stage, record: &OfferRecord) -> String {
-    let (relation, returns) = (through(stage, record.relation), clock(record.returns));
+    let relation = through(stage, record.relation);
+    let returns = clock(record.returns);
     format!("{} of {} for {relation}, returns {returns}", lower(record.state), record.amount.get())
 }
 
@@ -159,7 +163,9 @@ fn hold(stage: &Stage, record: &HoldRecord) -> String {
         HoldState::Voided => "voided".to_string(),
         HoldState::TimedOut => "timed out".to_string(),
     };
-    let (at, amount, own) = (shop(record.institution), record.amount.get(), record.own.get());
+    let at = shop(record.institution);
+    let amount = record.amount.get();
+    let own = record.own.get();
     let mut line = format!("{state}, {amount} at {at} ({:?}), own {own}", record.usage);
     for leg in &record.legs {
         write!(line, ", {} {}", through(stage, leg.relation), leg.amount.get()).expect("text");
@@ -176,7 +182,8 @@ fn payment(stage: &Stage, record: &PaymentRecord) -> String {
     let own = format!("own {}-{}", record.own.amount.get(), record.own.refunded.get());
     let mut line = format!("{} {kind}, {own}", record.amount.get());
     for leg in &record.legs {
-        let (amount, back) = (leg.amount.get(), leg.refunded.get());
+        let amount = leg.amount.get();
+        let back = leg.refunded.get();
         write!(line, ", {} {amount}-{back} of {}", through(stage, leg.relation), place(leg.area))
             .expect("text");
     }
@@ -218,7 +225,8 @@ fn refund(stage: &Stage, record: &RefundRecord) -> String {
 
 fn case(stage: &Stage, record: &CaseRecord) -> String {
     let who = name(stage.state.persons.key(record.person));
-    let (from, to) = (place(record.from), place(record.to));
+    let from = place(record.from);
+    let to = place(record.to);
     let mut line =
         format!("{}, {who} from {from} to {to}, under way {}", lower(record.state), record.balance.get());
     for (area, usage, amount) in &record.waiting {

@@ -30,7 +30,8 @@ pub fn view(stage: &Stage, words: &[&str], out: &mut String) -> Result<()> {
         ["areas", who, before] => {
             let person = stage.state.find_person(person(who)).ok_or("nobody has this name")?;
             let areas = stage.state.areas_before(person, stage.position(before)?);
-            let (insurance, account) = (place(areas.insurance), place(areas.account));
+            let insurance = place(areas.insurance);
+            let account = place(areas.account);
             writeln!(out, "{who} before {before}: insured in {insurance}, account in {account}")
                 .expect("text");
             Ok(())
@@ -43,8 +44,10 @@ pub fn view(stage: &Stage, words: &[&str], out: &mut String) -> Result<()> {
             let found = positions(&stage.state, month(of)?);
             let state = if found.closed.is_some() { "closed" } else { "so far" };
             for position in &found.provinces {
-                let (province, net) = (position.province, position.net());
-                let (owes, owed) = (position.owes.get(), position.owed.get());
+                let province = position.province;
+                let net = position.net();
+                let owes = position.owes.get();
+                let owed = position.owed.get();
                 writeln!(out, "{of} {state}: {province} owes {owes}, is owed {owed}, net {net}")
                     .expect("text");
             }
@@ -53,13 +56,15 @@ pub fn view(stage: &Stage, words: &[&str], out: &mut String) -> Result<()> {
             Ok(())
         }
         ["usage", of, span] => {
-            let (province, month) = (province(of)?, month(span)?);
+            let province = province(of)?;
+            let month = month(span)?;
             let usage = fund_usage(&stage.state, month, province);
             let recommended = recommended_fund(&stage.state, province);
             let percent = usage.percent.map_or("no fund".to_string(), |percent| format!("{percent} percent"));
             write!(out, "{of} uses {} for {span}, {percent}, {}", usage.used.get(), lower(usage.level))
                 .expect("text");
-            let (size, months) = (recommended.size.get(), recommended.months);
+            let size = recommended.size.get();
+            let months = recommended.months;
             writeln!(out, "; recommended {size} after {months} months").expect("text");
             Ok(())
         }
@@ -77,7 +82,8 @@ fn feed(stage: &Stage, of: &str, out: &mut String) -> Result<()> {
             .iter()
             .map(|party| format!("{} in {}", name(party.person), place(party.areas.account)));
         let postings = event.postings.iter().map(|posting| {
-            let (kind, outside) = (lower(posting.kind), if posting.outside { " outside" } else { "" });
+            let kind = lower(posting.kind);
+            let outside = if posting.outside { " outside" } else { "" };
             format!(
                 "; {kind} {} for {} in {}{outside}",
                 posting.amount.get(),
@@ -99,7 +105,8 @@ fn feed(stage: &Stage, of: &str, out: &mut String) -> Result<()> {
 fn moved(stage: &Stage, of: &str, out: &mut String) -> Result<()> {
     let all = PageLimits { transactions: usize::MAX, rows: usize::MAX };
     for row in page(&stage.state, month(of)?, None, None, all).rows {
-        let (id, kind) = (made(stage, row.position), lower(row.kind));
+        let id = made(stage, row.position);
+        let kind = lower(row.kind);
         writeln!(out, "{of} {id} {kind}: {} owes {} {}", place(row.payer), place(row.payee), row.fen)
             .expect("text");
     }
@@ -121,7 +128,8 @@ fn published(stage: &Stage, until: &str, out: &mut String) -> Result<()> {
     ];
     writeln!(out, "until {}", span_of(report.until)).expect("text");
     let say = |name: &str, line: &ReportLine, out: &mut String| {
-        let (sum, growth) = (line.sum, line.growth);
+        let sum = line.sum;
+        let growth = line.growth;
         writeln!(out, "{name}: {} for {} (+{} for {})", sum.count, sum.fen, growth.count, growth.fen)
             .expect("text");
     };
@@ -135,7 +143,8 @@ fn published(stage: &Stage, until: &str, out: &mut String) -> Result<()> {
         let codes: Vec<String> = provinces.iter().map(|province| province.to_string()).collect();
         codes.join(" ")
     };
-    let (count, amount) = (top(&report.top_by_count), top(&report.top_by_amount));
+    let count = top(&report.top_by_count);
+    let amount = top(&report.top_by_amount);
     writeln!(out, "top by count: {count}; by amount: {amount}").expect("text");
     Ok(())
 }
@@ -146,7 +155,8 @@ fn history(stage: &Stage, who: &str, out: &mut String) -> Result<()> {
     let person = state.find_person(person(who)).ok_or("nobody has this name")?;
     let mut after = None;
     while let Some(grant) = history::grants(state, person, after).next() {
-        let (at, record) = (state.grants.key(grant), &state.grants[grant]);
+        let at = state.grants.key(grant);
+        let record = &state.grants[grant];
         let relation = made(stage, state.relations.key(record.relation).0);
         let agency = acted("added", record.agency);
         writeln!(out, "{who} gave {} for {relation}, {}{agency}", record.amount.get(), clock(record.at))
@@ -189,7 +199,8 @@ fn reconciled(stage: &Stage, who: &str, date: &str, out: &mut String) -> Result<
     });
     for (group, total) in &totals {
         let kind = if group.refund { "refunds" } else { "payments" };
-        let (insurance, clearing) = (group.insurance as u16, group.clearing as u16);
+        let insurance = group.insurance as u16;
+        let clearing = group.clearing as u16;
         write!(out, "{who} {date}: {insurance}, cleared as {clearing}, {kind}: {} rows, ", total.count)
             .expect("text");
         writeln!(out, "{}", parts(&total.parts)).expect("text");

@@ -53,7 +53,8 @@ pub fn recover(
             let what = format!("it belongs to another cluster than {}", first.dir.path.display());
             return Err(Fault::wrong_directory(path, what, "give the directories of one cluster"));
         }
-        let (log, covered) = (Salvage::read(&path.join("log"))?, covered(&path.join("journal")).unwrap_or(0));
+        let log = Salvage::read(&path.join("log"))?;
+        let covered = covered(&path.join("journal")).unwrap_or(0);
         survivors.push(Survivor { dir, log, covered });
     }
     let data_dir = DataDir::reserve(&founder.data_dir, founder.node)?;
@@ -73,7 +74,8 @@ fn recovered(
     let nobody = || Fault::config("no data directory is given", ANOTHER);
     let newest = survivors.iter().max_by_key(|survivor| survivor.log.last()).ok_or_else(nobody)?;
     let historian = survivors.iter().max_by_key(|survivor| survivor.covered).ok_or_else(nobody)?;
-    let (old, new) = (&newest.dir.path, &data_dir.path);
+    let old = &newest.dir.path;
+    let new = &data_dir.path;
     let logs: Vec<&Salvage> = survivors.iter().map(|survivor| &survivor.log).collect();
     let snapshot =
         Remnant::newest(&survivors.iter().map(|survivor| &*survivor.dir.path).collect::<Vec<_>>())?;

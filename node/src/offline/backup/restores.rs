@@ -35,7 +35,8 @@ impl Restore {
     pub fn of(cluster: &str) -> Option<Restore> {
         let id = Uuid::parse_str(cluster).ok()?.into_bytes();
         let number = |bytes: &[u8]| bytes.iter().fold(0_u64, |number, byte| (number << 8) | u64::from(*byte));
-        let (to, begins) = (number(&id[10..]), number(&id[..6]) * RATE_MAX);
+        let to = number(&id[10..]);
+        let begins = number(&id[..6]) * RATE_MAX;
         (id == checked(id) && to < begins).then_some(Restore { to, begins })
     }
 
@@ -82,9 +83,13 @@ pub(super) fn cluster_of(now: Stamp, to: u64) -> [u8; 16] {
 
 /// Sets the version, the variant, and the bits that tell this id from a random one.
 fn checked(mut id: [u8; 16]) -> [u8; 16] {
-    (id[6], id[8], id[9]) = (0, 0, 0);
+    id[6] = 0;
+    id[8] = 0;
+    id[9] = 0;
     let [first, second, third, ..] = *blake3::hash(&id).as_bytes();
-    (id[6], id[8], id[9]) = (0x70 | (first & 0x0f), 0x80 | (second & 0x3f), third);
+    id[6] = 0x70 | (first & 0x0f);
+    id[8] = 0x80 | (second & 0x3f);
+    id[9] = third;
     id
 }
 
@@ -94,7 +99,8 @@ mod tests {
 
     #[test]
     fn the_id_of_a_restored_cluster_names_the_restore() {
-        let (now, begins) = (Stamp(1_798_296_258_916), 17_982_962_589_160);
+        let now = Stamp(1_798_296_258_916);
+        let begins = 17_982_962_589_160;
         for to in [0, 3, begins - 1] {
             let id = cluster_of(now, to);
             assert_eq!(Restore::of(&wire::cluster_to_proto(id)), Some(Restore { to, begins }));

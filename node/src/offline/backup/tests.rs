@@ -42,7 +42,8 @@ fn backups(folder: &Path) -> BTreeMap<u64, String> {
 fn live(dir: &Path, folder: &Path) -> BTreeMap<u64, String> {
     let clock = Clock::default();
     let state = State::open(dir, StateSettings::default()).expect("a new state");
-    let (mut digests, mut batches) = (BTreeMap::new(), BTreeMap::new());
+    let mut digests = BTreeMap::new();
+    let mut batches = BTreeMap::new();
     for index in 1..=LAST {
         let log = LogId { term: 1, node: NODE, index };
         let batch = (!BLANK.contains(&index)).then(|| batch(index, &clock));
@@ -53,7 +54,8 @@ fn live(dir: &Path, folder: &Path) -> BTreeMap<u64, String> {
             let snapshot = state.build_snapshot().expect("a snapshot");
             let mut backup =
                 Outgoing::open(&snapshot, None, CLUSTER.into(), NODE, Stamp(index)).expect("a backup");
-            let (length, mut bytes) = (backup.bytes(), Vec::new());
+            let length = backup.bytes();
+            let mut bytes = Vec::new();
             while let Some(piece) = backup.piece().expect("read") {
                 bytes.extend(piece);
             }
@@ -126,9 +128,11 @@ fn a_hole_in_the_archived_log_is_named_and_filled() {
 
 #[test]
 fn entries_that_another_program_decided_are_no_damage() {
-    let (folder, dir) = (tempfile::tempdir().expect("a folder"), tempfile::tempdir().expect("a folder"));
+    let folder = tempfile::tempdir().expect("a folder");
+    let dir = tempfile::tempdir().expect("a folder");
     backups(folder.path());
-    let (digest, program) = ("ab".into(), "0.0.9".into());
+    let digest = "ab".into();
+    let program = "0.0.9".into();
     let head = ArchiveHead { cluster: CLUSTER.into(), from: 11, until: 13, digest, program };
     let archive = ArchiveWriter::create(&folder.path().join("7.log"), &head).expect("made");
     archive.finish().expect("written");
@@ -158,7 +162,8 @@ fn entries_that_only_the_journal_of_a_survivor_has_come_back_and_so_does_its_his
 
 #[test]
 fn a_restored_directory_is_another_clusters_and_begins_behind_all_old_ids() {
-    let (folder, place) = (tempfile::tempdir().expect("a folder"), tempfile::tempdir().expect("a folder"));
+    let folder = tempfile::tempdir().expect("a folder");
+    let place = tempfile::tempdir().expect("a folder");
     backups(folder.path());
     let source = Folder::read(folder.path()).expect("read").source(Some(7)).expect("a way");
     let member = Member { peer: "a:1".into(), api: "a:2".into(), ..Member::default() };
@@ -185,9 +190,11 @@ fn a_new_log_begins_where_no_cluster_with_the_same_past_can_have_been() {
 
 #[test]
 fn a_flipped_bit_is_told_and_a_failed_restore_leaves_the_directory_free() {
-    let (folder, place) = (tempfile::tempdir().expect("a folder"), tempfile::tempdir().expect("a folder"));
+    let folder = tempfile::tempdir().expect("a folder");
+    let place = tempfile::tempdir().expect("a folder");
     backups(folder.path());
-    let (backup, archive) = (folder.path().join("3.backup"), folder.path().join("4.log"));
+    let backup = folder.path().join("3.backup");
+    let archive = folder.path().join("4.log");
     for path in [&backup, &archive] {
         let whole = fs::read(path).expect("a file");
         for at in 0..whole.len() {
@@ -212,7 +219,8 @@ fn a_flipped_bit_is_told_and_a_failed_restore_leaves_the_directory_free() {
 fn golden_archive() {
     let folder = tempfile::tempdir().expect("a folder");
     let path = folder.path().join("a.log");
-    let (digest, program) = ("ab".into(), "0.1.0".into());
+    let digest = "ab".into();
+    let program = "0.1.0".into();
     let head = ArchiveHead { cluster: CLUSTER.into(), from: 3, until: 9, digest, program };
     let mut archive = ArchiveWriter::create(&path, &head).expect("made");
     archive.entry(5, b"five").expect("written");

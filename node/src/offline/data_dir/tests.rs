@@ -72,7 +72,8 @@ fn a_directory_is_made_for_a_new_node_only() {
 #[test]
 fn a_copy_is_refused_unless_it_is_said_to_be_the_newest() {
     let temporary = tempfile::tempdir().expect("a temporary folder");
-    let (path, copy) = (temporary.path().join("node"), temporary.path().join("copy"));
+    let path = temporary.path().join("node");
+    let copy = temporary.path().join("copy");
     let instance = new(&path, 32_000_001).instance;
     fs::create_dir(&copy).expect("a folder");
     for name in [VERSION, LOCK] {
@@ -90,7 +91,8 @@ fn a_copy_is_refused_unless_it_is_said_to_be_the_newest() {
 #[test]
 fn a_backup_is_known_for_one_when_it_is_put_back_into_its_own_directory() {
     let temporary = tempfile::tempdir().expect("a temporary folder");
-    let (path, backup) = (temporary.path().join("node"), temporary.path().join("backup"));
+    let path = temporary.path().join("node");
+    let backup = temporary.path().join("backup");
     let dir = new(&path, 32_000_001);
     fs::copy(path.join(VERSION), &backup).expect("copied");
     let put_back = || {
@@ -173,7 +175,8 @@ fn only_the_nodes_user_reads_a_directory_an_old_one_too() {
     let temporary = tempfile::tempdir().expect("a temporary folder");
     let path = temporary.path().join("node");
     drop(new(&path, 1));
-    let (folder, file) = (path.join("journal"), path.join("journal").join("1.seg"));
+    let folder = path.join("journal");
+    let file = path.join("journal").join("1.seg");
     fs::create_dir(&folder).expect("a folder");
     fs::write(&file, "accounts").expect("written");
     let version = path.join(VERSION);

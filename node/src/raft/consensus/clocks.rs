@@ -118,7 +118,8 @@ fn median(mut numbers: Vec<u64>) -> Option<u64> {
 fn agree(mut clocks: Vec<i64>, known: i64) -> (i64, bool) {
     clocks.sort_unstable();
     let Some(last) = clocks.len().checked_sub(1) else { return (0, false) };
-    let (low, high) = (clocks[last / 2], clocks[last.div_ceil(2)]);
+    let low = clocks[last / 2];
+    let high = clocks[last.div_ceil(2)];
     if !is_off(high.saturating_sub(low)) {
         return (low, true);
     }
@@ -174,7 +175,9 @@ impl Clocks {
         }
         let halfway = (begun.elapsed() / 2).as_millis() as u64;
         let ahead_ms = difference(Stamp(reply.clock_ms).plus_ms(halfway), later(clock, at));
-        let (term, applied, removed) = (reply.term, reply.digest_index, reply.removed);
+        let term = reply.term;
+        let applied = reply.digest_index;
+        let removed = reply.removed;
         Some(VoterTime { node, ahead_ms, term, applied, removed })
     }
 }
@@ -240,7 +243,8 @@ impl Consensus {
     async fn compare(&self) -> Arc<Comparison> {
         let raft_status = self.status();
         // All answers are compared with this one reading, because the clock may be set while they arrive.
-        let (at, clock) = (Instant::now(), self.clocks.clock.now());
+        let at = Instant::now();
+        let clock = self.clocks.clock.now();
         let others = raft_status.voters.iter().filter(|voter| **voter != self.node);
         let asked = others.filter_map(|voter| {
             let member = raft_status.members.get(voter)?;

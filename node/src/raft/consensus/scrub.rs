@@ -56,7 +56,8 @@ impl Consensus {
 
     /// Purges the log up to the end of a file. Returns false if the file is still there after some seconds.
     pub(crate) async fn purge_file(&self, path: &Path) -> Result<bool, Fault> {
-        let (this, file) = (self.clone(), path.to_path_buf());
+        let this = self.clone();
+        let file = path.to_path_buf();
         platform::blocking(move || this.close_file(&file))
             .await?
             .map_err(|e| Fault::io("write the Raft log", path, e))?;

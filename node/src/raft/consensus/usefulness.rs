@@ -86,7 +86,8 @@ impl Consensus {
 
     /// True if the voters that hear this node and have not called it for long could elect a leader without it.
     fn is_uncalled(&self, status: &RaftStatus, since: &Since) -> bool {
-        let (calls, long) = (self.calls.lock(), UNCALLED.max(self.lease() * 2));
+        let calls = self.calls.lock();
+        let long = UNCALLED.max(self.lease() * 2);
         let last =
             |(voter, heard): (&NodeId, &Instant)| calls.get(voter).map_or(*heard, |call| *call.max(heard));
         since.heard.iter().map(last).filter(|last| last.elapsed() >= long).count() * 2 > status.voters.len()

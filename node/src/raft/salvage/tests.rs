@@ -54,7 +54,9 @@ fn ids(dir: &Path) -> (Option<VoteBytes>, u64, Vec<LogId>) {
 
 #[test]
 fn a_new_log_keeps_the_vote_and_every_entry_that_the_state_lacks_whichever_byte_is_damaged() {
-    let ((_root, whole), (mut mended, mut unknown)) = (written(), (0, 0));
+    let (_root, whole) = written();
+    let mut mended = 0;
+    let mut unknown = 0;
     let found = log_files(&whole).expect("its files");
     assert!(found.len() > 2 && !Salvage::read(&whole).expect("read").is_damaged());
     for (number, (_, path)) in found.iter().enumerate() {

@@ -114,8 +114,8 @@ impl ClusterService {
     /// The ids of all removed members, up to the current membership.
     async fn removed_until(&self, raft_status: &RaftStatus) -> Result<BTreeSet<NodeId>, Status> {
         // They are in the state once the current membership is applied.
-        let (mut applied, since) =
-            (self.shared.applied.clone(), raft_status.membership.map_or(0, |at| at.index));
+        let mut applied = self.shared.applied.clone();
+        let since = raft_status.membership.map_or(0, |at| at.index);
         let decided =
             tokio::time::timeout(HEARD_TIMEOUT, applied.wait_for(|applied| *applied >= since)).await;
         if !matches!(decided, Ok(Ok(_))) {
@@ -359,7 +359,8 @@ fn member_from_proto(field: &str, member: Option<&pb::Member>) -> Result<(NodeId
         let problem = "must be province code × 1000000 + incarnation (from 1), for example 32000001";
         return Err(bad("node", problem));
     }
-    let (peer, api) = (member.peer_address.clone(), member.api_address.clone());
+    let peer = member.peer_address.clone();
+    let api = member.api_address.clone();
     for (part, address) in [("peer_address", &peer), ("api_address", &api)] {
         let port = address.rsplit_once(':').and_then(|(host, port)| Some((host, port.parse::<u16>().ok()?)));
         if !port.is_some_and(|(host, port)| !host.is_empty() && port > 0) {

@@ -120,7 +120,8 @@ pub(super) async fn collect(
 ) -> Result<(Incoming, Snapshot), Status> {
     let members: Vec<(NodeId, Member)> =
         codec::decode(members).map_err(|error| status::bad_field("members", &error.to_string()))?;
-    let (state, path) = (shared.state.clone(), list.clone());
+    let state = shared.state.clone();
+    let path = list.clone();
     let begun =
         platform::blocking(move || state.incoming(&path).inspect_err(|_| state.discard_received(&path)));
     let incoming = begun.await.map_err(task_status)?.map_err(lost)?;
@@ -145,8 +146,8 @@ pub(crate) async fn pull(
         whole_log: index.is_none(),
     };
     let taken = timeout(TAKING_MAX, owner.client()?.get_snapshot(request)).await;
-    let (mut pieces, mut bytes) =
-        (taken.map_err(|_| Status::aborted("no answer"))??.into_inner(), Vec::new());
+    let mut pieces = taken.map_err(|_| Status::aborted("no answer"))??.into_inner();
+    let mut bytes = Vec::new();
     while let Some(piece) = in_time(async { pieces.message().await.map(tonic::Response::new) }).await? {
         bytes.extend_from_slice(&piece.list);
     }
@@ -234,13 +235,18 @@ impl<'a> Collector<'a> {
         let owner = self.owner.node;
         idle.push(Supplier { member: self.owner.member.clone(), ..self.owner });
         // The parts that anybody may have, and those that another node has lacked.
-        let (mut wanted, mut rare, mut is_listed) = (Vec::new(), Vec::new(), false);
+        let mut wanted = Vec::new();
+        let mut rare = Vec::new();
+        let mut is_listed = false;
         let mut rates: BTreeMap<NodeId, Option<f64>> = idle.iter().map(|idle| (idle.node, None)).collect();
-        let (mut asking, mut listed, mut taken) = (FuturesUnordered::new(), 0, 0);
+        let mut asking = FuturesUnordered::new();
+        let mut listed = 0;
+        let mut taken = 0;
         loop {
             while !is_listed && wanted.len() + rare.len() < WANTED_MIN {
                 let more = self.lacking().await?;
-                (is_listed, listed) = (more.is_none(), listed + more.as_ref().map_or(0, Vec::len) as u64);
+                is_listed = more.is_none();
+                listed = listed + more.as_ref().map_or(0, Vec::len) as u64;
                 wanted.extend(more.into_iter().flatten());
             }
             let (compared, pages) = self.incoming.as_ref().map_or((0, 0), Incoming::progress);

@@ -57,7 +57,8 @@ impl PeerService {
     ) -> Result<Vec<u8>, Status> {
         let path = receive_path(&self.shared, &first.snapshot)?;
         let turn = SnapshotWriter::take(self, &first.snapshot)?;
-        let (vote, members) = (first.body.clone(), first.members.clone());
+        let vote = first.body.clone();
+        let members = first.members.clone();
         let leader = first.header.as_ref().map_or(0, |header| header.from);
         let path = receive(first, pieces, path, &self.shared.arrival).await?;
         let collected = match Snapshot::is_list(&path) {
@@ -121,12 +122,14 @@ async fn receive(
     let disk = |error: std::io::Error| Status::internal(format!("write a received snapshot: {error}"));
     let mut file =
         std::fs::OpenOptions::new().create(true).truncate(false).write(true).open(&path).map_err(disk)?;
-    let (total, mut piece) = (first.total_bytes, first);
+    let total = first.total_bytes;
+    let mut piece = first;
     let mut received = file.metadata().map_err(disk)?.len();
     check_room(&path, total, received)?;
     loop {
         check_piece(&piece, total, received)?;
-        let (at, last) = (piece.offset, piece.last);
+        let at = piece.offset;
+        let last = piece.last;
         received = received.max(at + piece.chunk.len() as u64);
         arrival.reached(received, total);
         let chunk = piece.chunk;

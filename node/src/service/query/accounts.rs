@@ -127,8 +127,9 @@ async fn send_accounts(
         }
     };
     send(Vec::new(), None).await?;
-    let (persons, mut sums, mut sent) =
-        (still.read(|state| state.persons.len()), AccountSums::default(), Instant::now());
+    let persons = still.read(|state| state.persons.len());
+    let mut sums = AccountSums::default();
+    let mut sent = Instant::now();
     for first in (0..persons).step_by(STEP) {
         let step = platform::blocking(move || {
             let mut rows = Vec::new();

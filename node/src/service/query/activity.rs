@@ -78,7 +78,8 @@ impl QueryCall<'_> {
         mut before: PaymentId,
         wanted: usize,
     ) -> Answered<(Vec<pb::Payment>, String)> {
-        let (mut latest, mut searched) = (Vec::new(), 0);
+        let mut latest = Vec::new();
+        let mut searched = 0;
         while latest.len() < wanted && searched < SEARCHED {
             let state = self.shared.reader()?;
             for number in filter.candidates(&state, before).take(STEP) {

@@ -18,7 +18,8 @@ struct Wanted {
 impl Wanted {
     fn fits(&self, payer: Area, payee: Area) -> bool {
         let has_area = self.area.is_none_or(|area| payer == area || payee == area);
-        let (payer, payee) = (payer.province(), payee.province());
+        let payer = payer.province();
+        let payee = payee.province();
         has_area
             && self.payer.is_none_or(|province| payer == province)
             && self.payee.is_none_or(|province| payee == province)

@@ -50,7 +50,8 @@ impl QueryCall<'_> {
     pub async fn list_bookings(&self, asked: pb::ListBookingsRequest) -> Answered<pb::ListBookingsResponse> {
         let person = wire::person_from_proto("person", &asked.person).map_err(bad)?;
         let filter = format!("bookings {}", asked.person);
-        let (after, most) = (read_token(&filter, &asked.page_token)?, page_rows(asked.page_size));
+        let after = read_token(&filter, &asked.page_token)?;
+        let most = page_rows(asked.page_size);
         let (state, header) = self.state(asked.consistency).await?;
         let found = bookings(&state, self.seen(&state, person)?, after, most + 1);
         let (found, next_page_token) = cut(found, most, &filter, |last| last);
@@ -75,7 +76,8 @@ impl QueryCall<'_> {
     ) -> Answered<pb::ListApplicationsResponse> {
         let person = wire::person_from_proto("person", &asked.person).map_err(bad)?;
         let filter = format!("applications {}", asked.person);
-        let (after, most) = (read_token(&filter, &asked.page_token)?, page_rows(asked.page_size));
+        let after = read_token(&filter, &asked.page_token)?;
+        let most = page_rows(asked.page_size);
         let (state, header) = self.state(asked.consistency).await?;
         let found = applications(&state, self.seen(&state, person)?, after, most + 1);
         let (found, next_page_token) = cut(found, most, &filter, |last| last);

@@ -55,7 +55,8 @@ pub fn page<R, P: Copy + Serialize, T>(
     place: impl Fn(&R) -> P,
     wanted: impl Fn(&R) -> Option<T>,
 ) -> (Vec<T>, String) {
-    let (mut found, mut scanned) = (Vec::new(), 0);
+    let mut found = Vec::new();
+    let mut scanned = 0;
     loop {
         let step = rows(behind, SCAN_STEP);
         let full = step.len() == SCAN_STEP;

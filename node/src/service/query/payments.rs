@@ -78,7 +78,8 @@ impl QueryCall<'_> {
 
 /// True if these refunds and undoings explain all that is refunded of a payment.
 fn are_all(state: &State, payment: PaymentNo, refunds: &[RefundNo]) -> bool {
-    let (record, wide) = (&state.payments[payment], |amount: Fen| i128::from(amount.get()));
+    let record = &state.payments[payment];
+    let wide = |amount: Fen| i128::from(amount.get());
     let records = refunds.iter().map(|refund| &state.refunds[*refund]);
     let listed: i128 =
         records.map(|one| if one.undoes.is_none() { wide(one.amount) } else { -wide(one.amount) }).sum();

@@ -95,7 +95,8 @@ fn is_over(shared: &Shared, now: Stamp, day: Day) -> bool {
 /// Sends the rows of the day step by step, and then the totals.
 async fn send_rows(shared: &Shared, question: Question, replies: &ReplySender) -> Result<(), Status> {
     let Question { who, day, totals_only } = question;
-    let (mut totals, mut after) = (Totals::new(), None);
+    let mut totals = Totals::new();
+    let mut after = None;
     loop {
         if *shared.stopping.borrow() {
             return Err(status::status(Reason::NodeStopping, ""));

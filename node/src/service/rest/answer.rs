@@ -36,7 +36,8 @@ pub(super) fn respond(form: Form, message: &DynamicMessage) -> Response {
     let (mut code, mut error) = error(&status::status(reason, ""));
     if reason != Reason::OutcomeUnknown {
         code = StatusCode::CONFLICT;
-        (error["code"], error["status"]) = (409.into(), names(Code::Aborted).1.into());
+        error["code"] = 409.into();
+        error["status"] = names(Code::Aborted).1.into();
     }
     answer["error"] = error;
     let results = answer["results"].as_array().into_iter().flatten();
@@ -55,7 +56,8 @@ pub(super) fn refuse(form: Form, status: &Status) -> Response {
 
 /// Refuses a method that a path does not have.
 pub(super) fn wrong_method(form: Form, text: &str) -> Response {
-    let (code, (_, mut error)) = (StatusCode::METHOD_NOT_ALLOWED, error(&Status::unimplemented(text)));
+    let code = StatusCode::METHOD_NOT_ALLOWED;
+    let (_, mut error) = error(&Status::unimplemented(text));
     error["code"] = code.as_u16().into();
     write(form, code, &json!({"error": error}))
 }

@@ -172,7 +172,8 @@ fn pattern(text: &str, may_be_empty: bool) -> String {
 
 /// The largest number up to `most` that is accepted, if all smaller ones are.
 fn last(most: u64, accepts: impl Fn(u64) -> bool) -> u64 {
-    let (mut good, mut bad) = (0, most + 1);
+    let mut good = 0;
+    let mut bad = most + 1;
     while bad - good > 1 {
         let middle = good + (bad - good) / 2;
         *(if accepts(middle) { &mut good } else { &mut bad }) = middle;
@@ -243,7 +244,8 @@ fn complete(mut transaction: Value, fixed: &str) -> Option<Value> {
 
 /// A copy of a transaction with a value for the field that was missing.
 fn filled(transaction: &Value, problem: &str) -> Option<Value> {
-    let (mut path, mut message) = (String::new(), transaction_message());
+    let mut path = String::new();
+    let mut message = transaction_message();
     for name in problem.split('.') {
         let Some(field) = message.get_field_by_name(name) else { break };
         let is_there = holder(&mut transaction.clone(), &path).get(name).is_some_and(Value::is_object);

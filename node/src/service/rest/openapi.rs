@@ -285,7 +285,8 @@ fn requests(routes: &[Route]) -> Schemas {
 }
 
 fn document(routes: &[Route]) -> Value {
-    let (mut schemas, mut paths) = (requests(routes), Map::new());
+    let mut schemas = requests(routes);
+    let mut paths = Map::new();
     for (path, method, is_post) in routes {
         let operation = operation(&mut schemas, path, method, *is_post);
         let verb = if *is_post { "post" } else { "get" };

@@ -54,7 +54,8 @@ impl Filter {
     fn places(&self, key: &StoredKey) -> impl Iterator<Item = (usize, u64)> + use<> {
         let hash = u64::from_le_bytes(key[1..ALIKE].try_into().expect("eight bytes"));
         let hash = hash.wrapping_add(u64::from(key[0]).wrapping_mul(0x9e37_79b9_7f4a_7c15));
-        let (step, bits) = (hash.rotate_left(32) | 1, self.0.len() as u64 * 64);
+        let step = hash.rotate_left(32) | 1;
+        let bits = self.0.len() as u64 * 64;
         (0..if bits > 0 { FILTER_SET } else { 0 }).map(move |turn| {
             let place = hash.wrapping_add(step.wrapping_mul(turn)) % bits;
             ((place / 64) as usize, 1 << (place % 64))
@@ -111,7 +112,10 @@ impl Run {
         let number_at = |place: usize| {
             u64::from_le_bytes(foot[8 * place..8 * place + 8].try_into().expect("eight bytes"))
         };
-        let (at, blocks, words, hashes) = (number_at(0), number_at(1), number_at(2), number_at(3));
+        let at = number_at(0);
+        let blocks = number_at(1);
+        let words = number_at(2);
+        let hashes = number_at(3);
         let length =
             blocks.checked_mul(ENTRY as u64).zip(words.checked_mul(8)).and_then(|(a, b)| a.checked_add(b));
         if length.and_then(|length| at.checked_add(length)) != Some(end) {
@@ -227,7 +231,8 @@ impl Cursor {
     /// Moves to the next key of the block. It begins with bytes of the one before.
     fn decode(&mut self) -> Option<()> {
         let [shared, own, rest @ ..] = &self.block.0[self.block.1..] else { return None };
-        let (start, own) = (usize::from(shared & !REMOVED), usize::from(*own));
+        let start = usize::from(shared & !REMOVED);
+        let own = usize::from(*own);
         let (key, is_added) = self.next.get_or_insert(([0; 20], true));
         let (new, zeros) = key.get_mut(start..)?.split_at_mut_checked(own)?;
         new.copy_from_slice(rest.get(..own)?);
@@ -276,7 +281,8 @@ impl RunWriter {
     /// Appends a change. Keys must ascend.
     pub(super) fn add(&mut self, key: &StoredKey, is_added: bool) -> Result<(), Fault> {
         if self.block.is_empty() {
-            (self.first, self.last) = (*key, [0; 20]);
+            self.first = *key;
+            self.last = [0; 20];
         }
         let shared = key.iter().zip(&self.last).take_while(|(one, other)| one == other).count();
         let end = key.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1).max(shared);

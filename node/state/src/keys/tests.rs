@@ -32,11 +32,14 @@ fn all(keys: &KeyFiles) -> Result<BTreeSet<StoredKey>, Fault> {
 
 #[test]
 fn keys_are_found_after_merges_and_restarts() {
-    let (dir, mut rng, mut model) = (memory(), SmallRng::seed_from_u64(3), BTreeSet::new());
+    let dir = memory();
+    let mut rng = SmallRng::seed_from_u64(3);
+    let mut model = BTreeSet::new();
     let (mut keys, is_whole) = open(dir.path(), 0);
     assert!(!is_whole, "there is nothing yet");
     keys.is_built();
-    let (mut most, mut merging) = (0, 0);
+    let mut most = 0;
+    let mut merging = 0;
     for checkpoint in 1..=120 {
         let mut changes = std::collections::BTreeMap::new();
         for _ in 0..rng.random_range(0..1_500) {
@@ -96,7 +99,8 @@ fn damage_that_a_merge_meets_is_not_opened_again() {
 
 #[test]
 fn any_damage_is_found_or_harmless() {
-    let (dir, mut rng) = (memory(), SmallRng::seed_from_u64(5));
+    let dir = memory();
+    let mut rng = SmallRng::seed_from_u64(5);
     let (keys, _) = open(dir.path(), 0);
     keys.is_built();
     let added =
@@ -108,7 +112,8 @@ fn any_damage_is_found_or_harmless() {
     for (_, path) in files::list(dir.path()).expect("a folder") {
         let bytes = std::fs::read(&path).expect("a file");
         for round in 0..150 {
-            let (mut hurt, at) = (bytes.clone(), rng.random_range(0..bytes.len()));
+            let mut hurt = bytes.clone();
+            let at = rng.random_range(0..bytes.len());
             match round {
                 0..10 => hurt.truncate(at),
                 _ => hurt[at] ^= 1 << rng.random_range(0..8),
@@ -148,7 +153,8 @@ fn keys_count_only_for_their_own_checkpoint_and_with_their_own_runs() {
         assert!(open(dir.path(), 1).1);
         assert!(!keys.load(&stranger).expect("readable"), "{stranger:?}");
     }
-    let ((dir, keys), (_other, others)) = (written(1), written(2));
+    let (dir, keys) = written(1);
+    let (_other, others) = written(2);
     std::fs::copy(others.run_path(1), keys.run_path(1)).expect("copied");
     assert!(!open(dir.path(), 1).1, "a whole run of the same length, with another key");
 }

@@ -30,7 +30,8 @@ impl Parts {
     pub(crate) fn check_page(&self, name: &[u8], known: Option<&Parts>) -> Result<Checked, Fault> {
         let number = self.page_of(name);
         let Some(page) = self.pages.get(number) else { return Ok(Checked::default()) };
-        let (bytes, next) = (self.page(page)?, self.pages.get(number + 1).map(|next| next.first.clone()));
+        let bytes = self.page(page)?;
+        let next = self.pages.get(number + 1).map(|next| next.first.clone());
         let mut shared = BTreeMap::new();
         if let Some(known) = known {
             // If its page is damaged, all parts are read.
@@ -81,7 +82,9 @@ impl Parts {
     /// Links the files into another folder, and writes pages there that name only the undamaged parts.
     pub(crate) fn without_damage(&self, dir: &Path, hint: &'static str) -> Result<Parts, Fault> {
         self.link(dir, hint)?;
-        let (mut sound, mut number, mut rows) = (Parts::none(dir, hint), self.newest_file(), Vec::new());
+        let mut sound = Parts::none(dir, hint);
+        let mut number = self.newest_file();
+        let mut rows = Vec::new();
         for (place, page) in self.pages.iter().enumerate() {
             rows.extend(self.check_page(&page.first, None).unwrap_or_default().sound);
             if rows.len() >= ROWS_AT_ONCE || place + 1 == self.pages.len() {

@@ -78,7 +78,8 @@ impl Files {
             _ => Fault::io("open file", path, e),
         })?;
         let about = file.metadata().map_err(|e| Fault::io("look at file", path, e))?;
-        (held.inode, held.bytes) = (about.ino(), about.len());
+        held.inode = about.ino();
+        held.bytes = about.len();
         // So the current bytes of all files can be added up.
         if held.live > held.bytes {
             return Err(Fault::corrupt(path.display(), "the file ends too early", hint));
@@ -105,7 +106,8 @@ impl Files {
         let has_it = |held: &&Held| length <= LENGTH_MAX && at.saturating_add(length.into()) <= held.bytes;
         let file = self.held.get(&number).filter(has_it).and_then(|held| held.file.as_ref());
         let cut = || self.damaged(number, at, "the file ends too early", hint);
-        let (file, mut bytes) = (file.ok_or_else(cut)?, vec![0; length as usize]);
+        let file = file.ok_or_else(cut)?;
+        let mut bytes = vec![0; length as usize];
         match file.read_exact_at(&mut bytes, at) {
             Ok(()) => Ok(bytes),
             Err(e) if e.kind() == ErrorKind::UnexpectedEof => Err(cut()),

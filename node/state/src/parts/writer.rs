@@ -164,8 +164,9 @@ impl Parts {
         let path = self.page_files.path(number);
         let temporary = path.with_extension("tmp");
         let mut writer = BlockWriter::create(&temporary, PAGES_MAGIC, &codec::encode(&number), false)?;
-        let (files, page_files, mending) =
-            (self.files.clone(), self.page_files.clone(), self.mending.clone());
+        let files = self.files.clone();
+        let page_files = self.page_files.clone();
+        let mending = self.mending.clone();
         let mut new = Parts { dir: self.dir.clone(), pages: Vec::new(), files, page_files, mending, ..*self };
         let stale = self.page_files.worth_compacting();
         if self.pages.is_empty() {
@@ -217,7 +218,8 @@ impl Parts {
         let count = rows.len().div_ceil(ROWS_MAX).max(1);
         for place in 0..count {
             let own = &rows[rows.len() * place / count..rows.len() * (place + 1) / count];
-            let (first, mut bytes) = (if place == 0 { first } else { own[0].0 }, Vec::new());
+            let first = if place == 0 { first } else { own[0].0 };
+            let mut bytes = Vec::new();
             own.iter().for_each(|(name, row)| row.append(name, &mut bytes));
             let page = Page::of(first, &bytes, number, writer.place_of_next(first));
             writer.record(first, Some(&bytes))?;

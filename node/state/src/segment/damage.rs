@@ -79,7 +79,8 @@ impl SegmentScrub {
     /// Writes the first of another node's records over the damage. Returns false if they do not fit.
     pub(crate) fn mend(&mut self, theirs: &[u8]) -> Result<bool, Fault> {
         let Some(segment) = self.damaged.clone() else { return Ok(false) };
-        let ((at, mut lowest), length) = (self.next, segment.length());
+        let (at, mut lowest) = self.next;
+        let length = segment.length();
         let mut records =
             Records::of(Cursor::new(theirs), &segment.path, 0, (length - at).min(theirs.len() as u64));
         while let Step::Record { index, .. } = records.next()? {
@@ -166,7 +167,8 @@ pub(super) fn mend_mark(dir: &Path) -> Result<Mark, Fault> {
         })?;
         if walked.last > 0 {
             mark.oldest = if mark.segment == 0 { first } else { mark.oldest };
-            (mark.segment, mark.length) = (first, walked.length);
+            mark.segment = first;
+            mark.length = walked.length;
         }
     }
     mark.covered = if mark.segment == 0 { 0 } else { mark.covered };

@@ -38,7 +38,8 @@ impl Store {
     /// Enters the rows of a file of parts, and then its manifest.
     pub(super) fn enter_rows(&self, number: u64, steps: &Steps) -> Result<(), Fault> {
         let mut reader = BlockReader::open(&self.path("parts", number), parts::MAGIC, false, REBUILD.into())?;
-        let (mut rows, mut manifest) = (Vec::new(), None);
+        let mut rows = Vec::new();
+        let mut manifest = None;
         while let Some(block) = reader.block()? {
             for (name, stored) in block.changes() {
                 if name == END {
@@ -60,7 +61,8 @@ impl Store {
 
     /// Makes the pages from the rows.
     pub(super) fn pages_from_rows(&self, manifest: &Manifest, steps: &Steps) -> Result<Parts, Fault> {
-        let (mut rows, mut sum): (Vec<RowChange>, _) = (Vec::new(), Digest::default());
+        let mut rows: Vec<RowChange> = Vec::new();
+        let mut sum = Digest::default();
         self.index.each(&[], END, &mut |name, row| {
             steps.at("row read");
             let place: Place = self.decoded(row, "a row of its index")?;

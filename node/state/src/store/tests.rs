@@ -62,8 +62,11 @@ fn files(dir: &Path) -> BTreeSet<u64> {
 
 #[test]
 fn what_was_written_last_is_held_and_files_without_it_are_removed() {
-    let (dir, mut rows, mut rng) = (memory(), Rows::new(), SmallRng::seed_from_u64(1));
-    let (mut store, mut most) = (open(dir.path()), 0);
+    let dir = memory();
+    let mut rows = Rows::new();
+    let mut rng = SmallRng::seed_from_u64(1);
+    let mut store = open(dir.path());
+    let mut most = 0;
     for round in 1..=300 {
         let names: BTreeSet<u8> = (0..rng.random_range(1..5)).map(|_| rng.random_range(0..250)).collect();
         let mut bytes =
@@ -86,10 +89,12 @@ fn what_was_written_last_is_held_and_files_without_it_are_removed() {
 
 #[test]
 fn a_lost_row_and_a_claim_that_lies_are_found() {
-    let (dir, mut rows) = (memory(), Rows::new());
+    let dir = memory();
+    let mut rows = Rows::new();
     let store = open(dir.path());
     write(&store, &mut rows, &[(1, Some(vec![1; 100])), (2, Some(vec![2; 100]))]);
-    let (manifest, row) = (store.older_manifest().expect("a manifest"), store.index.get(&[1]).expect("read"));
+    let manifest = store.older_manifest().expect("a manifest");
+    let row = store.index.get(&[1]).expect("read");
     let put =
         |name: &[u8], row: Option<Vec<u8>>| store.index.change(vec![(name.to_vec(), row)]).expect("put");
     let refused = || held(&store).expect_err("it is not whole").to_string();
@@ -129,9 +134,11 @@ fn a_list_of_keys_without_an_owner_counts_only_if_the_checkpoint_has_its_head() 
 
 /// The ledger's own record at a level of the rules.
 fn own(level: u16) -> Vec<u8> {
-    let (mut ledger, mut bytes) = (ledger::State::new(), Vec::new());
+    let mut ledger = ledger::State::new();
+    let mut bytes = Vec::new();
     let genesis = ledger::rules::Genesis { cluster: [1; 16], policy: ledger::Policy::default() };
-    let (stamp, caller) = (ledger::Stamp(1 << 40), ledger::Caller::National);
+    let stamp = ledger::Stamp(1 << 40);
+    let caller = ledger::Caller::National;
     ledger::apply(
         &mut ledger,
         ledger::At { index: 1, stamp },
@@ -144,8 +151,11 @@ fn own(level: u16) -> Vec<u8> {
 
 #[test]
 fn pages_find_thousands_of_parts_and_from_level_4_on_sled_has_only_them() {
-    let (dir, mut rows, mut rng) = (memory(), Rows::new(), SmallRng::seed_from_u64(2));
-    let (mut store, mut last) = (open(dir.path()), Manifest::default());
+    let dir = memory();
+    let mut rows = Rows::new();
+    let mut rng = SmallRng::seed_from_u64(2);
+    let mut store = open(dir.path());
+    let mut last = Manifest::default();
     for round in 0..30 {
         let mut checkpoint = store.begin(&last, &Applied::default()).expect("begun");
         let mut changes = BTreeMap::from([(vec![OWN], Some(own(if round < 10 { 3 } else { 4 })))]);
@@ -170,7 +180,8 @@ fn pages_find_thousands_of_parts_and_from_level_4_on_sled_has_only_them() {
             drop(store);
             store = open(dir.path());
         }
-        let (parts, name) = (store.parts(), [5, rng.random_range(0..8), rng.random()]);
+        let parts = store.parts();
+        let name = [5, rng.random_range(0..8), rng.random()];
         assert_eq!(parts.find(&name).expect("whole").as_ref(), rows.get(&name[..]), "round {round}");
         for table in 0..9 {
             let last = rows.keys().rfind(|name| name[0] == table);
@@ -189,7 +200,8 @@ fn pages_find_thousands_of_parts_and_from_level_4_on_sled_has_only_them() {
         assert_eq!(in_sled, if round < 10 { rows.len() } else { 1 }, "round {round}");
         assert!(held(&store).expect("whole") == rows, "round {round}");
     }
-    let (pages, bytes) = (store.parts().pages().len(), store.parts().bytes() as usize);
+    let pages = store.parts().pages().len();
+    let bytes = store.parts().bytes() as usize;
     assert!(
         (rows.len() / 128..rows.len() / 40).contains(&pages) && bytes < rows.len() * 500,
         "{pages} pages, {bytes} bytes"
@@ -206,7 +218,9 @@ fn forget(dir: &Path, copy: &Path) {
 
 #[test]
 fn files_that_sled_has_forgotten_are_entered_again() {
-    let (dir, old, mut rows) = (memory(), memory(), Rows::new());
+    let dir = memory();
+    let old = memory();
+    let mut rows = Rows::new();
     let store = open(dir.path());
     write(&store, &mut rows, &[(1, Some(vec![1; 100])), (2, Some(vec![2; 100]))]);
     drop(store);
@@ -223,7 +237,9 @@ fn files_that_sled_has_forgotten_are_entered_again() {
 
 #[test]
 fn files_behind_a_gap_do_not_come_back() {
-    let (dir, old, mut rows) = (memory(), memory(), Rows::new());
+    let dir = memory();
+    let old = memory();
+    let mut rows = Rows::new();
     let store = open(dir.path());
     write(&store, &mut rows, &[(1, Some(vec![1; 100]))]);
     drop(store);
@@ -248,7 +264,8 @@ fn files_behind_a_gap_do_not_come_back() {
 
 #[test]
 fn damage_in_a_part_that_nobody_needs_does_no_harm() {
-    let (dir, mut rows) = (memory(), Rows::new());
+    let dir = memory();
+    let mut rows = Rows::new();
     let store = open(dir.path());
     write(&store, &mut rows, &[(1, Some(vec![1; 100])), (2, Some(vec![2; 100]))]);
     let stale = store.parts().place(&[1]).expect("read").expect("it is there");

@@ -22,10 +22,11 @@ fn for_all(log: &mut TestLog, author: &mut Author, by: Caller, call: impl Fn(u8)
 
 /// Each donor applies three times. One application is funded, and the others lapse with their time or their relation.
 fn log() -> TestLog {
-    let (mut log, mut author) =
-        (TestLog { entries: Vec::new(), ledger: ledger::State::new() }, Author::new(0));
+    let mut log = TestLog { entries: Vec::new(), ledger: ledger::State::new() };
+    let mut author = Author::new(0);
     let [area, to] = [320_500, 320_700].map(|code| Area::new(code).expect("an area"));
-    let (province, effective) = (area.province(), author.now);
+    let province = area.province();
+    let effective = author.now;
     author.begin();
     author.ask(Caller::National, RegisterArea { area: to });
     author.ask(Caller::National, ActivateRules { level: 5 });
@@ -40,7 +41,9 @@ fn log() -> TestLog {
     let person = |donor: u8| Person([donor % DONORS; 16]);
     let at = |index, donor: u8| Position { index, offset: donor.into() };
     let reference = |kind: &str, donor: u8| Reference::new(&format!("{kind}-{donor}")).expect("a reference");
-    let (insurance, kinship, since) = (Insurance::Employee, Kinship::Spouse, effective.day());
+    let insurance = Insurance::Employee;
+    let kinship = Kinship::Spouse;
+    let since = effective.day();
     all(0, &|one| EnrolPerson { person: person(one), insurance, area, retired: false }.into());
     let bound = all(0, &|one| {
         ImportRelation { donor: person(one), beneficiary: person(one + 1), kinship, since, direct: None }
@@ -66,7 +69,8 @@ fn log() -> TestLog {
         ReleaseRelation { relation: relation(one) }.into()
     });
     for_all(&mut log, &mut author, Caller::Agency(to), |one| {
-        let (reason, reference) = (DebitReason::Returned, reference("D", one));
+        let reason = DebitReason::Returned;
+        let reference = reference("D", one);
         DebitAccount { person: person(one), amount: None, reason, reference }.into()
     });
     log
@@ -74,7 +78,8 @@ fn log() -> TestLog {
 
 #[test]
 fn bookings_applications_and_moves_are_found_after_a_restart_at_every_entry() {
-    let (log, donors) = (log(), usize::from(DONORS));
+    let log = log();
+    let donors = usize::from(DONORS);
     let lapsed = log.ledger.applications.iter().filter(|(_, one)| one.state == ApplicationState::Lapsed);
     assert_eq!(
         (log.ledger.bookings.len(), log.ledger.moves.len(), lapsed.count()),

@@ -38,7 +38,8 @@ pub(super) fn collect_into(
     from: &[&State],
     most: usize,
 ) -> Result<(Vec<usize>, Option<Snapshot>), Fault> {
-    let (parts, mut counts) = (sent.by_parts()?.1, vec![0; from.len()]);
+    let parts = sent.by_parts()?.1;
+    let mut counts = vec![0; from.len()];
     while let Some(std::ops::Range { start: first, end: until }) = incoming.next_range()? {
         let mut wanted = incoming.lacking(&first, &until, parts.names(&first, &until, usize::MAX)?)?;
         let left = most - counts.iter().sum::<usize>();
@@ -76,14 +77,16 @@ fn a_node_gets_only_the_parts_that_it_lacks_and_others_spare_the_leader() {
     let log = log(61);
     // Before the level that leaves older programs behind, over it, and behind it.
     for (has, sent) in [(10, 40), (40, 100), (100, 125)] {
-        let ((_leader, leader), (root, state)) = (replayed(&log, sent), replayed(&log, has));
+        let (_leader, leader) = replayed(&log, sent);
+        let (root, state) = replayed(&log, has);
         state.checkpoint().expect("checkpoint");
         install(&state, &leader.build_snapshot().expect("snapshot"), &[&leader]);
         assert!(!root.path().join("snap/incoming").exists());
         log.must_lead_to_the_end(&state, &format!("from {has} to {sent}"));
     }
-    let ((_leader, leader), (_near, near), (_new, new)) =
-        (replayed(&log, 130), replayed(&log, 122), replayed(&log, 0));
+    let (_leader, leader) = replayed(&log, 130);
+    let (_near, near) = replayed(&log, 122);
+    let (_new, new) = replayed(&log, 0);
     let sent = leader.build_snapshot().expect("snapshot");
     near.checkpoint().expect("checkpoint");
     let counts = install(&new, &sent, &[&near, &leader]);
@@ -96,7 +99,8 @@ fn a_node_gets_only_the_parts_that_it_lacks_and_others_spare_the_leader() {
 
 /// A state at an index with a checkpoint, which counts how often it has taken over its indexes.
 fn counting(log: &TestLog, upto: u64) -> (tempfile::TempDir, State, Arc<AtomicUsize>) {
-    let (root, count) = (folder(), Arc::new(AtomicUsize::new(0)));
+    let root = folder();
+    let count = Arc::new(AtomicUsize::new(0));
     let counted = count.clone();
     let steps = Steps::new(move |step| _ = counted.fetch_add((step == "keys taken over").into(), Relaxed));
     let state = State::open(root.path(), StateSettings { steps, ..small() }).expect("open");
@@ -124,7 +128,8 @@ fn a_node_that_was_away_keeps_its_indexes_and_a_new_one_builds_them() {
 
 #[test]
 fn indexes_are_built_if_the_old_state_is_damaged_or_of_another_history() {
-    let (log, other) = (TestLog::random(67, SHAPE), TestLog::random(68, SHAPE));
+    let log = TestLog::random(67, SHAPE);
+    let other = TestLog::random(68, SHAPE);
     let (_leader, leader) = replayed(&log, 118);
     let sent = leader.build_snapshot().expect("snapshot");
     for (own, hurt) in [(&log, Some("keys")), (&log, Some("parts")), (&other, None)] {
@@ -147,7 +152,9 @@ fn indexes_are_built_if_the_old_state_is_damaged_or_of_another_history() {
 #[test]
 fn what_has_arrived_stays_for_the_next_start_and_a_newer_snapshot() {
     let log = log(62);
-    let ((_leader, leader), (root, state), next) = (replayed(&log, 122), replayed(&log, 0), folder());
+    let (_leader, leader) = replayed(&log, 122);
+    let (root, state) = replayed(&log, 0);
+    let next = folder();
     let (_, whole) =
         collect(&state, &leader.build_snapshot().expect("snapshot"), &[&leader], 900).expect("begun");
     assert!(whole.is_none());
@@ -163,7 +170,8 @@ fn what_has_arrived_stays_for_the_next_start_and_a_newer_snapshot() {
 #[test]
 fn parts_that_are_no_longer_needed_are_removed() {
     let log = log(63);
-    let ((_leader, leader), (root, state)) = (replayed(&log, 122), replayed(&log, 5));
+    let (_leader, leader) = replayed(&log, 122);
+    let (root, state) = replayed(&log, 5);
     collect(&state, &leader.build_snapshot().expect("snapshot"), &[&leader], 10).expect("begun");
     for (upto, stays) in [(50, true), (122, false)] {
         log.replay(&state, upto).expect("apply");
@@ -175,7 +183,8 @@ fn parts_that_are_no_longer_needed_are_removed() {
 #[test]
 fn a_small_gap_is_filled_without_reading_the_parts_that_the_node_has() {
     let log = log(64);
-    let ((_leader, leader), (root, state)) = (replayed(&log, 130), replayed(&log, 121));
+    let (_leader, leader) = replayed(&log, 130);
+    let (root, state) = replayed(&log, 121);
     let sent = leader.build_snapshot().expect("snapshot");
     state.checkpoint().expect("checkpoint");
     for (_, path) in files_named(&root.path().join("sm/gen-1/parts"), "") {
@@ -190,7 +199,8 @@ fn a_small_gap_is_filled_without_reading_the_parts_that_the_node_has() {
 #[test]
 fn a_crash_while_parts_are_collected_and_installed_loses_nothing() {
     let log = log(65);
-    let ((_leader, leader), root) = (replayed(&log, 125), folder());
+    let (_leader, leader) = replayed(&log, 125);
+    let root = folder();
     let sent = leader.build_snapshot().expect("snapshot");
     let photographer = Photographer::new(root.path(), 2, "parts received");
     let state = State::open(root.path(), photographer.settings()).expect("open");
@@ -223,7 +233,9 @@ fn the_changes_of_any_node_continue_the_backup_of_any_other() {
     let log = log(66);
     let mut rng = SmallRng::seed_from_u64(66);
     for base in [5, 33, 70, 101, 122] {
-        let (backups, (_first, first), (_other, other)) = (folder(), replayed(&log, base), replayed(&log, 0));
+        let backups = folder();
+        let (_first, first) = replayed(&log, base);
+        let (_other, other) = replayed(&log, 0);
         save(&first, None, backups.path());
         let until = rng.random_range(base..=131);
         for upto in (0..until).filter(|_| rng.random_ratio(1, 9)).collect::<Vec<u64>>() {
@@ -235,7 +247,8 @@ fn the_changes_of_any_node_continue_the_backup_of_any_other() {
         new.checkpoint().expect("checkpoint");
         install(&new, &other.build_snapshot().expect("snapshot"), &[&other]);
         for node in [other, new] {
-            let ((changes, _), restored) = (save(&node, Some(base), backups.path()), folder());
+            let (changes, _) = save(&node, Some(base), backups.path());
+            let restored = folder();
             assert_eq!(backup::check(&changes).expect("whole").index, until);
             backup::load(&changes, restored.path()).expect("restored");
             let state = State::open(restored.path(), small()).expect("open");
@@ -248,7 +261,8 @@ fn the_changes_of_any_node_continue_the_backup_of_any_other() {
 
 #[test]
 fn changes_are_small_and_need_their_own_backup() {
-    let (mut log, backups) = (TestLog::random(67, Shape { entries: 100, persons: 600, steps: 60 }), folder());
+    let mut log = TestLog::random(67, Shape { entries: 100, persons: 600, steps: 60 });
+    let backups = folder();
     log.register_areas(321_000..321_001);
     let (_root, state) = replayed(&log, 100);
     let (base, whole) = save(&state, None, backups.path());
@@ -269,7 +283,8 @@ fn changes_are_small_and_need_their_own_backup() {
 
 #[test]
 fn no_copy_of_the_ledger_stays_on_the_node() {
-    let (log, backups) = (TestLog::random(69, SHAPE), folder());
+    let log = TestLog::random(69, SHAPE);
+    let backups = folder();
     let (root, state) = replayed(&log, 20);
     let copies = || [".snap", ".tmp"].map(|end| files_named(&root.path().join("snap"), end)).concat();
     save(&state, None, backups.path());

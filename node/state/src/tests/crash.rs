@@ -17,7 +17,9 @@ pub(super) struct Photographer {
 
 impl Photographer {
     pub(super) fn new(dir: &Path, most: usize, from: &'static str) -> Arc<Photographer> {
-        let (dir, taken, begun) = (dir.to_path_buf(), Mutex::default(), AtomicBool::new(false));
+        let dir = dir.to_path_buf();
+        let taken = Mutex::default();
+        let begun = AtomicBool::new(false);
         Arc::new(Photographer { dir, album: memory(), taken, most, from, begun })
     }
 
@@ -159,7 +161,8 @@ fn crash_while_rebuilt(log: &TestLog, steps: &[&'static str]) {
 #[test]
 fn an_installed_snapshot_replaces_the_state_and_names_the_gap() {
     let log = TestLog::random(23, SHAPE);
-    let ((_leader, source), (behind, state)) = (replayed(&log, 100), replayed(&log, 30));
+    let (_leader, source) = replayed(&log, 100);
+    let (behind, state) = replayed(&log, 30);
     let sent = source.build_snapshot().expect("snapshot");
     state.checkpoint().expect("checkpoint");
     log.replay(&state, 35).expect("apply");

@@ -9,8 +9,10 @@ const SHAPE: Shape = Shape { entries: 100, persons: 100, steps: 6 };
 /// A directory with a bit of everything: two snapshots, files of parts, journal segments. It is as it was at this step
 /// of the last checkpoint.
 fn at_rest(log: &TestLog, copied_at: &'static str) -> tempfile::TempDir {
-    let (root, image) = (folder(), memory());
-    let (from, to) = (root.path().to_path_buf(), image.path().to_path_buf());
+    let root = folder();
+    let image = memory();
+    let from = root.path().to_path_buf();
+    let to = image.path().to_path_buf();
     let armed = Arc::new(AtomicBool::new(false));
     let told = armed.clone();
     let steps = Steps::new(move |step| {
@@ -61,7 +63,8 @@ fn judge(log: &TestLog, dir: &Path, what: &str) -> bool {
 #[test]
 fn a_lost_file_and_any_damage_to_sled_are_reported_or_harmless() {
     let log = TestLog::random(31, SHAPE);
-    let (mut rng, mut rebuilt) = (SmallRng::seed_from_u64(4), 0);
+    let mut rng = SmallRng::seed_from_u64(4);
+    let mut rebuilt = 0;
     for copied_at in ["checkpoint renamed", "index synced", "manifest synced"] {
         let image = at_rest(&log, copied_at);
         for path in all_files(image.path()) {
@@ -75,7 +78,8 @@ fn a_lost_file_and_any_damage_to_sled_are_reported_or_harmless() {
                 if round == 0 {
                     std::fs::remove_file(victim).expect("removed");
                 } else {
-                    let (mut bytes, at) = (whole.clone(), rng.random_range(0..whole.len()));
+                    let mut bytes = whole.clone();
+                    let at = rng.random_range(0..whole.len());
                     match round {
                         1 => bytes.truncate(at),
                         _ => bytes[at] ^= 1 << rng.random_range(0..8),
@@ -113,7 +117,8 @@ fn a_lost_folder_is_rebuilt() {
         copy_dir(image.path(), hurt.path());
         what(hurt.path());
         let state = State::open(hurt.path(), small()).expect("open");
-        let (notes, index) = (state.recovery_notes(), state.applied().index());
+        let notes = state.recovery_notes();
+        let index = state.applied().index();
         log.must_lead_to_the_end(&state, "rebuilt");
         (notes.join("\n"), index)
     };
@@ -149,7 +154,8 @@ fn a_lost_folder_is_rebuilt() {
 #[test]
 fn a_node_whose_snapshot_shares_the_damage_does_not_open_alone() {
     let log = TestLog::random(38, SHAPE);
-    let ((root, state), next) = (replayed(&log, 100), folder());
+    let (root, state) = replayed(&log, 100);
+    let next = folder();
     state.build_snapshot().expect("snapshot");
     let (_, path) = files_named(&root.path().join("sm/gen-1/parts"), "").pop().expect("a file");
     let mut bytes = std::fs::read(&path).expect("read");
@@ -168,7 +174,8 @@ fn a_node_whose_snapshot_shares_the_damage_does_not_open_alone() {
 #[test]
 fn a_snapshot_that_is_damaged_or_of_another_cluster_is_not_installed() {
     let log = TestLog::random(33, SHAPE);
-    let ((_leader, source), (behind, state)) = (replayed(&log, 50), replayed(&log, 10));
+    let (_leader, source) = replayed(&log, 50);
+    let (behind, state) = replayed(&log, 10);
     let sent = source.build_snapshot().expect("snapshot");
     let bytes = std::fs::read(sent.in_one_file().expect("a file").path).expect("snapshot");
     let mut rng = SmallRng::seed_from_u64(9);

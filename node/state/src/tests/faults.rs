@@ -102,7 +102,8 @@ fn a_checkpoint_that_is_stuck_ends_the_state() {
     let log = TestLog::random(43, SHAPE);
     let root = folder();
     let [reached, released] = [(); 2].map(|()| Arc::new(AtomicBool::new(false)));
-    let (here, wait) = (reached.clone(), released.clone());
+    let here = reached.clone();
+    let wait = released.clone();
     let steps = Steps::new(move |step| {
         while step == "journal synced" && !wait.load(Ordering::Relaxed) {
             here.store(true, Ordering::Relaxed);
@@ -129,8 +130,10 @@ fn a_checkpoint_that_is_stuck_ends_the_state() {
 
 #[test]
 fn a_checkpoint_that_is_no_longer_due_is_not_taken_for_one_that_is_stuck() {
-    let (log, root) = (TestLog::random(52, SHAPE), folder());
-    let (write_stall, checkpoint_transactions) = (Duration::from_secs(3_600), 8_000);
+    let log = TestLog::random(52, SHAPE);
+    let root = folder();
+    let write_stall = Duration::from_secs(3_600);
+    let checkpoint_transactions = 8_000;
     let settings = StateSettings { write_stall, checkpoint_transactions, memory_bytes: None, ..small() };
     let state = State::open(root.path(), settings).expect("open");
     let inner = &state.inner;
@@ -173,7 +176,8 @@ fn a_panic_in_the_journal_thread_ends_the_state() {
 fn whoever_reads_damage_from_the_disk_ends_the_state() {
     let log = TestLog::random(45, SHAPE);
     for is_read_by_rules in [false, true] {
-        let ((root, state), copy) = (replayed(&log, 50), folder());
+        let (root, state) = replayed(&log, 50);
+        let copy = folder();
         let snapshot = state.build_snapshot().expect("snapshot");
         copy_dir(root.path(), copy.path());
         for (_, path) in files_named(&root.path().join("sm/gen-1/parts"), "") {
@@ -300,7 +304,8 @@ fn rules_that_this_program_does_not_know_end_the_state_before_they_count() {
     let level = ActivateRules::KNOWN + 1;
     let mut author = Author::new(47);
     author.ask(Caller::National, ActivateRules { level });
-    let (transactions, at) = (author.finish(), before.log.expect("entries were applied"));
+    let transactions = author.finish();
+    let at = before.log.expect("entries were applied");
     let batch = Batch::new(before.time, transactions);
     let next = LogId { index: at.index + 1, ..at };
     let fault = state.apply(Entry { log: next, membership: None, batch: Some(batch) }).expect_err("unknown");

@@ -95,8 +95,8 @@ fn sealed_is_itself(seal: &dyn Fn(&mut [u8]), sample: &[u8]) {
 #[test]
 fn fuzz_snapshots_and_files_of_parts() {
     let root = written();
-    let (snapshots, parts) =
-        (all(&root.path().join("snap"), ".snap"), all(&root.path().join("sm/gen-1/parts"), ""));
+    let snapshots = all(&root.path().join("snap"), ".snap");
+    let parts = all(&root.path().join("sm/gen-1/parts"), "");
     let dir = memory();
     let place = dir.path().join("file");
     let test = "--lib fuzz_snapshots_and_files_of_parts";
@@ -115,7 +115,8 @@ fn fuzz_snapshots_and_files_of_parts() {
 
 #[test]
 fn fuzz_lists_of_pages() {
-    let (root, dir) = (written(), memory());
+    let root = written();
+    let dir = memory();
     let (_, snapshot) = files_named(&root.path().join("snap"), ".pages").pop().expect("a snapshot");
     copy_dir(&snapshot, dir.path());
     let lists = format("pages", "--lib fuzz_lists_of_pages", all(&snapshot, "LIST"));
@@ -138,9 +139,10 @@ fn written_again(place: &Path, copy: &Path) -> Result<Vec<u8>, Fault> {
 
 #[test]
 fn fuzz_marks() {
-    let (root, dir) = (written(), memory());
-    let (marks, currents) =
-        (all(&root.path().join("journal"), "MARK"), all(&root.path().join("sm"), "CURRENT"));
+    let root = written();
+    let dir = memory();
+    let marks = all(&root.path().join("journal"), "MARK");
+    let currents = all(&root.path().join("sm"), "CURRENT");
     let test = "--lib fuzz_marks";
     let mark = Format { seal: Some(&seal_end), ..format("journal-mark", test, marks) };
     ::fuzz::run(&mark, |bytes| {

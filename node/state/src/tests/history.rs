@@ -11,7 +11,8 @@ fn pages_of_any_size_tell_the_same_history() {
     assert!(files::list(&root.path().join("journal")).expect("journal").len() > 4, "several segments");
     for most in [1, 3_000, 1 << 30] {
         for from in [0, 1, 2, 77, 299, 300, 301] {
-            let (mut next, mut told) = (from, Vec::new());
+            let mut next = from;
+            let mut told = Vec::new();
             while next <= 300 {
                 let page = state.journal_read(next, most).expect("journal");
                 assert!(page.missing.is_none() && page.covered == 300 && page.next > next);
@@ -66,7 +67,8 @@ fn a_journal_torn_at_any_byte_is_cut_behind_the_mark_and_refused_before_it() {
     let journal = root.path().join("journal");
     let mark = segment::read_mark(&journal).expect("mark");
     let mut rng = SmallRng::seed_from_u64(2);
-    let (mut cut, mut refused) = (0, 0);
+    let mut cut = 0;
+    let mut refused = 0;
     for (name, path) in files_named(&journal, ".seg") {
         let length = std::fs::metadata(&path).expect("segment").len();
         let whole = mark.durable(name.trim_end_matches(".seg").parse().expect("an index"), length);

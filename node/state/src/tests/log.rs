@@ -52,7 +52,8 @@ impl TestEntry {
         let answers = self.record.iter().flat_map(|record| &record.answers);
         for (transaction, answer) in transactions.zip(answers) {
             if matches!(answer.outcome, Outcome::Done(_)) && !answer.repeated {
-                let (index, place) = (answer.position.index, answer.position.offset.into());
+                let index = answer.position.index;
+                let place = answer.position.offset.into();
                 traffic.done(&wire::transaction_to_proto(transaction), index, place);
             }
         }
@@ -96,8 +97,10 @@ impl TestLog {
 
     /// A log whose second half has this level of the rules.
     pub(super) fn at_level(seed: u64, shape: Shape, level: u16) -> TestLog {
-        let (mut author, mut sent) = (Author::new(seed), Vec::new());
-        let (areas, families) = (AREAS.to_vec(), shape.persons.div_ceil(2) as usize);
+        let mut author = Author::new(seed);
+        let mut sent = Vec::new();
+        let areas = AREAS.to_vec();
+        let families = shape.persons.div_ceil(2) as usize;
         let plan = Plan { areas, families, credit: CREDIT, quota: 0, with_account: 0.3, seed };
         let habits = Habits { mix: Mix(MIX.to_vec()), amount_max: AMOUNT_MAX, all_or_nothing: 0.0, odd: 0.5 };
         let mut traffic = Traffic::new(plan.families().into(), habits, seed);
@@ -247,7 +250,8 @@ impl Author {
         self.made += 1;
         let mut request = RequestId::earliest_at(self.now.0);
         request.0[8..].copy_from_slice(&self.made.to_be_bytes());
-        let (not_after, signature) = (None, Vec::new());
+        let not_after = None;
+        let signature = Vec::new();
         self.entry.push(Transaction { request, caller, not_after, signature, call: call.into() });
     }
 

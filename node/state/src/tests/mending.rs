@@ -59,8 +59,10 @@ fn flip_part(dir: &Path, parts: &Parts, nth: usize) {
 
 #[test]
 fn damage_in_any_file_of_a_running_state_is_mended_or_left_to_a_new_start() {
-    let (log, mut rng) = (log(71), SmallRng::seed_from_u64(71));
-    let ((root, state), (_other, other)) = (lived(&log), lived(&log));
+    let log = log(71);
+    let mut rng = SmallRng::seed_from_u64(71);
+    let (root, state) = lived(&log);
+    let (_other, other) = lived(&log);
     assert!(scrub(&state, &other).is_empty() && state.repairs() == 0);
     let mut seen = BTreeMap::<String, u32>::new();
     for path in all_files(root.path()).into_iter().filter(|path| !path.to_string_lossy().contains("/index/"))
@@ -70,7 +72,8 @@ fn damage_in_any_file_of_a_running_state_is_mended_or_left_to_a_new_start() {
             let Ok(whole) = std::fs::read(&path) else { continue };
             let at = rng.random_range(0..whole.len());
             flip(&path, at, bytes);
-            let (stays, what) = (scrub(&state, &other), format!("{bytes} at {at} of {}", path.display()));
+            let stays = scrub(&state, &other);
+            let what = format!("{bytes} at {at} of {}", path.display());
             let kind =
                 path.parent().and_then(Path::file_name).expect("a folder").to_string_lossy().into_owned();
             let is_mended = std::fs::read(&path).map_or(true, |now| now == whole);
@@ -98,7 +101,8 @@ fn damage_in_any_file_of_a_running_state_is_mended_or_left_to_a_new_start() {
 #[test]
 fn a_reader_waits_for_a_damaged_part_and_mends_all_its_names() {
     let log = log(72);
-    let ((root, state), (_other, other)) = (lived(&log), lived(&log));
+    let (root, state) = lived(&log);
+    let (_other, other) = lived(&log);
     let parts = state.inner.store.read().parts();
     (1..40).for_each(|nth| flip_part(&root.path().join("sm/gen-1"), &parts, nth));
     state.fetch_parts_with(move |_, part| other.parts_for(std::slice::from_ref(part), &[], 1).pop());
@@ -111,8 +115,11 @@ fn a_reader_waits_for_a_damaged_part_and_mends_all_its_names() {
 #[test]
 fn a_state_that_cannot_be_opened_gets_only_its_damaged_parts_and_pages() {
     let log = log(73);
-    let ((root, state), (_other, other), next) = (lived(&log), lived(&log), folder());
-    let (own, sent) = (state.build_snapshot().expect("snapshot"), other.build_snapshot().expect("snapshot"));
+    let (root, state) = lived(&log);
+    let (_other, other) = lived(&log);
+    let next = folder();
+    let own = state.build_snapshot().expect("snapshot");
+    let sent = other.build_snapshot().expect("snapshot");
     let (_, parts) = own.by_parts().expect("parts");
     flip_part(&own.path, &parts, 1);
     let page = &parts.pages()[4];
@@ -145,7 +152,8 @@ fn damaged_snapshots_of_stopped_nodes_complete_one_another() {
         flip_part(&own.path, &own.by_parts().expect("parts").1, nth);
         root
     });
-    let (dirs, new) = ([roots[0].path(), roots[1].path()], folder());
+    let dirs = [roots[0].path(), roots[1].path()];
+    let new = folder();
     assert!(Remnant::newest(&dirs[..1]).expect("read").is_none());
     Remnant::newest(&dirs).expect("read").expect("each part is somewhere").load(new.path()).expect("loaded");
     assert_eq!(State::open(new.path(), small()).expect("open").applied().digest, log.at(END).digest);
@@ -153,13 +161,15 @@ fn damaged_snapshots_of_stopped_nodes_complete_one_another() {
 
 #[test]
 fn a_journal_without_its_mark_names_every_index_that_it_may_lack() {
-    let (log, next) = (log(75), folder());
+    let log = log(75);
+    let next = folder();
     let (root, _state) = lived(&log);
     copy_dir(root.path(), next.path());
     flip(&next.path().join("journal/MARK"), 3, 1);
     let state = State::open(next.path(), small()).expect("open");
     assert!(state.recovery_notes()[0].contains("MARK"));
-    let (mut from, mut told) = (1, Vec::new());
+    let mut from = 1;
+    let mut told = Vec::new();
     while from <= 126 {
         let page = state.journal_read(from, usize::MAX).expect("read");
         assert!(page.missing.is_none_or(|(first, last)| log.records(first, last).is_empty()));

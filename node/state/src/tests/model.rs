@@ -27,7 +27,8 @@ fn digests_answers_and_reopenings_are_those_of_a_plain_ledger() {
         let settings = || StateSettings { checkpoint_transactions, ..small() };
         let mut state = State::open(&dir, settings()).expect("open");
         let mut rng = SmallRng::seed_from_u64(seed ^ 77);
-        let (mut plain, mut seen) = (ledger::State::new(), BTreeSet::new());
+        let mut plain = ledger::State::new();
+        let mut seen = BTreeSet::new();
         for entry in &log.entries {
             let index = state.applied().index() + 1;
             let what = format!("seed {seed}, index {index}");
@@ -40,7 +41,8 @@ fn digests_answers_and_reopenings_are_those_of_a_plain_ledger() {
             match rng.random_range(0..14) {
                 0 => state.checkpoint().expect("checkpoint"),
                 1 => {
-                    let (held, should) = (parts(&state.reader().expect("read")), parts(&plain));
+                    let held = parts(&state.reader().expect("read"));
+                    let should = parts(&plain);
                     assert!(held == should, "{what}: other records");
                     seen.extend(held.into_keys());
                 }
@@ -89,7 +91,8 @@ fn many_read_while_one_applies_and_checkpoints_run() {
                 while !done.load(Ordering::Relaxed) {
                     // A view is of one index, and the whole of it.
                     let reader = state.reader().expect("read");
-                    let (index, found) = (reader.applied().index(), parts(&reader));
+                    let index = reader.applied().index();
+                    let found = parts(&reader);
                     drop(reader);
                     read.lock().insert(index, found);
                 }

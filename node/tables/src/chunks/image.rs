@@ -73,7 +73,8 @@ impl<T: Clone + Serialize + Send + Sync + 'static> Chunks<T> {
             }
         }
         self.taken = 0;
-        let (full, has_changed) = (self.full, core::mem::take(&mut self.last_marks.unstored) != 0);
+        let full = self.full;
+        let has_changed = core::mem::take(&mut self.last_marks.unstored) != 0;
         if !self.last.is_empty() && (all || has_changed) {
             self.begun.push(Part::begun(table, full, &self.last, has_changed));
         }

@@ -126,7 +126,8 @@ impl<T: Clone> Chunks<T> {
         let records = Records::Own((0..kept.count_ones()).map(record).collect());
         self.resident = self.resident + kept.count_ones() as usize - resident.count_ones() as usize;
         let chunk = self.chunk_mut(number);
-        (chunk.records, chunk.resident) = (records, kept);
+        chunk.records = records;
+        chunk.resident = kept;
     }
 
     /// Keeps these records in memory, too, and those that readers have fetched and used.

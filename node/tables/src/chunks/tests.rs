@@ -50,8 +50,10 @@ fn below(dice: &mut u64, limit: usize) -> usize {
 
 #[test]
 fn records_that_leave_memory_come_back_as_they_were() {
-    let (mut disk, mut dice) = (BTreeMap::new(), 7);
-    let (mut chunks, mut model) = (Chunks::<(u32, Vec<u8>)>::default(), Vec::new());
+    let mut disk = BTreeMap::new();
+    let mut dice = 7;
+    let mut chunks = Chunks::<(u32, Vec<u8>)>::default();
+    let mut model = Vec::new();
     for round in 0..300u32 {
         chunks.begin();
         for _ in 0..below(&mut dice, 40) {
@@ -62,7 +64,8 @@ fn records_that_leave_memory_come_back_as_they_were() {
             let place = below(&mut dice, model.len());
             assert_eq!(chunks[place], model[place], "round {round}, place {place}");
             chunks.mark(place);
-            (chunks.change(place).0, model[place].0) = (round, round);
+            chunks.change(place).0 = round;
+            model[place].0 = round;
         }
         if below(&mut dice, 9) == 0 && !model.is_empty() {
             let len = model.len() - below(&mut dice, model.len().min(100));
@@ -70,14 +73,16 @@ fn records_that_leave_memory_come_back_as_they_were() {
             chunks.truncate(len);
         }
         if below(&mut dice, 4) == 0 {
-            let (mut parts, then) = (Vec::new(), model.clone());
+            let mut parts = Vec::new();
+            let then = model.clone();
             chunks.begin_image(9, below(&mut dice, 4) == 0);
             chunks.take_image(9, 2, &mut parts);
             // Changes after the beginning of the image must not be in it.
             for _ in 0..below(&mut dice, 9).min(model.len()) {
                 let place = below(&mut dice, model.len());
                 chunks.mark(place);
-                (chunks.change(place).0, model[place].0) = (round, round);
+                chunks.change(place).0 = round;
+                model[place].0 = round;
             }
             if below(&mut dice, 3) == 0 {
                 model.truncate(model.len() / 2);

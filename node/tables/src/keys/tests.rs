@@ -54,8 +54,10 @@ fn below(dice: &mut u64, limit: u64) -> u64 {
 
 #[test]
 fn a_set_on_disk_is_the_same_as_one_in_memory() {
-    let (mut stored, mut dice) = (BTreeSet::new(), 11);
-    let (mut keys, mut model) = (Keys::<(Stamp, Stamp)>::default(), BTreeSet::new());
+    let mut stored = BTreeSet::new();
+    let mut dice = 11;
+    let mut keys = Keys::<(Stamp, Stamp)>::default();
+    let mut model = BTreeSet::new();
     store(&mut keys, &stored);
     let mut beginning = 0;
     for round in 0..3_000 {

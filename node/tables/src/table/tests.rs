@@ -63,7 +63,8 @@ fn a_table_holds_more_than_four_billion_records() {
 fn a_record_that_has_left_memory_but_not_the_index_is_not_added_again() {
     let mut table = Table::<u64, u64>::default();
     (0..CHUNK as u64).for_each(|key| *table.at(key) = 100 + key);
-    let (mut parts, mut stored) = (Vec::new(), BTreeMap::<Vec<u8>, Vec<u8>>::new());
+    let mut parts = Vec::new();
+    let mut stored = BTreeMap::<Vec<u8>, Vec<u8>>::new();
     table.begin_image(9, false);
     table.take_image(9, usize::MAX, &mut parts);
     for part in parts {
@@ -84,7 +85,8 @@ fn a_record_that_has_left_memory_but_not_the_index_is_not_added_again() {
 #[test]
 fn guesses_are_the_numbers_of_the_records() {
     let position = |number: u64| Position(u128::from(3 * number).to_be_bytes()[6..].try_into().unwrap());
-    let (mut hashed, mut ascending) = (Table::<u64, u64>::default(), Table::<Position, u64>::default());
+    let mut hashed = Table::<u64, u64>::default();
+    let mut ascending = Table::<Position, u64>::default();
     for number in 0..3 * CHUNK as u64 + 5 {
         hashed.add(7 * number, number);
         ascending.add(position(number), number);

@@ -23,8 +23,11 @@ fn done(number: u32, index: u64, place: u32) -> Outcome {
 
 fn refused(number: u32, reason: Reason, index: u64, place: u32) -> Outcome {
     let request_id = id(number);
-    let (number, repeated, first) = (reason as i32, false, None);
-    let (reversed_by, hint) = (None, None);
+    let number = reason as i32;
+    let repeated = false;
+    let first = None;
+    let reversed_by = None;
+    let hint = None;
     Outcome::Refused(Refused { request_id, reason, number, index, place, repeated, first, reversed_by, hint })
 }
 

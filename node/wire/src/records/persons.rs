@@ -105,9 +105,11 @@ pub fn balances_to_proto<'a>(
 ) -> pb::Balances {
     let record = &state.persons[person];
     let amount = |part: fn(&Account) -> Fen| record.account.as_ref().map_or(Fen::ZERO, part);
-    let (available, reserved) = (amount(|account| account.available), amount(|account| account.reserved));
+    let available = amount(|account| account.available);
+    let reserved = amount(|account| account.reserved);
     let held = amount(|account| account.held);
-    let (mut received_unused, mut received_relations) = (Sum::ZERO, 0);
+    let mut received_unused = Sum::ZERO;
+    let mut received_relations = 0;
     for relation in received {
         if !relation.is_expired(state.time()) {
             received_unused = received_unused.plus(relation.unused);

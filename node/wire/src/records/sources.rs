@@ -58,6 +58,7 @@ pub fn share_to_proto(
         Some(line) if line.payer_confirmed && line.payee_confirmed => ClearingStage::Due,
         Some(_) => ClearingStage::Unconfirmed,
     };
-    let (payer, payee) = (of_area(payer), of_area(payee));
+    let payer = of_area(payer);
+    let payee = of_area(payee);
     pb::ClearingShare { month: of_month(month), payer, payee, amount: of_fen(fen), stage: stage.into() }
 }

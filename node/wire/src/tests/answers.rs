@@ -126,7 +126,9 @@ fn more_refunded_than_charged_is_owed_below_zero() {
         refunded: (0..3).fold(Sum::ZERO, |sum, _| sum.plus(Fen::MAX)),
     };
     let month = text::month("2026-10").expect("well-formed");
-    let (payer, payee, usage) = (area(320_500), area(410_100), Use::Pharmacy);
+    let payer = area(320_500);
+    let payee = area(410_100);
+    let usage = Use::Pharmacy;
     let row = obligation_to_proto(month, &Obligation { payer, payee, usage, record });
     assert_eq!(row.charged, "199999999999999.98");
     assert_eq!(row.refunded, "299999999999999.97");

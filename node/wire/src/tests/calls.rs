@@ -10,7 +10,8 @@ fn the_defaults_for_senders_are_those_of_the_ledger() {
     let person = || "0193f5a0-0000-7000-8000-000000000002".to_owned();
     let relation = || "1311-0".to_owned();
     for institution in ["H32050000001", "P32050000001"].map(str::to_owned) {
-        let (beneficiary, amount) = (person(), "98.60".to_owned());
+        let beneficiary = person();
+        let amount = "98.60".to_owned();
         let settle = pb::Settle { beneficiary, institution, amount, ..Default::default() };
         let pb::Settle { beneficiary, institution, amount, .. } = settle.clone();
         let authorise = pb::AuthoriseSpend { beneficiary, institution, amount, ..Default::default() };
@@ -116,7 +117,8 @@ proptest! {
 
     #[test]
     fn differences_are_written_with_their_sign(charged in random::<Fen>(), refunded in random::<Fen>()) {
-        let (plus, minus) = (charged.get(), refunded.get());
+        let plus = charged.get();
+let minus = refunded.get();
         let fen = plus.abs_diff(minus);
         let sign = if plus < minus { "-" } else { "" };
         let expected = format!("{sign}{}.{:02}", fen / 100, fen % 100);

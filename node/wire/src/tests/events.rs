@@ -39,7 +39,8 @@ proptest! {
         // Often, they differ in one field only.
         let [first, second] = seeds.map(|seed| events(&mut Chance::narrow(seed)));
         for (one, other) in first.iter().zip(&second) {
-            let (written, second) = (event_to_proto(one), event_to_proto(other));
+            let written = event_to_proto(one);
+let second = event_to_proto(other);
             prop_assert_eq!(one == other, written == second, "{:?} and {:?}", one, other);
             let heard = pb::Event::decode(written.encode_to_vec().as_slice()).expect("decodes");
             prop_assert_eq!(heard, written);

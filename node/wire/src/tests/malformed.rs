@@ -54,7 +54,8 @@ fn left_out_means_the_own_electronic_code_and_what_most_come_for() {
             other => panic!("{other:?}"),
         }
     };
-    let (hospital, pharmacy) = (spend("H41010000001"), spend("P41010000001"));
+    let hospital = spend("H41010000001");
+    let pharmacy = spend("P41010000001");
     let own = Credential { kind: CredentialKind::ElectronicCode, holder: hospital.beneficiary };
     assert_eq!((hospital.credential, hospital.med_type), (own, MedType::OUTPATIENT));
     assert_eq!((pharmacy.credential, pharmacy.med_type), (own, MedType::PHARMACY));
@@ -316,7 +317,8 @@ fn malformed_calls_of_the_whole_rule_book_are_named() {
     };
     let holder = |holder: &str| Some(pb::Credential { kind: 2, holder: holder.into() });
     let person = || Some(pb::party::Who::Person(somebody()));
-    let (year, day) = ("is not a year from 2000 to 9999", "is not a day, such as \"2026-10-03\"");
+    let year = "is not a year from 2000 to 9999";
+    let day = "is not a day, such as \"2026-10-03\"";
     let service = "is not a med_type of 2 to 8 digits, such as \"11\"";
     let file = "is not a case number: 1 to 24 letters, digits and hyphens, or like 豫医保异〔2026〕3号";
     let table = [

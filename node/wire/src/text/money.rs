@@ -41,7 +41,8 @@ fn parts(text: &str) -> Result<(&[u8], &[u8; 2]), Problem> {
         _ => {}
     }
     let point = bytes.iter().position(|byte| *byte == b'.').ok_or(FORM)?;
-    let (whole, decimals) = (&bytes[..point], &bytes[point + 1..]);
+    let whole = &bytes[..point];
+    let decimals = &bytes[point + 1..];
     let digits = |part: &[u8]| part.iter().all(u8::is_ascii_digit);
     if whole.is_empty() || !digits(whole) || !digits(decimals) {
         return Err(FORM);
@@ -59,7 +60,8 @@ fn parts(text: &str) -> Result<(&[u8], &[u8; 2]), Problem> {
 pub fn short_yuan(amount: Fen) -> ShortText {
     // An amount has up to 14 digits, the point and two more digits.
     let mut buffer = [0; 36];
-    let (whole, decimals) = (amount.get() / 100, amount.get() % 100);
+    let whole = amount.get() / 100;
+    let decimals = amount.get() % 100;
     buffer[33] = b'.';
     buffer[34] = b'0' + (decimals / 10) as u8;
     buffer[35] = b'0' + (decimals % 10) as u8;

@@ -24,8 +24,10 @@ pub fn month(text: &str) -> Result<Month, Problem> {
         return Err("is empty");
     }
     let (year, month) = text.split_once('-').ok_or(FORM)?;
-    let (year, month) = (digits(year, 4, FORM)?, digits(month, 2, FORM)?);
-    let (year, month) = (u16::try_from(year).map_err(|_| FORM)?, u8::try_from(month).map_err(|_| FORM)?);
+    let year = digits(year, 4, FORM)?;
+    let month = digits(month, 2, FORM)?;
+    let year = u16::try_from(year).map_err(|_| FORM)?;
+    let month = u8::try_from(month).map_err(|_| FORM)?;
     Month::new(year, month).ok_or("is not a month: there are twelve in a year")
 }
 
@@ -61,8 +63,11 @@ pub fn day(text: &str) -> Result<Day, Problem> {
     }
     let (year, rest) = text.split_once('-').ok_or(FORM)?;
     let (month, date) = rest.split_once('-').ok_or(FORM)?;
-    let (year, month, date) = (digits(year, 4, FORM)?, digits(month, 2, FORM)?, digits(date, 2, FORM)?);
-    let (month, date) = (u8::try_from(month).map_err(|_| FORM)?, u8::try_from(date).map_err(|_| FORM)?);
+    let year = digits(year, 4, FORM)?;
+    let month = digits(month, 2, FORM)?;
+    let date = digits(date, 2, FORM)?;
+    let month = u8::try_from(month).map_err(|_| FORM)?;
+    let date = u8::try_from(date).map_err(|_| FORM)?;
     Day::new(u16::try_from(year).map_err(|_| FORM)?, month, date)
         .ok_or("is not a day of the calendar since 1970")
 }

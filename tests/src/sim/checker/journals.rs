@@ -127,7 +127,8 @@ mod tests {
             check("it", &log, applied, &nothing(), |from| {
                 let mut page = page(&log, from, 0);
                 page.entries.retain(|record| record.index <= covered);
-                (page.next, page.covered) = (page.next.min(covered + 1).max(from), covered);
+                page.next = page.next.min(covered + 1).max(from);
+                page.covered = covered;
                 Ok(page)
             })
         };

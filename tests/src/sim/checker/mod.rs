@@ -30,7 +30,8 @@ pub(crate) mod fixtures {
             let script = Script::random(entries, &mut SmallRng::seed_from_u64(seed));
             let records = (1..=entries).filter_map(|index| {
                 let step = script.step(index);
-                let (batch, answers) = (step.batch.clone()?, step.answers.clone().into());
+                let batch = step.batch.clone()?;
+                let answers = step.answers.clone().into();
                 Some((index, JournalRecord { index, stamp: batch.stamp()?.0, batch, answers }))
             });
             records.collect::<Log>()

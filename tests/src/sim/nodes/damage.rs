@@ -84,7 +84,8 @@ fn is_explained(fault: &Fault, full: bool, flips: &[FlippedBit], lost_data: bool
 impl SimNodes {
     /// Records a violation if a node stops, or does not start, without damage that explains it.
     pub fn check_fault(&self, id: NodeId, machine: &Machine, fault: &Fault, what: &str) {
-        let (why, full) = (self.without_folder(&fault.to_string()), machine.was_full());
+        let why = self.without_folder(&fault.to_string());
+        let full = machine.was_full();
         self.with_node(id, |sim_node| {
             if !is_explained(fault, full, &sim_node.flips, sim_node.lost_data) {
                 sim_node.unexplained.push(format!("node {id} {what} without damage to its disk: {why}"));
@@ -111,7 +112,8 @@ impl SimNodes {
             None => std::fs::create_dir(&sim_node.folder).expect("an empty disk"),
         }
         sim_node.disk += 1;
-        (sim_node.lost_data, sim_node.damaged) = (true, true);
+        sim_node.lost_data = true;
+        sim_node.damaged = true;
         sim_node.damage.push((fault, phase));
         true
     }
@@ -158,7 +160,8 @@ mod tests {
         };
         let stopped = |reason: &str| Fault::Stopped { reason: reason.into() };
         let no_room = stopped(&io(io::ErrorKind::StorageFull).to_string());
-        let (none, flip) = (&[][..], &[FlippedBit { file: "log/r-1.wal".into(), at: 1, byte: b'x' }][..]);
+        let none = &[][..];
+        let flip = &[FlippedBit { file: "log/r-1.wal".into(), at: 1, byte: b'x' }][..];
         for (fault, full, flips) in [
             (io(io::ErrorKind::StorageFull), true, none),
             (no_room.clone(), true, flip),
@@ -179,7 +182,9 @@ mod tests {
         ] {
             assert!(!is_explained(&fault, full, flips, false), "{fault}");
         }
-        let (path, what, hint) = ("/d".into(), "it is a copy".into(), String::new());
+        let path = "/d".into();
+        let what = "it is a copy".into();
+        let hint = String::new();
         let copy = Fault::WrongDirectory { path, what, hint };
         assert!(is_explained(&copy, false, none, true) && is_explained(&copy, false, flip, false));
         assert!(!is_explained(&copy, false, none, false));

@@ -43,7 +43,8 @@ impl Simulation {
         let payments = async {
             for first in 0..PAYMENTS {
                 let Some(took) = self.pay(&sound, first).await else {
-                    let (bound, nodes) = (BOUND.as_secs(), self.describe_nodes());
+                    let bound = BOUND.as_secs();
+                    let nodes = self.describe_nodes();
                     let said = format!(
                         "a payment has no answer after {bound} s under {fault:?} at node {node}, although {sound:?} are sound: {nodes}"
                     );
@@ -74,7 +75,8 @@ impl Simulation {
 
     /// Sends a payment to one of these nodes after another. Returns the time until its answer, if that is within the bound.
     async fn pay(&self, nodes: &[NodeId], first: usize) -> Option<Duration> {
-        let (clients, begun) = (&self.client_state, Instant::now());
+        let clients = &self.client_state;
+        let begun = Instant::now();
         let op = clients.begin(clients.workload.lock().payment(clients.now()));
         for node in nodes.iter().cycle().skip(first) {
             sleep(PAUSE).await;

@@ -95,7 +95,8 @@ impl Simulation {
                         return;
                     }
                     if begun.elapsed() > ANSWER_MAX {
-                        let (most, at) = (ANSWER_MAX.as_secs(), this.describe_nodes());
+                        let most = ANSWER_MAX.as_secs();
+                        let at = this.describe_nodes();
                         let said = format!("node {node} answers no linearizable read within {most} s: {at}");
                         this.report_violation("reads", &said);
                         return;

@@ -60,7 +60,8 @@ impl Simulation {
         let second = reference.state;
         add("reference ledger", reference.violations);
         add("reads", reads.violations);
-        let (ops, entries) = (&history.ops[..], api::entries(&log));
+        let ops = &history.ops[..];
+        let entries = api::entries(&log);
         let read_times: Vec<ReadTime> = history.reads.iter().map(|read| read.time).collect();
         add("real time", checker::real_time(ops, &read_times));
         add("once", checker::acknowledged_once(ops, &entries));

@@ -149,7 +149,8 @@ async fn add_ledger(
         let what = tr!("index {index} is not decided yet: the ledger has up to {listed}", index, listed);
         return Err(CliError::usage(what).next("gongji status"));
     }
-    let (mut meter, mut count) = (RowMeter::new(tr!("reading the ledger"), None), 0);
+    let mut meter = RowMeter::new(tr!("reading the ledger"), None);
+    let mut count = 0;
     while let Some(rows) = accounts.next().await? {
         count += rows.len() as u64;
         meter.set(count);
@@ -176,7 +177,8 @@ impl Comparison {
     fn add_book(&mut self, rows: &mut BookRows, column: &str, sorter: &mut Sorter) -> Result<(), CliError> {
         let mut meter = RowMeter::new(tr!("reading the book"), None);
         while rows.advance()? {
-            let (line, fen) = (rows.line(), rows.fen(column));
+            let line = rows.line();
+            let fen = rows.fen(column);
             self.book = (self.book.0 + 1, self.book.1 + fen.as_ref().map_or(0, |fen| i128::from(*fen)));
             meter.set(self.book.0);
             match rows.person(PERSON).and_then(|person| Ok((person.as_u128(), fen?))) {
@@ -231,8 +233,10 @@ impl Comparison {
     /// Prints a difference.
     fn name(&mut self, differs: Differs, pair: &Pair, row: Option<Keyed>) {
         self.differences[differs as usize] += 1;
-        let (person, line) = (Uuid::from_u128(pair.person).to_string(), row.map(|row| row.line));
-        let (book, ledger) = (row.map(|row| yuan::text(row.fen.into())), pair.ledger.map(yuan::text));
+        let person = Uuid::from_u128(pair.person).to_string();
+        let line = row.map(|row| row.line);
+        let book = row.map(|row| yuan::text(row.fen.into()));
+        let ledger = pair.ledger.map(yuan::text);
         if self.output == Output::Json {
             return show::line(json!({
                 "difference": differs.name(), "line": line, "first_line": pair.line, "person": person,
@@ -248,7 +252,8 @@ impl Comparison {
 
     /// Prints the counts and the sums, and returns the exit code.
     fn report(&self, index: u64) -> Exit {
-        let (is_balanced, more) = (self.differences == [0; 5], self.book.1 - self.ledger.1);
+        let is_balanced = self.differences == [0; 5];
+        let more = self.book.1 - self.ledger.1;
         let counts = Differs::ALL.map(|differs| (differs, self.differences[differs as usize]));
         if self.output == Output::Json {
             let side = |(rows, fen): (u64, i128)| json!({ "rows": rows, "amount": yuan::text(fen) });

@@ -65,7 +65,8 @@ async fn log_from(
     gap: &mut Option<Gap>,
 ) -> Result<Option<(PathBuf, ArchiveHead)>, CliError> {
     let about = server_info(node, "backup log").await?;
-    let (folder, cluster) = (Folder::list(out)?, about.cluster.clone());
+    let folder = Folder::list(out)?;
+    let cluster = about.cluster.clone();
     let archived = folder.archived(&cluster).ok_or_else(|| {
         let place = out.display();
         CliError::usage(tr!(

@@ -30,7 +30,8 @@ pub(super) fn renew(path: &Path) {
     let now = Timespec { tv_sec: 0, tv_nsec: UTIME_NOW };
     let times = Timestamps { last_access: now, last_modification: now };
     if let Err(why) = utimensat(CWD, path, &times, AtFlags::empty()) {
-        let (path, why) = (path.display(), io::Error::from(why));
+        let path = path.display();
+        let why = io::Error::from(why);
         show::warning(tr!("cannot renew the time of {path}, which is still needed: {why}", path, why));
     }
 }

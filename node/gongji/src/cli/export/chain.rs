@@ -36,7 +36,8 @@ pub fn check(files: &[PathBuf]) -> Result<Vec<Link<'_>>, CliError> {
     links.sort_by_key(|link| link.restore.map(|restore| restore.begins));
     let mut limit = u64::MAX;
     for place in (1..links.len()).rev() {
-        let (before, link) = (&links[place - 1], &links[place]);
+        let before = &links[place - 1];
+        let link = &links[place];
         if before.check.cluster != link.check.cluster {
             let begins = before.restore.map_or(0, |restore| restore.begins);
             limit =

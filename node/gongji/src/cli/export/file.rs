@@ -113,7 +113,8 @@ mod tests {
     use std::os::unix::fs::PermissionsExt;
 
     fn check(until: u64) -> CheckLine {
-        let (cluster, from) = ("c".into(), "3".into());
+        let cluster = "c".into();
+        let from = "3".into();
         CheckLine { cluster, from, until: until.to_string(), ..CheckLine::default() }
     }
 

@@ -70,7 +70,8 @@ struct Import<'a> {
 
 impl Import<'_> {
     fn new(state: &State) -> Import<'_> {
-        let (transactions, lines) = (Vec::new(), Vec::new());
+        let transactions = Vec::new();
+        let lines = Vec::new();
         Import { state, index: 0, stamp: Stamp(0), transactions, lines, done: None }
     }
 

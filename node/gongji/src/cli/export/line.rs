@@ -194,7 +194,9 @@ pub fn read<E: Into<LineError>>(
         CliError::new(Exit::InputOutput, tr!("cannot read {path}", path)).because(why)
     };
     let mut file = BufReader::new(file.map_err(|why| unreadable(&why))?);
-    let (mut text, mut number, mut hash) = (String::new(), 0_u64, Context::new(&SHA256));
+    let mut text = String::new();
+    let mut number = 0_u64;
+    let mut hash = Context::new(&SHA256);
     let check = loop {
         text.clear();
         if file.read_line(&mut text).map_err(|why| unreadable(&why))? == 0 {

@@ -56,7 +56,9 @@ impl Verifier {
         let ledger = ledger.and_then(|pem| ledger_of(&pem)).map_err(|error| {
             CliError::usage(tr!("{} names no ledger", path.display())).because(CONNECTION.translate(&error))
         })?;
-        let (index, messages, report) = (String::new(), Vec::new(), Report::default());
+        let index = String::new();
+        let messages = Vec::new();
+        let report = Report::default();
         Ok(Verifier { authorities, ledger, index, messages, is_genesis: false, report })
     }
 
@@ -64,7 +66,8 @@ impl Verifier {
     fn check(&mut self, line: Line) -> Result<(), Malformed> {
         if self.index != line.index {
             self.is_genesis = line.transaction.get("genesis").is_some() && line.outcome == "OUTCOME_DONE";
-            (self.index, self.messages) = (line.index, Vec::new());
+            self.index = line.index;
+            self.messages = Vec::new();
         }
         let time = line.stamp.parse::<Timestamp>().ok();
         let time = time.and_then(|time| SystemTime::try_from(time).ok()).ok_or_else(|| malformed("stamp"))?;

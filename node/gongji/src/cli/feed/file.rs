@@ -56,7 +56,8 @@ impl FeedFile {
         from: Option<u64>,
         head: &str,
     ) -> Result<FeedFile, CliError> {
-        let (place, beside) = (path.display(), with_ending(path, ".cursor"));
+        let place = path.display();
+        let beside = with_ending(path, ".cursor");
         let mut options = File::options();
         options.create(true).truncate(false).read(true).write(true).mode(0o600);
         let file = options.open(path).map_err(|why| unwritten(path, &why))?;
@@ -120,7 +121,8 @@ impl FeedFile {
         self.file
             .write_all_at(lines.as_bytes(), self.cursor.bytes)
             .map_err(|why| unwritten(&self.path, &why))?;
-        (self.cursor.bytes, self.cursor.next) = (self.cursor.bytes + lines.len() as u64, next);
+        self.cursor.bytes = self.cursor.bytes + lines.len() as u64;
+        self.cursor.next = next;
         let (at, kept) = self.kept;
         if next > kept && at.elapsed() >= SYNC_INTERVAL { self.keep() } else { Ok(()) }
     }

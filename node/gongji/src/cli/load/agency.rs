@@ -56,7 +56,8 @@ impl Agency {
         );
         let client = nodes.client()?.acting_as(scope.caller()).within(deadline).attempting(deadline / 4);
         let Read { value: province, index, .. } = client.province(scope.province()).await?;
-        let (is_outside, seen) = (province.accounts_outside, Cell::new(index));
+        let is_outside = province.accounts_outside;
+        let seen = Cell::new(index);
         Ok(Agency {
             client,
             scope,
@@ -164,7 +165,8 @@ impl Agency {
         if ids.is_empty() {
             return Ok(ids);
         }
-        let (last, mut watch) = (present(&self.client).await?, self.client.watch(index + 1));
+        let last = present(&self.client).await?;
+        let mut watch = self.client.watch(index + 1);
         while !ids.is_empty() {
             let before = watch.next_index();
             let entry = match tokio::time::timeout(self.deadline, watch.next_until(last)).await {

@@ -63,7 +63,8 @@ impl LoadRow for BindingRow {
     const IN_FLIGHT: usize = 1;
 
     fn read(rows: &BookRows) -> Result<BindingRow, String> {
-        let (donor, beneficiary) = (rows.person(DONOR)?, rows.person(BENEFICIARY)?);
+        let donor = rows.person(DONOR)?;
+        let beneficiary = rows.person(BENEFICIARY)?;
         let kinship =
             rows.word("kinship", || tr!("the kinship in words, such as spouse, parent or child"), KINSHIPS)?;
         let since = rows.value("since", || tr!("a day with the year first, such as 2025-03-01"), day)?;
@@ -110,7 +111,8 @@ impl LoadRow for BindingRow {
             };
             Ok((place, bound))
         });
-        let (mut quotas, mut waiting) = (Vec::new(), Vec::new());
+        let mut quotas = Vec::new();
+        let mut waiting = Vec::new();
         for (place, bound) in each(relations).await? {
             match bound {
                 Ok(bound) if rows[place].quota > 0 => {
@@ -180,8 +182,9 @@ impl BindingRow {
     }
 
     fn funding(&self, relation: &str) -> Call {
-        let (relation, amount, reference) =
-            (relation.to_owned(), yuan::text(self.quota.into()), self.freeze.clone());
+        let relation = relation.to_owned();
+        let amount = yuan::text(self.quota.into());
+        let reference = self.freeze.clone();
         match reference.is_empty() {
             true => Call::ImportQuota(v1::ImportQuota { relation, amount }),
             false => {

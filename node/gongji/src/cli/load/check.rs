@@ -23,12 +23,15 @@ pub struct Checked {
 
 impl Checked {
     pub fn read<R: LoadRow>(book: &mut Book) -> Result<Checked, CliError> {
-        let (mut rows, mut checked, mut gbk) = (book.rows()?, Checked::default(), 0_i64);
+        let mut rows = book.rows()?;
+        let mut checked = Checked::default();
+        let mut gbk = 0_i64;
         let unknown = rows.unknown_headings();
         if !unknown.is_empty() {
             eprintln!("{}", tr!("these columns are not read: {}", unknown.join(&tr!(", "))));
         }
-        let (mut sorter, mut meter) = (Sorter::beside(&book.path), RowMeter::new(tr!("checking"), None));
+        let mut sorter = Sorter::beside(&book.path);
+        let mut meter = RowMeter::new(tr!("checking"), None);
         while rows.advance()? {
             checked.count += 1;
             meter.set(checked.count);
@@ -44,7 +47,8 @@ impl Checked {
         if checked.count == 0 {
             return Err(book.unread(tr!("it has the headings, but no row below them")));
         }
-        let (mut twice, mut first) = (Vec::new(), None::<Keyed>);
+        let mut twice = Vec::new();
+        let mut first = None::<Keyed>;
         sorter.each(|row| {
             match first.filter(|first| first.key == row.key) {
                 Some(first) => twice.push((row.line, first.line)),
@@ -97,7 +101,8 @@ impl Checked {
 
     /// The current row, or the reason for which it is not sent.
     pub fn row<R: LoadRow>(&self, rows: &BookRows) -> Result<R, String> {
-        let (row, line) = (R::read(rows)?, rows.line());
+        let row = R::read(rows)?;
+        let line = rows.line();
         match self.twice.binary_search_by_key(&line, |(line, _)| *line) {
             Ok(place) => {
                 Err(tr!("twice in the file: line {} has the same person or pair", self.twice[place].1))

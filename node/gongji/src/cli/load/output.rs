@@ -27,8 +27,10 @@ pub fn write_rejects(
     mut reason: impl FnMut(&BookRows) -> Result<Option<String>, CliError>,
 ) -> Result<Option<PathBuf>, CliError> {
     let name = |number: u32| given.map_or_else(|| rejects_name(book, number), Path::to_owned);
-    let (mut rows, mut rejects) = (book.rows()?, None);
-    let (mut meter, mut count) = (RowMeter::new(tr!("copying rejected rows"), Some(checked.count)), 0);
+    let mut rows = book.rows()?;
+    let mut rejects = None;
+    let mut meter = RowMeter::new(tr!("copying rejected rows"), Some(checked.count));
+    let mut count = 0;
     while rows.advance()? {
         count += 1;
         meter.set(count);
@@ -71,7 +73,8 @@ pub fn write_ids<R: LoadRow>(book: &Book, checked: &Checked, path: &Path) -> Res
     let left_out = usize::from(!rows.has("psn_no"));
     let mut write = |cells: [&str; 4]| part.write(crate::table::csv_line(&cells[left_out..]).as_bytes());
     write(["psn_no", PERSON.kind, PERSON.number, PERSON.id])?;
-    let (mut meter, mut count) = (RowMeter::new(tr!("writing ids"), Some(checked.count)), 0);
+    let mut meter = RowMeter::new(tr!("writing ids"), Some(checked.count));
+    let mut count = 0;
     while rows.advance()? {
         count += 1;
         meter.set(count);

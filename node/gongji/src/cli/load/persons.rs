@@ -166,8 +166,9 @@ impl PersonRow {
     }
 
     fn enrolment(&self) -> Call {
-        let (person, area, retired) =
-            (self.person.to_string(), self.area.clone(), self.retired == Some(true));
+        let person = self.person.to_string();
+        let area = self.area.clone();
+        let retired = self.retired == Some(true);
         Call::EnrolPerson(v1::EnrolPerson { person, insurance: self.insurance.into(), area, retired })
     }
 

@@ -80,8 +80,8 @@ impl LoadProgress {
         let path = with_ending(table, &format!(".{kind}.load"));
         if !restart && path.exists() {
             let (mut record, earlier) = LoadRecord::open(&path)?;
-            let (mut last, mut rejected) =
-                (FinishedBatch { index: earlier.index, ..Default::default() }, Vec::new());
+            let mut last = FinishedBatch { index: earlier.index, ..Default::default() };
+            let mut rejected = Vec::new();
             while let Some(batch) = record.batch()? {
                 rejected.extend(batch.rejects.iter().map(|(line, _)| *line));
                 last = batch;
@@ -131,7 +131,8 @@ impl LoadProgress {
 
     pub fn add(&mut self, batch: &FinishedBatch) -> Result<(), CliError> {
         self.append(&line(batch))?;
-        (self.tally, self.index) = (batch.tally, batch.index);
+        self.tally = batch.tally;
+        self.index = batch.index;
         Ok(())
     }
 

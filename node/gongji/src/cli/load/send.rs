@@ -37,12 +37,15 @@ pub async fn all<R: LoadRow>(
 ) -> Result<(), CliError> {
     let (sender, mut batches) = mpsc::channel(2);
     let reader = {
-        let (book, checked, done) = (book.clone(), checked.clone(), progress.tally.rows());
+        let book = book.clone();
+        let checked = checked.clone();
+        let done = progress.tally.rows();
         let only = progress.beginning.only.take();
         std::thread::spawn(move || read::<R>(&book, &checked, done, only.as_deref(), &sender))
     };
     // A batch begins only when the one `IN_FLIGHT` before it is noted. So an earlier run has sent at most so many more.
-    let (doubtful, since) = (if progress.is_resumed { R::IN_FLIGHT } else { 0 }, progress.index);
+    let doubtful = if progress.is_resumed { R::IN_FLIGHT } else { 0 };
+    let since = progress.index;
     let finished =
         stream::poll_fn(|context| batches.poll_recv(context)).enumerate().map(|(number, batch)| {
             let since = (number < doubtful).then_some(since);
@@ -85,7 +88,8 @@ fn read<R: LoadRow>(
     loop {
         let mut batch = RowBatch { lines: Vec::with_capacity(BATCH_ROWS), rows: Vec::new() };
         while batch.lines.len() < BATCH_ROWS && rows.advance()? {
-            let (line, fen) = (rows.line(), fen::<R>(&rows).unwrap_or_default());
+            let line = rows.line();
+            let fen = fen::<R>(&rows).unwrap_or_default();
             let verdict = match only.is_some_and(|only| only.binary_search(&line).is_err()) {
                 true => Some(R::loaded_before(fen)),
                 false => checked.row(&rows).map(|row| batch.rows.push(row)).err().map(Verdict::Rejected),

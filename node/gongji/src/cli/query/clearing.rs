@@ -15,15 +15,17 @@ pub fn table(lines: &[Value]) -> String {
     if lines.is_empty() {
         return tr!("none");
     }
-    let (mut rows, mut disputes) = (lines.to_vec(), Vec::new());
+    let mut rows = lines.to_vec();
+    let mut disputes = Vec::new();
     for row in &mut rows {
         let fen = |name: &str| row[name].as_str().and_then(yuan::parse).unwrap_or_default();
-        let (fund, outstanding) =
-            (ClearingLine::unreturned(fen("advanced"), fen("paid")), fen("outstanding"));
+        let fund = ClearingLine::unreturned(fen("advanced"), fen("paid"));
+        let outstanding = fen("outstanding");
         row["to the fund"] = yuan::text(fund).into();
         row["to the payee"] = yuan::text(outstanding - fund).into();
         for mut dispute in row["disputes"].as_array().cloned().unwrap_or_default() {
-            (dispute["payer"], dispute["payee"]) = (row["payer"].clone(), row["payee"].clone());
+            dispute["payer"] = row["payer"].clone();
+            dispute["payee"] = row["payee"].clone();
             disputes.push(dispute);
         }
     }

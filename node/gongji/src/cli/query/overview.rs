@@ -54,7 +54,8 @@ const APPLICATION: [&str; 6] = ["application", "made_at", "relation", "amount", 
 pub(super) fn name_person(what: &mut What) -> Result<(), CliError> {
     let person = match what {
         What::Overview(OverviewArgs { person, person_key: Some(key), .. }) => {
-            let (key, mut line) = (read_key(key)?, String::new());
+            let key = read_key(key)?;
+            let mut line = String::new();
             if io::stdin().is_terminal() {
                 eprint!("{}", tr!("identity number: "));
             }
@@ -95,10 +96,12 @@ pub(super) async fn relations(
     person: &str,
     side: Option<RelationSide>,
 ) -> Result<(Value, String), CliError> {
-    let (mut header, mut lists) = (Value::Null, [Vec::new(), Vec::new()]);
+    let mut header = Value::Null;
+    let mut lists = [Vec::new(), Vec::new()];
     for side in side.map_or(vec![RelationSide::Donor, RelationSide::Beneficiary], |side| vec![side]) {
         for (ended, found) in [false, true].into_iter().zip(&mut lists) {
-            let (person, side) = (person.to_owned(), side.to_proto());
+            let person = person.to_owned();
+            let side = side.to_proto();
             let question = v1::ListRelationsRequest { person, side, ended, ..Default::default() };
             let (newest, more) = pages!(runner.list_relations(question) -> "relations");
             header = newest;
@@ -113,15 +116,19 @@ pub(super) async fn relations(
 
 /// The whole page, as JSON and as text.
 pub(super) async fn ask(runner: &mut QueryRunner, args: OverviewArgs) -> Result<(Value, String), CliError> {
-    let (id, page_size, consistency) = (args.person.unwrap_or_default(), args.rows, runner.consistency);
-    let (person, institution) = (|| id.clone(), args.institution.unwrap_or_default());
+    let id = args.person.unwrap_or_default();
+    let page_size = args.rows;
+    let consistency = runner.consistency;
+    let person = || id.clone();
+    let institution = args.institution.unwrap_or_default();
     let first = ask!(runner.get_person(v1::GetPersonRequest { person: person(), consistency }));
     let now =
         ask!(runner.get_spendable(v1::GetSpendableRequest { person: person(), institution, consistency }));
     let (related, relations) = relations(runner, &id, None).await?;
     macro_rules! newest {
         ($method:ident($question:ident { $($field:ident: $value:expr)? })) => {{
-            let (person, page_token) = (person(), String::new());
+            let person = person();
+let page_token = String::new();
             ask!(runner.$method(v1::$question { person, page_size, page_token, consistency, $($field: $value)? }))
         }};
     }
@@ -149,7 +156,8 @@ pub(super) async fn ask(runner: &mut QueryRunner, args: OverviewArgs) -> Result<
 }
 
 fn text(whole: &Value, relations: &str) -> String {
-    let (spendable, list) = (&whole["spendable"], |name: &str| rows(&whole[name]));
+    let spendable = &whole["spendable"];
+    let list = |name: &str| rows(&whole[name]);
     let [amount, area, refusal] =
         ["amount", "area", "refusal"].map(|field| show::plain(field, &spendable[field]));
     let first = match refusal.is_empty() {

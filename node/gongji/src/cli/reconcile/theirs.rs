@@ -398,7 +398,8 @@ mod tests {
             let row = DayRow { own_ids: own.map(str::to_owned), refund: fen < 0, ..row(id) };
             (row, Parts([fen, 0, fen, 0]))
         };
-        let (bill, message) = ("410000202610030007", "H41010000001202610030915000007");
+        let bill = "410000202610030007";
+        let message = "H41010000001202610030915000007";
         for (heading, id) in [
             ("结算ID", bill),
             ("msgid", message),

@@ -47,7 +47,8 @@ impl Again {
     /// `addresses` is none if the node did not get as far as listening.
     pub(super) fn restart(&self, fault: Fault, addresses: Option<[SocketAddr; 3]>) -> Fault {
         let Fault::Corrupt { place, what, .. } = &fault else { return fault };
-        let (damage, may_help) = (format!("{place}\n{what}"), addresses.is_some() || fault.needs_a_start());
+        let damage = format!("{place}\n{what}");
+        let may_help = addresses.is_some() || fault.needs_a_start();
         let Some(program) = env::current_exe().ok().filter(|_| may_help && self.0.as_ref() != Some(&damage))
         else {
             return fault;

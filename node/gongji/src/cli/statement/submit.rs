@@ -166,9 +166,11 @@ async fn check(client: &Client, marked: &MarkedLines) -> Result<(Vec<MarkState>,
 fn compare(line: &MarkedLine, found: Option<&v1::ClearingLine>, province: &str) -> MarkState {
     let Some(found) = found else { return MarkState::Refused(tr!("the ledger has no such line")) };
     let fen = |amount: &str| yuan::parse(amount).unwrap_or_default();
-    let (amount, outstanding) = (fen(&found.amount), fen(&found.outstanding));
+    let amount = fen(&found.amount);
+    let outstanding = fen(&found.outstanding);
     let differs = |what: String, ours, theirs| {
-        let (ours, theirs) = (yuan::grouped(ours), yuan::grouped(theirs));
+        let ours = yuan::grouped(ours);
+        let theirs = yuan::grouped(theirs);
         MarkState::Refused(tr!(
             "{what} is {ours} in the workbook and {theirs} in the ledger",
             what,
@@ -195,14 +197,17 @@ fn compare(line: &MarkedLine, found: Option<&v1::ClearingLine>, province: &str) 
 
 /// The transaction for a marked line, without a request id.
 fn transaction(marked: &MarkedLines, line: &MarkedLine, caller: &Caller) -> Transaction {
-    let (month, payer, payee) = (marked.month.clone(), line.payer.to_string(), line.payee.to_string());
+    let month = marked.month.clone();
+    let payer = line.payer.to_string();
+    let payee = line.payee.to_string();
     let call = match line.mark {
         Mark::Confirm => {
             let amount = yuan::text(line.amount);
             Call::ConfirmClearing(v1::ConfirmClearing { month, payer, payee, amount })
         }
         Mark::Dispute(reason) => {
-            let (reason, file) = (reason.into(), line.number.clone());
+            let reason = reason.into();
+            let file = line.number.clone();
             Call::DisputeClearing(v1::DisputeClearing { month, payer, payee, reason, file })
         }
         Mark::Pay | Mark::PayPart => {
@@ -225,7 +230,8 @@ fn state(answer: Result<Outcome, Error>, done: MarkState) -> Result<MarkState, C
         Ok(Outcome::Done(_)) => done,
         Ok(Outcome::Refused(refused)) if refused.reason == Reason::LineConfirmed => MarkState::Before,
         Ok(Outcome::Refused(refused)) => {
-            let (reason, hint) = (language::reason(refused.reason), language::hint(refused.reason));
+            let reason = language::reason(refused.reason);
+            let hint = language::hint(refused.reason);
             MarkState::Refused(tr!("{reason}. {hint}", reason, hint))
         }
         Ok(Outcome::Reversed { by, .. }) => MarkState::Refused(tr!("it was reversed at {by}", by)),
@@ -356,7 +362,8 @@ mod tests {
         let states = |found: Option<v1::ClearingLine>| {
             marks.map(|mark| compare(&line(mark), found.as_ref(), "32").words().to_owned())
         };
-        let (open, before) = ("can be sent", "done before");
+        let open = "can be sent";
+        let before = "done before";
         assert_eq!(states(Some(found("980.00", "280.00"))), [open, open, before, open]);
         assert_eq!(states(Some(found("980.00", "0.00"))), [open, before, before, open]);
         let partly = "the outstanding amount is 280.00 in the workbook and 200.00 in the ledger";

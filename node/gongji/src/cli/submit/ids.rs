@@ -116,7 +116,8 @@ impl Ids {
         // An incomplete line was never synced, so no transaction was sent with it.
         let whole = text.rfind('\n').map_or(0, |end| end + 1);
         record.set_len(whole as u64).map_err(|why| cannot("write", &why))?;
-        let (mut seeds, mut done) = (Vec::new(), HashSet::new());
+        let mut seeds = Vec::new();
+        let mut done = HashSet::new();
         for (number, line) in (1..).zip(text[..whole].lines()) {
             let line: Value = serde_json::from_str(line).unwrap_or_default();
             match (Seed::read(&line), line["done"].as_array()) {
@@ -137,7 +138,9 @@ impl Ids {
         seeds.retain(|seed| seed.ledger == ledger);
         let old = seeds.len();
         let read = seeds.first().map_or(index, |seed| seed.index);
-        let (ledger, time, ended) = (ledger.to_owned(), (time, Instant::now()), HashMap::new());
+        let ledger = ledger.to_owned();
+        let time = (time, Instant::now());
+        let ended = HashMap::new();
         let mut ids = Ids { path, file: record, ledger, time, seeds, old, done, ended, read };
         if old == 0 {
             ids.renew(index)?;

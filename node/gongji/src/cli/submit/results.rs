@@ -73,7 +73,8 @@ impl OutcomeCounts {
             Ok(Outcome::Refused(refused)) => {
                 self.refused += 1;
                 if self.refused <= EXPLAINED_MAX {
-                    let (reason, hint) = (reason(refused.reason), hint(refused.reason));
+                    let reason = reason(refused.reason);
+                    let hint = hint(refused.reason);
                     eprintln!("{}", tr!("line {number}: refused: {reason}. {hint}", number, reason, hint));
                 }
                 let text = refused.text();
@@ -200,7 +201,8 @@ mod tests {
         let receipt = Receipt { request_id, index: 7, place: 0, repeated: true, events: Vec::new() };
         let reversed = Outcome::Reversed { receipt: receipt.clone(), by: "9-0".into() };
         let refused = |first| {
-            let (first, hint) = (Some(Box::new(first)), Some(Box::default()));
+            let first = Some(Box::new(first));
+            let hint = Some(Box::default());
             Outcome::Refused(Refused { first, hint, ..refusal(request_id, Reason::RequestReused, 8, 0) })
         };
         let mut tally = OutcomeCounts::default();

@@ -37,7 +37,8 @@ pub fn diff(ours: &Path, theirs: &Path, most: usize) -> Result<Diff, CliError> {
     let between = diff.between;
     let mut ours = Rows::open(ours, one_sorted, between)?;
     let mut theirs = Rows::open(theirs, other_sorted, between)?;
-    let (mut one, mut other) = (ours.take(&mut diff.ours)?, theirs.take(&mut diff.theirs)?);
+    let mut one = ours.take(&mut diff.ours)?;
+    let mut other = theirs.take(&mut diff.theirs)?;
     loop {
         let order = match (&one, &other) {
             (None, None) => return Ok(diff),
@@ -89,7 +90,8 @@ fn line(ours: Option<MovementRow>, theirs: Option<MovementRow>) -> DiffLine {
 fn inspect(path: &Path) -> Result<(Copy, bool), CliError> {
     let mut copy = Copy::new(path);
     let mut records = open(path, PageKind::Details)?;
-    let (mut sorted, mut last) = (true, None);
+    let mut sorted = true;
+    let mut last = None;
     let mut read_rows = || -> Result<(), String> {
         while records.advance_to("row")? {
             let name = records.read("row", &expected_row(), name)?;
@@ -119,7 +121,8 @@ impl Rows {
         if sorted {
             return Ok(Rows::Passing(Box::new(records), between));
         }
-        let (mut rows, mut passed_over) = (Vec::new(), 0);
+        let mut rows = Vec::new();
+        let mut passed_over = 0;
         let mut next = || next(&mut records, between, &mut passed_over).map_err(|why| unread(path, why));
         while let Some(row) = next()? {
             rows.push(row);
@@ -154,15 +157,16 @@ fn next(
     passed_over: &mut u64,
 ) -> Result<Option<MovementRow>, String> {
     while records.advance_to("row")? {
-        let (payer, payee) =
-            (records.read("payer", &expected_area(), area)?, records.read("payee", &expected_area(), area)?);
+        let payer = records.read("payer", &expected_area(), area)?;
+        let payee = records.read("payee", &expected_area(), area)?;
         if !concerns(between, payer, payee) {
             *passed_over += 1;
             continue;
         }
         let usage = |text: &str| words::meant(text.as_bytes(), &Use::ALL, words::usage);
         let usage = records.read("use", &tr!("use such as 零售药店 pharmacy"), usage)?;
-        let (name, fen) = (records.read("row", &expected_row(), name)?, records.fen("amount")?);
+        let name = records.read("row", &expected_row(), name)?;
+        let fen = records.fen("amount")?;
         return Ok(Some(MovementRow { name, payer, payee, usage, fen }));
     }
     Ok(None)

@@ -197,10 +197,12 @@ fn only(folder: &Path, ending: &str) -> Result<PathBuf, CliError> {
 
 /// The pages that both files have. A workbook has all of them.
 fn common(ours: &Path, theirs: &Path) -> Result<Vec<PageKind>, CliError> {
-    let (first, second) = (pages(ours)?, pages(theirs)?);
+    let first = pages(ours)?;
+    let second = pages(theirs)?;
     let both: Vec<PageKind> = first.into_iter().filter(|page| second.contains(page)).collect();
     if both.is_empty() {
-        let (ours, theirs) = (ours.display(), theirs.display());
+        let ours = ours.display();
+        let theirs = theirs.display();
         let problem =
             CliError::usage(tr!("{ours} and {theirs} are different pages of a statement", ours, theirs));
         return Err(problem.next(tr!("compare details with details, or a summary with a summary")));
@@ -222,8 +224,8 @@ fn pages(path: &Path) -> Result<Vec<PageKind>, CliError> {
 fn open(path: &Path, page: PageKind) -> Result<Records<File>, CliError> {
     let file = File::open(path).map_err(|why| failed("read", path, &why))?;
     Records::begin(file, &[page.columns()]).map_err(|why| {
-        let (details, summary) =
-            (PageKind::Details.columns().join(", "), PageKind::Summary.columns().join(", "));
+        let details = PageKind::Details.columns().join(", ");
+        let summary = PageKind::Summary.columns().join(", ");
         let next = tr!(
             "give a csv with the columns of details ({details}) or of a summary ({summary}), or a workbook",
             details,

@@ -30,15 +30,18 @@ pub fn diff(ours: &Path, theirs: &Path, most: usize) -> Result<Diff, CliError> {
         copy.fen = kept.values().map(|(there, back, _)| there + back).sum();
         kept
     };
-    let (our_pairs, their_pairs) = (keep(our_pairs, &mut diff.ours), keep(their_pairs, &mut diff.theirs));
+    let our_pairs = keep(our_pairs, &mut diff.ours);
+    let their_pairs = keep(their_pairs, &mut diff.theirs);
     let names: BTreeSet<(Area, Area)> = our_pairs.keys().chain(their_pairs.keys()).copied().collect();
     for (payer, payee) in names {
         let pair = (our_pairs.get(&(payer, payee)), their_pairs.get(&(payer, payee)));
         let mut note = |payer, payee, usage, pick: &dyn Fn(&Between) -> i128| {
-            let (ours, theirs) = (pair.0.map(pick), pair.1.map(pick));
+            let ours = pair.0.map(pick);
+            let theirs = pair.1.map(pick);
             // A missing pair counts as zero.
             if ours.unwrap_or_default() != theirs.unwrap_or_default() {
-                let (row, also) = (String::new(), Vec::new());
+                let row = String::new();
+                let also = Vec::new();
                 diff.note(DiffLine { row, payer, payee, usage, ours, theirs, also }, most);
             }
         };
@@ -64,11 +67,10 @@ fn read(path: &Path) -> Result<(Copy, Pairs), CliError> {
             if std::mem::take(&mut first) {
                 copy.identity.of_row(&records)?;
             }
-            let (ours, theirs) = (
-                records.read("our area", &expected_area(), area)?,
-                records.read("their area", &expected_area(), area)?,
-            );
-            let (payable, receivable) = (records.fen("payable")?, records.fen("receivable")?);
+            let ours = records.read("our area", &expected_area(), area)?;
+            let theirs = records.read("their area", &expected_area(), area)?;
+            let payable = records.fen("payable")?;
+            let receivable = records.fen("receivable")?;
             let mut nets = [0; BY_USE.len()];
             for (net, column) in nets.iter_mut().zip(BY_USE) {
                 *net = records.fen(column)?;

@@ -104,7 +104,8 @@ pub fn cover(
         return Ok(own);
     }
     if own.is_some() {
-        let (row, other) = (line.line(), order.row);
+        let row = line.line();
+        let other = order.row;
         return Err(tr!(
             "row {row} has a mark of its own, and is paid by row {other} of the sheet {ORDER_SHEET}: delete one of the marks",
             row,
@@ -123,7 +124,8 @@ pub fn check(orders: &[Order], of: Option<&StatementId>) -> Result<(), String> {
             return Err(tr!("row {row} belongs to another statement than the sheet {SHEET}", row, SHEET));
         }
         if stated != found {
-            let (stated, found) = (yuan::grouped(*stated), yuan::grouped(*found));
+            let stated = yuan::grouped(*stated);
+            let found = yuan::grouped(*found);
             return Err(tr!(
                 "row {row} has {stated}, and its lines in the sheet {SHEET} have {found}",
                 row,

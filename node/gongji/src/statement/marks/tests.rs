@@ -13,7 +13,9 @@ fn a_workbook_that_somebody_has_marked_is_read() {
     assert_eq!((&*marked.month, marked.province.code()), ("2026-10", 32));
     let area = |code| Area::new(code).expect("an area");
     let line = |row, payer, payee, amount, outstanding, mark, number: &str| {
-        let (payer, payee, number) = (area(payer), area(payee), number.to_owned());
+        let payer = area(payer);
+        let payee = area(payee);
+        let number = number.to_owned();
         let paid = if mark == Mark::Pay { outstanding } else { 0 };
         MarkedLine { row, payer, payee, amount, outstanding, mark, paid, number }
     };
@@ -167,7 +169,8 @@ const LINES: [&str; 4] = [
 #[test]
 fn one_mark_stands_for_the_lines_of_a_province() {
     let read = |lines: &[&str], order: &str| both_sheets(lines, &[order, ",,应付,34,7,7,0"], |_| {});
-    let (confirm, pay) = ("确认,,应付,41,1000,250,350", "已付款,GH-7,应付,41,1000,250,350");
+    let confirm = "确认,,应付,41,1000,250,350";
+    let pay = "已付款,GH-7,应付,41,1000,250,350";
     assert_eq!(
         read(&LINES, confirm).expect("marks"),
         ["410100 确认 0 ", "410400 确认 0 "],

@@ -136,7 +136,9 @@ fn a_pair_that_differs_is_found_by_use_where_its_sum_is_the_same() {
         fs::write(&their_file, text.replace(&line, &cells.join(","))).expect("kept");
         diff(&our_file, &their_file, 10).expect("two pages").remove(0)
     };
-    let (receivable, institutions, pharmacies) = (9, 11, 12);
+    let receivable = 9;
+    let institutions = 11;
+    let pharmacies = 12;
     assert!(change(&[]).is_equal());
     let found = change(&[(receivable, 1)]);
     assert_eq!(found.different, Count { rows: 1, fen: -1 });
@@ -170,7 +172,8 @@ fn pages_are_the_same_however_they_were_saved() {
 #[test]
 fn what_cannot_be_compared_says_why() {
     let (ours, theirs) = two();
-    let ((details, _), (_, summary)) = (pages(&ours, &theirs, "details"), pages(&ours, &theirs, "summary"));
+    let (details, _) = pages(&ours, &theirs, "details");
+    let (_, summary) = pages(&ours, &theirs, "summary");
     let problem = |ours: &Path, theirs: &Path| diff(ours, theirs, 10).expect_err("no").to_string();
     assert!(problem(&details, &summary).contains("different pages"));
     assert!(problem(&details, theirs.path()).contains("is a folder"));

@@ -33,7 +33,8 @@ impl Shown {
         if !code.is_empty() && code.bytes().all(|byte| byte == b'0') {
             return Shown::Padded(code.len().min(64));
         }
-        let (mut signs, mut letters) = (String::new(), code.chars());
+        let mut signs = String::new();
+        let mut letters = code.chars();
         while let Some(letter) = letters.next() {
             match letter {
                 '"' => _ = letters.find(|letter| *letter == '"'),

@@ -43,8 +43,8 @@ pub fn read(file: Place) -> Result<Vec<(Tab, Held)>, String> {
     }
     if let Ok(book) = Xlsb::new(file()) {
         return sheets(book, |book, name| {
-            let (mut reader, mut cells) =
-                (book.worksheet_cells_reader(name).map_err(|_| damaged())?, Vec::new());
+            let mut reader = book.worksheet_cells_reader(name).map_err(|_| damaged())?;
+            let mut cells = Vec::new();
             while let Some(cell) = reader.next_cell().map_err(|_| damaged())? {
                 let (row, column) = cell.get_position();
                 cells.push(Filled { row, column, text: shown(&cell.get_value().clone().into()) });

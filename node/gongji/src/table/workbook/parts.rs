@@ -142,8 +142,9 @@ impl Xml {
         let bytes: Box<dyn BufRead + Send> = Box::new(bytes);
         let mut reader = quick_xml::Reader::from_reader(bytes.take(0));
         let config = reader.config_mut();
-        (config.expand_empty_elements, config.check_end_names, config.allow_unmatched_ends) =
-            (true, false, true);
+        config.expand_empty_elements = true;
+        config.check_end_names = false;
+        config.allow_unmatched_ends = true;
         Xml { reader, buffer: Vec::new() }
     }
 
@@ -199,7 +200,8 @@ impl Xml {
 
     /// Reads the text of a cell that has just begun. It may have parts in several fonts, and its pronunciation.
     pub fn rich_text(&mut self) -> Result<String, String> {
-        let (mut text, mut depth) = (String::new(), 1);
+        let mut text = String::new();
+        let mut depth = 1;
         while depth > 0 {
             match self.step()?.ok_or_else(damaged)? {
                 Step::Start(tag) if tag.local_name().into_inner() == "t" => self.letters(&mut text)?,
@@ -227,7 +229,8 @@ pub fn unescaped(text: String) -> String {
     if !text.contains("_x") {
         return text;
     }
-    let (mut plain, mut rest) = (String::new(), text.as_str());
+    let mut plain = String::new();
+    let mut rest = text.as_str();
     while let Some((before, behind)) = rest.split_once("_x") {
         let code = behind.get(..5).and_then(|code| u32::from_str_radix(code.strip_suffix('_')?, 16).ok());
         plain += before;

@@ -20,7 +20,8 @@ fn changed(change: impl Fn(&mut Worksheet) -> Result<&mut Worksheet, rust_xlsxwr
 }
 
 fn rows(file: &[u8]) -> Result<String, String> {
-    let (mut records, mut rows) = (Records::begin(file, &[&HEAD])?, Vec::new());
+    let mut records = Records::begin(file, &[&HEAD])?;
+    let mut rows = Vec::new();
     while records.advance_to("row")? {
         rows.push(format!("{} {} {}", records.id("row")?, records.cell("name")?, records.fen("amount")?));
     }
@@ -30,7 +31,8 @@ fn rows(file: &[u8]) -> Result<String, String> {
 const ROWS: &str = "1-0 甲 150, 2-0 乙 200";
 
 fn page(file: &[u8]) -> Result<String, String> {
-    let (mut copy, mut text) = (tempfile::tempfile().expect("a file"), String::new());
+    let mut copy = tempfile::tempfile().expect("a file");
+    let mut text = String::new();
     copy.write_all(file).expect("written");
     Workbook::open(copy)?.page(0)?.read_to_string(&mut text).map_err(|why| why.to_string())?;
     Ok(text.replace('"', ""))

@@ -65,7 +65,8 @@ impl Xlsx {
         let main = main.map_or_else(|| "xl/workbook.xml".to_owned(), |link| link.path);
         let Some(book) = parts.get(&main).filter(|_| main.ends_with(".xml")) else { return Ok(None) };
         let links = links(&parts, &main)?;
-        let (mut common, mut listed) = (Common::default(), Vec::new());
+        let mut common = Common::default();
+        let mut listed = Vec::new();
         book.xml().each(|name, tag| {
             let is_set = |name| matches!(attribute(tag, name).as_deref(), Some("1" | "true"));
             match name {
@@ -77,7 +78,8 @@ impl Xlsx {
                 _ => {}
             }
         })?;
-        let (mut tabs, mut sheets) = (Vec::new(), Vec::new());
+        let mut tabs = Vec::new();
+        let mut sheets = Vec::new();
         for [id, name, state] in listed {
             // Charts have no cells.
             let Some(link) = links.iter().find(|link| link.id == id && link.kind == "worksheet") else {
@@ -112,7 +114,8 @@ impl Xlsx {
 
     /// The merged cells of a sheet. They stand behind its rows, so this reads the whole part, and checks its bytes.
     pub(super) fn merges(&self, tab: usize) -> Result<Vec<Merge>, String> {
-        let (mut bytes, mut merges) = (self.sheets[tab].read(), Vec::new());
+        let mut bytes = self.sheets[tab].read();
+        let mut merges = Vec::new();
         if !skip_to_merges(&mut bytes).map_err(|_| damaged())? {
             return Ok(merges);
         }
@@ -147,7 +150,8 @@ fn too_large() -> String {
 
 impl Common {
     fn read_styles(&mut self, part: &ZipPart) -> Result<(), String> {
-        let (mut codes, mut in_cells) = (HashMap::new(), false);
+        let mut codes = HashMap::new();
+        let mut in_cells = false;
         part.xml().each(|name, tag| {
             let number = attribute(tag, "numFmtId").and_then(|number| number.parse().ok()).unwrap_or(0);
             match name {
@@ -219,7 +223,9 @@ impl SheetCells {
         while self.depth > 0 {
             match self.xml.step()?.ok_or_else(damaged)? {
                 Step::Start(tag) if tag.local_name().into_inner() == "c" => {
-                    let (mut place, mut style, mut kind) = (Some(self.next), 0, String::new());
+                    let mut place = Some(self.next);
+                    let mut style = 0;
+                    let mut kind = String::new();
                     for found in tag.attributes().with_checks(false).flatten() {
                         match found.key.into_inner() {
                             "r" => place = position(&found.value),
@@ -253,7 +259,9 @@ impl SheetCells {
 
     /// Reads the cell that has just begun.
     fn text(&mut self, kind: &str, style: usize) -> Result<String, String> {
-        let (mut value, mut inline, mut is_formula) = (String::new(), None, false);
+        let mut value = String::new();
+        let mut inline = None;
+        let mut is_formula = false;
         loop {
             match self.xml.step()?.ok_or_else(damaged)? {
                 Step::Start(tag) => match tag.local_name().into_inner() {
@@ -268,7 +276,8 @@ impl SheetCells {
                 Step::Other => {}
             }
         }
-        let (common, number) = (&self.common, value.trim().parse::<f64>().ok());
+        let common = &self.common;
+        let number = value.trim().parse::<f64>().ok();
         if let Some(text) = inline {
             return Ok(shown_text(&text));
         }

@@ -37,8 +37,8 @@ impl Identity {
         about.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
         let authority =
             CertifiedIssuer::self_signed(about, KeyPair::generate().expect("a key")).expect("signed");
-        let (key, about) =
-            (KeyPair::generate().expect("a key"), CertificateParams::new(["127.0.0.1".to_owned()]));
+        let key = KeyPair::generate().expect("a key");
+        let about = CertificateParams::new(["127.0.0.1".to_owned()]);
         let own = about.expect("an address").signed_by(&key, &authority).expect("signed");
         for (end, text) in [(".crt", own.pem()), (".key", key.serialize_pem()), ("-ca.crt", authority.pem())]
         {
@@ -66,7 +66,8 @@ pub async fn platform(tls: Option<TlsAcceptor>) -> (String, watch::Sender<u16>) 
         stream: impl AsyncRead + AsyncWrite + Unpin,
         mut status: watch::Receiver<u16>,
     ) -> Option<()> {
-        let (mut stream, mut head) = (BufReader::new(stream), String::new());
+        let mut stream = BufReader::new(stream);
+        let mut head = String::new();
         while stream.read_line(&mut head).await.ok()? > 2 {}
         let length = head.lines().find_map(|line| line.strip_prefix("content-length: ")?.parse().ok());
         stream.read_exact(&mut vec![0; length.unwrap_or(0)]).await.ok()?;
@@ -83,7 +84,8 @@ pub async fn platform(tls: Option<TlsAcceptor>) -> (String, watch::Sender<u16>) 
     let (sender, status) = watch::channel(200);
     tokio::spawn(async move {
         while let Ok((stream, _)) = listener.accept().await {
-            let (tls, status) = (tls.clone(), status.clone());
+            let tls = tls.clone();
+            let status = status.clone();
             tokio::spawn(async move {
                 match tls {
                     Some(tls) => answer(tls.accept(stream).await.ok()?, status).await,

@@ -11,7 +11,9 @@ use tables::Changes;
 
 #[test]
 fn every_table_is_listed_once() {
-    let (mut state, mut addresses, mut numbers) = (State::new(), BTreeSet::new(), BTreeSet::from([OWN]));
+    let mut state = State::new();
+    let mut addresses = BTreeSet::new();
+    let mut numbers = BTreeSet::from([OWN]);
     let mut check = |number: u8, read: usize, changed: usize| {
         assert_eq!(read, changed, "the line of number {number} names two fields");
         assert!(

@@ -32,7 +32,8 @@ impl Event {
             | Event::ApplicationMade { donor: person, .. }
             | Event::QuotaFunded { donor: person, .. } => *person = present(*person),
             Event::RelationProposed { donor, beneficiary, .. } => {
-                (*donor, *beneficiary) = (present(*donor), present(*beneficiary));
+                *donor = present(*donor);
+                *beneficiary = present(*beneficiary);
             }
             _ => {}
         }

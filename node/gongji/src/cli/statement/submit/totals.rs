@@ -50,7 +50,8 @@ fn totals(marked: &MarkedLines, sums: &[Sums]) -> Vec<(Mark, Direction, Option<P
     for (mark, direction) in
         Mark::ALL.into_iter().flat_map(|mark| Direction::ALL.map(|direction| (mark, direction)))
     {
-        let (mut provinces, mut all) = (BTreeMap::<Province, Sums>::new(), Sums::default());
+        let mut provinces = BTreeMap::<Province, Sums>::new();
+        let mut all = Sums::default();
         for (line, sums) in marked.lines.iter().zip(sums) {
             if (line.mark, Owner::from(marked.province).direction(line.payer, line.payee))
                 == (mark, direction)

@@ -67,7 +67,8 @@ impl Seed {
 
     pub(super) fn read(line: &Value) -> Option<Seed> {
         let seed = Uuid::try_parse(line["seed"].as_str()?).ok()?;
-        let (ledger, index) = (line["ledger"].as_str()?.to_owned(), line["index"].as_u64()?);
+        let ledger = line["ledger"].as_str()?.to_owned();
+        let index = line["index"].as_u64()?;
         Some(Seed { ledger, seed, index })
     }
 
