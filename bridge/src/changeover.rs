@@ -1,13 +1,13 @@
 //! Takes the accounts over from the ledger, and gives them back. Each command may be killed, and run again.
 
 use crate::database::{Connection, Parameter};
-use crate::failure::{Exit, Failure, Result};
-use crate::follow::{Bridge, fits};
-use crate::ledger::{Sight, failure};
+use crate::error::{BridgeError, Exit, Result};
+use crate::follow::{Bridge, check_cursor};
+use crate::ledger::{LedgerStatus, ledger_error};
 use crate::monitor::Progress;
 use crate::outbox::DEBIT_WINDOW;
 use crate::plan::{Phase, fen};
-use crate::store::{self, Cursor, Work};
+use crate::store::{self, Batch, Cursor};
 use client::v1::RelationState;
 use client::{Keeper, Outcome, Reason, Side};
 use futures::{StreamExt, TryStreamExt, stream};
@@ -16,22 +16,22 @@ use std::time::Duration;
 use tokio::time::{sleep, timeout};
 
 /// The beat of a command. It is shorter than that of the service, because somebody waits.
-const BEAT: Duration = Duration::from_millis(100);
+const TICK_INTERVAL: Duration = Duration::from_millis(100);
 /// The interval of signs of life to the database while the ledger works.
-const KEEP_ALIVE: Duration = Duration::from_millis(500);
+const KEEP_ALIVE_INTERVAL: Duration = Duration::from_millis(500);
 /// The persons whose relations are ended at the same time.
-const RELEASES_AT_ONCE: usize = 64;
+const MAX_CONCURRENT_RELEASES: usize = 64;
 /// A page of the persons of whom the ledger holds money.
-const HOLDERS: &str =
+const HOLDERS_QUERY: &str =
     "SELECT person FROM gongji_accounts WHERE person > ? AND amount > 0 ORDER BY person LIMIT 1000";
 
 /// The index from which a take-over books the ledger's payments.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Beginning {
+pub enum StartingPoint {
     /// The moment at which the accounts went outside.
     Changeover,
     /// The book has everything up to this index.
-    Behind(u64),
+    After(u64),
     /// The index of the list, although the tables are in use.
     Again,
 }
@@ -41,33 +41,33 @@ fn yuan(fen: i64) -> String {
 }
 
 /// Waits until the accounts have a keeper, if they are to get it.
-async fn wait_for_keeper(bridge: &Bridge, outside: bool) -> Result<Sight> {
+async fn wait_for_keeper(bridge: &Bridge, outside: bool) -> Result<LedgerStatus> {
     let wanted = if outside { "outside" } else { "inside" };
-    let mut told = false;
+    let mut has_logged = false;
     loop {
-        let sight = bridge.ledger.look().await?;
-        if sight.is_outside() == outside {
-            return Ok(sight);
+        let status = bridge.ledger.status().await?;
+        if status.is_outside() == outside {
+            return Ok(status);
         }
-        let Some(until) = sight.until() else {
+        let Some(until) = status.until() else {
             let problem =
                 format!("the accounts of province {} are not {wanted} the ledger", bridge.ledger.province);
             let next = format!("send set_account_keeping with outside = {outside}, as docs/bridge.md shows");
-            return Err(Failure::new(Exit::WrongState, problem).next(next));
+            return Err(BridgeError::new(Exit::WrongState, problem).next(next));
         };
-        let left = until.duration_since(sight.time).unwrap_or_default();
-        if !std::mem::replace(&mut told, true) {
-            tracing::info!("the accounts will be {wanted} in {} s; waiting", left.as_secs() + 1);
+        let remaining = until.duration_since(status.time).unwrap_or_default();
+        if !std::mem::replace(&mut has_logged, true) {
+            tracing::info!("the accounts will be {wanted} in {} s; waiting", remaining.as_secs() + 1);
         }
-        sleep(left.clamp(BEAT, 100 * BEAT)).await;
+        sleep(remaining.clamp(TICK_INTERVAL, 100 * TICK_INTERVAL)).await;
     }
 }
 
 /// Waits for the ledger, without losing a transaction for being idle.
-async fn keeping_alive<T>(database: &mut Connection, work: impl Future<Output = Result<T>>) -> Result<T> {
+async fn with_keep_alive<T>(database: &mut Connection, work: impl Future<Output = Result<T>>) -> Result<T> {
     let mut work = pin!(work);
     loop {
-        match timeout(KEEP_ALIVE, &mut work).await {
+        match timeout(KEEP_ALIVE_INTERVAL, &mut work).await {
             Ok(done) => return done,
             Err(_) => database.script("SELECT 1").await?,
         }
@@ -75,51 +75,52 @@ async fn keeping_alive<T>(database: &mut Connection, work: impl Future<Output = 
 }
 
 /// Fails if the book has refused calls.
-fn all_done(refused: i64) -> Result<()> {
+fn check_none_refused(refused: i64) -> Result<()> {
     if refused == 0 {
         return Ok(());
     }
-    let problem = Failure::new(Exit::Differs, format!("the book has refused calls for {refused} accounts"));
+    let problem =
+        BridgeError::new(Exit::Differs, format!("the book has refused calls for {refused} accounts"));
     Err(problem.next("SELECT * FROM gongji_waiting; docs/bridge.md says what to do, under \"Refused calls\""))
 }
 
 /// The number of accounts of which the ledger holds money, and its sum.
-async fn held(bridge: &Bridge) -> Result<(i64, String)> {
+async fn held_total(bridge: &Bridge) -> Result<(i64, String)> {
     let sql = "SELECT COUNT(*), CONCAT(COALESCE(SUM(amount), 0)) FROM gongji_accounts WHERE amount > 0";
     let row = bridge.database().await?.row(sql, &[]).await?;
     Ok((row.number(0)?, yuan(row.number(1)?)))
 }
 
 /// Follows the feed until everything up to an index is booked and debited.
-async fn settle(bridge: &Bridge, index: i64, also: impl Fn(&Progress) -> bool) -> Result<Progress> {
+async fn catch_up(bridge: &Bridge, index: i64, condition: impl Fn(&Progress) -> bool) -> Result<Progress> {
     let is_done = |progress: &Progress| {
         let is_debited = progress.oldest_debit.is_none_or(|oldest| oldest > index);
-        progress.next_index > index && is_debited && progress.has_tried_all && also(progress)
+        progress.next_index > index && is_debited && progress.has_tried_all && condition(progress)
     };
-    bridge.follow(BEAT, is_done).await
+    bridge.follow(TICK_INTERVAL, is_done).await
 }
 
 /// Freezes the quotas in force in the book, and debits what is available in the ledger.
-pub async fn take_over(bridge: &Bridge, beginning: Beginning) -> Result<String> {
+pub async fn take_over(bridge: &Bridge, start: StartingPoint) -> Result<String> {
     Cursor::read(&mut bridge.database().await?, &bridge.ledger.province).await?;
-    let sight = wait_for_keeper(bridge, true).await?;
+    let status = wait_for_keeper(bridge, true).await?;
     let mut database = bridge.database().await?;
     let mut cursor = Cursor::lock(&mut database, &bridge.ledger.province).await?;
-    if beginning == Beginning::Again || matches!(cursor.phase, Phase::New | Phase::HandedBack) {
-        cursor = list(bridge, &mut database, &sight, beginning).await?;
+    if start == StartingPoint::Again || matches!(cursor.phase, Phase::New | Phase::HandedBack) {
+        cursor = import_accounts(bridge, &mut database, &status, start).await?;
     } else if cursor.phase == Phase::Leaving {
         cursor.phase = Phase::Following;
     } else if cursor.phase == Phase::Inside {
         let problem =
-            Failure::new(Exit::WrongState, "the accounts were inside for a while, without a hand-back");
+            BridgeError::new(Exit::WrongState, "the accounts were inside for a while, without a hand-back");
         return Err(problem.next("see \"Recover\" in docs/bridge.md, then gongji-bridge take-over --again"));
     }
-    cursor.fits(&sight.cluster)?;
+    cursor.check_usable(&status.cluster)?;
     cursor.commit(&mut database).await?;
     drop(database);
     tracing::info!(index = cursor.taken_index, "the accounts are listed; freezing and debiting");
-    all_done(settle(bridge, cursor.taken_index, |_| true).await?.refused)?;
-    let (accounts, sum) = held(bridge).await?;
+    check_none_refused(catch_up(bridge, cursor.taken_index, |_| true).await?.refused)?;
+    let (accounts, sum) = held_total(bridge).await?;
     Ok(format!(
         "taken over at index {}: {sum} yuan of {accounts} accounts are frozen for the ledger",
         cursor.taken_index
@@ -127,19 +128,22 @@ pub async fn take_over(bridge: &Bridge, beginning: Beginning) -> Result<String> 
 }
 
 /// Writes the ledger's accounts into the tables, with the freezes as waiting calls. It locks nothing of the book.
-async fn list(
+async fn import_accounts(
     bridge: &Bridge,
     database: &mut Connection,
-    sight: &Sight,
-    beginning: Beginning,
+    status: &LedgerStatus,
+    start: StartingPoint,
 ) -> Result<Cursor> {
     let ledger = &bridge.ledger;
-    let opened =
-        async { ledger.client.accounts(Keeper::Province(ledger.province.clone())).await.map_err(failure) };
-    let mut accounts = keeping_alive(database, opened).await?;
+    let opened = async {
+        ledger.client.accounts(Keeper::Province(ledger.province.clone())).await.map_err(ledger_error)
+    };
+    let mut accounts = with_keep_alive(database, opened).await?;
     let last = accounts.index();
     let index = accounts.index().cast_signed();
-    while let Some(rows) = keeping_alive(database, async { accounts.next().await.map_err(failure) }).await? {
+    while let Some(rows) =
+        with_keep_alive(database, async { accounts.next().await.map_err(ledger_error) }).await?
+    {
         let mut with_money = Vec::new();
         for row in &rows {
             let available = fen(&row.available)?;
@@ -149,14 +153,14 @@ async fn list(
             }
         }
         let persons: Vec<&str> = with_money.iter().map(|(person, ..)| *person).collect();
-        let mut work = Work::load(database, &[], &persons).await?;
+        let mut work = Batch::load(database, &[], &persons).await?;
         for (person, available, in_force) in with_money {
             work.plan.account(person).listed(index, available, in_force);
         }
         work.save(database).await?;
         database.script("SELECT 1").await?;
     }
-    if beginning == Beginning::Again {
+    if start == StartingPoint::Again {
         // Money that the ledger no longer holds stays frozen, and so do the freezes of open applications.
         let sql = "UPDATE gongji_accounts SET amount = 0, not_frozen = 0, pending = 0, debit_index = 0 \
              WHERE listed_index <> ? AND amount + pending + debit_index > 0";
@@ -165,23 +169,25 @@ async fn list(
             .script("UPDATE gongji_applications SET state = 'lost' WHERE state IN ('frozen', 'declining')")
             .await?;
     }
-    let next = match beginning {
-        Beginning::Changeover => keeping_alive(database, ledger.index_at(sight.since(), last)).await?,
-        Beginning::Behind(booked) if booked <= last => booked + 1,
-        Beginning::Behind(_) => {
-            return Err(Failure::new(Exit::Usage, format!("--booked-until: the ledger ends at {last}")));
+    let next = match start {
+        StartingPoint::Changeover => with_keep_alive(database, ledger.index_at(status.since(), last)).await?,
+        StartingPoint::After(booked) if booked <= last => booked + 1,
+        StartingPoint::After(_) => {
+            return Err(BridgeError::new(Exit::Usage, format!("--booked-until: the ledger ends at {last}")));
         }
-        Beginning::Again => last + 1,
+        StartingPoint::Again => last + 1,
     };
     let sql = "SELECT log_index FROM gongji_events WHERE log_index >= ? LIMIT 1";
     if !database.query(sql, &[Parameter::Number(next.cast_signed())]).await?.is_empty() {
-        let problem =
-            Failure::new(Exit::WrongState, format!("gongji_events has events from index {next} on already"));
+        let problem = BridgeError::new(
+            Exit::WrongState,
+            format!("gongji_events has events from index {next} on already"),
+        );
         return Err(problem
             .next("if the ledger has lost them, move these rows out of gongji_events and gongji_postings"));
     }
     Ok(Cursor {
-        cluster: sight.cluster.clone(),
+        cluster: status.cluster.clone(),
         phase: Phase::Following,
         taken_index: index,
         next_index: next.cast_signed(),
@@ -195,15 +201,15 @@ pub async fn hand_back(bridge: &Bridge) -> Result<String> {
     if Cursor::read(&mut bridge.database().await?, province).await?.phase == Phase::HandedBack {
         return Ok(done);
     }
-    let mut sight = wait_for_keeper(bridge, false).await?;
-    while sight.time <= sight.since() + DEBIT_WINDOW {
-        sleep(5 * BEAT).await;
-        sight = wait_for_keeper(bridge, false).await?;
+    let mut status = wait_for_keeper(bridge, false).await?;
+    while status.time <= status.since() + DEBIT_WINDOW {
+        sleep(5 * TICK_INTERVAL).await;
+        status = wait_for_keeper(bridge, false).await?;
     }
     let is_done = |progress: &Progress| {
-        progress.next_index > sight.index && progress.applications == 0 && progress.has_tried_all
+        progress.next_index > status.index && progress.applications == 0 && progress.has_tried_all
     };
-    bridge.follow(BEAT, is_done).await?;
+    bridge.follow(TICK_INTERVAL, is_done).await?;
     let mut database = bridge.database().await?;
     let mut after = String::new();
     loop {
@@ -211,9 +217,9 @@ pub async fn hand_back(bridge: &Bridge) -> Result<String> {
         if cursor.phase == Phase::PartlyBooked {
             return Err(store::partly_booked());
         }
-        let persons = store::persons(&mut database, HOLDERS, &after).await?;
+        let persons = store::persons(&mut database, HOLDERS_QUERY, &after).await?;
         let mut work =
-            Work::load(&mut database, &[], &Vec::from_iter(persons.iter().map(String::as_str))).await?;
+            Batch::load(&mut database, &[], &Vec::from_iter(persons.iter().map(String::as_str))).await?;
         for account in work.plan.accounts.values_mut() {
             account.spend(account.amount, &format!("gongji:H:{}", cursor.as_of()));
             account.debit_index = 0;
@@ -226,7 +232,7 @@ pub async fn hand_back(bridge: &Bridge) -> Result<String> {
         cursor.commit(&mut database).await?;
         match persons.last() {
             Some(last) => after.clone_from(last),
-            None => return all_done(refused).map(|()| done),
+            None => return check_none_refused(refused).map(|()| done),
         }
     }
 }
@@ -236,38 +242,38 @@ pub async fn leave(bridge: &Bridge) -> Result<String> {
     let ledger = &bridge.ledger;
     let mut database = bridge.database().await?;
     let mut cursor = Cursor::lock(&mut database, &ledger.province).await?;
-    let sight = keeping_alive(&mut database, ledger.look()).await?;
-    fits(&cursor, &sight)?;
-    if !sight.is_outside() || cursor.phase == Phase::Inside {
-        return Err(
-            Failure::new(Exit::WrongState, "the ledger keeps the accounts").next("gongji-bridge hand-back")
-        );
+    let status = with_keep_alive(&mut database, ledger.status()).await?;
+    check_cursor(&cursor, &status)?;
+    if !status.is_outside() || cursor.phase == Phase::Inside {
+        return Err(BridgeError::new(Exit::WrongState, "the ledger keeps the accounts")
+            .next("gongji-bridge hand-back"));
     }
     cursor.phase = Phase::Leaving;
     cursor.commit(&mut database).await?;
-    settle(bridge, sight.index, |progress| progress.applications == 0).await?;
+    catch_up(bridge, status.index, |progress| progress.applications == 0).await?;
 
     let mut database = bridge.database().await?;
     let mut after = String::new();
     let mut released = 0;
     loop {
-        let persons = store::persons(&mut database, HOLDERS, &after).await?;
+        let persons = store::persons(&mut database, HOLDERS_QUERY, &after).await?;
         let Some(last) = persons.last() else { break };
         after.clone_from(last);
-        let each =
-            stream::iter(&persons).map(|person| release(bridge, person)).buffer_unordered(RELEASES_AT_ONCE);
+        let releases = stream::iter(&persons)
+            .map(|person| release(bridge, person))
+            .buffer_unordered(MAX_CONCURRENT_RELEASES);
         released +=
-            keeping_alive(&mut database, each.try_collect::<Vec<usize>>()).await?.iter().sum::<usize>();
+            with_keep_alive(&mut database, releases.try_collect::<Vec<usize>>()).await?.iter().sum::<usize>();
     }
-    all_done(settle(bridge, ledger.look().await?.index, |_| true).await?.refused)?;
-    match held(bridge).await? {
+    check_none_refused(catch_up(bridge, ledger.status().await?.index, |_| true).await?.refused)?;
+    match held_total(bridge).await? {
         (0, _) => Ok(format!("left: {released} relations have ended, and nothing is frozen for the ledger")),
         (accounts, sum) => {
             let problem = format!(
                 "{released} relations have ended, but the ledger still holds {sum} yuan of {accounts} accounts"
             );
             let next = "keep the bridge running until open holds and delayed returns have ended, then run this again";
-            Err(Failure::new(Exit::Differs, problem).next(next))
+            Err(BridgeError::new(Exit::Differs, problem).next(next))
         }
     }
 }
@@ -276,18 +282,18 @@ pub async fn leave(bridge: &Bridge) -> Result<String> {
 async fn release(bridge: &Bridge, donor: &str) -> Result<usize> {
     let client = &bridge.ledger.client;
     let mut released = 0;
-    let relations = client.relations(donor, Side::Donor).all().await.map_err(failure)?;
+    let relations = client.relations(donor, Side::Donor).all().await.map_err(ledger_error)?;
     for relation in
         relations.iter().filter(|one| one.state() == RelationState::Active && one.direct.is_none())
     {
-        match client.release_relation(&relation.relation).send().await.map_err(failure)? {
+        match client.release_relation(&relation.relation).send().await.map_err(ledger_error)? {
             Outcome::Done(_) => released += 1,
             Outcome::Refused(refused) if refused.reason == Reason::RelationNotActive => {}
             // Its money stays in the tables, so the command says that it has not finished.
             other => tracing::warn!(
                 relation = relation.relation,
                 "not ended: {:?}",
-                other.done().err().map(|why| Failure::new(Exit::Differs, why.to_string()).what)
+                other.done().err().map(|why| BridgeError::new(Exit::Differs, why.to_string()).what)
             ),
         }
     }

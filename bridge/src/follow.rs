@@ -4,13 +4,13 @@
 //! errands of a bridge that has died, and calls that the book has refused.
 
 use crate::database::{Connection, Parameter};
-use crate::failure::{Exit, Failure, Result};
-use crate::ledger::{self, Ledger, Sight, time_of};
+use crate::error::{BridgeError, Exit, Result};
+use crate::ledger::{self, Ledger, LedgerStatus, time_of};
 use crate::monitor::{Monitor, Progress};
-use crate::outbox::{ERRANDS_MAX, Errand, Outbox};
-use crate::plan::{self, Context, Stage, taking};
+use crate::outbox::{LedgerRequest, MAX_PENDING_REQUESTS, Outbox};
+use crate::plan::{self, Context, Stage, take_over_reference};
 use crate::settings::Settings;
-use crate::store::{self, Cursor, Work};
+use crate::store::{self, Batch, Cursor};
 use client::v1::{DeclineReason, FeedEvent};
 use client::{Client, FeedPage};
 use std::sync::Arc;
@@ -21,11 +21,11 @@ use tokio::time::{sleep, timeout};
 
 /// The events of one transaction, unless one log entry has more, and the accounts whose waiting calls it tries. The book's
 /// rows stay locked until its end.
-const EVENTS_MAX: usize = 1_000;
+const MAX_BATCH_EVENTS: usize = 1_000;
 /// The pages that wait for the database.
-const PAGES_MAX: usize = 16;
+const MAX_QUEUED_PAGES: usize = 16;
 /// The beats between two rounds over all waiting calls.
-const RETRY_BEATS: u32 = 5;
+const RETRY_TICKS: u32 = 5;
 /// The shortest and the longest pause after a failure.
 const PAUSES: (Duration, Duration) = (Duration::from_millis(20), Duration::from_secs(1));
 
@@ -49,32 +49,32 @@ impl Bridge {
     }
 
     /// Follows the feed until `is_done` says so. Fails only if the operator must act.
-    pub async fn follow(&self, beat: Duration, is_done: impl Fn(&Progress) -> bool) -> Result<Progress> {
+    pub async fn follow(&self, tick: Duration, is_done: impl Fn(&Progress) -> bool) -> Result<Progress> {
         let mut probe = JoinSet::new();
-        probe.spawn(watch_ledger(self.ledger.clone(), self.monitor.clone(), beat));
+        probe.spawn(poll_ledger(self.ledger.clone(), self.monitor.clone(), tick));
         let mut follower = Follower {
             bridge: self,
-            beat,
+            tick,
             outbox: Outbox::new(&self.ledger, &self.monitor),
             progress: Progress::default(),
             retry_after: Some(String::new()),
             retried_at: Instant::now(),
             failures: 0,
-            most: EVENTS_MAX,
-            tried: EVENTS_MAX,
+            batch_size: MAX_BATCH_EVENTS,
+            last_batch_size: MAX_BATCH_EVENTS,
         };
         loop {
             match follower.session(&is_done).await {
                 Ok(()) => return Ok(follower.progress),
-                Err(failure) if failure.exit == Exit::Unreachable => {
-                    self.monitor.trouble("ledger", &failure.what)
+                Err(error) if error.exit == Exit::Unreachable => {
+                    self.monitor.record_error("ledger", &error.what)
                 }
-                Err(failure) if failure.may_pass() => {
-                    follower.most = follower.tried.clamp(1, follower.most).div_ceil(2);
-                    self.monitor.news.lock().database_up = false;
-                    self.monitor.trouble("database", &failure.what);
+                Err(error) if error.is_transient() => {
+                    follower.batch_size = follower.last_batch_size.clamp(1, follower.batch_size).div_ceil(2);
+                    self.monitor.state.lock().database_up = false;
+                    self.monitor.record_error("database", &error.what);
                 }
-                Err(failure) => return Err(failure),
+                Err(error) => return Err(error),
             }
             sleep((PAUSES.0 * (1 << follower.failures.min(8))).min(PAUSES.1)).await;
             follower.failures = follower.failures.saturating_add(1);
@@ -83,21 +83,21 @@ impl Bridge {
 }
 
 /// Looks at the ledger once a beat.
-async fn watch_ledger(ledger: Ledger, monitor: Arc<Monitor>, beat: Duration) {
+async fn poll_ledger(ledger: Ledger, monitor: Arc<Monitor>, tick: Duration) {
     loop {
-        match ledger.look().await {
-            Ok(sight) => {
-                monitor.recovered("ledger");
-                let mut news = monitor.news.lock();
-                if news.target.is_none_or(|(index, _)| index < news.progress.next_index) {
-                    news.target = Some((sight.index, sight.at));
+        match ledger.status().await {
+            Ok(status) => {
+                monitor.record_recovery("ledger");
+                let mut state = monitor.state.lock();
+                if state.target.is_none_or(|(index, _)| index < state.progress.next_index) {
+                    state.target = Some((status.index, status.at));
                 }
-                news.sight = Some(sight);
+                state.ledger_status = Some(status);
             }
-            Err(failure) if failure.may_pass() => monitor.trouble("ledger", &failure.what),
-            Err(failure) => monitor.news.lock().fatal = Some(failure),
+            Err(error) if error.is_transient() => monitor.record_error("ledger", &error.what),
+            Err(error) => monitor.state.lock().fatal = Some(error),
         }
-        sleep(beat).await;
+        sleep(tick).await;
     }
 }
 
@@ -113,12 +113,12 @@ struct Inbox {
 
 impl Inbox {
     fn open(client: &Client, from: i64) -> Inbox {
-        let (sender, pages) = mpsc::channel(PAGES_MAX);
+        let (sender, pages) = mpsc::channel(MAX_QUEUED_PAGES);
         let mut feed = client.feed(Some(from.cast_unsigned()));
         let mut reader = JoinSet::new();
         reader.spawn(async move {
             loop {
-                let page = feed.next().await.map_err(ledger::failure);
+                let page = feed.next().await.map_err(ledger::ledger_error);
                 let has_failed = page.is_err();
                 if sender.send(page).await.is_err() || has_failed {
                     return;
@@ -130,7 +130,7 @@ impl Inbox {
 
     /// Takes the pages that have arrived. Without events, it waits for some until a deadline.
     async fn fill(&mut self, deadline: Instant) -> Result<()> {
-        while self.events.len() < EVENTS_MAX {
+        while self.events.len() < MAX_BATCH_EVENTS {
             let page = match self.pages.try_recv() {
                 Ok(page) => Some(page),
                 Err(_) if !self.events.is_empty() => None,
@@ -150,9 +150,9 @@ impl Inbox {
     }
 
     /// Takes the events of whole entries from the cursor on. Returns them, and the index behind them.
-    fn take(&mut self, cursor: i64, most: usize) -> (Vec<FeedEvent>, i64) {
+    fn take(&mut self, cursor: i64, batch_size: usize) -> (Vec<FeedEvent>, i64) {
         self.events.retain(|event| event.index.cast_signed() >= cursor);
-        let last = self.events.get(most - 1).map_or(u64::MAX, |event| event.index);
+        let last = self.events.get(batch_size - 1).map_or(u64::MAX, |event| event.index);
         let rest = self.events.split_off(self.events.partition_point(|event| event.index <= last));
         self.from = rest.first().map_or(self.next, |event| event.index.cast_signed()).max(cursor);
         (std::mem::replace(&mut self.events, rest), self.from)
@@ -161,7 +161,7 @@ impl Inbox {
 
 struct Follower<'a> {
     bridge: &'a Bridge,
-    beat: Duration,
+    tick: Duration,
     outbox: Outbox,
     progress: Progress,
     /// The last person of the round over the waiting calls. None between two rounds.
@@ -171,9 +171,9 @@ struct Follower<'a> {
     failures: u32,
     /// The size of the next transaction. A failure halves it, which gets past deadlocks and time limits. Quick work
     /// doubles it.
-    most: usize,
+    batch_size: usize,
     /// The size of the last transaction.
-    tried: usize,
+    last_batch_size: usize,
 }
 
 impl Follower<'_> {
@@ -182,32 +182,33 @@ impl Follower<'_> {
         let Bridge { ledger, monitor, .. } = self.bridge;
         let mut database = self.bridge.database().await?;
         let cursor = Cursor::read(&mut database, &ledger.province).await?;
-        monitor.news.lock().database_up |= self.failures == 0;
-        let sight = ledger.look().await.inspect_err(|_| monitor.news.lock().database_up = true)?;
-        fits(&cursor, &sight)?;
-        monitor.news.lock().sight = Some(sight.clone());
+        monitor.state.lock().database_up |= self.failures == 0;
+        let status = ledger.status().await.inspect_err(|_| monitor.state.lock().database_up = true)?;
+        check_cursor(&cursor, &status)?;
+        monitor.state.lock().ledger_status = Some(status.clone());
         let mut inbox = Inbox::open(&ledger.client, cursor.next_index);
         // After a failure, an empty transaction before the feed's first page would pass for a recovery.
-        inbox.fill(Instant::now() + self.beat * u32::from(self.failures > 0)).await?;
-        let mut next_beat = Instant::now();
+        inbox.fill(Instant::now() + self.tick * u32::from(self.failures > 0)).await?;
+        let mut next_tick = Instant::now();
         loop {
-            inbox.fill(next_beat).await?;
-            let mut sight = {
-                let news = monitor.news.lock();
-                news.fatal
+            inbox.fill(next_tick).await?;
+            let mut status = {
+                let state = monitor.state.lock();
+                state
+                    .fatal
                     .clone()
-                    .map_or_else(|| Ok(news.sight.clone().unwrap_or_else(|| sight.clone())), Err)?
+                    .map_or_else(|| Ok(state.ledger_status.clone().unwrap_or_else(|| status.clone())), Err)?
             };
             if inbox.next > inbox.from {
                 // The feed may have moved to a node of another cluster since the last look.
-                sight.cluster = ledger.identify().await?.0;
+                status.cluster = ledger.identify().await?.0;
             }
-            let is_beat = Instant::now() >= next_beat;
-            self.transact(&mut database, &mut inbox, &sight, is_beat).await?;
+            let is_tick = Instant::now() >= next_tick;
+            self.transact(&mut database, &mut inbox, &status, is_tick).await?;
             self.failures = 0;
-            monitor.recovered("database");
-            if is_beat {
-                next_beat = Instant::now() + self.beat;
+            monitor.record_recovery("database");
+            if is_tick {
+                next_tick = Instant::now() + self.tick;
                 if is_done(&self.progress) {
                     return Ok(());
                 }
@@ -219,105 +220,109 @@ impl Follower<'_> {
         &mut self,
         database: &mut Connection,
         inbox: &mut Inbox,
-        sight: &Sight,
-        is_beat: bool,
+        status: &LedgerStatus,
+        is_tick: bool,
     ) -> Result<()> {
         let Bridge { ledger, monitor, .. } = self.bridge;
-        let begun = Instant::now();
+        let started = Instant::now();
         let mut cursor = Cursor::lock(database, &ledger.province).await?;
-        cursor.fits(&sight.cluster)?;
+        cursor.check_usable(&status.cluster)?;
         if cursor.next_index < inbox.from {
-            return Err(Failure::new(Exit::InputOutput, "database: the cursor has gone back"));
+            return Err(BridgeError::new(Exit::InputOutput, "database: the cursor has gone back"));
         }
         // Another bridge may have booked some of the events.
-        let (events, next) = inbox.take(cursor.next_index, self.most);
+        let (events, next) = inbox.take(cursor.next_index, self.batch_size);
         self.outbox.collect();
         let emptied: Vec<(String, i64)> =
             self.outbox.emptied.iter().filter(|(_, at)| *at < next).cloned().collect();
-        let retried = if is_beat { self.next_retries(database).await? } else { None };
+        let retried = if is_tick { self.next_retries(database).await? } else { None };
 
         let mut persons: Vec<&str> =
             events.iter().flat_map(|event| plan::owners(event, &ledger.province)).collect();
         persons.extend(
             emptied.iter().map(|(person, _)| person).chain(retried.iter().flatten()).map(String::as_str),
         );
-        self.tried = events.len().max(retried.as_ref().map_or(0, Vec::len));
+        self.last_batch_size = events.len().max(retried.as_ref().map_or(0, Vec::len));
         let has_worked = !persons.is_empty();
-        let ended: Vec<&str> = events.iter().filter_map(plan::ended).collect();
-        let mut work = Work::load(database, &ended, &persons).await?;
+        let ended: Vec<&str> = events.iter().filter_map(plan::ended_application).collect();
+        let mut work = Batch::load(database, &ended, &persons).await?;
         let province = ledger.province.as_str();
         let taken_index = cursor.taken_index;
         let phase = cursor.phase;
-        let mut context = Context { province, taken_index, phase, now: sight.now() };
+        let mut context = Context { province, taken_index, phase, now: status.now() };
         for event in &events {
             work.plan.read(event, &mut context)?;
         }
         for (person, index) in &emptied {
             let account = work.plan.account(person);
             if (1..*index).contains(&account.debit_index) {
-                account.emptied(&taking(*index));
+                account.emptied(&take_over_reference(*index));
             }
         }
         store::record(database, &events).await?;
         work.call_book(database).await?;
         work.save(database).await?;
-        let open = if is_beat { Some(self.read_errands(database).await?) } else { None };
+        let open = if is_tick { Some(self.read_pending_requests(database).await?) } else { None };
         cursor.next_index = next;
         cursor.phase = context.phase;
         cursor.commit(database).await?;
 
         // Only now may the ledger hear of a freeze.
-        self.outbox.send(errands(&work), sight);
+        self.outbox.send(new_requests(&work), status);
         if let Some(open) = open {
-            self.outbox.keep_only(&open);
-            self.outbox.send(open, sight);
+            self.outbox.retain_answered(&open);
+            self.outbox.send(open, status);
         }
         self.outbox.emptied.retain(|(_, at)| *at >= next);
         if let Some(retried) = retried {
-            self.retry_after = retried.get(self.most - 1).cloned();
+            self.retry_after = retried.get(self.batch_size - 1).cloned();
             self.retried_at = Instant::now();
             self.progress.has_tried_all |= self.retry_after.is_none();
         }
-        if has_worked && begun.elapsed() < self.bridge.settings.database.timeout() / 4 {
-            self.most = (2 * self.most).min(EVENTS_MAX);
+        if has_worked && started.elapsed() < self.bridge.settings.database.timeout() / 4 {
+            self.batch_size = (2 * self.batch_size).min(MAX_BATCH_EVENTS);
         }
         self.progress.next_index = next;
-        report(monitor, &work, events.len(), begun);
-        let mut news = monitor.news.lock();
-        news.database_up = true;
-        news.progress = self.progress.clone();
+        report(monitor, &work, events.len(), started);
+        let mut state = monitor.state.lock();
+        state.database_up = true;
+        state.progress = self.progress.clone();
         let has_more = !inbox.events.is_empty() || !inbox.pages.is_empty();
-        news.booked_until = events.last().filter(|_| has_more).map(|event| time_of(event.at));
+        state.booked_until = events.last().filter(|_| has_more).map(|event| time_of(event.at));
         Ok(())
     }
 
     /// The next persons with waiting calls, unless the next round is not due.
     async fn next_retries(&mut self, database: &mut Connection) -> Result<Option<Vec<String>>> {
-        let is_due = self.retried_at.elapsed() >= RETRY_BEATS * self.beat;
+        let is_due = self.retried_at.elapsed() >= RETRY_TICKS * self.tick;
         let Some(after) = self.retry_after.as_deref().or(is_due.then_some("")) else { return Ok(None) };
         let sql = format!(
             "SELECT person FROM gongji_waiting WHERE person > ? AND place = 0 ORDER BY person LIMIT {}",
-            self.most
+            self.batch_size
         );
         store::persons(database, &sql, after).await.map(Some)
     }
 
     /// Reads the oldest errands, and notes how much waits.
-    async fn read_errands(&mut self, database: &mut Connection) -> Result<Vec<Errand>> {
-        let most = [Parameter::Number(ERRANDS_MAX as i64)];
+    async fn read_pending_requests(&mut self, database: &mut Connection) -> Result<Vec<LedgerRequest>> {
+        let batch_size = [Parameter::Number(MAX_PENDING_REQUESTS as i64)];
         let sql = "SELECT application, state, reason FROM gongji_applications WHERE state IN ('frozen', 'declining') \
              ORDER BY log_index LIMIT ?";
         let mut open = Vec::new();
-        for row in database.query(sql, &most).await? {
-            open.extend(answer(&row.text(0), Stage::of(&row.text(1))?, store::reason_of(&row.text(2))));
+        for row in database.query(sql, &batch_size).await? {
+            open.extend(request_for_application(
+                &row.text(0),
+                Stage::of(&row.text(1))?,
+                store::reason_of(&row.text(2)),
+            ));
         }
         self.progress.applications = open.len();
         let sql = "SELECT person, debit_index FROM gongji_accounts WHERE debit_index > 0 ORDER BY debit_index LIMIT ?";
-        let debits = database.query(sql, &most).await?;
+        let debits = database.query(sql, &batch_size).await?;
         self.progress.debits = debits.len();
         self.progress.oldest_debit = debits.first().map(|row| row.number(1)).transpose()?;
         for row in debits {
-            open.push(Errand::Debit(row.text(0), row.number(1)?));
+            open.push(LedgerRequest::Debit(row.text(0), row.number(1)?));
         }
         self.progress.refused = store::refused(database).await?;
         Ok(open)
@@ -325,38 +330,48 @@ impl Follower<'_> {
 }
 
 /// Fails unless the feed of this ledger can go on at the cursor. The cursor must have been read first.
-pub fn fits(cursor: &Cursor, sight: &Sight) -> Result<()> {
-    cursor.fits(&sight.cluster)?;
-    if cursor.as_of() > sight.index {
+pub fn check_cursor(cursor: &Cursor, status: &LedgerStatus) -> Result<()> {
+    cursor.check_usable(&status.cluster)?;
+    if cursor.as_of() > status.index {
         let problem =
-            format!("the tables are at index {}, but the ledger ends at {}", cursor.as_of(), sight.index);
-        return Err(Failure::new(Exit::WrongState, problem).next("see \"Recover\" in docs/bridge.md"));
+            format!("the tables are at index {}, but the ledger ends at {}", cursor.as_of(), status.index);
+        return Err(BridgeError::new(Exit::WrongState, problem).next("see \"Recover\" in docs/bridge.md"));
     }
     Ok(())
 }
 
-fn answer(application: &str, stage: Stage, reason: Option<DeclineReason>) -> Option<Errand> {
+fn request_for_application(
+    application: &str,
+    stage: Stage,
+    reason: Option<DeclineReason>,
+) -> Option<LedgerRequest> {
     match stage {
-        Stage::Frozen => Some(Errand::Fund(application.into())),
-        Stage::Declining => Some(Errand::Decline(application.into(), reason.unwrap_or(DeclineReason::Other))),
+        Stage::Frozen => Some(LedgerRequest::Fund(application.into())),
+        Stage::Declining => {
+            Some(LedgerRequest::Decline(application.into(), reason.unwrap_or(DeclineReason::Other)))
+        }
         _ => None,
     }
 }
 
 /// The errands that a transaction has made, applications first and in their order.
-fn errands(work: &Work) -> Vec<Errand> {
+fn new_requests(work: &Batch) -> Vec<LedgerRequest> {
     let mut applications: Vec<_> = work.plan.applications.iter().collect();
     applications.sort_by_key(|(_, application)| application.index);
-    let answers = applications.into_iter().filter_map(|(id, one)| answer(id, one.stage, one.reason));
-    let freed = work.changed().filter(|(_, now, before)| now.debit_index > before.debit_index);
-    answers.chain(freed.map(|(person, now, _)| Errand::Debit(person.clone(), now.debit_index))).collect()
+    let answers = applications
+        .into_iter()
+        .filter_map(|(id, application)| request_for_application(id, application.stage, application.reason));
+    let freed = work.changed().filter(|(_, current, before)| current.debit_index > before.debit_index);
+    answers
+        .chain(freed.map(|(person, current, _)| LedgerRequest::Debit(person.clone(), current.debit_index)))
+        .collect()
 }
 
 /// Counts and logs what a transaction has done.
-fn report(monitor: &Monitor, work: &Work, events: usize, begun: Instant) {
+fn report(monitor: &Monitor, work: &Batch, events: usize, started: Instant) {
     if events > 0 {
         monitor.events.inc_by(events as u64);
-        monitor.transactions.observe(begun.elapsed().as_secs_f64());
+        monitor.transactions.observe(started.elapsed().as_secs_f64());
     }
     for action in &work.done {
         monitor.calls.get_or_create(&[("procedure", action.word())]).inc();
@@ -368,7 +383,8 @@ fn report(monitor: &Monitor, work: &Work, events: usize, begun: Instant) {
     }
     let is_refused =
         |account: &plan::Account| account.calls.first().is_some_and(|call| call.refusal.is_some());
-    let accounts = work.changed().filter(|(_, now, before)| is_refused(now) && !is_refused(before)).count();
+    let accounts =
+        work.changed().filter(|(_, current, before)| is_refused(current) && !is_refused(before)).count();
     if accounts > 0 {
         tracing::warn!(accounts, "the book has refused calls, which now wait: see the table gongji_waiting");
     }

@@ -1,6 +1,6 @@
 //! The connection to the nodes, as the province.
 
-use crate::failure::{Exit, Failure, Result};
+use crate::error::{BridgeError, Exit, Result};
 use crate::settings::Settings;
 use client::trust::{Name, Purpose};
 use client::v1::cluster_client::ClusterClient;
@@ -11,7 +11,7 @@ use tokio::time::timeout;
 use tonic::Code;
 
 /// The time limit of one node's answer.
-const ASK_MAX: Duration = Duration::from_secs(2);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The nodes of the settings.
 #[derive(Clone, Debug)]
@@ -19,12 +19,12 @@ pub struct Ledger {
     pub client: Client,
     /// The province, by its two digits.
     pub province: String,
-    nodes: usize,
+    node_count: usize,
 }
 
 /// The ledger at one moment.
 #[derive(Clone, Debug)]
-pub struct Sight {
+pub struct LedgerStatus {
     pub cluster: String,
     /// Everything that was decided before this moment has at most this index.
     pub index: i64,
@@ -36,7 +36,7 @@ pub struct Sight {
     changes: Vec<(SystemTime, bool)>,
 }
 
-impl Sight {
+impl LedgerStatus {
     /// The time now, by the leader's clock.
     pub fn now(&self) -> SystemTime {
         self.time + self.at.elapsed()
@@ -69,7 +69,7 @@ impl Sight {
 /// Keeps only the versions that change the keeper. Of two with the same date, the later one counts.
 fn changes(versions: &[AccountKeepingVersion]) -> Vec<(SystemTime, bool)> {
     let mut changes: Vec<(SystemTime, bool)> = Vec::new();
-    for same_date in versions.chunk_by(|one, other| one.effective == other.effective) {
+    for same_date in versions.chunk_by(|first, second| first.effective == second.effective) {
         let version = &same_date[same_date.len() - 1];
         if version.outside != changes.last().is_some_and(|(_, outside)| *outside) {
             changes.push((time_of(version.effective), version.outside));
@@ -78,12 +78,12 @@ fn changes(versions: &[AccountKeepingVersion]) -> Vec<(SystemTime, bool)> {
     changes
 }
 
-pub fn time_of(stamp: Option<prost_types::Timestamp>) -> SystemTime {
-    stamp.and_then(|stamp| stamp.try_into().ok()).unwrap_or(SystemTime::UNIX_EPOCH)
+pub fn time_of(timestamp: Option<prost_types::Timestamp>) -> SystemTime {
+    timestamp.and_then(|timestamp| timestamp.try_into().ok()).unwrap_or(SystemTime::UNIX_EPOCH)
 }
 
 /// Explains an error of the SDK.
-pub fn failure(error: Error) -> Failure {
+pub fn ledger_error(error: Error) -> BridgeError {
     let recover =
         "add a node that has the cursor's index to ledger.nodes, or see \"Recover\" in docs/bridge.md";
     let (exit, next) = match &error {
@@ -98,7 +98,7 @@ pub fn failure(error: Error) -> Failure {
         Error::Absent { .. } | Error::Malformed { .. } => (Exit::Usage, "check `province` in the settings"),
         _ => (Exit::Unreachable, ""),
     };
-    Failure::new(exit, format!("ledger: {error}")).next(next)
+    BridgeError::new(exit, format!("ledger: {error}")).next(next)
 }
 
 impl Ledger {
@@ -109,7 +109,7 @@ impl Ledger {
         let caller = Caller::province(&province);
         let client = match &settings.ledger.certs {
             Some(folder) => {
-                let keyring = Keyring::open(folder).map_err(failure)?;
+                let keyring = Keyring::open(folder).map_err(ledger_error)?;
                 let keys = keyring.keys();
                 let pair = keys.pair(&Purpose::Caller(caller.clone()));
                 let problem = match keys.authorities().own(pair) {
@@ -118,39 +118,44 @@ impl Ledger {
                     Ok(_) => Some(format!("none has the name province/{province}")),
                 };
                 if let Some(problem) = problem {
-                    return Err(failure(Error::Certificates { folder: folder.clone(), problem }));
+                    return Err(ledger_error(Error::Certificates { folder: folder.clone(), problem }));
                 }
                 Client::connect_lazy_with(&keyring, nodes)
             }
             None => Client::connect_lazy(nodes),
         };
-        Ok(Ledger { client: client.map_err(failure)?.acting_as(caller), province, nodes: nodes.len() })
+        Ok(Ledger {
+            client: client.map_err(ledger_error)?.acting_as(caller),
+            province,
+            node_count: nodes.len(),
+        })
     }
 
     /// The cluster of the node that the client uses now, and the time by the leader's clock.
     pub async fn identify(&self) -> Result<(String, SystemTime)> {
-        for _ in 0..=self.nodes {
+        for _ in 0..=self.node_count {
             let mut node = ClusterClient::new(self.client.channel());
-            if let Ok(Ok(info)) = timeout(ASK_MAX, node.server_info(ServerInfoRequest {})).await
+            if let Ok(Ok(info)) = timeout(REQUEST_TIMEOUT, node.server_info(ServerInfoRequest {})).await
                 && !info.get_ref().cluster.is_empty()
             {
                 let info = info.into_inner();
                 return Ok((info.cluster, time_of(info.time)));
             }
             // A query moves on to a node that answers, and passes over one that has not joined yet.
-            let asking = self.client.attempting(ASK_MAX).within(3 * ASK_MAX);
-            asking.province(&self.province).await.map_err(failure)?;
+            let client = self.client.attempting(REQUEST_TIMEOUT).within(3 * REQUEST_TIMEOUT);
+            client.province(&self.province).await.map_err(ledger_error)?;
         }
-        Err(Failure::new(Exit::Unreachable, "ledger: no node names its cluster"))
+        Err(BridgeError::new(Exit::Unreachable, "ledger: no node names its cluster"))
     }
 
     /// Asks the ledger how far it is, and who keeps the accounts.
-    pub async fn look(&self) -> Result<Sight> {
+    pub async fn status(&self) -> Result<LedgerStatus> {
         // The time is read first, so the answer has every version that was in force then.
         let (cluster, time) = self.identify().await?;
         let at = Instant::now();
-        let read = self.client.within(3 * ASK_MAX).province(&self.province).await.map_err(failure)?;
-        Ok(Sight {
+        let read =
+            self.client.within(3 * REQUEST_TIMEOUT).province(&self.province).await.map_err(ledger_error)?;
+        Ok(LedgerStatus {
             cluster,
             index: read.index.cast_signed(),
             time,
@@ -187,15 +192,14 @@ impl Ledger {
                 Ok(Some(event)) if time_of(event.at) < time => (low, has_gap) = (event.index + 1, false),
                 Ok(_) => high = middle,
                 Err(Error::Compacted { .. }) => (low, has_gap) = (middle + 1, true),
-                Err(error) => return Err(failure(error)),
+                Err(error) => return Err(ledger_error(error)),
             }
         }
         if has_gap {
             let problem =
                 format!("the nodes no longer have the feed since the changeover: it begins at {low}");
-            return Err(
-                Failure::new(Exit::WrongState, problem).next("gongji-bridge take-over --booked-until INDEX")
-            );
+            return Err(BridgeError::new(Exit::WrongState, problem)
+                .next("gongji-bridge take-over --booked-until INDEX"));
         }
         Ok(low)
     }

@@ -13,7 +13,7 @@
 pub mod arguments;
 pub mod changeover;
 pub mod database;
-pub mod failure;
+pub mod error;
 pub mod follow;
 pub mod inspect;
 pub mod ledger;

@@ -1,9 +1,9 @@
 //! `gongji-bridge`: starts the log, and carries out a command.
 
 use bridge::arguments::{Arguments, Command};
-use bridge::changeover::{self, Beginning};
+use bridge::changeover::{self, StartingPoint};
 use bridge::database::Connection;
-use bridge::failure::{Exit, Failure, Result};
+use bridge::error::{BridgeError, Exit, Result};
 use bridge::follow::Bridge;
 use bridge::settings::{LogFormat, LogSettings, Settings};
 use bridge::{inspect, store};
@@ -19,7 +19,7 @@ use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
 
 /// The interval at which the service reads what waits in the tables. New events never wait for it.
-const BEAT: Duration = Duration::from_secs(1);
+const TICK_INTERVAL: Duration = Duration::from_secs(1);
 
 #[tokio::main(worker_threads = 2)]
 async fn main() -> ExitCode {
@@ -59,7 +59,7 @@ fn say(line: String) {
 
 /// Runs a command until it ends or a signal arrives. The database then rolls back what was not committed.
 async fn until_signal(settings: Settings, command: Command) -> Result<()> {
-    let listen = |kind| signal(kind).map_err(|why| Failure::new(Exit::InputOutput, why));
+    let listen = |kind| signal(kind).map_err(|why| BridgeError::new(Exit::InputOutput, why));
     let mut terminate = listen(SignalKind::terminate())?;
     let mut interrupt = listen(SignalKind::interrupt())?;
     let is_service = matches!(command, Command::Run);
@@ -69,7 +69,9 @@ async fn until_signal(settings: Settings, command: Command) -> Result<()> {
         _ = interrupt.recv() => {}
     }
     if !is_service {
-        return Err(Failure::new(Exit::Interrupted, "interrupted").next("run the command again: it goes on"));
+        return Err(
+            BridgeError::new(Exit::Interrupted, "interrupted").next("run the command again: it goes on")
+        );
     }
     tracing::info!("stopped");
     Ok(())
@@ -85,9 +87,9 @@ async fn carry_out(settings: Settings, command: Command) -> Result<()> {
         Command::Check => inspect::check(settings, say).await?,
         Command::TakeOver { booked_until, again } => {
             let beginning = if again {
-                Beginning::Again
+                StartingPoint::Again
             } else {
-                booked_until.map_or(Beginning::Changeover, Beginning::Behind)
+                booked_until.map_or(StartingPoint::Changeover, StartingPoint::After)
             };
             say(changeover::take_over(&Bridge::new(settings)?, beginning).await?);
         }
@@ -102,7 +104,7 @@ async fn carry_out(settings: Settings, command: Command) -> Result<()> {
 async fn run(bridge: &Bridge) -> Result<()> {
     let address = bridge.settings.monitor.listen;
     let unusable = |why: io::Error| {
-        Failure::new(Exit::InputOutput, format!("cannot listen at {address}: {why}"))
+        BridgeError::new(Exit::InputOutput, format!("cannot listen at {address}: {why}"))
             .next("change monitor.listen")
     };
     let listener = TcpListener::bind(address).await.map_err(unusable)?;
@@ -111,5 +113,5 @@ async fn run(bridge: &Bridge) -> Result<()> {
     _ = sd_notify::notify(&[NotifyState::Ready]);
     tracing::info!(province = bridge.settings.province, version = env!("CARGO_PKG_VERSION"), "started");
     tokio::spawn(bridge.monitor.clone().serve(listener));
-    bridge.follow(BEAT, |_| false).await.map(drop)
+    bridge.follow(TICK_INTERVAL, |_| false).await.map(drop)
 }

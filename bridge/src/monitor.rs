@@ -1,7 +1,7 @@
 //! Metrics and the health check. They name no person, and show no money.
 
-use crate::failure::Failure;
-use crate::ledger::Sight;
+use crate::error::BridgeError;
+use crate::ledger::LedgerStatus;
 use crate::plan::Action;
 use axum::Router;
 use axum::http::StatusCode;
@@ -20,7 +20,7 @@ use std::time::{Duration, Instant, SystemTime};
 use tokio::net::TcpListener;
 
 /// The longest time without an answer of the ledger in which it counts as reached.
-const SIGHT_MAX: Duration = Duration::from_secs(10);
+const MAX_STATUS_AGE: Duration = Duration::from_secs(10);
 /// The interval at which the same trouble is logged again.
 const REPEAT: Duration = Duration::from_secs(60);
 
@@ -45,10 +45,10 @@ pub struct Progress {
 
 /// The last news of the bridge's tasks.
 #[derive(Debug, Default)]
-pub struct News {
-    pub sight: Option<Sight>,
+pub struct BridgeState {
+    pub ledger_status: Option<LedgerStatus>,
     /// An error of the ledger that ends the bridge.
-    pub fatal: Option<Failure>,
+    pub fatal: Option<BridgeError>,
     /// True unless the database has failed since its last good answer.
     pub database_up: bool,
     pub progress: Progress,
@@ -58,34 +58,34 @@ pub struct News {
     pub booked_until: Option<SystemTime>,
 }
 
-impl News {
+impl BridgeState {
     fn ledger_up(&self) -> bool {
-        self.sight.as_ref().is_some_and(|sight| sight.at.elapsed() < SIGHT_MAX)
+        self.ledger_status.as_ref().is_some_and(|ledger_status| ledger_status.at.elapsed() < MAX_STATUS_AGE)
     }
 
     /// The age of the oldest entry that is not booked, as far as it is known.
     fn lag(&self) -> Duration {
         let unreached = self.target.filter(|(index, _)| *index >= self.progress.next_index);
-        let behind = self
-            .sight
+        let backlog_age = self
+            .ledger_status
             .as_ref()
             .zip(self.booked_until)
-            .and_then(|(sight, at)| sight.now().duration_since(at).ok());
-        unreached.map(|(_, seen)| seen.elapsed()).max(behind).unwrap_or_default()
+            .and_then(|(ledger_status, at)| ledger_status.now().duration_since(at).ok());
+        unreached.map(|(_, seen)| seen.elapsed()).max(backlog_age).unwrap_or_default()
     }
 }
 
 /// Everything that the bridge tells about itself.
 #[derive(Debug)]
 pub struct Monitor {
-    pub news: Mutex<News>,
+    pub state: Mutex<BridgeState>,
     pub events: Counter,
     pub calls: Counters,
     pub applications: Counters,
     pub errors: Counters,
     pub transactions: Histogram,
     province: String,
-    lag_max: Duration,
+    max_lag: Duration,
     /// The last trouble of each source, and the time at which it was logged.
     logged: Mutex<Vec<(&'static str, String, Instant)>>,
 }
@@ -99,34 +99,37 @@ fn counters(label: &'static str, values: &[&'static str]) -> Counters {
 }
 
 impl Monitor {
-    pub fn new(province: &str, lag_max: Duration) -> Monitor {
+    pub fn new(province: &str, max_lag: Duration) -> Monitor {
         let actions = [Action::Freeze, Action::Spend, Action::GiveBack, Action::Unfreeze];
         Monitor {
-            news: Mutex::default(),
+            state: Mutex::default(),
             events: Counter::default(),
             calls: counters("procedure", &actions.map(Action::word)),
             applications: counters("end", &["funded", "declined", "lapsed"]),
             errors: counters("source", &["database", "ledger", "outbox"]),
             transactions: Histogram::new(exponential_buckets(0.001, 2.0, 14)),
             province: province.into(),
-            lag_max,
+            max_lag,
             logged: Mutex::default(),
         }
     }
 
     /// Counts an error after which the bridge goes on. The same one is logged once a minute.
-    pub fn trouble(&self, source: &'static str, what: &str) {
+    pub fn record_error(&self, source: &'static str, message: &str) {
         self.errors.get_or_create(&[("source", source)]).inc();
         let mut logged = self.logged.lock();
-        if !logged.iter().any(|(known, text, at)| *known == source && text == what && at.elapsed() < REPEAT) {
+        if !logged
+            .iter()
+            .any(|(known, text, at)| *known == source && text == message && at.elapsed() < REPEAT)
+        {
             logged.retain(|(known, ..)| *known != source);
-            logged.push((source, what.into(), Instant::now()));
-            tracing::warn!(source, "{what}; trying again");
+            logged.push((source, message.into(), Instant::now()));
+            tracing::warn!(source, "{message}; trying again");
         }
     }
 
     /// Logs the end of a source's trouble.
-    pub fn recovered(&self, source: &'static str) {
+    pub fn record_recovery(&self, source: &'static str) {
         let mut logged = self.logged.lock();
         if let Some(place) = logged.iter().position(|(known, ..)| *known == source) {
             logged.remove(place);
@@ -136,13 +139,13 @@ impl Monitor {
 
     /// The reasons why applications are not answered now.
     fn problems(&self) -> Vec<String> {
-        let news = self.news.lock();
-        let is_inside = news.sight.as_ref().is_some_and(|sight| !sight.is_outside());
+        let state = self.state.lock();
+        let is_inside = state.ledger_status.as_ref().is_some_and(|ledger_status| !ledger_status.is_outside());
         let all = [
-            (!news.database_up).then(|| "the database does not work".into()),
-            (!news.ledger_up()).then(|| "the ledger does not answer".into()),
-            (news.lag() > self.lag_max)
-                .then(|| format!("the bridge is {} s behind the ledger", news.lag().as_secs())),
+            (!state.database_up).then(|| "the database does not work".into()),
+            (!state.ledger_up()).then(|| "the ledger does not answer".into()),
+            (state.lag() > self.max_lag)
+                .then(|| format!("the bridge is {} s behind the ledger", state.lag().as_secs())),
             is_inside.then(|| "the ledger keeps the accounts: run gongji-bridge hand-back".into()),
         ];
         all.into_iter().flatten().collect()
@@ -154,14 +157,14 @@ impl Monitor {
         let labels = [("version", env!("CARGO_PKG_VERSION").to_owned()), ("province", self.province.clone())];
         registry.register("build", "The program and its province", Info::new(labels));
         let is_healthy = self.problems().is_empty();
-        let news = self.news.lock();
-        let progress = &news.progress;
+        let state = self.state.lock();
+        let progress = &state.progress;
         let gauges = [
             ("healthy", "1 while the health check passes", f64::from(is_healthy)),
-            ("database_up", "1 while the database works", news.database_up.into()),
-            ("ledger_up", "1 while the ledger answers", news.ledger_up().into()),
+            ("database_up", "1 while the database works", state.database_up.into()),
+            ("ledger_up", "1 while the ledger answers", state.ledger_up().into()),
             ("next_index", "All entries before this index are booked", progress.next_index as f64),
-            ("lag_seconds", "The age of the oldest entry that is not booked", news.lag().as_secs_f64()),
+            ("lag_seconds", "The age of the oldest entry that is not booked", state.lag().as_secs_f64()),
             ("open_applications", "Applications that wait for the ledger", progress.applications as f64),
             ("open_debits", "Accounts that wait for a debit", progress.debits as f64),
             ("refused_accounts", "Accounts for which the book has refused a call", progress.refused as f64),
@@ -169,7 +172,7 @@ impl Monitor {
         for (name, help, value) in gauges {
             registry.register(name, help, ConstGauge::new(value));
         }
-        drop(news);
+        drop(state);
         registry.register("events", "Events that this process has booked", self.events.clone());
         registry.register("calls", "Calls that the book has done", self.calls.clone());
         registry.register("applications", "Applications that have ended", self.applications.clone());

@@ -3,9 +3,9 @@
 //! No request id is remembered. An application ends once, whatever is sent, and a debit takes only what is available.
 //! The feed then says what has happened, and removes the errand from the tables.
 
-use crate::ledger::{Ledger, Sight};
+use crate::ledger::{Ledger, LedgerStatus};
 use crate::monitor::Monitor;
-use crate::plan::{DEBIT, funding};
+use crate::plan::{DEBIT_PREFIX, funding_reference};
 use client::v1::{DebitAccount, DebitReason, DeclineApplication, DeclineReason, FundApplication};
 use client::{Outcome, Prepared, Reason, RequestId, Submitter};
 use std::collections::HashSet;
@@ -14,7 +14,7 @@ use std::time::{Duration, SystemTime};
 use tokio::task::JoinSet;
 
 /// The most errands of each kind that are read at once. Twice as many may be on their way.
-pub const ERRANDS_MAX: usize = 2_000;
+pub const MAX_PENDING_REQUESTS: usize = 2_000;
 
 /// The ledger refuses a debit this long after the accounts were last seen outside. A debit takes all that is available,
 /// so none may arrive after the hand-back.
@@ -22,7 +22,7 @@ pub const DEBIT_WINDOW: Duration = Duration::from_secs(5);
 
 /// Something that a committed transaction asks of the ledger.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum Errand {
+pub enum LedgerRequest {
     Fund(String),
     Decline(String, DeclineReason),
     /// The person, and the index at which the money became available.
@@ -30,7 +30,7 @@ pub enum Errand {
 }
 
 /// The end of an errand.
-enum Ending {
+enum RequestResult {
     /// The feed will tell the rest.
     Answered,
     /// Nothing was available at this index. The feed does not tell that.
@@ -43,10 +43,10 @@ pub struct Outbox {
     ledger: Ledger,
     submitter: Submitter,
     monitor: Arc<Monitor>,
-    tasks: JoinSet<(Errand, Ending)>,
-    on_their_way: HashSet<Errand>,
+    tasks: JoinSet<(LedgerRequest, RequestResult)>,
+    in_flight: HashSet<LedgerRequest>,
     /// Errands that the tables still have, because the feed is behind.
-    answered: HashSet<Errand>,
+    answered: HashSet<LedgerRequest>,
     /// Persons who had nothing available, with the index of that answer.
     pub emptied: Vec<(String, i64)>,
 }
@@ -58,7 +58,7 @@ impl Outbox {
             submitter: ledger.client.submitter(),
             monitor: monitor.clone(),
             tasks: JoinSet::new(),
-            on_their_way: HashSet::new(),
+            in_flight: HashSet::new(),
             answered: HashSet::new(),
             emptied: Vec::new(),
         }
@@ -67,45 +67,46 @@ impl Outbox {
     /// Takes the endings that have arrived.
     pub fn collect(&mut self) {
         while let Some(ended) = self.tasks.try_join_next() {
-            let (errand, ending) =
-                ended.unwrap_or_else(|problem| std::panic::resume_unwind(problem.into_panic()));
-            self.on_their_way.remove(&errand);
-            match (&ending, &errand) {
-                (Ending::Failed(why), _) => {
-                    self.monitor.trouble("outbox", why);
+            let (request, result) =
+                ended.unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()));
+            self.in_flight.remove(&request);
+            match (&result, &request) {
+                (RequestResult::Failed(message), _) => {
+                    self.monitor.record_error("outbox", message);
                     continue;
                 }
-                (Ending::Empty(index), Errand::Debit(person, _)) => {
+                (RequestResult::Empty(index), LedgerRequest::Debit(person, _)) => {
                     self.emptied.push((person.clone(), *index))
                 }
                 _ => {}
             }
-            self.answered.insert(errand);
+            self.answered.insert(request);
         }
     }
 
     /// Forgets the answers for errands that the tables no longer have.
-    pub fn keep_only(&mut self, open: &[Errand]) {
-        let open: HashSet<&Errand> = open.iter().collect();
-        self.answered.retain(|errand| open.contains(errand));
+    pub fn retain_answered(&mut self, open: &[LedgerRequest]) {
+        let open: HashSet<&LedgerRequest> = open.iter().collect();
+        self.answered.retain(|request| open.contains(request));
     }
 
     /// Sends errands, unless they were sent already. Those that find no room are read from the tables later.
-    pub fn send(&mut self, errands: Vec<Errand>, sight: &Sight) {
-        let debit_until = (sight.time + DEBIT_WINDOW).min(sight.until().unwrap_or(sight.time + DEBIT_WINDOW));
-        let may_debit = sight.is_outside() && sight.now() < debit_until;
-        for errand in errands {
+    pub fn send(&mut self, requests: Vec<LedgerRequest>, status: &LedgerStatus) {
+        let debit_until =
+            (status.time + DEBIT_WINDOW).min(status.until().unwrap_or(status.time + DEBIT_WINDOW));
+        let may_debit = status.is_outside() && status.now() < debit_until;
+        for request in requests {
             // Debits leave room for applications.
-            let has_room = match errand {
-                Errand::Debit(..) => may_debit && self.on_their_way.len() < ERRANDS_MAX,
-                _ => self.on_their_way.len() < 2 * ERRANDS_MAX,
+            let has_capacity = match request {
+                LedgerRequest::Debit(..) => may_debit && self.in_flight.len() < MAX_PENDING_REQUESTS,
+                _ => self.in_flight.len() < 2 * MAX_PENDING_REQUESTS,
             };
-            if has_room && !self.answered.contains(&errand) && self.on_their_way.insert(errand.clone()) {
+            if has_capacity && !self.answered.contains(&request) && self.in_flight.insert(request.clone()) {
                 let ledger = self.ledger.clone();
                 let submitter = self.submitter.clone();
                 self.tasks.spawn(async move {
-                    let ending = carry(&errand, &ledger, &submitter, debit_until).await;
-                    (errand, ending.unwrap_or_else(Ending::Failed))
+                    let result = execute(&request, &ledger, &submitter, debit_until).await;
+                    (request, result.unwrap_or_else(RequestResult::Failed))
                 });
             }
         }
@@ -119,7 +120,7 @@ async fn submit(submitter: &Submitter, call: impl Into<Prepared>) -> Result<Opti
         Ok(Outcome::Refused(refused)) if refused.is_final() => Ok(Some((refused.reason, refused.index))),
         Ok(Outcome::Refused(refused)) => Err(refusal("a request", refused.reason)),
         Ok(Outcome::Unknown(_)) => Err("the outcome of a request is unknown".into()),
-        Err(error) => Err(crate::ledger::failure(error).what),
+        Err(error) => Err(crate::ledger::ledger_error(error).what),
     }
 }
 
@@ -128,15 +129,15 @@ fn refusal(what: &str, reason: Reason) -> String {
     format!("the ledger has refused {what} ({}): {}", text.name, text.en)
 }
 
-async fn carry(
-    errand: &Errand,
+async fn execute(
+    request: &LedgerRequest,
     ledger: &Ledger,
     submitter: &Submitter,
     debit_until: SystemTime,
-) -> Result<Ending, String> {
-    let (application, reason) = match errand {
-        Errand::Debit(person, _) => {
-            let reference = format!("{DEBIT}{}", RequestId::fresh());
+) -> Result<RequestResult, String> {
+    let (application, reason) = match request {
+        LedgerRequest::Debit(person, _) => {
+            let reference = format!("{DEBIT_PREFIX}{}", RequestId::fresh());
             let debit = DebitAccount {
                 person: person.clone(),
                 amount: None,
@@ -144,15 +145,18 @@ async fn carry(
                 reference,
             };
             return match submit(submitter, ledger.client.call(debit).not_after(debit_until)).await? {
-                None => Ok(Ending::Answered),
-                Some((Reason::BalanceExceeded, index)) => Ok(Ending::Empty(index.cast_signed())),
+                None => Ok(RequestResult::Answered),
+                Some((Reason::BalanceExceeded, index)) => Ok(RequestResult::Empty(index.cast_signed())),
                 Some((reason, _)) => Err(refusal("a debit", reason)),
             };
         }
-        Errand::Fund(application) => {
-            let fund = FundApplication { application: application.clone(), reference: funding(application) };
+        LedgerRequest::Fund(application) => {
+            let fund = FundApplication {
+                application: application.clone(),
+                reference: funding_reference(application),
+            };
             match submit(submitter, ledger.client.call(fund)).await? {
-                None | Some((Reason::ApplicationNotOpen, _)) => return Ok(Ending::Answered),
+                None | Some((Reason::ApplicationNotOpen, _)) => return Ok(RequestResult::Answered),
                 // Also after `ReferenceUsed`: if an earlier copy has funded it, the decline is refused.
                 Some((reason, _)) => {
                     tracing::debug!(application, "{}", refusal("a funding", reason));
@@ -160,11 +164,11 @@ async fn carry(
                 }
             }
         }
-        Errand::Decline(application, reason) => (application, *reason),
+        LedgerRequest::Decline(application, reason) => (application, *reason),
     };
     let decline = DeclineApplication { application: application.clone(), reason: reason.into() };
     match submit(submitter, ledger.client.call(decline)).await? {
-        None | Some((Reason::ApplicationNotOpen, _)) => Ok(Ending::Answered),
+        None | Some((Reason::ApplicationNotOpen, _)) => Ok(RequestResult::Answered),
         Some((reason, _)) => Err(refusal("a decline", reason)),
     }
 }

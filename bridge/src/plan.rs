@@ -1,6 +1,6 @@
 //! Decides what the book must do for events of the feed. Nothing is read or written here.
 
-use crate::failure::{Exit, Failure, Result};
+use crate::error::{BridgeError, Exit, Result};
 use client::Yuan;
 use client::v1::event::Kind;
 use client::v1::{DeclineReason, FeedEvent, Posting, PostingKind};
@@ -8,15 +8,15 @@ use std::collections::BTreeMap;
 use std::time::SystemTime;
 
 /// The beginning of the references of the bridge's debits.
-pub const DEBIT: &str = "gongji:D:";
+pub const DEBIT_PREFIX: &str = "gongji:D:";
 
 /// The reference of the freeze for an application, in the book and in the ledger.
-pub fn funding(application: &str) -> String {
+pub fn funding_reference(application: &str) -> String {
     format!("gongji:A:{application}")
 }
 
 /// The reference of a freeze for money that the ledger held at an index.
-pub fn taking(index: i64) -> String {
+pub fn take_over_reference(index: i64) -> String {
     format!("gongji:T:{index}")
 }
 
@@ -37,7 +37,7 @@ macro_rules! words {
             pub fn of(word: &str) -> Result<$name> {
                 match word {
                     $($word => Ok($name::$variant),)*
-                    _ => Err(unknown("a value in the bridge's tables")),
+                    _ => Err(unreadable("a value in the bridge's tables")),
                 }
             }
         }
@@ -90,13 +90,14 @@ words! {
 }
 
 /// The error of something that only a later version writes.
-pub fn unknown(what: &str) -> Failure {
-    Failure::new(Exit::WrongState, format!("this version cannot read {what}")).next("upgrade gongji-bridge")
+pub fn unreadable(what: &str) -> BridgeError {
+    BridgeError::new(Exit::WrongState, format!("this version cannot read {what}"))
+        .next("upgrade gongji-bridge")
 }
 
 /// Reads an amount of the API.
 pub fn fen(yuan: &str) -> Result<i64> {
-    yuan.parse::<Yuan>().map(|yuan| yuan.fen().cast_signed()).map_err(|_| unknown("an amount"))
+    yuan.parse::<Yuan>().map(|yuan| yuan.fen().cast_signed()).map_err(|_| unreadable("an amount"))
 }
 
 /// A call that the book must do, because the ledger has done its part already.
@@ -172,7 +173,7 @@ impl Account {
     /// Takes the ledger's amounts at an index as they are. Nothing is unfrozen: missing money may have been spent.
     pub fn listed(&mut self, index: i64, available: i64, in_force: i64) {
         let frozen = self.frozen();
-        self.call(Action::Freeze, in_force - frozen, &taking(index));
+        self.call(Action::Freeze, in_force - frozen, &take_over_reference(index));
         self.amount = available + in_force;
         self.not_frozen = (self.amount - frozen).clamp(0, available);
         self.debit_index = if available > 0 { index } else { 0 };
@@ -188,21 +189,21 @@ impl Account {
             return;
         }
         let mut frozen = first.amount;
-        let mut spare = first.amount;
+        let mut reducible = first.amount;
         for call in rest {
             if call.action == Action::Unfreeze {
-                let both = call.amount.min(spare).max(0);
-                first.amount = first.amount - both;
-                call.amount = call.amount - both;
-                frozen = frozen - both;
-                spare = spare - both;
+                let netted = call.amount.min(reducible).max(0);
+                first.amount = first.amount - netted;
+                call.amount = call.amount - netted;
+                frozen = frozen - netted;
+                reducible = reducible - netted;
             }
             frozen += if matches!(call.action, Action::Freeze | Action::GiveBack) {
                 call.amount
             } else {
                 -call.amount
             };
-            spare = spare.min(frozen);
+            reducible = reducible.min(frozen);
         }
         self.calls.retain(|call| call.amount > 0);
     }
@@ -243,7 +244,7 @@ fn kind(event: &FeedEvent) -> Option<&Kind> {
 }
 
 /// The application that an event ends.
-pub fn ended(event: &FeedEvent) -> Option<&str> {
+pub fn ended_application(event: &FeedEvent) -> Option<&str> {
     match kind(event)? {
         Kind::QuotaFunded(funded) if !funded.application.is_empty() => Some(&funded.application),
         Kind::ApplicationDeclined(declined) => Some(&declined.application),
@@ -298,7 +299,7 @@ impl Plan {
                 _ = self.end(&lapsed.application, Stage::Lapsed, None, false)
             }
             Some(Kind::QuotaFunded(funded)) if funded.area.starts_with(context.province) => {
-                let is_ours = funded.reference == funding(&funded.application);
+                let is_ours = funded.reference == funding_reference(&funded.application);
                 // A database that came back from a copy has lost the freeze.
                 if !self.end(&funded.application, Stage::Funded, None, is_ours) && is_ours {
                     let reference = format!("gongji:P:{}", event.id);
@@ -341,7 +342,11 @@ impl Plan {
         if was_frozen {
             let account = self.accounts.entry(application.person.clone()).or_default();
             account.pending -= application.amount;
-            account.call(Action::Unfreeze, if keeps_freeze { 0 } else { application.amount }, &funding(id));
+            account.call(
+                Action::Unfreeze,
+                if keeps_freeze { 0 } else { application.amount },
+                &funding_reference(id),
+            );
         }
         was_frozen
     }
@@ -357,7 +362,7 @@ impl Plan {
             // The province has frozen this itself.
             PostingKind::Funded => &[Action::Unfreeze],
             PostingKind::Debited | PostingKind::Freed => &[],
-            PostingKind::Unspecified => return Err(unknown("a kind of posting")),
+            PostingKind::Unspecified => return Err(unreadable("a kind of posting")),
         };
         for action in actions {
             self.account(&posting.person).call(*action, fen(&posting.amount)?, reference);
@@ -380,18 +385,20 @@ impl Plan {
         if !posting.outside {
             *phase = Phase::Inside;
             // A debit was on its way at the changeover. All that it took goes to the book.
-            if debit.is_some_and(|debit| debit.reference.starts_with(DEBIT)) {
+            if debit.is_some_and(|debit| debit.reference.starts_with(DEBIT_PREFIX)) {
                 let account = self.account(&posting.person);
-                let more = account.debited(amount, reference);
+                let excess = account.debited(amount, reference);
                 let reference = format!("{reference}:more");
-                account.call(Action::GiveBack, more, &reference);
-                account.call(Action::Unfreeze, more, &reference);
+                account.call(Action::GiveBack, excess, &reference);
+                account.call(Action::Unfreeze, excess, &reference);
             }
             return Ok(());
         }
         if *phase == Phase::Inside {
-            let problem =
-                Failure::new(Exit::WrongState, "the accounts were inside for a while, without a hand-back");
+            let problem = BridgeError::new(
+                Exit::WrongState,
+                "the accounts were inside for a while, without a hand-back",
+            );
             return Err(
                 problem.next("see \"Recover\" in docs/bridge.md, then gongji-bridge take-over --again")
             );
@@ -416,7 +423,7 @@ impl Plan {
                     account.emptied(reference);
                 }
             }
-            PostingKind::Unspecified => return Err(unknown("a kind of posting")),
+            PostingKind::Unspecified => return Err(unreadable("a kind of posting")),
         }
         Ok(())
     }

@@ -1,6 +1,6 @@
 //! The settings of the bridge: a TOML file.
 
-use crate::failure::{Exit, Failure, Result};
+use crate::error::{BridgeError, Exit, Result};
 use serde::Deserialize;
 use std::fmt::Display;
 use std::fs;
@@ -102,14 +102,14 @@ pub enum LogFormat {
 }
 
 /// The error of a setting.
-pub fn wrong(problem: impl Display) -> Failure {
-    Failure::new(Exit::Usage, problem).next("docs/bridge.md explains each setting")
+pub fn invalid_setting(problem: impl Display) -> BridgeError {
+    BridgeError::new(Exit::Usage, problem).next("docs/bridge.md explains each setting")
 }
 
 /// Reads a text file. Windows saves texts with a byte order mark, which is left out.
 pub fn read_text(path: &Path) -> Result<String> {
-    let text =
-        fs::read_to_string(path).map_err(|why| wrong(format!("cannot read {}: {why}", path.display())))?;
+    let text = fs::read_to_string(path)
+        .map_err(|why| invalid_setting(format!("cannot read {}: {why}", path.display())))?;
     Ok(text.trim_start_matches('\u{feff}').to_owned())
 }
 
@@ -120,7 +120,12 @@ impl Settings {
         // The library's own text would quote the line, which may be a password in the wrong place.
         let mut settings: Settings = toml::from_str(&text).map_err(|problem| {
             let before = problem.span().and_then(|span| text.get(..span.start)).unwrap_or_default();
-            wrong(format!("{} line {}: {}", path.display(), before.split('\n').count(), problem.message()))
+            invalid_setting(format!(
+                "{} line {}: {}",
+                path.display(),
+                before.split('\n').count(),
+                problem.message()
+            ))
         })?;
         let folder = path.parent().unwrap_or(Path::new(""));
         let database = &mut settings.database;
@@ -129,7 +134,7 @@ impl Settings {
             *file = folder.join(&*file);
         }
         match settings.problem() {
-            Some(problem) => Err(wrong(format!("{}: {problem}", path.display()))),
+            Some(problem) => Err(invalid_setting(format!("{}: {problem}", path.display()))),
             None => Ok(settings),
         }
     }
@@ -188,11 +193,11 @@ impl DatabaseSettings {
         let Some(path) = &self.password_file else { return Ok(None) };
         let text = read_text(path)?;
         if fs::metadata(path).is_ok_and(|file| file.permissions().mode() & 0o007 != 0) {
-            let problem = Failure::new(Exit::Usage, format!("everybody may read {}", path.display()));
+            let problem = BridgeError::new(Exit::Usage, format!("everybody may read {}", path.display()));
             return Err(problem.next(format!("chmod o= {}", path.display())));
         }
         match text.trim_end_matches(['\r', '\n']) {
-            "" => Err(wrong(format!("{} is empty", path.display()))),
+            "" => Err(invalid_setting(format!("{} is empty", path.display()))),
             password => Ok(Some(password.to_owned())),
         }
     }

@@ -5,8 +5,10 @@
 
 use crate::database::Column::{Json, Number, Time, Word};
 use crate::database::{Connection, Parameter, Table, no_tables};
-use crate::failure::{Exit, Failure, Result};
-use crate::plan::{Account, Action, Application, Call, Phase, Plan, Stage, fen, funding, unknown};
+use crate::error::{BridgeError, Exit, Result};
+use crate::plan::{
+    Account, Action, Application, Call, Phase, Plan, Stage, fen, funding_reference, unreadable,
+};
 use crate::settings::Dialect;
 use client::v1::{DeclineReason, FeedEvent};
 use prost_reflect::{DescriptorPool, DynamicMessage, MessageDescriptor, SerializeOptions};
@@ -17,7 +19,7 @@ use std::sync::LazyLock;
 /// The version of the tables.
 const VERSION: i64 = 1;
 /// The calls of one round trip, unless one person has more.
-const CALLS_AT_ONCE: usize = 1_000;
+const MAX_BATCH_CALLS: usize = 1_000;
 
 const EVENTS: Table = Table {
     name: "gongji_events",
@@ -112,7 +114,7 @@ pub async fn create(database: &mut Connection, province: &str, example_book: boo
             }
         };
         if database.row(sql, &[]).await?.number(0)? > 0 {
-            let problem = Failure::new(
+            let problem = BridgeError::new(
                 Exit::WrongState,
                 "the database has procedures of its own, which the example would replace",
             );
@@ -158,11 +160,11 @@ impl Cursor {
     async fn select(database: &mut Connection, province: &str, sql: &str) -> Result<Cursor> {
         let row = database.query(sql, &[]).await?.pop().ok_or_else(no_tables)?;
         if row.number(0)? != VERSION {
-            return Err(unknown("the version of the bridge's tables"));
+            return Err(unreadable("the version of the bridge's tables"));
         }
         if row.text(1) != province {
             let problem = format!("the tables belong to province {}, not to {province}", row.text(1));
-            return Err(Failure::new(Exit::WrongState, problem)
+            return Err(BridgeError::new(Exit::WrongState, problem)
                 .next("correct `province` or [database] in the settings"));
         }
         let phase = Phase::of(&row.text(3))?;
@@ -182,7 +184,7 @@ impl Cursor {
     }
 
     /// Fails unless the bridge may follow the feed of this cluster.
-    pub fn fits(&self, cluster: &str) -> Result<()> {
+    pub fn check_usable(&self, cluster: &str) -> Result<()> {
         let (problem, next) = match self.phase {
             Phase::PartlyBooked => return Err(partly_booked()),
             Phase::New => ("the accounts were not taken over yet", "gongji-bridge take-over"),
@@ -195,7 +197,7 @@ impl Cursor {
             ),
             _ => return Ok(()),
         };
-        Err(Failure::new(Exit::WrongState, problem).next(next))
+        Err(BridgeError::new(Exit::WrongState, problem).next(next))
     }
 
     /// The index at which `gongji_accounts` is true.
@@ -205,8 +207,8 @@ impl Cursor {
 }
 
 /// The error of tables in the state [`Phase::PartlyBooked`].
-pub fn partly_booked() -> Failure {
-    Failure::new(
+pub fn partly_booked() -> BridgeError {
+    BridgeError::new(
         Exit::Usage,
         "a procedure has ended the transaction with a commit, so a part of its calls is booked",
     )
@@ -232,13 +234,13 @@ fn body(event: &FeedEvent) -> Result<(String, String)> {
         pool.get_message_by_name("gongji.v1.FeedEvent").expect("the API has a feed")
     });
     let mut message = DynamicMessage::new(EVENT.clone());
-    message.transcode_from(event).map_err(|_| unknown("an event"))?;
+    message.transcode_from(event).map_err(|_| unreadable("an event"))?;
     let inner = message.get_field_by_name("event");
     let kind =
         inner.as_ref().and_then(|inner| Some(inner.as_message()?.fields().next()?.0.name().to_owned()));
     let mut json = serde_json::Serializer::new(Vec::new());
     let options = SerializeOptions::new().use_proto_field_name(true);
-    message.serialize_with_options(&mut json, &options).map_err(|_| unknown("an event"))?;
+    message.serialize_with_options(&mut json, &options).map_err(|_| unreadable("an event"))?;
     Ok((kind.unwrap_or_default(), String::from_utf8(json.into_inner()).expect("JSON is UTF-8")))
 }
 
@@ -248,7 +250,7 @@ pub async fn record(database: &mut Connection, events: &[FeedEvent]) -> Result<(
     let mut postings = Vec::new();
     for event in events {
         let id: Vec<i64> = event.id.split('-').map_while(|part| part.parse().ok()).collect();
-        let [index, place, number] = id[..] else { return Err(unknown("the id of an event")) };
+        let [index, place, number] = id[..] else { return Err(unreadable("the id of an event")) };
         let at = event.at.map_or(0, |at| at.seconds * 1_000 + i64::from(at.nanos) / 1_000_000);
         let (kind, body) = body(event)?;
         rows.push(json!([index, place, number, at, kind, event.institution, body]));
@@ -305,7 +307,7 @@ pub async fn call(database: &mut Connection, calls: &[Value]) -> Result<Vec<Answ
             let [action, reference] = [1, 3].map(|place| call[place].as_str().unwrap_or_default());
             let problem =
                 format!("gongji_{action} has answered {reference} with neither OK nor a known reason");
-            Failure::new(Exit::InputOutput, problem).next("docs/bridge.md lists the answers")
+            BridgeError::new(Exit::InputOutput, problem).next("docs/bridge.md lists the answers")
         }),
     });
     answers.collect()
@@ -313,28 +315,28 @@ pub async fn call(database: &mut Connection, calls: &[Value]) -> Result<Vec<Answ
 
 /// Lets a transaction that has ended during its calls be tried again. The next one stops at [`Phase::PartlyBooked`] if a
 /// part of it was committed.
-fn as_deadlock(failure: Failure) -> Failure {
-    match failure.exit {
+fn as_deadlock(error: BridgeError) -> BridgeError {
+    match error.exit {
         // The driver blames the procedures for nothing else.
         Exit::Usage => {
-            Failure::new(Exit::InputOutput, format!("database: {}, or a deadlock has", failure.what))
+            BridgeError::new(Exit::InputOutput, format!("database: {}, or a deadlock has", error.what))
         }
-        _ => failure,
+        _ => error,
     }
 }
 
 /// A plan, with its rows as they were read.
 #[derive(Debug, Default)]
-pub struct Work {
+pub struct Batch {
     pub plan: Plan,
     before: BTreeMap<String, Account>,
     /// The number of calls that were done, by procedure.
     pub done: Vec<Action>,
 }
 
-impl Work {
+impl Batch {
     /// Reads applications, and the accounts of their donors and of some more persons.
-    pub async fn load(database: &mut Connection, applications: &[&str], persons: &[&str]) -> Result<Work> {
+    pub async fn load(database: &mut Connection, applications: &[&str], persons: &[&str]) -> Result<Batch> {
         let mut plan = Plan::default();
         for row in APPLICATIONS.get(database, applications).await? {
             let application = Application {
@@ -373,17 +375,18 @@ impl Work {
             let call = Call { action, amount: row.number(3)?, reference: row.text(4), refusal };
             plan.account(&row.text(0)).calls.push(call);
         }
-        Ok(Work { before: plan.accounts.clone(), plan, done: Vec::new() })
+        Ok(Batch { before: plan.accounts.clone(), plan, done: Vec::new() })
     }
 
     /// Makes the calls of all accounts, and the freezes of new applications. Persons take turns in the order of their
     /// ids, which keeps deadlocks rare.
     pub async fn call_book(&mut self, database: &mut Connection) -> Result<()> {
-        let mut applying: BTreeMap<String, Vec<(&String, &mut Application)>> = BTreeMap::new();
-        for (id, application) in self.plan.applications.iter_mut().filter(|(_, one)| one.stage == Stage::New)
+        let mut new_applications: BTreeMap<String, Vec<(&String, &mut Application)>> = BTreeMap::new();
+        for (id, application) in
+            self.plan.applications.iter_mut().filter(|(_, item)| item.stage == Stage::New)
         {
             self.plan.accounts.entry(application.person.clone()).or_default();
-            applying.entry(application.person.clone()).or_default().push((id, application));
+            new_applications.entry(application.person.clone()).or_default().push((id, application));
         }
         let mut accounts = self.plan.accounts.iter_mut();
         loop {
@@ -395,16 +398,15 @@ impl Work {
                     account
                         .calls
                         .iter()
-                        .map(|one| call_row(person, one.action, one.amount, &one.reference, true)),
+                        .map(|item| call_row(person, item.action, item.amount, &item.reference, true)),
                 );
-                let mut new = applying.remove(person).unwrap_or_default();
+                let mut new = new_applications.remove(person).unwrap_or_default();
                 new.sort_by_key(|(_, application)| application.index);
-                rows.extend(
-                    new.iter()
-                        .map(|(id, one)| call_row(person, Action::Freeze, one.amount, &funding(id), false)),
-                );
+                rows.extend(new.iter().map(|(id, item)| {
+                    call_row(person, Action::Freeze, item.amount, &funding_reference(id), false)
+                }));
                 part.push((account, new));
-                if rows.len() >= CALLS_AT_ONCE {
+                if rows.len() >= MAX_BATCH_CALLS {
                     break;
                 }
             }
@@ -412,13 +414,13 @@ impl Work {
                 return Ok(());
             }
             let mut answers = call(database, &rows).await.map_err(as_deadlock)?.into_iter();
-            let mut answer = || answers.next().ok_or_else(|| unknown("the answer of gongji_call"));
+            let mut answer = || answers.next().ok_or_else(|| unreadable("the answer of gongji_call"));
             for (account, new) in part {
-                for one in std::mem::take(&mut account.calls) {
+                for item in std::mem::take(&mut account.calls) {
                     match answer()? {
-                        Answer::Done => self.done.push(one.action),
-                        Answer::Refused(reason) => account.calls.push(Call { refusal: Some(reason), ..one }),
-                        Answer::Waits => account.calls.push(one),
+                        Answer::Done => self.done.push(item.action),
+                        Answer::Refused(reason) => account.calls.push(Call { refusal: Some(reason), ..item }),
+                        Answer::Waits => account.calls.push(item),
                     }
                 }
                 for (_, application) in new {
@@ -443,29 +445,29 @@ impl Work {
             .plan
             .accounts
             .iter()
-            .map(|(person, now)| (person, now, self.before.get(person).unwrap_or(&EMPTY)));
-        all.filter(|(_, now, before)| now != before)
+            .map(|(person, current)| (person, current, self.before.get(person).unwrap_or(&EMPTY)));
+        all.filter(|(_, current, before)| current != before)
     }
 
     /// Writes the applications, and the accounts that have changed.
     pub async fn save(&self, database: &mut Connection) -> Result<()> {
-        let applications = self.plan.applications.iter().map(|(id, one)| {
+        let applications = self.plan.applications.iter().map(|(id, item)| {
             json!([
                 id,
-                one.person,
-                one.relation,
-                one.amount,
-                one.index,
-                one.stage.word(),
-                reason_word(one.reason)
+                item.person,
+                item.relation,
+                item.amount,
+                item.index,
+                item.stage.word(),
+                reason_word(item.reason)
             ])
         });
-        APPLICATIONS.put(database, applications.collect()).await?;
+        APPLICATIONS.upsert(database, applications.collect()).await?;
         let mut accounts = Vec::new();
         let mut waited = Vec::new();
         let mut waiting = Vec::new();
-        for (person, now, before) in self.changed() {
-            let Account { amount, not_frozen, pending, debit_index, listed_index, calls } = now;
+        for (person, current, before) in self.changed() {
+            let Account { amount, not_frozen, pending, debit_index, listed_index, calls } = current;
             accounts.push(json!([
                 person,
                 amount,
@@ -478,11 +480,18 @@ impl Work {
             if !before.calls.is_empty() {
                 waited.push(person.as_str());
             }
-            waiting.extend(calls.iter().enumerate().map(|(place, one)| {
-                json!([person, place, one.action.word(), one.amount, one.reference, reason_word(one.refusal)])
+            waiting.extend(calls.iter().enumerate().map(|(place, item)| {
+                json!([
+                    person,
+                    place,
+                    item.action.word(),
+                    item.amount,
+                    item.reference,
+                    reason_word(item.refusal)
+                ])
             }));
         }
-        ACCOUNTS.put(database, accounts).await?;
+        ACCOUNTS.upsert(database, accounts).await?;
         WAITING.delete(database, &waited).await?;
         WAITING.insert(database, waiting).await
     }

@@ -2,7 +2,7 @@
 
 use crate::nation::{Nation, refund};
 use crate::province::{Province, accounts, book};
-use crate::{WAIT_MAX, mistakes, run, until};
+use crate::{WAIT_TIMEOUT, mistakes, run, until};
 use client::Caller;
 use client::v1::transaction::Call;
 use client::v1::{self, ApplicationState, DeclineReason};
@@ -29,7 +29,7 @@ impl Story<'_> {
 
     async fn is_declined(&self, family: &Family, fen: u64, reason: DeclineReason) {
         let everybody = &self.nation.everybody;
-        let application = everybody.ending(&everybody.apply(family, fen).await).await;
+        let application = everybody.await_application(&everybody.apply(family, fen).await).await;
         assert_eq!((application.state(), application.reason()), (ApplicationState::Declined, reason));
     }
 
@@ -39,7 +39,7 @@ impl Story<'_> {
         province.open([&poor.donor], 10_000).await;
         province.fails("run", 9, "gongji-bridge take-over").await;
         province.fails("take-over", 9, "are not outside").await;
-        nation.everybody.keep(province.code, true, 600).await;
+        nation.everybody.set_account_keeping(province.code, true, 600).await;
         // The book hears of this payment and its refund from the bridge, although they come before the take-over.
         let paid = nation.everybody.pay(rich, 7_000).await;
         nation.everybody.done(refund(rich, &paid, 2_000)).await;
@@ -50,21 +50,21 @@ impl Story<'_> {
         other.script("UPDATE book_accounts SET minimum = 1").await.expect("locks");
         let mut first = province.spawn("take-over");
         until("the list", async || {
-            first.stderr().contains("the accounts are listed") || first.ended().is_some()
+            first.stderr().contains("the accounts are listed") || first.try_wait().is_some()
         })
         .await;
         first.kill();
         other.script("ROLLBACK").await.expect("the end");
 
-        let said = province.fails("take-over", 8, "refused calls for 2 accounts").await;
-        assert!(!said.contains(&poor.donor) && !said.contains(&unknown.donor), "{said}");
+        let stderr = province.fails("take-over", 8, "refused calls for 2 accounts").await;
+        assert!(!stderr.contains(&poor.donor) && !stderr.contains(&unknown.donor), "{stderr}");
         let rows = other
             .query("SELECT person, action, amount, answer FROM gongji_waiting ORDER BY answer", &[])
             .await;
         let rows: Vec<String> = rows.expect("the calls").iter().map(|row| row.0.join(" ")).collect();
         let wanted = [(unknown, "ACCOUNT_UNKNOWN"), (poor, "BALANCE_EXCEEDED")];
         assert_eq!(rows, wanted.map(|(family, answer)| format!("{} freeze 40000 {answer}", family.donor)));
-        province.reaches(&rich.donor, 95_000, 35_000).await;
+        province.await_balance(&rich.donor, 95_000, 35_000).await;
         let ledger = accounts(&nation.everybody.client, province.code).await;
         assert!(ledger.values().all(|row| row.available == "0.00" && row.debited == "600.00"), "{ledger:?}");
     }
@@ -77,10 +77,10 @@ impl Story<'_> {
         self.is_declined(poor, 100, DeclineReason::AccountBlocked).await;
         everybody.pay(poor, 3_000).await;
         everybody.done(country::release(&poor.donor, &poor.relation)).await;
-        province.reaches(&poor.donor, 7_000, 0).await;
+        province.await_balance(&poor.donor, 7_000, 0).await;
         province.open([&unknown.donor], 50_000).await;
         assert!(province.succeeds("take-over").await.contains("750.00 yuan of 2 accounts"));
-        province.reaches(&unknown.donor, 50_000, 40_000).await;
+        province.await_balance(&unknown.donor, 50_000, 40_000).await;
 
         // The owner spends all that is not frozen, and not a fen more.
         let mut database = province.database.connect().await;
@@ -90,10 +90,10 @@ impl Story<'_> {
         self.sql("UPDATE book_accounts SET minimum = 40000").await;
         self.is_declined(rich, 20_001, DeclineReason::BelowFloor).await;
         assert_eq!(
-            everybody.ending(&everybody.apply(rich, 5_000).await).await.state(),
+            everybody.await_application(&everybody.apply(rich, 5_000).await).await.state(),
             ApplicationState::Funded
         );
-        province.reaches(&rich.donor, 95_000, 40_000).await;
+        province.await_balance(&rich.donor, 95_000, 40_000).await;
 
         until("a good health check", async || bridge.get("/healthz").await.contains("200 OK")).await;
         let metrics = bridge.get("/metrics").await;
@@ -110,7 +110,7 @@ impl Story<'_> {
             "docs/bridge.md lacks one of {names:?}"
         );
         bridge.server.signal(Signal::TERM);
-        let exit = bridge.server.wait(WAIT_MAX).await;
+        let exit = bridge.server.wait(WAIT_TIMEOUT).await;
         assert!(exit.code == Some(0) && !exit.stderr.contains(&poor.donor), "{exit}");
     }
 
@@ -135,12 +135,13 @@ impl Story<'_> {
             .await;
         // This funding stands for one whose freeze the database has lost.
         let application = everybody.apply(rich, 2_000).await;
-        let fund = v1::FundApplication { reference: bridge::plan::funding(&application), application };
+        let fund =
+            v1::FundApplication { reference: bridge::plan::funding_reference(&application), application };
         everybody.done((agency, Call::FundApplication(fund))).await;
         let _bridge = province.run().await;
-        province.quiet(&everybody.client).await;
-        province.reaches(&rich.donor, 95_000, 45_000).await;
-        assert_eq!(province.agrees(nation).await, 85_000);
+        province.await_idle(&everybody.client).await;
+        province.await_balance(&rich.donor, 95_000, 45_000).await;
+        assert_eq!(province.assert_reconciled(nation).await, 85_000);
         let sql = "SELECT CONCAT(body) FROM gongji_events WHERE kind = 'quota_funded' ORDER BY log_index DESC LIMIT 1";
         let row = province.database.connect().await.row(sql, &[]).await.expect("an event");
         let body: serde_json::Value = serde_json::from_str(&row.text(0)).expect("JSON");
@@ -158,10 +159,10 @@ impl Story<'_> {
         province.fails("take-over", 9, "another cluster").await;
         province.succeeds("take-over --again").await;
         // The money that has left the ledger stays frozen until the province books it.
-        province.reaches(&rich.donor, 95_000, 45_000).await;
+        province.await_balance(&rich.donor, 95_000, 45_000).await;
         let sql = "UPDATE book_accounts SET balance = balance - 5000, frozen = frozen - 5000";
         self.sql(&format!("{sql} WHERE person = '{}'", rich.donor)).await;
-        assert_eq!(province.agrees(nation).await, 80_000);
+        assert_eq!(province.assert_reconciled(nation).await, 80_000);
     }
 
     /// The province leaves, comes back with one quota, and then lets the ledger keep its accounts.
@@ -170,8 +171,8 @@ impl Story<'_> {
         let everybody = &nation.everybody;
         province.fails("hand-back", 9, "are not inside").await;
         assert!(province.succeeds("leave --end-relations").await.contains("2 relations have ended"));
-        province.reaches(&rich.donor, 90_000, 0).await;
-        province.reaches(&unknown.donor, 40_000, 0).await;
+        province.await_balance(&rich.donor, 90_000, 0).await;
+        province.await_balance(&unknown.donor, 40_000, 0).await;
 
         let mut bridge = province.run().await;
         let mut rich = rich.clone();
@@ -180,19 +181,19 @@ impl Story<'_> {
         self.is_declined(&rich, 100, DeclineReason::Other).await;
         province.succeeds("take-over").await;
         assert_eq!(
-            everybody.ending(&everybody.apply(&rich, 30_000).await).await.state(),
+            everybody.await_application(&everybody.apply(&rich, 30_000).await).await.state(),
             ApplicationState::Funded
         );
 
-        everybody.keep(province.code, false, 600).await;
+        everybody.set_account_keeping(province.code, false, 600).await;
         // The ledger keeps the account now, so the book does not get this payment.
         everybody.pay(&rich, 1_000).await;
         for _ in 0..2 {
             province.succeeds("hand-back").await;
-            province.reaches(&rich.donor, 60_000, 0).await;
+            province.await_balance(&rich.donor, 60_000, 0).await;
         }
         assert_eq!(accounts(&everybody.client, province.code).await[&rich.donor].reserved, "290.00");
-        let exit = bridge.server.wait(WAIT_MAX).await;
+        let exit = bridge.server.wait(WAIT_TIMEOUT).await;
         assert!(exit.code == Some(9) && exit.stderr.contains("handed back"), "{exit}");
     }
 }
@@ -202,8 +203,8 @@ fn a_province_takes_its_accounts_over_and_goes_back() {
     run(async |seed| {
         let (nation, provinces) = Province::start_both(1).await;
         let (nation, families) = (&nation, &nation.families(seed, 6, 100_000, 40_000).await);
-        let stories = provinces.iter().enumerate().map(async |(place, province)| {
-            let [rich, poor, unknown] = [0, 2, 4].map(|number| &families[number + place]);
+        let stories = provinces.iter().enumerate().map(async |(index, province)| {
+            let [rich, poor, unknown] = [0, 2, 4].map(|number| &families[number + index]);
             let story = Story { nation, province, rich, poor, unknown };
             mistakes::are_found_by_the_check(nation, province).await;
             story.take_over().await;

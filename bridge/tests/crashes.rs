@@ -25,9 +25,9 @@ use tokio::time::sleep;
 /// The balance of each account at the beginning, and its quota, in fen.
 const OPENING: (u64, u64) = (30_000, 5_000);
 /// The largest amount of an application or a payment. Accounts often have less.
-const AMOUNT_MAX: u64 = 8_000;
+const MAX_AMOUNT_FEN: u64 = 8_000;
 /// The time limit of the bridges' statements, in seconds. Applications lapse after the same time.
-const TIMEOUT: u32 = 2;
+const TIMEOUT_SECONDS: u32 = 2;
 
 #[derive(Default)]
 struct Shared {
@@ -38,7 +38,12 @@ struct Shared {
 }
 
 /// Lets a family use everything that moves a quota's money. Refusals are fine: the books are checked in any case.
-async fn live(everybody: Everybody, mut family: Family, mut rng: StdRng, shared: Arc<Shared>) -> Family {
+async fn run_family(
+    everybody: Everybody,
+    mut family: Family,
+    mut rng: StdRng,
+    shared: Arc<Shared>,
+) -> Family {
     let hospital = country::hospital(family.area);
     let at_counter = |call| (Caller::institution(&hospital), call);
     while !shared.is_over.load(Relaxed) {
@@ -48,14 +53,14 @@ async fn live(everybody: Everybody, mut family: Family, mut rng: StdRng, shared:
         let apply = country::set_quota(
             &family.donor,
             &family.relation,
-            rng.random_range(1..AMOUNT_MAX),
+            rng.random_range(1..MAX_AMOUNT_FEN),
             Some(expiry),
         );
         if everybody.ask(apply).await.is_ok() {
             shared.applications.fetch_add(1, Relaxed);
         }
         sleep(Duration::from_millis(rng.random_range(0..400))).await;
-        let fen = rng.random_range(2..AMOUNT_MAX);
+        let fen = rng.random_range(2..MAX_AMOUNT_FEN);
         let settle = country::settle(&family.beneficiary, &hospital, fen);
         match rng.random_range(0..10) {
             0..3 => _ = everybody.ask(settle).await,
@@ -127,7 +132,7 @@ async fn spend_at_home(
     let mut database = reconnect(&settings).await;
     while !shared.is_over.load(Relaxed) {
         let donor = donors.choose(&mut rng).expect("donors");
-        let fen = rng.random_range(1..2 * AMOUNT_MAX).cast_signed();
+        let fen = rng.random_range(1..2 * MAX_AMOUNT_FEN).cast_signed();
         let procedure = if rng.random_bool(0.6) { "book_pay" } else { "book_credit" };
         if book(&mut database, procedure, donor, fen).await.is_err() {
             database = reconnect(&settings).await;
@@ -138,7 +143,12 @@ async fn spend_at_home(
 
 /// Checks rule 5g.2 while everything runs. All money that the ledger has got for a person must be frozen in the book, or
 /// booked as spent, or known to be debited. The ledger is read first, and the book in one snapshot.
-async fn watch(everybody: Everybody, settings: DatabaseSettings, donors: Vec<String>, shared: Arc<Shared>) {
+async fn check_coverage(
+    everybody: Everybody,
+    settings: DatabaseSettings,
+    donors: Vec<String>,
+    shared: Arc<Shared>,
+) {
     let sql = "SELECT CONCAT(frozen + spent + debited), CONCAT(funded) FROM book_accounts, \
          (SELECT COALESCE(SUM(CASE action WHEN 'spend' THEN amount WHEN 'give_back' THEN -amount END), 0) AS spent \
           FROM book_entries WHERE person = ?) entries, \
@@ -195,56 +205,56 @@ struct World {
 }
 
 impl World {
-    async fn harm(&mut self, fault: Fault, rng: &mut StdRng) {
-        let moment = Duration::from_millis(rng.random_range(0..500));
-        let long = Duration::from_secs_f64(f64::from(TIMEOUT) + 0.5);
+    async fn inject(&mut self, fault: Fault, rng: &mut StdRng) {
+        let downtime = Duration::from_millis(rng.random_range(0..500));
+        let long = Duration::from_secs_f64(f64::from(TIMEOUT_SECONDS) + 0.5);
         match fault {
-            Fault::KillBridges(place) => {
+            Fault::KillBridges(index) => {
                 let killed = rng.random_range(1..=2);
-                self.bridges[place].iter_mut().take(killed).for_each(|bridge| bridge.server.kill());
-                sleep(moment).await;
-                for bridge in self.bridges[place].iter_mut().take(killed) {
-                    *bridge = self.provinces[place].run().await;
+                self.bridges[index].iter_mut().take(killed).for_each(|bridge| bridge.server.kill());
+                sleep(downtime).await;
+                for bridge in self.bridges[index].iter_mut().take(killed) {
+                    *bridge = self.provinces[index].run().await;
                 }
             }
-            Fault::PauseBridge(place) => {
-                self.bridges[place][1].server.signal(Signal::STOP);
+            Fault::PauseBridge(index) => {
+                self.bridges[index][1].server.signal(Signal::STOP);
                 sleep(long).await;
-                self.bridges[place][1].server.signal(Signal::CONT);
+                self.bridges[index][1].server.signal(Signal::CONT);
             }
-            Fault::KillDatabase(place) => {
-                self.provinces[place].database.kill();
-                sleep(moment).await;
-                self.provinces[place].database.restart().await;
+            Fault::KillDatabase(index) => {
+                self.provinces[index].database.kill();
+                sleep(downtime).await;
+                self.provinces[index].database.restart().await;
             }
-            Fault::PauseDatabase(place) => {
-                self.provinces[place].database.signal(Signal::STOP);
+            Fault::PauseDatabase(index) => {
+                self.provinces[index].database.signal(Signal::STOP);
                 sleep(long).await;
-                self.provinces[place].database.signal(Signal::CONT);
+                self.provinces[index].database.signal(Signal::CONT);
             }
             Fault::KillLeader | Fault::KillNode => {
                 let cluster = &mut self.nation.cluster;
                 let any = rng.random_range(0..3);
-                let place = if matches!(fault, Fault::KillNode) {
+                let index = if matches!(fault, Fault::KillNode) {
                     any
                 } else {
                     cluster.leader().await.expect("a leader")
                 };
-                cluster.kill(place);
-                sleep(moment).await;
-                cluster.restart(place).await.expect("the node starts again");
+                cluster.kill(index);
+                sleep(downtime).await;
+                cluster.restart(index).await.expect("the node starts again");
             }
         }
     }
 
     /// Waits until both provinces have funded further applications. No bridge may have ended by itself.
-    async fn goes_on(&mut self, applications: f64) {
+    async fn await_progress(&mut self, applications: f64) {
         for bridges in &mut self.bridges {
             let mut funded = async || {
                 let mut sum = 0.0;
                 for bridge in bridges.iter_mut() {
                     assert!(
-                        bridge.server.ended().is_none(),
+                        bridge.server.try_wait().is_none(),
                         "a bridge has ended: {}",
                         bridge.server.stderr()
                     );
@@ -265,8 +275,8 @@ impl World {
              SUM(CASE action WHEN 'credit' THEN amount ELSE -amount END) AS own FROM book_entries \
              WHERE action IN ('credit', 'pay') GROUP BY person) e ON e.person = b.person";
         for province in &self.provinces {
-            province.quiet(client).await;
-            frozen += province.agrees(&self.nation).await;
+            province.await_idle(client).await;
+            frozen += province.assert_reconciled(&self.nation).await;
             let ledger = accounts(client, province.code).await;
             for row in province.database.connect().await.query(sql, &[]).await.expect("the book") {
                 let account = &ledger[&row.text(0)];
@@ -284,7 +294,7 @@ impl World {
 }
 
 /// Waits until the ledger has nothing left that ends by itself.
-async fn run_out(everybody: &Everybody, families: &[Family]) {
+async fn await_expiries(everybody: &Everybody, families: &[Family]) {
     for family in families {
         until("holds and expiries", async || {
             let relation = everybody.client.relation(&family.relation).await.expect("a relation").value;
@@ -314,15 +324,15 @@ fn no_money_is_spent_twice_or_left_frozen_while_everything_is_killed() {
         };
         everybody.set_soon(Caller::National, setting).await;
         let mut programs = JoinSet::new();
-        let mut lives = JoinSet::new();
+        let mut family_tasks = JoinSet::new();
         for (part, province) in (1..).zip(&provinces) {
             let own = families.iter().filter(|family| family.donor_area.starts_with(province.code));
             let donors = own.map(|family| family.donor.clone()).collect::<Vec<_>>();
             let settings = &province.database.settings;
             province.open(&donors, OPENING.0.cast_signed()).await;
-            everybody.keep(province.code, true, TIMEOUT).await;
+            everybody.set_account_keeping(province.code, true, TIMEOUT_SECONDS).await;
             province.succeeds("take-over").await;
-            province.set("[database]", &format!("[database]\ntimeout_seconds = {TIMEOUT}"));
+            province.set("[database]", &format!("[database]\ntimeout_seconds = {TIMEOUT_SECONDS}"));
             let mut database = province.database.connect().await;
             for table in ["book_entries", "gongji_postings"] {
                 database
@@ -331,16 +341,16 @@ fn no_money_is_spent_twice_or_left_frozen_while_everything_is_killed() {
                     .expect("an index");
             }
             programs.spawn(spend_at_home(settings.clone(), donors.clone(), rng(seed, part), shared.clone()));
-            programs.spawn(watch(everybody.clone(), settings.clone(), donors, shared.clone()));
+            programs.spawn(check_coverage(everybody.clone(), settings.clone(), donors, shared.clone()));
         }
         let [one, other] = &provinces;
         let bridges = [[one.run().await, one.run().await], [other.run().await, other.run().await]];
         for (part, family) in (10..).zip(families) {
-            lives.spawn(live(everybody.clone(), family, rng(seed, part), shared.clone()));
+            family_tasks.spawn(run_family(everybody.clone(), family, rng(seed, part), shared.clone()));
         }
         let mut world = World { bridges, provinces, nation };
         let mut rng = rng(seed, 0);
-        let begun = Instant::now();
+        let started = Instant::now();
 
         // Long runs have more applications between two faults.
         let mut faults = 0;
@@ -353,29 +363,32 @@ fn no_money_is_spent_twice_or_left_frozen_while_everything_is_killed() {
                 Fault::PauseBridge(paused),
                 Fault::PauseDatabase(1 - paused),
             ];
-            round.extend((0..2).flat_map(|place| [Fault::KillBridges(place), Fault::KillDatabase(place)]));
+            round.extend((0..2).flat_map(|index| [Fault::KillBridges(index), Fault::KillDatabase(index)]));
             round.shuffle(&mut rng);
             for fault in round {
                 eprintln!(
                     "{:6.1} s, {} applications: {fault:?}",
-                    begun.elapsed().as_secs_f64(),
+                    started.elapsed().as_secs_f64(),
                     shared.applications.load(Relaxed)
                 );
-                world.harm(fault, &mut rng).await;
-                world.goes_on(between).await;
+                world.inject(fault, &mut rng).await;
+                world.await_progress(between).await;
                 faults += 1;
-                if let Some(Err(problem)) = programs.try_join_next() {
-                    std::panic::resume_unwind(problem.into_panic());
+                if let Some(Err(error)) = programs.try_join_next() {
+                    std::panic::resume_unwind(error.into_panic());
                 }
-                assert!(lives.try_join_next().is_none(), "a family has got an answer that it did not expect");
+                assert!(
+                    family_tasks.try_join_next().is_none(),
+                    "a family has got an answer that it did not expect"
+                );
             }
         }
         shared.is_over.store(true, Relaxed);
-        let families = lives.join_all().await;
-        let took = begun.elapsed();
+        let families = family_tasks.join_all().await;
+        let elapsed = started.elapsed();
         programs.join_all().await;
 
-        run_out(&everybody, &families).await;
+        await_expiries(&everybody, &families).await;
         let in_force = world.check().await;
         for family in &families {
             everybody.done(country::release(&family.donor, &family.relation)).await;
@@ -407,7 +420,7 @@ fn no_money_is_spent_twice_or_left_frozen_while_everything_is_killed() {
         assert_eq!(ended.cast_unsigned(), made, "each application ends once");
         assert!(samples > 0);
         eprintln!(
-            "{made} applications, {faults} faults and {samples} samples in {took:.0?}; {in_force} fen were in force at the end"
+            "{made} applications, {faults} faults and {samples} samples in {elapsed:.0?}; {in_force} fen were in force at the end"
         );
     });
 }

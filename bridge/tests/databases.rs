@@ -1,7 +1,7 @@
 //! Starts PostgreSQL and MariaDB in temporary folders, with TLS. Each has a loopback address of its own, so nobody
 //! takes its port while it is down. Started by root, they run as `nobody`.
 
-use crate::WAIT_MAX;
+use crate::WAIT_TIMEOUT;
 use bridge::database::Connection;
 use bridge::settings::{DatabaseSettings, Dialect};
 use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair};
@@ -15,7 +15,7 @@ use std::process::{Child, Command, Stdio};
 use std::sync::atomic::{AtomicU8, Ordering};
 use std::time::{Duration, Instant};
 use tempfile::TempDir;
-use testbed::server::send;
+use testbed::server::send_signal;
 
 pub const PASSWORD: &str = "made-up-password";
 const NOBODY: u32 = 65_534;
@@ -59,7 +59,7 @@ pub struct Database {
     folder: TempDir,
 }
 
-fn give_away(path: &Path) {
+fn chown_to_nobody(path: &Path) {
     if rustix::process::geteuid().is_root() {
         chown(path, Some(NOBODY), Some(NOBODY)).expect("root may");
     }
@@ -80,7 +80,7 @@ impl Database {
             TcpListener::bind((host.as_str(), 0)).and_then(|free| free.local_addr()).expect("a port").port();
         let folder =
             tempfile::Builder::new().prefix("gongji-database-").tempdir().expect("a temporary folder");
-        give_away(folder.path());
+        chown_to_nobody(folder.path());
         let (authority, certificate, key) = certificates(&host);
         let grants = format!(
             "CREATE DATABASE IF NOT EXISTS book;\nCREATE USER IF NOT EXISTS bridge IDENTIFIED BY '{PASSWORD}';\n\
@@ -98,7 +98,7 @@ impl Database {
             fs::write(&path, text)
                 .and_then(|()| fs::set_permissions(&path, Permissions::from_mode(0o600)))
                 .expect("written");
-            give_away(&path);
+            chown_to_nobody(&path);
         }
         let settings = DatabaseSettings {
             kind,
@@ -155,7 +155,7 @@ impl Database {
     pub async fn restart(&mut self) {
         let host = self.settings.host.clone();
         let port = self.settings.port();
-        let begun = Instant::now();
+        let started = Instant::now();
         let (name, arguments) = match self.settings.kind {
             Dialect::Postgresql => (
                 "postgres",
@@ -181,14 +181,14 @@ impl Database {
             }
             match Connection::open(&self.settings).await {
                 Ok(_) => return,
-                Err(problem) => assert!(begun.elapsed() < WAIT_MAX, "{problem}\n{}", self.log()),
+                Err(error) => assert!(started.elapsed() < WAIT_TIMEOUT, "{error}\n{}", self.log()),
             }
             tokio::time::sleep(Duration::from_millis(100)).await;
         }
     }
 
     pub async fn connect(&self) -> Connection {
-        Connection::open(&self.settings).await.unwrap_or_else(|problem| panic!("{problem}\n{}", self.log()))
+        Connection::open(&self.settings).await.unwrap_or_else(|error| panic!("{error}\n{}", self.log()))
     }
 
     /// One of the database's own client programs, with the arguments by which it connects.
@@ -234,13 +234,13 @@ impl Database {
     /// Sends a signal to the server and its children. It is stopped first, so that it starts no further ones.
     pub fn signal(&self, signal: Signal) {
         let Some(id) = self.server.as_ref().map(Child::id) else { return };
-        send(id, Signal::STOP);
+        send_signal(id, Signal::STOP);
         let children = fs::read_to_string(format!("/proc/{id}/task/{id}/children")).unwrap_or_default();
         children
             .split_whitespace()
             .flat_map(str::parse)
             .chain([id])
-            .for_each(|process| send(process, signal));
+            .for_each(|process| send_signal(process, signal));
     }
 
     /// Kills the server (SIGKILL).
@@ -255,7 +255,7 @@ impl Drop for Database {
         // PostgreSQL frees its shared memory after SIGQUIT, and writes nothing more.
         if let (Dialect::Postgresql, Some(id)) = (self.settings.kind, self.server.as_ref().map(Child::id)) {
             self.signal(Signal::CONT);
-            send(id, Signal::QUIT);
+            send_signal(id, Signal::QUIT);
             _ = self.server.take().map(|mut server| server.wait());
         }
         self.kill();

@@ -7,7 +7,7 @@ use std::net::TcpListener;
 use std::os::unix::fs::symlink;
 use std::path::Path;
 use testbed::server;
-use tests::program::{self, commands};
+use tests::program::{self, page_commands};
 
 /// Stops the nodes and the programs in the background at the end, even if a command fails.
 const BEFORE: &str = r#"trap "set +e; kill \${BRIDGE:-} \${GATEWAY:-}; $PWD/scripts/cluster.sh clean" EXIT; trap 'exit 1' TERM
@@ -26,12 +26,12 @@ gongji audit
 
 #[test]
 fn the_page_can_be_followed() {
-    if !tests::harness::has("curl") {
+    if !tests::harness::has_program("curl") {
         return;
     }
     crate::run(async |seed| {
-        let page = commands("go-live");
-        assert_eq!(page, commands("zh/go-live"));
+        let page = page_commands("go-live");
+        assert_eq!(page, page_commands("zh/go-live"));
         let database = Database::start(Dialect::Postgresql).await;
         let folder = tempfile::tempdir().expect("a folder");
         let settings = &database.settings;
@@ -54,11 +54,11 @@ fn the_page_can_be_followed() {
         command.env("PGHOST", &settings.host).env("PGPORT", settings.port().to_string());
         command.env("PGDATABASE", &settings.name).env("PGUSER", &settings.user).env("PGPASSWORD", PASSWORD);
         command.env("PGSSLROOTCERT", settings.ca_file.as_ref().expect("an authority"));
-        let ran =
+        let output =
             tokio::task::spawn_blocking(move || command.output()).await.expect("it ran").expect("sh runs");
-        let shown = String::from_utf8_lossy(&ran.stdout);
-        let said = String::from_utf8_lossy(&ran.stderr);
-        assert!(ran.status.success(), "{shown}\n{said}");
+        let stdout = String::from_utf8_lossy(&output.stdout);
+        let stderr = String::from_utf8_lossy(&output.stderr);
+        assert!(output.status.success(), "{stdout}\n{stderr}");
         let facts = [
             "own payment of 1000.00: BALANCE_EXCEEDED",
             "own payment of 600.00: OK",
@@ -66,7 +66,7 @@ fn the_page_can_be_followed() {
             "balance 10000, frozen 0",
         ];
         for fact in facts {
-            assert!(shown.contains(fact), "{fact} is not in {shown}");
+            assert!(stdout.contains(fact), "{fact} is not in {stdout}");
         }
     });
 }

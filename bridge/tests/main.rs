@@ -21,25 +21,25 @@ use std::time::Duration;
 use tests::harness;
 
 /// The longest wait for anything. It only ends a test that hangs.
-const WAIT_MAX: Duration = Duration::from_secs(120);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Runs a test if both databases are installed. Prints its seed and the command that replays it.
 fn run<F: Future<Output = ()>>(test: impl FnOnce(u64) -> F) {
     if let Some(program) = databases::missing() {
-        return harness::skipped(&format!("it needs {program}"));
+        return harness::report_skipped(&format!("it needs {program}"));
     }
-    let _turn = harness::turn();
+    let _turn = harness::lock_shared();
     let seed = harness::seed();
-    eprintln!("seed {seed}; {}", harness::replay(seed).replace("--test system", "--test bridge"));
+    eprintln!("seed {seed}; {}", harness::replay_command(seed).replace("--test system", "--test bridge"));
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build();
     runtime.expect("a runtime needs two threads").block_on(test(seed));
 }
 
 /// Waits until a condition holds.
 async fn until(what: &str, mut holds: impl AsyncFnMut() -> bool) {
-    let begun = std::time::Instant::now();
+    let started = std::time::Instant::now();
     while !holds().await {
-        assert!(begun.elapsed() < WAIT_MAX, "waited {} s for {what}", WAIT_MAX.as_secs());
+        assert!(started.elapsed() < WAIT_TIMEOUT, "waited {} s for {what}", WAIT_TIMEOUT.as_secs());
         tokio::time::sleep(Duration::from_millis(100)).await;
     }
 }

@@ -3,7 +3,7 @@
 use crate::databases::{PASSWORD, certificates};
 use crate::nation::Nation;
 use crate::province::{Province, gongji_bridge};
-use bridge::failure::{Exit, Failure};
+use bridge::error::{BridgeError, Exit};
 use bridge::settings::{Dialect, Settings};
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
@@ -16,8 +16,8 @@ const EXAMPLE: &str = include_str!("../../node/package/etc/gongji/bridge.example
 pub async fn are_found_by_the_check(nation: &Nation, province: &Province) {
     let with = async |old: &str, new: &str, code: i32, words: &str| {
         province.set(old, new);
-        let said = province.fails("check", code, words).await;
-        assert!(!said.contains(PASSWORD), "{said}");
+        let message = province.fails("check", code, words).await;
+        assert!(!message.contains(PASSWORD), "{message}");
         province.set(new, old);
     };
     let settings = &province.database.settings;
@@ -143,7 +143,7 @@ fn the_example_and_the_page_have_every_setting() {
 
 #[test]
 fn errors_name_no_person() {
-    let said = |text: &str| Failure::new(Exit::InputOutput, text).what;
-    assert_eq!(said("entry '6f9619ff-8b86-4011-b42d-00c04fc964ff' for 12-0"), "entry '***' for 12-0");
-    assert_eq!(said("号码 320500199001011234。"), "号码 ***。");
+    let message = |text: &str| BridgeError::new(Exit::InputOutput, text).what;
+    assert_eq!(message("entry '6f9619ff-8b86-4011-b42d-00c04fc964ff' for 12-0"), "entry '***' for 12-0");
+    assert_eq!(message("号码 320500199001011234。"), "号码 ***。");
 }

@@ -35,7 +35,7 @@ impl Backlog {
         let mut donors: Vec<String> = ours.iter().map(|family| family.donor.clone()).collect();
         donors.sort();
         province.open(&donors, BALANCE).await;
-        nation.everybody.keep("41", true, 600).await;
+        nation.everybody.set_account_keeping("41", true, 600).await;
         province.succeeds("take-over").await;
         for family in ours {
             nation.everybody.pay(family, PAYMENT.cast_unsigned()).await;
@@ -95,10 +95,10 @@ fn a_deadlock_that_a_procedure_hides_is_tried_again_and_books_nothing_twice() {
             bridge.server.stderr().contains("has ended the transaction")
         })
         .await;
-        assert!(bridge.server.ended().is_none(), "{}", bridge.server.stderr());
-        province.quiet(&nation.everybody.client).await;
+        assert!(bridge.server.try_wait().is_none(), "{}", bridge.server.stderr());
+        province.await_idle(&nation.everybody.client).await;
         backlog.assert_booked_once().await;
-        assert_eq!(province.agrees(nation).await, 3 * (QUOTA - PAYMENT));
+        assert_eq!(province.assert_reconciled(nation).await, 3 * (QUOTA - PAYMENT));
     });
 }
 
@@ -108,8 +108,8 @@ fn calls_that_a_procedure_has_committed_are_never_repeated() {
         let backlog = Backlog::new(seed, Database::start(Dialect::Mysql).await).await;
         let Backlog { nation, province, .. } = &backlog;
         backlog.replace_spend("", "COMMIT;").await;
-        let said = province.fails("run", 2, "has ended the transaction with a commit").await;
-        assert!(said.contains("gongji_spend has ended the transaction at gongji:P:"), "{said}");
+        let stderr = province.fails("run", 2, "has ended the transaction with a commit").await;
+        assert!(stderr.contains("gongji_spend has ended the transaction at gongji:P:"), "{stderr}");
 
         backlog.replace_spend("", "").await;
         for command in ["run", "take-over", "check", "leave --end-relations"] {
@@ -128,9 +128,9 @@ fn calls_that_a_procedure_has_committed_are_never_repeated() {
             database.script(sql).await.expect(sql);
         }
         let _bridge = province.run().await;
-        province.quiet(&nation.everybody.client).await;
+        province.await_idle(&nation.everybody.client).await;
         backlog.assert_booked_once().await;
-        assert_eq!(province.agrees(nation).await, 3 * (QUOTA - PAYMENT));
+        assert_eq!(province.assert_reconciled(nation).await, 3 * (QUOTA - PAYMENT));
     });
 }
 
@@ -150,7 +150,7 @@ fn a_call_that_fails_half_way_and_is_refused_changes_nothing() {
         until("three refusals", async || bridge.metric("refused_accounts").await == 3.0).await;
 
         backlog.replace_spend(HANDLER, "").await;
-        province.quiet(&nation.everybody.client).await;
+        province.await_idle(&nation.everybody.client).await;
         backlog.assert_booked_once().await;
     });
 }
@@ -164,7 +164,7 @@ fn the_defaults_of_the_server_do_not_decide_what_is_committed() {
         database.restart().await;
         let backlog = Backlog::new(seed, database).await;
         let _bridge = backlog.province.run().await;
-        backlog.province.quiet(&backlog.nation.everybody.client).await;
+        backlog.province.await_idle(&backlog.nation.everybody.client).await;
         backlog.assert_booked_once().await;
     });
 }

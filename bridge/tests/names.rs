@@ -3,7 +3,7 @@
 use crate::databases::Database;
 use crate::run;
 use bridge::arguments::Arguments;
-use bridge::failure::Exit;
+use bridge::error::Exit;
 use bridge::monitor::Monitor;
 use bridge::plan::{self, Action, Phase, Stage};
 use bridge::settings::{Dialect, Settings};
@@ -21,8 +21,8 @@ fn commands_and_exit_codes_are_published() {
 
 /// The words that may stand in the place of a wrong one in the settings. The error names them.
 fn expected_words(settings: &str) -> Vec<String> {
-    let problem = toml::from_str::<Settings>(settings).expect_err("a word is wrong");
-    let (_, words) = problem.message().split_once(", expected").unwrap_or_else(|| panic!("{problem}"));
+    let error = toml::from_str::<Settings>(settings).expect_err("a word is wrong");
+    let (_, words) = error.message().split_once(", expected").unwrap_or_else(|| panic!("{error}"));
     words.split('`').skip(1).step_by(2).map(str::to_owned).collect()
 }
 
@@ -79,7 +79,7 @@ fn tables_and_procedures_are_published() {
         );
         let reasons = (1..100).filter_map(|number| DeclineReason::try_from(number).ok());
         names.extend(reasons.map(|reason| format!("answer {}", store::reason_word(Some(reason)))));
-        names.push(format!("reference {}", plan::funding("APPLICATION")));
+        names.push(format!("reference {}", plan::funding_reference("APPLICATION")));
         published::check("bridge-database", names);
     });
 }

@@ -1,17 +1,17 @@
 //! A cluster with certificates, in which the people of two provinces help each other.
 
-use crate::WAIT_MAX;
+use crate::WAIT_TIMEOUT;
 use client::trust::Name;
 use client::v1::transaction::Call;
 use client::v1::{ApplicationState, SetAccountKeeping, event};
 use client::{Caller, Client, Keyring, Outcome, Prepared, Reason, Receipt, Submitter};
-use country::{Ask, Family, Plan};
+use country::{Family, Plan, Request};
 use node::trust::issue::{self, Authority};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 use tempfile::TempDir;
-use testbed::cluster::{Cluster, READY_MAX, Settings};
+use testbed::cluster::{Cluster, READY_TIMEOUT, Settings};
 use testbed::setup;
 use tests::corruption::copy_folder;
 use tests::program;
@@ -33,10 +33,10 @@ pub struct Everybody {
     submitter: Submitter,
 }
 
-fn give(authority: &Authority, root: &Path, folder: &str, file: &str, names: &[Name]) {
+fn issue_certificate(authority: &Authority, root: &Path, folder: &str, file: &str, names: &[Name]) {
     let folder = root.join(folder);
     issue::request(&folder, file, &names[0]).expect("a key");
-    let key = issue::requested(&folder.join(file).with_extension("csr")).expect("a request");
+    let key = issue::read_request_key(&folder.join(file).with_extension("csr")).expect("a request");
     let certificate = authority.issue(names, &[], &key, issue::from_now(Duration::from_secs(90 * 86_400)));
     fs::write(folder.join(file).with_extension("crt"), certificate.expect("a certificate")).expect("written");
     fs::copy(root.join("authority/ca.crt"), folder.join("ca.crt")).expect("copied");
@@ -71,12 +71,18 @@ impl Nation {
         let authority = Authority::create(&root.join("authority"), "gongji", valid).expect("an authority");
         let operator = Name::Operator { province: None, person: None };
         let all = [Name::National, Name::Platform, operator, Name::Province(32), Name::Province(41)];
-        give(&authority, root, "certs", "client", &all);
+        issue_certificate(&authority, root, "certs", "client", &all);
         for node in &nodes {
-            give(&authority, root, &format!("certs/{node}"), "node", &[Name::Node(*node)]);
+            issue_certificate(&authority, root, &format!("certs/{node}"), "node", &[Name::Node(*node)]);
         }
         for province in [32, 41] {
-            give(&authority, root, &format!("certs-{province}"), "province", &[Name::Province(province)]);
+            issue_certificate(
+                &authority,
+                root,
+                &format!("certs-{province}"),
+                "province",
+                &[Name::Province(province)],
+            );
         }
         let settings = Settings {
             program: program::gongji().to_path_buf(),
@@ -85,13 +91,13 @@ impl Nation {
             voters,
             flags: Vec::new(),
             insecure: false,
-            ready_max: READY_MAX,
+            ready_timeout: READY_TIMEOUT,
         };
         (folder, settings)
     }
 
     fn of(cluster: Cluster, folder: TempDir) -> Nation {
-        let client = cluster.client(0).within(WAIT_MAX);
+        let client = cluster.client(0).within(WAIT_TIMEOUT);
         Nation { cluster, everybody: Everybody { submitter: client.submitter(), client }, folder }
     }
 
@@ -105,13 +111,13 @@ impl Nation {
     }
 
     pub fn addresses(&self) -> Vec<String> {
-        (0..self.cluster.nodes.len()).map(|place| self.cluster.address(place)).collect()
+        (0..self.cluster.nodes.len()).map(|index| self.cluster.address(index)).collect()
     }
 
     /// Creates families while the accounts are inside. Donors take turns between the areas.
     pub async fn families(&self, seed: u64, families: usize, credit: u64, quota: u64) -> Vec<Family> {
-        let plan = Plan { areas: AREAS.to_vec(), families, credit, quota, with_account: 0.0, seed };
-        setup::settle_families(&self.everybody.client, None, &plan).await.expect("families").to_vec()
+        let plan = Plan { areas: AREAS.to_vec(), families, credit, quota, account_ratio: 0.0, seed };
+        setup::create_families(&self.everybody.client, None, &plan).await.expect("families").to_vec()
     }
 
     /// Runs `gongji` with a folder of certificates. Returns its output, and panics if it fails.
@@ -149,7 +155,7 @@ pub fn application(receipt: &Receipt) -> String {
 
 impl Everybody {
     /// Sends a request until it is decided.
-    pub async fn ask(&self, ask: Ask) -> Result<Receipt, Reason> {
+    pub async fn ask(&self, ask: Request) -> Result<Receipt, Reason> {
         let prepared = Prepared::new(&country::transaction(ask)).expect("a fresh id");
         match self.submitter.submit(prepared).await {
             Ok(Outcome::Done(receipt) | Outcome::Reversed { receipt, .. }) => Ok(receipt),
@@ -158,7 +164,7 @@ impl Everybody {
         }
     }
 
-    pub async fn done(&self, ask: Ask) -> Receipt {
+    pub async fn done(&self, ask: Request) -> Receipt {
         self.ask(ask.clone()).await.unwrap_or_else(|reason| panic!("{reason:?}: {ask:?}"))
     }
 
@@ -181,7 +187,7 @@ impl Everybody {
     }
 
     /// Changes the keeper of a province's accounts.
-    pub async fn keep(&self, province: &str, outside: bool, application_seconds: u32) {
+    pub async fn set_account_keeping(&self, province: &str, outside: bool, application_seconds: u32) {
         let setting = |from: SystemTime| {
             let effective = Some(from.into());
             let application_seconds = Some(application_seconds);
@@ -201,7 +207,7 @@ impl Everybody {
     }
 
     /// Waits for the end of an application.
-    pub async fn ending(&self, id: &str) -> client::v1::Application {
+    pub async fn await_application(&self, id: &str) -> client::v1::Application {
         let read = async || self.client.application(id).await.expect("it exists").value;
         crate::until("the end of an application", async || read().await.state() != ApplicationState::Open)
             .await;
@@ -215,7 +221,7 @@ impl Everybody {
 }
 
 /// The hospital gives a part of a payment back.
-pub fn refund(family: &Family, paid: &Receipt, fen: u64) -> Ask {
+pub fn refund(family: &Family, paid: &Receipt, fen: u64) -> Request {
     let payment = paid.settled().expect("a payment").payment.clone();
     let refund = client::v1::Refund { payment, amount: Some(country::yuan(fen).to_string()) };
     (Caller::institution(country::hospital(family.area)), Call::Refund(refund))

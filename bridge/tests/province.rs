@@ -2,9 +2,9 @@
 
 use crate::databases::Database;
 use crate::nation::Nation;
-use crate::{WAIT_MAX, until};
+use crate::{WAIT_TIMEOUT, until};
 use bridge::database::{Column, Connection, Parameter, Table};
-use bridge::failure::Result;
+use bridge::error::Result;
 use bridge::plan::fen;
 use bridge::settings::Dialect;
 use client::v1::AccountRow;
@@ -167,7 +167,8 @@ impl Province {
     /// Starts the service.
     pub async fn run(&self) -> Running {
         let mut server = self.spawn("run");
-        let line = server.ready(WAIT_MAX).await.unwrap_or_else(|exit| panic!("the bridge has ended: {exit}"));
+        let line =
+            server.ready(WAIT_TIMEOUT).await.unwrap_or_else(|exit| panic!("the bridge has ended: {exit}"));
         Running { server, monitor: line.trim_start_matches("ready monitor=").into() }
     }
 
@@ -182,7 +183,7 @@ impl Province {
     }
 
     /// Waits until the book has a balance and a frozen part for a person.
-    pub async fn reaches(&self, person: &str, balance: i64, frozen: i64) {
+    pub async fn await_balance(&self, person: &str, balance: i64, frozen: i64) {
         let mut database = self.database.connect().await;
         let sql = "SELECT balance, frozen FROM book_accounts WHERE person = ?";
         until(&format!("the balance {balance} with {frozen} frozen in {}", self.code), async || {
@@ -193,7 +194,7 @@ impl Province {
     }
 
     /// Waits until the bridge has booked everything, and has nothing left to send.
-    pub async fn quiet(&self, client: &Client) {
+    pub async fn await_idle(&self, client: &Client) {
         let mut database = self.database.connect().await;
         let sql = "SELECT next_index, (SELECT COUNT(*) FROM gongji_accounts WHERE debit_index + waiting + pending > 0), \
              (SELECT COUNT(*) FROM gongji_applications WHERE state IN ('frozen', 'declining', 'late')) FROM gongji_cursor";
@@ -206,7 +207,7 @@ impl Province {
     }
 
     /// Checks that the book has frozen exactly the quotas, and that both views say so. Returns the sum.
-    pub async fn agrees(&self, nation: &Nation) -> i64 {
+    pub async fn assert_reconciled(&self, nation: &Nation) -> i64 {
         let ledger = accounts(&nation.everybody.client, self.code).await;
         assert!(ledger.values().all(|row| row.available == "0.00"), "money waits in the ledger: {ledger:?}");
         let quotas =

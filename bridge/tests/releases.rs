@@ -36,7 +36,7 @@ fn tar(action: &str, archive: &Path, folder: &Path) {
 }
 
 /// Starts a province from the files of an archive, without `init`, and lets it work.
-async fn goes_on(nation: &Nation, province: Province, files: &Path) {
+async fn continue_from_archive(nation: &Nation, province: Province, files: &Path) {
     let files = files.join(province.code);
     province.database.restore(&files.with_extension("sql"));
     let persons = fs::read(files.with_extension("json")).expect("the persons");
@@ -44,18 +44,18 @@ async fn goes_on(nation: &Nation, province: Province, files: &Path) {
     assert!(province.succeeds("check").await.contains("goes on at the cursor"));
 
     let _bridge = province.run().await;
-    province.reaches(&persons.donor, 92_000, 37_000).await;
+    province.await_balance(&persons.donor, 92_000, 37_000).await;
     province.open([&persons.unknown_donor], 100_000).await;
-    province.reaches(&persons.unknown_donor, 100_000, 40_000).await;
+    province.await_balance(&persons.unknown_donor, 100_000, 40_000).await;
 
     let everybody = &nation.everybody;
     let applied = everybody.done(country::set_quota(&persons.donor, &persons.relation, 4_000, None)).await;
-    assert_eq!(everybody.ending(&application(&applied)).await.state(), ApplicationState::Funded);
+    assert_eq!(everybody.await_application(&application(&applied)).await.state(), ApplicationState::Funded);
     everybody.done(country::settle(&persons.beneficiary, &persons.hospital, 1_000)).await;
-    province.reaches(&persons.donor, 91_000, 40_000).await;
+    province.await_balance(&persons.donor, 91_000, 40_000).await;
     province.succeeds("init").await;
-    province.quiet(&everybody.client).await;
-    assert_eq!(province.agrees(nation).await, 80_000);
+    province.await_idle(&everybody.client).await;
+    assert_eq!(province.assert_reconciled(nation).await, 80_000);
 }
 
 #[test]
@@ -73,7 +73,7 @@ fn the_tables_of_every_release_can_be_used() {
             let nation = Nation::open(&files.path().join("node")).await;
             let provinces = PROVINCES.map(async |(code, kind)| {
                 let province = Province::new(&nation, code, Database::start(kind).await);
-                goes_on(&nation, province, files.path()).await;
+                continue_from_archive(&nation, province, files.path()).await;
             });
             futures::future::join_all(provinces).await;
             nation.audit();
@@ -86,30 +86,33 @@ fn the_tables_of_every_release_can_be_used() {
 #[ignore = "writes the data of a new release"]
 fn keep_the_data_of_this_release() {
     run(async |seed| {
-        let mut asked = testbed::server::command(gongji_bridge());
-        asked.arg("--version");
-        let said = program::finish(asked, b"").stdout;
+        let mut command = testbed::server::command(gongji_bridge());
+        command.arg("--version");
+        let stdout = program::finish(command, b"").stdout;
         let archive =
-            archives().join(format!("{}.tar.gz", said.split_whitespace().nth(1).expect("a version")));
+            archives().join(format!("{}.tar.gz", stdout.split_whitespace().nth(1).expect("a version")));
         assert!(!archive.exists(), "{} is the data of a release, and never changes", archive.display());
 
         let files = tempfile::tempdir().expect("a folder");
         let (mut nation, provinces) = Province::start_both(1).await;
         let families = nation.families(seed, 4, 100_000, 40_000).await;
-        for (place, province) in provinces.iter().enumerate() {
+        for (index, province) in provinces.iter().enumerate() {
             let everybody = &nation.everybody;
-            let family = &families[place];
+            let family = &families[index];
             province.open([&family.donor], 100_000).await;
-            everybody.keep(province.code, true, 600).await;
+            everybody.set_account_keeping(province.code, true, 600).await;
             province.fails("take-over", 8, "refused calls for 1 accounts").await;
 
             let bridge = province.run().await;
             let paid = everybody.pay(family, 7_000).await;
             everybody.done(refund(family, &paid, 2_000)).await;
             for (fen, end) in [(5_000, ApplicationState::Funded), (90_000, ApplicationState::Declined)] {
-                assert_eq!(everybody.ending(&everybody.apply(family, fen).await).await.state(), end);
+                assert_eq!(
+                    everybody.await_application(&everybody.apply(family, fen).await).await.state(),
+                    end
+                );
             }
-            province.reaches(&family.donor, 95_000, 40_000).await;
+            province.await_balance(&family.donor, 95_000, 40_000).await;
             drop(bridge);
             everybody.pay(family, 3_000).await;
 
@@ -118,7 +121,7 @@ fn keep_the_data_of_this_release() {
                 relation: family.relation.clone(),
                 beneficiary: family.beneficiary.clone(),
                 hospital: country::hospital(family.area),
-                unknown_donor: families[place + 2].donor.clone(),
+                unknown_donor: families[index + 2].donor.clone(),
             };
             let files = files.path().join(province.code);
             fs::write(files.with_extension("json"), serde_json::to_vec(&persons).expect("JSON"))

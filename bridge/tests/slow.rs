@@ -17,7 +17,7 @@ fn a_backlog_that_exceeds_the_time_limit_is_booked_in_smaller_parts() {
         let family =
             families.iter().find(|family| family.donor_area.starts_with("32")).expect("one of each province");
         province.open([&family.donor], 10_000).await;
-        everybody.keep("32", true, 600).await;
+        everybody.set_account_keeping("32", true, 600).await;
         province.succeeds("take-over").await;
 
         // Each call takes a fifth of a second, and all of them together twice the limit.
@@ -29,6 +29,6 @@ fn a_backlog_that_exceeds_the_time_limit_is_booked_in_smaller_parts() {
             everybody.pay(family, 10).await;
         }
         let _bridge = province.run().await;
-        province.reaches(&family.donor, 9_800, 4_800).await;
+        province.await_balance(&family.donor, 9_800, 4_800).await;
     });
 }

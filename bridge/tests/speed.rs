@@ -35,9 +35,9 @@ async fn apply(everybody: &Everybody, families: &[&Family], applications: u32) -
         }
         funded
     });
-    let begun = Instant::now();
+    let started = Instant::now();
     let each = (0..applications).zip(families.iter().cycle()).map(async |(number, family)| {
-        let due = begun + Duration::from_secs(1) * number / RATE;
+        let due = started + Duration::from_secs(1) * number / RATE;
         sleep_until(due.into()).await;
         (
             application(
@@ -67,42 +67,42 @@ fn speed() {
                 families.iter().filter(|family| family.donor_area.starts_with(province.code)).collect();
             let kind = province.database.settings.kind;
             province.open(own.iter().map(|family| &family.donor), 100_000).await;
-            everybody.keep(province.code, true, 600).await;
+            everybody.set_account_keeping(province.code, true, 600).await;
             province.succeeds("take-over").await;
 
             let bridge = province.run().await;
             crate::until("the bridge", async || bridge.metric("next_index").await > 0.0).await;
-            province.quiet(&everybody.client).await;
+            province.await_idle(&everybody.client).await;
             let times = apply(everybody, &own, applications).await;
             let [p50, p99] = [50, 99].map(|percent| times[(times.len() * percent).div_ceil(100) - 1]);
             println!(
                 "{kind:?}: {applications} applications at {RATE} a second: p50 {p50:.1?}, p99 {p99:.1?}"
             );
-            province.quiet(&everybody.client).await;
+            province.await_idle(&everybody.client).await;
             drop(bridge);
 
             let pay =
                 |family: &&Family| country::settle(&family.beneficiary, &country::hospital(family.area), 1);
             let backlog = own.iter().cycle().take(payments).map(pay).collect();
             setup::submit(&everybody.client, None, backlog, &[]).await.expect("payments");
-            let begun = Instant::now();
+            let started = Instant::now();
             let bridge = province.run().await;
             while bridge.metric("calls_total{procedure=\"spend\"}").await < payments as f64 {
                 assert!(
-                    begun.elapsed() < 10 * crate::WAIT_MAX,
+                    started.elapsed() < 10 * crate::WAIT_TIMEOUT,
                     "the bridge does not catch up: {}",
                     bridge.server.stderr()
                 );
                 sleep(Duration::from_millis(50)).await;
             }
-            let took = begun.elapsed();
+            let elapsed = started.elapsed();
             let events = bridge.metric("events_total").await;
             println!(
-                "{kind:?}: {events} events of payments in {took:.1?}: {:.0} a second",
-                events / took.as_secs_f64()
+                "{kind:?}: {events} events of payments in {elapsed:.1?}: {:.0} a second",
+                events / elapsed.as_secs_f64()
             );
-            province.quiet(&everybody.client).await;
-            province.agrees(&nation).await;
+            province.await_idle(&everybody.client).await;
+            province.assert_reconciled(&nation).await;
         }
     });
 }

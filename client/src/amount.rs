@@ -64,9 +64,14 @@ impl FromStr for Yuan {
 
     fn from_str(text: &str) -> Result<Yuan, NotYuan> {
         let (whole, decimals) = text.split_once('.').ok_or(NotYuan)?;
-        let digits = |part: &str| !part.is_empty() && part.bytes().all(|byte| byte.is_ascii_digit());
-        let spare = whole.len() > 1 && whole.starts_with('0');
-        if !digits(whole) || !digits(decimals) || decimals.len() != 2 || whole.len() > 14 || spare {
+        let is_digits = |part: &str| !part.is_empty() && part.bytes().all(|byte| byte.is_ascii_digit());
+        let has_leading_zero = whole.len() > 1 && whole.starts_with('0');
+        if !is_digits(whole)
+            || !is_digits(decimals)
+            || decimals.len() != 2
+            || whole.len() > 14
+            || has_leading_zero
+        {
             return Err(NotYuan);
         }
         let number = |part: &str| part.parse::<u64>().map_err(|_| NotYuan);

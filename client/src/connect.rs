@@ -1,7 +1,7 @@
 //! The client and its connections to the nodes of a cluster.
 
 use crate::caller::Caller;
-use crate::connector::{Connector, Moment};
+use crate::connector::{ConnectionMark, Connector};
 use crate::error::Error;
 use crate::proof::seal;
 use crate::trust::{CONNECT_TIMEOUT, Keyring, NodeConnector, Purpose};
@@ -24,7 +24,7 @@ const KEEP_ALIVE: (Duration, Duration) = (Duration::from_secs(5), Duration::from
 /// HTTP/2 flow-control windows of a stream and of a connection, in bytes.
 const WINDOWS: (u32, u32) = (4 << 20, 16 << 20);
 /// The most bytes of an answer.
-pub(crate) const ANSWER_BYTES_MAX: usize = 16 << 20;
+pub(crate) const MAX_RESPONSE_BYTES: usize = 16 << 20;
 
 /// The consistency of a query.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -71,7 +71,7 @@ pub(crate) struct ConnectSettings {
     /// The limit for a call with all its attempts.
     pub deadline: Duration,
     /// The limit for one attempt. Then the next node is tried.
-    pub attempt: Duration,
+    pub attempt_timeout: Duration,
     /// True if messages are so long that a node may be silent while they travel.
     pub is_bulk: bool,
 }
@@ -83,7 +83,7 @@ impl Client {
     /// The certificates come from the [usual folder](Keyring::usual). An address that begins with
     /// `http://` is used without certificates, for nodes that were started with `--insecure`.
     pub async fn connect<A: AsRef<str>>(addresses: impl IntoIterator<Item = A>) -> Result<Client, Error> {
-        Client::connect_lazy(addresses)?.connected().await
+        Client::connect_lazy(addresses)?.wait_for_any_node().await
     }
 
     /// Connects to a cluster with other certificates. See [`connect`](Client::connect).
@@ -91,7 +91,7 @@ impl Client {
         keyring: &Keyring,
         addresses: impl IntoIterator<Item = A>,
     ) -> Result<Client, Error> {
-        Client::connect_lazy_with(keyring, addresses)?.connected().await
+        Client::connect_lazy_with(keyring, addresses)?.wait_for_any_node().await
     }
 
     /// Creates a client without waiting for an answer. Connections are made when they are needed.
@@ -101,8 +101,8 @@ impl Client {
         let addresses: Vec<String> =
             addresses.into_iter().map(|address| address.as_ref().to_owned()).collect();
         addresses.iter().try_for_each(|address| endpoint_of(address).map(drop))?;
-        let secured = addresses.iter().any(|address| !is_insecure(address));
-        Client::of(if secured { Some(Keyring::usual()?) } else { None }, addresses)
+        let uses_tls = addresses.iter().any(|address| !is_insecure(address));
+        Client::of(if uses_tls { Some(Keyring::usual()?) } else { None }, addresses)
     }
 
     /// Creates a client with other certificates. See [`connect_lazy`](Client::connect_lazy).
@@ -131,21 +131,21 @@ impl Client {
             consistency: Consistency::default(),
             settings: ConnectSettings {
                 deadline: Duration::from_secs(15),
-                attempt: Duration::from_secs(4),
+                attempt_timeout: Duration::from_secs(4),
                 is_bulk: false,
             },
         })
     }
 
     /// Returns when one of the nodes answers.
-    async fn connected(self) -> Result<Client, Error> {
-        let tries = self.endpoints.slots.iter().enumerate().map(|(number, slot)| {
-            Box::pin(
-                async move { slot.connect().await.map(|_| number).map_err(|error| (number, chain(&error))) },
-            )
+    async fn wait_for_any_node(self) -> Result<Client, Error> {
+        let attempts = self.endpoints.slots.iter().enumerate().map(|(number, slot)| {
+            Box::pin(async move {
+                slot.connect().await.map(|_| number).map_err(|error| (number, error_chain(&error)))
+            })
         });
-        let answered = select_ok(tries).await.map(|(slot, _)| slot);
-        match answered {
+        let first_connected = select_ok(attempts).await.map(|(slot, _)| slot);
+        match first_connected {
             Ok(slot) => {
                 self.endpoints.preferred.store(slot, Ordering::Relaxed);
                 Ok(self)
@@ -189,7 +189,7 @@ impl Client {
     }
 
     /// Returns a client for one node.
-    pub(crate) fn at(&self, address: &str) -> Result<Client, Error> {
+    pub(crate) fn for_node(&self, address: &str) -> Result<Client, Error> {
         let address =
             if self.nodes.keyring.is_none() { format!("http://{address}") } else { address.to_owned() };
         let nodes = Nodes {
@@ -214,8 +214,8 @@ impl Client {
 
     /// Returns a client with another limit for one attempt, after which the next node is tried. The
     /// default is 4 s. A node that shows no sign of life is left after 1.5 s, if there is another one.
-    pub fn attempting(&self, attempt: Duration) -> Client {
-        let settings = ConnectSettings { attempt, ..self.settings };
+    pub fn attempting(&self, attempt_timeout: Duration) -> Client {
+        let settings = ConnectSettings { attempt_timeout, ..self.settings };
         Client { settings, ..self.clone() }
     }
 
@@ -243,8 +243,8 @@ impl Nodes {
             .keyring
             .as_ref()
             .map_or_else(String::new, |keyring| keyring.keys().pair(&purpose).file.clone());
-        let mut known = self.endpoints.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(endpoints) = known.get(&file) {
+        let mut cache = self.endpoints.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(endpoints) = cache.get(&file) {
             return Ok(endpoints.clone());
         }
         let slots = self.addresses.iter().map(|address| Slot::new(address, self.keyring.as_ref(), &purpose));
@@ -255,10 +255,10 @@ impl Nodes {
             slots,
             preferred,
             signer,
-            seals: AtomicBool::new(false),
+            is_sealing: AtomicBool::new(false),
             window: Window::new(),
         });
-        known.insert(file, endpoints.clone());
+        cache.insert(file, endpoints.clone());
         Ok(endpoints)
     }
 }
@@ -267,7 +267,7 @@ impl Nodes {
 #[derive(Debug)]
 struct Connection {
     channel: Channel,
-    at: Instant,
+    created_at: Instant,
 }
 
 /// A node and the connection to it.
@@ -286,16 +286,16 @@ pub(crate) struct Endpoints {
     /// The certificates, and the name of the one that is used. None for nodes without certificates.
     signer: Option<(Keyring, String)>,
     /// True once a node has required signed messages.
-    seals: AtomicBool,
+    is_sealing: AtomicBool,
     /// Limits the bulk work under way.
     pub window: Window,
 }
 
 impl Endpoints {
     /// The number of the preferred node, and the connection to it as it is now.
-    pub(crate) fn preferred(&self) -> (usize, Channel, Moment) {
+    pub(crate) fn preferred(&self) -> (usize, Channel, ConnectionMark) {
         let slot = self.preferred.load(Ordering::Relaxed);
-        (slot, self.channel(slot), self.slots[slot].connector.now())
+        (slot, self.channel(slot), self.slots[slot].connector.mark())
     }
 
     /// The connection to a node.
@@ -312,7 +312,7 @@ impl Endpoints {
     /// caller may have just replaced it.
     pub(crate) fn reconnect(&self, slot: usize) {
         let mut connection = self.connection(slot);
-        if connection.at.elapsed() > CONNECT_TIMEOUT {
+        if connection.created_at.elapsed() > CONNECT_TIMEOUT {
             *connection = self.slots[slot].connect_lazily();
         }
     }
@@ -329,25 +329,25 @@ impl Endpoints {
     /// The first round over the nodes has no pauses, and each later round has one, because one of
     /// the nodes may be well. After the first round, a node that answers with a reason, such as
     /// having no leader, causes a pause at once: the other nodes would say the same.
-    pub(crate) fn is_pause_due(&self, failures: usize, last: &Status) -> bool {
+    pub(crate) fn should_back_off(&self, failures: usize, last: &Status) -> bool {
         let nodes = self.slots.len();
         failures >= nodes && (status::reason_of(last).is_some() || failures.is_multiple_of(nodes))
     }
 
     /// True if messages are signed.
-    pub(crate) fn seals(&self) -> bool {
-        self.seals.load(Ordering::Relaxed)
+    pub(crate) fn is_sealing(&self) -> bool {
+        self.is_sealing.load(Ordering::Relaxed)
     }
 
     /// Signs all messages from now on. Returns false if there is no certificate.
     pub(crate) fn begin_sealing(&self) -> bool {
-        self.seals.store(self.signer.is_some(), Ordering::Relaxed);
+        self.is_sealing.store(self.signer.is_some(), Ordering::Relaxed);
         self.signer.is_some()
     }
 
     /// Signs the encoded transactions of a message, if a node has required it.
     pub(crate) fn seal(&self, transactions: &mut [Bytes]) -> Option<pb::Seal> {
-        let (keyring, file) = self.signer.as_ref().filter(|_| self.seals())?;
+        let (keyring, file) = self.signer.as_ref().filter(|_| self.is_sealing())?;
         seal(keyring.keys().in_file(file)?, transactions)
     }
 
@@ -363,7 +363,7 @@ fn is_insecure(address: &str) -> bool {
 }
 
 /// True for a host name or an address of this machine.
-fn is_here(host: &str) -> bool {
+fn is_loopback(host: &str) -> bool {
     let address = host.trim_start_matches('[').trim_end_matches(']').parse::<IpAddr>();
     host == "localhost" || address.is_ok_and(|address| address.to_canonical().is_loopback())
 }
@@ -371,18 +371,19 @@ fn is_here(host: &str) -> bool {
 /// The settings of a connection to a node. The [`NodeConnector`] adds TLS.
 fn endpoint_of(address: &str) -> Result<Endpoint, Error> {
     let unusable = |cause: String| Error::Address { address: address.to_owned(), cause };
-    let place = address.trim_start_matches("http://").trim_start_matches("https://").trim_end_matches('/');
-    if place.contains("://") {
+    let authority =
+        address.trim_start_matches("http://").trim_start_matches("https://").trim_end_matches('/');
+    if authority.contains("://") {
         return Err(unusable(
             "it must begin with https://, or with http:// for nodes without certificates".into(),
         ));
     }
-    let endpoint =
-        Endpoint::from_shared(format!("http://{place}")).map_err(|error| unusable(chain(&error)))?;
+    let endpoint = Endpoint::from_shared(format!("http://{authority}"))
+        .map_err(|error| unusable(error_chain(&error)))?;
     if endpoint.uri().port().is_none() {
         return Err(unusable("it has no port, as in 10.32.0.5:7701".into()));
     }
-    if is_insecure(address) && !is_here(endpoint.uri().host().unwrap_or_default()) {
+    if is_insecure(address) && !is_loopback(endpoint.uri().host().unwrap_or_default()) {
         return Err(unusable(
             "http:// is not encrypted, and only works for nodes on this machine; leave it out".into(),
         ));
@@ -400,9 +401,10 @@ impl Slot {
     /// Creates the entry of a node. Its connection is made when it is first used.
     fn new(address: &str, keyring: Option<&Keyring>, purpose: &Purpose) -> Result<Slot, Error> {
         let endpoint = endpoint_of(address)?;
-        let place = endpoint.uri().authority().map_or_else(String::new, |place| place.to_string());
-        let secured = keyring.filter(|_| !is_insecure(address));
-        let tls = secured.map(|keyring| NodeConnector::new(keyring, purpose, &place, None));
+        let authority =
+            endpoint.uri().authority().map_or_else(String::new, |authority| authority.to_string());
+        let uses_tls = keyring.filter(|_| !is_insecure(address));
+        let tls = uses_tls.map(|keyring| NodeConnector::new(keyring, purpose, &authority, None));
         let connector = Connector::new(tls);
         let connection = Mutex::new(connect_lazily(&endpoint, &connector));
         Ok(Slot { endpoint, connector, connection })
@@ -418,18 +420,21 @@ impl Slot {
 }
 
 fn connect_lazily(endpoint: &Endpoint, connector: &Connector) -> Connection {
-    Connection { channel: endpoint.connect_with_connector_lazy(connector.clone()), at: Instant::now() }
+    Connection {
+        channel: endpoint.connect_with_connector_lazy(connector.clone()),
+        created_at: Instant::now(),
+    }
 }
 
 /// An error with its causes, in one line.
-fn chain(error: &dyn std::error::Error) -> String {
+fn error_chain(error: &dyn std::error::Error) -> String {
     let mut text = error.to_string();
     let mut cause = error.source();
     while let Some(error) = cause {
-        let more = error.to_string();
-        if !text.ends_with(&more) {
+        let message = error.to_string();
+        if !text.ends_with(&message) {
             text.push_str(": ");
-            text.push_str(&more);
+            text.push_str(&message);
         }
         cause = error.source();
     }
@@ -443,10 +448,10 @@ mod tests {
     #[test]
     fn clear_text_stays_on_this_machine() {
         for host in ["localhost", "127.0.0.1", "127.3.2.1", "[::1]", "[::ffff:127.0.0.1]"] {
-            assert!(is_here(host), "{host}");
+            assert!(is_loopback(host), "{host}");
         }
         for host in ["", "10.0.0.1", "[::]", "0.0.0.0", "localhost.example", "[::ffff:10.0.0.1]"] {
-            assert!(!is_here(host), "{host}");
+            assert!(!is_loopback(host), "{host}");
         }
     }
 

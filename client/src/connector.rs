@@ -21,29 +21,29 @@ const SETTINGS: u8 = 0;
 
 /// The number of connections to a node that were made and closed, and of the times that bytes came from it.
 #[derive(Debug, Default)]
-struct Counts {
-    made: AtomicUsize,
+struct ConnectionCounters {
+    opened: AtomicUsize,
     closed: AtomicUsize,
-    heard: AtomicUsize,
+    reads: AtomicUsize,
 }
 
 /// A moment in the life of a node's connections.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Moment {
-    counts: Arc<Counts>,
+pub(crate) struct ConnectionMark {
+    counters: Arc<ConnectionCounters>,
     /// The number of connections that had been closed.
     closed: usize,
 }
 
-impl Moment {
+impl ConnectionMark {
     /// False if there has been no connection since this moment.
     pub(crate) fn was_connected(&self) -> bool {
-        self.counts.made.load(Ordering::SeqCst) > self.closed
+        self.counters.opened.load(Ordering::SeqCst) > self.closed
     }
 
     /// A number that changes whenever bytes come from the node.
-    pub(crate) fn heard(&self) -> usize {
-        self.counts.heard.load(Ordering::Relaxed)
+    pub(crate) fn reads(&self) -> usize {
+        self.counters.reads.load(Ordering::Relaxed)
     }
 }
 
@@ -52,28 +52,36 @@ impl Moment {
 pub(crate) struct Connector {
     /// None for nodes without certificates.
     tls: Option<NodeConnector>,
-    counts: Arc<Counts>,
+    counters: Arc<ConnectionCounters>,
 }
 
 impl Connector {
     pub(crate) fn new(tls: Option<NodeConnector>) -> Connector {
-        Connector { tls, counts: Arc::default() }
+        Connector { tls, counters: Arc::default() }
     }
 
-    pub(crate) fn now(&self) -> Moment {
-        Moment { counts: self.counts.clone(), closed: self.counts.closed.load(Ordering::SeqCst) }
+    pub(crate) fn mark(&self) -> ConnectionMark {
+        ConnectionMark {
+            counters: self.counters.clone(),
+            closed: self.counters.closed.load(Ordering::SeqCst),
+        }
     }
 
     async fn connect(self, address: &str) -> io::Result<Connection> {
-        let (stream, unsaid): (Box<dyn Stream>, _) = match self.tls {
+        let (stream, preface_to_skip): (Box<dyn Stream>, _) = match self.tls {
             Some(tls) => (Box::new(tls.connect().await?), &[][..]),
             None => {
-                let late = |_| Err(io::Error::new(io::ErrorKind::TimedOut, "no connection in time"));
-                (Box::new(timeout(CONNECT_TIMEOUT, greeted(address)).await.unwrap_or_else(late)?), PREFACE)
+                let timed_out = |_| Err(io::Error::new(io::ErrorKind::TimedOut, "no connection in time"));
+                (
+                    Box::new(
+                        timeout(CONNECT_TIMEOUT, connect_plain(address)).await.unwrap_or_else(timed_out)?,
+                    ),
+                    PREFACE,
+                )
             }
         };
-        self.counts.made.fetch_add(1, Ordering::SeqCst);
-        Ok(Connection { stream, unsaid, counts: self.counts })
+        self.counters.opened.fetch_add(1, Ordering::SeqCst);
+        Ok(Connection { stream, preface_to_skip, counters: self.counters })
     }
 }
 
@@ -81,7 +89,7 @@ impl Connector {
 ///
 /// A client of HTTP/2 usually sends its first request before the other end has said anything. If that end wants
 /// TLS, nobody reads the request, but it looks like one whose answer was lost.
-async fn greeted(address: &str) -> io::Result<TcpStream> {
+async fn connect_plain(address: &str) -> io::Result<TcpStream> {
     let mut stream = TcpStream::connect(address).await?;
     stream.set_nodelay(true)?;
     stream.write_all(PREFACE).await?;
@@ -117,13 +125,13 @@ impl<S: AsyncRead + AsyncWrite + Send + Unpin> Stream for S {}
 pub(crate) struct Connection {
     stream: Box<dyn Stream>,
     /// The first bytes that the client will write. They were sent already.
-    unsaid: &'static [u8],
-    counts: Arc<Counts>,
+    preface_to_skip: &'static [u8],
+    counters: Arc<ConnectionCounters>,
 }
 
 impl Drop for Connection {
     fn drop(&mut self) {
-        self.counts.closed.fetch_add(1, Ordering::SeqCst);
+        self.counters.closed.fetch_add(1, Ordering::SeqCst);
     }
 }
 
@@ -136,7 +144,7 @@ impl AsyncRead for Connection {
         let before = into.filled().len();
         let read = Pin::new(&mut self.stream).poll_read(cx, into);
         if into.filled().len() > before {
-            self.counts.heard.fetch_add(1, Ordering::Relaxed);
+            self.counters.reads.fetch_add(1, Ordering::Relaxed);
         }
         read
     }
@@ -144,10 +152,10 @@ impl AsyncRead for Connection {
 
 impl AsyncWrite for Connection {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
-        let said = self.unsaid.len().min(bytes.len());
-        if said > 0 {
-            self.unsaid = &self.unsaid[said..];
-            return Poll::Ready(Ok(said));
+        let skipped = self.preface_to_skip.len().min(bytes.len());
+        if skipped > 0 {
+            self.preface_to_skip = &self.preface_to_skip[skipped..];
+            return Poll::Ready(Ok(skipped));
         }
         Pin::new(&mut self.stream).poll_write(cx, bytes)
     }

@@ -92,22 +92,22 @@ impl Error {
 }
 
 /// The meaning of a failed status for further attempts.
-pub(crate) struct Classified {
+pub(crate) struct StatusClass {
     /// True if another attempt may have another result.
-    pub again: bool,
+    pub is_retryable: bool,
     /// True if a server may have begun to work on the request.
-    pub reached: bool,
+    pub may_have_reached: bool,
 }
 
 /// Classifies a status by the reason that it carries, or else by its gRPC code.
-pub(crate) fn classify(status: &Status) -> Classified {
+pub(crate) fn classify(status: &Status) -> StatusClass {
     if let Some(reason) = status::reason_of(status) {
-        return Classified {
-            again: proto::catalogue::text(reason).retryable,
-            reached: reason == Reason::OutcomeUnknown,
+        return StatusClass {
+            is_retryable: proto::catalogue::text(reason).retryable,
+            may_have_reached: reason == Reason::OutcomeUnknown,
         };
     }
-    let again = match status.code() {
+    let is_retryable = match status.code() {
         Code::Ok
         | Code::Cancelled
         | Code::Unknown
@@ -128,21 +128,21 @@ pub(crate) fn classify(status: &Status) -> Classified {
     };
     // OUT_OF_RANGE also comes from this end, when an answer is too large. Then the request may have
     // been done.
-    let reached = (again || status.code() == Code::OutOfRange) && !never_connected(status);
-    Classified { again, reached }
+    let may_have_reached = (is_retryable || status.code() == Code::OutOfRange) && !never_connected(status);
+    StatusClass { is_retryable, may_have_reached }
 }
 
 /// True if a transaction may still be decided after it was answered with this reason instead of an
 /// outcome.
 pub(crate) fn may_be_decided(reason: Reason) -> bool {
-    let undone = [
+    let never_proposed = [
         Reason::NoLeader,
         Reason::Overloaded,
         Reason::NodeStopping,
         Reason::NodeRemoved,
         Reason::SealMissing,
     ];
-    !undone.contains(&reason)
+    !never_proposed.contains(&reason)
 }
 
 #[cfg(test)]
@@ -151,15 +151,16 @@ mod tests {
 
     #[test]
     fn statuses_are_judged_by_their_reason_first() {
-        let judged = |status: Status| (classify(&status).again, classify(&status).reached);
-        assert_eq!(judged(status::status(Reason::NoLeader, "")), (true, false));
-        assert_eq!(judged(status::status(Reason::OutcomeUnknown, "")), (true, true));
-        assert_eq!(judged(status::status(Reason::Overloaded, "")), (true, false));
-        assert_eq!(judged(status::status(Reason::MessageTooLarge, "")), (false, false));
-        assert_eq!(judged(status::bad_field("settle.amount", "is negative")), (false, false));
-        assert_eq!(judged(Status::unavailable("broken pipe")), (true, true));
-        assert_eq!(judged(Status::permission_denied("no")), (false, false));
-        assert_eq!(judged(Status::out_of_range("the answer is too large")), (false, true));
+        let classified =
+            |status: Status| (classify(&status).is_retryable, classify(&status).may_have_reached);
+        assert_eq!(classified(status::status(Reason::NoLeader, "")), (true, false));
+        assert_eq!(classified(status::status(Reason::OutcomeUnknown, "")), (true, true));
+        assert_eq!(classified(status::status(Reason::Overloaded, "")), (true, false));
+        assert_eq!(classified(status::status(Reason::MessageTooLarge, "")), (false, false));
+        assert_eq!(classified(status::bad_field("settle.amount", "is negative")), (false, false));
+        assert_eq!(classified(Status::unavailable("broken pipe")), (true, true));
+        assert_eq!(classified(Status::permission_denied("no")), (false, false));
+        assert_eq!(classified(Status::out_of_range("the answer is too large")), (false, true));
     }
 
     #[test]

@@ -2,23 +2,23 @@
 
 use crate::connect::Client;
 use crate::error::Error;
-use crate::follow::Following;
+use crate::subscription::Subscription;
 use proto::v1 as pb;
 use std::ops::Range;
 use tonic::{Code, Status};
 
 /// A page takes no further messages once it has so many events.
-const PAGE_EVENTS: usize = 2_000;
+const MAX_PAGE_EVENTS: usize = 2_000;
 
 /// Follows the events that concern this client, whoever caused them. When a node fails, the feed continues at another
 /// node with the next entry.
 #[derive(Debug)]
 pub struct Feed {
-    following: Following<pb::FeedResponse>,
+    subscription: Subscription<pb::FeedResponse>,
     /// The events of an entry that has not arrived in full.
-    begun: Vec<pb::FeedEvent>,
+    partial_entry: Vec<pb::FeedEvent>,
     /// The end of the stream, if it came behind the last page.
-    ended: Option<Status>,
+    end_status: Option<Status>,
 }
 
 /// The events of some whole log entries.
@@ -39,7 +39,11 @@ impl Client {
     ///
     /// The app gets the events of all persons, or those of one if it is [acting as](Client::acting_as) that person.
     pub fn feed(&self, from_index: Option<u64>) -> Feed {
-        Feed { following: Following::new(self, from_index), begun: Vec::new(), ended: None }
+        Feed {
+            subscription: Subscription::new(self, from_index),
+            partial_entry: Vec::new(),
+            end_status: None,
+        }
     }
 }
 
@@ -51,28 +55,28 @@ impl Feed {
     /// the servers do not allow it. The future may be dropped without losing an event.
     pub async fn next(&mut self) -> Result<FeedPage, Error> {
         loop {
-            if let Some(status) = self.ended.take() {
-                self.following.ended(&status).await?;
+            if let Some(status) = self.end_status.take() {
+                self.subscription.handle_end(&status).await?;
             }
-            if !self.following.is_open() {
+            if !self.subscription.is_open() {
                 // The next node sends the whole entry again.
-                self.begun.clear();
+                self.partial_entry.clear();
                 self.connect().await?;
             }
-            let Some(message) = self.following.message().await? else { continue };
+            let Some(message) = self.subscription.message().await? else { continue };
             let mut events = Vec::new();
-            let goes_on = message.more;
-            self.take(message, &mut events);
-            while events.len() < PAGE_EVENTS && self.ended.is_none() {
-                match self.following.arrived() {
-                    Some(Ok(message)) => self.take(message, &mut events),
-                    Some(Err(status)) => self.ended = Some(status),
+            let has_more = message.more;
+            self.absorb(message, &mut events);
+            while events.len() < MAX_PAGE_EVENTS && self.end_status.is_none() {
+                match self.subscription.try_message() {
+                    Some(Ok(message)) => self.absorb(message, &mut events),
+                    Some(Err(status)) => self.end_status = Some(status),
                     None => break,
                 }
             }
-            if !goes_on || !events.is_empty() {
-                let next = self.following.next.unwrap_or_default();
-                let committed = self.following.committed;
+            if !has_more || !events.is_empty() {
+                let next = self.subscription.next.unwrap_or_default();
+                let committed = self.subscription.committed;
                 return Ok(FeedPage { events, next, committed });
             }
         }
@@ -80,19 +84,19 @@ impl Feed {
 
     /// The index from which the feed continues, once it is known.
     pub fn next_index(&self) -> Option<u64> {
-        self.following.next
+        self.subscription.next
     }
 
     /// The indexes that a restore of the ledger has taken back, if the feed has failed for that reason. Forget everything
     /// that you have from them, and follow again from the first one.
     pub fn lost(&self) -> Option<Range<u64>> {
-        self.following.lost.clone()
+        self.subscription.lost.clone()
     }
 
     async fn connect(&mut self) -> Result<(), Error> {
-        let question = pb::FeedRequest { from_index: self.following.next };
-        let opened = self.following.open(question, |mut ledger, question| async move {
-            match ledger.feed(question).await {
+        let request = pb::FeedRequest { from_index: self.subscription.next };
+        let opened = self.subscription.open(request, |mut ledger, request| async move {
+            match ledger.feed(request).await {
                 Ok(stream) => Ok(stream.into_inner()),
                 Err(status) if status.code() == Code::Unimplemented => {
                     Err(Status::unimplemented("the node has no feed: upgrade it"))
@@ -104,11 +108,11 @@ impl Feed {
     }
 
     /// Adds the events of the entries that a message completes. Those that were returned before are skipped.
-    fn take(&mut self, message: pb::FeedResponse, events: &mut Vec<pb::FeedEvent>) {
-        let wanted = self.following.next.unwrap_or_default();
-        self.begun.extend(message.events.into_iter().filter(|event| event.index >= wanted));
-        let whole = self.begun.partition_point(|event| event.index < message.next);
-        events.extend(self.begun.drain(..whole));
-        self.following.reach(message.next, message.committed);
+    fn absorb(&mut self, message: pb::FeedResponse, events: &mut Vec<pb::FeedEvent>) {
+        let next_index = self.subscription.next.unwrap_or_default();
+        self.partial_entry.extend(message.events.into_iter().filter(|event| event.index >= next_index));
+        let complete = self.partial_entry.partition_point(|event| event.index < message.next);
+        events.extend(self.partial_entry.drain(..complete));
+        self.subscription.advance(message.next, message.committed);
     }
 }

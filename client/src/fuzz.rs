@@ -3,7 +3,7 @@
 use super::Entry;
 use crate::outcome::{self, ItemResult};
 use crate::{Caller, RequestId, Yuan};
-use fuzz::{Format, INPUTS, Read};
+use fuzz::{Decoded, Format, INPUTS};
 use prost::Message;
 use proto::v1 as pb;
 use std::time::SystemTime;
@@ -26,7 +26,7 @@ fn result(outcome: pb::Outcome) -> pb::Result {
 }
 
 fn format(name: &'static str, test: &'static str, samples: Vec<Vec<u8>>) -> Format<'static> {
-    Format { name, test, samples, words: WORDS, seal: None, inputs: INPUTS, per_byte: 0 }
+    Format { name, test, samples, dictionary: WORDS, fix_checksums: None, inputs: INPUTS, memory_per_byte: 0 }
 }
 
 #[test]
@@ -35,18 +35,19 @@ fn fuzz_results() {
         pb::Result { first: Some(Box::new(result(outcome))), ..result(outcome) }.encode_to_vec()
     });
     let request: RequestId = REQUEST.parse().expect("an id");
-    let format = Format { per_byte: PER_BYTE, ..format("result", "--lib fuzz_results", samples.to_vec()) };
+    let format =
+        Format { memory_per_byte: PER_BYTE, ..format("result", "--lib fuzz_results", samples.to_vec()) };
     fuzz::run(&format, |bytes| match pb::Result::decode(bytes) {
-        Ok(result) => match outcome::read(request, result.clone()) {
-            Some(ItemResult::Final(ended)) => {
-                assert_eq!(ended.request_id(), request);
-                Read::Alike(result.encode_to_vec())
+        Ok(result) => match outcome::from_proto(request, result.clone()) {
+            Some(ItemResult::Final(outcome)) => {
+                assert_eq!(outcome.request_id(), request);
+                Decoded::Equivalent(result.encode_to_vec())
             }
-            Some(ItemResult::Malformed(_)) => Read::Refused("malformed".into()),
-            Some(ItemResult::Undecided(..)) => Read::Refused("again".into()),
-            None => Read::Refused("of another version".into()),
+            Some(ItemResult::Malformed(_)) => Decoded::Refused("malformed".into()),
+            Some(ItemResult::Undecided(..)) => Decoded::Refused("again".into()),
+            None => Decoded::Refused("of another version".into()),
         },
-        Err(why) => Read::Refused(why.to_string()),
+        Err(error) => Decoded::Refused(error.to_string()),
     });
 }
 
@@ -62,13 +63,13 @@ fn fuzz_watched() {
         more: false,
     };
     let samples = vec![entry.encode_to_vec(), pb::Entry::default().encode_to_vec()];
-    let format = Format { per_byte: PER_BYTE, ..format("watched", "--lib fuzz_watched", samples) };
+    let format = Format { memory_per_byte: PER_BYTE, ..format("watched", "--lib fuzz_watched", samples) };
     fuzz::run(&format, |bytes| match pb::Entry::decode(bytes) {
         Ok(entry) => match Entry::from_proto(entry.clone()) {
-            Some(_) => Read::Alike(entry.encode_to_vec()),
-            None => Read::Refused("of another version".into()),
+            Some(_) => Decoded::Equivalent(entry.encode_to_vec()),
+            None => Decoded::Refused("of another version".into()),
         },
-        Err(why) => Read::Refused(why.to_string()),
+        Err(error) => Decoded::Refused(error.to_string()),
     });
 }
 
@@ -80,13 +81,13 @@ fn fuzz_words() {
     fuzz::run(&format, |bytes| {
         let written = match std::str::from_utf8(bytes).ok().and_then(|text| text.split_at_checked(1)) {
             Some(("r", id)) => {
-                id.parse::<RequestId>().map(|id| format!("r{id}")).map_err(|why| why.to_string())
+                id.parse::<RequestId>().map(|id| format!("r{id}")).map_err(|error| error.to_string())
             }
             Some(("y", yuan)) => {
-                yuan.parse::<Yuan>().map(|yuan| format!("y{yuan}")).map_err(|why| why.to_string())
+                yuan.parse::<Yuan>().map(|yuan| format!("y{yuan}")).map_err(|error| error.to_string())
             }
             _ => Err("neither".into()),
         };
-        written.map_or_else(Read::Refused, |again| Read::Alike(again.into_bytes()))
+        written.map_or_else(Decoded::Refused, |text| Decoded::Equivalent(text.into_bytes()))
     });
 }

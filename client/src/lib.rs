@@ -54,7 +54,7 @@
 //! # Inside
 //!
 //! `connect` keeps the connections to the nodes, and `retry` moves on to another node when one
-//! fails. `submit`, `submitter`, `query` and `follow` build on them, and `watch` and `feed` on the last.
+//! fails. `submit`, `submitter`, `query` and `subscription` build on them, and `watch` and `feed` on the last.
 //! `verbs` has a builder for every
 //! transaction. [`trust`] has the certificates, and [`proof`] checks receipts without any node.
 #![deny(missing_docs)]
@@ -66,7 +66,6 @@ mod connect;
 mod connector;
 mod error;
 mod feed;
-mod follow;
 mod operate;
 mod outcome;
 pub mod proof;
@@ -76,6 +75,7 @@ mod request;
 mod retry;
 mod submit;
 mod submitter;
+mod subscription;
 pub mod trust;
 mod unary;
 mod verbs;

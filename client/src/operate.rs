@@ -11,10 +11,10 @@ use tonic::transport::Channel;
 use tonic::{Response, Status};
 
 /// The most nodes that are asked in turn. Leadership may change meanwhile.
-const ASKED_MAX: usize = 4;
+const MAX_ATTEMPTS: usize = 4;
 
 /// The longest time for one node's answer. A change waits for a majority of the voters.
-const CHANGED: Duration = Duration::from_secs(30);
+const CHANGE_TIMEOUT: Duration = Duration::from_secs(30);
 
 impl Client {
     /// Asks the leader to change the cluster, with the certificate of an operator. Other nodes
@@ -27,22 +27,25 @@ impl Client {
         F: Future<Output = Result<Response<T>, Status>>,
     {
         let mut channel = self.operating().channel();
-        for asked in 1.. {
-            let late = |_| {
+        for attempt in 1.. {
+            let timed_out = |_| {
                 Err(Status::deadline_exceeded(
                     "the change may still be made: check the status of the cluster",
                 ))
             };
-            let answer = timeout(CHANGED, ask(ClusterClient::new(channel))).await.unwrap_or_else(late);
-            let leader = match &answer {
-                Err(status) if status::reason_of(status) == Some(Reason::AskLeader) && asked < ASKED_MAX => {
+            let response =
+                timeout(CHANGE_TIMEOUT, ask(ClusterClient::new(channel))).await.unwrap_or_else(timed_out);
+            let leader = match &response {
+                Err(status)
+                    if status::reason_of(status) == Some(Reason::AskLeader) && attempt < MAX_ATTEMPTS =>
+                {
                     status::metadata_of(status, "leader")
                 }
                 _ => None,
             };
-            let Some(leader) = leader else { return answer.map(Response::into_inner) };
+            let Some(leader) = leader else { return response.map(Response::into_inner) };
             let at_leader =
-                self.at(&leader).map_err(|error: Error| Status::unavailable(error.to_string()))?;
+                self.for_node(&leader).map_err(|error: Error| Status::unavailable(error.to_string()))?;
             channel = at_leader.operating().channel();
         }
         unreachable!("the last answer is returned")

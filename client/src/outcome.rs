@@ -299,17 +299,17 @@ pub(crate) enum ItemResult {
     Undecided(Reason, Option<Duration>),
 }
 
-/// Reads an encoded result, like [`read`].
+/// Reads an encoded result, like [`from_proto`].
 pub(crate) fn decode(request: RequestId, bytes: &[u8]) -> Option<ItemResult> {
     // Most results have one event, and a list that grows by itself begins with room for four.
     let mut result = pb::Result { events: Vec::with_capacity(1), ..pb::Result::default() };
     prost::Message::merge(&mut result, bytes).ok()?;
-    read(request, result)
+    from_proto(request, result)
 }
 
 /// Reads a result. Returns none if it belongs to another request, or if this version does not
 /// understand it.
-pub(crate) fn read(request: RequestId, result: pb::Result) -> Option<ItemResult> {
+pub(crate) fn from_proto(request: RequestId, result: pb::Result) -> Option<ItemResult> {
     let mut buffer = [0; uuid::fmt::Hyphenated::LENGTH];
     if result.request_id != *request.uuid().hyphenated().encode_lower(&mut buffer) {
         return None;
@@ -331,7 +331,7 @@ pub(crate) fn read(request: RequestId, result: pb::Result) -> Option<ItemResult>
         pb::Outcome::Refused => {
             let reason = result.reason();
             let number = result.reason;
-            let first = match result.first.and_then(|first| read(request, *first)) {
+            let first = match result.first.and_then(|first| from_proto(request, *first)) {
                 Some(ItemResult::Final(first)) => Some(Box::new(first)),
                 Some(ItemResult::Malformed(_) | ItemResult::Undecided(..)) | None => None,
             };
@@ -356,8 +356,9 @@ pub(crate) fn read(request: RequestId, result: pb::Result) -> Option<ItemResult>
             ItemResult::Malformed(Error::Malformed { field: result.field, problem: result.problem })
         }
         pb::Outcome::Unknown => {
-            let pause = result.retry_after_ms.map(|pause| Duration::from_millis(pause.into()));
-            ItemResult::Undecided(result.reason(), pause)
+            let retry_after =
+                result.retry_after_ms.map(|retry_after| Duration::from_millis(retry_after.into()));
+            ItemResult::Undecided(result.reason(), retry_after)
         }
         pb::Outcome::Unspecified => return None,
     })

@@ -1,6 +1,6 @@
 //! Requests proofs of decisions, and of the ledger's history.
 
-use crate::connect::{ANSWER_BYTES_MAX, Client};
+use crate::connect::{Client, MAX_RESPONSE_BYTES};
 use crate::error::Error;
 use crate::proof::{Continuation, Proof, Unreadable};
 use crate::retry::RetryError;
@@ -17,13 +17,13 @@ impl Client {
     /// This client may not see the decision, there is none, or too few nodes sign it in time.
     pub async fn prove(&self, index: u64, place: u32) -> Result<Proof, Error> {
         let deadline = Instant::now() + self.settings.deadline;
-        let question = pb::ProveRequest { index, place };
-        let asked = self.attempt(deadline, async |channel, limit| {
+        let request = pb::ProveRequest { index, place };
+        let attempts = self.attempt(deadline, async |channel, timeout| {
             let ledger = pb::ledger_client::LedgerClient::new(channel);
-            let mut ledger = ledger.max_decoding_message_size(ANSWER_BYTES_MAX);
-            read(&ledger.prove(self.request(question, limit)).await?.into_inner().proof)
+            let mut ledger = ledger.max_decoding_message_size(MAX_RESPONSE_BYTES);
+            parse_proof(&ledger.prove(self.request(request, timeout)).await?.into_inner().proof)
         });
-        asked.await.map_err(RetryError::into_error)
+        attempts.await.map_err(RetryError::into_error)
     }
 
     /// Gets the newest head of the ledger's history, with the proof that it continues an earlier one with
@@ -33,16 +33,16 @@ impl Client {
     /// There is no such earlier head, or too few nodes sign in time.
     pub async fn head(&self, since: u64) -> Result<Continuation, Error> {
         let deadline = Instant::now() + self.settings.deadline;
-        let question = pb::GetHeadRequest { since };
-        let asked = self.attempt(deadline, async |channel, limit| {
+        let request = pb::GetHeadRequest { since };
+        let attempts = self.attempt(deadline, async |channel, timeout| {
             let mut ledger = pb::ledger_client::LedgerClient::new(channel);
-            read(&ledger.get_head(self.request(question, limit)).await?.into_inner().head)
+            parse_proof(&ledger.get_head(self.request(request, timeout)).await?.into_inner().head)
         });
-        asked.await.map_err(RetryError::into_error)
+        attempts.await.map_err(RetryError::into_error)
     }
 }
 
 /// Reads the text of a node.
-fn read<T: FromStr<Err = Unreadable>>(text: &str) -> Result<T, Status> {
-    text.parse().map_err(|problem| Status::unknown(format!("the node's proof cannot be read: {problem}")))
+fn parse_proof<T: FromStr<Err = Unreadable>>(text: &str) -> Result<T, Status> {
+    text.parse().map_err(|error| Status::unknown(format!("the node's proof cannot be read: {error}")))
 }

@@ -12,7 +12,7 @@ pub use accounts::{Accounts, Keeper};
 pub use pages::{PagedQuestion, Pages};
 pub use reconcile::{Payee, Reconciliation};
 
-use crate::connect::{ANSWER_BYTES_MAX, Client};
+use crate::connect::{Client, MAX_RESPONSE_BYTES};
 use crate::error::Error;
 use crate::outcome::{self, ItemResult, Outcome};
 use crate::request::Prepared;
@@ -80,7 +80,7 @@ use ask;
 
 /// Creates the generated client for queries to one node.
 fn querying(channel: Channel) -> QueryClient<Channel> {
-    QueryClient::new(channel).max_decoding_message_size(ANSWER_BYTES_MAX)
+    QueryClient::new(channel).max_decoding_message_size(MAX_RESPONSE_BYTES)
 }
 
 impl Client {
@@ -92,9 +92,8 @@ impl Client {
     ) -> Result<Read<Vec<pb::Payment>>, Error> {
         let institution = institution.into();
         let reference = reference.into();
-        let question =
-            pb::FindPaymentRequest { institution, reference, consistency: self.consistency.into() };
-        Ok(ask!(self.find_payment(question) -> payments))
+        let request = pb::FindPaymentRequest { institution, reference, consistency: self.consistency.into() };
+        Ok(ask!(self.find_payment(request) -> payments))
     }
 
     /// The money that would pay a person's bill now, and the obstacles of the sources that would pay nothing. Without an
@@ -106,8 +105,8 @@ impl Client {
     ) -> Result<Read<pb::Spendable>, Error> {
         let person = person.into();
         let institution = institution.unwrap_or_default().to_owned();
-        let question = pb::GetSpendableRequest { person, institution, consistency: self.consistency.into() };
-        ask!(self.get_spendable(question) -> spendable).found("spendable")
+        let request = pb::GetSpendableRequest { person, institution, consistency: self.consistency.into() };
+        ask!(self.get_spendable(request) -> spendable).found("spendable")
     }
 
     /// The credit, funding or debit that has used a reference in an area. Fails with [`Error::Absent`] if none has.
@@ -118,15 +117,15 @@ impl Client {
     ) -> Result<Read<pb::Booking>, Error> {
         let area = area.into();
         let reference = reference.into();
-        let question = pb::GetBookingRequest { area, reference, consistency: self.consistency.into() };
-        ask!(self.get_booking(question) -> booking).found("booking")
+        let request = pb::GetBookingRequest { area, reference, consistency: self.consistency.into() };
+        ask!(self.get_booking(request) -> booking).found("booking")
     }
 
     /// The current policy. A policy is always set as a whole, so change this one and
     /// [`set_policy`](Client::set_policy) it.
     pub async fn policy(&self) -> Result<Read<pb::Policy>, Error> {
-        let question = pb::GetPolicyRequest { consistency: self.consistency.into() };
-        ask!(self.get_policy(question) -> policy).found("policy")
+        let request = pb::GetPolicyRequest { consistency: self.consistency.into() };
+        ask!(self.get_policy(request) -> policy).found("policy")
     }
 
     /// An area's tariffs for a premium of a year. None before the first tariff. Then a resident
@@ -140,14 +139,14 @@ impl Client {
         let area = area.into();
         let premium = premium.into();
         let year = year.into();
-        let question = pb::GetTariffRequest { area, premium, year, consistency: self.consistency.into() };
-        Ok(ask!(self.get_tariff(question) -> current))
+        let request = pb::GetTariffRequest { area, premium, year, consistency: self.consistency.into() };
+        Ok(ask!(self.get_tariff(request) -> current))
     }
 
     /// The holidays and extra working days of a year.
     pub async fn calendar(&self, year: u16) -> Result<Read<pb::Calendar>, Error> {
-        let question = pb::GetCalendarRequest { year: year.into(), consistency: self.consistency.into() };
-        ask!(self.get_calendar(question) -> calendar).found("calendar")
+        let request = pb::GetCalendarRequest { year: year.into(), consistency: self.consistency.into() };
+        ask!(self.get_calendar(request) -> calendar).found("calendar")
     }
 
     /// The cross-province obligations and claims of all provinces for a month. The answer says if
@@ -156,8 +155,8 @@ impl Client {
         &self,
         month: impl Into<String>,
     ) -> Result<Read<Vec<pb::ProvincePosition>>, Error> {
-        let question = pb::ListPositionsRequest { month: month.into(), consistency: self.consistency.into() };
-        Ok(ask!(self.list_positions(question) -> positions))
+        let request = pb::ListPositionsRequest { month: month.into(), consistency: self.consistency.into() };
+        Ok(ask!(self.list_positions(request) -> positions))
     }
 
     /// A province's prepayment fund, with the part that the current month uses.
@@ -173,14 +172,14 @@ impl Client {
     ) -> Result<Read<pb::Fund>, Error> {
         let province = province.into();
         let month = month.into();
-        let question = pb::GetFundRequest { province, month, consistency: self.consistency.into() };
-        ask!(self.get_fund(question) -> fund).found("fund")
+        let request = pb::GetFundRequest { province, month, consistency: self.consistency.into() };
+        ask!(self.get_fund(request) -> fund).found("fund")
     }
 
     /// The published report from January to a month ("2024-10").
     pub async fn statistics(&self, until: impl Into<String>) -> Result<Read<pb::Statistics>, Error> {
-        let question = pb::GetStatisticsRequest { until: until.into(), consistency: self.consistency.into() };
-        ask!(self.get_statistics(question) -> statistics).found("report")
+        let request = pb::GetStatisticsRequest { until: until.into(), consistency: self.consistency.into() };
+        ask!(self.get_statistics(request) -> statistics).found("report")
     }
 
     /// Returns the outcome that a transaction would have now (预结算), without changing anything. See
@@ -189,14 +188,14 @@ impl Client {
         prepared.check_size()?;
         let transaction = prost::Message::decode(prepared.bytes.clone())
             .map_err(|error| Error::Malformed { field: "transaction".into(), problem: error.to_string() })?;
-        let question =
+        let request =
             pb::ForecastRequest { transaction: Some(transaction), consistency: self.consistency.into() };
         let deadline = Instant::now() + self.settings.deadline;
-        let attempts = self.attempt(deadline, async |channel, limit| {
-            let answer =
-                querying(channel).forecast(self.request(question.clone(), limit)).await?.into_inner();
-            match answer.result.and_then(|result| outcome::read(prepared.request, result)) {
-                Some(ItemResult::Final(outcome)) => Ok(Read::of(answer.header, outcome)),
+        let attempts = self.attempt(deadline, async |channel, timeout| {
+            let response =
+                querying(channel).forecast(self.request(request.clone(), timeout)).await?.into_inner();
+            match response.result.and_then(|result| outcome::from_proto(prepared.request, result)) {
+                Some(ItemResult::Final(outcome)) => Ok(Read::of(response.header, outcome)),
                 _ => Err(Status::unknown("the answer is not about this transaction")),
             }
         });

@@ -2,7 +2,7 @@
 //! after pauses that grow. A node with too much work names the pause itself.
 
 use crate::connect::Client;
-use crate::connector::Moment;
+use crate::connector::ConnectionMark;
 use crate::error::{Error, classify};
 use crate::unary::unary;
 use proto::status;
@@ -15,9 +15,9 @@ use tonic::Status;
 use tonic::transport::Channel;
 
 /// The first pause after a failure.
-const PAUSE_MIN: Duration = Duration::from_millis(10);
+const MIN_BACKOFF: Duration = Duration::from_millis(10);
 /// The longest pause.
-const PAUSE_MAX: Duration = Duration::from_secs(1);
+const MAX_BACKOFF: Duration = Duration::from_secs(1);
 /// The time without a byte from a node after which it is asked for a sign of life, and the time that it has for one.
 const SILENCE: (Duration, Duration) = (Duration::from_millis(500), Duration::from_secs(1));
 
@@ -30,31 +30,32 @@ pub(crate) struct Backoff {
 
 impl Backoff {
     pub(crate) const fn new() -> Backoff {
-        Backoff { next: PAUSE_MIN }
+        Backoff { next: MIN_BACKOFF }
     }
 
     /// Returns the next pause.
-    pub(crate) fn pause(&mut self) -> Duration {
-        let whole = self.next;
-        self.next = (whole * 2).min(PAUSE_MAX);
-        whole / 2 + part_of(whole / 2)
+    pub(crate) fn next_delay(&mut self) -> Duration {
+        let ceiling = self.next;
+        self.next = (ceiling * 2).min(MAX_BACKOFF);
+        ceiling / 2 + jitter(ceiling / 2)
     }
 
     /// Returns the next pause, which is at least the one that a node has asked for.
-    pub(crate) fn pause_for(&mut self, asked: Option<Duration>) -> Duration {
-        self.pause().max(asked.map_or(Duration::ZERO, |asked| asked + part_of(asked / 2)))
+    pub(crate) fn next_delay_at_least(&mut self, retry_after: Option<Duration>) -> Duration {
+        self.next_delay()
+            .max(retry_after.map_or(Duration::ZERO, |retry_after| retry_after + jitter(retry_after / 2)))
     }
 
     /// Starts again with the shortest pause, after a success.
     pub(crate) fn reset(&mut self) {
-        self.next = PAUSE_MIN;
+        self.next = MIN_BACKOFF;
     }
 }
 
 /// A random part of a time. The standard library's random seed for hash maps is good enough here.
-fn part_of(whole: Duration) -> Duration {
+fn jitter(ceiling: Duration) -> Duration {
     let random = RandomState::new().build_hasher().finish();
-    whole.mul_f64((random >> 11) as f64 / (1_u64 << 53) as f64)
+    ceiling.mul_f64((random >> 11) as f64 / (1_u64 << 53) as f64)
 }
 
 /// The failure of all attempts.
@@ -62,15 +63,19 @@ pub(crate) struct RetryError {
     /// The status of the last attempt.
     pub status: Status,
     /// True if another attempt would get the same status. False if the deadline passed.
-    pub settled: bool,
+    pub is_permanent: bool,
     /// True if an attempt may have reached a server that began to work on it.
-    pub reached: bool,
+    pub may_have_reached: bool,
 }
 
 impl RetryError {
     /// The error of a query.
     pub(crate) fn into_error(self) -> Error {
-        if self.settled { Error::of(&self.status) } else { Error::NoAnswer { cause: describe(&self.status) } }
+        if self.is_permanent {
+            Error::of(&self.status)
+        } else {
+            Error::NoAnswer { cause: describe(&self.status) }
+        }
     }
 }
 
@@ -85,99 +90,110 @@ impl Client {
     ///
     /// `silences` is the number of nodes that the caller has left for this reason. Each doubles the patience, because
     /// the client's own line may be the slow one.
-    pub(crate) async fn silence(&self, channel: Channel, node: Moment, silences: u32) -> Status {
-        let heard = node.heard();
+    pub(crate) async fn wait_until_unresponsive(
+        &self,
+        channel: Channel,
+        mark: ConnectionMark,
+        unresponsive_count: u32,
+    ) -> Status {
+        let reads = mark.reads();
         sleep(SILENCE.0).await;
-        self.silence_since(heard, channel, &node, silences).await
+        self.probe_until_unresponsive(reads, channel, &mark, unresponsive_count).await
     }
 
-    /// Like [`silence`](Self::silence), but without the first wait. `heard` is the node's count from before that wait.
-    async fn silence_since(
+    /// Like [`wait_until_unresponsive`](Self::silence), but without the first wait. `reads` is the node's count from before that wait.
+    async fn probe_until_unresponsive(
         &self,
-        mut heard: usize,
+        mut reads: usize,
         channel: Channel,
-        node: &Moment,
-        silences: u32,
+        mark: &ConnectionMark,
+        unresponsive_count: u32,
     ) -> Status {
         if self.settings.is_bulk || self.endpoints.len() == 1 {
             return std::future::pending().await;
         }
-        let patience = SILENCE.1 * (1 << silences.min(3));
+        let probe_timeout = SILENCE.1 * (1 << unresponsive_count.min(3));
         loop {
-            if node.heard() == heard {
-                let asked =
-                    unary::<(), ()>(channel.clone(), "/grpc.health.v1.Health/Check", (), 2 * patience);
-                if timeout(patience, Box::pin(asked)).await.is_err() && node.heard() == heard {
+            if mark.reads() == reads {
+                let probe =
+                    unary::<(), ()>(channel.clone(), "/grpc.health.v1.Health/Check", (), 2 * probe_timeout);
+                if timeout(probe_timeout, Box::pin(probe)).await.is_err() && mark.reads() == reads {
                     return Status::unavailable("the node shows no sign of life");
                 }
             }
-            heard = node.heard();
+            reads = mark.reads();
             sleep(SILENCE.0).await;
         }
     }
 
     /// Repeats a call until it succeeds, fails for good, or the deadline passes.
-    pub(crate) async fn attempt<T, F, Fut>(&self, deadline: Instant, one: F) -> Result<T, RetryError>
+    pub(crate) async fn attempt<T, F, Fut>(&self, deadline: Instant, call: F) -> Result<T, RetryError>
     where
         F: Fn(Channel, Duration) -> Fut,
         Fut: Future<Output = Result<T, Status>>,
     {
         let mut backoff = Backoff::new();
-        let mut reached = false;
+        let mut may_have_reached = false;
         let mut failures = 0_usize;
-        let mut silences = 0;
-        let mut was_busy = false;
+        let mut unresponsive_count = 0;
+        let mut was_overloaded = false;
         loop {
-            let (slot, channel, before) = self.endpoints.preferred();
-            let begun = Instant::now();
-            let sealed = self.endpoints.seals();
-            let limit = deadline.saturating_duration_since(begun).min(self.settings.attempt);
+            let (slot, channel, mark) = self.endpoints.preferred();
+            let started = Instant::now();
+            let was_sealed = self.endpoints.is_sealing();
+            let attempt_timeout =
+                deadline.saturating_duration_since(started).min(self.settings.attempt_timeout);
             // Most calls end soon, and so need only the first timer.
-            let silence = async {
-                let heard = before.heard();
-                sleep(limit.min(SILENCE.0)).await;
-                let silence = self.silence_since(heard, self.endpoints.channel(slot), &before, silences);
-                timeout_at(begun + limit, Box::pin(silence)).await
+            let watchdog = async {
+                let reads = mark.reads();
+                sleep(attempt_timeout.min(SILENCE.0)).await;
+                let watchdog = self.probe_until_unresponsive(
+                    reads,
+                    self.endpoints.channel(slot),
+                    &mark,
+                    unresponsive_count,
+                );
+                timeout_at(started + attempt_timeout, Box::pin(watchdog)).await
             };
-            let (status, is_silent) = tokio::select! {
+            let (status, is_unresponsive) = tokio::select! {
                 biased;
-                answer = one(channel, limit) => match answer {
-                    Ok(answer) => return Ok(answer),
+                response = call(channel, attempt_timeout) => match response {
+                    Ok(response) => return Ok(response),
                     Err(status) => (status, false),
                 },
-                silence = silence => match silence {
+                watchdog = watchdog => match watchdog {
                     Ok(status) => (status, true),
                     Err(_) => (Status::deadline_exceeded("no reply in time"), false),
                 },
             };
-            silences += u32::from(is_silent);
+            unresponsive_count += u32::from(is_unresponsive);
             // The connection has the same time limit, and may report it first.
-            if is_silent || begun.elapsed() >= limit {
+            if is_unresponsive || started.elapsed() >= attempt_timeout {
                 self.endpoints.reconnect(slot);
             }
             let needs_seal = status::reason_of(&status) == Some(Reason::SealMissing);
-            if needs_seal && !sealed && self.endpoints.begin_sealing() {
+            if needs_seal && !was_sealed && self.endpoints.begin_sealing() {
                 continue;
             }
             let class = classify(&status);
-            reached |= class.reached && before.was_connected();
-            if !class.again {
-                return Err(RetryError { status, settled: true, reached });
+            may_have_reached |= class.may_have_reached && mark.was_connected();
+            if !class.is_retryable {
+                return Err(RetryError { status, is_permanent: true, may_have_reached });
             }
             // All nodes lead to one leader, so another one is tried only if this one stays busy.
-            let asked = status::pause_of(&status);
-            if asked.is_none() || std::mem::replace(&mut was_busy, true) {
+            let retry_after = status::pause_of(&status);
+            if retry_after.is_none() || std::mem::replace(&mut was_overloaded, true) {
                 self.endpoints.prefer_next(slot);
             }
             failures += 1;
-            let pause = match asked.is_some() || self.endpoints.is_pause_due(failures, &status) {
-                true => backoff.pause_for(asked),
+            let delay = match retry_after.is_some() || self.endpoints.should_back_off(failures, &status) {
+                true => backoff.next_delay_at_least(retry_after),
                 false => Duration::ZERO,
             };
-            if Instant::now() + pause >= deadline {
-                return Err(RetryError { status, settled: false, reached });
+            if Instant::now() + delay >= deadline {
+                return Err(RetryError { status, is_permanent: false, may_have_reached });
             }
-            sleep(pause).await;
+            sleep(delay).await;
         }
     }
 }
@@ -207,15 +223,15 @@ mod tests {
     }
 
     #[test]
-    fn pauses_grow_to_a_most_and_start_over() {
+    fn backoff_grows_to_its_limit_and_resets() {
         let mut backoff = Backoff::new();
-        let mut whole = PAUSE_MIN;
+        let mut ceiling = MIN_BACKOFF;
         for _ in 0..20 {
-            let pause = backoff.pause();
-            assert!(pause >= whole / 2 && pause <= whole, "{pause:?} of {whole:?}");
-            whole = (whole * 2).min(PAUSE_MAX);
+            let delay = backoff.next_delay();
+            assert!(delay >= ceiling / 2 && delay <= ceiling, "{delay:?} of {ceiling:?}");
+            ceiling = (ceiling * 2).min(MAX_BACKOFF);
         }
         backoff.reset();
-        assert!(backoff.pause() <= PAUSE_MIN);
+        assert!(backoff.next_delay() <= MIN_BACKOFF);
     }
 }

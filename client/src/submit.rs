@@ -7,7 +7,7 @@ use crate::outcome::{self, ItemResult, Outcome};
 use crate::query::reply_index;
 use crate::request::{Prepared, RequestId, TRANSACTION_BYTES_MAX};
 use crate::retry::{Backoff, RetryError, describe};
-use crate::unary::{timed, unary};
+use crate::unary::{unary, with_timeout};
 use bytes::Bytes;
 use proto::counted::SHORT_MAX;
 use proto::encoded::{EncodedBatch, EncodedResults};
@@ -19,7 +19,7 @@ use tonic::{Request, Status};
 /// The most transactions of one message.
 pub const BATCH_MAX: usize = 8_190;
 /// The most bytes of transactions in one message. The largest transaction fits.
-const BATCH_BYTES_MAX: usize = 3 * TRANSACTION_BYTES_MAX;
+const MAX_BATCH_BYTES: usize = 3 * TRANSACTION_BYTES_MAX;
 
 /// `SubmitRequest` with a transaction that is already encoded. It has the same bytes on the wire.
 #[derive(Clone, PartialEq, prost::Message)]
@@ -40,23 +40,23 @@ impl Client {
         let deadline = Instant::now() + self.settings.deadline;
         let request = prepared.request;
         let bytes = &prepared.bytes;
-        let sent = self.attempt(deadline, async |channel, limit| {
+        let attempts = self.attempt(deadline, async |channel, timeout| {
             let mut transactions = [bytes.clone()];
             let seal = self.endpoints.seal(&mut transactions);
             let [transaction] = transactions;
             let message = EncodedRequest { transaction, seal };
-            let answer: pb::SubmitResponse =
-                unary(channel, "/gongji.v1.Ledger/Submit", message, limit).await?;
-            match answer.result.and_then(|result| outcome::read(request, result)) {
+            let response: pb::SubmitResponse =
+                unary(channel, "/gongji.v1.Ledger/Submit", message, timeout).await?;
+            match response.result.and_then(|result| outcome::from_proto(request, result)) {
                 Some(result) => Ok(result),
                 None => Err(Status::unknown("the answer is not about this transaction")),
             }
         });
-        match sent.await {
+        match attempts.await {
             Ok(ItemResult::Final(outcome)) => Ok(outcome),
             Ok(ItemResult::Malformed(error)) => Err(error),
             Ok(ItemResult::Undecided(..)) => Ok(Outcome::Unknown(request)),
-            Err(failure) => unsent(request, failure),
+            Err(retry_error) => outcome_without_response(request, retry_error),
         }
     }
 
@@ -71,69 +71,76 @@ impl Client {
         let deadline = Instant::now() + self.settings.deadline;
         let mut results: Vec<Option<Result<Outcome, Error>>> =
             batch.iter().map(|prepared| prepared.check_size().err().map(Err)).collect();
-        let mut reached = false;
+        let mut may_have_reached = false;
         let mut backoff = Backoff::new();
-        let mut was_busy = false;
+        let mut was_overloaded = false;
         let cause = loop {
-            let open = message_of(batch, (0..batch.len()).filter(|i| results[*i].is_none()));
-            if open.is_empty() {
+            let pending =
+                fill_message(batch, (0..batch.len()).filter(|position| results[*position].is_none()));
+            if pending.is_empty() {
                 break String::new();
             }
-            let is_bulk = open.len() > SHORT_MAX;
-            let entered = async {
-                if is_bulk { Some(self.endpoints.window.enter(open.len(), was_busy).await) } else { None }
+            let is_bulk = pending.len() > SHORT_MAX;
+            let acquired = async {
+                if is_bulk {
+                    Some(self.endpoints.window.acquire(pending.len(), was_overloaded).await)
+                } else {
+                    None
+                }
             };
-            let Ok(place) = timeout_at(deadline, entered).await else {
+            let Ok(permit) = timeout_at(deadline, acquired).await else {
                 break "too many transactions were waiting".to_owned();
             };
             let slot = self.endpoints.preferred().0;
             let sender = Client { settings: ConnectSettings { is_bulk, ..self.settings }, ..self.clone() };
-            match sender.send_batch(deadline, batch, &open).await {
-                Ok(answers) => {
+            match sender.send_batch(deadline, batch, &pending).await {
+                Ok(item_results) => {
                     let mut undecided = false;
-                    let mut asked = None;
-                    for (i, result) in open.into_iter().zip(answers) {
+                    let mut retry_after = None;
+                    for (position, result) in pending.into_iter().zip(item_results) {
                         match result {
-                            ItemResult::Final(outcome) => results[i] = Some(Ok(outcome)),
-                            ItemResult::Malformed(error) => results[i] = Some(Err(error)),
-                            ItemResult::Undecided(reason, pause) => {
+                            ItemResult::Final(outcome) => results[position] = Some(Ok(outcome)),
+                            ItemResult::Malformed(error) => results[position] = Some(Err(error)),
+                            ItemResult::Undecided(reason, delay) => {
                                 if reason == Reason::SealMissing {
                                     self.endpoints.begin_sealing();
                                 }
                                 undecided = true;
-                                asked = pause;
-                                reached |= may_be_decided(reason);
+                                retry_after = delay;
+                                may_have_reached |= may_be_decided(reason);
                             }
                         }
                     }
-                    match place {
-                        Some(place) if asked.is_some() => place.refused(),
-                        Some(place) if !undecided => place.decided(),
-                        place => drop(place),
+                    match permit {
+                        Some(permit) if retry_after.is_some() => permit.release_overloaded(),
+                        Some(permit) if !undecided => permit.release_decided(),
+                        permit => drop(permit),
                     }
                     if undecided {
                         // This node may have lost the others. If it is busy, they are likely to be, too.
-                        if asked.is_none() || std::mem::replace(&mut was_busy, true) {
+                        if retry_after.is_none() || std::mem::replace(&mut was_overloaded, true) {
                             self.endpoints.prefer_next(slot);
                         }
-                        let pause = backoff.pause_for(asked);
-                        if Instant::now() + pause >= deadline {
+                        let delay = backoff.next_delay_at_least(retry_after);
+                        if Instant::now() + delay >= deadline {
                             break "no decision in time".to_owned();
                         }
-                        sleep(pause).await;
+                        sleep(delay).await;
                     }
                 }
-                Err(failure) if failure.settled && !reached && !failure.reached => {
-                    let error = Error::of(&failure.status);
+                Err(retry_error)
+                    if retry_error.is_permanent && !may_have_reached && !retry_error.may_have_reached =>
+                {
+                    let error = Error::of(&retry_error.status);
                     return results.into_iter().map(|result| result.unwrap_or(Err(error.clone()))).collect();
                 }
-                Err(failure) => {
-                    reached |= failure.reached;
-                    break describe(&failure.status);
+                Err(retry_error) => {
+                    may_have_reached |= retry_error.may_have_reached;
+                    break describe(&retry_error.status);
                 }
             }
         };
-        let rest = |request| match reached {
+        let rest = |request| match may_have_reached {
             true => Ok(Outcome::Unknown(request)),
             false => Err(Error::NotSent { cause: cause.clone() }),
         };
@@ -145,16 +152,17 @@ impl Client {
         &self,
         deadline: Instant,
         batch: &[Prepared],
-        open: &[usize],
+        pending: &[usize],
     ) -> Result<Vec<ItemResult>, RetryError> {
-        let attempts = self.attempt(deadline, async |channel, limit| {
-            let mut transactions: Vec<Bytes> = open.iter().map(|i| batch[*i].bytes.clone()).collect();
+        let attempts = self.attempt(deadline, async |channel, timeout| {
+            let mut transactions: Vec<Bytes> =
+                pending.iter().map(|position| batch[*position].bytes.clone()).collect();
             let seal = self.endpoints.seal(&mut transactions);
             let message = EncodedBatch { transactions, seal };
-            let answer: EncodedResults =
-                unary(channel, "/gongji.v1.Ledger/SubmitBatch", message, limit).await?;
-            let requests = open.iter().map(|i| batch[*i].request);
-            match read_all(requests, answer.results) {
+            let response: EncodedResults =
+                unary(channel, "/gongji.v1.Ledger/SubmitBatch", message, timeout).await?;
+            let requests = pending.iter().map(|position| batch[*position].request);
+            match decode_results(requests, response.results) {
                 Some(result) => Ok(result),
                 None => Err(Status::unknown("the answer is not about this batch")),
             }
@@ -185,33 +193,33 @@ impl Client {
                 Err(Error::NoAnswer { .. }) if answered => return Ok(Outcome::Unknown(request)),
                 Err(error) => return Err(error),
             }
-            let pause = backoff.pause();
-            if Instant::now() + pause >= deadline {
+            let delay = backoff.next_delay();
+            if Instant::now() + delay >= deadline {
                 return Ok(Outcome::Unknown(request));
             }
-            sleep(pause).await;
+            sleep(delay).await;
         }
     }
 
     async fn look_up(&self, request: RequestId, deadline: Instant) -> Result<Option<Outcome>, Error> {
-        let question = pb::GetReceiptRequest {
+        let query = pb::GetReceiptRequest {
             request_id: request.to_string(),
             caller: self.caller.as_ref().map(pb::Caller::from),
             consistency: self.consistency.into(),
         };
-        let asked = self.attempt(deadline, async |channel, limit| {
+        let attempts = self.attempt(deadline, async |channel, timeout| {
             let mut client = pb::ledger_client::LedgerClient::new(channel);
-            let answer = client.get_receipt(self.request(question.clone(), limit)).await?.into_inner();
-            match answer.result.map(|result| outcome::read(request, result)) {
+            let response = client.get_receipt(self.request(query.clone(), timeout)).await?.into_inner();
+            match response.result.map(|result| outcome::from_proto(request, result)) {
                 None => Ok(None),
                 Some(Some(ItemResult::Final(outcome))) => Ok(Some(outcome)),
                 Some(_) => Err(Status::unknown(format!(
                     "the answer at index {} is not about this request",
-                    reply_index(answer.header.as_ref())
+                    reply_index(response.header.as_ref())
                 ))),
             }
         });
-        asked.await.map_err(RetryError::into_error)
+        attempts.await.map_err(RetryError::into_error)
     }
 
     /// The caller that this client acts as.
@@ -222,8 +230,8 @@ impl Client {
 
 impl Client {
     /// Builds a query with a time limit, and with the person for whom the platform asks.
-    pub(crate) fn request<T>(&self, message: T, limit: Duration) -> Request<T> {
-        let mut request = timed(message, limit);
+    pub(crate) fn request<T>(&self, message: T, timeout: Duration) -> Request<T> {
+        let mut request = with_timeout(message, timeout);
         if let Some(Caller::Person(person)) = &self.caller {
             // The node must refuse a wrong id. Without one, the app would get the events of all persons.
             let person = person.parse().unwrap_or(tonic::metadata::MetadataValue::from_static("?"));
@@ -234,39 +242,39 @@ impl Client {
 }
 
 /// The result of a transaction that got no answer.
-fn unsent(request: RequestId, failure: RetryError) -> Result<Outcome, Error> {
-    let error = Error::of(&failure.status);
+fn outcome_without_response(request: RequestId, retry_error: RetryError) -> Result<Outcome, Error> {
+    let error = Error::of(&retry_error.status);
     match error {
         // Malformed bytes are malformed on every node, so no attempt can have brought them into the
         // log.
-        Error::Malformed { .. } if failure.settled => Err(error),
-        _ if failure.reached => Ok(Outcome::Unknown(request)),
-        _ if failure.settled => Err(error),
-        _ => Err(Error::NotSent { cause: describe(&failure.status) }),
+        Error::Malformed { .. } if retry_error.is_permanent => Err(error),
+        _ if retry_error.may_have_reached => Ok(Outcome::Unknown(request)),
+        _ if retry_error.is_permanent => Err(error),
+        _ => Err(Error::NotSent { cause: describe(&retry_error.status) }),
     }
 }
 
 /// As many of the open transactions as fit into one message.
-fn message_of(batch: &[Prepared], open: impl Iterator<Item = usize>) -> Vec<usize> {
+fn fill_message(batch: &[Prepared], pending: impl Iterator<Item = usize>) -> Vec<usize> {
     let mut bytes = 0;
-    let fits = |i: &usize| {
-        bytes += batch[*i].bytes.len();
-        bytes <= BATCH_BYTES_MAX
+    let fits = |position: &usize| {
+        bytes += batch[*position].bytes.len();
+        bytes <= MAX_BATCH_BYTES
     };
-    open.take(BATCH_MAX).take_while(fits).collect()
+    pending.take(BATCH_MAX).take_while(fits).collect()
 }
 
 /// Reads the results of a batch. Returns none if they do not belong to it.
-fn read_all(
+fn decode_results(
     requests: impl ExactSizeIterator<Item = RequestId>,
     results: Vec<Bytes>,
 ) -> Option<Vec<ItemResult>> {
     if requests.len() != results.len() {
         return None;
     }
-    let mut all = Vec::with_capacity(results.len());
+    let mut decoded = Vec::with_capacity(results.len());
     for (request, result) in requests.zip(&results) {
-        all.push(outcome::decode(request, result)?);
+        decoded.push(outcome::decode(request, result)?);
     }
-    Some(all)
+    Some(decoded)
 }

@@ -4,8 +4,8 @@
 //! in flight, further transactions gather in the next one. When the stream breaks, the unanswered
 //! transactions are sent again to the next node, with the same bytes.
 
-use crate::connect::{ANSWER_BYTES_MAX, Client};
-use crate::connector::Moment;
+use crate::connect::{Client, MAX_RESPONSE_BYTES};
+use crate::connector::ConnectionMark;
 use crate::error::{Error, may_be_decided};
 use crate::outcome::{self, ItemResult, Outcome};
 use crate::request::{Prepared, TRANSACTION_BYTES_MAX};
@@ -30,13 +30,13 @@ use tonic_prost::ProstCodec;
 
 /// The most transactions of one message. In larger ones, callers would wait too long for one
 /// another.
-const BATCH_MAX: usize = 1_000;
+const MAX_STREAM_BATCH: usize = 1_000;
 /// The most batches in flight.
-const IN_FLIGHT_MAX: usize = 8;
+const MAX_IN_FLIGHT_BATCHES: usize = 8;
 /// The usual limit of transactions that wait for a batch. Further callers wait until there is room.
-const QUEUE_MAX: usize = 16 * BATCH_MAX;
+const DEFAULT_QUEUE_CAPACITY: usize = 16 * MAX_STREAM_BATCH;
 /// The interval at which deadlines are checked.
-const CHECK_EVERY: Duration = Duration::from_millis(20);
+const DEADLINE_CHECK_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Submits transactions for many concurrent callers over one stream.
 ///
@@ -54,7 +54,7 @@ struct Job {
     prepared: Prepared,
     deadline: Instant,
     /// True once the transaction may have reached a server.
-    reached: bool,
+    may_have_reached: bool,
     reply: oneshot::Sender<Result<Outcome, Error>>,
 }
 
@@ -68,27 +68,27 @@ struct InFlightBatch {
 impl Client {
     /// Starts a submitter. Must be called within a Tokio runtime.
     pub fn submitter(&self) -> Submitter {
-        self.submitter_of(QUEUE_MAX)
+        self.submitter_of(DEFAULT_QUEUE_CAPACITY)
     }
 
     /// Starts a submitter with room for a certain number of waiting transactions.
-    pub fn submitter_of(&self, queue_max: usize) -> Submitter {
-        let queue_max = queue_max.max(1);
-        let (queue, jobs) = mpsc::channel(queue_max);
+    pub fn submitter_of(&self, queue_capacity: usize) -> Submitter {
+        let queue_capacity = queue_capacity.max(1);
+        let (queue, jobs) = mpsc::channel(queue_capacity);
         let driver = Driver {
             client: self.clone(),
             jobs,
-            queue_max,
-            gathered: Vec::with_capacity(BATCH_MAX),
+            queue_capacity,
+            receive_buffer: Vec::with_capacity(MAX_STREAM_BATCH),
             waiting: VecDeque::new(),
             in_flight: VecDeque::new(),
-            window: IN_FLIGHT_MAX,
+            window: MAX_IN_FLIGHT_BATCHES,
             sequence: 0,
             retry_at: None,
             backoff: Backoff::new(),
             failures: 0,
-            silences: 0,
-            last: "no attempt was made".to_owned(),
+            unresponsive_count: 0,
+            last_error: "no attempt was made".to_owned(),
         };
         tokio::spawn(driver.run());
         Submitter { queue, deadline: self.settings.deadline }
@@ -106,8 +106,8 @@ impl Submitter {
         prepared.check_size()?;
         let request = prepared.request;
         let deadline = Instant::now() + self.deadline;
-        let (reply, answer) = oneshot::channel();
-        match self.queue.try_send(Job { prepared, deadline, reached: false, reply }) {
+        let (reply, outcome) = oneshot::channel();
+        match self.queue.try_send(Job { prepared, deadline, may_have_reached: false, reply }) {
             Ok(()) => {}
             Err(TrySendError::Full(job)) => match timeout_at(deadline, self.queue.send(job)).await {
                 Ok(Ok(())) => {}
@@ -117,7 +117,7 @@ impl Submitter {
             Err(TrySendError::Closed(_)) => return Err(stopped()),
         }
         // The task drops a transaction without an answer only if the runtime stops.
-        answer.await.unwrap_or(Ok(Outcome::Unknown(request)))
+        outcome.await.unwrap_or(Ok(Outcome::Unknown(request)))
     }
 }
 
@@ -126,36 +126,36 @@ fn stopped() -> Error {
 }
 
 impl Job {
-    fn answer(self, result: Result<Outcome, Error>) {
+    fn complete(self, result: Result<Outcome, Error>) {
         // The caller may have given up waiting.
         let _ = self.reply.send(result);
     }
 
-    fn expire(self, last: &str) {
-        let result = match self.reached {
+    fn expire(self, last_error: &str) {
+        let result = match self.may_have_reached {
             true => Ok(Outcome::Unknown(self.prepared.request)),
-            false => Err(Error::NotSent { cause: last.to_owned() }),
+            false => Err(Error::NotSent { cause: last_error.to_owned() }),
         };
-        self.answer(result);
+        self.complete(result);
     }
 }
 
 /// The reason why a stream ended.
-enum End {
+enum StreamEnd {
     /// All callers are gone, and all transactions are answered.
     Finished,
     /// The stream broke.
     Broken(Status),
     /// The stream brought no answer in time.
-    Silent(Status),
+    Unresponsive(Status),
 }
 
 /// The task behind a submitter.
 struct Driver {
     client: Client,
     jobs: mpsc::Receiver<Job>,
-    queue_max: usize,
-    gathered: Vec<Job>,
+    queue_capacity: usize,
+    receive_buffer: Vec<Job>,
     /// Transactions that are sent next, before those in the queue.
     waiting: VecDeque<Job>,
     in_flight: VecDeque<InFlightBatch>,
@@ -168,25 +168,27 @@ struct Driver {
     /// The number of streams that broke in a row.
     failures: usize,
     /// The number of those that were silent.
-    silences: u32,
+    unresponsive_count: u32,
     /// A description of the last failure.
-    last: String,
+    last_error: String,
 }
 
 impl Driver {
     async fn run(mut self) {
         loop {
             // Opens a stream only when there is something to send.
-            if self.waiting.is_empty() && self.jobs.recv_many(&mut self.gathered, BATCH_MAX).await == 0 {
+            if self.waiting.is_empty()
+                && self.jobs.recv_many(&mut self.receive_buffer, MAX_STREAM_BATCH).await == 0
+            {
                 return;
             }
-            self.waiting.extend(self.gathered.drain(..));
-            let (slot, channel, node) = self.client.endpoints.preferred();
-            match self.stream(channel, node).await {
-                End::Finished => return,
-                End::Broken(status) => self.handle_failure(slot, &status),
-                End::Silent(status) => {
-                    self.silences += 1;
+            self.waiting.extend(self.receive_buffer.drain(..));
+            let (slot, channel, mark) = self.client.endpoints.preferred();
+            match self.serve_stream(channel, mark).await {
+                StreamEnd::Finished => return,
+                StreamEnd::Broken(status) => self.handle_failure(slot, &status),
+                StreamEnd::Unresponsive(status) => {
+                    self.unresponsive_count += 1;
                     self.client.endpoints.reconnect(slot);
                     self.handle_failure(slot, &status);
                 }
@@ -198,69 +200,71 @@ impl Driver {
     ///
     /// Nothing is sent before the node has accepted the stream. A batch that waited for a connection could still leave after
     /// its callers were told that it was not sent.
-    async fn stream(&mut self, channel: Channel, node: Moment) -> End {
+    async fn serve_stream(&mut self, channel: Channel, mark: ConnectionMark) -> StreamEnd {
         let client = self.client.clone();
-        let mut silence = pin!(client.silence(channel.clone(), node, self.silences));
-        let (sender, receiver) = mpsc::channel(IN_FLIGHT_MAX);
-        let mut opening = pin!(open(channel, receiver));
-        let mut answers: Option<Streaming<EncodedStreamResults>> = None;
-        let mut check = interval(CHECK_EVERY);
-        check.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut watchdog =
+            pin!(client.wait_until_unresponsive(channel.clone(), mark, self.unresponsive_count));
+        let (sender, receiver) = mpsc::channel(MAX_IN_FLIGHT_BATCHES);
+        let mut opening = pin!(open_stream(channel, receiver));
+        let mut responses: Option<Streaming<EncodedStreamResults>> = None;
+        let mut deadline_timer = interval(DEADLINE_CHECK_INTERVAL);
+        deadline_timer.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut closed = false;
-        let begun = self.retry_at.unwrap_or_else(Instant::now).max(Instant::now());
+        let started = self.retry_at.unwrap_or_else(Instant::now).max(Instant::now());
         loop {
             let retry_at = self.retry_at.filter(|until| *until > Instant::now());
-            let room = answers.is_some() && self.in_flight.len() < self.window && retry_at.is_none();
-            if room && !self.waiting.is_empty() {
-                if let Err(status) = self.send(&sender) {
-                    return End::Broken(status);
+            let can_send = responses.is_some() && self.in_flight.len() < self.window && retry_at.is_none();
+            if can_send && !self.waiting.is_empty() {
+                if let Err(status) = self.send_batch(&sender) {
+                    return StreamEnd::Broken(status);
                 }
                 continue;
             }
             if closed && self.waiting.is_empty() && self.in_flight.is_empty() {
-                return End::Finished;
+                return StreamEnd::Finished;
             }
-            let opening_since = answers.is_none().then_some(begun);
-            let busy = opening_since.is_some() || !self.waiting.is_empty() || !self.in_flight.is_empty();
+            let opening_since = responses.is_none().then_some(started);
+            let has_work = opening_since.is_some() || !self.waiting.is_empty() || !self.in_flight.is_empty();
             select! {
                 biased;
                 // After a broken connection, the next one is made after a pause.
-                opened = &mut opening, if answers.is_none() && retry_at.is_none() => match opened {
-                    Ok(stream) => answers = Some(stream),
-                    Err(status) => return End::Broken(status),
+                opened = &mut opening, if responses.is_none() && retry_at.is_none() => match opened {
+                    Ok(stream) => responses = Some(stream),
+                    Err(status) => return StreamEnd::Broken(status),
                 },
-                answer = next(&mut answers), if answers.is_some() => match answer {
-                    Ok(answer) => {
-                        if let Err(status) = self.handle_response(answer) {
-                            return End::Broken(status);
+                response = next_response(&mut responses), if responses.is_some() => match response {
+                    Ok(response) => {
+                        if let Err(status) = self.handle_response(response) {
+                            return StreamEnd::Broken(status);
                         }
                         // Callers that were just answered run first, so that their next
                         // transactions share a message. If there are none, this returns at once.
                         yield_now().await;
                     }
-                    Err(status) => return End::Broken(status),
+                    Err(status) => return StreamEnd::Broken(status),
                 },
-                found = self.jobs.recv_many(&mut self.gathered, BATCH_MAX), if room && !closed => {
-                    closed = found == 0;
-                    self.waiting.extend(self.gathered.drain(..));
+                received = self.jobs.recv_many(&mut self.receive_buffer, MAX_STREAM_BATCH), if can_send && !closed => {
+                    closed = received == 0;
+                    self.waiting.extend(self.receive_buffer.drain(..));
                 }
-                () = wait(retry_at), if retry_at.is_some() => {}
-                status = &mut silence, if busy && retry_at.is_none() => return End::Silent(status),
-                _ = check.tick(), if busy => if let Err(status) = self.check(opening_since) {
-                    return End::Silent(status);
+                () = sleep_until_some(retry_at), if retry_at.is_some() => {}
+                status = &mut watchdog, if has_work && retry_at.is_none() => return StreamEnd::Unresponsive(status),
+                _ = deadline_timer.tick(), if has_work => if let Err(status) = self.check_deadlines(opening_since) {
+                    return StreamEnd::Unresponsive(status);
                 },
             }
         }
     }
 
     /// Sends the next batch of waiting transactions.
-    fn send(&mut self, sender: &mpsc::Sender<EncodedStreamBatch>) -> Result<(), Status> {
-        let mut jobs = Vec::with_capacity(self.waiting.len().min(BATCH_MAX));
+    fn send_batch(&mut self, sender: &mpsc::Sender<EncodedStreamBatch>) -> Result<(), Status> {
+        let mut jobs = Vec::with_capacity(self.waiting.len().min(MAX_STREAM_BATCH));
         let mut transactions = Vec::with_capacity(jobs.capacity());
         let mut bytes = 0;
         while let Some(job) = self.waiting.front() {
-            let full = jobs.len() == BATCH_MAX || bytes + job.prepared.bytes.len() > TRANSACTION_BYTES_MAX;
-            if full && !jobs.is_empty() {
+            let is_full =
+                jobs.len() == MAX_STREAM_BATCH || bytes + job.prepared.bytes.len() > TRANSACTION_BYTES_MAX;
+            if is_full && !jobs.is_empty() {
                 break;
             }
             let Some(job) = self.waiting.pop_front() else { break };
@@ -283,70 +287,70 @@ impl Driver {
     }
 
     /// Answers the callers of a batch. Undecided transactions go back into the queue.
-    fn handle_response(&mut self, answer: EncodedStreamResults) -> Result<(), Status> {
-        let found = self.in_flight.iter().position(|batch| batch.sequence == answer.sequence);
-        let Some(batch) = found.and_then(|at| self.in_flight.remove(at)) else {
+    fn handle_response(&mut self, response: EncodedStreamResults) -> Result<(), Status> {
+        let position = self.in_flight.iter().position(|batch| batch.sequence == response.sequence);
+        let Some(batch) = position.and_then(|at| self.in_flight.remove(at)) else {
             return Err(Status::unknown("an answer to a batch that was not sent"));
         };
-        if batch.jobs.len() != answer.results.len() {
+        if batch.jobs.len() != response.results.len() {
             self.in_flight.push_front(batch);
             return Err(Status::unknown("an answer that does not fit its batch"));
         }
         let mut undecided = false;
-        let mut asked = None;
-        let mut misfit = false;
-        for (job, result) in batch.jobs.into_iter().zip(answer.results) {
+        let mut retry_after = None;
+        let mut is_mismatched = false;
+        for (job, result) in batch.jobs.into_iter().zip(response.results) {
             let Some(mut job) = job else { continue };
             match outcome::decode(job.prepared.request, &result) {
-                Some(ItemResult::Final(outcome)) => job.answer(Ok(outcome)),
-                Some(ItemResult::Malformed(error)) => job.answer(Err(error)),
-                Some(ItemResult::Undecided(reason, pause)) => {
+                Some(ItemResult::Final(outcome)) => job.complete(Ok(outcome)),
+                Some(ItemResult::Malformed(error)) => job.complete(Err(error)),
+                Some(ItemResult::Undecided(reason, delay)) => {
                     if reason == Reason::SealMissing {
                         self.client.endpoints.begin_sealing();
                     }
-                    catalogue::text(reason).en.clone_into(&mut self.last);
-                    job.reached |= may_be_decided(reason);
+                    catalogue::text(reason).en.clone_into(&mut self.last_error);
+                    job.may_have_reached |= may_be_decided(reason);
                     self.waiting.push_back(job);
                     undecided = true;
-                    asked = pause;
+                    retry_after = delay;
                 }
                 None => {
-                    job.reached = true;
+                    job.may_have_reached = true;
                     self.waiting.push_back(job);
-                    misfit = true;
+                    is_mismatched = true;
                 }
             }
         }
-        if misfit {
+        if is_mismatched {
             return Err(Status::unknown("an answer about another transaction"));
         }
         if undecided {
-            self.retry_at = Some(Instant::now() + self.backoff.pause_for(asked));
-            if asked.is_some() {
+            self.retry_at = Some(Instant::now() + self.backoff.next_delay_at_least(retry_after));
+            if retry_after.is_some() {
                 self.window = self.window.div_ceil(2);
             }
         } else {
             self.backoff.reset();
             self.failures = 0;
-            self.silences = 0;
-            self.window = (self.window + 1).min(IN_FLIGHT_MAX);
+            self.unresponsive_count = 0;
+            self.window = (self.window + 1).min(MAX_IN_FLIGHT_BATCHES);
         }
         Ok(())
     }
 
     /// Answers callers whose deadline has passed. Fails if the stream or the oldest batch has waited
     /// too long for its answer.
-    fn check(&mut self, opening_since: Option<Instant>) -> Result<(), Status> {
+    fn check_deadlines(&mut self, opening_since: Option<Instant>) -> Result<(), Status> {
         let now = Instant::now();
         for job in self.in_flight.iter_mut().flat_map(|batch| &mut batch.jobs) {
-            if let Some(mut late) = job.take_if(|job| job.deadline <= now) {
-                late.reached = true;
-                late.expire(&self.last);
+            if let Some(mut expired) = job.take_if(|job| job.deadline <= now) {
+                expired.may_have_reached = true;
+                expired.expire(&self.last_error);
             }
         }
         self.expire_waiting(now);
         match opening_since.or(self.in_flight.front().map(|batch| batch.sent_at)) {
-            Some(since) if now.duration_since(since) > self.client.settings.attempt => {
+            Some(since) if now.duration_since(since) > self.client.settings.attempt_timeout => {
                 Err(Status::unavailable("no answer on the stream in time"))
             }
             _ => Ok(()),
@@ -355,7 +359,7 @@ impl Driver {
 
     /// Empties the queue, and answers callers whose deadline has passed there.
     fn expire_waiting(&mut self, now: Instant) {
-        while self.waiting.len() < self.queue_max {
+        while self.waiting.len() < self.queue_capacity {
             match self.jobs.try_recv() {
                 Ok(job) => self.waiting.push_back(job),
                 Err(_) => break,
@@ -365,41 +369,45 @@ impl Driver {
             return;
         }
         for job in std::mem::take(&mut self.waiting) {
-            if job.deadline <= now { job.expire(&self.last) } else { self.waiting.push_back(job) }
+            if job.deadline <= now { job.expire(&self.last_error) } else { self.waiting.push_back(job) }
         }
     }
 
     /// Takes back the transactions that have no answer. They are sent again to the next node.
     fn handle_failure(&mut self, slot: usize, status: &Status) {
-        self.last = describe(status);
+        self.last_error = describe(status);
         // The status belongs to the stream, not to a batch. The server may have begun to work on
         // any of them.
         let in_flight = std::mem::take(&mut self.in_flight);
         for mut job in in_flight.into_iter().rev().flat_map(|batch| batch.jobs.into_iter().rev()).flatten() {
-            job.reached = true;
+            job.may_have_reached = true;
             self.waiting.push_front(job);
         }
         if status::reason_of(status) == Some(Reason::MethodNotYours) {
             // The certificate does not allow such a stream.
             for job in std::mem::take(&mut self.waiting) {
-                if job.reached { job.expire(&self.last) } else { job.answer(Err(Error::of(status))) }
+                if job.may_have_reached {
+                    job.expire(&self.last_error)
+                } else {
+                    job.complete(Err(Error::of(status)))
+                }
             }
         }
         self.client.endpoints.prefer_next(slot);
         self.failures += 1;
-        if self.client.endpoints.is_pause_due(self.failures, status) {
-            self.retry_at = Some(Instant::now() + self.backoff.pause());
+        if self.client.endpoints.should_back_off(self.failures, status) {
+            self.retry_at = Some(Instant::now() + self.backoff.next_delay());
         }
         self.expire_waiting(Instant::now());
     }
 }
 
 /// Opens a stream.
-async fn open(
+async fn open_stream(
     channel: Channel,
     batches: mpsc::Receiver<EncodedStreamBatch>,
 ) -> Result<Streaming<EncodedStreamResults>, Status> {
-    let mut grpc = Grpc::new(channel).max_decoding_message_size(ANSWER_BYTES_MAX);
+    let mut grpc = Grpc::new(channel).max_decoding_message_size(MAX_RESPONSE_BYTES);
     grpc.ready().await.map_err(|error| Status::from_error(error.into()))?;
     let codec = ProstCodec::<EncodedStreamBatch, EncodedStreamResults>::default();
     let path = PathAndQuery::from_static("/gongji.v1.Ledger/SubmitStream");
@@ -407,8 +415,10 @@ async fn open(
 }
 
 /// The next answer on an open stream.
-async fn next(answers: &mut Option<Streaming<EncodedStreamResults>>) -> Result<EncodedStreamResults, Status> {
-    match answers {
+async fn next_response(
+    responses: &mut Option<Streaming<EncodedStreamResults>>,
+) -> Result<EncodedStreamResults, Status> {
+    match responses {
         Some(stream) => {
             stream.message().await?.ok_or_else(|| Status::unavailable("the server ended the stream"))
         }
@@ -417,7 +427,7 @@ async fn next(answers: &mut Option<Streaming<EncodedStreamResults>>) -> Result<E
 }
 
 /// Waits until a time, or for ever without one.
-async fn wait(until: Option<Instant>) {
+async fn sleep_until_some(until: Option<Instant>) {
     match until {
         Some(until) => sleep_until(until).await,
         None => std::future::pending().await,

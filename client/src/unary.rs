@@ -1,6 +1,6 @@
 //! Single calls with a time limit.
 
-use crate::connect::ANSWER_BYTES_MAX;
+use crate::connect::MAX_RESPONSE_BYTES;
 use std::time::Duration;
 use tonic::client::Grpc;
 use tonic::codegen::http::uri::PathAndQuery;
@@ -9,9 +9,9 @@ use tonic::{Request, Status};
 use tonic_prost::ProstCodec;
 
 /// Builds a request that tells the server its time limit.
-pub(crate) fn timed<T>(message: T, limit: Duration) -> Request<T> {
+pub(crate) fn with_timeout<T>(message: T, timeout: Duration) -> Request<T> {
     let mut request = Request::new(message);
-    request.set_timeout(limit);
+    request.set_timeout(timeout);
     request
 }
 
@@ -20,14 +20,14 @@ pub(crate) async fn unary<M, R>(
     channel: Channel,
     path: &'static str,
     message: M,
-    limit: Duration,
+    timeout: Duration,
 ) -> Result<R, Status>
 where
     M: prost::Message + 'static,
     R: prost::Message + Default + 'static,
 {
-    let mut grpc = Grpc::new(channel).max_decoding_message_size(ANSWER_BYTES_MAX);
+    let mut grpc = Grpc::new(channel).max_decoding_message_size(MAX_RESPONSE_BYTES);
     grpc.ready().await.map_err(|error| Status::from_error(error.into()))?;
     let codec = ProstCodec::<M, R>::default();
-    Ok(grpc.unary(timed(message, limit), PathAndQuery::from_static(path), codec).await?.into_inner())
+    Ok(grpc.unary(with_timeout(message, timeout), PathAndQuery::from_static(path), codec).await?.into_inner())
 }

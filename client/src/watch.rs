@@ -3,8 +3,8 @@
 use crate::caller::Caller;
 use crate::connect::Client;
 use crate::error::Error;
-use crate::follow::Following;
 use crate::outcome::{self, ItemResult, Outcome};
+use crate::subscription::Subscription;
 use futures::Stream;
 use proto::v1 as pb;
 use proto::v1::watch_response::Kind;
@@ -17,7 +17,7 @@ use tonic::metadata::MetadataValue;
 /// auditors get all. When a node fails, the watch continues at another node from the next index.
 #[derive(Debug)]
 pub struct Watch {
-    following: Following<pb::WatchResponse>,
+    subscription: Subscription<pb::WatchResponse>,
     /// True if decisions come with their transactions.
     transactions: bool,
     /// True if entries come with the signatures of the senders.
@@ -68,7 +68,12 @@ impl Client {
 
 impl Watch {
     fn new(client: &Client, next: Option<u64>) -> Watch {
-        Watch { following: Following::new(client, next), transactions: false, seals: false, by_party: false }
+        Watch {
+            subscription: Subscription::new(client, next),
+            transactions: false,
+            seals: false,
+            by_party: false,
+        }
     }
 
     /// Adds the decisions of other callers that concern this client, such as a donor's payment in another province.
@@ -78,21 +83,21 @@ impl Watch {
     /// The watch fails with [`Error::Rejected`] if all nodes are too old for this.
     pub fn by_party(mut self) -> Watch {
         self.by_party = true;
-        self.following.close();
+        self.subscription.close();
         self
     }
 
     /// Adds each decision's transaction, for auditors and for copies of the journal.
     pub fn with_transactions(mut self) -> Watch {
         self.transactions = true;
-        self.following.close();
+        self.subscription.close();
         self
     }
 
     /// Adds the signatures of the senders to each entry, for [`proof::check_seal`](crate::proof::check_seal).
     pub fn with_seals(mut self) -> Watch {
         self.seals = true;
-        self.following.close();
+        self.subscription.close();
         self
     }
 
@@ -113,15 +118,15 @@ impl Watch {
     /// [`next`](Watch::next).
     pub async fn next_until(&mut self, last: u64) -> Result<Option<Entry>, Error> {
         loop {
-            if self.following.next.is_some_and(|next| next > last) {
+            if self.subscription.next.is_some_and(|next| next > last) {
                 return Ok(None);
             }
             match self.step().await? {
                 Some(entry) if entry.index <= last => return Ok(Some(entry)),
                 Some(entry) => {
                     // This entry belongs to a later call, so the next connection begins with it.
-                    self.following.next = Some(entry.index);
-                    self.following.close();
+                    self.subscription.next = Some(entry.index);
+                    self.subscription.close();
                 }
                 None => {}
             }
@@ -142,38 +147,38 @@ impl Watch {
     /// The index from which the watch continues, once it is known. All entries before it were
     /// returned or had no decisions for this client.
     pub fn next_index(&self) -> Option<u64> {
-        self.following.next
+        self.subscription.next
     }
 
     /// The indexes that a restore of the ledger has taken back, if the watch has failed for that reason. Forget everything
     /// that you have from them, and follow again from the first one.
     pub fn lost(&self) -> Option<Range<u64>> {
-        self.following.lost.clone()
+        self.subscription.lost.clone()
     }
 
     /// The highest committed index that a server has reported.
     pub fn committed(&self) -> u64 {
-        self.following.committed
+        self.subscription.committed
     }
 
     /// Reads one message. Returns an entry if the message has a new one.
     async fn step(&mut self) -> Result<Option<Entry>, Error> {
-        if !self.following.is_open() {
+        if !self.subscription.is_open() {
             self.connect().await?;
         }
-        match self.following.message().await?.and_then(|message| message.kind) {
+        match self.subscription.message().await?.and_then(|message| message.kind) {
             // It was returned before.
-            Some(Kind::Entry(entry)) if entry.index < self.following.next.unwrap_or_default() => Ok(None),
+            Some(Kind::Entry(entry)) if entry.index < self.subscription.next.unwrap_or_default() => Ok(None),
             Some(Kind::Entry(entry)) => {
-                let Some(read) = Entry::from_proto(entry) else {
-                    self.following.close();
+                let Some(entry_read) = Entry::from_proto(entry) else {
+                    self.subscription.close();
                     return Err(Error::of(&Status::unimplemented("an entry that this version cannot read")));
                 };
-                self.following.reach(read.index + 1, read.index);
-                Ok(Some(read))
+                self.subscription.advance(entry_read.index + 1, entry_read.index);
+                Ok(Some(entry_read))
             }
             Some(Kind::Heartbeat(heartbeat)) => {
-                self.following.reach(heartbeat.next, heartbeat.committed);
+                self.subscription.advance(heartbeat.next, heartbeat.committed);
                 Ok(None)
             }
             None => Ok(None),
@@ -181,17 +186,17 @@ impl Watch {
     }
 
     async fn connect(&mut self) -> Result<(), Error> {
-        let question = pb::WatchRequest {
-            from_index: self.following.next,
+        let request = pb::WatchRequest {
+            from_index: self.subscription.next,
             with_transactions: self.transactions,
             with_seals: self.seals,
         };
         let by_party = self.by_party;
-        let opened = self.following.open(question, move |mut ledger, mut question| async move {
+        let opened = self.subscription.open(request, move |mut ledger, mut request| async move {
             if by_party {
-                question.metadata_mut().insert(proto::FILTER, MetadataValue::from_static(proto::BY_PARTY));
+                request.metadata_mut().insert(proto::FILTER, MetadataValue::from_static(proto::BY_PARTY));
             }
-            let response = ledger.watch(question).await?;
+            let response = ledger.watch(request).await?;
             // An older node would leave out the decisions of others, and not say so.
             if by_party && !response.metadata().contains_key(proto::FILTER) {
                 return Err(Status::unimplemented("the node cannot select decisions by party: upgrade it"));
@@ -217,7 +222,7 @@ impl Decision {
     pub fn from_proto(decision: pb::Decision) -> Option<Decision> {
         let result = decision.result?;
         let request = result.request_id.parse().ok()?;
-        match outcome::read(request, result)? {
+        match outcome::from_proto(request, result)? {
             ItemResult::Final(outcome) => Some(Decision {
                 caller: Caller::from_proto(decision.caller)?,
                 outcome,

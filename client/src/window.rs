@@ -4,13 +4,13 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use tokio::sync::Notify;
 
 /// The most transactions under way. A node takes no more from one connection.
-const SIZE_MAX: usize = 56 << 10;
+const MAX_WINDOW_SIZE: usize = 56 << 10;
 
 /// A limit for the transactions under way. It shrinks at each refusal, and grows slowly with each answer.
 #[derive(Debug)]
 pub(crate) struct Window {
     /// Callers wait here in the order of their arrival.
-    turn: tokio::sync::Mutex<()>,
+    queue: tokio::sync::Mutex<()>,
     counts: Mutex<Counts>,
     freed: Notify,
 }
@@ -18,19 +18,19 @@ pub(crate) struct Window {
 #[derive(Debug)]
 struct Counts {
     size: usize,
-    under_way: usize,
+    in_flight: usize,
 }
 
 /// The place of a message in the window. Dropping it frees the place.
-pub(crate) struct Place<'a> {
+pub(crate) struct Permit<'a> {
     window: &'a Window,
     count: usize,
 }
 
 impl Window {
     pub(crate) fn new() -> Window {
-        let counts = Mutex::new(Counts { size: SIZE_MAX, under_way: 0 });
-        Window { turn: tokio::sync::Mutex::new(()), counts, freed: Notify::new() }
+        let counts = Mutex::new(Counts { size: MAX_WINDOW_SIZE, in_flight: 0 });
+        Window { queue: tokio::sync::Mutex::new(()), counts, freed: Notify::new() }
     }
 
     fn counts(&self) -> MutexGuard<'_, Counts> {
@@ -38,14 +38,14 @@ impl Window {
     }
 
     /// Waits until a message may be sent. One message always may. A message that is sent again has had its turn.
-    pub(crate) async fn enter(&self, count: usize, is_again: bool) -> Place<'_> {
-        let _turn = if is_again { None } else { Some(self.turn.lock().await) };
+    pub(crate) async fn acquire(&self, count: usize, is_retry: bool) -> Permit<'_> {
+        let _queued = if is_retry { None } else { Some(self.queue.lock().await) };
         loop {
             {
                 let mut counts = self.counts();
-                if counts.under_way <= counts.size {
-                    counts.under_way += count;
-                    return Place { window: self, count };
+                if counts.in_flight <= counts.size {
+                    counts.in_flight += count;
+                    return Permit { window: self, count };
                 }
             }
             self.freed.notified().await;
@@ -53,23 +53,23 @@ impl Window {
     }
 }
 
-impl Place<'_> {
+impl Permit<'_> {
     /// Frees the place of a message that was decided.
-    pub(crate) fn decided(self) {
+    pub(crate) fn release_decided(self) {
         let mut counts = self.window.counts();
-        counts.size = (counts.size + self.count / 8).min(SIZE_MAX);
+        counts.size = (counts.size + self.count / 8).min(MAX_WINDOW_SIZE);
     }
 
     /// Frees the place of a message that was refused. The others that are under way have filled the node.
-    pub(crate) fn refused(self) {
+    pub(crate) fn release_overloaded(self) {
         let mut counts = self.window.counts();
-        counts.size = counts.size.min((counts.under_way - self.count) * 3 / 4);
+        counts.size = counts.size.min((counts.in_flight - self.count) * 3 / 4);
     }
 }
 
-impl Drop for Place<'_> {
+impl Drop for Permit<'_> {
     fn drop(&mut self) {
-        self.window.counts().under_way -= self.count;
+        self.window.counts().in_flight -= self.count;
         self.window.freed.notify_one();
     }
 }
@@ -79,31 +79,32 @@ mod tests {
     use super::*;
     use futures::FutureExt;
 
-    fn fill(window: &Window) -> Vec<Place<'_>> {
-        std::iter::from_fn(|| window.enter(1_000, false).now_or_never()).collect()
+    fn fill(window: &Window) -> Vec<Permit<'_>> {
+        std::iter::from_fn(|| window.acquire(1_000, false).now_or_never()).collect()
     }
 
     #[test]
     fn a_refused_message_does_not_wait_behind_all_others_again() {
         let window = Window::new();
-        let mut places = fill(&window);
-        let mut waiting = [false, false, false, true].map(|is_again| Box::pin(window.enter(1_000, is_again)));
-        assert!(waiting.iter_mut().all(|one| one.now_or_never().is_none()));
-        places.truncate(places.len() - 2);
+        let mut permits = fill(&window);
+        let mut waiting =
+            [false, false, false, true].map(|is_retry| Box::pin(window.acquire(1_000, is_retry)));
+        assert!(waiting.iter_mut().all(|waiter| waiter.now_or_never().is_none()));
+        permits.truncate(permits.len() - 2);
         assert!(waiting[3].as_mut().now_or_never().is_some());
     }
 
     #[test]
     fn refusals_shrink_it_to_less_than_the_node_holds_and_answers_widen_it() {
         let window = Window::new();
-        let mut places = fill(&window);
-        places.drain(12..).for_each(Place::refused);
-        drop(places);
-        let places = fill(&window);
-        assert_eq!(places.len(), 10);
-        places.into_iter().for_each(Place::decided);
+        let mut permits = fill(&window);
+        permits.drain(12..).for_each(Permit::release_overloaded);
+        drop(permits);
+        let permits = fill(&window);
+        assert_eq!(permits.len(), 10);
+        permits.into_iter().for_each(Permit::release_decided);
         assert_eq!(fill(&window).len(), 11);
-        fill(&window).into_iter().for_each(Place::refused);
+        fill(&window).into_iter().for_each(Permit::release_overloaded);
         assert_eq!(fill(&window).len(), 1);
     }
 }

@@ -1,6 +1,6 @@
 //! Tests of the SDK against servers that answer by a script.
 
-mod patience;
+mod failover;
 mod seal;
 mod submit;
 mod submitter;

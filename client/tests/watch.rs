@@ -1,6 +1,6 @@
 //! Tests for watches, feeds and queries.
 
-use crate::support::{Act, Book, Fake, WatchScript, entry};
+use crate::support::{FakeLedger, FakeNode, Reaction, WatchScript, entry};
 use client::{Caller, Client, Consistency, Error, Feed, Outcome, Payee, Reason, Side};
 use futures::StreamExt;
 use proto::status;
@@ -11,18 +11,18 @@ use std::time::Duration;
 use tokio::time::timeout;
 use tonic::Status;
 
-fn book_of(indexes: impl IntoIterator<Item = u64>) -> Arc<Book> {
-    let book = Arc::new(Book::default());
-    *book.entries.lock().expect("not poisoned") = indexes.into_iter().map(entry).collect();
-    book
+fn ledger_with_entries(indexes: impl IntoIterator<Item = u64>) -> Arc<FakeLedger> {
+    let ledger = Arc::new(FakeLedger::default());
+    *ledger.entries.lock().expect("not poisoned") = indexes.into_iter().map(entry).collect();
+    ledger
 }
 
-fn script(fake: &Fake, break_after: impl Into<VecDeque<usize>>, repeat: u64, oldest: u64) {
+fn script(fake: &FakeNode, break_after: impl Into<VecDeque<usize>>, repeat: u64, oldest: u64) {
     *fake.watch.lock().expect("not poisoned") =
         WatchScript { break_after: break_after.into(), repeat, oldest };
 }
 
-fn quick(servers: &[&Fake]) -> Client {
+fn impatient_client(servers: &[&FakeNode]) -> Client {
     let client = Client::connect_lazy(servers.iter().map(|server| &server.address)).expect("addresses");
     client.within(Duration::from_secs(5)).attempting(Duration::from_millis(300))
 }
@@ -30,13 +30,13 @@ fn quick(servers: &[&Fake]) -> Client {
 #[tokio::test]
 async fn a_watch_resumes_over_nodes_without_gap_or_repetition() {
     let indexes: Vec<u64> = (1..=100).filter(|index| index % 7 != 0).collect();
-    let book = book_of(indexes.clone());
-    let first = Fake::start(&book, []).await;
-    let second = Fake::start(&book, []).await;
+    let ledger = ledger_with_entries(indexes.clone());
+    let first = FakeNode::start(&ledger, []).await;
+    let second = FakeNode::start(&ledger, []).await;
     // Streams break after a few entries or at once, and repeat some entries at the start.
     script(&first, [3, 0, 10], 5, 0);
     script(&second, [1, 20], 2, 0);
-    let mut watch = quick(&[&first, &second]).watch(1);
+    let mut watch = impatient_client(&[&first, &second]).watch(1);
     let mut seen = Vec::new();
     while seen.len() < indexes.len() {
         let entry = timeout(Duration::from_secs(5), watch.next()).await.expect("goes on").expect("no error");
@@ -52,9 +52,9 @@ async fn a_watch_resumes_over_nodes_without_gap_or_repetition() {
 
 #[tokio::test]
 async fn a_watch_starts_where_it_is_told() {
-    let book = book_of(1..=20);
-    let server = Fake::start(&book, []).await;
-    let watch = quick(&[&server]).watch(15);
+    let ledger = ledger_with_entries(1..=20);
+    let server = FakeNode::start(&ledger, []).await;
+    let watch = impatient_client(&[&server]).watch(15);
     let entries: Vec<_> =
         watch.into_stream().take(6).map(|entry| entry.expect("no error").index).collect().await;
     assert_eq!(entries, [15, 16, 17, 18, 19, 20]);
@@ -62,27 +62,30 @@ async fn a_watch_starts_where_it_is_told() {
 
 #[tokio::test]
 async fn a_watch_carries_transactions_when_asked_to() {
-    let book = book_of(1..=3);
-    let first = Fake::start(&book, []).await;
-    let second = Fake::start(&book, []).await;
-    let mut plain = quick(&[&first]).watch(1);
+    let ledger = ledger_with_entries(1..=3);
+    let first = FakeNode::start(&ledger, []).await;
+    let second = FakeNode::start(&ledger, []).await;
+    let mut plain = impatient_client(&[&first]).watch(1);
     assert_eq!(plain.next().await.expect("an entry").decisions[0].transaction, None);
     // The next node may still have these entries.
     script(&first, [1], 0, 0);
-    let mut watch = quick(&[&first, &second]).watch(1).with_transactions();
+    let mut watch = impatient_client(&[&first, &second]).watch(1).with_transactions();
     for index in 1..=3 {
         let entry = timeout(Duration::from_secs(5), watch.next()).await.expect("goes on").expect("no error");
         let decision = &entry.decisions[0];
-        let asked = decision.transaction.as_ref().expect("what was asked");
-        assert_eq!((entry.index, &asked.request_id), (index, &decision.outcome.request_id().to_string()));
+        let transaction = decision.transaction.as_ref().expect("what was asked");
+        assert_eq!(
+            (entry.index, &transaction.request_id),
+            (index, &decision.outcome.request_id().to_string())
+        );
     }
 }
 
 #[tokio::test]
 async fn a_watch_ends_behind_an_index_and_goes_on_from_there() {
-    let book = book_of([1, 2, 5, 6]);
-    let server = Fake::start(&book, []).await;
-    let mut watch = quick(&[&server]).watch(1);
+    let ledger = ledger_with_entries([1, 2, 5, 6]);
+    let server = FakeNode::start(&ledger, []).await;
+    let mut watch = impatient_client(&[&server]).watch(1);
     let mut seen = Vec::new();
     while let Some(entry) = watch.next_until(3).await.expect("no error") {
         seen.push(entry.index);
@@ -94,27 +97,27 @@ async fn a_watch_ends_behind_an_index_and_goes_on_from_there() {
 
 #[tokio::test]
 async fn what_one_node_no_longer_keeps_another_may() {
-    let book = book_of(1..=20);
-    let first = Fake::start(&book, []).await;
-    let second = Fake::start(&book, []).await;
+    let ledger = ledger_with_entries(1..=20);
+    let first = FakeNode::start(&ledger, []).await;
+    let second = FakeNode::start(&ledger, []).await;
     script(&first, [], 0, 10);
-    let mut watch = quick(&[&first, &second]).watch(5);
+    let mut watch = impatient_client(&[&first, &second]).watch(5);
     assert_eq!(watch.next().await.expect("the second keeps it").index, 5);
     script(&second, [], 0, 12);
-    let error = quick(&[&first, &second]).watch(5).next().await.expect_err("nobody keeps it");
+    let error = impatient_client(&[&first, &second]).watch(5).next().await.expect_err("nobody keeps it");
     assert!(matches!(error, Error::Compacted { wanted: 5, oldest: 10 | 12 }), "{error:?}");
 }
 
 #[tokio::test]
 async fn a_feed_has_whole_entries_once_however_its_streams_break() {
     let indexes: Vec<u64> = (1..=40).filter(|index| index % 7 != 0).collect();
-    let book = book_of(indexes.clone());
-    let first = Fake::start(&book, []).await;
-    let second = Fake::start(&book, []).await;
+    let ledger = ledger_with_entries(indexes.clone());
+    let first = FakeNode::start(&ledger, []).await;
+    let second = FakeNode::start(&ledger, []).await;
     // Streams break within entries, between them and at once, and repeat some entries at the start.
     script(&first, [4, 0, 17], 2, 0);
     script(&second, [2, 30], 0, 0);
-    let mut feed = quick(&[&first, &second]).feed(Some(1));
+    let mut feed = impatient_client(&[&first, &second]).feed(Some(1));
     let mut seen = Vec::new();
     let mut next = 1;
     while next <= 40 {
@@ -141,42 +144,49 @@ async fn first_events(mut feed: Feed) -> Result<Vec<u64>, Error> {
 
 #[tokio::test]
 async fn a_feed_leaves_nodes_that_cannot_send_it() {
-    let book = book_of(1..=20);
-    let old = Fake::start(&book, [Act::Say(Status::unimplemented(""))]).await;
-    let alone = Fake::start(&book, [Act::Say(status::status(Reason::NoLeader, ""))]).await;
-    let short = Fake::start(&book, []).await;
-    let whole = Fake::start(&book, []).await;
+    let ledger = ledger_with_entries(1..=20);
+    let old = FakeNode::start(&ledger, [Reaction::Fail(Status::unimplemented(""))]).await;
+    let alone = FakeNode::start(&ledger, [Reaction::Fail(status::status(Reason::NoLeader, ""))]).await;
+    let short = FakeNode::start(&ledger, []).await;
+    let whole = FakeNode::start(&ledger, []).await;
     script(&short, [], 0, 10);
-    let found = first_events(quick(&[&old, &alone, &short, &whole]).feed(Some(5))).await;
+    let found = first_events(impatient_client(&[&old, &alone, &short, &whole]).feed(Some(5))).await;
     assert_eq!((found.expect("the last one can")[0], whole.calls()), (5, 1));
     script(&whole, [], 0, 12);
-    let error = first_events(quick(&[&short, &whole]).feed(Some(5))).await.expect_err("nobody keeps it");
+    let error =
+        first_events(impatient_client(&[&short, &whole]).feed(Some(5))).await.expect_err("nobody keeps it");
     assert!(matches!(error, Error::Compacted { wanted: 5, oldest: 10 | 12 }), "{error:?}");
 }
 
 #[tokio::test]
 async fn a_watch_by_party_takes_nothing_from_nodes_that_ignore_the_filter() {
-    let book = book_of(1..=3);
-    let first = Fake::start(&book, []).await;
-    let second = Fake::start(&book, []).await;
-    let error = quick(&[&first, &second]).watch(1).by_party().next().await.expect_err("both are too old");
+    let ledger = ledger_with_entries(1..=3);
+    let first = FakeNode::start(&ledger, []).await;
+    let second = FakeNode::start(&ledger, []).await;
+    let error =
+        impatient_client(&[&first, &second]).watch(1).by_party().next().await.expect_err("both are too old");
     assert!(error.to_string().contains("by party"), "{error}");
     assert_eq!((first.calls(), second.calls()), (1, 1));
 }
 
 #[tokio::test]
-async fn questions_carry_their_freshness_and_move_over() {
-    let no = Act::Say(status::status(Reason::IndexNotReached, ""));
-    let first = Fake::start(&Arc::default(), [no]).await;
-    let second = Fake::start(&Arc::default(), [Act::Say(Status::unavailable("no"))]).await;
-    let client = quick(&[&first, &second]);
+async fn queries_carry_their_consistency_and_fail_over() {
+    let no = Reaction::Fail(status::status(Reason::IndexNotReached, ""));
+    let first = FakeNode::start(&Arc::default(), [no]).await;
+    let second = FakeNode::start(&Arc::default(), [Reaction::Fail(Status::unavailable("no"))]).await;
+    let client = impatient_client(&[&first, &second]);
     let read = client.reading(Consistency::AtLeast(1311)).person("somebody").await.expect("answered");
     assert_eq!((read.index, read.node, read.age), (1311, 32_000_001, Duration::from_millis(20)));
     assert_eq!(read.value.person, "somebody");
     client.reading(Consistency::Local).person("somebody").await.expect("answered");
     client.person("somebody").await.expect("answered");
-    let levels: Vec<Level> =
-        first.asked.lock().expect("not poisoned").iter().filter_map(|asked| asked.level).collect();
+    let levels: Vec<Level> = first
+        .consistencies
+        .lock()
+        .expect("not poisoned")
+        .iter()
+        .filter_map(|consistency| consistency.level)
+        .collect();
     assert!(levels.contains(&Level::AtLeast(1311)));
     assert!(matches!(levels.last(), Some(Level::Linearizable(_))));
     let error = client.balances("nobody").await.expect_err("absent");
@@ -184,17 +194,18 @@ async fn questions_carry_their_freshness_and_move_over() {
 }
 
 #[tokio::test]
-async fn a_question_without_an_answer_says_so() {
-    let server = Fake::start(&Arc::default(), (0..100).map(|_| Act::Say(Status::unavailable("no")))).await;
-    let client = quick(&[&server]).within(Duration::from_millis(100));
+async fn a_query_without_a_response_says_so() {
+    let server =
+        FakeNode::start(&Arc::default(), (0..100).map(|_| Reaction::Fail(Status::unavailable("no")))).await;
+    let client = impatient_client(&[&server]).within(Duration::from_millis(100));
     let error = client.person("somebody").await.expect_err("no answer");
     assert!(matches!(error, Error::NoAnswer { .. }), "{error:?}");
 }
 
 #[tokio::test]
 async fn pages_are_read_to_the_end() {
-    let server = Fake::start(&Arc::default(), []).await;
-    let client = quick(&[&server]);
+    let server = FakeNode::start(&Arc::default(), []).await;
+    let client = impatient_client(&[&server]);
     let mut pages = client.relations("somebody", Side::Donor).page_size(3);
     let mut sizes = Vec::new();
     while let Some(page) = pages.next().await.expect("answered") {
@@ -209,8 +220,9 @@ async fn pages_are_read_to_the_end() {
 
 #[tokio::test]
 async fn a_day_without_totals_is_read_again() {
-    let server = Fake::start(&Arc::default(), [Act::Say(Status::unavailable("no")), Act::Break]).await;
-    let client = quick(&[&server]);
+    let server =
+        FakeNode::start(&Arc::default(), [Reaction::Fail(Status::unavailable("no")), Reaction::Break]).await;
+    let client = impatient_client(&[&server]);
     let payee = Payee::Institution("H41010000001".into());
     let day = client.reconcile(payee.clone(), "2026-10-03").await.expect("answered");
     let payments: Vec<&str> = day.value.rows.iter().map(|row| row.payment.as_str()).collect();
@@ -222,10 +234,10 @@ async fn a_day_without_totals_is_read_again() {
 
 #[tokio::test]
 async fn a_forecast_is_an_outcome_that_sends_nothing() {
-    let server = Fake::start(&Arc::default(), []).await;
-    let client = quick(&[&server]).acting_as(Caller::institution("H41010000001"));
+    let server = FakeNode::start(&Arc::default(), []).await;
+    let client = impatient_client(&[&server]).acting_as(Caller::institution("H41010000001"));
     let payment = client.settle("somebody", "H41010000001", "98.60".parse().expect("an amount"));
     let outcome = payment.forecast().await.expect("answered").value;
     assert!(matches!(outcome, Outcome::Refused(no) if no.reason == Reason::NotCovered));
-    assert_eq!(server.book.len(), 0);
+    assert_eq!(server.ledger.len(), 0);
 }

@@ -1,13 +1,13 @@
 //! Files with rows of payments: a ZIP archive with one text.
 
-use crate::failure::Failure;
+use crate::error::GatewayError;
 use crate::message::Charset;
 use std::io::{Cursor, Read, Write};
 use zip::write::SimpleFileOptions;
 use zip::{ZipArchive, ZipWriter};
 
 /// The most bytes of an unpacked text. The rows of a month of the largest hospitals have fewer.
-const TEXT_BYTES_MAX: u64 = 64 << 20;
+const MAX_TEXT_BYTES: u64 = 64 << 20;
 
 /// A text with its name in the archive.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -27,48 +27,48 @@ impl ArchivedText {
     }
 
     /// Reads the text wherever it lies. Windows and macOS pack folders, and macOS adds notes of its own.
-    pub fn unpack(archive: &[u8]) -> Result<ArchivedText, Failure> {
-        let wrong = |problem: &str| Failure::refused(format!("明细文件不正确：{problem}"));
+    pub fn unpack(archive: &[u8]) -> Result<ArchivedText, GatewayError> {
+        let invalid = |problem: &str| GatewayError::refused(format!("明细文件不正确：{problem}"));
         let mut archive =
-            ZipArchive::new(Cursor::new(archive)).map_err(|_| wrong("应为含一个 TXT 文件的 ZIP"))?;
+            ZipArchive::new(Cursor::new(archive)).map_err(|_| invalid("应为含一个 TXT 文件的 ZIP"))?;
         let mut files = Vec::new();
-        for place in 0..archive.len() {
-            let file = archive.by_index_raw(place).map_err(|_| wrong("ZIP 已损坏，请重新生成并上传"))?;
+        for index in 0..archive.len() {
+            let file = archive.by_index_raw(index).map_err(|_| invalid("ZIP 已损坏，请重新生成并上传"))?;
             // Names in GBK are shortened, which does not matter.
             let name = String::from_utf8_lossy(file.name_raw()).into_owned();
             if !file.is_dir() && !name.starts_with("__MACOSX/") {
-                files.push((place, name));
+                files.push((index, name));
             }
         }
         let is_text = |(_, name): &&(usize, String)| name.to_ascii_lowercase().ends_with(".txt");
         let texts: Vec<_> = files.iter().filter(is_text).collect();
-        let (place, name) = match (&texts[..], &files[..]) {
+        let (index, name) = match (&texts[..], &files[..]) {
             ([text], _) => (*text).clone(),
             ([], [file]) => file.clone(),
-            ([], []) => return Err(wrong("ZIP 中没有文件")),
-            _ => return Err(wrong("ZIP 中应只有一个 TXT 文件")),
+            ([], []) => return Err(invalid("ZIP 中没有文件")),
+            _ => return Err(invalid("ZIP 中应只有一个 TXT 文件")),
         };
         let mut bytes = Vec::new();
-        let file = archive.by_index(place).map_err(|_| wrong("ZIP 无法解压，不能有密码"))?;
-        file.take(TEXT_BYTES_MAX + 1)
+        let file = archive.by_index(index).map_err(|_| invalid("ZIP 无法解压，不能有密码"))?;
+        file.take(MAX_TEXT_BYTES + 1)
             .read_to_end(&mut bytes)
-            .map_err(|_| wrong("ZIP 已损坏，请重新生成并上传"))?;
-        if bytes.len() as u64 > TEXT_BYTES_MAX {
-            return Err(wrong("解压后超过 64 MB，请缩短对账日期"));
+            .map_err(|_| invalid("ZIP 已损坏，请重新生成并上传"))?;
+        if bytes.len() as u64 > MAX_TEXT_BYTES {
+            return Err(invalid("解压后超过 64 MB，请缩短对账日期"));
         }
         let charset = Charset::of(&bytes);
-        let text = Charset::read(&bytes).ok_or_else(|| wrong("TXT 既不是 UTF-8 也不是 GBK"))?.into_owned();
+        let text = Charset::read(&bytes).ok_or_else(|| invalid("TXT 既不是 UTF-8 也不是 GBK"))?.into_owned();
         Ok(ArchivedText { name, text, charset })
     }
 
     /// Packs the text.
-    pub fn pack(self) -> Result<Vec<u8>, Failure> {
+    pub fn pack(self) -> Result<Vec<u8>, GatewayError> {
         let mut archive = ZipWriter::new(Cursor::new(Vec::new()));
         let written = archive.start_file(self.name, SimpleFileOptions::default()).and_then(|()| {
             archive.write_all(&self.charset.write(self.text))?;
             archive.finish()
         });
-        Ok(written.map_err(|_| Failure::Unknown)?.into_inner())
+        Ok(written.map_err(|_| GatewayError::Unknown)?.into_inner())
     }
 }
 

@@ -2,15 +2,15 @@
 //! them, because the hospital does not know that it was done.
 
 use crate::clock;
-use crate::counter::{Counter, fen};
-use crate::failure::Failure;
+use crate::error::GatewayError;
 use crate::fields::Fields;
+use crate::ledger::{LedgerClient, fen};
 use client::v1::{Payment, ReconcileRow};
 use futures::{StreamExt, TryStreamExt, stream};
 use std::collections::BTreeMap;
 
 /// The payments that are looked up at the same time.
-pub const LOOK_UPS: usize = 64;
+pub const MAX_CONCURRENT_LOOKUPS: usize = 64;
 
 /// A payment or a refund.
 #[derive(Clone, Debug, Default)]
@@ -42,22 +42,23 @@ pub fn clr_type(med_type: &str) -> &'static str {
 }
 
 /// The days between two fields of `data`.
-pub fn period(data: &Fields, names: [&str; 2]) -> Result<Vec<String>, Failure> {
-    let from = data.needed(names[0])?;
-    let to = data.needed(names[1])?;
-    clock::days(&from, &to).ok_or_else(|| Failure::wrong(&names.join("、"), "应为 yyyy-MM-dd，且最多 31 天"))
+pub fn period(data: &Fields, names: [&str; 2]) -> Result<Vec<String>, GatewayError> {
+    let from = data.required(names[0])?;
+    let to = data.required(names[1])?;
+    clock::days(&from, &to)
+        .ok_or_else(|| GatewayError::invalid_field(&names.join("、"), "应为 yyyy-MM-dd，且最多 31 天"))
 }
 
 /// The ledger's rows of some days, by their payments. A refund that was reversed is left out.
-pub async fn read(
-    counter: &Counter,
+pub async fn rows_by_payment(
+    ledger: &LedgerClient,
     days: Vec<String>,
-) -> Result<BTreeMap<String, Vec<ReconcileRow>>, Failure> {
+) -> Result<BTreeMap<String, Vec<ReconcileRow>>, GatewayError> {
     let mut payments: BTreeMap<String, Vec<ReconcileRow>> = BTreeMap::new();
     for day in days {
         // Payments without a reference did not come through a gateway, and neither did recoveries by an agency.
         for row in
-            counter.day(day).await?.into_iter().filter(|row| !row.reference.is_empty() && row.file.is_none())
+            ledger.day(day).await?.into_iter().filter(|row| !row.reference.is_empty() && row.file.is_none())
         {
             let rows = payments.entry(row.payment.clone()).or_default();
             match row.is_refund || row.refund.is_empty() {
@@ -71,8 +72,8 @@ pub async fn read(
 }
 
 /// Looks up payments, and leaves out those that were reversed.
-pub async fn payments(counter: &Counter, ids: Vec<String>) -> Result<Vec<Payment>, Failure> {
-    let found = stream::iter(ids).map(async |id| counter.payment(&id).await).buffered(LOOK_UPS);
+pub async fn payments(ledger: &LedgerClient, ids: Vec<String>) -> Result<Vec<Payment>, GatewayError> {
+    let found = stream::iter(ids).map(async |id| ledger.payment(&id).await).buffered(MAX_CONCURRENT_LOOKUPS);
     let found: Vec<Option<Payment>> = found.try_collect().await?;
     Ok(found.into_iter().flatten().filter(|payment| !payment.reversed).collect())
 }
@@ -83,14 +84,18 @@ pub fn wants_refunds(data: &Fields) -> Option<bool> {
 }
 
 /// Returns the rows for the days between two fields of `data`, and for the ledger's own kinds that `data` names.
-pub async fn rows(counter: &Counter, data: &Fields, days: [&str; 2]) -> Result<Vec<BookRow>, Failure> {
-    let payments = read(counter, period(data, days)?).await?;
+pub async fn rows(
+    ledger: &LedgerClient,
+    data: &Fields,
+    days: [&str; 2],
+) -> Result<Vec<BookRow>, GatewayError> {
+    let payments = rows_by_payment(ledger, period(data, days)?).await?;
     let wanted = |name: &str, found: i32| data.text(name).is_none_or(|text| text == found.to_string());
     let refunds = wants_refunds(data);
     let mut rows = Vec::new();
     for (payment, found) in payments {
         let refunded = match found.iter().any(|row| row.is_refund) {
-            true => counter.payment(&payment).await?,
+            true => ledger.payment(&payment).await?,
             false => None,
         };
         if refunded.as_ref().is_some_and(|payment| payment.reversed) {

@@ -11,30 +11,30 @@ pub fn now() -> SystemTime {
 }
 
 /// Seconds since 1970.
-pub fn seconds(moment: SystemTime) -> u64 {
-    moment.duration_since(UNIX_EPOCH).unwrap_or_default().as_secs()
+pub fn seconds(time: SystemTime) -> u64 {
+    time.duration_since(UNIX_EPOCH).unwrap_or_default().as_secs()
 }
 
-fn in_china(moment: SystemTime) -> OffsetDateTime {
-    OffsetDateTime::from(moment).to_offset(UtcOffset::from_hms(8, 0, 0).expect("an offset"))
+fn in_china(time: SystemTime) -> OffsetDateTime {
+    OffsetDateTime::from(time).to_offset(UtcOffset::from_hms(8, 0, 0).expect("an offset"))
 }
 
 /// A date and a time: "2026-11-23 10:15:30".
-pub fn date_time(moment: SystemTime) -> String {
-    let at = in_china(moment);
-    format!("{} {:02}:{:02}:{:02}", date(moment), at.hour(), at.minute(), at.second())
+pub fn date_time(time: SystemTime) -> String {
+    let at = in_china(time);
+    format!("{} {:02}:{:02}:{:02}", date(time), at.hour(), at.minute(), at.second())
 }
 
 /// A date: "2026-11-23".
-pub fn date(moment: SystemTime) -> String {
-    let at = in_china(moment);
+pub fn date(time: SystemTime) -> String {
+    let at = in_china(time);
     format!("{:04}-{:02}-{:02}", at.year(), u8::from(at.month()), at.day())
 }
 
 /// A time in 17 digits, with milliseconds: "20261123101530293".
-pub fn digits(moment: SystemTime) -> String {
-    let text = date_time(moment).replace(['-', ' ', ':'], "");
-    format!("{text}{:03}", in_china(moment).millisecond())
+pub fn digits(time: SystemTime) -> String {
+    let text = date_time(time).replace(['-', ' ', ':'], "");
+    format!("{text}{:03}", in_china(time).millisecond())
 }
 
 /// Reads a time in 14 digits, or in 12 without the century.
@@ -44,10 +44,14 @@ pub fn from_digits(text: &str) -> Option<SystemTime> {
         return None;
     }
     let part = |from: usize, to: usize| text[from..to].parse::<u16>().ok();
-    let small = |from: usize| part(from, from + 2).and_then(|number| u8::try_from(number).ok());
-    let date =
-        Date::from_calendar_date(i32::from(part(0, 4)?), Month::try_from(small(4)?).ok()?, small(6)?).ok()?;
-    let time = Time::from_hms(small(8)?, small(10)?, small(12)?).ok()?;
+    let two_digits = |from: usize| part(from, from + 2).and_then(|number| u8::try_from(number).ok());
+    let date = Date::from_calendar_date(
+        i32::from(part(0, 4)?),
+        Month::try_from(two_digits(4)?).ok()?,
+        two_digits(6)?,
+    )
+    .ok()?;
+    let time = Time::from_hms(two_digits(8)?, two_digits(10)?, two_digits(12)?).ok()?;
     let at = PrimitiveDateTime::new(date, time).assume_offset(UtcOffset::from_hms(8, 0, 0).ok()?);
     u64::try_from(at.unix_timestamp()).ok().map(|seconds| UNIX_EPOCH + Duration::from_secs(seconds))
 }
@@ -61,7 +65,7 @@ pub fn date_of(text: &str) -> Option<String> {
 }
 
 /// The day before a date, and the day after another one.
-pub fn around(first: &str, last: &str) -> Option<[String; 2]> {
+pub fn adjacent_days(first: &str, last: &str) -> Option<[String; 2]> {
     Some([date(midnight(first)? - DAY), date(midnight(last)? + DAY)])
 }
 

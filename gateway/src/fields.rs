@@ -3,7 +3,7 @@
 //! Programs of hospitals write the same field as a number or as text, and provinces add fields of their
 //! own. So a field is read when it is needed, and all others pass through as they were written.
 
-use crate::failure::Failure;
+use crate::error::GatewayError;
 use client::Yuan;
 use serde::de::{Deserialize, Deserializer, MapAccess, Visitor};
 use serde::ser::{Serialize, SerializeMap, Serializer};
@@ -21,14 +21,14 @@ impl Fields {
     }
 
     /// The place of a field. If it occurs twice, the last one counts. Programs in Go and C# write names with capitals.
-    fn place(&self, name: &str) -> Option<usize> {
+    fn position(&self, name: &str) -> Option<usize> {
         let exact = self.0.iter().rposition(|(found, _)| found == name);
         exact.or_else(|| self.0.iter().rposition(|(found, _)| found.eq_ignore_ascii_case(name)))
     }
 
     /// The value of a field as it was written.
     fn raw(&self, name: &str) -> Option<&str> {
-        self.place(name).map(|place| self.0[place].1.get())
+        self.position(name).map(|position| self.0[position].1.get())
     }
 
     /// The text or the number in a field. Null and empty texts count as absent.
@@ -43,8 +43,8 @@ impl Fields {
     }
 
     /// The text or the number in a field that must be there.
-    pub fn needed(&self, name: &str) -> Result<String, Failure> {
-        self.text(name).ok_or_else(|| Failure::wrong(name, "不能为空"))
+    pub fn required(&self, name: &str) -> Result<String, GatewayError> {
+        self.text(name).ok_or_else(|| GatewayError::invalid_field(name, "不能为空"))
     }
 
     /// The object in a field.
@@ -73,27 +73,27 @@ impl Fields {
     }
 
     /// The amount in a field, in fen: `9`, `"69.6"`, `1200.00`, `-1200.00`, `1E+2`, `".50"`. Zero if it is absent.
-    pub fn fen(&self, name: &str) -> Result<i64, Failure> {
+    pub fn fen(&self, name: &str) -> Result<i64, GatewayError> {
         let Some(raw) = self.raw(name) else { return Ok(0) };
         let fen = match self.text(name) {
-            Some(text) => fen_of(&text),
+            Some(text) => parse_fen(&text),
             // Null, or a text without letters.
             None => raw.starts_with(['n', '"']).then_some(0),
         };
-        fen.ok_or_else(|| Failure::wrong(name, "不是最多两位小数的金额"))
+        fen.ok_or_else(|| GatewayError::invalid_field(name, "不是最多两位小数的金额"))
     }
 
     /// The amount in a field, which is not below zero.
-    pub fn amount(&self, name: &str) -> Result<Yuan, Failure> {
+    pub fn amount(&self, name: &str) -> Result<Yuan, GatewayError> {
         let fen = u64::try_from(self.fen(name)?).ok().and_then(Yuan::from_fen);
-        fen.ok_or_else(|| Failure::wrong(name, "不能是负数"))
+        fen.ok_or_else(|| GatewayError::invalid_field(name, "不能是负数"))
     }
 
     /// Sets a field, in its old place if there is one.
     pub fn set(&mut self, name: &str, value: impl Serialize) {
         let raw = to_raw_value(&value).expect("texts, numbers and objects can be written");
-        match self.place(name) {
-            Some(place) => self.0[place].1 = raw,
+        match self.position(name) {
+            Some(position) => self.0[position].1 = raw,
             None => self.0.push((name.to_owned(), raw)),
         }
     }
@@ -104,7 +104,7 @@ impl Fields {
     }
 
     /// Adds to an amount in fen. It stays a number or a text, and an absent one stays absent.
-    pub fn add_fen(&mut self, name: &str, change: i64) -> Result<(), Failure> {
+    pub fn add_fen(&mut self, name: &str, change: i64) -> Result<(), GatewayError> {
         if self.text(name).is_some() && change != 0 {
             let fen = self.fen(name)? + change;
             match self.raw(name) {
@@ -153,17 +153,17 @@ pub fn yuan(fen: i64) -> String {
 }
 
 /// Reads an amount that is a whole number of fen.
-pub fn fen_of(text: &str) -> Option<i64> {
+pub fn parse_fen(text: &str) -> Option<i64> {
     let (sign, digits) = match text.strip_prefix('-') {
         Some(rest) => (-1, rest),
         None => (1, text.strip_prefix('+').unwrap_or(text)),
     };
-    let fen = written_out(digits).or_else(|| calculated(digits))?;
+    let fen = parse_decimal(digits).or_else(|| parse_float(digits))?;
     Some(sign * fen)
 }
 
 /// Reads digits with at most two decimals that are not zero.
-fn written_out(text: &str) -> Option<i64> {
+fn parse_decimal(text: &str) -> Option<i64> {
     let (whole, decimals) = text.split_once('.').unwrap_or((text, "0"));
     let decimals = decimals.trim_end_matches('0');
     let digits = |part: &str| part.bytes().all(|byte| byte.is_ascii_digit());
@@ -180,13 +180,13 @@ fn written_out(text: &str) -> Option<i64> {
 
 /// Reads a number as programs print one that they have calculated: `1E+2`, `34.800000000000004`. What a
 /// floating-point number has left behind the fen is rounded away.
-fn calculated(text: &str) -> Option<i64> {
-    const LEFT_MAX: f64 = 1e-4;
-    const FEN_MAX: f64 = 1e15;
+fn parse_float(text: &str) -> Option<i64> {
+    const MAX_ROUNDING_ERROR: f64 = 1e-4;
+    const MAX_FEN: f64 = 1e15;
     let is_number = text.starts_with(|first: char| first.is_ascii_digit());
     let fen = text.parse::<f64>().ok().filter(|_| is_number)? * 100.0;
     let whole = fen.round();
-    ((fen - whole).abs() < LEFT_MAX && whole < FEN_MAX).then_some(whole as i64)
+    ((fen - whole).abs() < MAX_ROUNDING_ERROR && whole < MAX_FEN).then_some(whole as i64)
 }
 
 impl fmt::Display for Fields {
@@ -214,8 +214,8 @@ impl Serialize for Fields {
 
 impl<'de> Deserialize<'de> for Fields {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Fields, D::Error> {
-        struct Reader;
-        impl<'de> Visitor<'de> for Reader {
+        struct FieldsVisitor;
+        impl<'de> Visitor<'de> for FieldsVisitor {
             type Value = Fields;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -230,7 +230,7 @@ impl<'de> Deserialize<'de> for Fields {
                 Ok(Fields(fields))
             }
         }
-        deserializer.deserialize_map(Reader)
+        deserializer.deserialize_map(FieldsVisitor)
     }
 }
 

@@ -3,7 +3,7 @@
 use crate::fields::Fields;
 use crate::ids;
 use crate::message::{Charset, Request};
-use fuzz::{Format, INPUTS, Read};
+use fuzz::{Decoded, Format, INPUTS};
 use std::fs;
 use std::path::Path;
 
@@ -28,19 +28,19 @@ fn fuzz_hospital_messages() {
         name: "gateway-message",
         test,
         samples,
-        words: WORDS,
-        seal: None,
+        dictionary: WORDS,
+        fix_checksums: None,
         inputs: INPUTS,
-        per_byte: 0,
+        memory_per_byte: 0,
     };
     fuzz::run(&format, |bytes| {
-        let Some(text) = Charset::read(bytes) else { return Read::Refused("no text".into()) };
+        let Some(text) = Charset::read(bytes) else { return Decoded::Refused("no text".into()) };
         let request = match Request::read(&text) {
             Ok(request) => request,
-            Err(failure) => return Read::Refused(format!("{failure:?}")),
+            Err(failure) => return Decoded::Refused(format!("{failure:?}")),
         };
         let hash = ids::hash(&request.institution, &request.infno, &request.msgid, "");
-        ids::moment(&request.msgid).map(|at| ids::request(&hash, at));
+        ids::timestamp(&request.msgid).map(|at| ids::request(&hash, at));
         if let Ok(data) = request.input(&["data", "signIn"]) {
             for name in ["medfee_sumamt", "psn_no", "setl_id", "in"] {
                 let fen = data.fen(name);
@@ -51,6 +51,6 @@ fn fuzz_hospital_messages() {
                 text.and_then(|text| ids::position(&text));
             }
         }
-        Read::Alike(Fields::parse(&text).expect("it was read").to_string().into_bytes())
+        Decoded::Equivalent(Fields::parse(&text).expect("it was read").to_string().into_bytes())
     });
 }

@@ -10,44 +10,46 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use uuid::Builder;
 
 /// The length of an institution's code at the beginning of a message's id.
-const CODE: usize = 12;
+const INSTITUTION_CODE_LENGTH: usize = 12;
 /// The longest id of a message that the ledger keeps as it is. So there is no room for a certificate number.
-const MSGID_MAX: usize = 30;
+const MAX_MSGID_LENGTH: usize = 30;
 /// The longest name in the ledger.
-const NAME_MAX: usize = 64;
+const MAX_NAME_LENGTH: usize = 64;
 /// The step of the gateway's own time in request ids. No request is on its way for longer.
-const SLOT: Duration = Duration::from_secs(10 * 60);
+const TIME_SLOT: Duration = Duration::from_secs(10 * 60);
 /// The most age and lead of a message's time in a request id. The ledger takes a day and an hour.
-const AGE_MAX: Duration = Duration::from_secs(23 * 60 * 60);
-const LEAD_MAX: Duration = Duration::from_secs(50 * 60);
+const MAX_AGE: Duration = Duration::from_secs(23 * 60 * 60);
+const MAX_LEAD: Duration = Duration::from_secs(50 * 60);
 
 /// The time in a message's id. It has one of two forms: `H41010000001`, 14 digits and a number, or 12
 /// digits, `-H41010000001-` and a number.
-pub fn moment(msgid: &str) -> Option<SystemTime> {
+pub fn timestamp(msgid: &str) -> Option<SystemTime> {
     match msgid.split_once('-') {
-        _ if msgid.len() > MSGID_MAX => None,
+        _ if msgid.len() > MAX_MSGID_LENGTH => None,
         Some((digits, _)) => clock::from_digits(digits),
-        None => clock::from_digits(msgid.get(CODE..CODE + 14)?),
+        None => clock::from_digits(msgid.get(INSTITUTION_CODE_LENGTH..INSTITUTION_CODE_LENGTH + 14)?),
     }
 }
 
 /// The institution in a message's id, if that has one of the two forms.
 pub fn institution(msgid: &str) -> Option<&str> {
-    moment(msgid)?;
-    let code = msgid.split('-').nth(1).or_else(|| msgid.get(..CODE))?;
+    timestamp(msgid)?;
+    let code = msgid.split('-').nth(1).or_else(|| msgid.get(..INSTITUTION_CODE_LENGTH))?;
     let (first, digits) = code.as_bytes().split_first()?;
-    (code.len() == CODE && b"HP".contains(first) && digits.iter().all(u8::is_ascii_digit)).then_some(code)
+    (code.len() == INSTITUTION_CODE_LENGTH && b"HP".contains(first) && digits.iter().all(u8::is_ascii_digit))
+        .then_some(code)
 }
 
 /// The times that the request id of a message may have. The first one is for sending it now. A reversal needs all.
 ///
 /// It is the message's own time if the ledger takes that. Otherwise, it is the gateway's, in steps of ten minutes.
-pub fn moments(msgid: &str, now: SystemTime) -> Vec<SystemTime> {
-    let own = moment(msgid);
-    let fits = |margin| own.is_some_and(|at| now - AGE_MAX + margin <= at && at <= now + LEAD_MAX - margin);
-    let slot = UNIX_EPOCH + Duration::from_secs(clock::seconds(now) / SLOT.as_secs() * SLOT.as_secs());
-    let slots = [slot, slot - SLOT, slot + SLOT];
-    match (fits(SLOT), fits(Duration::ZERO)) {
+pub fn timestamps(msgid: &str, now: SystemTime) -> Vec<SystemTime> {
+    let own = timestamp(msgid);
+    let fits = |margin| own.is_some_and(|at| now - MAX_AGE + margin <= at && at <= now + MAX_LEAD - margin);
+    let slot =
+        UNIX_EPOCH + Duration::from_secs(clock::seconds(now) / TIME_SLOT.as_secs() * TIME_SLOT.as_secs());
+    let slots = [slot, slot - TIME_SLOT, slot + TIME_SLOT];
+    match (fits(TIME_SLOT), fits(Duration::ZERO)) {
         (true, _) => own.into_iter().collect(),
         (false, true) => own.into_iter().chain(slots).collect(),
         (false, false) => slots.into_iter().chain(own).collect(),
@@ -71,9 +73,9 @@ pub fn request(hash: &[u8; 10], at: SystemTime) -> RequestId {
 }
 
 /// True if a request id belongs to a message with this hash, whatever its time is.
-pub fn is_of(request_id: &str, hash: &[u8; 10]) -> bool {
-    const TIME: usize = "01a2062f-ddd0".len();
-    request_id.get(TIME..) == request(hash, UNIX_EPOCH).to_string().get(TIME..)
+pub fn has_hash(request_id: &str, hash: &[u8; 10]) -> bool {
+    const TIMESTAMP_LENGTH: usize = "01a2062f-ddd0".len();
+    request_id.get(TIMESTAMP_LENGTH..) == request(hash, UNIX_EPOCH).to_string().get(TIMESTAMP_LENGTH..)
 }
 
 /// Writes bytes in hex.
@@ -82,9 +84,9 @@ pub fn hex(bytes: &[u8]) -> String {
 }
 
 /// A text as the ledger can keep it: the text itself, or else its hash.
-fn name(text: &str, most: usize) -> String {
+fn name(text: &str, max_length: usize) -> String {
     let is_plain = text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_./:".contains(&byte));
-    match is_plain && text.len() <= most {
+    match is_plain && text.len() <= max_length {
         true => text.to_owned(),
         false => format!("sha256:{}", hex(&digest::digest(&digest::SHA256, text.as_bytes()).as_ref()[..16])),
     }
@@ -92,12 +94,12 @@ fn name(text: &str, most: usize) -> String {
 
 /// The reference in the ledger for a message's id.
 pub fn reference(msgid: &str) -> String {
-    name(msgid, MSGID_MAX)
+    name(msgid, MAX_MSGID_LENGTH)
 }
 
 /// The name in the ledger for an id of the platform.
 pub fn bill(setl_id: &str) -> String {
-    name(setl_id, NAME_MAX)
+    name(setl_id, MAX_NAME_LENGTH)
 }
 
 /// The id of a settlement or of a refund in messages: the area, a letter, and its place in the log.
@@ -123,7 +125,7 @@ mod tests {
     #[test]
     fn a_request_id_follows_from_the_message() {
         let about = |msgid: &str, patient: &str| {
-            let at = moment(msgid).expect("a time");
+            let at = timestamp(msgid).expect("a time");
             request(&hash("H41010000001", "2207", msgid, patient), at).to_string()
         };
         let long = "H41010000001202611231015300001";
@@ -132,9 +134,9 @@ mod tests {
         assert_eq!(about(short, ""), "01a2062f-ddd0-7b60-9763-7e6be9b1ad67");
         assert!(about(short, "1") != about(short, "2") && about(short, "1") != about(short, ""));
         let hashed = hash("H41010000001", "2207", long, "");
-        assert!(is_of(&about(long, ""), &hashed) && !is_of(&about(long, "1"), &hashed));
+        assert!(has_hash(&about(long, ""), &hashed) && !has_hash(&about(long, "1"), &hashed));
         assert_eq!([institution(long), institution(short)], [Some("H41010000001"); 2]);
-        for odd in [
+        for malformed in [
             "",
             "1",
             "H41010000001",
@@ -142,7 +144,7 @@ mod tests {
             "H410100000012026112310153000001",
             "测试测试测试测试测试测试测试",
         ] {
-            assert_eq!((moment(odd), institution(odd)), (None, None), "{odd}");
+            assert_eq!((timestamp(malformed), institution(malformed)), (None, None), "{malformed}");
         }
     }
 
@@ -150,14 +152,14 @@ mod tests {
     #[test]
     fn a_reversal_knows_the_id_of_a_request_on_its_way() {
         let timed = "H41010000001202611231015300001";
-        let written = moment(timed).expect("a time");
+        let written = timestamp(timed).expect("a time");
         for msgid in [timed, "9F86D081884C7D659A2FEAA0C55AD015"] {
             for minutes in 0..30 * 60 {
-                let sent = written - 3 * LEAD_MAX + Duration::from_secs(minutes * 60);
-                let at = moments(msgid, sent)[0];
-                assert!(sent - AGE_MAX <= at && at <= sent + LEAD_MAX);
-                for reversed in [sent - SLOT / 2, sent + SLOT / 2] {
-                    assert!(moments(msgid, reversed).contains(&at), "{msgid} {minutes}");
+                let sent = written - 3 * MAX_LEAD + Duration::from_secs(minutes * 60);
+                let at = timestamps(msgid, sent)[0];
+                assert!(sent - MAX_AGE <= at && at <= sent + MAX_LEAD);
+                for reversed in [sent - TIME_SLOT / 2, sent + TIME_SLOT / 2] {
+                    assert!(timestamps(msgid, reversed).contains(&at), "{msgid} {minutes}");
                 }
             }
         }
@@ -166,8 +168,8 @@ mod tests {
     #[test]
     fn every_id_has_a_name_in_the_ledger() {
         assert_eq!(reference("H41010000001202611231015300001"), "H41010000001202611231015300001");
-        for odd in ["9F86D081884C7D659A2FEAA0C55AD015", "测试 1", "{1}"] {
-            let name = reference(odd);
+        for malformed in ["9F86D081884C7D659A2FEAA0C55AD015", "测试 1", "{1}"] {
+            let name = reference(malformed);
             assert!(name.starts_with("sha256:") && bill(&name) == name, "{name}");
         }
     }

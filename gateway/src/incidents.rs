@@ -1,6 +1,6 @@
 //! Cases that an operator must hear of. Each one is logged and counted.
 
-use crate::failure::Failure;
+use crate::error::GatewayError;
 use crate::ids;
 use crate::message::Request;
 use client::Reason;
@@ -42,18 +42,18 @@ const NAMES: [&str; 8] = [
 static COUNTS: [AtomicU64; NAMES.len()] = [const { AtomicU64::new(0) }; NAMES.len()];
 
 /// Logs and counts an incident. Of a `cause`, only its kind is logged, because a text may quote a field.
-pub(crate) fn note(kind: Incident, request: &Request, what: &'static str, cause: Option<&Failure>) {
+pub(crate) fn report(kind: Incident, request: &Request, message: &'static str, cause: Option<&GatewayError>) {
     COUNTS[kind as usize].fetch_add(1, Ordering::Relaxed);
     let cause = cause.and_then(|cause| match cause {
-        Failure::Refused { reason: Reason::Unspecified, .. } => None,
-        Failure::Refused { reason, .. } => Some(reason.as_str_name()),
-        Failure::NotSent => Some("not sent"),
-        Failure::Unknown => Some("no answer"),
+        GatewayError::Refused { reason: Reason::Unspecified, .. } => None,
+        GatewayError::Refused { reason, .. } => Some(reason.as_str_name()),
+        GatewayError::NotSent => Some("not sent"),
+        GatewayError::Unknown => Some("no answer"),
     });
     let infno = &request.infno;
     let institution = &request.institution;
     let msgid = ids::reference(&request.msgid);
-    tracing::warn!(incident = NAMES[kind as usize], %infno, %institution, %msgid, cause, "{what}");
+    tracing::warn!(incident = NAMES[kind as usize], %infno, %institution, %msgid, cause, "{message}");
 }
 
 /// The number of incidents of each kind since the process has started.

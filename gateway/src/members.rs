@@ -47,11 +47,11 @@ impl Members {
         now: SystemTime,
     ) -> Result<Sender<'_>, Refusal> {
         let has_key = |member: &Member| {
-            member.signs.as_ref().is_some_and(|(family, key)| family.key(headers) == Some(key.id.as_str()))
+            member.signing.as_ref().is_some_and(|(family, key)| family.key(headers) == Some(key.id.as_str()))
         };
         if request.institution.is_empty() {
-            let mut holders = self.listed.iter().filter(|(_, members)| members.iter().any(has_key));
-            if let (Some((code, _)), None) = (holders.next(), holders.next()) {
+            let mut key_holders = self.listed.iter().filter(|(_, members)| members.iter().any(has_key));
+            if let (Some((code, _)), None) = (key_holders.next(), key_holders.next()) {
                 request.institution.clone_from(code);
             }
         }
@@ -79,7 +79,7 @@ impl Members {
         };
         let mut refusal = Refusal::Signature;
         for member in members {
-            let checked = match &member.signs {
+            let checked = match &member.signing {
                 Some((family, key)) if has_key(member) => check(*family, &key.secret),
                 Some(_) => Err(Refusal::Signature),
                 None => Ok(()),

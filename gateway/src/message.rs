@@ -1,7 +1,7 @@
 //! Messages of the national interface: the head around every request and every answer.
 
 use crate::clock;
-use crate::failure::Failure;
+use crate::error::GatewayError;
 use crate::fields::Fields;
 use crate::ids;
 use encoding_rs::{GB18030, UTF_8};
@@ -9,7 +9,7 @@ use std::borrow::Cow;
 use std::time::SystemTime;
 
 /// The most characters of a code.
-const CODE_MAX: usize = 12;
+const MAX_CODE_LENGTH: usize = 12;
 
 /// The encoding of texts.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -55,7 +55,7 @@ impl Charset {
 
 /// The ways in which the programs of an institution differ from others.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Habits {
+pub struct Quirks {
     /// True if `infcode` is a text.
     pub infcode_as_text: bool,
     /// The encoding of the gateway's own answers.
@@ -66,7 +66,7 @@ pub struct Habits {
     pub stmt_rslt_as_digit: bool,
 }
 
-impl Habits {
+impl Quirks {
     /// The value of `acct_pay` for the part of the own account and the aid.
     pub fn account(self, own: i64, aid: i64) -> i64 {
         if self.aid_beside_account { own } else { own + aid }
@@ -75,7 +75,7 @@ impl Habits {
 
 /// The transactions that move money.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Money {
+pub enum MoneyTransaction {
     /// A forecast of a settlement (预结算).
     Forecast,
     /// A settlement (结算).
@@ -87,31 +87,33 @@ pub enum Money {
 /// The numbers of settlements: of pharmacies, outpatients and inpatients.
 pub const SETTLEMENTS: [&str; 3] = ["2102", "2207", "2304"];
 
-impl Money {
+impl MoneyTransaction {
     /// Reads the number of a transaction. Returns none for those that move no money. 21xx are of pharmacies,
     /// 22xx of outpatients, and 23xx of inpatients.
-    pub fn of(infno: &str) -> Option<Money> {
+    pub fn of(infno: &str) -> Option<MoneyTransaction> {
         match infno {
-            "2101" | "2206" | "2303" => Some(Money::Forecast),
-            "2102" | "2207" | "2304" => Some(Money::Settle),
-            "2103" | "2208" | "2305" => Some(Money::Cancel),
+            "2101" | "2206" | "2303" => Some(MoneyTransaction::Forecast),
+            "2102" | "2207" | "2304" => Some(MoneyTransaction::Settle),
+            "2103" | "2208" | "2305" => Some(MoneyTransaction::Cancel),
             _ => None,
         }
     }
 }
 
 /// The number of a transaction without the letter behind it.
-pub fn plain(infno: &str) -> &str {
+pub fn base_infno(infno: &str) -> &str {
     infno.trim_end_matches(|letter: char| letter.is_ascii_alphabetic())
 }
 
 /// Tells where a text is no JSON. Its own words are not shown, because they may be a name.
-fn not_json(text: &str) -> Failure {
+fn not_json(text: &str) -> GatewayError {
     match serde_json::from_str::<serde::de::IgnoredAny>(text) {
-        Ok(_) => Failure::refused("报文不正确：不是 JSON 对象"),
-        Err(at) => {
-            Failure::refused(format!("报文不正确：不是 JSON，错误在第 {} 行第 {} 列", at.line(), at.column()))
-        }
+        Ok(_) => GatewayError::refused("报文不正确：不是 JSON 对象"),
+        Err(at) => GatewayError::refused(format!(
+            "报文不正确：不是 JSON，错误在第 {} 行第 {} 列",
+            at.line(),
+            at.column()
+        )),
     }
 }
 
@@ -133,15 +135,16 @@ pub struct Request {
 
 impl Request {
     /// Reads a request. Fields that are not needed may be missing.
-    pub fn read(text: &str) -> Result<Request, Failure> {
+    pub fn read(text: &str) -> Result<Request, GatewayError> {
         let head = Fields::parse(text).ok_or_else(|| not_json(text))?;
         // These two are written to the log, so they cannot be names.
         let code = |name: &str| {
-            let code = head.needed(name)?;
-            let is_code = code.len() <= CODE_MAX && code.bytes().all(|byte| byte.is_ascii_alphanumeric());
-            if is_code { Ok(code) } else { Err(Failure::wrong(name, "应为字母和数字")) }
+            let code = head.required(name)?;
+            let is_code =
+                code.len() <= MAX_CODE_LENGTH && code.bytes().all(|byte| byte.is_ascii_alphanumeric());
+            if is_code { Ok(code) } else { Err(GatewayError::invalid_field(name, "应为字母和数字")) }
         };
-        let infno = plain(&code("infno")?).to_owned();
+        let infno = base_infno(&code("infno")?).to_owned();
         let msgid = head.text("msgid").unwrap_or_default();
         let institution = match head.text("fixmedins_code") {
             Some(_) => code("fixmedins_code")?,
@@ -158,17 +161,18 @@ impl Request {
     }
 
     /// Refuses a request without an id or an institution.
-    pub fn check_head(&self) -> Result<(), Failure> {
+    pub fn check_head(&self) -> Result<(), GatewayError> {
         let needed = [("msgid", &self.msgid), ("fixmedins_code", &self.institution)];
         let missing = needed.into_iter().find(|(_, value)| value.is_empty());
-        missing.map_or(Ok(()), |(name, _)| Err(Failure::wrong(name, "不能为空")))
+        missing.map_or(Ok(()), |(name, _)| Err(GatewayError::invalid_field(name, "不能为空")))
     }
 
     /// The object in `input` with one of these names.
-    pub fn input(&self, names: &[&str]) -> Result<Fields, Failure> {
+    pub fn input(&self, names: &[&str]) -> Result<Fields, GatewayError> {
         let found = names.iter().find_map(|name| self.input.object(name));
-        found
-            .ok_or_else(|| Failure::wrong(&format!("input.{}", names.first().unwrap_or(&"data")), "不能为空"))
+        found.ok_or_else(|| {
+            GatewayError::invalid_field(&format!("input.{}", names.first().unwrap_or(&"data")), "不能为空")
+        })
     }
 
     /// The objects in a list in `input`.
@@ -179,7 +183,7 @@ impl Request {
 
 /// The result of a transaction that was done.
 #[derive(Clone, Debug, Default)]
-pub struct Done {
+pub struct Output {
     /// The field `output`. None if it is null.
     pub output: Option<Fields>,
     /// The rows of a query whose `output` is a list instead.
@@ -188,40 +192,40 @@ pub struct Done {
     pub warning: Option<String>,
 }
 
-impl Done {
+impl Output {
     /// A result with one object in `output`.
-    pub fn with(name: &str, value: Fields) -> Done {
-        Done { output: Some(Fields::default().with(name, value)), ..Done::default() }
+    pub fn with(name: &str, value: Fields) -> Output {
+        Output { output: Some(Fields::default().with(name, value)), ..Output::default() }
     }
 }
 
 /// Writes an answer.
 pub fn answer(
-    result: Result<Done, &str>,
-    habits: Habits,
+    result: Result<Output, &str>,
+    quirks: Quirks,
     area: &str,
     received: SystemTime,
     now: SystemTime,
 ) -> Fields {
-    let (code, done, problem) = match result {
-        Ok(done) => (0, Some(done), "success"),
+    let (code, output, error_message) = match result {
+        Ok(output) => (0, Some(output), "success"),
         Err(text) => (-1, None, text),
     };
     let number = uuid::Uuid::now_v7().as_u128() % 10_000_000_000;
-    let id = done.as_ref().map(|_| format!("{area:0<6}{}{number:010}", &clock::digits(now)[..14]));
-    let done = done.unwrap_or_default();
-    let fields = match done.rows {
+    let id = output.as_ref().map(|_| format!("{area:0<6}{}{number:010}", &clock::digits(now)[..14]));
+    let output = output.unwrap_or_default();
+    let fields = match output.rows {
         Some(rows) => Fields::default().with("output", rows),
-        None => Fields::default().with("output", done.output),
+        None => Fields::default().with("output", output.output),
     };
-    let fields = match habits.infcode_as_text {
+    let fields = match quirks.infcode_as_text {
         true => fields.with("infcode", code.to_string()),
         false => fields.with("infcode", code),
     };
     fields
-        .with("warn_msg", done.warning)
+        .with("warn_msg", output.warning)
         .with("cainfo", None::<()>)
-        .with("err_msg", problem)
+        .with("err_msg", error_message)
         .with("refmsg_time", clock::digits(received))
         .with("signtype", None::<()>)
         .with("respond_time", clock::digits(now))
@@ -250,7 +254,7 @@ mod tests {
         assert_eq!((request.infno.as_str(), request.sign_no), ("2207", None));
         assert!(Request::read(&text.replace("H41010000001", "测试医院")).is_err());
         let missing = Request::read(&text.replace("msgid", "id")).expect("a request").check_head();
-        assert_eq!(missing, Err(Failure::refused("报文不正确：msgid 不能为空")));
+        assert_eq!(missing, Err(GatewayError::refused("报文不正确：msgid 不能为空")));
         let named = Request::read(r#"{"infno":"9001","msgid":"H41010000001202611231015300001"}"#);
         assert_eq!(named.expect("a request").institution, "H41010000001");
     }
@@ -258,12 +262,12 @@ mod tests {
     #[test]
     fn an_answer_has_the_form_of_its_institution() {
         let at = std::time::UNIX_EPOCH;
-        let habits = Habits::default();
+        let quirks = Quirks::default();
         assert!(
-            answer(Ok(Done::default()), habits, "410100", at, at).to_string().contains(r#""infcode":0,"#)
+            answer(Ok(Output::default()), quirks, "410100", at, at).to_string().contains(r#""infcode":0,"#)
         );
-        let habits = Habits { infcode_as_text: true, ..habits };
-        let refused = answer(Err("不行"), habits, "410100", at, at).to_string();
+        let quirks = Quirks { infcode_as_text: true, ..quirks };
+        let refused = answer(Err("不行"), quirks, "410100", at, at).to_string();
         assert!(refused.starts_with(r#"{"output":null,"infcode":"-1","#), "{refused}");
         assert!(refused.ends_with(r#""inf_refmsgid":null}"#), "{refused}");
     }

@@ -1,7 +1,7 @@
 //! The metrics, and the log of the door. They name no person, and show no money.
 
 use crate::incidents;
-use crate::message::{Money, Request};
+use crate::message::{MoneyTransaction, Request};
 use crate::refusal::Refusal;
 use prometheus_client::encoding::text::encode;
 use prometheus_client::metrics::counter::Counter;
@@ -17,7 +17,7 @@ use std::time::Duration;
 type Counters = Family<[(&'static str, &'static str); 1], Counter>;
 
 /// A gauge: its name, its help and its value.
-pub type Reading = (&'static str, &'static str, f64);
+pub type GaugeReading = (&'static str, &'static str, f64);
 
 /// The counters of a gateway.
 #[derive(Debug)]
@@ -70,23 +70,23 @@ impl Monitor {
     }
 
     /// Counts a request that was let in.
-    pub fn answered(&self, request: &Request, status: u16, took: Duration) {
-        let kind = match Money::of(&request.infno) {
-            Some(Money::Forecast) => "forecast",
-            Some(Money::Settle) => "settle",
-            Some(Money::Cancel) => "cancel",
+    pub fn answered(&self, request: &Request, status: u16, elapsed: Duration) {
+        let kind = match MoneyTransaction::of(&request.infno) {
+            Some(MoneyTransaction::Forecast) => "forecast",
+            Some(MoneyTransaction::Settle) => "settle",
+            Some(MoneyTransaction::Cancel) => "cancel",
             None if request.infno == "2601" => "reverse",
             None => "other",
         };
         self.requests.get_or_create(&[("kind", kind)]).inc();
-        self.durations.observe(took.as_secs_f64());
+        self.durations.observe(elapsed.as_secs_f64());
         let (infno, institution) = codes(request);
-        tracing::debug!(infno, institution, status, ms = took.as_millis() as u64, "a request is answered");
+        tracing::debug!(infno, institution, status, ms = elapsed.as_millis() as u64, "a request is answered");
     }
 
     /// Counts the time of an answer of the platform.
-    pub fn platform_answered(&self, took: Duration) {
-        self.platform_durations.observe(took.as_secs_f64());
+    pub fn platform_answered(&self, elapsed: Duration) {
+        self.platform_durations.observe(elapsed.as_secs_f64());
     }
 
     /// Logs and counts a request that the platform has not answered.
@@ -96,7 +96,7 @@ impl Monitor {
     }
 
     /// Writes all metrics.
-    pub fn metrics(&self, gauges: impl IntoIterator<Item = Reading>) -> String {
+    pub fn metrics(&self, gauges: impl IntoIterator<Item = GaugeReading>) -> String {
         let mut registry = Registry::with_prefix("gongji_gateway");
         registry.register("build", "The program", Info::new([("version", env!("CARGO_PKG_VERSION"))]));
         for (name, help, value) in gauges {

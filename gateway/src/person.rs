@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use uuid::Builder;
 
 /// The most persons whose `psn_no` is remembered. Then the table begins again.
-const KNOWN_MAX: usize = 2_000_000;
+const MAX_KNOWN_PERSONS: usize = 2_000_000;
 
 /// The national key from which the ids of persons follow. Everybody who has it can test guesses of
 /// certificate numbers, so it is as secret as these numbers.
@@ -32,7 +32,7 @@ impl PersonKey {
     /// number, as a UUID of version 8. The number counts without white space, in ASCII and in capitals.
     /// `docs/persons.md` has the definition.
     pub fn person(&self, kind: &str, number: &str) -> String {
-        let number: String = number.chars().filter(|letter| !letter.is_whitespace()).map(plain).collect();
+        let number: String = number.chars().filter(|letter| !letter.is_whitespace()).map(normalize).collect();
         let hash = hmac_sm3(&self.0, &[kind.as_bytes(), b"\0", number.as_bytes()]);
         let bytes = *hash.first_chunk().expect("a hash is longer");
         Builder::from_custom_bytes(bytes).into_uuid().to_string()
@@ -40,7 +40,7 @@ impl PersonKey {
 }
 
 /// A character of a certificate number as it counts. Chinese keyboards type ASCII in full width.
-fn plain(letter: char) -> char {
+fn normalize(letter: char) -> char {
     let narrow = match letter {
         '！'..='～' => char::from_u32(u32::from(letter) - 0xfee0).unwrap_or(letter),
         _ => letter,
@@ -56,7 +56,7 @@ impl fmt::Debug for PersonKey {
 
 /// The number of unknown patients in a row after which the key is probably another one than that of the
 /// agencies. Most patients take no part in mutual aid.
-const STRANGERS: u32 = 500;
+const UNKNOWN_PATIENTS_BEFORE_WARNING: u32 = 500;
 
 /// The persons behind `psn_no`. This table can be lost: the platform's answers to 1101 fill it again.
 #[derive(Debug)]
@@ -65,23 +65,23 @@ pub struct Persons {
     pub key: PersonKey,
     known: RwLock<HashMap<String, String>>,
     /// The number of patients in a row whom the ledger did not know.
-    strangers: AtomicU32,
+    unknown_in_a_row: AtomicU32,
 }
 
 impl Persons {
     /// An empty table.
     pub fn new(key: PersonKey) -> Persons {
-        Persons { key, known: RwLock::default(), strangers: AtomicU32::new(0) }
+        Persons { key, known: RwLock::default(), unknown_in_a_row: AtomicU32::new(0) }
     }
 
     /// Remembers the person of an answer that has `psn_no` and the certificate. Returns the id.
-    pub fn learn(&self, about: &Fields) -> Option<String> {
-        let kind = about.text("psn_cert_type")?;
-        let number = about.text("certno")?;
+    pub fn learn(&self, fields: &Fields) -> Option<String> {
+        let kind = fields.text("psn_cert_type")?;
+        let number = fields.text("certno")?;
         let person = self.key.person(&kind, &number);
-        if let Some(psn_no) = about.text("psn_no") {
+        if let Some(psn_no) = fields.text("psn_no") {
             let mut known = self.known.write();
-            if known.len() >= KNOWN_MAX {
+            if known.len() >= MAX_KNOWN_PERSONS {
                 known.clear();
             }
             known.insert(psn_no, person.clone());
@@ -90,12 +90,14 @@ impl Persons {
     }
 
     /// Notes if the ledger did not know a patient. Warns if it seems to know nobody.
-    pub fn heard(&self, is_stranger: bool) {
-        if !is_stranger {
-            self.strangers.store(0, Ordering::Relaxed);
-        } else if (self.strangers.fetch_add(1, Ordering::Relaxed) + 1).is_multiple_of(STRANGERS) {
+    pub fn record_lookup(&self, is_unknown: bool) {
+        if !is_unknown {
+            self.unknown_in_a_row.store(0, Ordering::Relaxed);
+        } else if (self.unknown_in_a_row.fetch_add(1, Ordering::Relaxed) + 1)
+            .is_multiple_of(UNKNOWN_PATIENTS_BEFORE_WARNING)
+        {
             let key = self.key.fingerprint();
-            tracing::warn!(%key, "the ledger did not know the last {STRANGERS} patients; compare the key of person_key_file with that of the agencies");
+            tracing::warn!(%key, "the ledger did not know the last {UNKNOWN_PATIENTS_BEFORE_WARNING} patients; compare the key of person_key_file with that of the agencies");
         }
     }
 

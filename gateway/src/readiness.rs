@@ -5,9 +5,9 @@ use tokio::sync::Mutex;
 use tokio::time::Instant;
 
 /// The most time for an answer. A client leaves a silent node in half of it.
-pub const PROBE: Duration = Duration::from_secs(3);
+pub const PROBE_TIMEOUT: Duration = Duration::from_secs(3);
 /// The time for which a result holds, however many ask.
-const FRESH: Duration = Duration::from_secs(1);
+const RESULT_LIFETIME: Duration = Duration::from_secs(1);
 
 /// The check of something that the gateway needs.
 pub struct Probe {
@@ -21,20 +21,21 @@ impl Probe {
     }
 
     /// True if `ask` succeeds in time, or has just done so. Logs each change.
-    pub async fn is_up(&self, ask: impl Future<Output = Result<(), String>>) -> bool {
+    pub async fn is_up(&self, check: impl Future<Output = Result<(), String>>) -> bool {
         let mut last = self.last.lock().await;
-        if let Some((_, is_up)) = last.filter(|(at, _)| at.elapsed() < FRESH) {
+        if let Some((_, is_up)) = last.filter(|(at, _)| at.elapsed() < RESULT_LIFETIME) {
             return is_up;
         }
-        let asked =
-            tokio::time::timeout(PROBE, ask).await.unwrap_or_else(|_| Err("no answer in time".into()));
-        match (&asked, last.is_none_or(|(_, was_up)| was_up)) {
+        let result = tokio::time::timeout(PROBE_TIMEOUT, check)
+            .await
+            .unwrap_or_else(|_| Err("no answer in time".into()));
+        match (&result, last.is_none_or(|(_, was_up)| was_up)) {
             (Err(why), true) => tracing::warn!(%why, "the {} does not answer", self.name),
             (Ok(()), false) => tracing::info!("the {} answers again", self.name),
             _ => {}
         }
-        *last = Some((Instant::now(), asked.is_ok()));
-        asked.is_ok()
+        *last = Some((Instant::now(), result.is_ok()));
+        result.is_ok()
     }
 }
 
@@ -47,7 +48,7 @@ mod tests {
         let probe = Probe::new("platform");
         assert!(!probe.is_up(std::future::pending()).await);
         assert!(!probe.is_up(async { Ok(()) }).await);
-        tokio::time::sleep(FRESH).await;
+        tokio::time::sleep(RESULT_LIFETIME).await;
         assert!(probe.is_up(async { Ok(()) }).await);
     }
 }

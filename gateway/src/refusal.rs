@@ -70,14 +70,14 @@ impl IntoResponse for Refusal {
                 "签名不正确、已过期，或该机构无权使用此密钥：请检查密钥、签名的原文和本机时钟\n",
             ),
         };
-        let mut answer = (status, text).into_response();
-        let mut add = |name, value| _ = answer.headers_mut().insert(name, HeaderValue::from_static(value));
+        let mut response = (status, text).into_response();
+        let mut add = |name, value| _ = response.headers_mut().insert(name, HeaderValue::from_static(value));
         match status {
             // HTTP wants a scheme here, and has none for these signatures.
             StatusCode::UNAUTHORIZED => add(header::WWW_AUTHENTICATE, "Signature"),
             StatusCode::SERVICE_UNAVAILABLE => add(header::RETRY_AFTER, "1"),
             _ => {}
         }
-        answer
+        response
     }
 }

@@ -1,6 +1,6 @@
 //! The ports: connections, their limits, and the pages for monitoring.
 
-use crate::door::{Gateway, Peer};
+use crate::handler::{Gateway, Peer};
 use crate::refusal::Refusal;
 use crate::tls::Stream;
 use axum::Router;
@@ -26,30 +26,30 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 use tokio::time::{Instant, sleep, timeout_at};
 
 /// The most time from a connection to the head of its first request.
-const FIRST: Duration = Duration::from_secs(30);
+const FIRST_REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 /// The most time in which the body of a request must arrive.
-const ARRIVE: Duration = Duration::from_secs(60);
+const BODY_TIMEOUT: Duration = Duration::from_secs(60);
 /// The longest time between two requests of a connection. Programs of hospitals keep theirs open, and some cannot
 /// cope with a connection that ends just when they need it.
-const IDLE_MAX: Duration = Duration::from_secs(3_600);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(3_600);
 /// The pause after a connection could not be accepted.
-const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
+const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 /// The most bytes of the head of a request.
-const HEAD_BYTES_MAX: usize = 400 << 10;
+const MAX_HEAD_BYTES: usize = 400 << 10;
 /// The bytes from which a request is large.
-const LARGE_BYTES: usize = 1 << 20;
+const LARGE_REQUEST_BYTES: usize = 1 << 20;
 /// The most large requests in progress. So files neither fill the memory nor keep settlements out.
-const LARGE_MAX: usize = 16;
+const MAX_LARGE_REQUESTS: usize = 16;
 /// The most connections beyond the limit that are told so. Further ones are closed.
-const SPARE_MAX: usize = 100;
+const MAX_OVERFLOW_CONNECTIONS: usize = 100;
 
 /// A gateway that listens.
 struct Server {
     gateway: Arc<Gateway>,
     connections: Arc<Semaphore>,
-    spare: Arc<Semaphore>,
+    overflow: Arc<Semaphore>,
     requests: Arc<Semaphore>,
-    large: Arc<Semaphore>,
+    large_requests: Arc<Semaphore>,
     /// True if the metrics have a port of their own.
     has_monitor_port: bool,
 }
@@ -70,7 +70,7 @@ impl Gateway {
         let warning = tokio::spawn(self.clone().warn());
         let server = Arc::new(Server::new(self, monitoring.is_some()));
         let monitoring = monitoring.map(|listener| tokio::spawn(server.clone().monitor(listener)));
-        let ending = GracefulShutdown::new();
+        let shutdown = GracefulShutdown::new();
         let stopping = watch::Sender::new(());
         let mut stop = pin!(stop);
         loop {
@@ -80,21 +80,21 @@ impl Gateway {
             };
             match accepted {
                 Ok((stream, peer)) => {
-                    let place = server.connections.clone().try_acquire_owned().ok();
-                    let watcher = ending.watcher();
+                    let permit = server.connections.clone().try_acquire_owned().ok();
+                    let watcher = shutdown.watcher();
                     let stopping = stopping.subscribe();
-                    tokio::spawn(server.clone().connection(stream, peer.ip(), place, watcher, stopping));
+                    tokio::spawn(server.clone().connection(stream, peer.ip(), permit, watcher, stopping));
                 }
                 Err(why) => {
                     tracing::warn!(%why, "a connection cannot be accepted");
-                    sleep(ACCEPT_PAUSE).await;
+                    sleep(ACCEPT_BACKOFF).await;
                 }
             }
         }
         // Load balancers see at once that they must use another gateway.
         drop((listener, stopping));
         monitoring.iter().chain([&warning]).for_each(tokio::task::JoinHandle::abort);
-        ending.shutdown().await;
+        shutdown.shutdown().await;
         // Requests go on after their hospitals have hung up.
         drop(server.requests.acquire_many(server.gateway.settings.max_requests).await);
     }
@@ -102,12 +102,12 @@ impl Gateway {
 
 impl Server {
     fn new(gateway: Arc<Gateway>, has_monitor_port: bool) -> Server {
-        let places = |count: usize| Arc::new(Semaphore::new(count));
+        let permits = |count: usize| Arc::new(Semaphore::new(count));
         Server {
-            connections: places(gateway.settings.max_connections as usize),
-            spare: places(SPARE_MAX),
-            requests: places(gateway.settings.max_requests as usize),
-            large: places(LARGE_MAX),
+            connections: permits(gateway.settings.max_connections as usize),
+            overflow: permits(MAX_OVERFLOW_CONNECTIONS),
+            requests: permits(gateway.settings.max_requests as usize),
+            large_requests: permits(MAX_LARGE_REQUESTS),
             has_monitor_port,
             gateway,
         }
@@ -127,53 +127,56 @@ impl Server {
         self: Arc<Self>,
         stream: TcpStream,
         peer: IpAddr,
-        place: Option<OwnedSemaphorePermit>,
+        permit: Option<OwnedSemaphorePermit>,
         watcher: Watcher,
         mut stopping: watch::Receiver<()>,
     ) {
         let refused =
             |refusal, cause: Option<&str>| self.gateway.monitor.refused(refusal, Some(peer), None, cause);
-        let is_spare = place.is_none();
-        if is_spare {
+        let is_overflow = permit.is_none();
+        if is_overflow {
             refused(Refusal::Connections, None);
         }
-        let Some(_place) = place.or_else(|| self.spare.clone().try_acquire_owned().ok()) else { return };
+        let Some(_permit) = permit.or_else(|| self.overflow.clone().try_acquire_owned().ok()) else { return };
         // Without this, answers are only slower.
         stream.set_nodelay(true).ok();
-        let has_asked = Arc::new(AtomicBool::new(false));
+        let has_request = Arc::new(AtomicBool::new(false));
         let server = self.clone();
-        let asked = has_asked.clone();
+        let request_seen = has_request.clone();
         let service = service_fn(move |request: Request<Incoming>| {
-            asked.store(true, Ordering::Relaxed);
-            let answer = server.clone().request(request.map(Body::new), peer, is_spare);
+            request_seen.store(true, Ordering::Relaxed);
+            let answer = server.clone().request(request.map(Body::new), peer, is_overflow);
             async move { Ok::<_, Infallible>(answer.await) }
         });
         let served = async {
             let stream = tokio::select! {
-                stream = self.secure(stream, peer) => stream,
+                stream = self.handshake(stream, peer) => stream,
                 _ = stopping.changed() => None,
             };
             let Some(stream) = stream else { return };
             let mut http = auto::Builder::new(TokioExecutor::new());
-            http.http1().timer(TokioTimer::new()).header_read_timeout(IDLE_MAX).max_buf_size(HEAD_BYTES_MAX);
-            http.http2().timer(TokioTimer::new()).keep_alive_interval(IDLE_MAX);
+            http.http1()
+                .timer(TokioTimer::new())
+                .header_read_timeout(IDLE_TIMEOUT)
+                .max_buf_size(MAX_HEAD_BYTES);
+            http.http2().timer(TokioTimer::new()).keep_alive_interval(IDLE_TIMEOUT);
             let connection = http.serve_connection(TokioIo::new(stream), service).into_owned();
             // A connection that only breaks has nobody who would hear of it.
-            if let Err(problem) = watcher.watch(connection).await
-                && problem.downcast_ref::<hyper::Error>().is_some_and(hyper::Error::is_parse)
+            if let Err(error) = watcher.watch(connection).await
+                && error.downcast_ref::<hyper::Error>().is_some_and(hyper::Error::is_parse)
             {
-                refused(Refusal::NotHttp, Some(&problem.to_string()));
+                refused(Refusal::NotHttp, Some(&error.to_string()));
             }
         };
         let mut served = pin!(served);
-        if tokio::time::timeout(FIRST, &mut served).await.is_err() && !is_spare {
-            if has_asked.load(Ordering::Relaxed) { served.await } else { refused(Refusal::Slow, None) }
+        if tokio::time::timeout(FIRST_REQUEST_TIMEOUT, &mut served).await.is_err() && !is_overflow {
+            if has_request.load(Ordering::Relaxed) { served.await } else { refused(Refusal::Slow, None) }
         }
     }
 
     /// Makes the TLS handshake, if the gateway has a certificate.
-    async fn secure(&self, stream: TcpStream, peer: IpAddr) -> Option<Box<dyn Stream>> {
-        let Some(certificate) = self.gateway.keys().certificate.clone() else {
+    async fn handshake(&self, stream: TcpStream, peer: IpAddr) -> Option<Box<dyn Stream>> {
+        let Some(certificate) = self.gateway.credentials().certificate.clone() else {
             return Some(Box::new(stream));
         };
         // Load balancers connect and hang up.
@@ -187,35 +190,35 @@ impl Server {
         }
     }
 
-    async fn request(self: Arc<Self>, request: Request, peer: IpAddr, is_spare: bool) -> Response {
+    async fn request(self: Arc<Self>, request: Request, peer: IpAddr, is_overflow: bool) -> Response {
         let (mut head, mut body) = request.into_parts();
-        if head.method != Method::POST && !is_spare {
+        if head.method != Method::POST && !is_overflow {
             let page = self.page(&head.uri, !self.has_monitor_port).await;
             return page.unwrap_or_else(|| "POST a message of the national interface\n".into_response());
         }
-        let end = Instant::now() + ARRIVE;
-        let read = match is_spare {
+        let deadline = Instant::now() + BODY_TIMEOUT;
+        let read = match is_overflow {
             true => Err(Refusal::Connections),
-            false => timeout_at(end, self.read(&mut body)).await.unwrap_or(Err(Refusal::Slow)),
+            false => timeout_at(deadline, self.read(&mut body)).await.unwrap_or(Err(Refusal::Slow)),
         };
         let refusal = match read {
-            Ok((body, places)) => {
+            Ok((body, permits)) => {
                 head.extensions.insert(Peer(peer));
                 // It is finished even if the hospital has hung up, so that less is left to reverse.
                 let answer = tokio::spawn(async move {
-                    let _places = places;
+                    let _permits = permits;
                     self.gateway.answer(&head, body).await
                 });
                 return answer.await.unwrap_or_else(|_| StatusCode::INTERNAL_SERVER_ERROR.into_response());
             }
             Err(refusal) => refusal,
         };
-        if !is_spare {
+        if !is_overflow {
             self.gateway.monitor.refused(refusal, Some(peer), None, None);
         }
         // Most programs lose an answer that comes before they have sent their whole body, unless they wait for one.
         if !head.headers.contains_key(header::EXPECT) {
-            _ = timeout_at(end, async { while let Some(Ok(_)) = body.frame().await {} }).await;
+            _ = timeout_at(deadline, async { while let Some(Ok(_)) = body.frame().await {} }).await;
         }
         let mut answer = match refusal {
             Refusal::TooLarge => {
@@ -230,20 +233,20 @@ impl Server {
 
     /// Reads a body. Returns it with its places among the requests in progress.
     async fn read(&self, body: &mut Body) -> Result<(Bytes, Vec<OwnedSemaphorePermit>), Refusal> {
-        let take = |places: &Arc<Semaphore>| places.clone().try_acquire_owned().map_err(|_| Refusal::Busy);
-        let most = (self.gateway.settings.max_request_mib as usize) << 20;
+        let take = |permits: &Arc<Semaphore>| permits.clone().try_acquire_owned().map_err(|_| Refusal::Busy);
+        let max_bytes = (self.gateway.settings.max_request_mib as usize) << 20;
         let announced = usize::try_from(body.size_hint().lower()).unwrap_or(usize::MAX);
         let mut bytes = BytesMut::new();
-        let mut places = vec![take(&self.requests)?];
+        let mut permits = vec![take(&self.requests)?];
         loop {
             let size = announced.max(bytes.len());
-            if size > most {
+            if size > max_bytes {
                 return Err(Refusal::TooLarge);
             }
-            if size > LARGE_BYTES && places.len() == 1 {
-                places.push(take(&self.large)?);
+            if size > LARGE_REQUEST_BYTES && permits.len() == 1 {
+                permits.push(take(&self.large_requests)?);
             }
-            let Some(frame) = body.frame().await else { return Ok((bytes.freeze(), places)) };
+            let Some(frame) = body.frame().await else { return Ok((bytes.freeze(), permits)) };
             bytes.extend_from_slice(&frame.map_err(|_| Refusal::Broken)?.into_data().unwrap_or_default());
         }
     }
@@ -278,11 +281,11 @@ impl Server {
     async fn metrics(&self) -> String {
         let gateway = &self.gateway;
         let settings = &self.gateway.settings;
-        let keys = self.gateway.keys();
+        let credentials = self.gateway.credentials();
         let (platform, ledger) = tokio::join!(gateway.platform_is_up(), gateway.ledger_is_up());
         let connections = f64::from(settings.max_connections);
         let requests = f64::from(settings.max_requests);
-        let free = |places: &Semaphore| places.available_permits() as f64;
+        let free = |permits: &Semaphore| permits.available_permits() as f64;
         let is_current = gateway.has_current_settings.load(Ordering::Relaxed);
         let gauges = [
             ("ledger_up", "1 while the ledger answers with a quorum", f64::from(ledger)),
@@ -290,12 +293,12 @@ impl Server {
             ("max_connections", "The limit of connections", connections),
             ("requests_in_progress", "Requests that have no answer yet", requests - free(&self.requests)),
             ("max_requests", "The limit of requests in progress", requests),
-            ("institutions", "Institutions in the settings", keys.members.listed.len() as f64),
+            ("institutions", "Institutions in the settings", credentials.members.listed.len() as f64),
             ("last_reload_successful", "0 while the last reload has been refused", f64::from(is_current)),
         ];
         let platform =
             platform.map(|is_up| ("platform_up", "1 while the platform answers", f64::from(is_up)));
-        let expires = keys.certificate.as_ref().map(|certificate| {
+        let expires = credentials.certificate.as_ref().map(|certificate| {
             ("certificate_expiry_timestamp_seconds", "The end of tls_cert_file", certificate.expires as f64)
         });
         gateway.monitor.metrics(gauges.into_iter().chain(platform).chain(expires))
@@ -323,10 +326,10 @@ mod tests {
         let mut hospital =
             TcpStream::connect(port.local_addr().expect("an address")).await.expect("connected");
         let (stream, peer) = port.accept().await.expect("a connection");
-        let ending = GracefulShutdown::new();
+        let shutdown = GracefulShutdown::new();
         let stopping = watch::Sender::new(());
-        let place = server.connections.clone().try_acquire_owned().ok();
-        server.clone().connection(stream, peer.ip(), place, ending.watcher(), stopping.subscribe()).await;
+        let permit = server.connections.clone().try_acquire_owned().ok();
+        server.clone().connection(stream, peer.ip(), permit, shutdown.watcher(), stopping.subscribe()).await;
         assert_eq!(hospital.read(&mut [0]).await.expect("an end"), 0);
 
         let endless = Body::from_stream(futures::stream::pending::<std::io::Result<Bytes>>());
@@ -337,12 +340,12 @@ mod tests {
         );
         assert!(server.gateway.monitor.metrics([]).contains("refusals_total{reason=\"slow\"} 2\n"));
 
-        let large = Bytes::from(vec![0; LARGE_BYTES + 1]);
+        let large_requests = Bytes::from(vec![0; LARGE_REQUEST_BYTES + 1]);
         let mut held = Vec::new();
-        for _ in 0..LARGE_MAX {
-            held.push(server.read(&mut large.clone().into()).await.expect("a place"));
+        for _ in 0..MAX_LARGE_REQUESTS {
+            held.push(server.read(&mut large_requests.clone().into()).await.expect("a place"));
         }
-        assert_eq!(server.read(&mut large.into()).await.err(), Some(Refusal::Busy));
+        assert_eq!(server.read(&mut large_requests.into()).await.err(), Some(Refusal::Busy));
         assert!(server.read(&mut "{}".into()).await.is_ok());
     }
 }

@@ -1,6 +1,6 @@
 //! Settings of the gateway: a TOML file.
 
-use crate::message::{Charset, Habits};
+use crate::message::{Charset, Quirks};
 use crate::person::PersonKey;
 use crate::signature::{FAMILIES, Family, Key};
 use axum::http::Uri;
@@ -107,8 +107,8 @@ impl BadSettings {
 #[derive(Clone)]
 pub(crate) struct Member {
     /// None if its requests are not signed.
-    pub signs: Option<(&'static dyn Family, Key)>,
-    pub habits: Habits,
+    pub signing: Option<(&'static dyn Family, Key)>,
+    pub quirks: Quirks,
 }
 
 impl Settings {
@@ -187,7 +187,7 @@ impl Settings {
         let member = |(code, settings): (&String, &InstitutionSettings)| {
             let place = format!("institution.{code}");
             let family = FAMILIES.into_iter().find(|family| family.name() == settings.signature);
-            let signs = match (family, &settings.secret_file) {
+            let signing = match (family, &settings.secret_file) {
                 (Some(family), Some(path)) => {
                     let id = settings.key.clone().unwrap_or_else(|| code.clone());
                     Some((family, Key { id, secret: secret(path)? }))
@@ -202,15 +202,16 @@ impl Settings {
                 }
                 (None, _) => None,
             };
-            let habits = Habits {
+            let quirks = Quirks {
                 infcode_as_text: settings.infcode_as_text,
                 charset: if settings.gbk { Charset::Gbk } else { Charset::Utf8 },
                 aid_beside_account: settings.aid_beside_account,
                 stmt_rslt_as_digit: settings.stmt_rslt_as_digit,
             };
-            let mut members = vec![Member { signs: signs.clone(), habits }];
-            if let Some(((family, key), path)) = signs.zip(settings.old_secret_file.as_ref()) {
-                members.push(Member { signs: Some((family, Key { secret: secret(path)?, ..key })), habits });
+            let mut members = vec![Member { signing: signing.clone(), quirks }];
+            if let Some(((family, key), path)) = signing.zip(settings.old_secret_file.as_ref()) {
+                members
+                    .push(Member { signing: Some((family, Key { secret: secret(path)?, ..key })), quirks });
             }
             Ok((code.clone(), members))
         };

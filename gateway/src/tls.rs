@@ -20,7 +20,7 @@ use tokio_rustls::{TlsAcceptor, TlsConnector};
 use tonic::codegen::Service;
 
 /// The most time for making a connection to the platform.
-const CONNECT: Duration = Duration::from_secs(5);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The cryptography of `ring`, with all its curves, because the other ends are not ours.
 #[expect(deprecated, reason = "it has no key exchange that withstands quantum computers")]
@@ -108,7 +108,7 @@ async fn connect(address: Uri, tls: Option<TlsConnector>) -> io::Result<Box<dyn 
     tcp.enforce_http(false);
     tcp.set_nodelay(true);
     // This divides the time among the addresses of a name.
-    tcp.set_connect_timeout(Some(CONNECT));
+    tcp.set_connect_timeout(Some(CONNECT_TIMEOUT));
     let host = address.host().unwrap_or_default().trim_matches(['[', ']']).to_owned();
     let stream = tcp.call(address).await.map_err(io::Error::other)?.into_inner();
     let Some(tls) = tls else { return Ok(Box::new(stream)) };
@@ -126,7 +126,7 @@ impl Service<Uri> for Connector {
     }
 
     fn call(&mut self, address: Uri) -> Self::Future {
-        let connected = tokio::time::timeout(CONNECT, connect(address, self.0.read().clone()));
+        let connected = tokio::time::timeout(CONNECT_TIMEOUT, connect(address, self.0.read().clone()));
         Box::pin(async move { connected.await?.map(TokioIo::new) })
     }
 }

@@ -1,6 +1,6 @@
 //! The platform behind the gateway, and its answers.
 
-use crate::failure::Failure;
+use crate::error::GatewayError;
 use crate::fields::Fields;
 use crate::message::Charset;
 use crate::monitor::Monitor;
@@ -19,15 +19,15 @@ use std::time::{Duration, Instant};
 use tokio_rustls::TlsConnector;
 
 /// The most time for an answer. Most programs of hospitals wait for a minute.
-const ANSWER: Duration = Duration::from_secs(55);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(55);
 /// The most bytes of an answer.
-const ANSWER_BYTES_MAX: usize = 64 << 20;
+const MAX_RESPONSE_BYTES: usize = 64 << 20;
 /// The longest time for which a connection without a request is kept. Most servers wait longer, so a request is
 /// never sent to one that is just closing the connection.
-const IDLE_MAX: Duration = Duration::from_secs(3);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(3);
 /// Headers that belong to a connection (RFC 9110, 7.6.1), besides those that `Connection` names. Compressed
 /// answers could not be read.
-const OWN: [HeaderName; 11] = [
+const HOP_BY_HOP_HEADERS: [HeaderName; 11] = [
     header::ACCEPT_ENCODING,
     header::HOST,
     header::CONNECTION,
@@ -42,11 +42,11 @@ const OWN: [HeaderName; 11] = [
 ];
 
 /// Removes the headers that belong to a connection.
-fn leave_connection(headers: &mut HeaderMap) {
+fn remove_hop_by_hop_headers(headers: &mut HeaderMap) {
     let named = headers.get_all(header::CONNECTION).iter().filter_map(|value| value.to_str().ok());
     let named = named.flat_map(|names| names.split(',')).filter_map(|name| name.trim().parse().ok());
     let named: Vec<HeaderName> = named.collect();
-    named.iter().chain(&OWN).for_each(|name| _ = headers.remove(name));
+    named.iter().chain(&HOP_BY_HOP_HEADERS).for_each(|name| _ = headers.remove(name));
 }
 
 /// The platform behind the gateway.
@@ -65,13 +65,13 @@ impl fmt::Debug for Upstream {
 }
 
 /// True if a proxy in front of the platform says with this status that the platform does not answer.
-fn is_absent(status: StatusCode) -> bool {
+fn is_proxy_error(status: StatusCode) -> bool {
     matches!(status.as_u16(), 502..=504)
 }
 
 /// An error with its causes.
-fn explained(problem: &(dyn Error + 'static)) -> String {
-    let causes = std::iter::successors(Some(problem), |&problem| problem.source());
+fn with_causes(error: &(dyn Error + 'static)) -> String {
+    let causes = std::iter::successors(Some(error), |&error| error.source());
     causes.map(ToString::to_string).collect::<Vec<_>>().join(": ")
 }
 
@@ -92,57 +92,63 @@ impl Upstream {
         let connector = Connector::new(authorities);
         let mut builder = Client::builder(TokioExecutor::new());
         let client =
-            builder.pool_timer(TokioTimer::new()).pool_idle_timeout(IDLE_MAX).build(connector.clone());
+            builder.pool_timer(TokioTimer::new()).pool_idle_timeout(IDLE_TIMEOUT).build(connector.clone());
         Upstream { client, connector, base: base.trim_end_matches('/').to_owned(), monitor }
     }
 
     /// Checks that the platform answers. It has no page for this, so an error page will do.
     pub async fn probe(&self) -> Result<(), String> {
         let request = Request::get(format!("{}/", self.base)).body(Full::default());
-        let request = request.map_err(|problem| problem.to_string())?;
-        let status = self.client.request(request).await.map_err(|problem| explained(&problem))?.status();
-        if is_absent(status) { Err(status.to_string()) } else { Ok(()) }
+        let request = request.map_err(|error| error.to_string())?;
+        let status = self.client.request(request).await.map_err(|error| with_causes(&error))?.status();
+        if is_proxy_error(status) { Err(status.to_string()) } else { Ok(()) }
     }
 
     /// Forwards a request with its headers, because the platform checks the signature, too. If no connection
-    /// could be made, the failure is [`Failure::NotSent`]. `charset` is for texts that are added to an answer
+    /// could be made, the failure is [`GatewayError::NotSent`]. `charset` is for texts that are added to an answer
     /// without any of its own.
-    pub async fn forward(&self, parts: &Parts, body: Bytes, charset: Charset) -> Result<Answer, Failure> {
+    pub async fn forward(
+        &self,
+        parts: &Parts,
+        body: Bytes,
+        charset: Charset,
+    ) -> Result<Answer, GatewayError> {
         let path = parts.uri.path_and_query().map_or("/", |path| path.as_str());
         let request = Request::builder().method(&parts.method).uri(format!("{}{path}", self.base));
-        let mut request = request.body(Full::new(body)).map_err(|_| Failure::NotSent)?;
+        let mut request = request.body(Full::new(body)).map_err(|_| GatewayError::NotSent)?;
         *request.headers_mut() = parts.headers.clone();
-        leave_connection(request.headers_mut());
+        remove_hop_by_hop_headers(request.headers_mut());
         let unknown = |why: &str| {
             self.monitor.platform_failed("no_answer", why);
-            Failure::Unknown
+            GatewayError::Unknown
         };
         let answer = async {
-            let begun = Instant::now();
-            let answer =
-                self.client.request(request).await.map_err(|problem| match problem.is_connect() {
-                    true => {
-                        self.monitor.platform_failed("not_sent", &explained(&problem));
-                        Failure::NotSent
-                    }
-                    false => unknown(&explained(&problem)),
-                })?;
+            let started = Instant::now();
+            let answer = self.client.request(request).await.map_err(|error| match error.is_connect() {
+                true => {
+                    self.monitor.platform_failed("not_sent", &with_causes(&error));
+                    GatewayError::NotSent
+                }
+                false => unknown(&with_causes(&error)),
+            })?;
             let (head, body) = answer.into_parts();
-            let body = Limited::new(body, ANSWER_BYTES_MAX).collect().await;
-            let body = body.map_err(|problem| unknown(&problem.to_string()))?;
-            self.monitor.platform_answered(begun.elapsed());
+            let body = Limited::new(body, MAX_RESPONSE_BYTES).collect().await;
+            let body = body.map_err(|error| unknown(&error.to_string()))?;
+            self.monitor.platform_answered(started.elapsed());
             if head.status.is_server_error() {
                 self.monitor.platform_failed("status", head.status.as_str());
             }
             Ok(Answer::new(head.status, head.headers, body.to_bytes(), charset))
         };
-        tokio::time::timeout(ANSWER, answer).await.unwrap_or_else(|_| Err(unknown("no answer in time")))
+        tokio::time::timeout(RESPONSE_TIMEOUT, answer)
+            .await
+            .unwrap_or_else(|_| Err(unknown("no answer in time")))
     }
 }
 
 impl Answer {
     fn new(status: StatusCode, mut headers: HeaderMap, body: Bytes, charset: Charset) -> Answer {
-        leave_connection(&mut headers);
+        remove_hop_by_hop_headers(&mut headers);
         let charset = if body.is_ascii() { charset } else { Charset::of(&body) };
         let message = Some(&body).filter(|_| status.is_success()).and_then(|body| Charset::read(body));
         let message = message.and_then(|text| Fields::parse(&text));
@@ -185,7 +191,7 @@ impl Answer {
     }
 
     /// Adds a sentence to a text of the head.
-    pub fn say(&mut self, name: &str, sentence: &str) {
+    pub fn append_message(&mut self, name: &str, sentence: &str) {
         if let Some(message) = &mut self.message {
             let before = message.text(name).map_or_else(String::new, |text| text + "；");
             message.set(name, before + sentence);
@@ -221,7 +227,7 @@ mod tests {
         ] {
             headers.insert(HeaderName::from_static(name), value.parse().expect("a value"));
         }
-        leave_connection(&mut headers);
+        remove_hop_by_hop_headers(&mut headers);
         let left: Vec<&str> = headers.keys().map(HeaderName::as_str).collect();
         assert_eq!(left, ["x-trace"]);
     }

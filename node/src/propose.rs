@@ -7,7 +7,7 @@
 //!    one log entry (`queue`).
 //! 3. `Forwarder::decide` appends the entry to the log and waits until it is applied. If this
 //!    node does not lead, `Forwarder::forward` sends the transactions to the leader instead.
-//! 4. `answer` hands each caller the answers to its own transactions.
+//! 4. `answer_waiters` hands each caller the answers to its own transactions.
 //!
 //! Each lane has at most two entries in flight. Transactions that arrive meanwhile go into the next entry.
 //! So a lone caller is served at once, and many callers share an entry, its sync and its messages. One
@@ -17,19 +17,19 @@ mod lanes;
 mod queue;
 
 pub(crate) use lanes::Admission;
-pub use lanes::PAUSE;
+pub use lanes::RETRY_AFTER;
 
 use crate::health::durations::CommitTimes;
 use crate::raft::transport::{ConnectionPool, TrafficClass};
 use crate::raft::{Consensus, Member, NodeId};
 use bytes::Bytes;
-use lanes::{Lane, Lanes};
+use lanes::{AdmissionControl, Lane};
 use ledger::{Answer, codec};
 use platform::fatal::FatalSignal;
 use proto::counted::SHORT_MAX;
 use proto::status;
 use proto::v1::Reason;
-use queue::{Group, Queue, answer};
+use queue::{Group, Queue, answer_waiters};
 use state::batch::{Answers, Batch, SealedTransactions};
 use std::sync::Arc;
 use std::time::Duration;
@@ -40,21 +40,21 @@ use tonic::Status;
 /// The most transactions of one log entry, and of one message.
 pub const BATCH_MAX: usize = proto::counted::BATCH_MAX;
 /// The most bytes of one log entry. Followers cannot decode a larger one.
-const ENTRY_BYTES_MAX: usize = codec::VALUE_MAX;
+const MAX_ENTRY_BYTES: usize = codec::MAX_VALUE_BYTES;
 /// The time for finding a leader. Clients wait a little longer, so they hear that there is none.
 const LEADER_TIMEOUT: Duration = Duration::from_millis(3_500);
 /// The time for one leader's answer. It is also the time for finding a second leader after the
 /// first one has failed.
 const FORWARD_TIMEOUT: Duration = Duration::from_secs(10);
 /// The pause between two attempts to find a leader.
-const LEADER_POLL: Duration = Duration::from_millis(20);
+const LEADER_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The reason why transactions were not decided.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ProposeError {
-    /// The lane is full. Nothing was proposed. Ask again after [`PAUSE`].
+    /// The lane is full. Nothing was proposed. Ask again after [`RETRY_AFTER`].
     #[error("too many transactions are waiting here")]
-    Busy,
+    Overloaded,
     /// Their senders must sign them. Nothing was proposed.
     #[error("the message is not signed by its sender")]
     NotSealed,
@@ -73,7 +73,7 @@ impl ProposeError {
     /// The reason in the catalogue.
     pub(crate) fn reason(&self) -> Reason {
         match self {
-            ProposeError::Busy => Reason::Overloaded,
+            ProposeError::Overloaded => Reason::Overloaded,
             ProposeError::NotSealed => Reason::SealMissing,
             ProposeError::NoLeader | ProposeError::NotLeader(_) => Reason::NoLeader,
             ProposeError::Unknown => Reason::OutcomeUnknown,
@@ -81,9 +81,9 @@ impl ProposeError {
     }
 
     /// The error in a leader's answer to forwarded transactions.
-    fn of_leader(status: &Status) -> ProposeError {
+    fn from_leader_status(status: &Status) -> ProposeError {
         match status::reason_of(status) {
-            Some(Reason::Overloaded) => ProposeError::Busy,
+            Some(Reason::Overloaded) => ProposeError::Overloaded,
             Some(Reason::SealMissing) => ProposeError::NotSealed,
             // This node was removed from the cluster.
             Some(Reason::MemberUnknown) => ProposeError::NoLeader,
@@ -100,7 +100,7 @@ type Decision = Result<Answers, ProposeError>;
 /// Accepts transactions and returns their answers.
 #[derive(Clone)]
 pub struct Proposer {
-    lanes: Lanes,
+    lanes: AdmissionControl,
     /// The queue of each lane.
     queues: [Queue; 3],
     forwarder: Arc<Forwarder>,
@@ -110,10 +110,10 @@ impl Proposer {
     /// Starts the tasks that propose.
     pub fn start(consensus: Consensus, pool: Arc<ConnectionPool>, fatal: &FatalSignal) -> Proposer {
         let forwarder = Arc::new(Forwarder { consensus, pool, commit_times: CommitTimes::default() });
-        let lanes = Lanes::new();
+        let lanes = AdmissionControl::new();
         let queues = Lane::ALL.map(|lane| {
             let (queue, batcher) = Queue::new(lane);
-            fatal.guard("the proposer", batcher.run(forwarder.clone(), lanes.clone()));
+            fatal.spawn_critical("the proposer", batcher.run(forwarder.clone(), lanes.clone()));
             queue
         });
         Proposer { lanes, queues, forwarder }
@@ -136,7 +136,7 @@ impl Proposer {
 
     /// Admits a long message before it is decoded, so that a refusal costs little. The lane of a short one is not known yet.
     pub(crate) fn admit_early(&self, count: usize) -> Result<Option<Admission>, ProposeError> {
-        let admit = || self.lanes.admit(Lane::Bulk, count).ok_or(ProposeError::Busy);
+        let admit = || self.lanes.admit(Lane::Bulk, count).ok_or(ProposeError::Overloaded);
         (count > SHORT_MAX).then(admit).transpose()
     }
 
@@ -161,7 +161,7 @@ impl Proposer {
         // A message may have nothing but malformed transactions. It is no sign of a patient.
         let is_empty = content.transactions.is_empty();
         let lane = if is_empty { Lane::Short } else { Lane::of(&content.transactions, were_short) };
-        self.lanes.admit(lane, content.transactions.len()).ok_or(ProposeError::Busy)
+        self.lanes.admit(lane, content.transactions.len()).ok_or(ProposeError::Overloaded)
     }
 
     /// Decides a message in one log entry, or in several if it is too long. A seal covers its message in one entry.
@@ -175,14 +175,14 @@ impl Proposer {
         }
         if count > BATCH_MAX {
             // The services check this for clients. A peer of another version might not.
-            return Err(ProposeError::Busy);
+            return Err(ProposeError::Overloaded);
         }
         let is_whole = !content.seals.is_empty() || !leads;
-        let answers = match is_whole || count <= self.lanes.entry_max(lane) {
+        let answers = match is_whole || count <= self.lanes.max_entry_len(lane) {
             true => self.queues[lane as usize].decide(content, forwarded).await?,
             false => self.decide_in_parts(content, lane, forwarded).await?,
         };
-        admission.decided();
+        admission.record_decided();
         Ok(answers)
     }
 
@@ -192,10 +192,10 @@ impl Proposer {
         let mut answers = Vec::with_capacity(content.transactions.len());
         let mut rest = content.transactions.into_iter();
         while rest.len() > 0 {
-            let part: Vec<_> = rest.by_ref().take(self.lanes.entry_max(lane)).collect();
+            let part: Vec<_> = rest.by_ref().take(self.lanes.max_entry_len(lane)).collect();
             match self.queues[lane as usize].decide(part.into(), forwarded).await {
                 Ok(more) => answers.extend_from_slice(&more),
-                Err(why) if answers.is_empty() => return Err(why),
+                Err(error) if answers.is_empty() => return Err(error),
                 // The other errors say that nothing was proposed.
                 Err(_) => return Err(ProposeError::Unknown),
             }
@@ -222,31 +222,31 @@ impl Forwarder {
         let stamp = if self.consensus.leads() { self.consensus.stamp().await } else { None };
         let Some(stamp) = stamp else {
             platform::spawn(async move {
-                answer(waiters, self.forward(&content, lane, forwarded, false).await);
+                answer_waiters(waiters, self.forward(&content, lane, forwarded, false).await);
                 drop(permit);
             });
             return;
         };
         let batch = Batch::new(stamp, content);
-        if batch.bytes().len() > ENTRY_BYTES_MAX {
+        if batch.bytes().len() > MAX_ENTRY_BYTES {
             // The limits of the services keep submissions far below.
             tracing::error!(bytes = batch.bytes().len(), "an entry would be too large and was not proposed");
-            answer(waiters, Err(ProposeError::Busy));
+            answer_waiters(waiters, Err(ProposeError::Overloaded));
             return;
         }
-        let proposed = Instant::now();
+        let proposed_at = Instant::now();
         let proposal = match self.consensus.propose(batch.clone()).await {
             Ok(proposal) => proposal,
             Err(fault) => {
                 tracing::error!(%fault, "a batch could not be proposed");
-                answer(waiters, Err(ProposeError::Unknown));
+                answer_waiters(waiters, Err(ProposeError::Unknown));
                 return;
             }
         };
         platform::spawn(async move {
             let decision = match proposal.await {
                 Ok(Ok(answers)) => {
-                    self.commit_times.add(proposed);
+                    self.commit_times.add(proposed_at);
                     Ok(answers)
                 }
                 // This node has lost leadership. The next leader decides, by the same request ids.
@@ -257,7 +257,7 @@ impl Forwarder {
                 Err(_stopped) => Err(ProposeError::Unknown),
             };
             drop(permit);
-            answer(waiters, decision);
+            answer_waiters(waiters, decision);
         });
     }
 
@@ -271,44 +271,49 @@ impl Forwarder {
         content: &SealedTransactions,
         lane: Lane,
         forwarded: bool,
-        proposed: bool,
+        was_in_log: bool,
     ) -> Decision {
         if forwarded {
             let leader = self.consensus.leader().map(|(node, _)| node);
             let other = leader.filter(|node| *node != self.pool.node());
-            return Err(if proposed { ProposeError::Unknown } else { ProposeError::NotLeader(other) });
+            return Err(if was_in_log { ProposeError::Unknown } else { ProposeError::NotLeader(other) });
         }
-        let begun = Instant::now();
+        let started = Instant::now();
         let encoded = Bytes::from(codec::encode(content));
-        let mut unknown = proposed;
+        let mut is_outcome_unknown = was_in_log;
         loop {
-            let mut asked = None;
+            let mut tried_leader = None;
             if let Some((leader, member)) = self.consensus.leader() {
-                asked = Some(leader);
+                tried_leader = Some(leader);
                 let attempt = if leader == self.pool.node() {
-                    self.propose_here(content).await
+                    self.propose_locally(content).await
                 } else {
-                    self.ask_leader(leader, &member, lane, &encoded, content.transactions.len()).await
+                    self.send_to_leader(leader, &member, lane, &encoded, content.transactions.len()).await
                 };
                 match attempt {
-                    Err(ProposeError::Unknown) => unknown = true,
-                    Err(why @ (ProposeError::Busy | ProposeError::NotSealed)) if !unknown => return Err(why),
+                    Err(ProposeError::Unknown) => is_outcome_unknown = true,
+                    Err(error @ (ProposeError::Overloaded | ProposeError::NotSealed))
+                        if !is_outcome_unknown =>
+                    {
+                        return Err(error);
+                    }
                     Err(_) => {}
                     decided => return decided,
                 }
             }
             // A new leader gets more time, because it has not been asked yet.
             let leader = self.consensus.leader().map(|(node, _)| node);
-            let is_new = leader.is_some_and(|leader| asked.is_some_and(|asked| asked != leader));
-            if begun.elapsed() >= if is_new { FORWARD_TIMEOUT } else { LEADER_TIMEOUT } {
-                return Err(if unknown { ProposeError::Unknown } else { ProposeError::NoLeader });
+            let is_new =
+                leader.is_some_and(|leader| tried_leader.is_some_and(|tried_leader| tried_leader != leader));
+            if started.elapsed() >= if is_new { FORWARD_TIMEOUT } else { LEADER_TIMEOUT } {
+                return Err(if is_outcome_unknown { ProposeError::Unknown } else { ProposeError::NoLeader });
             }
-            tokio::time::sleep(LEADER_POLL).await;
+            tokio::time::sleep(LEADER_POLL_INTERVAL).await;
         }
     }
 
     /// Proposes transactions to this node's own log, and waits for the answers.
-    async fn propose_here(&self, content: &SealedTransactions) -> Decision {
+    async fn propose_locally(&self, content: &SealedTransactions) -> Decision {
         let Some(stamp) = self.consensus.stamp().await else { return Err(ProposeError::NoLeader) };
         let batch = Batch::new(stamp, content.clone());
         let proposal = self.consensus.propose(batch).await.map_err(|_| ProposeError::Unknown)?;
@@ -316,7 +321,7 @@ impl Forwarder {
     }
 
     /// Sends transactions to the leader, and waits for the answers.
-    async fn ask_leader(
+    async fn send_to_leader(
         &self,
         leader: NodeId,
         member: &Member,
@@ -337,10 +342,10 @@ impl Forwarder {
             biased;
             reply = tokio::time::timeout(FORWARD_TIMEOUT, client.propose(request)) => reply,
             // The old leader may hang. The new one knows what was decided.
-            _ = self.consensus.led_by_another(leader) => return Err(ProposeError::Unknown),
+            _ = self.consensus.wait_for_other_leader(leader) => return Err(ProposeError::Unknown),
         };
         let reply = reply.map_err(|_| ProposeError::Unknown)?;
-        let reply = reply.map_err(|status| ProposeError::of_leader(&status))?.into_inner();
+        let reply = reply.map_err(|status| ProposeError::from_leader_status(&status))?.into_inner();
         if reply.unknown {
             return Err(ProposeError::Unknown);
         }

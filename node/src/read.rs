@@ -29,7 +29,7 @@ pub enum ReadError {
     NoLeader,
     /// This node has not applied the index in time.
     #[error("this node has applied up to {applied}, not yet {wanted}")]
-    Behind {
+    Lagging {
         /// The requested index.
         wanted: u64,
         /// The last applied index.
@@ -38,20 +38,20 @@ pub enum ReadError {
 }
 
 /// The longest time for a read to become fresh.
-const TIMEOUT: Duration = Duration::from_secs(5);
+const READ_TIMEOUT: Duration = Duration::from_secs(5);
 /// The longest time for the leader's answer.
-const ROUND: Duration = Duration::from_secs(2);
+const READ_INDEX_TIMEOUT: Duration = Duration::from_secs(2);
 /// The pause between two attempts to find a leader.
-const POLL: Duration = Duration::from_millis(20);
+const LEADER_POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// The most reads that may wait for the leader.
-const WAITING_MAX: usize = 65_536;
+const MAX_WAITING_READS: usize = 65_536;
 
 type IndexSender = oneshot::Sender<Result<u64, ReadError>>;
 
 /// Makes reads of this node's state fresh.
 #[derive(Clone)]
 pub struct Reads {
-    rounds: mpsc::Sender<IndexSender>,
+    requests: mpsc::Sender<IndexSender>,
     applied: watch::Receiver<u64>,
 }
 
@@ -63,15 +63,15 @@ impl Reads {
         applied: watch::Receiver<u64>,
         fatal: &FatalSignal,
     ) -> Reads {
-        let (rounds, askers) = mpsc::channel(WAITING_MAX);
-        fatal.guard("the read rounds", Rounds { consensus, pool }.run(askers));
-        Reads { rounds, applied }
+        let (requests, receiver) = mpsc::channel(MAX_WAITING_READS);
+        fatal.spawn_critical("the read rounds", ReadIndexBatcher { consensus, pool }.run(receiver));
+        Reads { requests, applied }
     }
 
     /// Asks the leader for the newest committed index.
-    pub async fn committed(&self) -> Result<u64, ReadError> {
-        let (asker, index) = oneshot::channel();
-        self.rounds.send(asker).await.map_err(|_| ReadError::NoLeader)?;
+    pub async fn read_index(&self) -> Result<u64, ReadError> {
+        let (reply, index) = oneshot::channel();
+        self.requests.send(reply).await.map_err(|_| ReadError::NoLeader)?;
         index.await.unwrap_or(Err(ReadError::NoLeader))
     }
 
@@ -80,39 +80,41 @@ impl Reads {
         let wanted = match freshness {
             Freshness::Local => return Ok(()),
             Freshness::AtLeast(index) => index,
-            Freshness::Linearizable => self.committed().await?,
+            Freshness::Linearizable => self.read_index().await?,
         };
         let mut applied = self.applied.clone();
         let reached = applied.wait_for(|applied| *applied >= wanted);
-        match tokio::time::timeout(TIMEOUT, reached).await {
+        match tokio::time::timeout(READ_TIMEOUT, reached).await {
             Ok(Ok(_)) => Ok(()),
-            Ok(Err(_)) | Err(_) => Err(ReadError::Behind { wanted, applied: *self.applied.borrow() }),
+            Ok(Err(_)) | Err(_) => Err(ReadError::Lagging { wanted, applied: *self.applied.borrow() }),
         }
     }
 }
 
 /// Asks the leader once for all reads that are waiting.
-struct Rounds {
+struct ReadIndexBatcher {
     consensus: Consensus,
     pool: Arc<ConnectionPool>,
 }
 
-impl Rounds {
-    async fn run(self, mut askers: mpsc::Receiver<IndexSender>) {
+impl ReadIndexBatcher {
+    async fn run(self, mut receiver: mpsc::Receiver<IndexSender>) {
         let mut waiting = Vec::new();
-        while askers.recv_many(&mut waiting, WAITING_MAX).await > 0 {
-            let index = tokio::time::timeout(TIMEOUT, self.index()).await.unwrap_or(Err(ReadError::NoLeader));
-            for asker in waiting.drain(..) {
+        while receiver.recv_many(&mut waiting, MAX_WAITING_READS).await > 0 {
+            let index = tokio::time::timeout(READ_TIMEOUT, self.fetch_read_index())
+                .await
+                .unwrap_or(Err(ReadError::NoLeader));
+            for reply in waiting.drain(..) {
                 // The reader may have given up.
-                asker.send(index.clone()).ok();
+                reply.send(index.clone()).ok();
             }
         }
     }
 
-    async fn index(&self) -> Result<u64, ReadError> {
+    async fn fetch_read_index(&self) -> Result<u64, ReadError> {
         loop {
             if let Some((leader, member)) = self.consensus.leader() {
-                let asked = async {
+                let attempt = async {
                     if leader == self.pool.node() {
                         return self.consensus.read_index().await.ok();
                     }
@@ -122,16 +124,16 @@ impl Rounds {
                     let reply = client.read_index(request).await.ok()?.into_inner();
                     Some(reply.index).filter(|index| *index > 0)
                 };
-                let answer = tokio::select! {
+                let result = tokio::select! {
                     biased;
-                    answer = tokio::time::timeout(ROUND, asked) => answer.ok().flatten(),
-                    _ = self.consensus.led_by_another(leader) => None,
+                    result = tokio::time::timeout(READ_INDEX_TIMEOUT, attempt) => result.ok().flatten(),
+                    _ = self.consensus.wait_for_other_leader(leader) => None,
                 };
-                if let Some(index) = answer {
+                if let Some(index) = result {
                     return Ok(index);
                 }
             }
-            tokio::time::sleep(POLL).await;
+            tokio::time::sleep(LEADER_POLL_INTERVAL).await;
         }
     }
 }

@@ -4,21 +4,21 @@
 //! other nodes, for clients and for browsers. It stops in the opposite order.
 
 mod port;
-mod stored;
+mod recovery;
 
 use crate::console::{self, ConsoleSettings};
 use crate::health::activity::Activity;
 use crate::health::admin_log::AdminLog;
 use crate::health::durations::CallTimes;
 use crate::health::last_backup::LastBackup;
-use crate::listener::{self, Budget, ConnectionLimits, Rate, Sessions, TlsIdentity};
+use crate::listener::{self, Budget, ConnectionLimits, RateLimiter, Sessions, TlsIdentity};
 use crate::notary::Notary;
 use crate::offline::data_dir::{DataDir, Expected};
 use crate::propose::Proposer;
 use crate::raft::consensus::RaftSettings;
 use crate::raft::log::LogSettings;
 use crate::raft::transport::{ConnectionPool, Transport};
-use crate::raft::{Arrival, Consensus, Member, NodeId};
+use crate::raft::{Consensus, Member, NodeId, SnapshotProgress};
 use crate::read::Reads;
 use crate::service::{cluster::ClusterService, ledger::LedgerService, peer::PeerService, serve};
 use crate::shared::{Addresses, NodeParts, Shared, until_stop};
@@ -32,34 +32,34 @@ use platform::Task;
 use platform::clock::Clock;
 use platform::fatal::FatalSignal;
 use platform::fault::Fault;
-use port::Port;
+use port::BoundPort;
 use proto::v1::peer_server::PeerServer;
+use recovery::Storage;
 use state::{State, StateSettings};
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
-use stored::Stored;
 use tokio::sync::{Notify, Semaphore, watch};
 
 /// The longest time for handing over leadership when the leader stops.
-const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(2);
+const TRANSFER_TIMEOUT: Duration = Duration::from_secs(2);
 /// The longest time for finishing open calls when a node stops.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
 /// The pause between two checks if the node has caught up.
-const READY_POLL: Duration = Duration::from_millis(100);
+const READY_POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// The most undecided transactions of all clients. One connection may have a quarter of them.
-const UNDECIDED_MAX: usize = 256 << 10;
+const MAX_UNDECIDED_TRANSACTIONS: usize = 256 << 10;
 /// The average number of transactions that an institution may send to this node in a second.
 ///
 /// The ledger also remembers what it refuses, so a broken program of one hospital could fill all
 /// disks. The largest hospitals need some ten transactions a second.
 const INSTITUTION_RATE: u32 = 200;
 /// The most open watches. A watch whose client does not read keeps a page of the journal in memory.
-const WATCHES_MAX: usize = 256;
+const MAX_WATCHES: usize = 256;
 /// The most lists of accounts that are read at once. Each keeps the files of a checkpoint on the disk.
-const ACCOUNT_LISTS_MAX: usize = 4;
+const MAX_ACCOUNT_LISTS: usize = 4;
 
 /// The settings of a node.
 #[derive(Clone, Debug)]
@@ -120,9 +120,9 @@ impl Node {
     }
 
     async fn listen_and_start(settings: Settings) -> Result<Node, Fault> {
-        let (peers, peer_address) = Port::bind(&settings.listen_peer, "peers").await?;
-        let (clients, api_address) = Port::bind(&settings.listen_api, "clients").await?;
-        let (browsers, console_address) = Port::bind(&settings.console.listen, "browsers").await?;
+        let (peers, peer_address) = BoundPort::bind(&settings.listen_peer, "peers").await?;
+        let (clients, api_address) = BoundPort::bind(&settings.listen_api, "clients").await?;
+        let (browsers, console_address) = BoundPort::bind(&settings.console.listen, "browsers").await?;
         let addresses = Addresses { peer: peer_address, api: api_address, console: console_address };
         let certificate = match &settings.keyring {
             Some(keyring) => Some(Arc::new(Certificate::open(keyring, settings.node, &settings.data_dir)?)),
@@ -139,16 +139,19 @@ impl Node {
             let hint = "leave out seals.from, or give the node its certificate: gongji cert --help";
             return Err(Fault::config("signatures of senders cannot be checked without certificates", hint));
         }
-        let (stored, pool) = open_files(&settings, |pool| pool.with_certificate(certificate.clone())).await?;
+        let (storage, pool) =
+            open_storage(&settings, |pool| pool.with_certificate(certificate.clone())).await?;
         let peers = peers.listen()?;
         let clients = clients.listen()?;
         let browsers = browsers.listen()?;
-        let spares = pool.clone();
-        stored.state.fetch_parts_with(move |membership, part| spares.wait_for_part(membership, part));
+        let repair_pool = pool.clone();
+        storage
+            .state
+            .set_part_fetcher(move |membership, part| repair_pool.fetch_part_blocking(membership, part));
         let admin_log = Arc::new(AdminLog::open(&settings.data_dir));
         admin_log.record(&format!("node/{}", settings.node), "start", env!("CARGO_PKG_VERSION"));
         let console = settings.console.clone();
-        let mut node = Node::assemble(settings, stored, pool, addresses).await?;
+        let mut node = Node::assemble(settings, storage, pool, addresses).await?;
         let admin_log = node.shared.admin_log.get_or_init(|| admin_log);
         let shared = &node.shared;
         let fatal = &node.fatal;
@@ -159,8 +162,8 @@ impl Node {
             Audience::Browsers if console.drill.is_some() => None,
             audience => Some(TlsIdentity::new(id, keyring?.clone(), audience)),
         };
-        let accept = |listener, whom, most, audience| {
-            listener::connections(listener, whom, most, tls(audience), admin_log.clone())
+        let accept = |listener, audience_name, max_connections, audience| {
+            listener::connections(listener, audience_name, max_connections, tls(audience), admin_log.clone())
         };
         let peers = accept(peers, "peers", limits.peers, Audience::Nodes);
         let clients = accept(clients, "clients", limits.clients, Audience::Clients);
@@ -168,9 +171,12 @@ impl Node {
         let services = serve::client_services(shared.clone());
         let console = console::serve(shared.clone(), services.clone(), console, browsers);
         node.servers = vec![
-            fatal.guard("the server for peers", serve::serve_peers(shared.clone(), peers)),
-            fatal.guard("the server for clients", serve::serve_clients(shared.clone(), services, clients)),
-            fatal.guard("the server for browsers", console),
+            fatal.spawn_critical("the server for peers", serve::serve_peers(shared.clone(), peers)),
+            fatal.spawn_critical(
+                "the server for clients",
+                serve::serve_clients(shared.clone(), services, clients),
+            ),
+            fatal.spawn_critical("the server for browsers", console),
         ];
         Ok(node)
     }
@@ -182,32 +188,32 @@ impl Node {
         transport: Arc<dyn Transport>,
     ) -> BoxFuture<'static, Result<Node, Fault>> {
         Box::pin(async move {
-            let (stored, pool) = open_files(&settings, |pool| pool.with_transport(transport)).await?;
+            let (storage, pool) = open_storage(&settings, |pool| pool.with_transport(transport)).await?;
             let nowhere = SocketAddr::from(([0, 0, 0, 0], 0));
             let addresses = Addresses { peer: nowhere, api: nowhere, console: nowhere };
-            Node::assemble(settings, stored, pool, addresses).await
+            Node::assemble(settings, storage, pool, addresses).await
         })
     }
 
     /// Starts consensus and the background tasks.
     async fn assemble(
         settings: Settings,
-        stored: Stored,
+        storage: Storage,
         pool: Arc<ConnectionPool>,
         addresses: Addresses,
     ) -> Result<Node, Fault> {
-        let Stored { data_dir, state, log } = stored;
+        let Storage { data_dir, state, log } = storage;
         let node = settings.node;
         let (applied_sender, applied) = watch::channel(0);
         let clock = settings.clock.clone();
-        let last_logged = log.last();
+        let last_log_index = log.last_index();
         let has_sessions = settings.keyring.is_some() && settings.console.drill.is_none();
         let raft = &settings.raft;
         let ours = state.clone();
         let consensus = Consensus::start(node, raft, log, ours, pool.clone(), clock, applied_sender).await?;
         consensus.removed.send_replace(data_dir.is_removed());
         if data_dir.is_copy() {
-            consensus.begin_from_copy();
+            consensus.require_vote_floor();
         }
         let seals =
             settings.keyring.as_ref().map(|keyring| SealCheck::new(keyring, node, settings.seals_from));
@@ -227,19 +233,19 @@ impl Node {
             clock: settings.clock,
             tick_interval: settings.tick_interval,
             started: platform::clock::now(),
-            leader_heard_at: AtomicU64::new(0),
-            undecided: Budget::new(UNDECIDED_MAX),
-            institution_rate: Rate::new(INSTITUTION_RATE),
-            watches: Budget::new(WATCHES_MAX),
-            account_lists: Arc::new(Semaphore::new(ACCOUNT_LISTS_MAX)),
+            last_leader_contact_ms: AtomicU64::new(0),
+            undecided: Budget::new(MAX_UNDECIDED_TRANSACTIONS),
+            institution_rate: RateLimiter::new(INSTITUTION_RATE),
+            watches: Budget::new(MAX_WATCHES),
+            account_lists: Arc::new(Semaphore::new(MAX_ACCOUNT_LISTS)),
             activity: Activity::default(),
             call_times: CallTimes::default(),
             replayed: OnceLock::new(),
             last_backup: LastBackup::open(&settings.data_dir),
-            arrival: Arrival::default(),
+            snapshot_progress: SnapshotProgress::default(),
             progress: Default::default(),
             surveys: Default::default(),
-            scrubbing: Default::default(),
+            scrub_status: Default::default(),
             commit: settings.commit,
             notary,
             seals,
@@ -253,16 +259,16 @@ impl Node {
             admin_log: OnceLock::new(),
             addresses,
         });
-        fatal.guard("the ticks", tick::run(shared.clone()));
-        fatal.guard("the progress", progress::run(shared.clone()));
-        fatal.guard("the replay", note_replay(shared.clone(), last_logged));
-        fatal.guard("the notary", heads::run(shared.clone()));
-        fatal.guard("the scrubber", scrub::run(shared.clone(), settings.state.scrub_round));
+        fatal.spawn_critical("the ticks", tick::run(shared.clone()));
+        fatal.spawn_critical("the progress", progress::run(shared.clone()));
+        fatal.spawn_critical("the replay", record_replay(shared.clone(), last_log_index));
+        fatal.spawn_critical("the notary", heads::run(shared.clone()));
+        fatal.spawn_critical("the scrubber", scrub::run(shared.clone(), settings.state.scrub_interval));
         let keep_entries = settings.raft.keep_entries;
-        fatal.guard("the watchdog", watch_for_faults(shared.clone(), promises_sender, keep_entries));
-        fatal.guard(
+        fatal.spawn_critical("the watchdog", watch_for_faults(shared.clone(), promises_sender, keep_entries));
+        fatal.spawn_critical(
             "the succession",
-            shared.consensus.clone().keep_a_leader(until_stop(shared.stopping.clone())),
+            shared.consensus.clone().maintain_leadership(until_stop(shared.stopping.clone())),
         );
         Ok(Node { shared, stop, servers: Vec::new(), fatal })
     }
@@ -343,7 +349,7 @@ impl Node {
     pub fn caught_up(&self) -> BoxFuture<'_, ()> {
         Box::pin(async {
             while self.shared.pool.cluster().is_some() && !self.shared.is_ready().await {
-                tokio::time::sleep(READY_POLL).await;
+                tokio::time::sleep(READY_POLL_INTERVAL).await;
             }
         })
     }
@@ -369,7 +375,7 @@ impl Node {
     }
 
     async fn shut_down(mut self) {
-        if let Err(why) = self.shared.consensus.hand_over(None, HAND_OVER_TIMEOUT).await {
+        if let Err(why) = self.shared.consensus.transfer_leadership(None, TRANSFER_TIMEOUT).await {
             tracing::info!(why, "leadership was not handed over");
         }
         if let Some(admin_log) = self.shared.admin_log.get() {
@@ -409,7 +415,7 @@ impl Node {
                 tracing::warn!(%error, "the state was not closed");
             }
             // The next start may be meant to mend other files.
-            if let Some(Err(fault)) = self.shared.data_dir.lock().take().map(|data_dir| data_dir.mend()) {
+            if let Some(Err(fault)) = self.shared.data_dir.lock().take().map(|data_dir| data_dir.repair()) {
                 tracing::warn!(%fault, "the data directory is not marked");
             }
         })
@@ -417,10 +423,10 @@ impl Node {
 }
 
 /// Opens the data directory. `connect` says how other nodes are reached, which may have to mend it.
-async fn open_files(
+async fn open_storage(
     settings: &Settings,
     connect: impl FnOnce(ConnectionPool) -> ConnectionPool,
-) -> Result<(Stored, Arc<ConnectionPool>), Fault> {
+) -> Result<(Storage, Arc<ConnectionPool>), Fault> {
     let dir = settings.data_dir.clone();
     let node = settings.node;
     let expected = settings.expected;
@@ -429,13 +435,13 @@ async fn open_files(
     for (moved, member) in &settings.moved {
         pool.override_address(*moved, member.clone());
     }
-    Ok((Stored::open(data_dir, &settings.state, settings.log, &pool).await?, Arc::new(pool)))
+    Ok((Storage::open(data_dir, &settings.state, settings.log, &pool).await?, Arc::new(pool)))
 }
 
 /// Notes the decisions that were counted again because the log is applied again after a start.
-async fn note_replay(shared: Arc<Shared>, last_logged: u64) {
+async fn record_replay(shared: Arc<Shared>, last_log_index: u64) {
     let mut applied = shared.applied.clone();
-    if applied.wait_for(|applied| *applied >= last_logged).await.is_ok() {
+    if applied.wait_for(|applied| *applied >= last_log_index).await.is_ok() {
         shared.replayed.get_or_init(|| shared.state.decisions());
     }
 }
@@ -456,9 +462,9 @@ async fn watch_for_faults(shared: Arc<Shared>, promises_checked: watch::Sender<b
         fault = promise_check::run(shared.clone(), promises_checked) => Some(fault),
         fault = divergence::run(shared.clone()) => Some(fault),
         fault = damaged => fault,
-        never = shared.consensus.keep_time() => match never {},
-        never = shared.consensus.keep_log(keep_entries) => match never {},
-        never = promise_check::note_removal(shared.clone()) => match never {},
+        never = shared.consensus.monitor_clocks() => match never {},
+        never = shared.consensus.compact_log(keep_entries) => match never {},
+        never = promise_check::record_removal(shared.clone()) => match never {},
     };
     shared.fatal.report(fault.unwrap_or_else(|| Fault::Stopped { reason: "the state is gone".into() }));
 }

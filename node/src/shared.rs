@@ -6,13 +6,13 @@ use crate::health::durations::CallTimes;
 use crate::health::fitness::Progress;
 use crate::health::last_backup::LastBackup;
 use crate::health::last_survey::Surveys;
-use crate::health::scrubbing::Scrubbing;
+use crate::health::scrub_status::ScrubStatus;
 use crate::listener::Sessions;
-use crate::listener::{Budget, Rate};
+use crate::listener::{Budget, RateLimiter};
 use crate::notary::Notary;
 use crate::offline::data_dir::DataDir;
 use crate::propose::Proposer;
-use crate::raft::Arrival;
+use crate::raft::SnapshotProgress;
 use crate::raft::transport::ConnectionPool;
 use crate::raft::{Consensus, NodeId};
 use crate::read::Reads;
@@ -58,11 +58,11 @@ pub(crate) struct NodeParts {
     pub commit: &'static str,
     pub started: ledger::Stamp,
     /// The time of the last message from a leader, by this node's clock, in milliseconds.
-    pub leader_heard_at: AtomicU64,
+    pub last_leader_contact_ms: AtomicU64,
     /// Limits the transactions of clients that are not decided yet.
     pub undecided: Budget,
     /// Limits the transactions of each institution.
-    pub institution_rate: Rate,
+    pub institution_rate: RateLimiter,
     /// Limits the open watches and feeds.
     pub watches: Budget,
     /// Limits the lists of accounts that are being read.
@@ -75,13 +75,13 @@ pub(crate) struct NodeParts {
     pub replayed: OnceLock<Decisions>,
     pub last_backup: LastBackup,
     /// The snapshot that arrives from the leader.
-    pub arrival: Arrival,
+    pub snapshot_progress: SnapshotProgress,
     /// The signs from which the node judges its own fitness.
     pub progress: Progress,
     /// The looks at the disk and the ledger, for the status.
     pub surveys: Surveys,
     /// The progress of the search for damaged files.
-    pub scrubbing: Mutex<Scrubbing>,
+    pub scrub_status: Mutex<ScrubStatus>,
     /// The signed history of the ledger.
     pub notary: Arc<Notary>,
     /// Checks the signatures of senders. None without certificates.
@@ -118,7 +118,7 @@ impl Shared {
 
     /// True if another node was removed from the cluster, as far as this node knows.
     pub fn was_removed(&self, node: NodeId) -> bool {
-        let removed = || crate::raft::removed(&self.state.applied().membership);
+        let removed = || crate::raft::removed_nodes(&self.state.applied().membership);
         // Members ask all the time, and were not removed.
         self.pool.member(node).is_none() && removed().is_ok_and(|removed| removed.contains(&node))
     }

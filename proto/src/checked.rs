@@ -60,12 +60,12 @@ impl<T: Message + Default> Decoder for Half<T> {
 
     fn decode(&mut self, from: &mut DecodeBuf<'_>) -> Result<Option<T>, Status> {
         let mut bytes = from.copy_to_bytes(from.remaining());
-        checked(&mut bytes).map(Some)
+        decode_checked(&mut bytes).map(Some)
     }
 }
 
 /// Decodes a message if its checksum is right.
-fn checked<T: Message + Default>(bytes: &mut prost::bytes::Bytes) -> Result<T, Status> {
+fn decode_checked<T: Message + Default>(bytes: &mut prost::bytes::Bytes) -> Result<T, Status> {
     let damaged =
         |what: &str| Status::data_loss(format!("a message between nodes was damaged on its way: {what}"));
     let length = bytes.len().checked_sub(4).ok_or_else(|| damaged("it is too short"))?;
@@ -73,7 +73,7 @@ fn checked<T: Message + Default>(bytes: &mut prost::bytes::Bytes) -> Result<T, S
     if bytes.get_u32_le() != crc32fast::hash(&message) {
         return Err(damaged("its checksum does not match"));
     }
-    T::decode(message).map_err(|problem| Status::internal(problem.to_string()))
+    T::decode(message).map_err(|error| Status::internal(error.to_string()))
 }
 
 #[cfg(test)]
@@ -96,7 +96,7 @@ mod tests {
         let sent = VoteRequest { header: Some(header), body: Bytes::from_static(b"a vote") };
         let mut bytes = sent.encode_to_vec();
         bytes.extend_from_slice(&crc32fast::hash(&bytes).to_le_bytes());
-        let read = |bytes: &[u8]| checked::<VoteRequest>(&mut Bytes::copy_from_slice(bytes));
+        let read = |bytes: &[u8]| decode_checked::<VoteRequest>(&mut Bytes::copy_from_slice(bytes));
         assert_eq!(read(&bytes).expect("whole"), sent);
         for bit in 0..bytes.len() * 8 {
             let mut flipped = bytes.clone();

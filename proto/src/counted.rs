@@ -32,11 +32,11 @@ struct Field {
     number: u32,
     name: &'static str,
     is_list: bool,
-    /// The index of its message in [`HOLDERS`].
+    /// The index of its message in [`LIST_MESSAGES`].
     inner: Option<usize>,
 }
 
-static HOLDERS: &[ListMessage] = include!("../generated/lists.rs");
+static LIST_MESSAGES: &[ListMessage] = include!("../generated/lists.rs");
 
 /// The protobuf codec with limited lists.
 #[derive(Clone, Copy, Debug)]
@@ -76,16 +76,16 @@ impl<T: Message + Name + Default> Decoder for Counting<T> {
     type Error = Status;
 
     fn decode(&mut self, from: &mut DecodeBuf<'_>) -> Result<Option<T>, Status> {
-        read(from.copy_to_bytes(from.remaining())).map(Some)
+        decode_limited(from.copy_to_bytes(from.remaining())).map(Some)
     }
 }
 
-fn read<T: Message + Name + Default>(bytes: Bytes) -> Result<T, Status> {
+fn decode_limited<T: Message + Name + Default>(bytes: Bytes) -> Result<T, Status> {
     // An element has at least two bytes.
     if bytes.len() > 2 * LIST_MAX
-        && let Some(request) = HOLDERS.iter().find(|holder| holder.is_request && holder.name == T::NAME)
+        && let Some(request) = LIST_MESSAGES.iter().find(|message| message.is_request && message.name == T::NAME)
         // Bytes that cannot be read here cannot be decoded, either. The decoder reports the error.
-        && let Ok(Some((field, problem))) = too_much(&bytes, request)
+        && let Ok(Some((field, problem))) = find_overlong_list(&bytes, request)
     {
         return Err(status::bad_field(field, &problem));
     }
@@ -94,30 +94,33 @@ fn read<T: Message + Name + Default>(bytes: Bytes) -> Result<T, Status> {
 
 /// Returns the name and the problem of a list that is too long. If a message appears twice, its
 /// lists are added up, because prost merges them.
-fn too_much(mut bytes: &[u8], holder: &ListMessage) -> Result<Option<(&'static str, String)>, DecodeError> {
-    let mut counts = vec![0; holder.fields.len()];
+fn find_overlong_list(
+    mut bytes: &[u8],
+    message: &ListMessage,
+) -> Result<Option<(&'static str, String)>, DecodeError> {
+    let mut counts = vec![0; message.fields.len()];
     while bytes.has_remaining() {
         let (number, wire) = decode_key(&mut bytes)?;
-        let place = holder.fields.iter().position(|field| field.number == number);
-        let Some(place) = place.filter(|_| wire == WireType::LengthDelimited) else {
+        let index = message.fields.iter().position(|field| field.number == number);
+        let Some(index) = index.filter(|_| wire == WireType::LengthDelimited) else {
             skip_field(wire, number, &mut bytes, DecodeContext::default())?;
             continue;
         };
-        let field = &holder.fields[place];
-        counts[place] += 1;
-        let most = if field.name == "transactions" { BATCH_MAX } else { LIST_MAX };
+        let field = &message.fields[index];
+        counts[index] += 1;
+        let limit = if field.name == "transactions" { BATCH_MAX } else { LIST_MAX };
         match field.is_list {
-            true if counts[place] > most => {
-                return Ok(Some((field.name, format!("more than {most} in one message"))));
+            true if counts[index] > limit => {
+                return Ok(Some((field.name, format!("more than {limit} in one message"))));
             }
-            false if counts[place] > 1 => return Ok(Some((field.name, "stands twice".into()))),
+            false if counts[index] > 1 => return Ok(Some((field.name, "stands twice".into()))),
             _ => {}
         }
         let length = usize::try_from(decode_varint(&mut bytes)?).unwrap_or(usize::MAX);
         let value = &bytes[..length.min(bytes.len())];
         // The count goes on behind an unreadable message, because an encoded batch takes any bytes for a transaction.
         if let Some(inner) = field.inner
-            && let Ok(Some(found)) = too_much(value, &HOLDERS[inner])
+            && let Ok(Some(found)) = find_overlong_list(value, &LIST_MESSAGES[inner])
         {
             return Ok(Some(found));
         }
@@ -133,11 +136,11 @@ mod tests {
     use crate::v1 as pb;
 
     fn refused<T: Message + Name + Default>(bytes: Vec<u8>) -> String {
-        let mut told = None;
+        let mut error = None;
         let bytes = Bytes::from(bytes);
-        let memory = allocation_counter::measure(|| told = read::<T>(bytes).err());
+        let memory = allocation_counter::measure(|| error = decode_limited::<T>(bytes).err());
         assert!(memory.bytes_max < 1 << 20, "{} bytes for a message that is refused", memory.bytes_max);
-        let (field, what) = status::field_of(&told.expect("it is refused")).expect("a field");
+        let (field, what) = status::field_of(&error.expect("it is refused")).expect("a field");
         format!("{field}: {what}")
     }
 
@@ -172,7 +175,10 @@ mod tests {
     #[test]
     fn lists_within_are_counted_each_for_itself() {
         let largest = pb::SubmitBatchRequest { transactions: vec![ordered(100); BATCH_MAX], seal: None };
-        assert_eq!(read::<pb::SubmitBatchRequest>(largest.encode_to_vec().into()).expect("it fits"), largest);
+        assert_eq!(
+            decode_limited::<pb::SubmitBatchRequest>(largest.encode_to_vec().into()).expect("it fits"),
+            largest
+        );
         let one = pb::SubmitRequest { transaction: Some(ordered(LIST_MAX + 1)), seal: None };
         assert_eq!(refused::<pb::SubmitRequest>(one.encode_to_vec()), "order: more than 1000 in one message");
         let twice =
@@ -190,7 +196,7 @@ mod tests {
     fn answers_may_be_longer_than_requests() {
         let answer = pb::SubmitBatchResponse { results: vec![pb::Result::default(); 5 * LIST_MAX] };
         assert_eq!(
-            read::<pb::SubmitBatchResponse>(answer.encode_to_vec().into()).expect("it is read"),
+            decode_limited::<pb::SubmitBatchResponse>(answer.encode_to_vec().into()).expect("it is read"),
             answer
         );
     }

@@ -16,20 +16,20 @@ pub fn fill(transaction: &mut pb::Transaction) {
         deadline.nanos -= deadline.nanos % 1_000_000;
     }
     match &mut transaction.call {
-        Some(Call::Settle(it)) => {
-            it.use_own_account.get_or_insert(true);
-            fill_spend(&it.institution, &it.beneficiary, &mut it.credential, &mut it.med_type);
+        Some(Call::Settle(verb)) => {
+            verb.use_own_account.get_or_insert(true);
+            fill_spend(&verb.institution, &verb.beneficiary, &mut verb.credential, &mut verb.med_type);
         }
-        Some(Call::AuthoriseSpend(it)) => {
-            it.use_own_account.get_or_insert(true);
-            fill_spend(&it.institution, &it.beneficiary, &mut it.credential, &mut it.med_type);
+        Some(Call::AuthoriseSpend(verb)) => {
+            verb.use_own_account.get_or_insert(true);
+            fill_spend(&verb.institution, &verb.beneficiary, &mut verb.credential, &mut verb.med_type);
         }
-        Some(Call::PayPremium(it)) => _ = it.use_own_account.get_or_insert(true),
-        Some(Call::SetDirectLimits(it)) => _ = it.limits.get_or_insert_default(),
-        Some(Call::SetPolicy(pb::SetPolicy { policy: Some(it), .. })) => fill_amount(&mut it.raise_max),
-        Some(Call::SetAreaTerms(pb::SetAreaTerms { terms: Some(it), .. })) => {
-            fill_amount(&mut it.floor);
-            for pays in [&mut it.pays_here, &mut it.pays_elsewhere, &mut it.pays_premiums] {
+        Some(Call::PayPremium(verb)) => _ = verb.use_own_account.get_or_insert(true),
+        Some(Call::SetDirectLimits(verb)) => _ = verb.limits.get_or_insert_default(),
+        Some(Call::SetPolicy(pb::SetPolicy { policy: Some(verb), .. })) => fill_amount(&mut verb.raise_max),
+        Some(Call::SetAreaTerms(pb::SetAreaTerms { terms: Some(verb), .. })) => {
+            fill_amount(&mut verb.floor);
+            for pays in [&mut verb.pays_here, &mut verb.pays_elsewhere, &mut verb.pays_premiums] {
                 pays.get_or_insert(true);
             }
         }

@@ -72,10 +72,10 @@ impl Decoder for ErasedCodec {
     }
 }
 
-type Answer = BoxFuture<Response<Boxed>, Status>;
+type ResponseFuture = BoxFuture<Response<Boxed>, Status>;
 
 /// A server's method, for boxed messages.
-pub(crate) struct ErasedMethod(Box<dyn FnMut(Request<Boxed>) -> Answer + Send>);
+pub(crate) struct ErasedMethod(Box<dyn FnMut(Request<Boxed>) -> ResponseFuture + Send>);
 
 /// Erases the types of a server's method. The compiler checks that they are those of the codec.
 pub(crate) fn method<C, S>(_: C, mut method: S) -> ErasedMethod
@@ -84,16 +84,16 @@ where
     S: UnaryService<C::Decode, Response = C::Encode, Future: Send> + Send + 'static,
 {
     ErasedMethod(Box::new(move |request| {
-        let answer = method.call(request.map(unboxed));
-        Box::pin(async move { Ok(answer.await?.map(boxed)) })
+        let response = method.call(request.map(unboxed));
+        Box::pin(async move { Ok(response.await?.map(boxed)) })
     }))
 }
 
 impl UnaryService<Boxed> for ErasedMethod {
     type Response = Boxed;
-    type Future = Answer;
+    type Future = ResponseFuture;
 
-    fn call(&mut self, request: Request<Boxed>) -> Answer {
+    fn call(&mut self, request: Request<Boxed>) -> ResponseFuture {
         (self.0)(request)
     }
 }

@@ -49,10 +49,10 @@ impl fmt::Display for v1::Hint {
             Some(hint::Kind::Exactly(amount)) => write!(f, "exactly {amount} yuan"),
             Some(hint::Kind::Missing(amount)) => {
                 write!(f, "{amount} yuan are missing")?;
-                for (place, v1::Skipped { relation, .. }) in self.skipped.iter().enumerate() {
-                    let reason = self.skipped[place].reason().as_str_name();
+                for (index, v1::Skipped { relation, .. }) in self.skipped.iter().enumerate() {
+                    let reason = self.skipped[index].reason().as_str_name();
                     let reason = reason.trim_start_matches("REASON_");
-                    write!(f, "{} {relation} ({reason})", if place == 0 { "; skipped" } else { "," })?;
+                    write!(f, "{} {relation} ({reason})", if index == 0 { "; skipped" } else { "," })?;
                 }
                 Ok(())
             }

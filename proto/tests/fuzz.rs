@@ -1,6 +1,6 @@
 //! Fuzzes the details in a gRPC status, which may come from any server.
 
-use fuzz::{Format, INPUTS, Read};
+use fuzz::{Decoded, Format, INPUTS};
 use proto::status;
 use proto::v1::Reason;
 use tonic::{Code, Status};
@@ -16,15 +16,23 @@ fn fuzz_statuses() {
     let words: &[&[u8]] =
         &[b"type.googleapis.com/google.rpc.ErrorInfo", b"gongji.v1", b"NO_LEADER", &[0xff; 10]];
     let test = "--test proto fuzz_statuses";
-    let format = Format { name: "status", test, samples, words, seal: None, inputs: INPUTS, per_byte: 0 };
+    let format = Format {
+        name: "status",
+        test,
+        samples,
+        dictionary: words,
+        fix_checksums: None,
+        inputs: INPUTS,
+        memory_per_byte: 0,
+    };
     fuzz::run(&format, |bytes| {
-        let told = Status::with_details(Code::Unavailable, "", bytes.to_vec().into());
-        let reason = status::reason_of(&told);
-        let field = status::field_of(&told);
-        let oldest = status::metadata_of(&told, "oldest");
+        let received = Status::with_details(Code::Unavailable, "", bytes.to_vec().into());
+        let reason = status::reason_of(&received);
+        let field = status::field_of(&received);
+        let oldest = status::metadata_of(&received, "oldest");
         match (reason, field, oldest) {
-            (None, None, None) => Read::Refused("it says nothing".into()),
-            _ => Read::Same(bytes.to_vec()),
+            (None, None, None) => Decoded::Refused("it says nothing".into()),
+            _ => Decoded::Canonical(bytes.to_vec()),
         }
     });
 }

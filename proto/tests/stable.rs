@@ -33,9 +33,9 @@ fn surface() -> BTreeSet<String> {
                 Kind::Enum(kind) => kind.full_name().trim_start_matches(PACKAGE).to_owned(),
                 plain => format!("{plain:?}").to_lowercase(),
             };
-            let many = if field.cardinality() == Cardinality::Repeated { "repeated " } else { "" };
+            let cardinality = if field.cardinality() == Cardinality::Repeated { "repeated " } else { "" };
             let number = field.number();
-            lines.insert(format!("field {name}.{number:03} = {} {many}{kind}", field.name()));
+            lines.insert(format!("field {name}.{number:03} = {} {cardinality}{kind}", field.name()));
         }
     }
     for kind in enums(&pool) {
@@ -68,10 +68,10 @@ fn names_on_the_wire_are_published() {
 #[test]
 fn everything_says_what_it_is() {
     let pool = pool();
-    let mut silent = Vec::new();
+    let mut undocumented = Vec::new();
     let mut check = |name: &str, comment: Option<&str>| {
         if comment.is_none_or(|comment| comment.trim().is_empty()) {
-            silent.push(name.to_owned());
+            undocumented.push(name.to_owned());
         }
     };
     for file in pool.files().filter(|file| file.package_name() == "gongji.v1") {
@@ -101,7 +101,7 @@ fn everything_says_what_it_is() {
             }
         }
     }
-    assert!(silent.is_empty(), "without a comment: {silent:#?}");
+    assert!(undocumented.is_empty(), "without a comment: {undocumented:#?}");
 }
 
 #[test]

@@ -23,55 +23,55 @@ use tonic::transport::{Channel, Endpoint};
 use tonic::{Code, Status};
 
 /// The attacker's address. Other callers use another one.
-const FROM: IpAddr = IpAddr::V4(std::net::Ipv4Addr::new(127, 9, 9, 9));
+const SOURCE_ADDRESS: IpAddr = IpAddr::V4(std::net::Ipv4Addr::new(127, 9, 9, 9));
 /// The most time a node may take to close an unwanted connection or to answer a hostile call.
-const ANSWER_MAX: Duration = Duration::from_secs(60);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);
 /// Connections to open: more than the files that a node may open by default.
 const CONNECTIONS: usize = 1_100;
 /// A connection that is closed sooner was turned away. One that is closed later had been silent for
 /// too long.
-const TURNED_AWAY_WITHIN: Duration = Duration::from_secs(2);
+const REJECTED_WITHIN: Duration = Duration::from_secs(2);
 /// The largest message that the API port accepts.
-pub const MESSAGE: u32 = 4 << 20;
+pub const MAX_MESSAGE_BYTES: u32 = 4 << 20;
 
 /// Silent connections, as many as the node accepts.
 #[derive(Debug)]
 pub struct ConnectionFlood {
-    turned_away: Arc<AtomicUsize>,
+    rejected: Arc<AtomicUsize>,
     _connecting: JoinSet<()>,
 }
 
 impl ConnectionFlood {
     /// Connects again and again, and waits until the node turns connections away.
-    pub async fn start(at: &str) -> ConnectionFlood {
-        let at: SocketAddr = at.parse().expect("a node's address");
-        let turned_away = Arc::new(AtomicUsize::new(0));
-        let count = turned_away.clone();
+    pub async fn start(address: &str) -> ConnectionFlood {
+        let address: SocketAddr = address.parse().expect("a node's address");
+        let rejected = Arc::new(AtomicUsize::new(0));
+        let count = rejected.clone();
         let mut connecting = JoinSet::new();
         connecting.spawn(async move {
-            let mut held: Vec<(Instant, TcpStream)> = Vec::new();
+            let mut open: Vec<(Instant, TcpStream)> = Vec::new();
             loop {
-                held.retain(|(since, stream)| {
+                open.retain(|(since, stream)| {
                     let is_closed = is_closed(stream);
-                    if is_closed && since.elapsed() < TURNED_AWAY_WITHIN {
+                    if is_closed && since.elapsed() < REJECTED_WITHIN {
                         count.fetch_add(1, Ordering::Relaxed);
                     }
                     !is_closed
                 });
-                for _ in held.len()..CONNECTIONS.min(held.len() + 100) {
+                for _ in open.len()..CONNECTIONS.min(open.len() + 100) {
                     let socket = TcpSocket::new_v4().expect("a socket");
-                    socket.bind((FROM, 0).into()).expect("an address of this machine");
-                    held.push((Instant::now(), socket.connect(at).await.expect("a connection")));
+                    socket.bind((SOURCE_ADDRESS, 0).into()).expect("an address of this machine");
+                    open.push((Instant::now(), socket.connect(address).await.expect("a connection")));
                 }
                 tokio::time::sleep(Duration::from_millis(200)).await;
             }
         });
-        let crowd = ConnectionFlood { turned_away, _connecting: connecting };
-        wait_for(ANSWER_MAX, "a node that turns connections away", async || {
-            (crowd.turned_away.load(Ordering::Relaxed) > 0).then_some(())
+        let flood = ConnectionFlood { rejected, _connecting: connecting };
+        wait_for(RESPONSE_TIMEOUT, "a node that turns connections away", async || {
+            (flood.rejected.load(Ordering::Relaxed) > 0).then_some(())
         })
         .await;
-        crowd
+        flood
     }
 }
 
@@ -82,20 +82,20 @@ fn is_closed(stream: &TcpStream) -> bool {
         match stream.try_read(&mut [0; 64]) {
             Ok(1..) => {}
             Ok(0) => return true,
-            Err(problem) => return problem.kind() != ErrorKind::WouldBlock,
+            Err(error) => return error.kind() != ErrorKind::WouldBlock,
         }
     }
 }
 
-async fn channel(at: &str) -> Channel {
-    let endpoint = Endpoint::from_shared(format!("http://{at}")).expect("a node's address");
-    endpoint.local_address(Some(FROM)).connect().await.expect("a connection")
+async fn channel(address: &str) -> Channel {
+    let endpoint = Endpoint::from_shared(format!("http://{address}")).expect("a node's address");
+    endpoint.local_address(Some(SOURCE_ADDRESS)).connect().await.expect("a connection")
 }
 
 /// Starts a call with these bytes as its body, and leaves the body open.
-async fn begin(mut channel: Channel, path: &'static str, bytes: Vec<u8>) -> Option<Code> {
-    let pieces: Vec<_> = bytes.chunks(16 << 10).map(Bytes::copy_from_slice).collect();
-    let frames = futures::stream::iter(pieces).map(|piece| Ok::<_, Infallible>(Frame::data(piece)));
+async fn start_call(mut channel: Channel, path: &'static str, bytes: Vec<u8>) -> Option<Code> {
+    let chunks: Vec<_> = bytes.chunks(16 << 10).map(Bytes::copy_from_slice).collect();
+    let frames = futures::stream::iter(chunks).map(|piece| Ok::<_, Infallible>(Frame::data(piece)));
     let body = Body::new(StreamBody::new(frames.chain(futures::stream::pending())));
     let request =
         http::Request::post(path).header("content-type", "application/grpc").header("te", "trailers");
@@ -105,7 +105,7 @@ async fn begin(mut channel: Channel, path: &'static str, bytes: Vec<u8>) -> Opti
 }
 
 /// The length prefix of a gRPC message.
-fn head(length: u32) -> Vec<u8> {
+fn length_prefix(length: u32) -> Vec<u8> {
     [&[0][..], &length.to_be_bytes()].concat()
 }
 
@@ -116,35 +116,36 @@ pub struct HostileCalls(JoinSet<Option<Code>>);
 impl HostileCalls {
     /// Opens calls with so many bytes of a message that never ends.
     pub async fn open(
-        at: &str,
+        address: &str,
         path: &'static str,
         bytes: usize,
         connections: usize,
-        each: usize,
+        calls_per_connection: usize,
     ) -> HostileCalls {
         let mut calls = JoinSet::new();
-        let mut message = head(MESSAGE);
+        let mut message = length_prefix(MAX_MESSAGE_BYTES);
         message.resize(bytes, 0);
         for _ in 0..connections {
-            let channel = channel(at).await;
-            for _ in 0..each {
-                calls.spawn(begin(channel.clone(), path, message.clone()));
+            let channel = channel(address).await;
+            for _ in 0..calls_per_connection {
+                calls.spawn(start_call(channel.clone(), path, message.clone()));
             }
         }
         HostileCalls(calls)
     }
 
     /// Sends messages full of empty transactions, again and again.
-    pub async fn long_lists(at: &str, callers: usize) -> HostileCalls {
+    pub async fn long_lists(address: &str, callers: usize) -> HostileCalls {
         let mut calls = JoinSet::new();
-        let message = [head(MESSAGE), [0x0a, 0].repeat(MESSAGE as usize / 2)].concat();
+        let message =
+            [length_prefix(MAX_MESSAGE_BYTES), [0x0a, 0].repeat(MAX_MESSAGE_BYTES as usize / 2)].concat();
         for _ in 0..callers {
-            let channel = channel(at).await;
+            let channel = channel(address).await;
             let message = message.clone();
             calls.spawn(async move {
                 loop {
                     let path = "/gongji.v1.Ledger/SubmitBatch";
-                    let refused = begin(channel.clone(), path, message.clone()).await;
+                    let refused = start_call(channel.clone(), path, message.clone()).await;
                     assert_eq!(refused, Some(Code::InvalidArgument), "a list of 2 million");
                     tokio::time::sleep(Duration::from_millis(200)).await;
                 }
@@ -154,16 +155,16 @@ impl HostileCalls {
     }
 
     /// Cancels calls as soon as they are made, again and again.
-    pub async fn taken_back(at: &str) -> HostileCalls {
+    pub async fn cancelled(address: &str) -> HostileCalls {
         let mut calls = JoinSet::new();
-        let at = at.to_owned();
+        let address = address.to_owned();
         calls.spawn(async move {
             loop {
-                let mut stub = ClusterClient::new(channel(&at).await);
+                let mut stub = ClusterClient::new(channel(&address).await);
                 // After a while the node closes such a connection.
                 for _ in 0..1_000 {
-                    let asked = stub.server_info(ServerInfoRequest {});
-                    tokio::time::timeout(Duration::from_micros(50), asked).await.ok();
+                    let call = stub.server_info(ServerInfoRequest {});
+                    tokio::time::timeout(Duration::from_micros(50), call).await.ok();
                 }
             }
         });
@@ -171,7 +172,7 @@ impl HostileCalls {
     }
 
     /// Waits until the node has refused a call with this code.
-    pub async fn refused(&mut self, code: Code) {
+    pub async fn wait_for_refusal(&mut self, code: Code) {
         let refused = async {
             while let Some(ended) = self.0.join_next().await {
                 if ended.expect("an attack does not panic") == Some(code) {
@@ -180,7 +181,7 @@ impl HostileCalls {
             }
             panic!("all calls ended, and none with {code:?}");
         };
-        tokio::time::timeout(ANSWER_MAX, refused)
+        tokio::time::timeout(RESPONSE_TIMEOUT, refused)
             .await
             .unwrap_or_else(|_| panic!("no call ended with {code:?}"));
     }
@@ -188,19 +189,19 @@ impl HostileCalls {
 
 /// Makes calls and never reads their responses. Returns the open calls and the number of refused
 /// ones.
-pub async fn unread<T>(
-    at: &str,
+pub async fn unread_calls<T>(
+    address: &str,
     count: usize,
     call: impl AsyncFn(Channel) -> Result<T, Status>,
 ) -> (Vec<T>, usize) {
     let mut open = Vec::new();
     let mut refused = 0;
-    let mut connection = channel(at).await;
+    let mut connection = channel(address).await;
     for number in 0..count {
         if number % 20 == 0 {
-            connection = channel(at).await;
+            connection = channel(address).await;
         }
-        match tokio::time::timeout(ANSWER_MAX, call(connection.clone())).await.expect("an answer") {
+        match tokio::time::timeout(RESPONSE_TIMEOUT, call(connection.clone())).await.expect("an answer") {
             Ok(answers) => open.push(answers),
             Err(status) => {
                 assert_eq!(status.code(), Code::ResourceExhausted, "{status}");
@@ -213,7 +214,7 @@ pub async fn unread<T>(
 
 /// Starts to send a snapshot that never ends. Returns the node's error if it refuses.
 pub async fn endless_snapshot(
-    at: &str,
+    address: &str,
     header: PeerHeader,
     name: String,
     (offset, total_bytes): (u64, u64),
@@ -228,6 +229,6 @@ pub async fn endless_snapshot(
         chunk,
         ..InstallSnapshotRequest::default()
     };
-    let pieces = futures::stream::iter([piece]).chain(futures::stream::pending());
-    PeerClient::new(channel(at).await).install_snapshot(pieces).await.map(drop)
+    let chunks = futures::stream::iter([piece]).chain(futures::stream::pending());
+    PeerClient::new(channel(address).await).install_snapshot(chunks).await.map(drop)
 }

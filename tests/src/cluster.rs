@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Deref, DerefMut};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use testbed::cluster::{CONVERGE_MAX, READY_MAX, Settings};
+use testbed::cluster::{CONVERGE_TIMEOUT, READY_TIMEOUT, Settings};
 use testbed::server::Exit;
 
 /// Provinces of the nodes, in the order of their creation.
@@ -63,8 +63,8 @@ impl DerefMut for Cluster {
 }
 
 /// The id of the node that is created at this place.
-fn node_id(place: usize) -> u64 {
-    PROVINCES[place % PROVINCES.len()] * 1_000_000 + 1 + (place / PROVINCES.len()) as u64
+fn node_id(node_index: usize) -> u64 {
+    PROVINCES[node_index % PROVINCES.len()] * 1_000_000 + 1 + (node_index / PROVINCES.len()) as u64
 }
 
 impl Cluster {
@@ -75,8 +75,8 @@ impl Cluster {
 
     /// Starts the nodes, and forms a cluster.
     pub async fn started(mut self) -> Cluster {
-        for place in 0..self.nodes.len() {
-            self.start_node(place).await;
+        for node_index in 0..self.nodes.len() {
+            self.start_node(node_index).await;
         }
         self.form().await;
         self
@@ -102,7 +102,7 @@ impl Cluster {
             voters: options.voters,
             flags,
             insecure: true,
-            ready_max: READY_MAX,
+            ready_timeout: READY_TIMEOUT,
         };
         let base = testbed::cluster::Cluster::create(settings).expect("no certificates are needed");
         Cluster { base, retired: BTreeSet::new(), processes: Processes::default(), folder: Some(folder) }
@@ -115,16 +115,16 @@ impl Cluster {
     }
 
     /// Replaces a stopped node by a new machine, with a new id and an empty disk.
-    pub fn replace_machine(&mut self, place: usize) {
-        let node = &mut self.nodes[place];
+    pub fn replace_machine(&mut self, node_index: usize) {
+        let node = &mut self.nodes[node_index];
         // Nearby ids belong to other nodes.
         node.id += 100;
         node.data.set_extension(node.id.to_string());
     }
 
     /// Lets the next start of a node be from a copy of its newest data.
-    pub fn allow_copies(&mut self, place: usize) {
-        let flags = &mut self.nodes[place].flags;
+    pub fn allow_copies(&mut self, node_index: usize) {
+        let flags = &mut self.nodes[node_index].flags;
         if !flags.iter().any(|flag| flag == "--copied") {
             flags.push("--copied".into());
         }
@@ -135,52 +135,52 @@ impl Cluster {
     }
 
     /// Starts a node and waits until it is ready. Returns its exit if it ends instead.
-    pub async fn try_start_node(&mut self, place: usize) -> Result<(), Exit> {
-        self.spawn(place)?;
-        self.nodes[place].flags.retain(|flag| flag != "--copied");
-        let process = self.process(place);
-        self.processes.lock().insert(process, place);
-        self.ready(place).await
+    pub async fn try_start_node(&mut self, node_index: usize) -> Result<(), Exit> {
+        self.spawn(node_index)?;
+        self.nodes[node_index].flags.retain(|flag| flag != "--copied");
+        let process = self.pid(node_index);
+        self.processes.lock().insert(process, node_index);
+        self.ready(node_index).await
     }
 
     /// Starts a node and waits until it is ready.
-    pub async fn start_node(&mut self, place: usize) {
-        if let Err(ended) = self.try_start_node(place).await {
-            panic!("node {place} ended with {:?} instead of serving:\n{}", ended.code, ended.stderr);
+    pub async fn start_node(&mut self, node_index: usize) {
+        if let Err(exit) = self.try_start_node(node_index).await {
+            panic!("node {node_index} ended with {:?} instead of serving:\n{}", exit.code, exit.stderr);
         }
     }
 
     /// The nodes that were not retired.
-    pub fn places(&self) -> Vec<usize> {
-        (0..self.nodes.len()).filter(|place| !self.retired.contains(place)).collect()
+    pub fn node_indexes(&self) -> Vec<usize> {
+        (0..self.nodes.len()).filter(|node_index| !self.retired.contains(node_index)).collect()
     }
 
     /// The running nodes apart from this one.
-    pub fn others(&self, place: usize) -> Vec<usize> {
-        self.running().into_iter().filter(|other| *other != place).collect()
+    pub fn others(&self, node_index: usize) -> Vec<usize> {
+        self.running().into_iter().filter(|other| *other != node_index).collect()
     }
 
     /// Switches off a node that was removed from the cluster.
-    pub fn retire(&mut self, place: usize) {
-        self.kill(place);
-        self.retired.insert(place);
+    pub fn retire(&mut self, node_index: usize) {
+        self.kill(node_index);
+        self.retired.insert(node_index);
     }
 
     /// Stops a node with SIGSTOP. Its connections stay open.
-    pub fn pause(&self, place: usize) {
-        self.signal(place, Signal::STOP);
+    pub fn pause(&self, node_index: usize) {
+        self.signal(node_index, Signal::STOP);
     }
 
     /// Continues a paused node with SIGCONT.
-    pub fn resume(&self, place: usize) {
-        self.signal(place, Signal::CONT);
+    pub fn resume(&self, node_index: usize) {
+        self.signal(node_index, Signal::CONT);
     }
 
     /// Sends SIGTERM and waits for the exit.
-    pub async fn terminate(&mut self, place: usize) -> Exit {
-        let ended = self.base.terminate(place).await;
-        assert!(ended.code.is_some(), "node {place} did not stop:\n{}", ended.stderr);
-        ended
+    pub async fn terminate(&mut self, node_index: usize) -> Exit {
+        let exit = self.base.terminate(node_index).await;
+        assert!(exit.code.is_some(), "node {node_index} did not stop:\n{}", exit.stderr);
+        exit
     }
 
     /// Waits for a leader that is followed by a majority of the voters.
@@ -195,18 +195,18 @@ impl Cluster {
     }
 
     /// Has a node write a snapshot now.
-    pub async fn snapshot(&self, place: usize) -> SnapshotResponse {
-        let mut stub = self.stub(place);
-        let written = tokio::time::timeout(CONVERGE_MAX, stub.snapshot(SnapshotRequest {})).await;
+    pub async fn snapshot(&self, node_index: usize) -> SnapshotResponse {
+        let mut stub = self.stub(node_index);
+        let written = tokio::time::timeout(CONVERGE_TIMEOUT, stub.snapshot(SnapshotRequest {})).await;
         let written = written.expect("a snapshot of little data ends");
-        written.unwrap_or_else(|status| panic!("snapshot at node {place}: {status:?}")).into_inner()
+        written.unwrap_or_else(|status| panic!("snapshot at node {node_index}: {status:?}")).into_inner()
     }
 
     /// Copies a stopped node's data into the cluster's folder.
-    pub fn copy_data(&self, place: usize, name: &str) -> PathBuf {
-        assert!(!self.runs(place), "the data of a running node changes while it is copied");
+    pub fn copy_data(&self, node_index: usize, name: &str) -> PathBuf {
+        assert!(!self.is_running(node_index), "the data of a running node changes while it is copied");
         let copy = self.path().join(name);
-        copy_folder(&self.nodes[place].data, &copy);
+        copy_folder(&self.nodes[node_index].data, &copy);
         copy
     }
 }

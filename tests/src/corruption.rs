@@ -14,18 +14,15 @@ pub fn memory_folder() -> TempDir {
 
 /// Copies a folder with its contents.
 pub fn copy_folder(from: &Path, to: &Path) {
-    std::fs::create_dir_all(to).unwrap_or_else(|problem| panic!("create {}: {problem}", to.display()));
-    for entry in
-        std::fs::read_dir(from).unwrap_or_else(|problem| panic!("list {}: {problem}", from.display()))
-    {
+    std::fs::create_dir_all(to).unwrap_or_else(|error| panic!("create {}: {error}", to.display()));
+    for entry in std::fs::read_dir(from).unwrap_or_else(|error| panic!("list {}: {error}", from.display())) {
         let entry = entry.expect("a folder's entry");
         let path = entry.path();
         let copy = to.join(entry.file_name());
         if path.is_dir() {
             copy_folder(&path, &copy);
         } else {
-            std::fs::copy(&path, &copy)
-                .unwrap_or_else(|problem| panic!("copy {}: {problem}", path.display()));
+            std::fs::copy(&path, &copy).unwrap_or_else(|error| panic!("copy {}: {error}", path.display()));
         }
     }
 }
@@ -38,7 +35,7 @@ pub fn files(folder: &Path) -> Vec<(PathBuf, u64)> {
         if path.is_dir() {
             found.extend(files(&path));
         } else {
-            let length = entry.metadata().map_or(0, |about| about.len());
+            let length = entry.metadata().map_or(0, |metadata| metadata.len());
             found.extend((length > 0).then_some((path, length)));
         }
     }
@@ -57,8 +54,7 @@ pub fn pick_file<'a>(files: &'a [(PathBuf, u64)], rng: &mut impl RngExt) -> &'a 
 /// can, because they are mostly unused space.
 pub fn flip_byte(files: &[(PathBuf, u64)], rng: &mut StdRng) -> (PathBuf, usize) {
     let (path, _) = pick_file(files, rng).clone();
-    let mut bytes =
-        std::fs::read(&path).unwrap_or_else(|problem| panic!("read {}: {problem}", path.display()));
+    let mut bytes = std::fs::read(&path).unwrap_or_else(|error| panic!("read {}: {error}", path.display()));
     let mut offset = rng.random_range(0..bytes.len());
     for _ in 0..1_000 {
         if bytes[offset] != 0 {
@@ -67,7 +63,7 @@ pub fn flip_byte(files: &[(PathBuf, u64)], rng: &mut StdRng) -> (PathBuf, usize)
         offset = rng.random_range(0..bytes.len());
     }
     bytes[offset] = !bytes[offset];
-    std::fs::write(&path, bytes).unwrap_or_else(|problem| panic!("write {}: {problem}", path.display()));
+    std::fs::write(&path, bytes).unwrap_or_else(|error| panic!("write {}: {error}", path.display()));
     (path, offset)
 }
 
@@ -86,7 +82,7 @@ mod tests {
         assert_eq!(found.len(), 1);
         let (path, offset) = flip_byte(&found, &mut rng(7, 0));
         let after = std::fs::read(&path).expect("read");
-        let changed: Vec<usize> = (0..before.len()).filter(|place| before[*place] != after[*place]).collect();
+        let changed: Vec<usize> = (0..before.len()).filter(|index| before[*index] != after[*index]).collect();
         assert_eq!(changed, [offset]);
     }
 }

@@ -1,6 +1,6 @@
 //! The frame of every test: a printed seed, a turn on the machine, a time limit, and waiting for conditions.
 
-use crate::sim::command::AS_BUILT;
+use crate::sim::command::PROFILE_FLAG;
 use futures::FutureExt;
 use futures::future::LocalBoxFuture;
 use rand::SeedableRng;
@@ -16,32 +16,32 @@ use std::time::{Duration, Instant, SystemTime};
 use testbed::checker::Violations;
 
 /// The time limit of a test. A test that takes longer hangs.
-const TEST_MAX: Duration = Duration::from_secs(1_200);
+const TEST_TIMEOUT: Duration = Duration::from_secs(1_200);
 
 /// Runs a test beside others. Prints its seed and the command that replays it.
 pub fn run<Fut: Future<Output = ()>>(test: impl FnOnce(u64) -> Fut) {
-    let _turn = turn();
+    let _lock = lock_shared();
     run_now(Box::new(|seed| Box::pin(test(seed))));
 }
 
 /// Runs a test that judges timing, while no other test runs on this machine.
 pub fn run_alone<Fut: Future<Output = ()>>(test: impl FnOnce(u64) -> Fut) {
-    let _turn = turn_alone();
+    let _lock = lock_exclusive();
     run_now(Box::new(|seed| Box::pin(test(seed))));
 }
 
 fn run_now<'a>(test: Box<dyn FnOnce(u64) -> LocalBoxFuture<'a, ()> + 'a>) {
     let seed = seed();
     let name = test_name();
-    eprintln!("seed {seed}; {}", replay(seed));
+    eprintln!("seed {seed}; {}", replay_command(seed));
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build();
     let runtime = runtime.expect("a runtime needs two threads");
     let started = Instant::now();
-    let test = within(TEST_MAX, format!("{name} (seed {seed})"), test(seed));
-    let ended = runtime.block_on(AssertUnwindSafe(test).catch_unwind());
+    let test = within(TEST_TIMEOUT, format!("{name} (seed {seed})"), test(seed));
+    let result = runtime.block_on(AssertUnwindSafe(test).catch_unwind());
     // A task that hangs is not waited for.
     runtime.shutdown_timeout(Duration::from_secs(1));
-    ended.unwrap_or_else(|panic| resume_unwind(panic));
+    result.unwrap_or_else(|panic| resume_unwind(panic));
     eprintln!("{name} took {:.1} s", started.elapsed().as_secs_f64());
 }
 
@@ -51,43 +51,46 @@ fn test_name() -> String {
 }
 
 /// The command that runs this test again with a seed, and with the same settings.
-pub fn replay(seed: u64) -> String {
+pub fn replay_command(seed: u64) -> String {
     let settings = other_settings();
     let name = test_name();
     format!(
-        "replay: GONGJI_TEST_SEED={seed} {settings}cargo test{AS_BUILT} --workspace --test system {name} -- --nocapture"
+        "replay: GONGJI_TEST_SEED={seed} {settings}cargo test{PROFILE_FLAG} --workspace --test system {name} -- --nocapture"
     )
 }
 
-/// True if a program is installed. Otherwise, the test is reported as [`skipped`].
-pub fn has(program: &str) -> bool {
-    let is_there = Command::new(program).arg("--version").output().is_ok();
-    if !is_there {
-        skipped(&format!("it needs {program}"));
+/// True if a program is installed. Otherwise, the test is reported as [`report_skipped`].
+pub fn has_program(program: &str) -> bool {
+    let is_installed = Command::new(program).arg("--version").output().is_ok();
+    if !is_installed {
+        report_skipped(&format!("it needs {program}"));
     }
-    is_there
+    is_installed
 }
 
 /// Says that this test cannot run here. That is a failure if `GONGJI_TEST_SKIP_NONE` is set, as in CI.
-pub fn skipped(why: &str) {
-    assert!(std::env::var_os("GONGJI_TEST_SKIP_NONE").is_none(), "this test may not be skipped, but {why}");
+pub fn report_skipped(reason: &str) {
+    assert!(
+        std::env::var_os("GONGJI_TEST_SKIP_NONE").is_none(),
+        "this test may not be skipped, but {reason}"
+    );
     // The test runner would hide what `eprintln!` writes.
-    writeln!(std::io::stderr(), "SKIPPED {}: {why}", test_name()).expect("stderr takes a line");
+    writeln!(std::io::stderr(), "SKIPPED {}: {reason}", test_name()).expect("stderr takes a line");
 }
 
 /// Runs `work` with a time limit. On a timeout it panics before `work` is dropped, so that
 /// everything a failed test leaves behind is kept; see [`Cluster`](crate::cluster::Cluster).
 pub async fn within<T>(limit: Duration, what: impl Display, work: impl Future<Output = T>) -> T {
     let mut work = pin!(work);
-    let ended = tokio::time::timeout(limit, &mut work).await;
-    ended.unwrap_or_else(|_| panic!("{what} did not end within {} s", limit.as_secs()))
+    let result = tokio::time::timeout(limit, &mut work).await;
+    result.unwrap_or_else(|_| panic!("{what} did not end within {} s", limit.as_secs()))
 }
 
 /// Reads a number from an environment variable, or returns the default.
-pub fn number_from_env(name: &str, usual: u64) -> u64 {
+pub fn number_from_env(name: &str, default: u64) -> u64 {
     match std::env::var(name) {
         Ok(text) => text.parse().unwrap_or_else(|_| panic!("{name}={text} is not a number")),
-        Err(_) => usual,
+        Err(_) => default,
     }
 }
 
@@ -96,9 +99,9 @@ fn other_settings() -> String {
     let set = std::env::vars_os().filter_map(|(name, value)| {
         let name = name.into_string().ok()?;
         let value = value.into_string().ok()?;
-        let ours = name.starts_with("GONGJI_TEST_")
+        let is_setting = name.starts_with("GONGJI_TEST_")
             && !["GONGJI_TEST_SEED", "GONGJI_TEST_SKIP_NONE"].contains(&&*name);
-        ours.then(|| format!("{name}={value} "))
+        is_setting.then(|| format!("{name}={value} "))
     });
     set.collect()
 }
@@ -110,26 +113,26 @@ pub fn seed() -> u64 {
 }
 
 /// Random numbers for one part of a test, independent of those of other parts.
-pub fn rng(seed: u64, part: u64) -> StdRng {
-    StdRng::seed_from_u64(seed.wrapping_mul(0x9E37_79B9_7F4A_7C15).wrapping_add(part))
+pub fn rng(seed: u64, stream: u64) -> StdRng {
+    StdRng::seed_from_u64(seed.wrapping_mul(0x9E37_79B9_7F4A_7C15).wrapping_add(stream))
 }
 
 /// Waits until no test on this machine runs alone. The turn ends when the file is dropped.
-pub fn turn() -> File {
-    take_turn(File::lock_shared)
+pub fn lock_shared() -> File {
+    lock_machine(File::lock_shared)
 }
 
 /// Waits until no other test on this machine runs, and keeps them waiting in turn.
-pub fn turn_alone() -> File {
-    take_turn(File::lock)
+pub fn lock_exclusive() -> File {
+    lock_machine(File::lock)
 }
 
-fn take_turn(lock: fn(&File) -> std::io::Result<()>) -> File {
+fn lock_machine(lock: fn(&File) -> std::io::Result<()>) -> File {
     let locked = |name: &str, lock: fn(&File) -> std::io::Result<()>| {
         let path = std::env::temp_dir().join(name);
         let file = File::options().create(true).append(true).open(&path);
         let file = file.and_then(|file| lock(&file).map(|()| file));
-        file.unwrap_or_else(|problem| panic!("lock {}: {problem}", path.display()))
+        file.unwrap_or_else(|error| panic!("lock {}: {error}", path.display()))
     };
     // Whoever waits holds the queue. So later tests cannot keep out one that wants to be alone.
     let _queue = locked("gongji-tests.queue", File::lock);
@@ -137,23 +140,23 @@ fn take_turn(lock: fn(&File) -> std::io::Result<()>) -> File {
 }
 
 /// Calls `look` until it returns something. Panics with `what` when the limit has passed.
-pub async fn wait_for<T, F, Fut>(limit: Duration, what: impl Display, look: F) -> T
+pub async fn wait_for<T, F, Fut>(limit: Duration, what: impl Display, probe: F) -> T
 where
     F: FnMut() -> Fut,
     Fut: Future<Output = Option<T>>,
 {
-    let seen = testbed::poll(limit, look).await;
-    seen.unwrap_or_else(|| panic!("waited {} s for {what}", limit.as_secs()))
+    let result = testbed::poll(limit, probe).await;
+    result.unwrap_or_else(|| panic!("waited {} s for {what}", limit.as_secs()))
 }
 
 /// Panics if there are violations.
 pub fn assert_clean(violations: &Violations) {
-    const SHOWN: usize = 20;
+    const MAX_SHOWN: usize = 20;
     if violations.is_empty() {
         return;
     }
     let shown: Vec<String> =
-        violations.iter().take(SHOWN).map(|violation| violation.chars().take(2_000).collect()).collect();
+        violations.iter().take(MAX_SHOWN).map(|violation| violation.chars().take(2_000).collect()).collect();
     panic!("{} violations:\n- {}", violations.len(), shown.join("\n- "));
 }
 
@@ -163,9 +166,9 @@ mod tests {
     use std::sync::atomic::{AtomicBool, Ordering};
 
     /// Records whether it was dropped during a panic, as a cluster does.
-    struct Keeper<'a>(&'a AtomicBool);
+    struct DropProbe<'a>(&'a AtomicBool);
 
-    impl Drop for Keeper<'_> {
+    impl Drop for DropProbe<'_> {
         fn drop(&mut self) {
             self.0.store(std::thread::panicking(), Ordering::Relaxed);
         }
@@ -183,13 +186,13 @@ mod tests {
         for ends in [true, false] {
             let kept = AtomicBool::new(false);
             let work = async {
-                let _keeper = Keeper(&kept);
+                let _probe = DropProbe(&kept);
                 if !ends {
                     std::future::pending::<()>().await;
                 }
                 7
             };
-            let done = AssertUnwindSafe(within(TEST_MAX, "it", work)).catch_unwind().await;
+            let done = AssertUnwindSafe(within(TEST_TIMEOUT, "it", work)).catch_unwind().await;
             assert_eq!((done.ok(), kept.load(Ordering::Relaxed)), (ends.then_some(7), !ends));
         }
     }

@@ -21,13 +21,13 @@ use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
 /// The exit code of a skipped run.
-const SKIPPED: u8 = 77;
+const EXIT_SKIPPED: u8 = 77;
 /// The time limit of a run without its cuts.
-const RUN_MAX: Duration = Duration::from_secs(300);
+const RUN_TIMEOUT: Duration = Duration::from_secs(300);
 /// The time limit of each cut.
-const CUT_MAX: Duration = Duration::from_secs(120);
+const CUT_TIMEOUT: Duration = Duration::from_secs(120);
 /// The fewest transactions of a valid run.
-const TRANSACTIONS: usize = 100;
+const MIN_TRANSACTIONS: usize = 100;
 const DISK_MIB: u64 = 192;
 
 /// Cuts the power of a node under load, and checks what is left
@@ -65,24 +65,24 @@ impl Drop for DiskFolder {
 
 /// A mounted disk image. Dropping it unmounts it and frees its loop device.
 struct Mounted {
-    place: PathBuf,
+    mount_point: PathBuf,
 }
 
 impl Mounted {
-    fn at(place: &Path, image: &Path) -> Result<Mounted, String> {
-        tool("mount", &["-o", "loop", path(image), path(place)])?;
-        Ok(Mounted { place: place.to_path_buf() })
+    fn at(mount_point: &Path, image: &Path) -> Result<Mounted, String> {
+        tool("mount", &["-o", "loop", path(image), path(mount_point)])?;
+        Ok(Mounted { mount_point: mount_point.to_path_buf() })
     }
 }
 
 impl Drop for Mounted {
     fn drop(&mut self) {
         // A process that was just killed may still hold it. Then the unmount is deferred.
-        let place = path(&self.place);
-        if tool("umount", &[place]).is_err()
-            && let Err(why) = tool("umount", &["-l", place])
+        let mount_point = path(&self.mount_point);
+        if tool("umount", &[mount_point]).is_err()
+            && let Err(error) = tool("umount", &["-l", mount_point])
         {
-            eprintln!("{place} stays mounted: {why}");
+            eprintln!("{mount_point} stays mounted: {error}");
         }
     }
 }
@@ -112,13 +112,13 @@ impl Power {
         let lie = if self.lie { " --lie" } else { "" };
         let replay = format!("seed {seed}; replay: scripts/power.sh {seed} {}{lie}", self.cuts);
         println!("{replay}");
-        let limit = RUN_MAX + CUT_MAX * self.cuts;
+        let limit = RUN_TIMEOUT + CUT_TIMEOUT * self.cuts;
         let run = AssertUnwindSafe(within(limit, "the run", self.run_cuts(seed))).catch_unwind();
         runtime.block_on(async {
             // Ctrl-C drops everything in good order.
             tokio::select! {
                 // The panic has told the reason and the folder.
-                ended = run => ended.unwrap_or_else(|_| {
+                result = run => result.unwrap_or_else(|_| {
                     println!("FAILED; {replay}");
                     ExitCode::FAILURE
                 }),
@@ -130,25 +130,25 @@ impl Power {
     /// Creates the disk and cuts the power. Every failure panics, so that the files are kept.
     async fn run_cuts(&self, seed: u64) -> ExitCode {
         let folder = DiskFolder(Some(memory_folder()));
-        let place = folder.path().join("disk");
-        std::fs::create_dir(&place).expect("a folder to mount at");
+        let mount_point = folder.path().join("disk");
+        std::fs::create_dir(&mount_point).expect("a folder to mount at");
         let mut image = folder.path().join("image-0");
         let made = std::fs::File::create(&image).and_then(|file| file.set_len(DISK_MIB << 20));
         made.expect("a file for the disk");
         let mounted =
-            tool("mkfs.ext4", &["-q", "-F", path(&image)]).and_then(|()| Mounted::at(&place, &image));
+            tool("mkfs.ext4", &["-q", "-F", path(&image)]).and_then(|()| Mounted::at(&mount_point, &image));
         let mut disk = match mounted {
             Ok(disk) => Some(disk),
-            Err(why) => {
-                println!("skipped: cannot mount a disk: {why}");
-                return ExitCode::from(SKIPPED);
+            Err(error) => {
+                println!("skipped: cannot mount a disk: {error}");
+                return ExitCode::from(EXIT_SKIPPED);
             }
         };
         let started = Instant::now();
         // Declared after the disk, so that the processes end before it is unmounted.
         let options = Options { voters: 1, snapshot_entries: 150, keep_entries: 30, ..Options::default() };
         let mut cluster = Cluster::create(options);
-        cluster.nodes[0].data = place.join("node");
+        cluster.nodes[0].data = mount_point.join("node");
         let mut scenario = Scenario::with_cluster(seed, cluster.started().await).await;
         if self.lie {
             scenario.cluster.nodes[0].runner = program::without_syncs();
@@ -157,9 +157,9 @@ impl Power {
         }
         let mut random = rng(seed, 77);
         let load = scenario.load(0, &LoadConfig::default());
-        let mut unstartable = None;
+        let mut start_failure = None;
         for cut in 1..=self.cuts {
-            scenario.progress(random.random_range(60..300)).await;
+            scenario.wait_for_calls(random.random_range(60..300)).await;
             scenario.cluster.pause(0);
             let copy = folder.path().join(format!("image-{cut}"));
             let copied = copy_disk(&image, &copy);
@@ -168,33 +168,33 @@ impl Power {
             drop(disk.take());
             std::fs::remove_file(&image).expect("the old disk is deleted");
             image = copy;
-            disk = Some(Mounted::at(&place, &image).expect("what is left of the disk is mounted"));
-            if let Err(ended) = scenario.cluster.try_start_node(0).await {
-                let said = ended.stderr.lines().last().unwrap_or_default();
-                unstartable = Some(format!("cut {cut}: the node ends with {:?}: {said}", ended.code));
+            disk = Some(Mounted::at(&mount_point, &image).expect("what is left of the disk is mounted"));
+            if let Err(exit) = scenario.cluster.try_start_node(0).await {
+                let last_line = exit.stderr.lines().last().unwrap_or_default();
+                start_failure = Some(format!("cut {cut}: the node ends with {:?}: {last_line}", exit.code));
                 break;
             }
             println!("cut {cut} after {} calls", scenario.history.sent());
         }
-        let violations = match unstartable {
+        let violations = match start_failure {
             Some(violation) => vec![violation],
             None => {
-                scenario.progress(100).await;
-                scenario.stop(load, TRANSACTIONS).await;
-                let report = scenario.check(TRANSACTIONS).await;
+                scenario.wait_for_calls(100).await;
+                scenario.stop(load, MIN_TRANSACTIONS).await;
+                let report = scenario.check(MIN_TRANSACTIONS).await;
                 println!("{} transactions up to index {}", report.transactions, report.index);
                 report.violations
             }
         };
         let cuts = self.cuts;
-        let took = started.elapsed().as_secs_f64();
+        let seconds = started.elapsed().as_secs_f64();
         if self.lie {
             assert!(!violations.is_empty(), "{cuts} cuts without syncs, and no data is missing");
             violations.iter().take(8).for_each(|violation| println!("{violation}"));
-            println!("{cuts} cuts without syncs, {} violations, {took:.0} s", violations.len());
+            println!("{cuts} cuts without syncs, {} violations, {seconds:.0} s", violations.len());
         } else {
             assert_clean(&violations);
-            println!("{cuts} cuts, nothing lost, {took:.0} s");
+            println!("{cuts} cuts, nothing lost, {seconds:.0} s");
         }
         ExitCode::SUCCESS
     }

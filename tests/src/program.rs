@@ -8,7 +8,7 @@ use std::sync::OnceLock;
 use std::time::Duration;
 
 /// The time limit of a command that is not a server.
-const RUN_MAX: Duration = Duration::from_secs(60);
+const RUN_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The program `gongji`, built with the same profile as the tests. `GONGJI_TEST_BIN` names another
 /// binary.
@@ -22,8 +22,8 @@ pub fn gongji() -> &'static Path {
 
 /// Builds the program next to this test: `TARGET/PROFILE/gongji` beside `TARGET/PROFILE/deps/TEST`.
 fn build() -> PathBuf {
-    let here = std::env::current_exe().expect("a test knows its own path");
-    let folder = here.parent().and_then(Path::parent).expect("a test lies in TARGET/PROFILE/deps");
+    let test_binary = std::env::current_exe().expect("a test knows its own path");
+    let folder = test_binary.parent().and_then(Path::parent).expect("a test lies in TARGET/PROFILE/deps");
     let target = folder.parent().expect("a profile lies in a target folder");
     let workspace = Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the tests lie in the workspace");
     let mut build = published::cargo();
@@ -84,19 +84,19 @@ pub fn run<S: AsRef<OsStr>>(arguments: impl IntoIterator<Item = S>, input: &[u8]
 /// Runs a prepared command to its end with this input.
 pub fn finish(mut command: Command, input: &[u8]) -> CommandOutput {
     command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
-    let mut child = command.spawn().unwrap_or_else(|problem| panic!("start {command:?}: {problem}"));
+    let mut child = command.spawn().unwrap_or_else(|error| panic!("start {command:?}: {error}"));
     let mut stdin = child.stdin.take().expect("it is piped");
     let input = input.to_vec();
     // The command may end without reading its input. Its exit code tells whether that is right.
     let writer = std::thread::spawn(move || stdin.write_all(&input).ok());
     let (sender, receiver) = std::sync::mpsc::channel();
-    let id = child.id();
+    let pid = child.id();
     std::thread::spawn(move || sender.send(child.wait_with_output()));
-    let output = match receiver.recv_timeout(RUN_MAX) {
-        Ok(output) => output.unwrap_or_else(|problem| panic!("wait for {command:?}: {problem}")),
+    let output = match receiver.recv_timeout(RUN_TIMEOUT) {
+        Ok(output) => output.unwrap_or_else(|error| panic!("wait for {command:?}: {error}")),
         Err(_) => {
-            testbed::server::send(id, rustix::process::Signal::KILL);
-            panic!("{command:?} did not end within {} s", RUN_MAX.as_secs());
+            testbed::server::send_signal(pid, rustix::process::Signal::KILL);
+            panic!("{command:?} did not end within {} s", RUN_TIMEOUT.as_secs());
         }
     };
     writer.join().expect("the writer only writes");
@@ -106,14 +106,15 @@ pub fn finish(mut command: Command, input: &[u8]) -> CommandOutput {
 
 /// Runs a tool of the system, which must succeed.
 pub fn tool(program: &str, arguments: &[&str]) -> Result<(), String> {
-    let output = Command::new(program).args(arguments).output().map_err(|why| format!("{program}: {why}"))?;
-    let said =
+    let output =
+        Command::new(program).args(arguments).output().map_err(|error| format!("{program}: {error}"))?;
+    let message =
         || format!("{program} {}: {}", arguments.join(" "), String::from_utf8_lossy(&output.stderr).trim());
-    if output.status.success() { Ok(()) } else { Err(said()) }
+    if output.status.success() { Ok(()) } else { Err(message()) }
 }
 
 /// The commands of a page below `docs/`.
-pub fn commands(page: &str) -> String {
+pub fn page_commands(page: &str) -> String {
     let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs");
     let text = std::fs::read_to_string(docs.join(page).with_extension("md")).expect("a page");
     let blocks: Vec<&str> =

@@ -20,7 +20,7 @@ pub struct ObservedRead {
     /// The node that answered.
     pub node: u64,
     pub time: ReadTime,
-    pub shown: ReadValue,
+    pub value: ReadValue,
 }
 
 impl ObservedRead {
@@ -28,12 +28,12 @@ impl ObservedRead {
     fn difference(&self, state: &State) -> Option<String> {
         let node = self.node;
         let index = self.time.index;
-        match value_in(state, &self.shown) {
+        match value_in(state, &self.value) {
             None => Some(format!("node {node} returns an invalid record at index {index}")),
-            Some(held) if held.as_ref() == Some(&self.shown) => None,
-            Some(held) => Some(format!(
-                "node {node} returns {:?} at index {index}, the reference ledger has {held:?}",
-                self.shown
+            Some(stored) if stored.as_ref() == Some(&self.value) => None,
+            Some(stored) => Some(format!(
+                "node {node} returns {:?} at index {index}, the reference ledger has {stored:?}",
+                self.value
             )),
         }
     }
@@ -56,7 +56,7 @@ impl<'a> ReadValueChecker<'a> {
 
     /// Compares all reads before this index with the ledger as it is before the entry at this
     /// index.
-    pub fn before(&mut self, index: u64, state: &State) {
+    pub fn before_entry(&mut self, index: u64, state: &State) {
         while let Some(read) = self.reads.get(self.next).filter(|read| read.time.index < index) {
             self.next += 1;
             self.violations.extend(read.difference(state));
@@ -64,19 +64,19 @@ impl<'a> ReadValueChecker<'a> {
     }
 }
 
-/// The value of the same record in a state. None if `shown` names no valid record, and `Some(None)` if
+/// The value of the same record in a state. None if `value` names no valid record, and `Some(None)` if
 /// there is no such record.
-pub fn value_in(state: &State, shown: &ReadValue) -> Option<Option<ReadValue>> {
-    match shown {
-        ReadValue::Person(shown) => {
-            let person = wire::person_from_proto("person", &shown.person).ok()?;
-            let held = state.persons.find(person);
-            Some(held.map(|held| ReadValue::Person(wire::person_to_proto(state, held))))
+pub fn value_in(state: &State, value: &ReadValue) -> Option<Option<ReadValue>> {
+    match value {
+        ReadValue::Person(value) => {
+            let person = wire::person_from_proto("person", &value.person).ok()?;
+            let stored = state.persons.find(person);
+            Some(stored.map(|stored| ReadValue::Person(wire::person_to_proto(state, stored))))
         }
-        ReadValue::Relation(shown) => {
-            let relation = wire::relation_from_proto("relation", &shown.relation).ok()?;
-            let held = state.relations.find(relation);
-            Some(held.map(|held| ReadValue::Relation(wire::relation_to_proto(state, held))))
+        ReadValue::Relation(value) => {
+            let relation = wire::relation_from_proto("relation", &value.relation).ok()?;
+            let stored = state.relations.find(relation);
+            Some(stored.map(|stored| ReadValue::Relation(wire::relation_to_proto(state, stored))))
         }
     }
 }
@@ -90,22 +90,25 @@ mod tests {
     #[test]
     fn a_value_unlike_the_reference_ledger_is_found() {
         let state = State::new();
-        let read = |shown: ReadValue| ObservedRead {
+        let read = |value: ReadValue| ObservedRead {
             node: 1,
             time: ReadTime { invoked: Duration::ZERO, returned: Duration::ZERO, index: 7 },
-            shown,
+            value,
         };
         let id = "6f9619ff-8b86-4011-b42d-00c04fc964ff";
         let person = |id: &str| ReadValue::Person(v1::Person { person: id.into(), ..Default::default() });
         let relation = ReadValue::Relation(v1::Relation { relation: "7-1".into(), ..Default::default() });
         let reads = [read(person(id)), read(person("")), read(relation)];
-        let mut shown = ReadValueChecker::new(&reads);
-        shown.before(7, &state);
-        assert_eq!(shown.violations, Violations::new(), "the entry itself may have created it");
-        shown.before(8, &state);
-        assert_eq!(shown.violations.len(), 3, "{:?}", shown.violations);
-        let made =
-            shown.violations.iter().filter(|said| said.contains("the reference ledger has None")).count();
-        assert_eq!(made, 2, "the person and the relation: {:?}", shown.violations);
+        let mut checker = ReadValueChecker::new(&reads);
+        checker.before_entry(7, &state);
+        assert_eq!(checker.violations, Violations::new(), "the entry itself may have created it");
+        checker.before_entry(8, &state);
+        assert_eq!(checker.violations.len(), 3, "{:?}", checker.violations);
+        let missing = checker
+            .violations
+            .iter()
+            .filter(|violation| violation.contains("the reference ledger has None"))
+            .count();
+        assert_eq!(missing, 2, "the person and the relation: {:?}", checker.violations);
     }
 }

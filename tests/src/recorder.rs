@@ -1,11 +1,11 @@
 //! A client that records every call, and the families whom the load knows.
 
 use client::{Call, Caller, Client, Error, Outcome, Verb};
-use country::{Ask, Family, Plan, transaction};
+use country::{Family, Plan, Request, transaction};
 use parking_lot::Mutex;
 use std::sync::Arc;
 use testbed::history::{Expect, History, OpId};
-use testbed::setup::{register, settle_families};
+use testbed::setup::{create_families, register};
 
 /// Areas in provinces with wide and with narrow kinship.
 pub const AREAS: [&str; 4] = ["320500", "410100", "440100", "130100"];
@@ -14,25 +14,25 @@ pub const FAMILIES: usize = 24;
 
 /// The test data of a load.
 #[derive(Clone, Debug)]
-pub struct World {
+pub struct Fixture {
     pub families: Arc<[Family]>,
     /// The current relation of each family. None while it is being changed, or if the outcome of a
     /// change is unknown.
     pub relations: Arc<Mutex<Vec<Option<String>>>>,
 }
 
-impl World {
+impl Fixture {
     /// Creates the test data. Every step must succeed.
-    pub async fn create(client: &Client, history: &History, seed: u64) -> World {
+    pub async fn create(client: &Client, history: &History, seed: u64) -> Fixture {
         let areas = AREAS.to_vec();
         let families = FAMILIES;
-        let plan = Plan { areas, families, credit: 5_000_000, quota: 200_000, with_account: 0.5, seed };
+        let plan = Plan { areas, families, credit: 5_000_000, quota: 200_000, account_ratio: 0.5, seed };
         let registered = register(client, Some(history), &AREAS).await;
         registered.unwrap_or_else(|error| panic!("the setup failed: {error}"));
-        let families = settle_families(client, Some(history), &plan).await;
+        let families = create_families(client, Some(history), &plan).await;
         let families = families.unwrap_or_else(|error| panic!("the setup failed: {error}"));
         let relations = families.iter().map(|family| Some(family.relation.clone())).collect();
-        World { families, relations: Arc::new(Mutex::new(relations)) }
+        Fixture { families, relations: Arc::new(Mutex::new(relations)) }
     }
 }
 
@@ -50,8 +50,8 @@ impl Recorder {
     }
 
     /// Records and submits a request.
-    pub async fn submit(&self, ask: Ask, expect: Expect) -> (OpId, Result<Outcome, Error>) {
-        let op = self.history.begin(transaction(ask), expect);
+    pub async fn submit(&self, request: Request, expect: Expect) -> (OpId, Result<Outcome, Error>) {
+        let op = self.history.begin(transaction(request), expect);
         (op, self.resend(op).await)
     }
 
@@ -68,7 +68,7 @@ impl Recorder {
     ) -> client::Receipt {
         let call = call(&self.client.acting_as(caller.clone()));
         let op = self.history.begin(call.transaction(), Expect::Done);
-        match self.history.settle(&self.client, &[op]).await.as_deref() {
+        match self.history.resolve(&self.client, &[op]).await.as_deref() {
             Ok([Outcome::Done(receipt)]) => receipt.clone(),
             other => panic!("the setup failed: {other:?}"),
         }

@@ -10,7 +10,7 @@ const PAGE_BYTES: usize = 4 << 20;
 
 /// A digest of the records that a ledger holds now. The ledger's own digest also depends on its
 /// history.
-pub fn content(state: &State) -> Digest {
+pub fn content_digest(state: &State) -> Digest {
     state.parts().iter().fold(Digest::default(), |sum, part| {
         let mut bytes = Vec::new();
         part.write(&mut bytes);
@@ -31,17 +31,17 @@ pub struct ReferenceLedger {
 /// an entry that does not decode.
 pub fn replay<'a>(
     records: impl IntoIterator<Item = &'a JournalRecord>,
-    mut before: impl FnMut(u64, &State),
+    mut before_entry: impl FnMut(u64, &State),
 ) -> ReferenceLedger {
     let mut ledger = ReferenceLedger::default();
     for record in records {
-        before(record.index, &ledger.state);
-        if let Err(problem) = ledger.apply(record) {
-            ledger.violations.push(problem);
+        before_entry(record.index, &ledger.state);
+        if let Err(error) = ledger.apply(record) {
+            ledger.violations.push(error);
             break;
         }
     }
-    before(u64::MAX, &ledger.state);
+    before_entry(u64::MAX, &ledger.state);
     ledger
 }
 
@@ -52,7 +52,7 @@ pub fn replay<'a>(
 pub fn replay_data(
     data: &Path,
     until: u64,
-    mut before: impl FnMut(u64, &State),
+    mut before_entry: impl FnMut(u64, &State),
 ) -> Result<ReferenceLedger, String> {
     let state =
         node::state::State::open(data, StateSettings::default()).map_err(|fault| fault.to_string())?;
@@ -67,7 +67,7 @@ pub fn replay_data(
             return Err(format!("the journal ends at {}, expected {until}", page.covered));
         }
         for record in page.entries.iter().filter(|record| record.index <= until) {
-            before(record.index, &ledger.state);
+            before_entry(record.index, &ledger.state);
             ledger.apply(record)?;
         }
         if page.next <= next {
@@ -75,7 +75,7 @@ pub fn replay_data(
         }
         next = page.next;
     }
-    before(until + 1, &ledger.state);
+    before_entry(until + 1, &ledger.state);
     state.close();
     Ok(ledger)
 }
@@ -85,16 +85,17 @@ impl ReferenceLedger {
     fn apply(&mut self, record: &JournalRecord) -> Result<(), String> {
         let index = record.index;
         let (stamp, transactions) =
-            record.batch.content().map_err(|problem| format!("entry {index} does not decode: {problem}"))?;
+            record.batch.content().map_err(|error| format!("entry {index} does not decode: {error}"))?;
         if record.stamp < self.stamp {
             self.violations.push(format!("ledger time goes back in entry {index}, from {}", self.stamp));
         }
         self.stamp = record.stamp;
-        let again = ledger::apply(&mut self.state, At { index, stamp }, transactions);
-        if again[..] != record.answers[..] {
-            let first = again.iter().zip(&record.answers).find(|(again, told)| again != told);
+        let answers = ledger::apply(&mut self.state, At { index, stamp }, transactions);
+        if answers[..] != record.answers[..] {
+            let difference =
+                answers.iter().zip(&record.answers).find(|(answers, recorded)| answers != recorded);
             self.violations.push(format!(
-                "entry {index}: the reference ledger answers differently (its answer, the journal's): {first:?}"
+                "entry {index}: the reference ledger answers differently (its answer, the journal's): {difference:?}"
             ));
         }
         Ok(())
@@ -102,7 +103,7 @@ impl ReferenceLedger {
 
     /// The ledger's digest, as in a node's status.
     pub fn digest(&self) -> String {
-        self.state.root.iter().map(|byte| format!("{byte:02x}")).collect()
+        self.state.digest.iter().map(|byte| format!("{byte:02x}")).collect()
     }
 
     /// Violations that the ledger's own audit finds.
@@ -159,7 +160,7 @@ mod tests {
             assert_eq!(replayed.violations, Vec::<String>::new());
             assert_eq!(replayed.audit(), Vec::<String>::new());
             assert_eq!(replayed.digest(), hex(script.step(until).root), "at {until}");
-            assert_eq!(content(&replayed.state), script.step(until).content, "at {until}");
+            assert_eq!(content_digest(&replayed.state), script.step(until).content, "at {until}");
         }
     }
 
@@ -200,14 +201,14 @@ mod tests {
     fn money_without_a_source_is_found() {
         let mut replayed = replay_data(whole(&script()).path(), ENTRIES, |_, _| {}).expect("replayed");
         assert_eq!(replayed.audit(), Vec::<String>::new());
-        let before = (replayed.digest(), content(&replayed.state));
+        let before = (replayed.digest(), content_digest(&replayed.state));
         let employee = replayed.state.persons.iter().find(|(_, record)| record.account.is_some());
         let employee = *employee.expect("an employee").0;
         let person = replayed.state.persons.find(employee).expect("the same one");
         let account = replayed.state.persons[person].account.as_mut().expect("an account");
         account.available = Fen::new(1).expect("a fen");
         assert!(
-            before.0 == replayed.digest() && before.1 != content(&replayed.state),
+            before.0 == replayed.digest() && before.1 != content_digest(&replayed.state),
             "the history is the same, the records are not"
         );
         let violations = replayed.audit();

@@ -3,21 +3,22 @@
 use crate::cluster::{Cluster, Options};
 use crate::harness::{assert_clean, rng, wait_for};
 use crate::read_values::{ObservedRead, ReadValueChecker};
-use crate::recorder::World;
+use crate::recorder::Fixture;
 use crate::replay;
 use crate::traffic::{Load, LoadConfig};
 use client::{Client, Entry};
 use rand::rngs::StdRng;
 use std::time::{Duration, Instant, SystemTime};
 use testbed::checker::{self, ReadTime, Violations};
-use testbed::cluster::CONVERGE_MAX;
-use testbed::entries::{EntryStream, STREAM_MAX};
+use testbed::cluster::CONVERGE_TIMEOUT;
+use testbed::entries::{EntryStream, STREAM_TIMEOUT};
 use testbed::history::History;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
 /// The kinds of event that every load must cause.
-const KINDS: &[&str] = &["Settled", "Refunded", "QuotaSet", "QuotaReduced", "AccountCredited", "Refused"];
+const REQUIRED_EVENTS: &[&str] =
+    &["Settled", "Refunded", "QuotaSet", "QuotaReduced", "AccountCredited", "Refused"];
 
 /// A cluster under test.
 #[derive(Debug)]
@@ -27,13 +28,13 @@ pub struct Scenario {
     /// Every call of the clients.
     pub history: History,
     /// The test data that the load works with.
-    pub world: World,
+    pub fixture: Fixture,
     /// The last log index of the setup. Later entries are those of the load.
     pub setup_index: u64,
     /// Random numbers for the faults.
     pub rng: StdRng,
     /// Watches all entries from the start.
-    pub follower: Follower,
+    pub watcher: Watcher,
 }
 
 /// The result of all checks.
@@ -45,7 +46,7 @@ pub struct CheckReport {
     /// The number of transactions in the ledger.
     pub transactions: u64,
     /// Transactions whose outcome was unknown at first.
-    pub settled_later: usize,
+    pub resolved_later: usize,
 }
 
 impl Scenario {
@@ -58,37 +59,37 @@ impl Scenario {
     pub async fn with_cluster(seed: u64, cluster: Cluster) -> Scenario {
         let started = Instant::now();
         let history = History::new();
-        let world = World::create(&cluster.client(0), &history, seed).await;
+        let fixture = Fixture::create(&cluster.client(0), &history, seed).await;
         let setup_index = history.last_index();
-        let follower = Follower::start(&cluster.client(0));
+        let watcher = Watcher::start(&cluster.client(0));
         eprintln!(
             "set up a cluster of {} nodes in {:.1} s",
             cluster.nodes.len(),
             started.elapsed().as_secs_f64()
         );
-        Scenario { seed, cluster, history, world, setup_index, rng: rng(seed, 2), follower }
+        Scenario { seed, cluster, history, fixture, setup_index, rng: rng(seed, 2), watcher }
     }
 
     /// Starts a load on all nodes. Loads with different `part` use different random numbers.
-    pub fn load(&self, part: u64, config: &LoadConfig) -> Load {
+    pub fn load(&self, stream: u64, config: &LoadConfig) -> Load {
         let clients: Vec<Client> =
-            (0..self.cluster.nodes.len()).map(|place| self.cluster.client(place)).collect();
-        Load::start(self.seed.wrapping_add(part << 32), config, &clients, &self.history, &self.world)
+            (0..self.cluster.nodes.len()).map(|node_index| self.cluster.client(node_index)).collect();
+        Load::start(self.seed.wrapping_add(stream << 32), config, &clients, &self.history, &self.fixture)
     }
 
     /// Waits until the load has started so many more calls.
-    pub async fn progress(&self, calls: usize) {
+    pub async fn wait_for_calls(&self, calls: usize) {
         let wanted = self.history.sent() + calls;
         let what = format!("{calls} more calls under load");
-        wait_for(CONVERGE_MAX, what, async || (self.history.sent() >= wanted).then_some(())).await;
+        wait_for(CONVERGE_TIMEOUT, what, async || (self.history.sent() >= wanted).then_some(())).await;
     }
 
     /// Stops a load once it has done enough for the checks: so many transactions, and every kind of
     /// event. That works on machines of any speed.
     pub async fn stop(&self, load: Load, transactions: usize) {
         let what = format!("{transactions} transactions and every kind of event under load");
-        wait_for(CONVERGE_MAX, what, async || {
-            self.follower.missing_activity(self.setup_index, transactions).is_empty().then_some(())
+        wait_for(CONVERGE_TIMEOUT, what, async || {
+            self.watcher.missing_activity(self.setup_index, transactions).is_empty().then_some(())
         })
         .await;
         load.stop().await;
@@ -102,7 +103,8 @@ impl Scenario {
 
     /// Runs all checks, with those of linearizable reads.
     pub async fn check_with_reads(&mut self, transactions: usize, reads: &[ObservedRead]) -> CheckReport {
-        let mut report = CheckReport { settled_later: self.settle_unknown().await, ..CheckReport::default() };
+        let mut report =
+            CheckReport { resolved_later: self.resolve_unknown().await, ..CheckReport::default() };
         let nodes = self.cluster.converged().await;
         report.add("digests equal", checker::digests_equal(&nodes));
         let digest = nodes[0].digest.clone();
@@ -110,75 +112,84 @@ impl Scenario {
         let index = report.index;
 
         // Keeps one stream in memory, and compares the others with it one by one.
-        let mut whole = None;
-        for place in self.cluster.running() {
-            let stream = stream_of(&self.cluster, place, index).await;
+        let mut complete = None;
+        for node_index in self.cluster.running() {
+            let stream = stream_of(&self.cluster, node_index, index).await;
             if stream.from <= 1 {
-                whole = Some((place, stream));
+                complete = Some((node_index, stream));
                 break;
             }
         }
-        let (keeper, whole) = whole.expect("a node with a complete journal");
-        let known = (format!("node {keeper}"), whole);
-        report.add("stream in order", checker::stream_in_order(&known.0, &known.1.entries));
-        for place in self.cluster.running().into_iter().filter(|place| *place != keeper) {
-            let stream = stream_of(&self.cluster, place, index).await;
-            report.compare(&known, &(format!("node {place}"), stream));
+        let (full_journal_node, complete) = complete.expect("a node with a complete journal");
+        let reference = (format!("node {full_journal_node}"), complete);
+        report.add("stream in order", checker::stream_in_order(&reference.0, &reference.1.entries));
+        for node_index in
+            self.cluster.running().into_iter().filter(|node_index| *node_index != full_journal_node)
+        {
+            let stream = stream_of(&self.cluster, node_index, index).await;
+            report.compare(&reference, &(format!("node {node_index}"), stream));
         }
-        report.compare(&known, &("the follower".into(), self.follower.entries(index).await));
+        report.compare(&reference, &("the follower".into(), self.watcher.entries(index).await));
         let ops = self.history.ops();
-        let entries = &known.1.entries;
+        let entries = &reference.1.entries;
         report.add("acknowledged once", checker::acknowledged_once(&ops, entries));
         report.add("only client requests", checker::only_client_requests(&ops, entries));
         report.add("all known", checker::all_known(&ops));
         let read_times: Vec<ReadTime> = reads.iter().map(|read| read.time).collect();
         report.add("real time", checker::real_time(&ops, &read_times));
         report.add("as expected", checker::as_expected(&ops));
-        report.add("not vacuous", checker::not_vacuous(entries, self.setup_index, transactions, KINDS));
-        let families = self.world.families.iter();
+        report.add(
+            "not vacuous",
+            checker::not_vacuous(entries, self.setup_index, transactions, REQUIRED_EVENTS),
+        );
+        let families = self.fixture.families.iter();
         let persons: Vec<&str> =
             families.flat_map(|family| [family.donor.as_str(), &family.beneficiary]).collect();
-        for place in 0..self.cluster.nodes.len() {
+        for node_index in 0..self.cluster.nodes.len() {
             // A node that has never run has no log file.
-            let log = std::fs::read(self.cluster.stderr_path(place)).unwrap_or_default();
+            let log = std::fs::read(self.cluster.stderr_path(node_index)).unwrap_or_default();
             let log = String::from_utf8_lossy(&log);
-            report.add("nobody named", checker::no_person_in_log(&format!("node {place}"), &log, &persons));
+            report.add(
+                "nobody named",
+                checker::no_person_in_log(&format!("node {node_index}"), &log, &persons),
+            );
         }
         report.transactions = entries.iter().map(|entry| entry.decisions.len() as u64).sum();
 
-        drop(known);
-        let mut shown = ReadValueChecker::new(reads);
-        report.add("reference ledger", self.replay(keeper, index, &digest, &mut shown).await);
-        report.add("read values", shown.violations);
+        drop(reference);
+        let mut read_checker = ReadValueChecker::new(reads);
+        report
+            .add("reference ledger", self.replay(full_journal_node, index, &digest, &mut read_checker).await);
+        report.add("read values", read_checker.violations);
         report
     }
 
     /// Replays a node's journal in a reference ledger, and compares the results.
     async fn replay(
         &mut self,
-        place: usize,
+        node_index: usize,
         index: u64,
         digest: &str,
-        shown: &mut ReadValueChecker<'_>,
+        read_checker: &mut ReadValueChecker<'_>,
     ) -> Violations {
         // A snapshot makes the journal durable up to its index. Later entries are in the log only.
-        let snapshot = self.cluster.snapshot(place).await;
-        self.cluster.terminate(place).await;
-        let copy = self.cluster.copy_data(place, &format!("replayed-{place}-{index}"));
-        self.cluster.start_node(place).await;
+        let snapshot = self.cluster.snapshot(node_index).await;
+        self.cluster.terminate(node_index).await;
+        let copy = self.cluster.copy_data(node_index, &format!("replayed-{node_index}-{index}"));
+        self.cluster.start_node(node_index).await;
         let replayed = match replay::replay_data(&copy, index.min(snapshot.index), |index, ledger| {
-            shown.before(index, ledger)
+            read_checker.before_entry(index, ledger)
         }) {
             Ok(replayed) => replayed,
-            Err(problem) => {
-                return vec![format!("the journal of node {place} cannot be replayed: {problem}")];
+            Err(error) => {
+                return vec![format!("the journal of node {node_index} cannot be replayed: {error}")];
             }
         };
         let mut violations = replayed.violations.clone();
         if replayed.digest() != digest {
-            let second = replayed.digest();
+            let reference_digest = replayed.digest();
             violations.push(format!(
-                "at index {index} the nodes have the digest {digest}, the reference ledger {second}"
+                "at index {index} the nodes have the digest {digest}, the reference ledger {reference_digest}"
             ));
         }
         violations.extend(replayed.audit());
@@ -186,10 +197,10 @@ impl Scenario {
     }
 
     /// Sends transactions with an unknown outcome again until it is known. Returns their number.
-    async fn settle_unknown(&self) -> usize {
+    async fn resolve_unknown(&self) -> usize {
         let unknown = self.history.unknown();
-        let settled = self.history.settle(&self.cluster.client(0), &unknown).await;
-        settled.unwrap_or_else(|error| panic!("{error}")).len()
+        let resolved = self.history.resolve(&self.cluster.client(0), &unknown).await;
+        resolved.unwrap_or_else(|error| panic!("{error}")).len()
     }
 }
 
@@ -197,17 +208,17 @@ impl Drop for Scenario {
     /// Saves the history next to the nodes' data when a test fails.
     fn drop(&mut self) {
         if std::thread::panicking()
-            && let Err(problem) = self.history.save(&self.cluster.path().join("history.txt"))
+            && let Err(error) = self.history.save(&self.cluster.path().join("history.txt"))
         {
-            eprintln!("the history could not be saved: {problem}");
+            eprintln!("the history could not be saved: {error}");
         }
     }
 }
 
 impl CheckReport {
     /// Checks a stream, and compares it with a complete one.
-    fn compare(&mut self, whole: &(String, EntryStream), other: &(String, EntryStream)) {
-        let ours = (whole.0.as_str(), &whole.1.entries[..]);
+    fn compare(&mut self, complete: &(String, EntryStream), other: &(String, EntryStream)) {
+        let ours = (complete.0.as_str(), &complete.1.entries[..]);
         let theirs = (other.0.as_str(), &other.1.entries[..]);
         self.add("stream in order", checker::stream_in_order(theirs.0, theirs.1));
         self.add("streams equal", checker::streams_equal(ours, theirs, other.1.from));
@@ -215,10 +226,11 @@ impl CheckReport {
 
     /// Adds the violations of one check: the first few, and the number of the others.
     pub fn add(&mut self, checker: &str, violations: Violations) {
-        const SHOWN: usize = 4;
-        let more = violations.len().saturating_sub(SHOWN);
-        self.violations
-            .extend(violations.into_iter().take(SHOWN).map(|violation| format!("[{checker}] {violation}")));
+        const MAX_SHOWN: usize = 4;
+        let more = violations.len().saturating_sub(MAX_SHOWN);
+        self.violations.extend(
+            violations.into_iter().take(MAX_SHOWN).map(|violation| format!("[{checker}] {violation}")),
+        );
         if more > 0 {
             self.violations.push(format!("[{checker}] and {more} more"));
         }
@@ -230,7 +242,7 @@ impl CheckReport {
             "{what}: {} transactions up to index {}, {} unknown at first, {} violations",
             self.transactions,
             self.index,
-            self.settled_later,
+            self.resolved_later,
             self.violations.len()
         );
         assert_clean(&self.violations);
@@ -238,28 +250,28 @@ impl CheckReport {
 }
 
 /// Reads the entries of a node up to an index, from the first that it still has.
-pub async fn stream_of(cluster: &Cluster, place: usize, index: u64) -> EntryStream {
-    let stream = EntryStream::read(&cluster.client_of(place), index).await;
-    stream.unwrap_or_else(|error| panic!("node {place}: {error}"))
+pub async fn stream_of(cluster: &Cluster, node_index: usize, index: u64) -> EntryStream {
+    let stream = EntryStream::read(&cluster.client_of(node_index), index).await;
+    stream.unwrap_or_else(|error| panic!("node {node_index}: {error}"))
 }
 
 /// Watches all entries, and reconnects when nodes fail.
 #[derive(Debug)]
-pub struct Follower {
+pub struct Watcher {
     task: JoinHandle<()>,
-    seen: watch::Receiver<(u64, Vec<Entry>)>,
+    received: watch::Receiver<(u64, Vec<Entry>)>,
 }
 
-impl Follower {
+impl Watcher {
     /// Starts with the first entry.
-    pub fn start(client: &Client) -> Follower {
+    pub fn start(client: &Client) -> Watcher {
         let mut watch = client.watch(1).with_transactions();
-        let (sender, seen) = watch::channel((0, Vec::new()));
+        let (sender, received) = watch::channel((0, Vec::new()));
         let task = tokio::spawn(async move {
             loop {
-                let told = tokio::time::timeout(Duration::from_millis(50), watch.next()).await;
+                let result = tokio::time::timeout(Duration::from_millis(50), watch.next()).await;
                 let next = watch.next_index().unwrap_or_default();
-                match told {
+                match result {
                     Ok(Ok(entry)) => sender.send_modify(|(reached, entries)| {
                         *reached = next;
                         entries.push(entry);
@@ -273,41 +285,42 @@ impl Follower {
                 }
             }
         });
-        Follower { task, seen }
+        Watcher { task, received }
     }
 
     /// Milliseconds by which the ledger time of the newest entry is ahead of the clock; negative if
     /// it is behind.
     pub fn ahead_ms(&self) -> Option<i64> {
-        let seen = self.seen.borrow();
-        let time = seen.1.last()?.time;
+        let received = self.received.borrow();
+        let time = received.1.last()?.time;
         let now = SystemTime::now();
         let ms = |span: Duration| i64::try_from(span.as_millis()).unwrap_or(i64::MAX);
-        Some(time.duration_since(now).map_or_else(|behind| -ms(behind.duration()), ms))
+        Some(time.duration_since(now).map_or_else(|lag| -ms(lag.duration()), ms))
     }
 
     /// The violations of [`checker::not_vacuous`] so far, after an index.
-    fn missing_activity(&self, behind: u64, transactions: usize) -> Violations {
-        checker::not_vacuous(&self.seen.borrow().1, behind, transactions, KINDS)
+    fn missing_activity(&self, after_index: u64, transactions: usize) -> Violations {
+        checker::not_vacuous(&self.received.borrow().1, after_index, transactions, REQUIRED_EVENTS)
     }
 
     /// Waits for all entries up to an index.
     pub async fn entries(&self, index: u64) -> EntryStream {
-        let mut seen = self.seen.clone();
-        let reached = tokio::time::timeout(STREAM_MAX, seen.wait_for(|(reached, _)| *reached > index)).await;
+        let mut received = self.received.clone();
+        let reached =
+            tokio::time::timeout(STREAM_TIMEOUT, received.wait_for(|(reached, _)| *reached > index)).await;
         match reached {
-            Ok(Ok(seen)) => {
-                let entries = seen.1.iter().filter(|entry| entry.index <= index).cloned().collect();
+            Ok(Ok(received)) => {
+                let entries = received.1.iter().filter(|entry| entry.index <= index).cloned().collect();
                 EntryStream { from: 1, entries }
             }
             Ok(Err(_)) | Err(_) => {
-                panic!("the follower did not reach index {index}: it is at {}", self.seen.borrow().0)
+                panic!("the follower did not reach index {index}: it is at {}", self.received.borrow().0)
             }
         }
     }
 }
 
-impl Drop for Follower {
+impl Drop for Watcher {
     fn drop(&mut self) {
         self.task.abort();
     }

@@ -1,10 +1,11 @@
 //! A random load from a seed: many concurrent callers, and the expected answer of every call.
 
-use crate::recorder::{FAMILIES, Recorder, World};
+use crate::recorder::{FAMILIES, Fixture, Recorder};
 use client::v1::transaction::Call;
 use client::{Client, Outcome, Reason};
 use country::{
-    Ask, Family, Habits, Kind, Mix, Traffic, accept, propose, reduce_quota, release, set_quota, yuan,
+    Family, Kind, Mix, Request, Traffic, TrafficProfile, accept, propose, reduce_quota, release, set_quota,
+    yuan,
 };
 use rand::RngExt;
 use rand::seq::IndexedRandom;
@@ -24,7 +25,7 @@ pub struct LoadConfig {
     /// The number of concurrent callers.
     pub callers: usize,
     /// The shortest time between two calls of one caller.
-    pub every: Duration,
+    pub interval: Duration,
     /// The timeout of every second client. A short one lets callers miss some answers. The other
     /// clients wait at least [`LONG_TIMEOUT`].
     pub timeout: Duration,
@@ -32,7 +33,7 @@ pub struct LoadConfig {
 
 impl Default for LoadConfig {
     fn default() -> LoadConfig {
-        LoadConfig { callers: 16, every: Duration::from_millis(20), timeout: Duration::from_secs(2) }
+        LoadConfig { callers: 16, interval: Duration::from_millis(20), timeout: Duration::from_secs(2) }
     }
 }
 
@@ -50,7 +51,7 @@ impl Load {
         config: &LoadConfig,
         clients: &[Client],
         history: &History,
-        world: &World,
+        fixture: &Fixture,
     ) -> Load {
         let stop = Arc::new(AtomicBool::new(false));
         let mut callers = JoinSet::new();
@@ -62,19 +63,20 @@ impl Load {
             .map(|client| Recorder::new(&client, history))
             .collect();
         let mix = Mix(vec![(Kind::Settle, 60), (Kind::Refund, 12), (Kind::Credit, 4)]);
-        let habits = Habits { mix, amount_max: 30_000, all_or_nothing: 0.1, odd: 0.4 };
+        let profile =
+            TrafficProfile { mix, max_amount: 30_000, all_or_nothing_ratio: 0.1, unusual_ratio: 0.4 };
         for number in 0..config.callers {
             let traffic =
-                Traffic::new(world.families.clone(), habits.clone(), seed.wrapping_add(number as u64));
+                Traffic::new(fixture.families.clone(), profile.clone(), seed.wrapping_add(number as u64));
             let worker = Worker {
                 recorder: recorders[number % recorders.len()].clone(),
-                world: world.clone(),
+                fixture: fixture.clone(),
                 families: (number..FAMILIES).step_by(config.callers).collect(),
                 traffic,
-                paid: Vec::new(),
+                payments: Vec::new(),
                 stop: stop.clone(),
             };
-            callers.spawn(worker.run(config.every));
+            callers.spawn(worker.run(config.interval));
         }
         Load { stop, callers }
     }
@@ -82,9 +84,9 @@ impl Load {
     /// Starts no more calls, and waits until every caller has ended.
     pub async fn stop(mut self) {
         self.stop.store(true, Ordering::Relaxed);
-        while let Some(ended) = self.callers.join_next().await {
-            if let Err(problem) = ended {
-                std::panic::resume_unwind(problem.into_panic());
+        while let Some(result) = self.callers.join_next().await {
+            if let Err(error) = result {
+                std::panic::resume_unwind(error.into_panic());
             }
         }
     }
@@ -93,85 +95,90 @@ impl Load {
 /// A caller that makes one call after another.
 struct Worker {
     recorder: Recorder,
-    world: World,
+    fixture: Fixture,
     /// The families whose relations only this worker changes.
     families: Vec<usize>,
     traffic: Traffic,
     /// Payments that may be sent again.
-    paid: Vec<OpId>,
+    payments: Vec<OpId>,
     stop: Arc<AtomicBool>,
 }
 
 impl Worker {
-    async fn run(mut self, every: Duration) {
-        let mut ticks = tokio::time::interval(every);
+    async fn run(mut self, interval: Duration) {
+        let mut ticks = tokio::time::interval(interval);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         while !self.stop.load(Ordering::Relaxed) {
             ticks.tick().await;
             match self.traffic.rng.random_range(0..100) {
-                0..76 => self.ask().await,
+                0..76 => self.send_next().await,
                 76..86 => self.change_relation().await,
-                86..90 => self.repeat().await,
-                90..92 => self.reuse().await,
+                86..90 => self.resend_payment().await,
+                90..92 => self.reuse_id().await,
                 _ => {
-                    let (ask, reason) = self.traffic.wrong(SystemTime::now());
-                    self.recorder.submit(ask, Expect::Refused(reason)).await.1.ok();
+                    let (request, reason) = self.traffic.invalid_request(SystemTime::now());
+                    self.recorder.submit(request, Expect::Refused(reason)).await.1.ok();
                 }
             }
         }
     }
 
     /// Makes the next request of the people. Somebody pays, most of the time.
-    async fn ask(&mut self) {
-        let ask = self.traffic.ask(SystemTime::now());
-        let (is_payment, expect) = match &ask.1 {
+    async fn send_next(&mut self) {
+        let request = self.traffic.next_request(SystemTime::now());
+        let (is_payment, expect) = match &request.1 {
             Call::Settle(share) if share.all_or_nothing => (true, Expect::Either(&[Reason::NotCovered])),
             call => (matches!(call, Call::Settle(_)), Expect::Done),
         };
-        let (op, reply) = self.recorder.submit(ask, expect).await;
-        self.paid.extend(is_payment.then_some(op));
+        let (op, reply) = self.recorder.submit(request, expect).await;
+        self.payments.extend(is_payment.then_some(op));
         if let Ok(Outcome::Done(receipt)) = reply {
             let sent = self.recorder.history.transaction(op);
-            self.traffic.done(&sent, receipt.index, receipt.place);
+            self.traffic.record_done(&sent, receipt.index, receipt.place);
         }
     }
 
     /// Changes the relation of one of this worker's families, so that nothing else uses it meanwhile. If an outcome stays
     /// unknown, it may be decided later, so the relation is not used again.
     async fn change_relation(&mut self) {
-        let Some(place) = self.families.choose(&mut self.traffic.rng).copied() else { return };
-        let Some(relation) = self.world.relations.lock()[place].take() else { return };
-        let Family { donor, beneficiary, .. } = self.world.families[place].clone();
+        let Some(family_index) = self.families.choose(&mut self.traffic.rng).copied() else { return };
+        let Some(relation) = self.fixture.relations.lock()[family_index].take() else { return };
+        let Family { donor, beneficiary, .. } = self.fixture.families[family_index].clone();
         let fen = self.traffic.rng.random_range(1..100_000);
         let next = match self.traffic.rng.random_range(0..10) {
             0..6 => {
                 let raised = set_quota(&donor, &relation, fen, None);
-                self.until_known(raised, Expect::Either(&[Reason::BalanceExceeded])).await.map(|_| relation)
+                self.submit_until_known(raised, Expect::Either(&[Reason::BalanceExceeded]))
+                    .await
+                    .map(|_| relation)
             }
             6..8 => {
                 let reduced = reduce_quota(&donor, &relation, fen);
-                self.until_known(reduced, Expect::Either(&[Reason::QuotaExceeded])).await.map(|_| relation)
+                self.submit_until_known(reduced, Expect::Either(&[Reason::QuotaExceeded]))
+                    .await
+                    .map(|_| relation)
             }
             _ => {
                 let either = if self.traffic.rng.random() { &donor } else { &beneficiary };
                 self.renew(release(either, &relation), &donor, &beneficiary).await
             }
         };
-        self.world.relations.lock()[place] = next;
+        self.fixture.relations.lock()[family_index] = next;
     }
 
     /// Ends a relation, and begins a new one.
-    async fn renew(&self, end: Ask, donor: &str, beneficiary: &str) -> Option<String> {
-        self.until_known(end, Expect::Done).await?.done().ok()?;
-        let proposed = self.until_known(propose(beneficiary, donor, beneficiary), Expect::Done).await?;
+    async fn renew(&self, end: Request, donor: &str, beneficiary: &str) -> Option<String> {
+        self.submit_until_known(end, Expect::Done).await?.done().ok()?;
+        let proposed =
+            self.submit_until_known(propose(beneficiary, donor, beneficiary), Expect::Done).await?;
         let relation = proposed.done().ok()?.relation()?.to_owned();
-        self.until_known(accept(donor, &relation), Expect::Done).await?.done().ok()?;
+        self.submit_until_known(accept(donor, &relation), Expect::Done).await?.done().ok()?;
         Some(relation)
     }
 
     /// Sends a request again until its outcome is known, or the load stops.
-    async fn until_known(&self, ask: Ask, expect: Expect) -> Option<Outcome> {
-        let (op, mut reply) = self.recorder.submit(ask, expect).await;
+    async fn submit_until_known(&self, request: Request, expect: Expect) -> Option<Outcome> {
+        let (op, mut reply) = self.recorder.submit(request, expect).await;
         loop {
             match reply {
                 Ok(Outcome::Unknown(_)) | Err(client::Error::NotSent { .. })
@@ -186,15 +193,15 @@ impl Worker {
     }
 
     /// Sends an earlier payment again, perhaps while its outcome is unknown.
-    async fn repeat(&mut self) {
-        if let Some(op) = self.paid.choose(&mut self.traffic.rng) {
+    async fn resend_payment(&mut self) {
+        if let Some(op) = self.payments.choose(&mut self.traffic.rng) {
             self.recorder.resend(*op).await.ok();
         }
     }
 
     /// Uses the id of an earlier payment for another one.
-    async fn reuse(&mut self) {
-        let paid = self.paid.choose(&mut self.traffic.rng).copied();
+    async fn reuse_id(&mut self) {
+        let paid = self.payments.choose(&mut self.traffic.rng).copied();
         let history = &self.recorder.history;
         let Some(op) = paid.filter(|op| history.is_answered(*op)) else { return };
         let mut other = history.transaction(op);

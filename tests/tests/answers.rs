@@ -6,14 +6,14 @@ use client::v1::{self, SubmitRequest, SubmitStreamRequest, Transaction, WatchReq
 use client::{Caller, Error, Reason};
 use prost::Message;
 use proto::status::{metadata_of, reason_of};
-use testbed::cluster::CONVERGE_MAX;
+use testbed::cluster::CONVERGE_TIMEOUT;
 use tests::cluster::{Cluster, Options};
 use tests::harness::{run, wait_for};
 use tokio::net::TcpStream;
 use tonic::{Code, Status};
 
 /// Makes a gRPC call by hand, without timers of its own. Returns the status that the server sends.
-async fn called(address: &str, method: &str, message: &impl Message, deadline: &str) -> Status {
+async fn raw_call(address: &str, method: &str, message: &impl Message, deadline: &str) -> Status {
     let stream = TcpStream::connect(address).await.expect("a node");
     let (mut client, connection) = h2::client::handshake(stream).await.expect("HTTP/2");
     let connection = tokio::spawn(connection);
@@ -30,9 +30,9 @@ async fn called(address: &str, method: &str, message: &impl Message, deadline: &
     // Streams stay open, as if the caller had more to send.
     sending.send_data(frame.freeze(), !method.ends_with("Stream")).expect("it is sent");
     let (head, mut body) = answer.await.expect("an answer").into_parts();
-    while let Some(piece) = body.data().await {
-        let piece: Bytes = piece.expect("a piece");
-        body.flow_control().release_capacity(piece.len()).expect("it was received");
+    while let Some(chunk) = body.data().await {
+        let chunk: Bytes = chunk.expect("a piece");
+        body.flow_control().release_capacity(chunk.len()).expect("it was received");
     }
     let trailers = body.trailers().await.expect("an end").unwrap_or(head.headers);
     connection.abort();
@@ -45,11 +45,11 @@ fn transaction() -> Transaction {
 }
 
 /// Submits transactions with many deadlines. Returns the number of unknown outcomes.
-async fn unknown(address: &str, deadlines: &[&str]) -> usize {
+async fn count_unknown(address: &str, deadlines: &[&str]) -> usize {
     let mut unknown = 0;
     for deadline in deadlines.iter().cycle().take(10 * deadlines.len()) {
         let request = SubmitRequest { transaction: Some(transaction()), seal: None };
-        let status = called(address, "Ledger/Submit", &request, deadline).await;
+        let status = raw_call(address, "Ledger/Submit", &request, deadline).await;
         match (status.code(), reason_of(&status)) {
             (Code::Ok, _) | (Code::Unavailable, Some(Reason::NoLeader)) => {}
             (Code::DeadlineExceeded, Some(Reason::OutcomeUnknown)) => unknown += 1,
@@ -65,21 +65,21 @@ fn an_expired_deadline_is_never_reported_as_cancelled() {
         let mut cluster = Cluster::start(Options::default()).await;
         let leader = cluster.leader().await;
         let address = cluster.nodes[leader].clients.clone();
-        unknown(&address, &["500u", "2m", "7m", "30m", "2S"]).await;
+        count_unknown(&address, &["500u", "2m", "7m", "30m", "2S"]).await;
         let watch = WatchRequest { from_index: Some(1), ..Default::default() };
-        let status = called(&address, "Ledger/Watch", &watch, "300m").await;
+        let status = raw_call(&address, "Ledger/Watch", &watch, "300m").await;
         assert_eq!((status.code(), reason_of(&status)), (Code::DeadlineExceeded, Some(Reason::AnswerLate)));
         let batch = SubmitStreamRequest { sequence: 1, transactions: vec![transaction()], seal: None };
-        let status = called(&address, "Ledger/SubmitStream", &batch, "300m").await;
+        let status = raw_call(&address, "Ledger/SubmitStream", &batch, "300m").await;
         assert_eq!(
             (status.code(), reason_of(&status)),
             (Code::DeadlineExceeded, Some(Reason::OutcomeUnknown))
         );
         // Without a majority nothing is decided.
-        for place in cluster.places().into_iter().filter(|place| *place != leader) {
-            cluster.kill(place);
+        for node_index in cluster.node_indexes().into_iter().filter(|node_index| *node_index != leader) {
+            cluster.kill(node_index);
         }
-        assert!(unknown(&address, &["20m", "50m", "300m"]).await > 0, "no deadline has passed");
+        assert!(count_unknown(&address, &["20m", "50m", "300m"]).await > 0, "no deadline has passed");
     });
 }
 
@@ -89,28 +89,31 @@ fn a_watch_from_a_future_index_is_refused() {
         let cluster = Cluster::start(Options::default()).await;
         let leader = cluster.leader().await;
         let newest = cluster.converged().await.iter().map(|node| node.applied_index).max().expect("nodes");
-        for place in cluster.places() {
-            let refused = cluster.client_of(place).watch(newest + 1_000).next().await;
-            let told = matches!(
+        for node_index in cluster.node_indexes() {
+            let refused = cluster.client_of(node_index).watch(newest + 1_000).next().await;
+            let is_rejected = matches!(
                 &refused,
                 Err(Error::Rejected { code: Code::OutOfRange, reason: Some(Reason::IndexInFuture), .. })
             );
-            assert!(told, "node {place}: {refused:?}");
+            assert!(is_rejected, "node {node_index}: {refused:?}");
             let request = WatchRequest { from_index: Some(newest + 1_000), ..Default::default() };
-            let status = called(&cluster.nodes[place].clients, "Ledger/Watch", &request, "60S").await;
-            let said = metadata_of(&status, "newest").and_then(|newest| newest.parse::<u64>().ok());
-            assert!(said.is_some_and(|said| (newest..newest + 1_000).contains(&said)), "{status:?}");
+            let status = raw_call(&cluster.nodes[node_index].clients, "Ledger/Watch", &request, "60S").await;
+            let reported = metadata_of(&status, "newest").and_then(|newest| newest.parse::<u64>().ok());
+            assert!(
+                reported.is_some_and(|reported| (newest..newest + 1_000).contains(&reported)),
+                "{status:?}"
+            );
         }
         // Every node waits for the next entry.
-        let next = cluster.places().into_iter().map(|place| {
-            let mut watch = cluster.client_of(place).watch(newest + 1);
+        let next = cluster.node_indexes().into_iter().map(|node_index| {
+            let mut watch = cluster.client_of(node_index).watch(newest + 1);
             tokio::spawn(async move { watch.next().await })
         });
         let next: Vec<_> = next.collect();
         let address = &cluster.nodes[leader].clients;
-        wait_for(CONVERGE_MAX, "a transaction", async || {
+        wait_for(CONVERGE_TIMEOUT, "a transaction", async || {
             let request = SubmitRequest { transaction: Some(transaction()), seal: None };
-            (called(address, "Ledger/Submit", &request, "5S").await.code() == Code::Ok).then_some(())
+            (raw_call(address, "Ledger/Submit", &request, "5S").await.code() == Code::Ok).then_some(())
         })
         .await;
         for entry in next {

@@ -45,19 +45,19 @@ impl Machines {
     }
 
     /// Adapts text of the page to this machine: its folders and addresses.
-    fn here(&self, machine: &str, text: &str) -> String {
+    fn localise(&self, machine: &str, text: &str) -> String {
         let root = self.folder.path().display().to_string();
         let own = format!("{root}/{machine}/var");
         text.replace("/var", &own).replace("/srv", &format!("{root}/srv")).replace("10.0.", &self.network)
     }
 
     fn path(&self, machine: &str, path: &str) -> PathBuf {
-        PathBuf::from(self.here(machine, path))
+        PathBuf::from(self.localise(machine, path))
     }
 
     fn shell(&self, machine: &str, line: &str) -> Command {
         let mut command = server::command("sh");
-        let line = self.here(machine, line);
+        let line = self.localise(machine, line);
         let program = program::gongji();
         let folder = program.parent().expect("the program lies in a folder").display();
         let path = std::env::var("PATH").unwrap_or_default();
@@ -67,7 +67,7 @@ impl Machines {
         let node = line.split_once("gongji start").and_then(|(_, words)| words.split_once("--node "));
         let node = node.and_then(|(_, words)| words.split_whitespace().next());
         command.env("GONGJI_CERTS", node.map_or(certs.clone(), |node| certs.join(node)));
-        let listen = |port: u16| format!("{}:{port}", self.here(machine, machine));
+        let listen = |port: u16| format!("{}:{port}", self.localise(machine, machine));
         command.env("GONGJI_LISTEN_PEER", listen(7700)).env("GONGJI_LISTEN_API", listen(7701));
         command.env("GONGJI_LISTEN_CONSOLE", listen(7703));
         command
@@ -79,19 +79,19 @@ impl Machines {
         let line = format!("exec {line} --stop-with-stdin");
         let mut server = Server::start(self.shell(machine, &line), &log, None).expect("it starts");
         let ready = server.ready(TIMEOUT).await;
-        ready.unwrap_or_else(|ended| panic!("`{line}` ended: {ended}"));
+        ready.unwrap_or_else(|exit| panic!("`{line}` ended: {exit}"));
         self.nodes.insert(machine.into(), server);
     }
 
     /// Runs a block of commands from a section of the page. Returns their outputs.
-    async fn rehearse(&mut self, heading: &str, block: usize) -> Vec<CommandOutput> {
+    async fn run_block(&mut self, heading: &str, block: usize) -> Vec<CommandOutput> {
         let part = PAGE.split(&format!("\n## {heading}\n")).nth(1).unwrap_or_else(|| panic!("no {heading}"));
         let part = part.split("\n## ").next().expect("a part");
         let commands = part.split("```sh\n").nth(1 + block).and_then(|rest| rest.split("```").next());
         let commands = commands.unwrap_or_else(|| panic!("no block {block} under {heading}"));
         let (first, commands) = commands.split_once('\n').expect("a line that names the machine");
         let machine = first.strip_prefix("# on ").expect("a line that names the machine");
-        let mut ran = Vec::new();
+        let mut output = Vec::new();
         let mut before = String::new();
         for line in commands.lines() {
             if line.starts_with("export ") {
@@ -101,16 +101,16 @@ impl Machines {
             } else {
                 let done = program::finish(self.shell(machine, &format!("{before}{line}")), b"");
                 eprintln!("$ {line}\n{}{}", done.stdout, done.stderr);
-                ran.push(done);
+                output.push(done);
             }
         }
-        ran
+        output
     }
 
     /// Runs a block of commands, all of which must succeed.
-    async fn follow(&mut self, heading: &str, block: usize) {
-        for ran in self.rehearse(heading, block).await {
-            assert_eq!(ran.code, Some(0), "{heading}: {}{}", ran.stdout, ran.stderr);
+    async fn run_block_ok(&mut self, heading: &str, block: usize) {
+        for output in self.run_block(heading, block).await {
+            assert_eq!(output.code, Some(0), "{heading}: {}{}", output.stdout, output.stderr);
         }
     }
 
@@ -119,7 +119,7 @@ impl Machines {
     }
 
     /// Kills the nodes on these machines (SIGKILL).
-    fn lose(&mut self, machines: &[&str]) {
+    fn kill(&mut self, machines: &[&str]) {
         for machine in machines {
             self.nodes.remove(*machine).expect("it runs").kill();
         }
@@ -128,9 +128,9 @@ impl Machines {
     /// Submits transactions to a node. Returns them with their ids and log positions.
     fn submit(&self, to: &str, lines: &[Value]) -> Vec<(Value, String)> {
         let input: String = lines.iter().map(|line| format!("{line}\n")).collect();
-        let ran = self.gongji(&format!("submit --addr {to}:7701"), &input);
-        assert_eq!(ran.code, Some(0), "{}{}", ran.stdout, ran.stderr);
-        let results = ran.stdout.lines().map(|line| serde_json::from_str::<Value>(line).expect("JSON"));
+        let output = self.gongji(&format!("submit --addr {to}:7701"), &input);
+        assert_eq!(output.code, Some(0), "{}{}", output.stdout, output.stderr);
+        let results = output.stdout.lines().map(|line| serde_json::from_str::<Value>(line).expect("JSON"));
         let with_id = |(line, result): (&Value, Value)| {
             let mut line = line.clone();
             line["request_id"] = result["request_id"].clone();
@@ -154,9 +154,9 @@ impl Machines {
 
     /// Submits a file without request ids. Returns for each line if it was done before.
     fn repeated(&self, to: &str) -> Vec<bool> {
-        let ran = self.gongji(&format!("submit --addr {to}:7701 --file /srv/day.jsonl"), "");
-        assert_eq!(ran.code, Some(0), "{}{}", ran.stdout, ran.stderr);
-        let results = ran.stdout.lines().map(|line| serde_json::from_str::<Value>(line).expect("JSON"));
+        let output = self.gongji(&format!("submit --addr {to}:7701 --file /srv/day.jsonl"), "");
+        assert_eq!(output.code, Some(0), "{}{}", output.stdout, output.stderr);
+        let results = output.stdout.lines().map(|line| serde_json::from_str::<Value>(line).expect("JSON"));
         results.map(|result| result["repeated"] == true).collect()
     }
 
@@ -223,43 +223,43 @@ fn the_backup_page_restores_every_acknowledged_payment() {
             ],
         );
         acknowledged.extend(machines.credit(voters[0], 5));
-        machines.follow("Every day", 0).await;
+        machines.run_block_ok("Every day", 0).await;
         acknowledged.extend(machines.credit(voters[1], 5));
-        machines.follow("Every day", 0).await;
+        machines.run_block_ok("Every day", 0).await;
         acknowledged.extend(machines.credit(voters[2], 1));
         fs::write(machines.path(OFFICE, "/srv/day.jsonl"), CREDITS.replace("PERSON", PERSON))
             .expect("a file");
         assert_eq!(machines.repeated(voters[2]), [false, false]);
-        machines.follow("Every day", 0).await;
+        machines.run_block_ok("Every day", 0).await;
 
         // One node is left. The first commands only inspect it.
-        machines.lose(&voters);
+        machines.kill(&voters);
         let survivor = machines.path(voters[1], "/var/lib/gongji/1");
         let before = contents(&survivor);
-        let looked = machines.rehearse("The majority of the voters is lost", 0).await;
-        assert_eq!(looked[0].code, Some(2), "{}", looked[0].stderr);
-        assert!(looked[0].stdout.contains("MAY BE MISSING"), "{}", looked[0].stdout);
-        machines.follow("The majority of the voters is lost", 1).await;
+        let inspected = machines.run_block("The majority of the voters is lost", 0).await;
+        assert_eq!(inspected[0].code, Some(2), "{}", inspected[0].stderr);
+        assert!(inspected[0].stdout.contains("MAY BE MISSING"), "{}", inspected[0].stdout);
+        machines.run_block_ok("The majority of the voters is lost", 1).await;
         assert_eq!(contents(&survivor), before, "the old data directory was changed");
         wait_for_leader(&machines, voters[1]).await;
         machines.assert_decided(voters[1], &acknowledged);
         assert_eq!(machines.repeated(voters[1]), [true, true]);
         assert_eq!(machines.gongji(&format!("audit --addr {}:7701", voters[1]), "").code, Some(0));
         let lost = index_of(&machines.credit(voters[1], 1));
-        machines.lose(&[voters[1]]);
+        machines.kill(&[voters[1]]);
 
         // All machines and their disks are lost.
         fs::rename(machines.path(voters[0], "/var/lib/gongji"), machines.path(voters[0], "/var/lib/old"))
             .expect("moved");
-        machines.follow("Everything is lost", 0).await;
+        machines.run_block_ok("Everything is lost", 0).await;
         wait_for_leader(&machines, voters[0]).await;
         machines.assert_decided(voters[0], &acknowledged);
         assert_eq!(machines.repeated(voters[0]), [true, true]);
         let new = machines.credit(voters[0], 1);
         assert!(index_of(&new) > lost, "an id may be given out twice: {} after {lost}", new[0].1);
         acknowledged.extend(new);
-        machines.follow("Afterwards: the other nodes", 0).await;
-        machines.follow("Afterwards: the other nodes", 1).await;
+        machines.run_block_ok("Afterwards: the other nodes", 0).await;
+        machines.run_block_ok("Afterwards: the other nodes", 1).await;
         machines.assert_decided(voters[2], &acknowledged);
 
         // A node of the old cluster returns, and must not join even when it is asked to.
@@ -274,6 +274,6 @@ fn the_backup_page_restores_every_acknowledged_payment() {
         assert!(applied.expect("a number") < lost, "an old node has joined: {status}");
         machines.assert_decided(voters[0], &acknowledged);
         // Backups continue in the same folder, and an earlier one can be chosen.
-        machines.follow("Every day", 0).await;
+        machines.run_block_ok("Every day", 0).await;
     });
 }

@@ -13,7 +13,7 @@ use rand::{Rng, RngExt};
 use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::time::Duration;
-use testbed::cluster::CONVERGE_MAX;
+use testbed::cluster::CONVERGE_TIMEOUT;
 use testbed::history::Expect;
 use tests::cluster::Options;
 use tests::harness::{rng, run};
@@ -26,22 +26,23 @@ const HOSPITAL: &str = "H32050000001";
 const SOMEBODY: &str = "6f9619ff-8b86-4011-b42d-00c04fc964ff";
 
 /// A cluster under a light load.
-async fn served(seed: u64) -> (Scenario, Load) {
+async fn start_under_load(seed: u64) -> (Scenario, Load) {
     let scenario = Scenario::start(seed, Options::default()).await;
     // The timeout is long, so that only a forgotten request can reach it, not a slow machine.
-    let load = scenario.load(0, &LoadConfig { callers: 4, timeout: CONVERGE_MAX, ..LoadConfig::default() });
-    scenario.progress(50).await;
+    let load =
+        scenario.load(0, &LoadConfig { callers: 4, timeout: CONVERGE_TIMEOUT, ..LoadConfig::default() });
+    scenario.wait_for_calls(50).await;
     (scenario, load)
 }
 
 /// Checks that the load continues, that no node has ended, and that all promises are kept.
-async fn undisturbed(mut scenario: Scenario, load: Load, what: &str) {
-    scenario.progress(100).await;
+async fn assert_undisturbed(mut scenario: Scenario, load: Load, what: &str) {
+    scenario.wait_for_calls(100).await;
     scenario.stop(load, 150).await;
-    for place in 0..3 {
-        assert!(scenario.cluster.server(place).ended().is_none(), "node {place} has ended");
-        let said = scenario.cluster.server(place).stderr();
-        assert!(!said.contains("panicked"), "node {place} panicked:\n{said}");
+    for node_index in 0..3 {
+        assert!(scenario.cluster.server(node_index).try_wait().is_none(), "node {node_index} has ended");
+        let stderr = scenario.cluster.server(node_index).stderr();
+        assert!(!stderr.contains("panicked"), "node {node_index} panicked:\n{stderr}");
     }
     assert!(scenario.history.unknown().is_empty(), "another client's transaction had no answer");
     scenario.check(150).await.assert_clean(what);
@@ -51,7 +52,7 @@ async fn channel(address: &str) -> Channel {
     Endpoint::from_shared(format!("http://{address}")).expect("an address").connect().await.expect("a node")
 }
 
-fn asked(call: Call) -> Transaction {
+fn transaction_of(call: Call) -> Transaction {
     country::transaction((Caller::institution(HOSPITAL), call))
 }
 
@@ -59,7 +60,7 @@ fn settle(beneficiary: &str, institution: &str, amount: &str) -> Transaction {
     let beneficiary = beneficiary.into();
     let institution = institution.into();
     let amount = amount.into();
-    asked(Call::Settle(v1::Settle { beneficiary, institution, amount, ..v1::Settle::default() }))
+    transaction_of(Call::Settle(v1::Settle { beneficiary, institution, amount, ..v1::Settle::default() }))
 }
 
 /// Malformed transactions, each with the field that the error must name. The tests of
@@ -75,7 +76,7 @@ fn malformed() -> Vec<(Transaction, &'static str)> {
         (Transaction { request_id: "7".into(), ..good() }, "request_id"),
         (Transaction { signature: vec![7; 513].into(), ..good() }, "signature"),
         (Transaction { call: None, ..good() }, "call"),
-        (asked(accept), "accept_relation.relation"),
+        (transaction_of(accept), "accept_relation.relation"),
         (settle(SOMEBODY, HOSPITAL, "-1.00"), "settle.amount"),
         (settle("410105196001010011", HOSPITAL, "1.00"), "settle.beneficiary"),
         (settle(SOMEBODY, "H3205000000１", "1.00"), "settle.institution"),
@@ -83,7 +84,7 @@ fn malformed() -> Vec<(Transaction, &'static str)> {
 }
 
 /// Checks that a status is a refusal that names the field.
-fn names_field(status: &Status, field: &str, what: &str) {
+fn assert_names_field(status: &Status, field: &str, what: &str) {
     assert_eq!(status.code(), Code::InvalidArgument, "{what}: {status:?}");
     assert_eq!(reason_of(status), Some(Reason::InvalidArgument), "{what}: {status:?}");
     let (found, problem) = field_of(status).unwrap_or_else(|| panic!("{what}: no field in {status:?}"));
@@ -97,14 +98,14 @@ fn names_field(status: &Status, field: &str, what: &str) {
 #[test]
 fn malformed_transactions_are_rejected_by_field() {
     run(async |seed| {
-        let (scenario, load) = served(seed).await;
+        let (scenario, load) = start_under_load(seed).await;
         let mut stub = LedgerClient::new(channel(&scenario.cluster.nodes[0].clients).await);
         for (transaction, field) in malformed() {
             let what = format!("{:?}", transaction.call);
-            let asked =
+            let response =
                 stub.submit(SubmitRequest { transaction: Some(transaction.clone()), seal: None }).await;
-            let status = asked.expect_err(&what);
-            names_field(&status, field, &what);
+            let status = response.expect_err(&what);
+            assert_names_field(&status, field, &what);
             // A malformed transaction does not block the others in its batch. The ledger refuses
             // those, because it does not know the person.
             let good = [settle(SOMEBODY, HOSPITAL, "1.00"), settle(SOMEBODY, HOSPITAL, "2.00")];
@@ -114,8 +115,8 @@ fn malformed_transactions_are_rejected_by_field() {
             let [first, last] = good;
             let batch = vec![first, transaction, last];
             let ids: Vec<String> = batch.iter().map(|sent| sent.request_id.clone()).collect();
-            let asked = stub.submit_batch(SubmitBatchRequest { transactions: batch, seal: None }).await;
-            let results = asked.expect("a batch has an answer").into_inner().results;
+            let response = stub.submit_batch(SubmitBatchRequest { transactions: batch, seal: None }).await;
+            let results = response.expect("a batch has an answer").into_inner().results;
             let outcomes: Vec<v1::Outcome> = results.iter().map(v1::Result::outcome).collect();
             assert_eq!(
                 outcomes,
@@ -132,7 +133,7 @@ fn malformed_transactions_are_rejected_by_field() {
         }
         let status =
             stub.submit(SubmitRequest { transaction: None, seal: None }).await.expect_err("nothing is asked");
-        names_field(&status, "transaction", "an empty request");
+        assert_names_field(&status, "transaction", "an empty request");
         // Bytes that are no transaction fail the whole message. The history would show a decision on the other one.
         let good = prost::Message::encode_to_vec(&settle(SOMEBODY, HOSPITAL, "3.00"));
         let batch = EncodedBatch { transactions: vec![good.into(), vec![0x0a, 1, 0xff].into()], seal: None };
@@ -142,14 +143,14 @@ fn malformed_transactions_are_rejected_by_field() {
         let codec = Counted::<EncodedBatch, EncodedResults>::default();
         let status = raw.unary(tonic::Request::new(batch), path, codec).await.expect_err("not UTF-8");
         assert!(status.message().contains("Transaction.request_id"), "{status:?}");
-        undisturbed(scenario, load, "malformed transactions").await;
+        assert_undisturbed(scenario, load, "malformed transactions").await;
     });
 }
 
 #[test]
 fn large_messages_are_rejected() {
     run(async |seed| {
-        let (scenario, load) = served(seed).await;
+        let (scenario, load) = start_under_load(seed).await;
         let mut stub = LedgerClient::new(channel(&scenario.cluster.nodes[1].clients).await);
         let huge = Transaction { signature: vec![7; 5 << 20].into(), ..settle(SOMEBODY, HOSPITAL, "1.00") };
         let status =
@@ -161,13 +162,13 @@ fn large_messages_are_rejected() {
             .submit_batch(SubmitBatchRequest { transactions: many, seal: None })
             .await
             .expect_err("one too many");
-        names_field(&status, "transactions", "one transaction too many");
+        assert_names_field(&status, "transactions", "one transaction too many");
         assert!(status.message().contains("more than 8190"), "{status:?}");
         // The connection must still work.
         let status =
             stub.submit(SubmitRequest { transaction: None, seal: None }).await.expect_err("nothing is asked");
-        names_field(&status, "transaction", "an empty request");
-        undisturbed(scenario, load, "large messages").await;
+        assert_names_field(&status, "transaction", "an empty request");
+        assert_undisturbed(scenario, load, "large messages").await;
     });
 }
 
@@ -197,7 +198,7 @@ fn garbage(seed: u64) -> Vec<Vec<u8>> {
 #[test]
 fn garbage_on_both_ports_disturbs_nobody() {
     run(async |seed| {
-        let (scenario, load) = served(seed).await;
+        let (scenario, load) = start_under_load(seed).await;
         let mut half_open = Vec::new();
         for node in &scenario.cluster.nodes {
             for address in [&node.clients, &node.peers] {
@@ -214,8 +215,8 @@ fn garbage_on_both_ports_disturbs_nobody() {
         }
         // Valid gRPC messages with meaningless contents.
         let mut random = rng(seed, 4);
-        for (place, node) in scenario.cluster.nodes.iter().enumerate() {
-            let info = scenario.cluster.stub(place).server_info(v1::ServerInfoRequest {}).await;
+        for (node_index, node) in scenario.cluster.nodes.iter().enumerate() {
+            let info = scenario.cluster.stub(node_index).server_info(v1::ServerInfoRequest {}).await;
             let instance = info.expect("a node that answers").into_inner().instance;
             let mut peers = PeerClient::new(channel(&node.peers).await);
             let from = scenario.cluster.nodes[0].id;
@@ -240,9 +241,9 @@ fn garbage_on_both_ports_disturbs_nobody() {
                 (v1::PeerHeader { instance: vec![7; 16].into(), ..right() }, Reason::WrongInstance),
             ];
             for (header, reason) in cases {
-                let asked =
+                let request =
                     v1::NodeStatusRequest { header: Some(header), digest_index: 0, digest_only: false };
-                let status = peers.node_status(asked).await.expect_err("not for this node");
+                let status = peers.node_status(request).await.expect_err("not for this node");
                 assert_eq!(reason_of(&status), Some(reason), "{status:?}");
             }
             // A client at the port for peers gets an error.
@@ -253,7 +254,7 @@ fn garbage_on_both_ports_disturbs_nobody() {
                 .expect_err("the port for peers");
             assert_eq!(status.code(), Code::Unimplemented, "{status:?}");
         }
-        undisturbed(scenario, load, "garbage on both ports").await;
+        assert_undisturbed(scenario, load, "garbage on both ports").await;
         drop(half_open);
     });
 }

@@ -1,6 +1,5 @@
 //! Hospitals use the ledger through the national platform's interface.
 
-mod again;
 mod books;
 mod cancelled;
 mod day;
@@ -9,10 +8,11 @@ mod killed;
 mod messages;
 mod national;
 mod outage;
-mod passing;
+mod pass_through;
 mod platform;
 mod programs;
 mod random;
+mod retries;
 mod vendor;
 
 use axum::http::{Request, request::Parts};
@@ -20,9 +20,9 @@ use client::{Caller, Client};
 use futures::future::join_all;
 use gateway::signature::{Family, Key};
 use gateway::{Gateway, PersonKey, Settings};
-use hospital::{HOSPITAL, enrol, msgid, settings, standing};
+use hospital::{HOSPITAL, enrol, msgid, outstanding_aid, settings};
 use killed::{Bill, Clerk};
-use messages::{HOSPITALS, Moment, golden, message, replay};
+use messages::{HOSPITALS, Moment, assert_golden, message, replay};
 use platform::Platform;
 use std::fs;
 use std::sync::atomic::{AtomicU32, AtomicU64};
@@ -32,14 +32,14 @@ use testbed::server;
 use testbed::setup::register;
 use tests::cluster::{Cluster, Options};
 use tests::harness::{rng, run};
-use tests::program::commands;
+use tests::program::page_commands;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
 /// The families of signatures with the made-up secrets of a sandbox.
 const SECRETS: [&str; 3] = ["made-up-token", "made-up-sk", "made-up-secret"];
 
-async fn country() -> (Cluster, Client) {
+async fn start_ledger() -> (Cluster, Client) {
     let cluster = Cluster::start(Options { voters: 1, ..Options::default() }).await;
     let client = cluster.client(0);
     register(&client, None, &["320500", "410100", "110000"]).await.expect("registered");
@@ -57,7 +57,7 @@ fn message_time() -> String {
 }
 
 /// Sends a message without a signature.
-async fn ask(gateway: &Gateway, message: &str) -> String {
+async fn send(gateway: &Gateway, message: &str) -> String {
     let head = Request::post("/").body(()).expect("a request").into_parts().0;
     let answer = gateway.answer(&head, message.to_owned().into()).await.into_body();
     let answer = axum::body::to_bytes(answer, 1 << 20).await.expect("a body");
@@ -76,7 +76,7 @@ fn signed(family: &dyn Family, secret: &str, body: &[u8]) -> Parts {
 
 /// The names and certificate numbers of the messages are in no file of the node, in none of its transactions,
 /// and not in its metrics.
-async fn nobody_is_known(cluster: &Cluster, client: &Client) {
+async fn assert_no_personal_data(cluster: &Cluster, client: &Client) {
     let mut texts = vec![metrics(&cluster.nodes[0].console).await];
     let mut folders = vec![cluster.settings.folder.clone()];
     while let Some(folder) = folders.pop() {
@@ -113,7 +113,7 @@ async fn metrics(address: &str) -> Vec<u8> {
 #[test]
 fn messages_of_five_provinces_are_answered() {
     run(async |_| {
-        let (cluster, client) = country().await;
+        let (cluster, client) = start_ledger().await;
         let gateway = sandbox(&client);
         for ((family, secret), hospital) in
             gateway::signature::FAMILIES.into_iter().zip(SECRETS).zip(HOSPITALS)
@@ -122,39 +122,39 @@ fn messages_of_five_provinces_are_answered() {
                 let head = signed(family, secret, &body);
                 gateway.answer(&head, body.into()).await
             };
-            golden(&replay(&Moment::now(), hospital, send).await);
+            assert_golden(&replay(&Moment::now(), hospital, send).await);
             let body = message("01-sign-in", &Moment::now(), hospital);
             let unsigned = gateway.answer(&signed(family, "another", &body), body.into()).await;
             assert_eq!(unsigned.status().as_u16(), 401, "{}", family.name());
         }
-        nobody_is_known(&cluster, &client).await;
+        assert_no_personal_data(&cluster, &client).await;
     });
 }
 
 /// The commands of `docs/gateway.md` do what the page says. The Chinese page has the same ones.
 #[test]
 fn the_page_can_be_followed() {
-    if !tests::harness::has("curl") {
+    if !tests::harness::has_program("curl") {
         return;
     }
     run(async |_| {
-        let (_cluster, client) = country().await;
+        let (_cluster, client) = start_ledger().await;
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
         let address = listener.local_addr().expect("an address");
         tokio::spawn(sandbox(&client).serve(listener, std::future::pending()));
-        let script = commands("gateway");
+        let script = page_commands("gateway");
         let folder = tempfile::tempdir().expect("a folder");
-        assert_eq!(script, commands("zh/gateway"));
+        assert_eq!(script, page_commands("zh/gateway"));
         let mut command = server::command("timeout");
         command.args(["60", "sh", "-eu", "-c", &script]).current_dir(folder.path());
         command.env("GATEWAY", format!("http://{address}"));
-        let ran = tokio::task::spawn_blocking(move || command.output()).await.expect("it ran");
-        let ran = ran.expect("sh runs");
-        let shown = String::from_utf8_lossy(&ran.stdout);
-        let done = shown.matches(r#""infcode":0,"#).count();
-        assert!(ran.status.success() && done == 6 && shown.lines().count() == 6, "{shown}");
+        let output = tokio::task::spawn_blocking(move || command.output()).await.expect("it ran");
+        let output = output.expect("sh runs");
+        let stdout = String::from_utf8_lossy(&output.stdout);
+        let done = stdout.matches(r#""infcode":0,"#).count();
+        assert!(output.status.success() && done == 6 && stdout.lines().count() == 6, "{stdout}");
         for aid in [r#""acct_mulaid_pay":34.80"#, r#""acct_mulaid_pay":-34.80"#] {
-            assert!(shown.contains(aid), "{shown}");
+            assert!(stdout.contains(aid), "{stdout}");
         }
     });
 }
@@ -163,15 +163,15 @@ fn the_page_can_be_followed() {
 #[test]
 fn a_late_reversal_finds_its_payment() {
     run(async |_| {
-        let (_cluster, client) = country().await;
+        let (_cluster, client) = start_ledger().await;
         let gateway = sandbox(&client);
         let late = "H41010000001202001011015300001";
-        let ask = async |infno: &str, msgid: &str, data: &str| {
+        let send = async |infno: &str, msgid: &str, data: &str| {
             let head = format!(r#""infno":"{infno}","msgid":"{msgid}","fixmedins_code":"{HOSPITAL}""#);
-            ask(&gateway, &format!(r#"{{{head},"input":{{"data":{data}}}}}"#)).await
+            send(&gateway, &format!(r#"{{{head},"input":{{"data":{data}}}}}"#)).await
         };
         let has_all = async || {
-            let person = ask("1101", "1", r#"{"certno":"TEST-ID-1"}"#).await;
+            let person = send("1101", "1", r#"{"certno":"TEST-ID-1"}"#).await;
             person.contains(r#"mulaid_balc\":\"500.00"#)
         };
         assert!(has_all().await);
@@ -183,14 +183,14 @@ fn a_late_reversal_finds_its_payment() {
         payment.send().await.expect("an answer").done().expect("it was paid");
         assert!(!has_all().await);
         let fee = r#"{"psn_no":"410100TEST-ID-1","mdtrt_id":"V1","medfee_sumamt":40}"#;
-        let again = ask("2207", late, fee).await;
+        let again = send("2207", late, fee).await;
         assert!(again.contains(r#""acct_mulaid_pay":20.00"#), "{again}");
         for _ in 0..2 {
             let original = format!(r#"{{"psn_no":"410100TEST-ID-1","omsgid":"{late}","oinfno":"2207"}}"#);
-            let reversed = ask("2601", &msgid(1), &original).await;
+            let reversed = send("2601", &msgid(1), &original).await;
             assert!(reversed.contains(r#""infcode":0"#) && has_all().await, "{reversed}");
         }
-        let again = ask("2207", late, fee).await;
+        let again = send("2207", late, fee).await;
         assert!(again.contains(r#""infcode":-1"#), "{again}");
     });
 }
@@ -204,7 +204,7 @@ const BILLS: usize = 150;
 #[test]
 fn a_killed_gateway_leaves_no_bill_half_paid() {
     run(async |seed| {
-        let (_cluster, client) = country().await;
+        let (_cluster, client) = start_ledger().await;
         let platform = Platform::default();
         let settings = settings(&platform.serve().await, "");
         let number = AtomicU32::new(0);
@@ -230,7 +230,7 @@ fn a_killed_gateway_leaves_no_bill_half_paid() {
         for bill in &bills {
             assert_eq!(platform.stands(&bill.msgid), bill.stands, "the platform and the hospital: {bill:?}");
             let expected = bill.aid.filter(|_| bill.stands).unwrap_or(0);
-            assert_eq!(standing(&client, &bill.msgid).await, expected, "the ledger: {bill:?}");
+            assert_eq!(outstanding_aid(&client, &bill.msgid).await, expected, "the ledger: {bill:?}");
             aided += usize::from(expected > 0);
         }
         let killed = killed.map(AtomicU64::into_inner);

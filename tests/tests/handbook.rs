@@ -3,15 +3,15 @@
 
 use std::net::TcpListener;
 use std::path::Path;
-use testbed::cluster::{Cluster, READY_MAX, Settings};
+use testbed::cluster::{Cluster, READY_TIMEOUT, Settings};
 use testbed::{server, setup};
 use tests::harness::run;
-use tests::program::{self, commands};
+use tests::program::{self, page_commands};
 
 /// The pages in the order in which they are read.
 const PAGES: &[&str] = &["README", "operator", "developer", "finance", "auditor"];
 /// Stops the nodes at the end, even if a command fails.
-const BEFORE: &str = "trap \"$PWD/scripts/cluster.sh clean\" EXIT; trap 'exit 1' TERM\n";
+const PRELUDE: &str = "trap \"$PWD/scripts/cluster.sh clean\" EXIT; trap 'exit 1' TERM\n";
 
 /// The first of the ports of `scripts/cluster.sh`, all of which are free.
 fn port(seed: u64) -> u16 {
@@ -22,7 +22,7 @@ fn port(seed: u64) -> u16 {
 
 #[test]
 fn the_ledger_can_be_used_with_curl_alone() {
-    if !tests::harness::has("curl") {
+    if !tests::harness::has_program("curl") {
         return;
     }
     run(async |_| {
@@ -39,20 +39,20 @@ fn the_ledger_can_be_used_with_curl_alone() {
             voters: 3,
             flags,
             insecure: false,
-            ready_max: READY_MAX,
+            ready_timeout: READY_TIMEOUT,
         };
         let cluster = Cluster::start(settings).await.expect("a cluster");
         setup::register(&cluster.client(0), None, &["320500", "410100"]).await.expect("two areas");
-        let addresses = [0, 1, 2].map(|place| cluster.address(place)).join(",");
+        let addresses = [0, 1, 2].map(|node_index| cluster.address(node_index)).join(",");
         let mut command = server::command("timeout");
-        command.args(["100", "sh", "-eux", "-c", &commands("http")]).current_dir(folder.path());
+        command.args(["100", "sh", "-eux", "-c", &page_commands("http")]).current_dir(folder.path());
         command.env("GONGJI_ADDR", addresses).env("GONGJI_CERTS", folder.path().join("certs"));
-        let ran = command.output().expect("sh runs");
-        let shown = String::from_utf8_lossy(&ran.stdout);
-        let said = String::from_utf8_lossy(&ran.stderr);
-        let is_bad = shown.contains("OUTCOME_REFUSED") || shown.contains("\"error\"");
-        assert!(ran.status.success() && !is_bad, "{shown}\n{said}");
-        assert!(shown.matches("OUTCOME_DONE").count() > 10, "{shown}");
+        let output = command.output().expect("sh runs");
+        let stdout = String::from_utf8_lossy(&output.stdout);
+        let stderr = String::from_utf8_lossy(&output.stderr);
+        let is_bad = stdout.contains("OUTCOME_REFUSED") || stdout.contains("\"error\"");
+        assert!(output.status.success() && !is_bad, "{stdout}\n{stderr}");
+        assert!(stdout.matches("OUTCOME_DONE").count() > 10, "{stdout}");
     });
 }
 
@@ -63,39 +63,39 @@ fn the_chinese_drill_pays_with_aid_closes_a_month_and_restores_everything() {
     let path = std::env::var("PATH").unwrap_or_default();
     let path = format!("{}:{path}", program.parent().expect("the program lies in a folder").display());
     let script =
-        format!("trap 'kill $PIDS 2>/dev/null || :' EXIT; trap 'exit 1' TERM\n{}", commands("zh/drill"));
+        format!("trap 'kill $PIDS 2>/dev/null || :' EXIT; trap 'exit 1' TERM\n{}", page_commands("zh/drill"));
     let mut command = server::command("timeout");
     command.args(["300", "sh", "-eux", "-c", &script]).env("PATH", path).env("TMPDIR", folder.path());
     // No other test uses these addresses.
     command.env("NET", format!("127.251.{}", std::process::id() % 256)).env("GONGJI_LANG", "zh");
-    let ran = command.output().expect("sh runs");
-    let shown = String::from_utf8_lossy(&ran.stdout);
-    let said = String::from_utf8_lossy(&ran.stderr);
-    assert!(ran.status.success(), "{shown}\n{said}");
-    assert!(shown.contains(r#""amount":"300.00","unused":"100.00"}],"cash":"0.00""#), "no aid: {shown}");
-    assert!(shown.contains(r#""lines":1,"total":"300.00""#), "the month lacks the payment: {shown}");
-    let restored = shown.lines().last().expect("the relation");
+    let output = command.output().expect("sh runs");
+    let stdout = String::from_utf8_lossy(&output.stdout);
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "{stdout}\n{stderr}");
+    assert!(stdout.contains(r#""amount":"300.00","unused":"100.00"}],"cash":"0.00""#), "no aid: {stdout}");
+    assert!(stdout.contains(r#""lines":1,"total":"300.00""#), "the month lacks the payment: {stdout}");
+    let restored = stdout.lines().last().expect("the relation");
     assert!(restored.contains(r#""unused":"40.00""#), "a payment is lost: {restored}");
 }
 
 #[test]
 fn the_handbook_can_be_followed() {
-    if !tests::harness::has("curl") {
+    if !tests::harness::has_program("curl") {
         return;
     }
     run(async |seed| {
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the workspace");
-        let mut script = BEFORE.to_owned();
-        PAGES.iter().for_each(|page| script += &commands(&format!("zh/{page}")));
+        let mut script = PRELUDE.to_owned();
+        PAGES.iter().for_each(|page| script += &page_commands(&format!("zh/{page}")));
         let folder = tempfile::tempdir().expect("a folder");
         let mut command = server::command("timeout");
         command.args(["300", "sh", "-eux", "-c", &script]).current_dir(root).env("TMPDIR", folder.path());
         command.env("GONGJI", program::gongji()).env("DIR", folder.path().join("cluster"));
         command.env("PORT", port(seed).to_string()).env("GONGJI_LANG", "zh");
-        let ran = command.output().expect("sh runs");
-        let shown = String::from_utf8_lossy(&ran.stdout);
-        let said = String::from_utf8_lossy(&ran.stderr);
-        assert!(ran.status.success(), "{shown}\n{said}");
-        assert!(shown.contains("查验通过") && !said.contains("拒绝 1"), "{shown}\n{said}");
+        let output = command.output().expect("sh runs");
+        let stdout = String::from_utf8_lossy(&output.stdout);
+        let stderr = String::from_utf8_lossy(&output.stderr);
+        assert!(output.status.success(), "{stdout}\n{stderr}");
+        assert!(stdout.contains("查验通过") && !stderr.contains("拒绝 1"), "{stdout}\n{stderr}");
     });
 }

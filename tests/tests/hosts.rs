@@ -3,24 +3,24 @@
 //! up. The test also measures the bytes of a payment on the lines.
 
 use client::v1::{NodeStatus, Role};
-use country::{Habits, Kind, Mix, Plan, Traffic};
+use country::{Kind, Mix, Plan, Traffic, TrafficProfile};
 use futures::future::join_all;
 use std::ops::Range;
 use std::path::Path;
 use std::time::{Duration, SystemTime};
-use testbed::cluster::{CONVERGE_MAX, Cluster, READY_MAX, Settings};
+use testbed::cluster::{CONVERGE_TIMEOUT, Cluster, READY_TIMEOUT, Settings};
 use testbed::entries::EntryStream;
 use testbed::history::{Expect, History, OpId};
-use testbed::setup::{register, settle_families};
+use testbed::setup::{create_families, register};
 use testbed::{checker, process};
-use tests::harness::{assert_clean, number_from_env, seed, turn_alone, wait_for};
+use tests::harness::{assert_clean, lock_exclusive, number_from_env, seed, wait_for};
 use tests::program;
 use tests::recorder::{AREAS, Recorder};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until};
 
 /// The time for which a caller waits for its answer.
-const PATIENCE: Duration = Duration::from_secs(30);
+const CALL_TIMEOUT: Duration = Duration::from_secs(30);
 /// Settings with which 32 nodes fit on one machine, and restart quickly.
 const FLAGS: &str = "--state-memory 256MiB --state-checkpoint-transactions 100000";
 /// The most time for a node to catch up after the load, and the pause between two looks at it.
@@ -30,50 +30,56 @@ const CATCH_UP: (Duration, Duration) = (Duration::from_secs(3_600), Duration::fr
 #[ignore = "needs hosts: run scripts/hosts.sh"]
 async fn nothing_is_lost_on_hosts_with_delays() {
     let hosts = std::env::var("GONGJI_TEST_HOSTS").expect("scripts/hosts.sh has made hosts");
-    let is_thin: Vec<bool> = hosts.split_whitespace().map(|host| host.contains(':')).collect();
-    let (thin, wide): (Vec<usize>, Vec<usize>) = (0..is_thin.len()).partition(|place| is_thin[*place]);
-    let number = |name, usual| u32::try_from(number_from_env(name, usual)).expect("a smaller number");
+    let is_slow: Vec<bool> = hosts.split_whitespace().map(|host| host.contains(':')).collect();
+    let (slow, fast): (Vec<usize>, Vec<usize>) =
+        (0..is_slow.len()).partition(|node_index| is_slow[*node_index]);
+    let number = |name, default| u32::try_from(number_from_env(name, default)).expect("a smaller number");
     let rate = number("GONGJI_TEST_RATE", 1_500);
     let kills = number("GONGJI_TEST_KILLS", 10);
     let round = Duration::from_secs(number_from_env("GONGJI_TEST_SECONDS", 60));
-    let _turn = turn_alone();
+    let _lock = lock_exclusive();
     let seed = seed();
     let folder = tempfile::Builder::new().prefix("gongji-hosts-").tempdir().expect("a folder").keep();
     eprintln!("seed {seed}, hosts {hosts}; after a failure, the nodes' data stay in {}", folder.display());
 
     let mut cluster =
-        start(&folder, is_thin.len(), wide.len().min(number("GONGJI_TEST_VOTERS", 7) as usize)).await;
+        start(&folder, is_slow.len(), fast.len().min(number("GONGJI_TEST_VOTERS", 7) as usize)).await;
     let history = History::new();
-    let client = cluster.client(0).within(PATIENCE).attempting(PATIENCE);
+    let client = cluster.client(0).within(CALL_TIMEOUT).attempting(CALL_TIMEOUT);
     let areas = AREAS.to_vec();
     let credit = 1_000_000_000;
     let quota = 500_000_000;
-    let plan = Plan { areas, families: 1_000, credit, quota, with_account: 0.0, seed };
+    let plan = Plan { areas, families: 1_000, credit, quota, account_ratio: 0.0, seed };
     register(&client, Some(&history), &AREAS).await.expect("areas");
-    let families = settle_families(&client, Some(&history), &plan).await.expect("families");
+    let families = create_families(&client, Some(&history), &plan).await.expect("families");
     let setup_ops = history.sent();
     let setup_index = history.last_index();
     let mix = Mix(vec![(Kind::Settle, 1)]);
-    let traffic =
-        Traffic::new(families, Habits { mix, amount_max: 30_000, all_or_nothing: 0.0, odd: 0.0 }, seed);
+    let traffic = Traffic::new(
+        families,
+        TrafficProfile { mix, max_amount: 30_000, all_or_nothing_ratio: 0.0, unusual_ratio: 0.0 },
+        seed,
+    );
     // All nodes share one machine. If it falls seconds behind, callers who send again too soon keep it there.
-    let patient = |place: &usize| cluster.client(*place).within(PATIENCE).attempting(PATIENCE);
-    let callers = wide.iter().map(|place| Recorder::new(&patient(place), &history));
+    let client_of =
+        |node_index: &usize| cluster.client(*node_index).within(CALL_TIMEOUT).attempting(CALL_TIMEOUT);
+    let callers = fast.iter().map(|node_index| Recorder::new(&client_of(node_index), &history));
 
-    let began = Instant::now();
+    let started = Instant::now();
     let payments = (round * kills * rate).as_secs();
     let load = tokio::spawn(pay(callers.collect(), traffic, rate, payments));
     for kill in 0..kills {
         // The bytes are counted between the failures, while no node with a wide line has to catch up.
-        sleep_until(began + round * kill + round / 4).await;
+        sleep_until(started + round * kill + round / 4).await;
         let first = leader(&cluster).await;
-        let measured = measure(&cluster, &history, first, &wide, began + round * kill + round * 3 / 4).await;
+        let measured =
+            measure(&cluster, &history, first, &fast, started + round * kill + round * 3 / 4).await;
         let last = leader(&cluster).await;
         eprintln!("{}", if first == last { &measured } else { "the leader has changed by itself" });
         cluster.kill(last);
         let killed = Instant::now();
         leader(&cluster).await;
-        let at = (killed - began).as_secs();
+        let at = (killed - started).as_secs();
         let leaderless = killed.elapsed();
         cluster.restart(last).await.unwrap_or_else(|exit| panic!("host {} does not start: {exit}", last + 1));
         eprintln!(
@@ -83,23 +89,23 @@ async fn nothing_is_lost_on_hosts_with_delays() {
         );
     }
     let unanswered = load.await.expect("the load ends");
-    eprintln!("{} of {payments} payments had no answer in {PATIENCE:?}", unanswered.len());
+    eprintln!("{} of {payments} payments had no answer in {CALL_TIMEOUT:?}", unanswered.len());
     assert!(unanswered.len() as u64 <= payments / 100, "the cluster has not kept up with the rate");
-    history.settle(&client, &unanswered).await.expect("every payment is decided in the end");
+    history.resolve(&client, &unanswered).await.expect("every payment is decided in the end");
 
     let ended = Instant::now();
     let last = history.last_index();
-    for place in thin {
-        let applied = catch_up(&cluster, place, last).await;
+    for node_index in slow {
+        let applied = catch_up(&cluster, node_index, last).await;
         eprintln!(
             "host {} was at index {applied} of {last}, and caught up in {:.0?}",
-            place + 1,
+            node_index + 1,
             ended.elapsed()
         );
     }
-    let nodes = wait_for(CONVERGE_MAX, "all nodes at one index", async || {
+    let nodes = wait_for(CONVERGE_TIMEOUT, "all nodes at one index", async || {
         let nodes: Vec<NodeStatus> =
-            statuses(&cluster, 0..is_thin.len()).await.into_iter().collect::<Option<_>>()?;
+            statuses(&cluster, 0..is_slow.len()).await.into_iter().collect::<Option<_>>()?;
         let index = nodes.iter().map(|node| node.last_log_index).max()?.max(last);
         nodes.iter().all(|node| node.digest_index == index).then_some(nodes)
     })
@@ -109,7 +115,7 @@ async fn nothing_is_lost_on_hosts_with_delays() {
     eprintln!("{} nodes have the digest {} at index {index}", nodes.len(), nodes[0].digest);
 
     // The checks need the memory of the other nodes.
-    (cluster.settings.voters..nodes.len()).for_each(|place| cluster.kill(place));
+    (cluster.settings.voters..nodes.len()).for_each(|node_index| cluster.kill(node_index));
     let stream = EntryStream::read(&cluster.client_of(0), index).await.expect("the ledger");
     assert_eq!(stream.from, 1, "the first host has the whole journal");
     drop(cluster);
@@ -142,7 +148,7 @@ async fn start(folder: &Path, hosts: usize, voters: usize) -> Cluster {
         voters,
         flags: flags.split_whitespace().map(str::to_owned).collect(),
         insecure: false,
-        ready_max: READY_MAX,
+        ready_timeout: READY_TIMEOUT,
     };
     let mut cluster = Cluster::create(settings).expect("the certificates are there");
     for ((host, node), address) in (1..).zip(&mut cluster.nodes).zip(addresses) {
@@ -157,14 +163,14 @@ async fn start(folder: &Path, hosts: usize, voters: usize) -> Cluster {
 
 /// Sends payments at a fixed rate, whether earlier ones are answered or not. Returns those without an answer.
 async fn pay(callers: Vec<Recorder>, mut traffic: Traffic, rate: u32, payments: u64) -> Vec<OpId> {
-    let began = Instant::now();
+    let started = Instant::now();
     let mut calls = JoinSet::new();
     let mut unanswered = Vec::new();
     for (number, caller) in (0..payments).zip(callers.into_iter().cycle()) {
-        sleep_until(began + Duration::from_secs(number) / rate).await;
-        let ask = traffic.ask(SystemTime::now());
+        sleep_until(started + Duration::from_secs(number) / rate).await;
+        let request = traffic.next_request(SystemTime::now());
         calls.spawn(async move {
-            let (op, _) = caller.submit(ask, Expect::Done).await;
+            let (op, _) = caller.submit(request, Expect::Done).await;
             (!caller.history.is_answered(op)).then_some(op)
         });
         while let Some(ended) = calls.try_join_next() {
@@ -176,13 +182,13 @@ async fn pay(callers: Vec<Recorder>, mut traffic: Traffic, rate: u32, payments: 
 }
 
 /// Asks nodes side by side, because each answer takes several round trips.
-async fn statuses(cluster: &Cluster, places: Range<usize>) -> Vec<Option<NodeStatus>> {
-    join_all(places.map(|place| cluster.status(place))).await
+async fn statuses(cluster: &Cluster, node_indexes: Range<usize>) -> Vec<Option<NodeStatus>> {
+    join_all(node_indexes.map(|node_index| cluster.status(node_index))).await
 }
 
 /// Waits for a leader that a majority of the voters follows.
 async fn leader(cluster: &Cluster) -> usize {
-    wait_for(CONVERGE_MAX, "a leader", async || {
+    wait_for(CONVERGE_TIMEOUT, "a leader", async || {
         let voters = statuses(cluster, 0..cluster.settings.voters).await;
         let followers = |id| voters.iter().flatten().filter(|voter| voter.leader == id).count();
         let leads =
@@ -193,10 +199,10 @@ async fn leader(cluster: &Cluster) -> usize {
 }
 
 /// Waits until a node has applied an index. Returns the index that it had at first.
-async fn catch_up(cluster: &Cluster, place: usize, index: u64) -> u64 {
-    let applied = async || cluster.status(place).await.map(|status| status.applied_index);
-    let first = wait_for(CONVERGE_MAX, "a status over the thin line", applied).await;
-    wait_for(CATCH_UP.0, format!("host {} to catch up", place + 1), async || {
+async fn catch_up(cluster: &Cluster, node_index: usize, index: u64) -> u64 {
+    let applied = async || cluster.status(node_index).await.map(|status| status.applied_index);
+    let first = wait_for(CONVERGE_TIMEOUT, "a status over the thin line", applied).await;
+    wait_for(CATCH_UP.0, format!("host {} to catch up", node_index + 1), async || {
         sleep(CATCH_UP.1).await;
         applied().await.filter(|applied| *applied >= index)
     })
@@ -205,9 +211,9 @@ async fn catch_up(cluster: &Cluster, place: usize, index: u64) -> u64 {
 }
 
 /// The bytes that a node's host has received and sent, with the headers of IP, TCP and TLS.
-fn bytes(cluster: &Cluster, place: usize) -> [u64; 2] {
-    let table = std::fs::read_to_string(format!("/proc/{}/net/dev", cluster.process(place)));
-    let table = table.unwrap_or_else(|_| panic!("the node of host {} has ended", place + 1));
+fn bytes(cluster: &Cluster, node_index: usize) -> [u64; 2] {
+    let table = std::fs::read_to_string(format!("/proc/{}/net/dev", cluster.pid(node_index)));
+    let table = table.unwrap_or_else(|_| panic!("the node of host {} has ended", node_index + 1));
     let row = table.lines().find_map(|line| line.trim_start().strip_prefix("eth0:")).expect("an interface");
     [0, 8].map(|column| {
         row.split_whitespace().nth(column).and_then(|count| count.parse().ok()).expect("a count")
@@ -219,29 +225,35 @@ async fn measure(
     cluster: &Cluster,
     history: &History,
     leader: usize,
-    wide: &[usize],
+    fast: &[usize],
     until: Instant,
 ) -> String {
-    let count = || cluster.running().into_iter().map(|place| bytes(cluster, place)).collect::<Vec<_>>();
-    let began = Instant::now();
+    let count =
+        || cluster.running().into_iter().map(|node_index| bytes(cluster, node_index)).collect::<Vec<_>>();
+    let started = Instant::now();
     let answered = history.answered();
     let before = count();
     sleep_until(until).await;
-    let seconds = began.elapsed().as_secs_f64();
+    let seconds = started.elapsed().as_secs_f64();
     let payments = (history.answered() - answered) as f64;
     let after = count();
-    let each = |place: usize, way: usize| (after[place][way] - before[place][way]) as f64 / payments;
-    let followers: Vec<usize> = wide.iter().copied().filter(|place| *place != leader).collect();
-    let mean = |way| followers.iter().map(|place| each(*place, way)).sum::<f64>() / followers.len() as f64;
+    let per_payment = |node_index: usize, direction: usize| {
+        (after[node_index][direction] - before[node_index][direction]) as f64 / payments
+    };
+    let followers: Vec<usize> = fast.iter().copied().filter(|node_index| *node_index != leader).collect();
+    let mean = |direction| {
+        followers.iter().map(|node_index| per_payment(*node_index, direction)).sum::<f64>()
+            / followers.len() as f64
+    };
     let memory: u64 =
-        cluster.running().into_iter().map(|place| process::memory(cluster.process(place)).1).sum();
+        cluster.running().into_iter().map(|node_index| process::memory(cluster.pid(node_index)).1).sum();
     format!(
         "{:.0} payments a second; bytes a payment: the leader sends {:.0} ({:.0} a follower) and receives {:.0}, \
          a follower receives {:.0} and sends {:.0}; all nodes take {} MiB",
         payments / seconds,
-        each(leader, 1),
-        each(leader, 1) / (after.len() - 1) as f64,
-        each(leader, 0),
+        per_payment(leader, 1),
+        per_payment(leader, 1) / (after.len() - 1) as f64,
+        per_payment(leader, 0),
         mean(0),
         mean(1),
         memory >> 20

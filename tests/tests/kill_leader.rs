@@ -2,14 +2,14 @@
 //! be done twice, and all nodes must hold the same state.
 
 use std::time::Instant;
-use testbed::cluster::CONVERGE_MAX;
+use testbed::cluster::CONVERGE_TIMEOUT;
 use tests::cluster::Options;
 use tests::harness::{number_from_env, run, wait_for};
 use tests::scenario::Scenario;
 use tests::traffic::LoadConfig;
 
 /// The number of calls between two faults.
-const BETWEEN: usize = 300;
+const CALLS_BETWEEN_FAULTS: usize = 300;
 
 #[test]
 fn nothing_is_lost_when_leaders_are_killed() {
@@ -19,7 +19,7 @@ fn nothing_is_lost_when_leaders_are_killed() {
         let load = scenario.load(0, &LoadConfig::default());
         let mut leaderless = Vec::new();
         for kill in 0..kills {
-            scenario.progress(BETWEEN).await;
+            scenario.wait_for_calls(CALLS_BETWEEN_FAULTS).await;
             let leader = scenario.cluster.leader().await;
             scenario.cluster.kill(leader);
             let killed = Instant::now();
@@ -27,17 +27,17 @@ fn nothing_is_lost_when_leaders_are_killed() {
             leaderless.push(killed.elapsed());
             // Every second time it returns only after the others have made progress.
             if kill % 2 == 0 {
-                scenario.progress(BETWEEN).await;
+                scenario.wait_for_calls(CALLS_BETWEEN_FAULTS).await;
             }
             scenario.cluster.start_node(leader).await;
-            let back = scenario.cluster.member(leader).node;
-            wait_for(CONVERGE_MAX, format!("node {back} to follow again"), async || {
+            let restarted = scenario.cluster.member(leader).node;
+            wait_for(CONVERGE_TIMEOUT, format!("node {restarted} to follow again"), async || {
                 let status = scenario.cluster.status(leader).await?;
                 (status.leader != 0).then_some(())
             })
             .await;
         }
-        scenario.progress(BETWEEN).await;
+        scenario.wait_for_calls(CALLS_BETWEEN_FAULTS).await;
         scenario.stop(load, 1_000).await;
         let longest = leaderless.iter().max().copied().unwrap_or_default();
         eprintln!("{kills} kills; without a leader for at most {longest:.1?}");

@@ -2,19 +2,19 @@
 
 use std::io::PipeReader;
 use std::time::Duration;
-use testbed::cluster::CONVERGE_MAX;
+use testbed::cluster::CONVERGE_TIMEOUT;
 use tests::chaos::disk::Strace;
 use tests::cluster::{Cluster, Options};
-use tests::harness::{run, skipped, wait_for};
+use tests::harness::{report_skipped, run, wait_for};
 use tests::program::{self, CommandOutput};
 use tests::scenario::Scenario;
 use tests::traffic::LoadConfig;
 
 /// The most time that a node may take to end.
-const END_MAX: Duration = Duration::from_secs(30);
+const EXIT_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A cluster with the most verbose log. Returns the pipes into which the nodes write it.
-async fn talkative(seed: u64) -> (Scenario, Vec<PipeReader>) {
+async fn start_verbose(seed: u64) -> (Scenario, Vec<PipeReader>) {
     let flags = ["--log-level", "trace,openraft=trace"].map(str::to_owned).to_vec();
     let mut cluster = Cluster::create(Options { flags, ..Options::default() });
     let mut unread = Vec::new();
@@ -30,23 +30,27 @@ async fn talkative(seed: u64) -> (Scenario, Vec<PipeReader>) {
 fn a_cluster_serves_and_stops_without_a_log_reader() {
     run(async |seed| {
         for stuck in [true, false] {
-            let (mut scenario, mut unread) = talkative(seed).await;
+            let (mut scenario, mut unread) = start_verbose(seed).await;
             let load = scenario.load(0, &LoadConfig::default());
             if !stuck {
                 unread.clear();
             }
             for pipe in &unread {
-                wait_for(CONVERGE_MAX, "a full pipe to the log reader", async || {
+                wait_for(CONVERGE_TIMEOUT, "a full pipe to the log reader", async || {
                     program::is_full(pipe).then_some(())
                 })
                 .await;
             }
-            scenario.progress(300).await;
+            scenario.wait_for_calls(300).await;
             scenario.stop(load, 300).await;
             scenario.check(300).await.assert_clean("no log reader");
             // The checks have restarted one node.
-            for place in scenario.cluster.running() {
-                assert_eq!(scenario.cluster.terminate(place).await.code, Some(0), "node {place}, {stuck}");
+            for node_index in scenario.cluster.running() {
+                assert_eq!(
+                    scenario.cluster.terminate(node_index).await.code,
+                    Some(0),
+                    "node {node_index}, {stuck}"
+                );
             }
         }
     });
@@ -55,26 +59,26 @@ fn a_cluster_serves_and_stops_without_a_log_reader() {
 #[test]
 fn a_failed_sync_ends_a_node_without_a_log_reader() {
     run(async |seed| {
-        if let Err(why) = Strace::possible().await {
-            return skipped(&format!("it needs strace: {why}"));
+        if let Err(reason) = Strace::check_available().await {
+            return report_skipped(&format!("it needs strace: {reason}"));
         }
         for stuck in [true, false] {
-            let (mut scenario, mut unread) = talkative(seed).await;
+            let (mut scenario, mut unread) = start_verbose(seed).await;
             if !stuck {
                 unread.clear();
             }
-            let load = scenario.load(0, &LoadConfig { timeout: CONVERGE_MAX, ..LoadConfig::default() });
-            scenario.progress(100).await;
+            let load = scenario.load(0, &LoadConfig { timeout: CONVERGE_TIMEOUT, ..LoadConfig::default() });
+            scenario.wait_for_calls(100).await;
             let leader = scenario.cluster.leader().await;
-            let lines = scenario.cluster.path().join("strace.txt");
+            let output_file = scenario.cluster.path().join("strace.txt");
             let failing = "inject=fsync,fdatasync:error=EIO";
-            let strace = Strace::attach(scenario.cluster.process(leader), failing, lines).await;
+            let strace = Strace::attach(scenario.cluster.pid(leader), failing, output_file).await;
             let strace = strace.expect("strace attaches");
-            let ended = scenario.cluster.server(leader).wait(END_MAX).await;
-            assert_eq!(ended.code, Some(10), "{stuck}");
+            let exit = scenario.cluster.server(leader).wait(EXIT_TIMEOUT).await;
+            assert_eq!(exit.code, Some(10), "{stuck}");
             drop(strace);
             scenario.cluster.kill(leader);
-            scenario.progress(100).await;
+            scenario.wait_for_calls(100).await;
             scenario.stop(load, 100).await;
         }
     });
@@ -97,9 +101,9 @@ fn a_command_without_an_output_reader_ends_silently() {
         ] {
             let (reader, writer) = std::io::pipe().expect("a pipe");
             drop(reader);
-            let ran = program::command(verb).stdout(writer).output().expect("it runs");
+            let output = program::command(verb).stdout(writer).output().expect("it runs");
             // The exit code of a program that was ended by SIGPIPE.
-            assert_eq!((ran.status.code(), ran.stderr.as_slice()), (Some(141), &b""[..]), "{verb:?}");
+            assert_eq!((output.status.code(), output.stderr.as_slice()), (Some(141), &b""[..]), "{verb:?}");
         }
         let full = shell("$GONGJI scheme areas > /dev/full");
         assert_eq!(full.code, Some(10), "{}", full.stderr);

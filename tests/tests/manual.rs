@@ -42,7 +42,7 @@ impl Site {
     }
 
     /// Adapts the folders and addresses in a text of a page to a machine.
-    fn here(&self, machine: u64, text: &str) -> String {
+    fn localise(&self, machine: u64, text: &str) -> String {
         // The networks below 216 are those of the test `backup`.
         let mut text = text.replace("10.0.", &format!("127.{}.", 216 + std::process::id() % 39));
         for folder in ["/etc/gongji", "/var/lib", "/srv/"] {
@@ -55,14 +55,14 @@ impl Site {
         let mut command = server::command("sh");
         let root = self.root(machine);
         let path = format!("{}/bin:{}", root.display(), std::env::var("PATH").unwrap_or_default());
-        command.args(["-eu", "-c", &self.here(machine, script)]).current_dir(&root).env("PATH", path);
+        command.args(["-eu", "-c", &self.localise(machine, script)]).current_dir(&root).env("PATH", path);
         command.env("HOME", &root).env_remove("XDG_CONFIG_HOME").env("GONGJI_LANG", "zh");
         if machine == OFFICE {
-            command.env("GONGJI_ADDR", self.here(machine, "10.0.11.1:7701"));
+            command.env("GONGJI_ADDR", self.localise(machine, "10.0.11.1:7701"));
         } else {
             command.env("GONGJI_CERTS", root.join("etc/gongji/certs"));
             for (name, port) in [("PEER", 7700), ("API", 7701), ("CONSOLE", 7703)] {
-                let address = self.here(machine, &format!("10.0.{machine}.1:{port}"));
+                let address = self.localise(machine, &format!("10.0.{machine}.1:{port}"));
                 command.env(format!("GONGJI_LISTEN_{name}"), address);
             }
         }
@@ -71,11 +71,11 @@ impl Site {
 
     /// Runs a script that must succeed, and returns its output.
     fn sh(&self, machine: u64, script: &str) -> String {
-        let ran = self.shell(machine, script).output().expect("sh runs");
-        let shown = String::from_utf8_lossy(&ran.stdout);
-        let said = String::from_utf8_lossy(&ran.stderr);
-        assert!(ran.status.success(), "on machine {machine}:\n{script}\n{shown}{said}");
-        shown.into_owned()
+        let output = self.shell(machine, script).output().expect("sh runs");
+        let stdout = String::from_utf8_lossy(&output.stdout);
+        let stderr = String::from_utf8_lossy(&output.stderr);
+        assert!(output.status.success(), "on machine {machine}:\n{script}\n{stdout}{stderr}");
+        stdout.into_owned()
     }
 
     /// Runs a block line by line, and leaves the node that it starts running.
@@ -91,12 +91,12 @@ impl Site {
                 continue;
             }
             if let Some(mut by_hand) = self.nodes.remove(&machine) {
-                server::send(by_hand.id(), rustix::process::Signal::INT);
+                server::send_signal(by_hand.id(), rustix::process::Signal::INT);
                 assert_eq!(by_hand.wait(TIMEOUT).await.code, Some(0), "Ctrl-C");
             }
             let start = self.shell(machine, &format!("exec {line} --stop-with-stdin"));
             let mut node = Server::start(start, &self.root(machine).join("log"), None).expect("it starts");
-            node.ready(TIMEOUT).await.unwrap_or_else(|ended| panic!("`{line}` ended: {ended}"));
+            node.ready(TIMEOUT).await.unwrap_or_else(|exit| panic!("`{line}` ended: {exit}"));
             self.nodes.insert(machine, node);
         }
     }
@@ -132,11 +132,11 @@ impl Site {
 
     /// The payment of the exercise, as the ledger has it.
     async fn payment(&self) -> serde_json::Value {
-        let ask = || async {
-            let ran = self.shell(OFFICE, "gongji query payments H41010000001 T7-19 -o json").output();
-            serde_json::from_slice::<serde_json::Value>(&ran.expect("sh runs").stdout).ok()
+        let query = || async {
+            let output = self.shell(OFFICE, "gongji query payments H41010000001 T7-19 -o json").output();
+            serde_json::from_slice::<serde_json::Value>(&output.expect("sh runs").stdout).ok()
         };
-        wait_for(TIMEOUT, "the payment", ask).await["payments"][0].take()
+        wait_for(TIMEOUT, "the payment", query).await["payments"][0].take()
     }
 }
 
@@ -151,7 +151,7 @@ fn a_cluster_is_formed_and_restored_from_the_chinese_pages() {
             let settings = &blocks("install", "配置示例", "toml")[0];
             let settings = settings.replace("province = 32", &format!("province = {province}"));
             let file = site.root(province).join("etc/gongji/node.toml");
-            fs::write(file, site.here(province, &settings)).expect("the settings");
+            fs::write(file, site.localise(province, &settings)).expect("the settings");
             site.follow(province, &rest).await;
         }
 

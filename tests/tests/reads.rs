@@ -7,7 +7,7 @@ use client::{Caller, Client, Consistency, Error, Outcome, Prepared, Reason, Rece
 use country::{hospital, yuan};
 use futures::future::join_all;
 use std::net::SocketAddr;
-use testbed::cluster::CONVERGE_MAX;
+use testbed::cluster::CONVERGE_TIMEOUT;
 use testbed::history::Expect;
 use tests::cluster::Options;
 use tests::harness::{run, wait_for};
@@ -26,7 +26,7 @@ const NODES: [usize; 4] = [0, 1, 2, 3];
 
 /// Credits one fen through one node.
 async fn credit(scenario: &Scenario, through: &Client) -> Receipt {
-    let family = &scenario.world.families[0];
+    let family = &scenario.fixture.families[0];
     let recorder = Recorder::new(through, &scenario.history);
     let agency = Caller::agency(family.donor_area);
     recorder.expect_done(&agency, |client| client.credit_account(&family.donor, yuan(1), "2026-10")).await
@@ -34,7 +34,7 @@ async fn credit(scenario: &Scenario, through: &Client) -> Receipt {
 
 /// Reads the credits of the first donor. Returns the amount, the index and the node.
 async fn credited(scenario: &Scenario, client: &Client) -> Result<(u64, u64, u64), client::Error> {
-    let read = client.person(&scenario.world.families[0].donor).await?;
+    let read = client.person(&scenario.fixture.families[0].donor).await?;
     let account = read.value.account.expect("a donor has an account");
     let amount: client::Yuan = account.credited.parse().expect("an amount");
     Ok((amount.fen(), read.index, read.node))
@@ -44,7 +44,7 @@ async fn credited(scenario: &Scenario, client: &Client) -> Result<(u64, u64, u64
 fn every_read_level_holds_on_every_node() {
     run(async |seed| {
         let mut scenario = Scenario::start(seed, with_learner()).await;
-        let clients: Vec<Client> = NODES.map(|place| scenario.cluster.client_of(place)).to_vec();
+        let clients: Vec<Client> = NODES.map(|node_index| scenario.cluster.client_of(node_index)).to_vec();
         let (start, _, _) = credited(&scenario, &clients[0]).await.expect("an answer");
         let mut seen_locally = [0; NODES.len()];
         for round in 1..=24 {
@@ -56,31 +56,31 @@ fn every_read_level_holds_on_every_node() {
             // The reads follow the answer at once, so a node that is behind must wait.
             let fresh: Vec<Client> = clients.iter().map(|client| client.reading(level)).collect();
             let answers = join_all(fresh.iter().map(|client| credited(&scenario, client))).await;
-            for (place, answer) in answers.into_iter().enumerate() {
+            for (node_index, answer) in answers.into_iter().enumerate() {
                 let (amount, index, node) = answer.expect("an answer");
-                let id = scenario.cluster.nodes[place].id;
-                assert_eq!((amount, node), (wanted, id), "{level:?} at node {place} in round {round}");
+                let id = scenario.cluster.nodes[node_index].id;
+                assert_eq!((amount, node), (wanted, id), "{level:?} at node {node_index} in round {round}");
                 assert!(index >= receipt.index, "{level:?} shows {index}, behind {}", receipt.index);
             }
             // A local read may be old. It names its index, and never goes back.
             let receipt = credit(&scenario, &clients[(round + 1) % NODES.len()]).await;
             let wanted = wanted + 1;
-            for place in NODES {
-                let local = clients[place].reading(Consistency::Local);
+            for node_index in NODES {
+                let local = clients[node_index].reading(Consistency::Local);
                 let (amount, index, node) = credited(&scenario, &local).await.expect("an answer");
-                assert_eq!(node, scenario.cluster.nodes[place].id, "another node answered");
-                let old = amount < seen_locally[place] || amount > wanted;
+                assert_eq!(node, scenario.cluster.nodes[node_index].id, "another node answered");
+                let old = amount < seen_locally[node_index] || amount > wanted;
                 assert!(
                     !old,
-                    "node {place} reads {amount} of {wanted}, and read {} before",
-                    seen_locally[place]
+                    "node {node_index} reads {amount} of {wanted}, and read {} before",
+                    seen_locally[node_index]
                 );
                 assert_eq!(
                     amount == wanted,
                     index >= receipt.index,
                     "the header's index is not what was read"
                 );
-                seen_locally[place] = amount;
+                seen_locally[node_index] = amount;
             }
         }
         check_reads(&mut scenario).await;
@@ -91,9 +91,9 @@ fn every_read_level_holds_on_every_node() {
 fn a_future_index_is_an_error_and_receipts_are_found() {
     run(async |seed| {
         let scenario = Scenario::start(seed, with_learner()).await;
-        let asked = NODES.map(|place| {
-            let address = scenario.cluster.address(place);
-            let person = scenario.world.families[0].donor.clone();
+        let reads = NODES.map(|node_index| {
+            let address = scenario.cluster.address(node_index);
+            let person = scenario.fixture.families[0].donor.clone();
             async move {
                 let channel =
                     Endpoint::from_shared(address).expect("an address").connect().await.expect("a node");
@@ -101,35 +101,39 @@ fn a_future_index_is_an_error_and_receipts_are_found() {
                 QueryClient::new(channel).get_person(GetPersonRequest { person, consistency }).await
             }
         });
-        for answer in join_all(asked).await {
+        for answer in join_all(reads).await {
             let status = answer.expect_err("nobody has applied that far");
             assert_eq!(proto::status::reason_of(&status), Some(Reason::IndexNotReached), "{status:?}");
         }
 
         // Every node finds a receipt by its id, and none for an unused id.
         let receipt = credit(&scenario, &scenario.cluster.client(0)).await;
-        let agency = Caller::agency(scenario.world.families[0].donor_area);
-        for place in NODES {
-            let client = scenario.cluster.client_of(place).acting_as(agency.clone());
+        let agency = Caller::agency(scenario.fixture.families[0].donor_area);
+        for node_index in NODES {
+            let client = scenario.cluster.client_of(node_index).acting_as(agency.clone());
             let found = client.receipt(receipt.request_id).await.expect("an answer");
             let expected = Receipt { repeated: true, ..receipt.clone() };
-            assert_eq!(found, Some(Outcome::Done(expected)), "at node {place}");
+            assert_eq!(found, Some(Outcome::Done(expected)), "at node {node_index}");
             let nothing = client.receipt(client::RequestId::fresh()).await;
-            assert!(matches!(nothing, Ok(None)), "at node {place}: {nothing:?}");
+            assert!(matches!(nothing, Ok(None)), "at node {node_index}: {nothing:?}");
             // Ids of different callers are independent.
-            let other = scenario.cluster.client_of(place).acting_as(Caller::agency(AREAS[1]));
-            assert_eq!(other.receipt(receipt.request_id).await.expect("an answer"), None, "at node {place}");
+            let other = scenario.cluster.client_of(node_index).acting_as(Caller::agency(AREAS[1]));
+            assert_eq!(
+                other.receipt(receipt.request_id).await.expect("an answer"),
+                None,
+                "at node {node_index}"
+            );
         }
     });
 }
 
 /// The number of reads that are sent to a paused leader.
-const ASKED: usize = 16;
+const PENDING_READS: usize = 16;
 /// The fewest bytes of a read: two HTTP/2 frame headers, and a person's id as text.
-const QUESTION: usize = 2 * 9 + 36;
+const MIN_READ_BYTES: usize = 2 * 9 + 36;
 
 /// The number of unread bytes in the sockets at a local address.
-fn unread(address: &str) -> usize {
+fn unread_bytes(address: &str) -> usize {
     let SocketAddr::V4(address) = address.parse().expect("an address") else {
         panic!("{address} is no IPv4")
     };
@@ -151,17 +155,17 @@ fn a_paused_leader_serves_no_stale_reads() {
     run(async |seed| {
         let mut scenario = Scenario::start(seed, with_learner()).await;
         for round in 0..3 {
-            let sleeper = scenario.cluster.leader().await;
+            let paused = scenario.cluster.leader().await;
             // This read opens the connection. The SDK sends nothing over a new one until the node has answered there.
-            let old = scenario.cluster.client_of(sleeper).within(CONVERGE_MAX);
+            let old = scenario.cluster.client_of(paused).within(CONVERGE_TIMEOUT);
             let before = credited(&scenario, &old).await.expect("an answer").0;
-            scenario.cluster.pause(sleeper);
-            let others: Vec<usize> = NODES.into_iter().filter(|place| *place != sleeper).collect();
-            let leader = wait_for(CONVERGE_MAX, "another leader", async || {
-                for place in &others {
-                    let status = scenario.cluster.status(*place).await?;
+            scenario.cluster.pause(paused);
+            let others: Vec<usize> = NODES.into_iter().filter(|node_index| *node_index != paused).collect();
+            let leader = wait_for(CONVERGE_TIMEOUT, "another leader", async || {
+                for node_index in &others {
+                    let status = scenario.cluster.status(*node_index).await?;
                     if status.leader == status.node && status.voter {
-                        return Some(*place);
+                        return Some(*node_index);
                     }
                 }
                 None
@@ -170,15 +174,16 @@ fn a_paused_leader_serves_no_stale_reads() {
             let receipt = credit(&scenario, &scenario.cluster.client_of(leader)).await;
             // The reads are sent while the old leader is paused. It answers them when it continues,
             // and still believes that it leads.
-            let asked = join_all((0..ASKED).map(|_| credited(&scenario, &old)));
+            let reads = join_all((0..PENDING_READS).map(|_| credited(&scenario, &old)));
             let wake = async {
-                wait_for(CONVERGE_MAX, "reads that wait at the paused leader", async || {
-                    (unread(&scenario.cluster.nodes[sleeper].clients) >= ASKED * QUESTION).then_some(())
+                wait_for(CONVERGE_TIMEOUT, "reads that wait at the paused leader", async || {
+                    (unread_bytes(&scenario.cluster.nodes[paused].clients) >= PENDING_READS * MIN_READ_BYTES)
+                        .then_some(())
                 })
                 .await;
-                scenario.cluster.resume(sleeper);
+                scenario.cluster.resume(paused);
             };
-            for answer in futures::join!(asked, wake).0 {
+            for answer in futures::join!(reads, wake).0 {
                 let (amount, index, _) =
                     answer.unwrap_or_else(|error| panic!("round {round}: no answer: {error}"));
                 assert_eq!(
@@ -198,15 +203,15 @@ fn one_request_through_all_nodes_at_once_is_done_once() {
     run(async |seed| {
         let mut scenario = Scenario::start(seed, with_learner()).await;
         let load = scenario.load(0, &LoadConfig { callers: 8, ..LoadConfig::default() });
-        let clients: Vec<Client> = NODES.map(|place| scenario.cluster.client_of(place)).to_vec();
-        let beneficiary = scenario.world.families[1].beneficiary.clone();
+        let clients: Vec<Client> = NODES.map(|node_index| scenario.cluster.client_of(node_index)).to_vec();
+        let beneficiary = scenario.fixture.families[1].beneficiary.clone();
         let institution = hospital(AREAS[0]);
         for round in 0..20 {
             let caller = clients[0].acting_as(Caller::institution(&institution));
             let call = caller.settle(&beneficiary, &institution, yuan(100 + round));
             let op = scenario.history.begin(call.transaction(), Expect::Done);
-            let sendings = clients.iter().chain(&clients).map(async |client| {
-                wait_for(CONVERGE_MAX, "an answer to every attempt", async || {
+            let attempts = clients.iter().chain(&clients).map(async |client| {
+                wait_for(CONVERGE_TIMEOUT, "an answer to every attempt", async || {
                     let send = async |prepared: Prepared| client.submit(&prepared).await;
                     match scenario.history.attempt(op, send).await {
                         Ok(Outcome::Unknown(_)) | Err(Error::NotSent { .. }) => None,
@@ -215,7 +220,7 @@ fn one_request_through_all_nodes_at_once_is_done_once() {
                 })
                 .await
             });
-            let replies = join_all(sendings).await;
+            let replies = join_all(attempts).await;
             let firsts = replies
                 .iter()
                 .filter(|reply| matches!(reply, Ok(Outcome::Done(receipt)) if !receipt.repeated));
@@ -235,7 +240,7 @@ fn one_request_through_all_nodes_at_once_is_done_once() {
 /// Runs all checks after a short load, because the test itself made only a few calls.
 async fn check_reads(scenario: &mut Scenario) {
     let load = scenario.load(9, &LoadConfig::default());
-    scenario.progress(200).await;
+    scenario.wait_for_calls(200).await;
     scenario.stop(load, 200).await;
     scenario.check(200).await.assert_clean("reads");
 }

@@ -18,7 +18,7 @@ use tests::recorder::Recorder;
 use tests::scenario::Scenario;
 use tests::traffic::LoadConfig;
 
-const ALONE: Options =
+const SINGLE_NODE: Options =
     Options { voters: 1, learners: 0, snapshot_entries: 100, keep_entries: 100, flags: Vec::new() };
 
 /// The data directory of a release.
@@ -27,15 +27,15 @@ fn archive_of(version: &str) -> PathBuf {
 }
 
 fn tar(arguments: &[&str], archive: &Path, folder: &Path) {
-    let ran = Command::new("tar").args(arguments).arg(archive).arg("-C").arg(folder).arg(".").status();
-    assert!(ran.expect("tar").success(), "{}", archive.display());
+    let output = Command::new("tar").args(arguments).arg(archive).arg("-C").arg(folder).arg(".").status();
+    assert!(output.expect("tar").success(), "{}", archive.display());
 }
 
 /// Exports the journal of a cluster with one node. Returns the lines before the check line.
 fn export(cluster: &Cluster, file: &Path) -> Vec<String> {
     let file_name = file.to_str().expect("UTF-8");
-    let ran = program::run(["ledger", "export", "--addr", &cluster.address(0), "--out", file_name], b"");
-    assert_eq!(ran.code, Some(0), "{}", ran.stderr);
+    let output = program::run(["ledger", "export", "--addr", &cluster.address(0), "--out", file_name], b"");
+    assert_eq!(output.code, Some(0), "{}", output.stderr);
     let text = fs::read_to_string(file).expect("the export");
     let lines = text.lines().filter(|line| !line.starts_with(r#"{"check""#));
     lines.map(str::to_owned).collect()
@@ -43,7 +43,7 @@ fn export(cluster: &Cluster, file: &Path) -> Vec<String> {
 
 /// Imports an export into a new cluster, starts it, and audits it. Returns what the command printed.
 async fn import(file: &Path) -> (Cluster, String) {
-    let mut cluster = Cluster::create(ALONE);
+    let mut cluster = Cluster::create(SINGLE_NODE);
     let free = || TcpListener::bind("127.0.0.1:0").and_then(|port| port.local_addr()).expect("a port");
     let node = &mut cluster.nodes[0];
     node.peers = free().to_string();
@@ -51,19 +51,19 @@ async fn import(file: &Path) -> (Cluster, String) {
     let data = node.data.display().to_string();
     let node = format!("{}={},{}", node.id, node.peers, node.clients);
     let file = file.to_str().expect("UTF-8");
-    let ran = program::run(["ledger", "import", file, "--data-dir", &data, "--node", &node], b"");
-    assert_eq!(ran.code, Some(0), "{}", ran.stderr);
+    let output = program::run(["ledger", "import", file, "--data-dir", &data, "--node", &node], b"");
+    assert_eq!(output.code, Some(0), "{}", output.stderr);
     cluster.start_node(0).await;
     cluster.converged().await;
     let audit = program::run(["audit", "--addr", &cluster.address(0)], b"");
     assert_eq!(audit.code, Some(0), "{}", audit.stdout + &audit.stderr);
-    (cluster, ran.stdout)
+    (cluster, output.stdout)
 }
 
 #[test]
 fn an_export_gives_the_same_ledger() {
     run(async |seed| {
-        let scenario = Scenario::start(seed, ALONE).await;
+        let scenario = Scenario::start(seed, SINGLE_NODE).await;
         let folder = scenario.cluster.path().to_path_buf();
         export(&scenario.cluster, &folder.join("begun.jsonl"));
         let (_, printed) = import(&folder.join("begun.jsonl")).await;
@@ -77,7 +77,7 @@ fn an_export_gives_the_same_ledger() {
         let last: Value = serde_json::from_str(&lines[lines.len() - 1]).expect("a line");
         let month = &last["stamp"].as_str().expect("a time")[..7];
         let mut questions = vec![vec!["obligations", month]];
-        for family in &scenario.world.families[..5] {
+        for family in &scenario.fixture.families[..5] {
             for person in [&family.donor, &family.beneficiary] {
                 questions
                     .extend(["person", "balances", "relations", "history"].map(|what| vec![what, person]));
@@ -86,11 +86,11 @@ fn an_export_gives_the_same_ledger() {
         for question in questions {
             let answer = |cluster: &Cluster| {
                 let address = cluster.address(0);
-                let asked = question.iter().copied();
-                let asked = ["query", "-o", "json", "--addr", &address].into_iter().chain(asked);
-                let ran = program::run(asked, b"");
-                assert_eq!(ran.code, Some(0), "{}", ran.stderr);
-                let mut answer: Value = serde_json::from_str(&ran.stdout).expect("JSON");
+                let arguments = question.iter().copied();
+                let arguments = ["query", "-o", "json", "--addr", &address].into_iter().chain(arguments);
+                let output = program::run(arguments, b"");
+                assert_eq!(output.code, Some(0), "{}", output.stderr);
+                let mut answer: Value = serde_json::from_str(&output.stdout).expect("JSON");
                 // The header has the log index, and the new cluster goes on with a higher one.
                 answer.as_object_mut().expect("an object").remove("header");
                 answer
@@ -109,8 +109,8 @@ fn an_export_gives_the_same_ledger() {
         let data = folder.join("refused").display().to_string();
         let file = folder.join("all.jsonl").display().to_string();
         let node = "32000009=127.0.0.1:1,127.0.0.1:2";
-        let ran = program::run(["ledger", "import", &file, "--data-dir", &data, "--node", node], b"");
-        assert!(ran.code == Some(8) && ran.stderr.contains("changed or cut off"), "{ran:?}");
+        let output = program::run(["ledger", "import", &file, "--data-dir", &data, "--node", node], b"");
+        assert!(output.code == Some(8) && output.stderr.contains("changed or cut off"), "{output:?}");
     });
 }
 
@@ -131,7 +131,7 @@ fn the_export_of_an_old_format_gives_a_ledger() {
 #[test]
 fn an_official_case_number_waits_for_the_end_of_the_upgrade() {
     run(async |_| {
-        let mut cluster = Cluster::create(ALONE);
+        let mut cluster = Cluster::create(SINGLE_NODE);
         let data = cluster.nodes[0].data.clone();
         fs::create_dir(&data).expect("a folder");
         let archive = archive_of("0.1.0");
@@ -140,30 +140,30 @@ fn an_official_case_number_waits_for_the_end_of_the_upgrade() {
         cluster.start_node(0).await;
         cluster.converged().await;
         let address = cluster.address(0);
-        let ask = |command: &[&str], input: &str| {
-            let ran = program::run([command, &["--addr", &address]].concat(), input.as_bytes());
-            (ran.code, ran.stdout + &ran.stderr)
+        let run_command = |command: &[&str], input: &str| {
+            let output = program::run([command, &["--addr", &address]].concat(), input.as_bytes());
+            (output.code, output.stdout + &output.stderr)
         };
-        let shop = country::hospital("410100");
+        let hospital = country::hospital("410100");
         let number = "豫医保罚〔2026〕3号";
         let suspend = format!(
-            r#"{{"caller":{{"national":{{}}}},"suspend":{{"party":{{"institution":"{shop}"}},"reason":"SUSPENSION_REASON_OTHER","file":"{number}"}}}}"#
+            r#"{{"caller":{{"national":{{}}}},"suspend":{{"party":{{"institution":"{hospital}"}},"reason":"SUSPENSION_REASON_OTHER","file":"{number}"}}}}"#
         );
         for (language, cause) in
             [("en", "official case number, which needs the rules of level 4"), ("zh", "第 4 级规则")]
         {
-            let (code, said) = ask(&["submit", "--lang", language], &suspend);
-            assert!(code != Some(0) && said.contains(cause), "{said}");
+            let (code, output) = run_command(&["submit", "--lang", language], &suspend);
+            assert!(code != Some(0) && output.contains(cause), "{output}");
         }
         for (command, input) in [(&["upgrade", "finalize"][..], ""), (&["submit"], &suspend)] {
-            let (code, said) = ask(command, input);
-            assert_eq!(code, Some(0), "{said}");
+            let (code, output) = run_command(command, input);
+            assert_eq!(code, Some(0), "{output}");
         }
         cluster.terminate(0).await;
         cluster.start_node(0).await;
         cluster.converged().await;
-        let (_, said) = ask(&["query", "institution", &shop], "");
-        assert!(said.contains(number), "{said}");
+        let (_, output) = run_command(&["query", "institution", &hospital], "");
+        assert!(output.contains(number), "{output}");
     });
 }
 
@@ -171,23 +171,23 @@ fn an_official_case_number_waits_for_the_end_of_the_upgrade() {
 #[test]
 fn a_refused_request_for_newer_rules_stays_out_of_the_log() {
     run(async |_| {
-        let mut cluster = Cluster::create(ALONE);
+        let mut cluster = Cluster::create(SINGLE_NODE);
         let data = cluster.nodes[0].data.clone();
         fs::create_dir(&data).expect("a folder");
         tar(&["--extract", "--exclude=expected", "--file"], &archive_of("0.2.0"), &data);
         cluster.allow_copies(0);
         cluster.start_node(0).await;
         cluster.converged().await;
-        let ask = |caller: &str, deadline: &str| {
+        let run_command = |caller: &str, deadline: &str| {
             let line = format!(r#"{{"caller":{caller},{deadline}"activate_rules":{{"level":5}}}}"#);
-            let ran = program::run(["submit", "--addr", &cluster.address(0)], line.as_bytes());
-            serde_json::from_str::<Value>(&ran.stdout).unwrap_or_else(|_| panic!("{ran:?}"))
+            let output = program::run(["submit", "--addr", &cluster.address(0)], line.as_bytes());
+            serde_json::from_str::<Value>(&output.stdout).unwrap_or_else(|_| panic!("{output:?}"))
         };
         let nation = r#"{"national":{}}"#;
         let late = r#""not_after":"2020-01-01T00:00:00Z","#;
-        assert_eq!(ask(r#"{"institution":"H41010000001"}"#, "")["reason"], "REASON_NOT_PERMITTED");
-        assert_eq!(ask(nation, late)["reason"], "REASON_DEADLINE_PASSED");
-        assert_eq!(ask(nation, "")["outcome"], "OUTCOME_DONE");
+        assert_eq!(run_command(r#"{"institution":"H41010000001"}"#, "")["reason"], "REASON_NOT_PERMITTED");
+        assert_eq!(run_command(nation, late)["reason"], "REASON_DEADLINE_PASSED");
+        assert_eq!(run_command(nation, "")["outcome"], "OUTCOME_DONE");
         let lines = export(&cluster, &cluster.path().join("all.jsonl"));
         assert_eq!(lines.iter().filter(|line| line.contains(r#""activate_rules":{"level":5}"#)).count(), 1);
     });
@@ -206,7 +206,7 @@ fn the_data_of_every_release_can_be_opened() {
             assert!(is_kept || version.contains("unreleased"), "the data of {version} are missing");
         }
         for (archive, has_state) in archives.iter().flat_map(|archive| [(archive, true), (archive, false)]) {
-            let mut cluster = Cluster::create(ALONE);
+            let mut cluster = Cluster::create(SINGLE_NODE);
             let data = cluster.nodes[0].data.clone();
             fs::create_dir(&data).expect("a folder");
             tar(&["--extract", "--file"], archive, &data);
@@ -234,13 +234,13 @@ fn the_data_of_every_release_can_be_opened() {
 #[ignore = "writes the data of a new release"]
 fn keep_the_data_of_this_release() {
     run(async |seed| {
-        let said = program::run(["--version"], b"").stdout;
-        let archive = archive_of(said.split_whitespace().nth(1).expect("a version"));
+        let output = program::run(["--version"], b"").stdout;
+        let archive = archive_of(output.split_whitespace().nth(1).expect("a version"));
         assert!(!archive.exists(), "{} is the data of a release, and never changes", archive.display());
-        let mut scenario = Scenario::start(seed, ALONE).await;
+        let mut scenario = Scenario::start(seed, SINGLE_NODE).await;
         let load = scenario.load(0, &LoadConfig::default());
         // The directory gets a snapshot, and a log behind it.
-        scenario.progress(300).await;
+        scenario.wait_for_calls(300).await;
         let backup = scenario.cluster.path().join("all.backup").display().to_string();
         let saved =
             program::run(["backup", "save", "--out", &backup, "--addr", &scenario.cluster.address(0)], b"");

@@ -6,7 +6,7 @@ use client::v1::{Insurance, Member, MoveRequest};
 use rustix::process::Signal;
 use std::time::{Duration, Instant};
 use testbed::checker;
-use testbed::cluster::CONVERGE_MAX;
+use testbed::cluster::CONVERGE_TIMEOUT;
 use testbed::history::History;
 use tests::cluster::{Cluster, Options};
 use tests::harness::{assert_clean, run, run_alone, wait_for};
@@ -17,12 +17,12 @@ use tokio::signal::unix::{SignalKind, signal};
 
 const PERSON: &str = "0a000000-0000-4000-8000-00000000000d";
 
-const BETWEEN: usize = 150;
+const CALLS_BETWEEN_STEPS: usize = 150;
 /// A node that fails to close open streams waits five seconds at every stop, and then closes them
 /// by force.
-const DRAINED_MAX: Duration = Duration::from_secs(4);
+const MAX_DRAIN_TIME: Duration = Duration::from_secs(4);
 /// The number of stops that may be late. A busy machine is hardly late every time.
-const STOPS: usize = 3;
+const MAX_SLOW_STOPS: usize = 3;
 
 #[test]
 fn a_node_drains_on_sigterm_while_others_serve() {
@@ -31,27 +31,27 @@ fn a_node_drains_on_sigterm_while_others_serve() {
         let load = scenario.load(0, &LoadConfig::default());
         // A follower, then the leader.
         for leads in [false, true] {
-            let mut took = Vec::new();
-            while took.iter().all(|drained| *drained >= DRAINED_MAX) {
+            let mut drain_times = Vec::new();
+            while drain_times.iter().all(|drained| *drained >= MAX_DRAIN_TIME) {
                 assert!(
-                    took.len() < STOPS,
-                    "open streams keep a node from stopping, leading: {leads}: {took:.2?}"
+                    drain_times.len() < MAX_SLOW_STOPS,
+                    "open streams keep a node from stopping, leading: {leads}: {drain_times:.2?}"
                 );
-                scenario.progress(BETWEEN).await;
+                scenario.wait_for_calls(CALLS_BETWEEN_STEPS).await;
                 let leader = scenario.cluster.leader().await;
-                let place = if leads { leader } else { (leader + 1) % 3 };
-                let asked = Instant::now();
-                let ended = scenario.cluster.terminate(place).await;
-                took.push(asked.elapsed());
-                assert_eq!(ended.code, Some(0), "the exit code after SIGTERM must be 0:\n{}", ended.stderr);
-                assert!(!ended.stderr.contains("panicked"), "{}", ended.stderr);
+                let node_index = if leads { leader } else { (leader + 1) % 3 };
+                let signalled = Instant::now();
+                let exit = scenario.cluster.terminate(node_index).await;
+                drain_times.push(signalled.elapsed());
+                assert_eq!(exit.code, Some(0), "the exit code after SIGTERM must be 0:\n{}", exit.stderr);
+                assert!(!exit.stderr.contains("panicked"), "{}", exit.stderr);
                 scenario.cluster.leader().await;
-                scenario.progress(BETWEEN).await;
-                scenario.cluster.start_node(place).await;
+                scenario.wait_for_calls(CALLS_BETWEEN_STEPS).await;
+                scenario.cluster.start_node(node_index).await;
             }
-            eprintln!("leading: {leads}, drained in {took:.2?}");
+            eprintln!("leading: {leads}, drained in {drain_times:.2?}");
         }
-        scenario.progress(BETWEEN).await;
+        scenario.wait_for_calls(CALLS_BETWEEN_STEPS).await;
         scenario.stop(load, 500).await;
         scenario.check(500).await.assert_clean("nodes drained under load");
     });
@@ -64,26 +64,26 @@ fn a_state_survives_the_restart_of_all_nodes() {
         // that.
         let _handled = signal(SignalKind::hangup()).expect("a handler");
         let mut scenario = Scenario::start(seed, Options::default()).await;
-        let load = scenario.load(0, &LoadConfig { timeout: CONVERGE_MAX, ..LoadConfig::default() });
-        scenario.progress(2 * BETWEEN).await;
+        let load = scenario.load(0, &LoadConfig { timeout: CONVERGE_TIMEOUT, ..LoadConfig::default() });
+        scenario.wait_for_calls(2 * CALLS_BETWEEN_STEPS).await;
         scenario.stop(load, 300).await;
         let before = scenario.cluster.converged().await;
         assert_clean(&checker::digests_equal(&before));
-        for (place, signal) in [Signal::HUP, Signal::TERM, Signal::INT].into_iter().enumerate() {
-            scenario.cluster.signal(place, signal);
-            let ended = scenario.cluster.ended(place).await;
+        for (node_index, signal) in [Signal::HUP, Signal::TERM, Signal::INT].into_iter().enumerate() {
+            scenario.cluster.signal(node_index, signal);
+            let exit = scenario.cluster.wait_for_exit(node_index).await;
             let what = format!("{signal:?} must lead to exit code 0, even for the last node");
-            assert_eq!(ended.code, Some(0), "{what}:\n{}", ended.stderr);
+            assert_eq!(exit.code, Some(0), "{what}:\n{}", exit.stderr);
         }
-        for place in 0..3 {
-            scenario.cluster.start_node(place).await;
+        for node_index in 0..3 {
+            scenario.cluster.start_node(node_index).await;
         }
         let after = scenario.cluster.converged().await;
         assert!(after[0].digest_index >= before[0].digest_index, "the ledger went back in time");
         // Only the blank entry of a new leader came in between, and it changes no record.
         assert_eq!(after[0].digest, before[0].digest, "the ledger has changed");
         let load = scenario.load(1, &LoadConfig::default());
-        scenario.progress(BETWEEN).await;
+        scenario.wait_for_calls(CALLS_BETWEEN_STEPS).await;
         scenario.stop(load, 500).await;
         scenario.check(500).await.assert_clean("all nodes restarted");
     });
@@ -95,31 +95,31 @@ fn a_node_without_its_state_rebuilds_it() {
         let options = Options { snapshot_entries: 60, keep_entries: 20, ..Options::default() };
         let mut scenario = Scenario::start(seed, options).await;
         let load = scenario.load(0, &LoadConfig::default());
-        for place in 0..3 {
-            wait_for(CONVERGE_MAX, format!("a snapshot of node {place}"), async || {
-                let status = scenario.cluster.status(place).await?;
+        for node_index in 0..3 {
+            wait_for(CONVERGE_TIMEOUT, format!("a snapshot of node {node_index}"), async || {
+                let status = scenario.cluster.status(node_index).await?;
                 (status.snapshot_index > 0).then_some(())
             })
             .await;
         }
         scenario.stop(load, 300).await;
-        let place = (seed % 3) as usize;
-        scenario.cluster.kill(place);
-        let state = scenario.cluster.nodes[place].data.join("sm");
+        let node_index = (seed % 3) as usize;
+        scenario.cluster.kill(node_index);
+        let state = scenario.cluster.nodes[node_index].data.join("sm");
         assert!(state.is_dir(), "the layout has changed: no {}", state.display());
         std::fs::remove_dir_all(&state).expect("removed");
-        scenario.cluster.start_node(place).await;
+        scenario.cluster.start_node(node_index).await;
         let nodes = scenario.cluster.converged().await;
         assert_clean(&checker::digests_equal(&nodes));
-        let trouble = &nodes[place].trouble;
+        let trouble = &nodes[node_index].trouble;
         assert!(trouble.contains("rebuilt"), "the rebuild is missing in its status: {trouble:?}");
-        let said = scenario.cluster.server(place).stderr();
+        let stderr = scenario.cluster.server(node_index).stderr();
         assert!(
-            said.contains("sm/") && said.contains("rebuilt"),
-            "the rebuild is missing in its log:\n{said}"
+            stderr.contains("sm/") && stderr.contains("rebuilt"),
+            "the rebuild is missing in its log:\n{stderr}"
         );
         let load = scenario.load(2, &LoadConfig::default());
-        scenario.progress(100).await;
+        scenario.wait_for_calls(100).await;
         scenario.stop(load, 400).await;
         scenario.check(400).await.assert_clean("a state deleted");
     });
@@ -144,24 +144,24 @@ fn a_cluster_survives_new_addresses_of_all_nodes() {
             node.peers = elsewhere(&node.peers);
             node.clients = elsewhere(&node.clients);
         }
-        let members: Vec<Member> = (0..3).map(|place| cluster.member(place)).collect();
-        for place in 0..3 {
-            let others = members.iter().filter(|member| member.node != members[place].node);
-            let told = others.map(|member| {
+        let members: Vec<Member> = (0..3).map(|node_index| cluster.member(node_index)).collect();
+        for node_index in 0..3 {
+            let others = members.iter().filter(|member| member.node != members[node_index].node);
+            let flags = others.map(|member| {
                 format!("--moved={}={},{}", member.node, member.peer_address, member.api_address)
             });
-            cluster.nodes[place].flags = told.collect();
-            cluster.start_node(place).await;
+            cluster.nodes[node_index].flags = flags.collect();
+            cluster.start_node(node_index).await;
         }
         // The follower names the leader, whose old address is still in the membership.
         let follower = (cluster.leader().await + 1) % 3;
         for member in &members {
-            let asked = MoveRequest { member: Some(member.clone()) };
+            let request = MoveRequest { member: Some(member.clone()) };
             let moved = cluster.client_of(follower);
             let moved = moved
                 .operate(|mut stub| {
-                    let asked = asked.clone();
-                    async move { stub.r#move(asked).await }
+                    let request = request.clone();
+                    async move { stub.r#move(request).await }
                 })
                 .await;
             moved.unwrap_or_else(|status| panic!("{member:?} is not moved: {status:?}"));
@@ -172,9 +172,9 @@ fn a_cluster_survives_new_addresses_of_all_nodes() {
         assert!(log.contains("moved") && log.contains("by=\"anyone at 127.0.0.1\""), "{log}");
         // The cluster knows the new addresses, so later starts need no flags.
         cluster.kill_all();
-        for place in 0..3 {
-            cluster.nodes[place].flags.clear();
-            cluster.start_node(place).await;
+        for node_index in 0..3 {
+            cluster.nodes[node_index].flags.clear();
+            cluster.start_node(node_index).await;
         }
         cluster.converged().await;
         let recorder = Recorder::new(&cluster.client(0), &history);

@@ -1,21 +1,22 @@
 //! Checks that the simulation is deterministic, and runs some seeds.
 
 use std::process::Command;
-use tests::harness::{seed, turn};
+use tests::harness::{lock_shared, seed};
 use tests::sim::command::replay_command;
-use tests::sim::history::TraceMode;
 use tests::sim::run::run_seed;
+use tests::sim::trace::TraceMode;
 
 /// Seeds with different sizes, policies and faults.
 const SEEDS: [u64; 3] = [1, 2, 3];
 
 #[test]
 fn a_seed_gives_the_same_trace_twice() {
-    let _turn = turn();
+    let _lock = lock_shared();
     for seed in SEEDS {
         let first = run_seed(seed, TraceMode::All);
         let second = run_seed(seed, TraceMode::All);
-        let lines = |report: &tests::sim::run::SimReport| report.all.clone().expect("all lines are kept");
+        let lines =
+            |report: &tests::sim::run::SimReport| report.whole_trace.clone().expect("all lines are kept");
         let first_lines = lines(&first);
         let second_lines = lines(&second);
         let differ = first_lines.lines().zip(second_lines.lines()).find(|(first, second)| first != second);
@@ -31,22 +32,22 @@ fn a_seed_gives_the_same_trace_twice() {
 
 #[test]
 fn a_seed_gives_the_same_trace_in_another_process() {
-    let _turn = turn();
+    let _lock = lock_shared();
     for seed in SEEDS {
         let here = run_seed(seed, TraceMode::Last);
         let there = Command::new(env!("CARGO_BIN_EXE_tests"))
             .args(["sim", "--seeds", "1", "--seed", &seed.to_string()])
             .output()
             .expect("it starts");
-        let said = String::from_utf8_lossy(&there.stdout);
+        let stdout = String::from_utf8_lossy(&there.stdout);
         let wanted = format!("seed {seed}: {} lines, hash {}", here.lines, here.hash);
-        assert!(said.contains(&wanted), "wanted {wanted:?}, the other process says:\n{said}");
+        assert!(stdout.contains(&wanted), "wanted {wanted:?}, the other process says:\n{stdout}");
     }
 }
 
 #[test]
 fn seeds_have_no_violations() {
-    let _turn = turn();
+    let _lock = lock_shared();
     let first = seed();
     for seed in (0..8).map(|next| first.wrapping_add(next)) {
         let report = run_seed(seed, TraceMode::Last);

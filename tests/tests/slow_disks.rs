@@ -1,28 +1,28 @@
 //! Voters elect a leader with the default settings, although storing a vote takes longer than the election timeout.
 
 use std::time::Duration;
-use testbed::cluster::CONVERGE_MAX;
+use testbed::cluster::CONVERGE_TIMEOUT;
 use tests::chaos::disk::Strace;
 use tests::cluster::{Cluster, Options};
-use tests::harness::{has, run, wait_for};
+use tests::harness::{has_program, run, wait_for};
 
 /// Delays every sync of a node, until the result is dropped.
-async fn slow_down(cluster: &Cluster, place: usize, delay: Duration) -> Strace {
+async fn slow_down(cluster: &Cluster, node_index: usize, delay: Duration) -> Strace {
     let inject = format!("inject=fsync,fdatasync:delay_exit={}", delay.as_micros());
-    let lines = cluster.path().join(format!("strace-{place}.txt"));
-    Strace::attach(cluster.process(place), &inject, lines).await.expect("strace attaches")
+    let output_file = cluster.path().join(format!("strace-{node_index}.txt"));
+    Strace::attach(cluster.pid(node_index), &inject, output_file).await.expect("strace attaches")
 }
 
 /// Waits until a transaction that is sent to this node is done.
-async fn register_area(cluster: &Cluster, place: usize, area: &str) {
-    let nation = cluster.client_of(place).acting_as(client::Caller::National).within(CONVERGE_MAX);
+async fn register_area(cluster: &Cluster, node_index: usize, area: &str) {
+    let nation = cluster.client_of(node_index).acting_as(client::Caller::National).within(CONVERGE_TIMEOUT);
     let outcome = nation.register_area(area).send().await;
     assert!(matches!(outcome, Ok(client::Outcome::Done(_))), "{outcome:?}");
 }
 
 /// Kills the leader of three voters, while each sync of the other two takes so much longer.
 fn leader_is_replaced(delay: Duration) {
-    if !has("strace") {
+    if !has_program("strace") {
         return;
     }
     run(async |_| {
@@ -51,7 +51,7 @@ fn voters_with_very_slow_disks_elect_a_leader() {
 /// The candidate cannot tell from its own syncs how long it must wait. The other voter lacks an entry, so it cannot win.
 #[test]
 fn a_fast_candidate_waits_for_a_slow_voter() {
-    if !has("strace") {
+    if !has_program("strace") {
         return;
     }
     run(async |_| {
@@ -73,15 +73,15 @@ fn a_fast_candidate_waits_for_a_slow_voter() {
 }
 
 /// The size of a node's log. It grows as soon as the node votes, before that vote is synced.
-fn log_bytes(cluster: &Cluster, place: usize) -> u64 {
-    node::state::files::tree_bytes(&cluster.nodes[place].data.join("log"))
+fn log_bytes(cluster: &Cluster, node_index: usize) -> u64 {
+    node::state::files::tree_bytes(&cluster.nodes[node_index].data.join("log"))
 }
 
 /// The wait for an election doubles after each failure, and would soon be longer than this test. But a candidate has no
 /// reason to wait for a voter that is down.
 #[test]
 fn a_voter_that_crashes_in_each_election_does_not_delay_the_next_one() {
-    if !has("strace") {
+    if !has_program("strace") {
         return;
     }
     run(async |_| {
@@ -95,12 +95,12 @@ fn a_voter_that_crashes_in_each_election_does_not_delay_the_next_one() {
         cluster.converged().await;
         cluster.kill(leader);
 
-        const SYNC: Duration = Duration::from_millis(300);
-        let delayed = slow_down(&cluster, candidate, SYNC).await;
+        const SYNC_DELAY: Duration = Duration::from_millis(300);
+        let delayed = slow_down(&cluster, candidate, SYNC_DELAY).await;
         for _ in 0..7 {
             let before = log_bytes(&cluster, candidate);
             cluster.start_node(voter).await;
-            wait_for(CONVERGE_MAX, "the candidate to stand", async || {
+            wait_for(CONVERGE_TIMEOUT, "the candidate to stand", async || {
                 let leads =
                     cluster.status(candidate).await.is_some_and(|status| status.leader == status.node);
                 (leads || log_bytes(&cluster, candidate) > before).then_some(())
@@ -108,7 +108,7 @@ fn a_voter_that_crashes_in_each_election_does_not_delay_the_next_one() {
             .await;
             cluster.kill(voter);
             // The candidate's request goes out after its three syncs, and must find the voter down.
-            tokio::time::sleep(SYNC * 4).await;
+            tokio::time::sleep(SYNC_DELAY * 4).await;
         }
         drop(delayed);
         cluster.start_node(voter).await;

@@ -11,17 +11,17 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tests::corruption::{copy_folder, files, memory_folder as memory};
-use tests::harness::{number_from_env, replay, seed, turn};
+use tests::harness::{lock_shared, number_from_env, replay_command, seed};
 use tests::sim::scheduler::rng;
 use tests::storage::check::{CheckError, CheckedStorage, check};
-use tests::storage::crash_host::{CrashHost, CrashImage, Promised};
+use tests::storage::crash_host::{CrashHost, CrashImage, Promises};
 use tests::storage::driver::{NODE, StorageDriver, entry, log_id};
-use tests::storage::flips::{FlipCounts, flip_bits, kind};
+use tests::storage::flips::{FlipCounts, file_kind, flip_bits};
 use tests::storage::script::Script;
 
 /// With more images than this, every place and every kind of operation must occur. Such a run has
 /// at least three scripts, and one of three installs a snapshot.
-const MANY: u64 = 2_000;
+const MANY_IMAGES: u64 = 2_000;
 
 /// Places that crashes must hit. Each is synced or written to in every script, or in every
 /// installation.
@@ -56,7 +56,7 @@ struct ImageCounts {
     /// All images by the synced or changed place, and whether a snapshot was being installed.
     places: BTreeMap<String, u64>,
     with_loss: u64,
-    noted: u64,
+    with_repair: u64,
     damaged: u64,
     rebuilt: u64,
 }
@@ -72,7 +72,7 @@ impl ImageCounts {
         }
         self.in_purges += other.in_purges;
         self.with_loss += other.with_loss;
-        self.noted += other.noted;
+        self.with_repair += other.with_repair;
         self.damaged += other.damaged;
         self.rebuilt += other.rebuilt;
     }
@@ -99,19 +99,19 @@ fn damage_state(image: &Path, rng: &mut SmallRng) {
 
 /// Checks a storage with a damaged state. Parts are read when they are needed, so the damage may be met after the start.
 /// Then the node starts once more, as the fault advises.
-fn check_damaged(script: &Script, path: &Path, promised: &Promised) -> Result<CheckedStorage, CheckError> {
-    match check(script, path, promised, false) {
-        Err(CheckError::Reported { said, .. }) if said.contains("next: start the node again") => {
+fn check_damaged(script: &Script, path: &Path, promises: &Promises) -> Result<CheckedStorage, CheckError> {
+    match check(script, path, promises, false) {
+        Err(CheckError::Reported { message, .. }) if message.contains("next: start the node again") => {
             // The first check may have applied the whole log.
-            let applied = promised.applied.max(promised.written);
-            check(script, path, &Promised { applied, ..promised.clone() }, false)
+            let applied = promises.applied.max(promises.written);
+            check(script, path, &Promises { applied, ..promises.clone() }, false)
         }
         checked => checked,
     }
 }
 
 /// Creates a host that checks every image. A violation panics with the seed and the crash point.
-fn watched(
+fn checking_host(
     script: &Arc<Script>,
     root: &Path,
     image_folder: &Path,
@@ -120,43 +120,46 @@ fn watched(
     let counted = Arc::new(parking_lot::Mutex::new(ImageCounts::default()));
     let count = counted.clone();
     let script = script.clone();
-    let spare = image_folder.join("damaged");
+    let scratch = image_folder.join("damaged");
     let mut random = rng(seed, 3);
     // The replay begins with this script.
-    let again = replay(seed);
-    let look = move |image: &CrashImage<'_>| {
+    let replay_line = replay_command(seed);
+    let on_image = move |image: &CrashImage<'_>| {
         let mut count = count.lock();
         match image.operation {
             Some(kind) => {
                 *count.between.entry(kind).or_default() += 1;
-                count.in_purges += u64::from(image.promised.purging);
+                count.in_purges += u64::from(image.promises.is_purging);
             }
             None => count.images += 1,
         }
         // From the start of an installation until the state reports that it is done.
-        let installing = image.promised.installed > image.promised.checkpoint;
-        let place = kind(image.place) + if installing { ", installing" } else { "" };
+        let installing = image.promises.installed > image.promises.checkpoint;
+        let place = file_kind(image.place) + if installing { ", installing" } else { "" };
         *count.places.entry(place).or_default() += 1;
         count.with_loss += u64::from(image.loss != Default::default());
         if image.operation.is_none() && count.images.is_multiple_of(4) {
-            copy_folder(image.path, &spare);
-            damage_state(&spare, &mut random);
-            match check_damaged(&script, &spare, &image.promised) {
+            copy_folder(image.path, &scratch);
+            damage_state(&scratch, &mut random);
+            match check_damaged(&script, &scratch, &image.promises) {
                 Ok(CheckedStorage { notes, .. }) => count.rebuilt += u64::from(!notes.is_empty()),
-                Err(broken) => {
-                    panic!("{}, state lost or torn: {broken:?}; {:?}; {again}", image.point, image.promised)
+                Err(error) => {
+                    panic!(
+                        "{}, state lost or torn: {error:?}; {:?}; {replay_line}",
+                        image.point, image.promises
+                    )
                 }
             }
             count.damaged += 1;
-            std::fs::remove_dir_all(&spare).expect("removed");
+            std::fs::remove_dir_all(&scratch).expect("removed");
         }
-        match check(&script, image.path, &image.promised, true) {
-            Ok(CheckedStorage { notes, .. }) => count.noted += u64::from(!notes.is_empty()),
-            Err(broken) => panic!("{}: {broken:?}; {:?}; {again}", image.point, image.promised),
+        match check(&script, image.path, &image.promises, true) {
+            Ok(CheckedStorage { notes, .. }) => count.with_repair += u64::from(!notes.is_empty()),
+            Err(error) => panic!("{}: {error:?}; {:?}; {replay_line}", image.point, image.promises),
         }
     };
     let crash_host =
-        CrashHost::new(root, image_folder, 2, rng(seed, 2), Box::new(look)).expect("a crash host");
+        CrashHost::new(root, image_folder, 2, rng(seed, 2), Box::new(on_image)).expect("a crash host");
     (crash_host, counted)
 }
 
@@ -165,7 +168,7 @@ fn run_script(seed: u64, entries: u64) -> (ImageCounts, u64) {
     let script = Arc::new(Script::random(entries, &mut random));
     let root = memory();
     let image_folder = memory();
-    let (crash_host, counted) = watched(&script, root.path(), image_folder.path(), seed);
+    let (crash_host, counted) = checking_host(&script, root.path(), image_folder.path(), seed);
     StorageDriver::begin(&script, crash_host.clone(), root.path()).run(&mut random);
     let count = counted.lock().clone();
     (count, crash_host.points())
@@ -186,8 +189,8 @@ fn run_installation(seed: u64) -> (ImageCounts, u64) {
     source.apply();
     source.snapshot(0);
     let sent = source.state().current_snapshot().expect("read").expect("a snapshot");
-    let sent = sent.in_one_file().expect("written");
-    let (crash_host, counted) = watched(&script, root.path(), image_folder.path(), seed);
+    let sent = sent.as_single_file().expect("written");
+    let (crash_host, counted) = checking_host(&script, root.path(), image_folder.path(), seed);
     let mut driver = StorageDriver::begin(&script, crash_host.clone(), root.path());
     driver.vote((1, 1, true));
     for _ in 0..random.random_range(0..4) {
@@ -212,15 +215,15 @@ fn run_installation(seed: u64) -> (ImageCounts, u64) {
 
 #[test]
 fn a_crash_at_any_moment_leaves_what_was_promised() {
-    let _turn = turn();
+    let _lock = lock_shared();
     let seed = seed();
     let wanted = number_from_env("GONGJI_TEST_IMAGES", 400);
-    eprintln!("seed {seed}; {}", replay(seed));
+    eprintln!("seed {seed}; {}", replay_command(seed));
     let started = Instant::now();
     let mut all = ImageCounts::default();
     let mut points = 0;
     let mut runs = 0;
-    while all.images < wanted || (wanted > MANY && runs < 3) {
+    while all.images < wanted || (wanted > MANY_IMAGES && runs < 3) {
         // Each script depends on its own seed only.
         let (counts, passed) = match (seed + runs) % 3 {
             2 => run_installation(seed + runs),
@@ -233,13 +236,13 @@ fn a_crash_at_any_moment_leaves_what_was_promised() {
     let took = started.elapsed().as_secs_f64();
     eprintln!(
         "{} crash images at {points} points of {runs} scripts in {took:.1} s: {} had lost data, {} reported a repair; in {} more the state was lost or torn, {} were rebuilt; between syncs {:?}, {} in purges",
-        all.images, all.with_loss, all.noted, all.damaged, all.rebuilt, all.between, all.in_purges
+        all.images, all.with_loss, all.with_repair, all.damaged, all.rebuilt, all.between, all.in_purges
     );
     eprintln!("crash images by place: {:?}", all.places);
     assert!(all.with_loss * 4 > all.images && all.rebuilt > 0, "{all:?}: the crashes lose nothing");
     let between = ["write", "rename"].iter().all(|kind| all.between.contains_key(kind));
     assert!(between, "{all:?}: no image lies between two syncs");
-    if wanted > MANY {
+    if wanted > MANY_IMAGES {
         assert!(all.between.len() == 4 && all.in_purges > 0, "{all:?}: a kind of operation has no image");
         for place in PLACES {
             assert!(all.places.contains_key(place), "{all:?}: no image hits {place}");
@@ -254,12 +257,12 @@ fn overruled_entries_do_not_come_back() {
     let script = Arc::new(Script::random(10, &mut rng(1, 1)));
     let root = memory();
     let image_folder = memory();
-    let (crash_host, counted) = watched(&script, root.path(), image_folder.path(), 1);
+    let (crash_host, counted) = checking_host(&script, root.path(), image_folder.path(), 1);
     let mut driver = StorageDriver::begin(&script, crash_host.clone(), root.path());
     driver.vote((1, 1, true));
     driver.append(3);
     driver.apply();
-    driver.conflict(2);
+    driver.append_and_truncate(2);
     driver.append(1);
     driver.apply();
     driver.checkpoint();
@@ -273,18 +276,18 @@ fn overruled_entries_do_not_come_back() {
 fn unsynced_log_data_is_synced_at_the_next_start() {
     let script = Arc::new(Script::random(10, &mut rng(1, 1)));
     let root = memory();
-    let spare = memory();
+    let scratch = memory();
     let crash_host =
-        CrashHost::new(root.path(), spare.path(), 0, rng(1, 2), Box::new(|_| {})).expect("a crash host");
+        CrashHost::new(root.path(), scratch.path(), 0, rng(1, 2), Box::new(|_| {})).expect("a crash host");
     let mut driver = StorageDriver::begin(&script, crash_host, root.path());
     driver.vote((1, 1, true));
     driver.append(5);
     drop(driver);
     std::fs::remove_file(root.path().join("VOTE")).expect("removed");
-    let synced = tests::storage::driver::synced_by_opening_its_log(root.path());
-    let place = |name: &str| synced.iter().position(|path| path.to_string_lossy().contains(name));
-    let log = place(".wal");
-    let vote = place("VOTE");
+    let synced = tests::storage::driver::paths_synced_by_log_open(root.path());
+    let position = |name: &str| synced.iter().position(|path| path.to_string_lossy().contains(name));
+    let log = position(".wal");
+    let vote = position("VOTE");
     assert!(log.is_some() && vote.is_some() && log < vote, "{synced:?}");
     assert!(synced.iter().any(|path| path.ends_with("log")), "its names: {synced:?}");
 }
@@ -333,45 +336,45 @@ async fn entries_of_an_older_term_are_read_after_a_truncation() {
 }
 
 /// Runs a script without images. Returns the storage's promises.
-fn at_rest(script: &Arc<Script>, root: &Path, seed: u64) -> Promised {
-    let spare = memory();
+fn run_without_images(script: &Arc<Script>, root: &Path, seed: u64) -> Promises {
+    let scratch = memory();
     let crash_host =
-        CrashHost::new(root, spare.path(), 0, rng(seed, 2), Box::new(|_| {})).expect("a crash host");
+        CrashHost::new(root, scratch.path(), 0, rng(seed, 2), Box::new(|_| {})).expect("a crash host");
     let mut random = rng(seed, 1);
     let mut driver = StorageDriver::begin(script, crash_host.clone(), root);
     driver.run_briefly(&mut random);
-    crash_host.promised()
+    crash_host.promises()
 }
 
 #[test]
 fn a_flipped_bit_of_any_file_is_reported_repaired_or_harmless() {
-    let _turn = turn();
+    let _lock = lock_shared();
     let seed = seed();
     let wanted = number_from_env("GONGJI_TEST_FLIPS", 600);
-    let replay = replay(seed);
+    let replay = replay_command(seed);
     eprintln!("seed {seed}; {replay}");
     let started = Instant::now();
     let mut all: BTreeMap<String, FlipCounts> = BTreeMap::new();
     let runs = 6;
-    for driver in 0..runs {
-        let script = Arc::new(Script::random(40, &mut rng(seed + driver, 1)));
+    for run in 0..runs {
+        let script = Arc::new(Script::random(40, &mut rng(seed + run, 1)));
         let root = memory();
         let image_folder = memory();
-        let promised = at_rest(&script, root.path(), seed + driver);
-        check(&script, root.path(), &promised, true).unwrap_or_else(|broken| panic!("undamaged: {broken:?}"));
-        let whole: PathBuf = image_folder.path().join("whole");
-        copy_folder(root.path(), &whole);
+        let promises = run_without_images(&script, root.path(), seed + run);
+        check(&script, root.path(), &promises, true).unwrap_or_else(|error| panic!("undamaged: {error:?}"));
+        let intact: PathBuf = image_folder.path().join("whole");
+        copy_folder(root.path(), &intact);
         let flipped = flip_bits(
             &script,
-            &whole,
+            &intact,
             image_folder.path(),
-            &promised,
+            &promises,
             wanted / runs,
-            &mut rng(seed, 9 + driver),
+            &mut rng(seed, 9 + run),
         );
-        for (kind, counts) in flipped.unwrap_or_else(|what| panic!("{what}; {promised:?}; {replay}")) {
+        for (kind, counts) in flipped.unwrap_or_else(|what| panic!("{what}; {promises:?}; {replay}")) {
             let sum = all.entry(kind).or_default();
-            sum.told += counts.told;
+            sum.reported += counts.reported;
             sum.repaired += counts.repaired;
             sum.harmless += counts.harmless;
         }
@@ -380,14 +383,14 @@ fn a_flipped_bit_of_any_file_is_reported_repaired_or_harmless() {
     for (kind, counts) in &all {
         eprintln!(
             "  {kind}: {} told, {} repaired, {} harmless",
-            counts.told, counts.repaired, counts.harmless
+            counts.reported, counts.repaired, counts.harmless
         );
     }
     for kind in
         ["log", "journal", "snap", "sm/parts", "sm/pages", "sm/index", "sm/CURRENT", "VERSION", "VOTE"]
     {
         let counts = all.get(kind).copied().unwrap_or_default();
-        assert!(counts.told + counts.repaired > 0, "no flip in {kind} was noticed: {counts:?}");
+        assert!(counts.reported + counts.repaired > 0, "no flip in {kind} was noticed: {counts:?}");
     }
     assert!(started.elapsed() < Duration::from_secs(3_600));
 }
@@ -399,16 +402,16 @@ fn a_vote_lost_by_a_flipped_bit_is_noticed_by_its_copy() {
     let script = Arc::new(Script::random(10, &mut rng(1, 1)));
     let root = memory();
     let image_folder = memory();
-    let spare = memory();
+    let scratch = memory();
     let crash_host =
-        CrashHost::new(root.path(), spare.path(), 0, rng(1, 2), Box::new(|_| {})).expect("a crash host");
+        CrashHost::new(root.path(), scratch.path(), 0, rng(1, 2), Box::new(|_| {})).expect("a crash host");
     let mut driver = StorageDriver::begin(&script, crash_host.clone(), root.path());
     driver.vote((1, 1, true));
     driver.append(5);
     driver.apply();
     driver.vote((9, 1, false));
     drop(driver);
-    let promised = crash_host.promised();
+    let promises = crash_host.promises();
     let damaged = |name: &str| {
         let damaged = image_folder.path().join(name);
         copy_folder(root.path(), &damaged);
@@ -416,16 +419,19 @@ fn a_vote_lost_by_a_flipped_bit_is_noticed_by_its_copy() {
         let (_, newest) = logs.iter().rfind(|(name, _)| name.ends_with(".wal")).expect("a file of the log");
         let mut bytes = std::fs::read(newest).expect("read");
         // Type 4 bytes, vote 17, checksum 8. The flip turns the vote into an entry.
-        let place = bytes.len() - 26;
-        assert_eq!(bytes[place - 3..=place], [0; 4], "the type of a vote");
-        bytes[place] ^= 1;
+        let offset = bytes.len() - 26;
+        assert_eq!(bytes[offset - 3..=offset], [0; 4], "the type of a vote");
+        bytes[offset] ^= 1;
         std::fs::write(newest, bytes).expect("written");
         damaged
     };
-    let told = check(&script, &damaged("with"), &promised, true).expect_err("it is damaged");
-    assert!(matches!(&told, CheckError::Reported { said, .. } if said.contains("VOTE")), "{told:?}");
+    let reported = check(&script, &damaged("with"), &promises, true).expect_err("it is damaged");
+    assert!(
+        matches!(&reported, CheckError::Reported { message, .. } if message.contains("VOTE")),
+        "{reported:?}"
+    );
     let alone = damaged("without");
     std::fs::remove_file(alone.join("VOTE")).expect("removed");
-    let served = check(&script, &alone, &promised, true).expect_err("it is damaged");
+    let served = check(&script, &alone, &promises, true).expect_err("it is damaged");
     assert!(matches!(&served, CheckError::Silent(what) if what.contains("the vote is")), "{served:?}");
 }

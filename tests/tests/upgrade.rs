@@ -8,7 +8,7 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 use testbed::checker;
-use testbed::cluster::CONVERGE_MAX;
+use testbed::cluster::CONVERGE_TIMEOUT;
 use testbed::server;
 use tests::cluster::Options;
 use tests::harness::{assert_clean, number_from_env, run_alone};
@@ -17,33 +17,33 @@ use tests::scenario::Scenario;
 use tests::traffic::{Load, LoadConfig};
 
 /// Calls between two restarts.
-const BETWEEN: usize = 20;
+const CALLS_BETWEEN_RESTARTS: usize = 20;
 
 /// The newer program. `GONGJI_TEST_BIN` names the older one.
-fn next() -> PathBuf {
+fn next_program() -> PathBuf {
     PathBuf::from(std::env::var_os("GONGJI_TEST_NEXT").expect("the newer program"))
 }
 
 /// A load whose clients wait for nodes that restart.
 fn load(scenario: &Scenario, part: u64) -> Load {
-    scenario.load(part, &LoadConfig { timeout: CONVERGE_MAX, ..LoadConfig::default() })
+    scenario.load(part, &LoadConfig { timeout: CONVERGE_TIMEOUT, ..LoadConfig::default() })
 }
 
 /// Stops nodes one after another, and starts them with this program.
-async fn install(scenario: &mut Scenario, places: Range<usize>, program: &Path) {
+async fn install(scenario: &mut Scenario, node_indexes: Range<usize>, program: &Path) {
     scenario.cluster.settings.program = program.to_path_buf();
-    for place in places {
-        let ended = scenario.cluster.terminate(place).await;
-        assert_eq!(ended.code, Some(0), "{}", ended.stderr);
-        scenario.cluster.start_node(place).await;
-        scenario.progress(BETWEEN).await;
+    for node_index in node_indexes {
+        let exit = scenario.cluster.terminate(node_index).await;
+        assert_eq!(exit.code, Some(0), "{}", exit.stderr);
+        scenario.cluster.start_node(node_index).await;
+        scenario.wait_for_calls(CALLS_BETWEEN_RESTARTS).await;
     }
 }
 
 /// Installs a program under load. Then all nodes must hold the same state.
-async fn install_under_load(scenario: &mut Scenario, part: u64, places: Range<usize>, program: &Path) {
+async fn install_under_load(scenario: &mut Scenario, part: u64, node_indexes: Range<usize>, program: &Path) {
     let load = load(scenario, part);
-    install(scenario, places, program).await;
+    install(scenario, node_indexes, program).await;
     load.stop().await;
     assert_clean(&checker::digests_equal(&scenario.cluster.converged().await));
 }
@@ -51,8 +51,8 @@ async fn install_under_load(scenario: &mut Scenario, part: u64, places: Range<us
 /// Runs `gongji upgrade` with a node that runs. Returns the exit code and the output.
 fn upgrade(scenario: &Scenario, command: &str) -> (Option<i32>, String) {
     let address = scenario.cluster.address(0);
-    let ran = program::run(["upgrade", command, "--addr", &address], b"");
-    (ran.code, ran.stdout + &ran.stderr)
+    let output = program::run(["upgrade", command, "--addr", &address], b"");
+    (output.code, output.stdout + &output.stderr)
 }
 
 /// Puts the newest rules into force that all nodes know.
@@ -71,21 +71,21 @@ fn assert_stays_out_of_force(scenario: &Scenario, level: u32) {
         [(r#"{"province":"32"}"#, "NOT_PERMITTED"), (r#"{"national":{}}"#, "upgrade it first")]
     {
         let line = format!(r#"{{"caller":{caller},"activate_rules":{{"level":{level}}}}}"#);
-        let asked = ask(scenario, 0, &["submit"], &line);
-        assert!(asked.stdout.contains(answer), "{asked:?}");
+        let output = run_next(scenario, 0, &["submit"], &line);
+        assert!(output.stdout.contains(answer), "{output:?}");
     }
 }
 
 #[test]
 #[ignore = "needs a newer program: run scripts/upgrade.sh"]
 fn a_cluster_is_upgraded_under_load_forth_and_back() {
-    let next = next();
+    let next = next_program();
     run_alone(async |seed| {
         let nodes = number_from_env("GONGJI_TEST_NODES", 32) as usize;
         let voters = nodes.min(7);
         let options = Options { voters, learners: nodes - voters, ..Options::default() };
         let mut scenario = Scenario::start(seed, options).await;
-        let now = scenario.cluster.settings.program.clone();
+        let current = scenario.cluster.settings.program.clone();
         let older = scenario.cluster.status(0).await.expect("it runs").known_rule_level;
 
         // Half of the nodes are upgraded. The old rules stay in force, and all go back.
@@ -95,7 +95,7 @@ fn a_cluster_is_upgraded_under_load_forth_and_back() {
         if has_new_rules {
             assert_stays_out_of_force(&scenario, newer);
         }
-        install_under_load(&mut scenario, 1, 0..nodes / 2, &now).await;
+        install_under_load(&mut scenario, 1, 0..nodes / 2, &current).await;
         install_under_load(&mut scenario, 2, 0..nodes, &next).await;
         let (code, text) = upgrade(&scenario, "status");
         let advises_finalize = text.contains("next: gongji upgrade finalize");
@@ -109,11 +109,11 @@ fn a_cluster_is_upgraded_under_load_forth_and_back() {
 
         // From now on, the old program cannot go on.
         let more = load(&scenario, 4);
-        scenario.progress(BETWEEN).await;
+        scenario.wait_for_calls(CALLS_BETWEEN_RESTARTS).await;
         finalize(&scenario).await;
-        scenario.progress(BETWEEN).await;
+        scenario.wait_for_calls(CALLS_BETWEEN_RESTARTS).await;
         let last = nodes - 1;
-        scenario.cluster.settings.program = now;
+        scenario.cluster.settings.program = current;
         scenario.cluster.terminate(last).await;
         let refused = scenario.cluster.try_start_node(last).await.expect_err("the old program is refused");
         assert_eq!(refused.code, Some(9), "{}", refused.stderr);
@@ -123,7 +123,7 @@ fn a_cluster_is_upgraded_under_load_forth_and_back() {
         scenario.cluster.start_node(joining).await;
         let member = scenario.cluster.member(joining);
         let member = format!("{}={},{}", member.node, member.peer_address, member.api_address);
-        let added = ask(&scenario, 0, &["cluster", "add-learner", &member], "");
+        let added = run_next(&scenario, 0, &["cluster", "add-learner", &member], "");
         assert!(added.stderr.contains("upgrade its program first"), "{added:?}");
         assert!(added.stderr.contains("Install the newer gongji on that node"), "{added:?}");
         scenario.cluster.terminate(joining).await;
@@ -133,7 +133,7 @@ fn a_cluster_is_upgraded_under_load_forth_and_back() {
         scenario.stop(more, 500).await;
         let nodes = scenario.cluster.converged().await;
         assert_clean(&checker::digests_equal(&nodes));
-        let entries = scenario.follower.entries(nodes[0].digest_index).await.entries;
+        let entries = scenario.watcher.entries(nodes[0].digest_index).await.entries;
         let ops = scenario.history.ops();
         assert_clean(&checker::acknowledged_once(&ops, &entries));
         assert_clean(&checker::all_known(&ops));
@@ -141,18 +141,18 @@ fn a_cluster_is_upgraded_under_load_forth_and_back() {
 }
 
 /// Runs a command of the newer program with a node.
-fn ask(scenario: &Scenario, place: usize, command: &[&str], input: &str) -> CommandOutput {
-    let mut asked = server::command(next());
-    asked.args(command).args(["--addr", &scenario.cluster.address(place)]);
-    program::finish(asked, input.as_bytes())
+fn run_next(scenario: &Scenario, node_index: usize, command: &[&str], input: &str) -> CommandOutput {
+    let mut process = server::command(next_program());
+    process.args(command).args(["--addr", &scenario.cluster.address(node_index)]);
+    program::finish(process, input.as_bytes())
 }
 
 /// Checks that every node shows these facts.
 fn assert_shown(scenario: &Scenario, what: &str, facts: &[(Vec<&str>, &str)]) {
-    for place in scenario.cluster.running() {
+    for node_index in scenario.cluster.running() {
         for (command, fact) in facts {
-            let shown = ask(scenario, place, command, "");
-            assert!(shown.stdout.contains(fact), "{what}, node {place}, {command:?}: {shown:?}");
+            let shown = run_next(scenario, node_index, command, "");
+            assert!(shown.stdout.contains(fact), "{what}, node {node_index}, {command:?}: {shown:?}");
         }
     }
 }
@@ -163,8 +163,8 @@ fn assert_shown(scenario: &Scenario, what: &str, facts: &[(Vec<&str>, &str)]) {
 fn new_fields_are_kept_from_the_upgrade_on() {
     run_alone(async |seed| {
         let mut scenario = Scenario::start(seed, Options::default()).await;
-        install_under_load(&mut scenario, 0, 0..3, &next()).await;
-        let family = scenario.world.families[0].clone();
+        install_under_load(&mut scenario, 0, 0..3, &next_program()).await;
+        let family = scenario.fixture.families[0].clone();
         let agency = family.area;
         let shop = country::hospital(family.area);
         let person = uuid::Uuid::now_v7();
@@ -175,7 +175,7 @@ fn new_fields_are_kept_from_the_upgrade_on() {
             )
         };
         // An old node could not read the field, so it must not come into the log yet.
-        let early = ask(&scenario, 0, &["submit"], &settle(&RequestId::fresh(), 7));
+        let early = run_next(&scenario, 0, &["submit"], &settle(&RequestId::fresh(), 7));
         assert!(format!("{early:?}").contains("needs the rules of level"), "{early:?}");
 
         finalize(&scenario).await;
@@ -183,14 +183,14 @@ fn new_fields_are_kept_from_the_upgrade_on() {
             r#"{{"caller":{{"agency":"{agency}"}},"enrol_person":{{"person":"{person}","insurance":"INSURANCE_EMPLOYEE","area":"{agency}"}}}}
 {{"caller":{{"person":"{person}"}},"activate_wallet":{{"person":"{person}"}}}}"#
         );
-        let opened = ask(&scenario, 1, &["submit"], &wallet);
+        let opened = run_next(&scenario, 1, &["submit"], &wallet);
         assert_eq!(opened.code, Some(0), "{opened:?}");
         let mut payments = Vec::new();
         // Two of three nodes pass the payment on to the leader.
-        for place in 0..3 {
-            let line = settle(&RequestId::fresh(), 40 + place as u32);
+        for node_index in 0..3 {
+            let line = settle(&RequestId::fresh(), 40 + node_index as u32);
             for repeated in [false, true] {
-                let paid = ask(&scenario, place, &["submit"], &line);
+                let paid = run_next(&scenario, node_index, &["submit"], &line);
                 let result: Value = serde_json::from_str(&paid.stdout).expect("a result");
                 assert_eq!(result["repeated"].as_bool().unwrap_or_default(), repeated, "{paid:?}");
                 payments.push(format!("{}-{}", result["index"].as_str().expect("an index"), result["place"]));
@@ -204,27 +204,27 @@ fn new_fields_are_kept_from_the_upgrade_on() {
         ];
         assert_shown(&scenario, "after the upgrade", &facts);
 
-        for place in 0..3 {
-            scenario.cluster.snapshot(place).await;
-            scenario.cluster.terminate(place).await;
-            if place == 2 {
+        for node_index in 0..3 {
+            scenario.cluster.snapshot(node_index).await;
+            scenario.cluster.terminate(node_index).await;
+            if node_index == 2 {
                 // The node reads its snapshot instead of its checkpoint.
-                fs::remove_dir_all(scenario.cluster.nodes[place].data.join("sm")).expect("removed");
+                fs::remove_dir_all(scenario.cluster.nodes[node_index].data.join("sm")).expect("removed");
             }
-            scenario.cluster.start_node(place).await;
+            scenario.cluster.start_node(node_index).await;
         }
         assert_clean(&checker::digests_equal(&scenario.cluster.converged().await));
         assert_shown(&scenario, "after a restart", &facts);
         let journal = scenario.cluster.path().join("journal.jsonl");
         let exported =
-            ask(&scenario, 2, &["ledger", "export", "--out", journal.to_str().expect("UTF-8")], "");
+            run_next(&scenario, 2, &["ledger", "export", "--out", journal.to_str().expect("UTF-8")], "");
         assert_eq!(exported.code, Some(0), "{exported:?}");
         assert!(fs::read_to_string(&journal).expect("the export").contains(r#""till":41"#));
     });
 }
 
 /// Runs a program to its end, however long that takes. Returns its output.
-fn long(program: &Path, arguments: &[&str]) -> String {
+fn run_without_timeout(program: &Path, arguments: &[&str]) -> String {
     let output = server::command(program).args(arguments).output().expect("it starts");
     let text =
         String::from_utf8_lossy(&output.stdout).into_owned() + &String::from_utf8_lossy(&output.stderr);
@@ -238,35 +238,38 @@ fn long(program: &Path, arguments: &[&str]) -> String {
 #[test]
 #[ignore = "needs a newer program: run scripts/upgrade.sh"]
 fn a_backup_from_before_the_upgrade_is_restored_with_the_log_behind_it() {
-    let next = next();
+    let next = next_program();
     run_alone(async |seed| {
         let mut scenario = Scenario::start(seed, Options::default()).await;
         let old = scenario.cluster.settings.program.clone();
         let address = scenario.cluster.address(0);
         let couples = number_from_env("GONGJI_TEST_COUPLES", 500);
         // A node reads the whole ledger when it starts after an upgrade.
-        scenario.cluster.settings.ready_max += Duration::from_millis(couples);
+        scenario.cluster.settings.ready_timeout += Duration::from_millis(couples);
         let couples = couples.to_string();
-        let all: Vec<String> = (0..3).map(|place| scenario.cluster.address(place)).collect();
-        long(&old, &["bench", "--addr", &all.join(","), "--couples", &couples, "--seconds", "5"]);
+        let all: Vec<String> = (0..3).map(|node_index| scenario.cluster.address(node_index)).collect();
+        run_without_timeout(
+            &old,
+            &["bench", "--addr", &all.join(","), "--couples", &couples, "--seconds", "5"],
+        );
         let folder = scenario.cluster.path().join("backup");
         fs::create_dir(&folder).expect("a new folder");
         let folder = folder.to_str().expect("UTF-8");
-        long(&old, &["backup", "save", "--addr", &address, "--out", folder]);
+        run_without_timeout(&old, &["backup", "save", "--addr", &address, "--out", folder]);
 
         install_under_load(&mut scenario, 0, 0..3, &next).await;
         let more = load(&scenario, 1);
-        scenario.progress(BETWEEN).await;
+        scenario.wait_for_calls(CALLS_BETWEEN_RESTARTS).await;
         finalize(&scenario).await;
-        scenario.progress(BETWEEN).await;
+        scenario.wait_for_calls(CALLS_BETWEEN_RESTARTS).await;
         scenario.stop(more, 500).await;
         assert_clean(&checker::digests_equal(&scenario.cluster.converged().await));
-        long(&next, &["backup", "log", "--addr", &address, "--out", folder]);
+        run_without_timeout(&next, &["backup", "log", "--addr", &address, "--out", folder]);
         let target = scenario.cluster.path().join("restored");
         let node = "11000002=127.0.0.1:7700,127.0.0.1:7701";
         let to = ["--data-dir", target.to_str().expect("UTF-8"), "--node", node];
-        let restored = long(&next, &[&["restore", "--from", folder][..], &to].concat());
+        let restored = run_without_timeout(&next, &[&["restore", "--from", folder][..], &to].concat());
         assert!(restored.contains("up to log index"), "{restored}");
-        long(&next, &["backup", "verify", "--from", folder]);
+        run_without_timeout(&next, &["backup", "verify", "--from", folder]);
     });
 }

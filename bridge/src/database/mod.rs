@@ -6,8 +6,8 @@ mod table;
 
 pub use table::{Column, Table};
 
-use crate::failure::{Exit, Failure, Result};
-use crate::settings::{DatabaseSettings, Dialect, read_text, wrong};
+use crate::error::{BridgeError, Exit, Result};
+use crate::settings::{DatabaseSettings, Dialect, invalid_setting, read_text};
 use rustls::RootCertStore;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
@@ -32,7 +32,7 @@ impl Row {
 
     pub fn number(&self, column: usize) -> Result<i64> {
         let number = self.0.get(column).and_then(|text| text.parse().ok());
-        number.ok_or_else(|| failed(format!("column {} of an answer is not a number", column + 1)))
+        number.ok_or_else(|| database_error(format!("column {} of an answer is not a number", column + 1)))
     }
 }
 
@@ -48,18 +48,18 @@ pub struct Connection {
 }
 
 /// The error of a database.
-fn failed(problem: impl Display) -> Failure {
-    Failure::new(Exit::InputOutput, format!("database: {problem}"))
+fn database_error(problem: impl Display) -> BridgeError {
+    BridgeError::new(Exit::InputOutput, format!("database: {problem}"))
 }
 
 /// The error of a database without the bridge's tables.
-pub fn no_tables() -> Failure {
-    Failure::new(Exit::WrongState, "the database lacks a table or a view").next("gongji-bridge init")
+pub fn no_tables() -> BridgeError {
+    BridgeError::new(Exit::WrongState, "the database lacks a table or a view").next("gongji-bridge init")
 }
 
-async fn within<T>(limit: Duration, work: impl Future<Output = Result<T>>) -> Result<T> {
-    let late = |_| Err(failed(format!("no answer within {} s", limit.as_secs())));
-    tokio::time::timeout(limit, work).await.unwrap_or_else(late)
+async fn with_timeout<T>(limit: Duration, work: impl Future<Output = Result<T>>) -> Result<T> {
+    let timed_out = |_| Err(database_error(format!("no answer within {} s", limit.as_secs())));
+    tokio::time::timeout(limit, work).await.unwrap_or_else(timed_out)
 }
 
 /// Reads the authorities of the settings. Returns none for a plain connection.
@@ -67,11 +67,11 @@ fn authorities(settings: &DatabaseSettings) -> Result<Option<(Vec<CertificateDer
     let Some(path) = &settings.ca_file else { return Ok(None) };
     let text = read_text(path)?;
     let certificates: Vec<_> =
-        CertificateDer::pem_slice_iter(text.as_bytes()).map_while(|one| one.ok()).collect();
+        CertificateDer::pem_slice_iter(text.as_bytes()).map_while(|certificate| certificate.ok()).collect();
     let mut store = RootCertStore::empty();
     match store.add_parsable_certificates(certificates.clone()) {
         (1.., 0) => Ok(Some((certificates, store))),
-        _ => Err(wrong(format!("{} is not a list of certificates in PEM", path.display()))),
+        _ => Err(invalid_setting(format!("{} is not a list of certificates in PEM", path.display()))),
     }
 }
 
@@ -90,9 +90,9 @@ impl Connection {
                 }
             })
         };
-        let driver = within(timeout, open).await.map_err(|problem| {
+        let driver = with_timeout(timeout, open).await.map_err(|problem| {
             let place = format!("{}:{}", settings.host, settings.port());
-            Failure { what: format!("cannot connect to {place}: {}", problem.what), ..problem }
+            BridgeError { what: format!("cannot connect to {place}: {}", problem.what), ..problem }
         })?;
         Ok(Connection { driver, timeout })
     }
@@ -132,21 +132,21 @@ impl Connection {
     /// Runs a prepared statement, with a parameter for each `?`.
     pub async fn query(&mut self, sql: &str, parameters: &[Parameter<'_>]) -> Result<Vec<Row>> {
         match &mut self.driver {
-            Driver::Postgresql(driver) => within(self.timeout, driver.query(sql, parameters)).await,
-            Driver::Mysql(driver) => within(self.timeout, driver.query(sql, parameters)).await,
+            Driver::Postgresql(driver) => with_timeout(self.timeout, driver.query(sql, parameters)).await,
+            Driver::Mysql(driver) => with_timeout(self.timeout, driver.query(sql, parameters)).await,
         }
     }
 
     /// Runs a statement that returns one row.
     pub async fn row(&mut self, sql: &str, parameters: &[Parameter<'_>]) -> Result<Row> {
-        self.query(sql, parameters).await?.pop().ok_or_else(|| failed("an answer has no row"))
+        self.query(sql, parameters).await?.pop().ok_or_else(|| database_error("an answer has no row"))
     }
 
     /// Runs a statement without parameters, or a whole file as the database's own client would.
     pub async fn script(&mut self, sql: &str) -> Result<()> {
         match &mut self.driver {
-            Driver::Postgresql(driver) => within(self.timeout, driver.script(sql)).await,
-            Driver::Mysql(driver) => within(self.timeout, driver.script(sql)).await,
+            Driver::Postgresql(driver) => with_timeout(self.timeout, driver.script(sql)).await,
+            Driver::Mysql(driver) => with_timeout(self.timeout, driver.script(sql)).await,
         }
     }
 }

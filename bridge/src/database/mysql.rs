@@ -1,7 +1,7 @@
 //! The driver for MariaDB and MySQL.
 
-use super::{Parameter, Row, failed, no_tables};
-use crate::failure::{Exit, Failure, Result, with_causes};
+use super::{Parameter, Row, database_error, no_tables};
+use crate::error::{BridgeError, Exit, Result, with_causes};
 use crate::settings::DatabaseSettings;
 use mysql_async::prelude::Queryable;
 use mysql_async::{Conn, Error, OptsBuilder, Params, SslOpts, Value};
@@ -15,17 +15,17 @@ const TRANSACTION_ENDED: &str = "has ended the transaction";
 
 pub(super) struct MysqlDriver(Conn);
 
-fn failure(error: Error) -> Failure {
+fn driver_error(error: Error) -> BridgeError {
     match error {
         Error::Server(error) if error.message.contains(TRANSACTION_ENDED) => {
-            Failure::new(Exit::Usage, error.message)
+            BridgeError::new(Exit::Usage, error.message)
                 .next("remove COMMIT, ROLLBACK and DDL from the procedures")
         }
         Error::Server(error) if error.code == NO_SUCH_TABLE && error.message.starts_with("Table") => {
             no_tables()
         }
-        Error::Server(error) => failed(format!("{} (error {})", error.message, error.code)),
-        error => failed(with_causes(&error)),
+        Error::Server(error) => database_error(format!("{} (error {})", error.message, error.code)),
+        error => database_error(with_causes(&error)),
     }
 }
 
@@ -48,7 +48,7 @@ impl MysqlDriver {
             .ssl_opts(tls)
             .stmt_cache_size(64)
             .prefer_socket(false);
-        let mut driver = MysqlDriver(Conn::new(options).await.map_err(failure)?);
+        let mut driver = MysqlDriver(Conn::new(options).await.map_err(driver_error)?);
         driver.script("SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED").await?;
         // The server may have other defaults, under which a statement outside a transaction is never committed.
         driver.script("SET SESSION autocommit = 1, completion_type = 'NO_CHAIN'").await?;
@@ -65,14 +65,14 @@ impl MysqlDriver {
             Parameter::Number(number) => Value::Int(number),
         });
         let values = if parameters.is_empty() { Params::Empty } else { Params::Positional(values.collect()) };
-        let rows: Vec<mysql_async::Row> = self.0.exec(sql, values).await.map_err(failure)?;
+        let rows: Vec<mysql_async::Row> = self.0.exec(sql, values).await.map_err(driver_error)?;
         Ok(rows.into_iter().map(|row| Row(row.unwrap().into_iter().map(text).collect())).collect())
     }
 
     pub(super) async fn script(&mut self, sql: &str) -> Result<()> {
         let statements = sql.split_once("DELIMITER //\n").map_or(sql, |(_, statements)| statements);
         for statement in statements.split(" //\n").filter(|statement| !statement.trim().is_empty()) {
-            self.0.query_drop(statement).await.map_err(failure)?;
+            self.0.query_drop(statement).await.map_err(driver_error)?;
         }
         Ok(())
     }

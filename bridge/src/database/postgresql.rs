@@ -1,7 +1,7 @@
 //! The driver for PostgreSQL.
 
-use super::{Parameter, Row, failed, no_tables};
-use crate::failure::{Failure, Result, with_causes};
+use super::{Parameter, Row, database_error, no_tables};
+use crate::error::{BridgeError, Result, with_causes};
 use crate::settings::DatabaseSettings;
 use rustls::{ClientConfig, RootCertStore};
 use std::collections::HashMap;
@@ -26,11 +26,11 @@ impl Drop for PostgresqlDriver {
 }
 
 /// Leaves out the details of an error, which quote rows.
-fn failure(error: tokio_postgres::Error) -> Failure {
+fn driver_error(error: tokio_postgres::Error) -> BridgeError {
     match error.as_db_error() {
         Some(error) if *error.code() == SqlState::UNDEFINED_TABLE && error.where_().is_none() => no_tables(),
-        Some(error) => failed(format!("{} (SQLSTATE {})", error.message(), error.code().code())),
-        None => failed(with_causes(&error)),
+        Some(error) => database_error(format!("{} (SQLSTATE {})", error.message(), error.code().code())),
+        None => database_error(with_causes(&error)),
     }
 }
 
@@ -52,7 +52,7 @@ impl PostgresqlDriver {
         let tls = ClientConfig::builder()
             .with_root_certificates(authorities.unwrap_or_else(RootCertStore::empty))
             .with_no_client_auth();
-        let (client, connection) = config.connect(MakeRustlsConnect::new(tls)).await.map_err(failure)?;
+        let (client, connection) = config.connect(MakeRustlsConnect::new(tls)).await.map_err(driver_error)?;
         // The client reports the end of the connection, too.
         let task = tokio::spawn(async move { _ = connection.await });
         let mut driver = PostgresqlDriver { client, task, prepared: HashMap::new() };
@@ -72,21 +72,21 @@ impl PostgresqlDriver {
             let first = parts.next().unwrap_or_default().to_owned();
             let numbered =
                 parts.zip(1..).fold(first, |text, (part, number)| format!("{text}${number}{part}"));
-            self.prepared.insert(sql.to_owned(), self.client.prepare(&numbered).await.map_err(failure)?);
+            self.prepared.insert(sql.to_owned(), self.client.prepare(&numbered).await.map_err(driver_error)?);
         }
         let values = parameters.iter().map(|parameter| match parameter {
             Parameter::Text(text) => text as &(dyn ToSql + Sync),
             Parameter::Number(number) => number,
         });
         let values: Vec<&(dyn ToSql + Sync)> = values.collect();
-        let rows = self.client.query(&self.prepared[sql], &values).await.map_err(failure)?;
+        let rows = self.client.query(&self.prepared[sql], &values).await.map_err(driver_error)?;
         rows.iter()
             .map(|row| (0..row.len()).map(|column| text(row, column)).collect::<Result<_>>().map(Row))
             .collect()
     }
 
     pub(super) async fn script(&mut self, sql: &str) -> Result<()> {
-        self.client.batch_execute(sql).await.map_err(failure)
+        self.client.batch_execute(sql).await.map_err(driver_error)
     }
 }
 
@@ -97,5 +97,5 @@ fn text(row: &tokio_postgres::Row, column: usize) -> Result<String> {
         }
         _ => row.try_get::<_, Option<String>>(column),
     };
-    Ok(value.map_err(failure)?.unwrap_or_default())
+    Ok(value.map_err(driver_error)?.unwrap_or_default())
 }

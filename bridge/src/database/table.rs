@@ -1,14 +1,14 @@
 //! Reads and writes many rows of a table in few round trips. They travel in bound parameters, mostly as JSON in one.
 
-use super::{Connection, Parameter, Row, failed};
-use crate::failure::Result;
+use super::{Connection, Parameter, Row, database_error};
+use crate::error::Result;
 use crate::settings::Dialect;
 use serde_json::Value;
 
 /// The bytes of rows at which a statement is sent. Servers take at least 16 MiB by default.
-const STATEMENT_BYTES: usize = 1 << 20;
+const MAX_STATEMENT_BYTES: usize = 1 << 20;
 /// The numbers of rows in MySQL's statements with `VALUES`. Each number needs a prepared statement for each table.
-const ROWS_AT_ONCE: [usize; 3] = [128, 8, 1];
+const BATCH_SIZES: [usize; 3] = [128, 8, 1];
 
 /// The type of a column.
 #[derive(Clone, Copy, Debug)]
@@ -30,22 +30,22 @@ pub struct Table {
 }
 
 /// PostgreSQL's table of the rows in the parameter.
-const GIVEN: &str = "jsonb_array_elements(?::text::jsonb) AS given (item)";
+const INPUT_ROWS: &str = "jsonb_array_elements(?::text::jsonb) AS given (item)";
 
 /// PostgreSQL's expression for a value of such a row.
-fn given(place: usize, column: Column) -> String {
+fn input_value(position: usize, column: Column) -> String {
     match column {
-        Column::Number => format!("(given.item ->> {place})::bigint"),
-        Column::Word => format!("(given.item ->> {place})"),
-        Column::Time => format!("to_timestamp((given.item ->> {place})::float8 / 1000)"),
-        Column::Json => format!("(given.item ->> {place})::json"),
+        Column::Number => format!("(given.item ->> {position})::bigint"),
+        Column::Word => format!("(given.item ->> {position})"),
+        Column::Time => format!("to_timestamp((given.item ->> {position})::float8 / 1000)"),
+        Column::Json => format!("(given.item ->> {position})::json"),
     }
 }
 
 /// A table expression for the keys in the parameter, and an expression for each key.
-fn given_keys(dialect: Dialect) -> (&'static str, &'static str) {
+fn input_keys(dialect: Dialect) -> (&'static str, &'static str) {
     match dialect {
-        Dialect::Postgresql => (GIVEN, "(given.item ->> 0)"),
+        Dialect::Postgresql => (INPUT_ROWS, "(given.item ->> 0)"),
         Dialect::Mysql => (
             "JSON_TABLE(?, '$[*]' COLUMNS (c0 VARCHAR(64) CHARACTER SET ascii COLLATE ascii_bin \
              PATH '$[0]' ERROR ON ERROR)) AS given",
@@ -57,23 +57,23 @@ fn given_keys(dialect: Dialect) -> (&'static str, &'static str) {
 /// Runs a statement for all rows, in as few parts as possible.
 async fn run(database: &mut Connection, sql: &str, rows: impl Iterator<Item = Value>) -> Result<Vec<Row>> {
     let mut rows = rows.peekable();
-    let mut answers = Vec::new();
+    let mut results = Vec::new();
     while rows.peek().is_some() {
         let mut part = Vec::new();
-        while let Some(row) = rows.next_if(|_| part.len() < STATEMENT_BYTES) {
+        while let Some(row) = rows.next_if(|_| part.len() < MAX_STATEMENT_BYTES) {
             part.push(if part.is_empty() { b'[' } else { b',' });
             serde_json::to_writer(&mut part, &row).expect("a list takes every value");
         }
         part.push(b']');
         let part = String::from_utf8(part).expect("JSON is UTF-8");
-        answers.extend(database.query(sql, &[Parameter::Text(&part)]).await?);
+        results.extend(database.query(sql, &[Parameter::Text(&part)]).await?);
     }
-    Ok(answers)
+    Ok(results)
 }
 
 fn parameter(value: &Value) -> Result<Parameter<'_>> {
     let parameter = value.as_str().map(Parameter::Text).or(value.as_i64().map(Parameter::Number));
-    parameter.ok_or_else(|| failed("a value is neither a text nor a number"))
+    parameter.ok_or_else(|| database_error("a value is neither a text nor a number"))
 }
 
 fn keys(keys: &[&str]) -> std::vec::IntoIter<Value> {
@@ -89,21 +89,24 @@ impl Table {
     async fn write(&self, database: &mut Connection, rows: Vec<Value>, end: &str) -> Result<()> {
         let begin = format!("INSERT INTO {} ({})", self.name, self.names(""));
         if database.dialect() == Dialect::Postgresql {
-            let values = self.columns.iter().enumerate().map(|(place, (_, column))| given(place, *column));
-            let sql = format!("{begin} SELECT {} FROM {GIVEN} {end}", values.collect::<Vec<_>>().join(", "));
+            let values =
+                self.columns.iter().enumerate().map(|(position, (_, column))| input_value(position, *column));
+            let sql =
+                format!("{begin} SELECT {} FROM {INPUT_ROWS} {end}", values.collect::<Vec<_>>().join(", "));
             return run(database, &sql, rows.into_iter()).await.map(drop);
         }
-        let each = self.columns.iter().map(|(_, column)| match column {
+        let placeholders = self.columns.iter().map(|(_, column)| match column {
             Column::Time => "TIMESTAMP '1970-01-01 00:00:00' + INTERVAL ? * 1000 MICROSECOND",
             Column::Number | Column::Word | Column::Json => "?",
         });
-        let row = format!("({})", each.collect::<Vec<_>>().join(", "));
+        let row = format!("({})", placeholders.collect::<Vec<_>>().join(", "));
         let mut rest = &rows[..];
-        while let Some((part, later)) = ROWS_AT_ONCE.iter().find_map(|count| rest.split_at_checked(*count)) {
+        while let Some((part, remaining)) = BATCH_SIZES.iter().find_map(|count| rest.split_at_checked(*count))
+        {
             let sql = format!("{begin} VALUES {} {end}", vec![row.as_str(); part.len()].join(", "));
             let values = part.iter().filter_map(Value::as_array).flatten();
             database.query(&sql, &values.map(parameter).collect::<Result<Vec<_>>>()?).await?;
-            rest = later;
+            rest = remaining;
         }
         Ok(())
     }
@@ -114,7 +117,7 @@ impl Table {
     }
 
     /// Adds rows, or replaces those with the same value in the first column, which must be the primary key.
-    pub async fn put(&self, database: &mut Connection, rows: Vec<Value>) -> Result<()> {
+    pub async fn upsert(&self, database: &mut Connection, rows: Vec<Value>) -> Result<()> {
         let dialect = database.dialect();
         let changes = self.columns[1..].iter().map(|(name, _)| match dialect {
             Dialect::Postgresql => format!("{name} = EXCLUDED.{name}"),
@@ -129,7 +132,7 @@ impl Table {
 
     /// Returns the rows that have one of these values in the first column, in any order.
     pub async fn get(&self, database: &mut Connection, wanted: &[&str]) -> Result<Vec<Row>> {
-        let (source, value) = given_keys(database.dialect());
+        let (source, value) = input_keys(database.dialect());
         let table = self.name;
         let key = self.columns[0].0;
         let names = self.names("kept.");
@@ -147,7 +150,7 @@ impl Table {
 
     /// Deletes the rows that have one of these values in the first column.
     pub async fn delete(&self, database: &mut Connection, unwanted: &[&str]) -> Result<()> {
-        let (source, value) = given_keys(database.dialect());
+        let (source, value) = input_keys(database.dialect());
         let table = self.name;
         let key = self.columns[0].0;
         let sql = match database.dialect() {

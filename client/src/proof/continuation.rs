@@ -15,7 +15,7 @@
 use super::head::{SignedHead, TreeHead, Unreadable};
 use super::policy::{Quorum, WitnessPolicy};
 use super::tree::{TreeHash, continues};
-use super::{ProofRefused, hashes_from_lines, hashes_to_lines, rewrapped};
+use super::{ProofRefused, hashes_from_lines, hashes_to_lines, normalize_whitespace};
 use std::fmt;
 use std::str::FromStr;
 
@@ -70,13 +70,13 @@ impl FromStr for Continuation {
     type Err = Unreadable;
 
     fn from_str(text: &str) -> Result<Continuation, Unreadable> {
-        let text = &*rewrapped(text);
-        let read = || {
+        let text = &*normalize_whitespace(text);
+        let parse = || {
             let (proof, signed) = text.strip_prefix("old ")?.split_once("\n\n")?;
             let (since, path) = hashes_from_lines(proof)?;
             Some(Continuation { since, path, signed: signed.parse().ok()? })
         };
-        let whole = read().filter(|read| read.to_string() == text);
-        whole.ok_or(Unreadable("the file was changed, or is not the head of a ledger"))
+        let canonical = parse().filter(|parse| parse.to_string() == text);
+        canonical.ok_or(Unreadable("the file was changed, or is not the head of a ledger"))
     }
 }

@@ -12,7 +12,7 @@
 //! — gongji/01a2018f-7c1e-7000-8000-000000000001/11000001 jWbPPwAAAABkGF…
 //! ```
 
-use super::rewrapped;
+use super::normalize_whitespace;
 use super::tree::{TreeHash, sha256};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use ring::signature::{ED25519, Ed25519KeyPair, KeyPair, UnparsedPublicKey};
@@ -82,7 +82,7 @@ impl FromStr for SignedHead {
 
     /// Reads what [`SignedHead`] writes, however it was wrapped, and nothing else.
     fn from_str(text: &str) -> Result<SignedHead, Unreadable> {
-        let text = &*rewrapped(text);
+        let text = &*normalize_whitespace(text);
         let read = || {
             let (head, signatures) = text.split_once("\n\n")?;
             let mut lines = head.split('\n');
@@ -125,12 +125,12 @@ impl WitnessKey {
         &self.public
     }
 
-    fn typed(&self) -> Vec<u8> {
+    fn typed_key(&self) -> Vec<u8> {
         [&[COSIGNATURE][..], &self.public].concat()
     }
 
     fn id(&self) -> [u8; 4] {
-        let hash = sha256(&[self.name.as_bytes(), b"\n", &self.typed()].concat());
+        let hash = sha256(&[self.name.as_bytes(), b"\n", &self.typed_key()].concat());
         *hash.first_chunk().expect("a hash is longer")
     }
 
@@ -161,7 +161,7 @@ fn signed_text(head: &TreeHead, time: u64) -> String {
 impl fmt::Display for WitnessKey {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let id = u32::from_be_bytes(self.id());
-        write!(f, "{}+{id:08x}+{}", self.name, BASE64_STANDARD.encode(self.typed()))
+        write!(f, "{}+{id:08x}+{}", self.name, BASE64_STANDARD.encode(self.typed_key()))
     }
 }
 
@@ -173,8 +173,8 @@ impl FromStr for WitnessKey {
             let mut parts = text.splitn(3, '+');
             let name = parts.next()?.to_owned();
             let _id = parts.next()?;
-            let typed = BASE64_STANDARD.decode(parts.next()?).ok()?;
-            let public = typed.strip_prefix(&[COSIGNATURE])?.try_into().ok()?;
+            let typed_key = BASE64_STANDARD.decode(parts.next()?).ok()?;
+            let public = typed_key.strip_prefix(&[COSIGNATURE])?.try_into().ok()?;
             Some(WitnessKey { name, public })
         };
         let key = read().filter(|key| key.to_string() == text && !key.name.is_empty());

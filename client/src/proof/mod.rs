@@ -137,14 +137,14 @@ impl Proof {
         (leaf, path): (u64, Vec<TreeHash>),
         signed: SignedHead,
     ) -> Proof {
-        let Ok(within) = tree::inclusion_path(decisions, place as u64, decisions.len() as u64);
+        let Ok(decision_path) = tree::inclusion_path(decisions, place as u64, decisions.len() as u64);
         let entry = pb::ProvedEntry {
             version: VERSION,
             index: entry.index,
             time_ms: entry.time_ms,
             decisions: entry.decisions,
             place: place as u64,
-            path: within.iter().map(|hash| hash.to_vec().into()).collect(),
+            path: decision_path.iter().map(|hash| hash.to_vec().into()).collect(),
             decision: decision.into(),
             rest: Vec::new().into(),
         };
@@ -165,14 +165,15 @@ impl Proof {
     pub fn verify(&self, witnesses: &WitnessPolicy) -> Result<Proved, ProofRefused> {
         let entry = &self.entry;
         let hash = |bytes: &prost::bytes::Bytes| TreeHash::try_from(bytes.as_ref()).ok();
-        let way = || {
-            let within = entry.path.iter().map(hash).collect::<Option<Vec<_>>>()?;
-            let root = root_of_path(leaf_hash(&entry.decision), entry.place, entry.decisions, &within)?;
+        let computed_root = || {
+            let decision_path = entry.path.iter().map(hash).collect::<Option<Vec<_>>>()?;
+            let root =
+                root_of_path(leaf_hash(&entry.decision), entry.place, entry.decisions, &decision_path)?;
             let pb::ProvedEntry { index, time_ms, decisions, .. } = *entry;
             let leaf = EntryLeaf { index, time_ms, decisions, root };
             root_of_path(leaf.hash(), self.leaf, self.signed.head.size, &self.path)
         };
-        if way() != Some(self.signed.head.root) {
+        if computed_root() != Some(self.signed.head.root) {
             return Err(ProofRefused::NotInTree);
         }
         let quorum = witnesses.require(&self.signed)?;
@@ -185,7 +186,7 @@ impl Proof {
 
 /// The text as it was written. Mail programs and editors put a mark before it, and change its line ends, the
 /// spaces at the ends of lines, and the blank lines at the end.
-fn rewrapped(text: &str) -> String {
+fn normalize_whitespace(text: &str) -> String {
     let text = text.replace("\r\n", "\n").replace('\r', "\n");
     let lines = text.trim_start_matches(['\u{feff}', '\n']).split('\n');
     let text = lines.map(|line| line.trim_end_matches([' ', '\t'])).collect::<Vec<_>>().join("\n");
@@ -222,7 +223,7 @@ impl FromStr for Proof {
 
     /// Reads a proof. A damaged signature is noticed even if it is not needed.
     fn from_str(text: &str) -> Result<Proof, Unreadable> {
-        let text = &*rewrapped(text);
+        let text = &*normalize_whitespace(text);
         let damaged = Unreadable("the file was changed, or is not a proof of gongji");
         let read = || {
             let extra = text.strip_prefix(FORMAT)?.strip_prefix("\nextra ")?;
@@ -236,8 +237,8 @@ impl FromStr for Proof {
         if proof.entry.version > VERSION {
             return Err(Unreadable("the proof was made by a newer version of gongji"));
         }
-        let is_whole = proof.to_string() == text && proof.entry.rest == sha256(proof.rest().as_bytes())[..];
-        if is_whole { Ok(proof) } else { Err(damaged) }
+        let is_intact = proof.to_string() == text && proof.entry.rest == sha256(proof.rest().as_bytes())[..];
+        if is_intact { Ok(proof) } else { Err(damaged) }
     }
 }
 

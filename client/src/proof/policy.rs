@@ -12,7 +12,7 @@
 //! ```
 
 use super::head::{SignedHead, Unreadable, WitnessKey};
-use super::{ProofRefused, rewrapped};
+use super::{ProofRefused, normalize_whitespace};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::fmt::Write;
 use std::str::FromStr;
@@ -85,28 +85,28 @@ impl WitnessPolicy {
     }
 
     fn count(&self, signed: &SignedHead) -> Result<Quorum, Unreadable> {
-        let mut have = BTreeSet::new();
+        let mut satisfied = BTreeSet::new();
         let mut latest = 0;
         for (name, key) in &self.witnesses {
             for signature in &signed.signatures {
                 if let Some(time) = key.check(&signed.head, signature)? {
-                    have.insert(name.as_str());
+                    satisfied.insert(name.as_str());
                     latest = latest.max(time);
                 }
             }
         }
-        let signed_by = |group: &Group, have: &BTreeSet<&str>| {
-            let signed = group.members.iter().filter(|member| have.contains(member.as_str()));
+        let signed_by = |group: &Group, satisfied: &BTreeSet<&str>| {
+            let signed = group.members.iter().filter(|member| satisfied.contains(member.as_str()));
             signed.cloned().collect::<Vec<_>>()
         };
         for group in &self.groups {
-            if signed_by(group, &have).len() >= group.needed {
-                have.insert(&group.name);
+            if signed_by(group, &satisfied).len() >= group.needed {
+                satisfied.insert(&group.name);
             }
         }
         let Group { needed, members, .. } = &self.quorum;
         Ok(Quorum {
-            signed: signed_by(&self.quorum, &have),
+            signed: signed_by(&self.quorum, &satisfied),
             needed: *needed,
             members: members.len(),
             time: latest,
@@ -123,7 +123,7 @@ impl FromStr for WitnessPolicy {
         let mut quorum = None;
         // The number of times that each name counts.
         let mut used: HashMap<String, bool> = HashMap::new();
-        let text = rewrapped(text);
+        let text = normalize_whitespace(text);
         for line in text.lines() {
             let words: Vec<&str> = line.split([' ', '\t']).filter(|word| !word.is_empty()).collect();
             match words[..] {
@@ -167,7 +167,7 @@ impl FromStr for WitnessPolicy {
         }
         let name = quorum.ok_or(Unreadable("it has no quorum"))?;
         let quorum = match groups.iter().position(|group: &Group| group.name == name) {
-            Some(place) => groups.remove(place),
+            Some(position) => groups.remove(position),
             None => Group { name: name.clone(), needed: 1, members: vec![name] },
         };
         Ok(WitnessPolicy { witnesses, groups, quorum })

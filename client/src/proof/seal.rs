@@ -14,7 +14,7 @@ use proto::v1 as pb;
 use std::time::{Duration, SystemTime};
 
 /// The longest time between a message and the validity of its sender's certificate.
-const TOLERANCE: Duration = Duration::from_secs(600);
+const VALIDITY_TOLERANCE: Duration = Duration::from_secs(600);
 
 /// The hash of a transaction, as a sender signs it. All defaults must be filled in.
 pub fn transaction_hash(transaction: &pb::Transaction) -> TreeHash {
@@ -65,7 +65,9 @@ pub fn check_seal(
     let check =
         |time| authorities.check_signature(ledger, &certificates, (signed.as_bytes(), &seal.signature), time);
     check(time).or_else(|refused| match refused.was_good() {
-        true => check(time - TOLERANCE).or_else(|_| check(time + TOLERANCE)).map_err(|_| refused),
+        true => check(time - VALIDITY_TOLERANCE)
+            .or_else(|_| check(time + VALIDITY_TOLERANCE))
+            .map_err(|_| refused),
         false => Err(refused),
     })
 }

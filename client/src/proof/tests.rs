@@ -18,7 +18,7 @@ fn vector(name: &str, text: &str) -> String {
     if std::env::var_os("UPDATE_GOLDENFILES").is_some() {
         std::fs::write(&path, text).expect("the vectors are writable");
     }
-    std::fs::read_to_string(&path).unwrap_or_else(|e| panic!("{}: {e}", path.display()))
+    std::fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
 }
 
 /// Compares a file with its expected content.
@@ -141,9 +141,11 @@ fn the_text_that_a_sender_signs_is_the_same_in_all_languages() {
             call: Some(pb::transaction::Call::Settle(settle.clone())),
             ..Default::default()
         });
-    let sent: Vec<String> = transactions.iter().map(|one| hex(&one.encode_to_vec())).collect();
+    let sent: Vec<String> =
+        transactions.iter().map(|transaction| hex(&transaction.encode_to_vec())).collect();
     transactions.iter_mut().for_each(proto::defaults::fill);
-    let signed: Vec<String> = transactions.iter().map(|one| hex(&one.encode_to_vec())).collect();
+    let signed: Vec<String> =
+        transactions.iter().map(|transaction| hex(&transaction.encode_to_vec())).collect();
     let hashes = transactions.each_ref().map(transaction_hash);
     let vectors = json!({ "sent": sent, "with_defaults": signed, "text": seal::signed_text(&hashes) });
     golden_json("seal.json", &vectors);
@@ -246,10 +248,10 @@ fn every_flipped_bit_of_a_proof_is_refused() {
 #[test]
 fn a_forged_proof_never_shows_anything_else() {
     let witnesses: WitnessPolicy = policy().parse().expect("a policy");
-    let whole = sample(&NODES);
-    let truth = whole.verify(&witnesses).expect("it holds");
-    let encoded = whole.entry.encode_to_vec();
-    let rest = whole.rest();
+    let genuine = sample(&NODES);
+    let truth = genuine.verify(&witnesses).expect("it holds");
+    let encoded = genuine.entry.encode_to_vec();
+    let rest = genuine.rest();
     let mut accepted = 0;
     let mut check = |entry: &[u8], rest: &[u8]| {
         let (Ok(mut entry), Ok(rest)) = (pb::ProvedEntry::decode(entry), std::str::from_utf8(rest)) else {
@@ -328,8 +330,8 @@ fn a_policy_that_proves_nothing_is_refused() {
         ("provinces 3", "provinces 6", "a group needs none of its members, or more than it has"),
         ("any 31000001", "any 11000001", "a witness or group is in two groups"),
     ];
-    for (right, wrong, why) in table {
-        assert_eq!(refused(&good.replace(right, wrong)), why);
+    for (right, wrong, message) in table {
+        assert_eq!(refused(&good.replace(right, wrong)), message);
     }
     let twice = secret(NODES[0]).key().to_string().replace("11000001+", "12000001+");
     assert!(

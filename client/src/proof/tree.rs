@@ -78,16 +78,16 @@ impl Subtrees for [TreeHash] {
 /// # Errors
 /// A hash cannot be read.
 pub fn root<S: Subtrees + ?Sized>(tree: &S, size: u64) -> Result<TreeHash, S::Error> {
-    if size == 0 { Ok(sha256(&[])) } else { part(tree, 0, size) }
+    if size == 0 { Ok(sha256(&[])) } else { range_hash(tree, 0, size) }
 }
 
 /// The hash of `size` leaves from `first` on. They must be a subtree of some tree.
-fn part<S: Subtrees + ?Sized>(tree: &S, first: u64, size: u64) -> Result<TreeHash, S::Error> {
+fn range_hash<S: Subtrees + ?Sized>(tree: &S, first: u64, size: u64) -> Result<TreeHash, S::Error> {
     if size.is_power_of_two() {
         return tree.subtree(size.ilog2(), first / size);
     }
     let left = left_half(size);
-    Ok(parent_hash(&part(tree, first, left)?, &part(tree, first + left, size - left)?))
+    Ok(parent_hash(&range_hash(tree, first, left)?, &range_hash(tree, first + left, size - left)?))
 }
 
 /// Proves that a leaf is in a tree with this many leaves.
@@ -109,10 +109,10 @@ pub fn inclusion_path<S: Subtrees + ?Sized>(
     while size > 1 {
         let left = left_half(size);
         if leaf < first + left {
-            path.push(part(tree, first + left, size - left)?);
+            path.push(range_hash(tree, first + left, size - left)?);
             size = left;
         } else {
-            path.push(part(tree, first, left)?);
+            path.push(range_hash(tree, first, left)?);
             first = first + left;
             size = size - left;
         }
@@ -140,17 +140,17 @@ pub fn consistency_path<S: Subtrees + ?Sized>(
     while old > 0 && old < first + size {
         let left = left_half(size);
         if old <= first + left {
-            path.push(part(tree, first + left, size - left)?);
+            path.push(range_hash(tree, first + left, size - left)?);
             size = left;
         } else {
-            path.push(part(tree, first, left)?);
+            path.push(range_hash(tree, first, left)?);
             first = first + left;
             size = size - left;
         }
     }
     // The verifier knows the root of the older tree, but not the hash of a part of it.
     if first > 0 {
-        path.push(part(tree, first, size)?);
+        path.push(range_hash(tree, first, size)?);
     }
     path.reverse();
     Ok(path)
@@ -165,11 +165,11 @@ pub fn root_of_path(hash: TreeHash, leaf: u64, size: u64, path: &[TreeHash]) -> 
     if size == 1 {
         return path.is_empty().then_some(hash);
     }
-    let (beside, below) = path.split_last()?;
+    let (sibling, rest) = path.split_last()?;
     let left = left_half(size);
     Some(match leaf < left {
-        true => parent_hash(&root_of_path(hash, leaf, left, below)?, beside),
-        false => parent_hash(beside, &root_of_path(hash, leaf - left, size - left, below)?),
+        true => parent_hash(&root_of_path(hash, leaf, left, rest)?, sibling),
+        false => parent_hash(sibling, &root_of_path(hash, leaf - left, size - left, rest)?),
     })
 }
 
@@ -178,8 +178,8 @@ pub fn root_of_path(hash: TreeHash, leaf: u64, size: u64, path: &[TreeHash]) -> 
 pub fn continues(old: (u64, &TreeHash), new: (u64, &TreeHash), path: &[TreeHash]) -> bool {
     match (old.0, new.0) {
         (0, _) => path.is_empty() && *old.1 == sha256(&[]),
-        (before, after) if before > after => false,
-        (before, after) => roots_of_path(old.1, before, after, true, path) == Some((*old.1, *new.1)),
+        (older, newer) if older > newer => false,
+        (older, newer) => roots_of_path(old.1, older, newer, true, path) == Some((*old.1, *new.1)),
     }
 }
 
@@ -189,23 +189,23 @@ fn roots_of_path(
     known: &TreeHash,
     old: u64,
     size: u64,
-    whole: bool,
+    is_leftmost: bool,
     path: &[TreeHash],
 ) -> Option<(TreeHash, TreeHash)> {
     if old == size {
-        let shared = if whole {
+        let shared = if is_leftmost {
             path.is_empty().then_some(*known)
         } else {
             <[TreeHash; 1]>::try_from(path).ok().map(|[hash]| hash)
         };
         return shared.map(|hash| (hash, hash));
     }
-    let (beside, below) = path.split_last()?;
+    let (sibling, rest) = path.split_last()?;
     let left = left_half(size);
     if old <= left {
-        let (before, after) = roots_of_path(known, old, left, whole, below)?;
-        return Some((before, parent_hash(&after, beside)));
+        let (older, newer) = roots_of_path(known, old, left, is_leftmost, rest)?;
+        return Some((older, parent_hash(&newer, sibling)));
     }
-    let (before, after) = roots_of_path(known, old - left, size - left, false, below)?;
-    Some((parent_hash(beside, &before), parent_hash(beside, &after)))
+    let (older, newer) = roots_of_path(known, old - left, size - left, false, rest)?;
+    Some((parent_hash(sibling, &older), parent_hash(sibling, &newer)))
 }

@@ -10,7 +10,7 @@ use tokio::time::{Instant, timeout};
 use tonic::{Status, Streaming};
 
 /// The longest silence of a node. It writes a checkpoint before the first message, and then sends one every few seconds.
-const SILENCE_MAX: Duration = Duration::from_secs(120);
+const MESSAGE_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The keeper of some accounts.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -50,12 +50,12 @@ impl Client {
             Keeper::Area(code) => list_accounts_request::Keeper::Area(code),
             Keeper::Province(code) => list_accounts_request::Keeper::Province(code),
         });
-        let question = pb::ListAccountsRequest { keeper, totals_only, consistency: self.consistency.into() };
-        let attempts = self.attempt(Instant::now() + self.settings.deadline, async |channel, limit| {
-            let mut question = self.request(question.clone(), limit);
+        let request = pb::ListAccountsRequest { keeper, totals_only, consistency: self.consistency.into() };
+        let attempts = self.attempt(Instant::now() + self.settings.deadline, async |channel, timeout| {
+            let mut request = self.request(request.clone(), timeout);
             // Only the beginning of the list has a time limit.
-            question.metadata_mut().remove("grpc-timeout");
-            Ok(querying(channel).list_accounts(question).await?.into_inner())
+            request.metadata_mut().remove("grpc-timeout");
+            Ok(querying(channel).list_accounts(request).await?.into_inner())
         });
         let stream = attempts.await.map_err(RetryError::into_error)?;
         let mut accounts = Accounts { header: None, stream, rows: Vec::new(), totals: None };
@@ -87,7 +87,7 @@ impl Accounts {
     }
 
     async fn receive(&mut self) -> Result<(), Error> {
-        let status = match timeout(SILENCE_MAX, self.stream.message()).await {
+        let status = match timeout(MESSAGE_TIMEOUT, self.stream.message()).await {
             Ok(Ok(Some(message))) => {
                 self.header = self.header.or(message.header);
                 self.rows = message.rows;
@@ -98,7 +98,7 @@ impl Accounts {
             Ok(Err(status)) => status,
             Err(_) => Status::unavailable("the list does not go on"),
         };
-        Err(match classify(&status).again {
+        Err(match classify(&status).is_retryable {
             true => Error::NoAnswer { cause: describe(&status) },
             false => Error::of(&status),
         })

@@ -58,7 +58,7 @@ impl<Q: PagedQuestion> Pages<Q> {
         let client = &self.client;
         let question = &self.question;
         let attempts = client
-            .attempt(deadline, async |channel, limit| question.clone().ask(client, channel, limit).await);
+            .attempt(deadline, async |channel, timeout| question.clone().ask(client, channel, timeout).await);
         let (header, rows, token) = attempts.await.map_err(RetryError::into_error)?;
         self.ended = token.is_empty();
         self.question.turn(token);

@@ -60,24 +60,24 @@ impl Client {
             Payee::Institution(code) => reconcile_request::Who::Institution(code),
             Payee::Area(area) => reconcile_request::Who::Area(area),
         };
-        let question =
+        let request =
             pb::ReconcileRequest { who: Some(who), day, totals_only, consistency: self.consistency.into() };
         let deadline = Instant::now() + self.settings.deadline;
         // A day is read as a whole, so one attempt may use all the time until the deadline.
-        let patient = Client {
-            settings: ConnectSettings { attempt: self.settings.deadline, ..self.settings },
+        let client = Client {
+            settings: ConnectSettings { attempt_timeout: self.settings.deadline, ..self.settings },
             ..self.clone()
         };
-        let attempts = patient.attempt(deadline, async |channel, limit| {
+        let attempts = client.attempt(deadline, async |channel, timeout| {
             let mut stream =
-                querying(channel).reconcile(self.request(question.clone(), limit)).await?.into_inner();
-            let mut whole = Reconciliation::default();
+                querying(channel).reconcile(self.request(request.clone(), timeout)).await?.into_inner();
+            let mut reconciliation = Reconciliation::default();
             while let Some(part) = stream.message().await? {
-                whole.rows.extend(part.rows);
+                reconciliation.rows.extend(part.rows);
                 if part.last {
-                    whole.totals = part.totals;
-                    whole.day_over = part.day_over;
-                    return Ok(Read::of(part.header, whole));
+                    reconciliation.totals = part.totals;
+                    reconciliation.day_over = part.day_over;
+                    return Ok(Read::of(part.header, reconciliation));
                 }
             }
             Err(Status::unavailable("the day ended without totals"))

@@ -70,12 +70,12 @@ impl CertificateRefused {
     }
 
     /// The error with the full reason, for this end.
-    pub(super) fn in_words(self) -> rustls::Error {
+    pub(super) fn into_local_error(self) -> rustls::Error {
         CertificateError::Other(OtherError(Arc::new(self))).into()
     }
 
     /// The error that TLS reports to the other end.
-    pub(super) fn alert(self) -> rustls::Error {
+    pub(super) fn into_alert(self) -> rustls::Error {
         self.kind.into()
     }
 }
@@ -176,14 +176,15 @@ impl Authorities {
     ) -> Result<Holder, CertificateRefused> {
         let (certificate, others) =
             chain.split_first().ok_or_else(|| CertificateRefused::new("no certificate was shown"))?;
-        let end = EndEntityCert::try_from(certificate)
+        let end_entity = EndEntityCert::try_from(certificate)
             .map_err(|error| CertificateRefused::new(error.to_string()))?;
-        let names = names_of(&end, ledger)?;
+        let names = names_of(&end_entity, ledger)?;
         // A province's authority may only issue certificates for that province, even if the
         // national authority has signed it.
         let not_through_a_province = |path: &VerifiedPath<'_>| {
-            let is_provincial =
-                path.intermediate_certificates().any(|between| self.is_provincial(&between.der()));
+            let is_provincial = path
+                .intermediate_certificates()
+                .any(|intermediates| self.is_provincial(&intermediates.der()));
             if is_provincial { Err(webpki::Error::UnknownIssuer) } else { Ok(()) }
         };
         // Returns the certificates between this one and its authority.
@@ -200,42 +201,47 @@ impl Authorities {
                 let options = options.with_status_policy(UnknownStatusPolicy::Allow);
                 options.with_expiration_policy(ExpirationPolicy::Ignore).build()
             });
-            let algorithms = super::crypto::signatures();
+            let algorithms = super::crypto::signature_algorithms();
             let limit: &dyn Fn(&VerifiedPath<'_>) -> Result<(), webpki::Error> = &not_through_a_province;
             let limit = national.then_some(limit);
-            let path = end.verify_for_usage(algorithms, anchors, others, now, usage, revocation, limit)?;
-            Ok(path.intermediate_certificates().map(|between| between.der().into_owned()).collect())
+            let path =
+                end_entity.verify_for_usage(algorithms, anchors, others, now, usage, revocation, limit)?;
+            Ok(path
+                .intermediate_certificates()
+                .map(|intermediates| intermediates.der().into_owned())
+                .collect())
         };
         // A province's authority may issue a certificate if all its names are in that province.
         let province =
             names[0].province().filter(|first| names.iter().all(|name| name.province() == Some(*first)));
         let provincial = province.and_then(|province| self.provincial.get(&province));
         let by_nation = verify(true, &self.national, others, now, None);
-        let (national, anchors, between) = match (by_nation, provincial) {
-            (Ok(between), _) => (true, &self.national, between),
-            (Err(error), None) => return Err(self.refusal(&error, &end)),
+        let (national, anchors, intermediates) = match (by_nation, provincial) {
+            (Ok(intermediates), _) => (true, &self.national, intermediates),
+            (Err(error), None) => return Err(self.refusal(&error, &end_entity)),
             (Err(_), Some(anchors)) => {
-                let between = verify(false, anchors, others, now, None);
-                (false, anchors, between.map_err(|error| self.refusal(&error, &end))?)
+                let intermediates = verify(false, anchors, others, now, None);
+                (false, anchors, intermediates.map_err(|error| self.refusal(&error, &end_entity))?)
             }
         };
         // Each list is checked by itself, because a list of another authority says nothing here.
         // Only the certificates in the verified path are checked. Otherwise, an attacker could add
         // others and hide behind their errors.
         let is_revoked = |list| {
-            verify(national, anchors, &between, now, Some(list)).err() == Some(webpki::Error::CertRevoked)
-                && !is_excused(list, &end)
+            verify(national, anchors, &intermediates, now, Some(list)).err()
+                == Some(webpki::Error::CertRevoked)
+                && !is_excused(list, &end_entity)
         };
         if self.revoked.iter().any(is_revoked) {
-            return Err(self.refusal(&webpki::Error::CertRevoked, &end));
+            return Err(self.refusal(&webpki::Error::CertRevoked, &end_entity));
         }
         // This time is after the end of every certificate, so the error names that end.
-        let after_all = UnixTime::since_unix_epoch(Duration::from_secs(u64::from(u32::MAX) * 64));
-        let until = match verify(national, anchors, &between, after_all, None) {
+        let far_future = UnixTime::since_unix_epoch(Duration::from_secs(u64::from(u32::MAX) * 64));
+        let until = match verify(national, anchors, &intermediates, far_future, None) {
             Err(webpki::Error::CertExpired { not_after, .. }) => not_after.as_secs(),
             _ => u64::from(u32::MAX),
         };
-        let serial = end.serial().iter().fold(String::new(), |mut text, byte| {
+        let serial = end_entity.serial().iter().fold(String::new(), |mut text, byte| {
             _ = write!(text, "{byte:02x}");
             text
         });
@@ -256,19 +262,19 @@ impl Authorities {
     ) -> Result<Holder, CertificateRefused> {
         let time = time.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
         // Signatures from before the revocation are still good.
-        let is_revoked_later = |list: &CertRevocationList<'_>, end: &EndEntityCert<'_>| {
-            let entry = list.find_serial(end.serial());
+        let is_revoked_later = |list: &CertRevocationList<'_>, end_entity: &EndEntityCert<'_>| {
+            let entry = list.find_serial(end_entity.serial());
             matches!(entry, Ok(Some(entry)) if entry.revocation_date.as_secs() > time.as_secs())
         };
         let moment = UnixTime::since_unix_epoch(time);
         let holder = self.check_at(ledger, chain, moment, KeyUsage::client_auth(), is_revoked_later)?;
-        let is_good =
-            chain.first().and_then(|first| EndEntityCert::try_from(first).ok()).is_some_and(|end| {
-                super::crypto::signatures()
+        let is_valid =
+            chain.first().and_then(|first| EndEntityCert::try_from(first).ok()).is_some_and(|end_entity| {
+                super::crypto::signature_algorithms()
                     .iter()
-                    .any(|algorithm| end.verify_signature(*algorithm, text, signature).is_ok())
+                    .any(|algorithm| end_entity.verify_signature(*algorithm, text, signature).is_ok())
             });
-        if is_good { Ok(holder) } else { Err(CertificateRefused::new("its signature is wrong")) }
+        if is_valid { Ok(holder) } else { Err(CertificateRefused::new("its signature is wrong")) }
     }
 
     /// True for the certificate of an authority that is trusted for one province only.
@@ -310,11 +316,11 @@ pub fn is_revocation_list(der: &[u8]) -> bool {
 fn names_of(certificate: &EndEntityCert<'_>, ledger: &str) -> Result<Vec<Name>, CertificateRefused> {
     let mut names = Vec::new();
     for uri in certificate.valid_uri_names() {
-        let (of, name) = Name::of_uri(uri)
+        let (named_ledger, name) = Name::of_uri(uri)
             .ok_or_else(|| CertificateRefused::new(format!("{uri:?} does not name a ledger")))?;
-        if of != ledger {
+        if named_ledger != ledger {
             return Err(CertificateRefused::new(format!(
-                "it belongs to the ledger {of:?}, not to {ledger:?}"
+                "it belongs to the ledger {named_ledger:?}, not to {ledger:?}"
             )));
         }
         names.push(name);
@@ -332,12 +338,12 @@ fn names_of(certificate: &EndEntityCert<'_>, ledger: &str) -> Result<Vec<Name>, 
 
 /// The ledger of a certificate, and its names.
 pub(super) fn own_names(certificate: &CertificateDer<'_>) -> Result<(String, Vec<Name>), String> {
-    let end = EndEntityCert::try_from(certificate).map_err(|error| error.to_string())?;
-    let first = end.valid_uri_names().next().and_then(Name::of_uri);
+    let end_entity = EndEntityCert::try_from(certificate).map_err(|error| error.to_string())?;
+    let first = end_entity.valid_uri_names().next().and_then(Name::of_uri);
     let ledger = first
         .map(|(ledger, _)| ledger.to_owned())
         .ok_or("it has no name like spiffe://LEDGER/province/32")?;
-    let names = names_of(&end, &ledger).map_err(|error| error.to_string())?;
+    let names = names_of(&end_entity, &ledger).map_err(|error| error.to_string())?;
     Ok((ledger, names))
 }
 
@@ -353,7 +359,7 @@ pub fn ledger_of(pem: &str) -> Result<String, String> {
 /// The name of the authority that issued a certificate, for messages.
 pub(super) fn issuer_of(certificate: &CertificateDer<'_>) -> String {
     EndEntityCert::try_from(certificate)
-        .map_or_else(|error| error.to_string(), |end| common_name(end.issuer()))
+        .map_or_else(|error| error.to_string(), |end_entity| common_name(end_entity.issuer()))
 }
 
 /// The common name (CN) in a distinguished name, for messages.

@@ -1,6 +1,6 @@
 //! Connections that end when the certificate at the other end expires or is revoked.
 
-use super::keyring::LOOK_EVERY;
+use super::keyring::RELOAD_INTERVAL;
 use super::{CertificateRefused, Holder, Keyring, Keys};
 use rustls::pki_types::{CertificateDer, UnixTime};
 use std::pin::Pin;
@@ -20,8 +20,8 @@ pub struct Checked<S> {
     ledger: String,
     chain: Vec<CertificateDer<'static>>,
     usage: KeyUsage,
-    until: SystemTime,
-    at: Instant,
+    expires_at: SystemTime,
+    last_check: Instant,
 }
 
 impl<S> fmt::Debug for Checked<S> {
@@ -49,9 +49,9 @@ impl<S> Checked<S> {
         let holder = keys.authorities().check(ledger, &chain, UnixTime::now(), usage)?;
         let keyring = keyring.clone();
         let ledger = ledger.to_owned();
-        let until = holder.until;
-        let at = Instant::now();
-        Ok((Checked { stream, keyring, keys, ledger, chain, usage, until, at }, holder))
+        let expires_at = holder.until;
+        let last_check = Instant::now();
+        Ok((Checked { stream, keyring, keys, ledger, chain, usage, expires_at, last_check }, holder))
     }
 
     /// The certificate at the other end, and those that were sent with it.
@@ -61,17 +61,17 @@ impl<S> Checked<S> {
 
     /// Checks the certificate again, at most once a second.
     fn check(&mut self) -> io::Result<()> {
-        if self.at.elapsed() < LOOK_EVERY {
+        if self.last_check.elapsed() < RELOAD_INTERVAL {
             return Ok(());
         }
-        self.at = Instant::now();
+        self.last_check = Instant::now();
         let keys = self.keyring.keys();
         if !Arc::ptr_eq(&keys, &self.keys) {
             let checked = keys.authorities().check(&self.ledger, &self.chain, UnixTime::now(), self.usage);
             checked.map_err(io::Error::other)?;
             self.keys = keys;
         }
-        if SystemTime::now() > self.until {
+        if SystemTime::now() > self.expires_at {
             Err(io::Error::other("the certificate has expired"))
         } else {
             Ok(())

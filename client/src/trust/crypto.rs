@@ -17,10 +17,10 @@ pub fn random_secret() -> [u8; 32] {
 }
 
 /// The algorithms of signatures that are accepted. The key of a certificate decides which one fits.
-pub(super) fn signatures() -> &'static [&'static dyn SignatureVerificationAlgorithm] {
+pub(super) fn signature_algorithms() -> &'static [&'static dyn SignatureVerificationAlgorithm] {
     static ALGORITHMS: LazyLock<Vec<&'static dyn SignatureVerificationAlgorithm>> = LazyLock::new(|| {
-        let usual = provider().signature_verification_algorithms.all;
-        usual.iter().copied().chain([&Sm2WithSm3 as _]).collect()
+        let standard = provider().signature_verification_algorithms.all;
+        standard.iter().copied().chain([&Sm2WithSm3 as _]).collect()
     });
     &ALGORITHMS
 }

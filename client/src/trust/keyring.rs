@@ -28,7 +28,7 @@ use std::{env, fmt, fs, io, thread};
 use webpki::KeyUsage;
 
 /// The shortest time between two checks of the files.
-pub(super) const LOOK_EVERY: Duration = Duration::from_secs(1);
+pub(super) const RELOAD_INTERVAL: Duration = Duration::from_secs(1);
 
 /// A folder of certificates. Clones are cheap and share the files that were read.
 #[derive(Clone)]
@@ -38,18 +38,18 @@ struct Inner {
     folder: PathBuf,
     /// A folder with further revocation lists.
     lists: Option<PathBuf>,
-    read: Mutex<LastRead>,
+    loaded: Mutex<Loaded>,
 }
 
 /// The files as they were last read.
-struct LastRead {
-    at: Instant,
+struct Loaded {
+    checked_at: Instant,
     /// True while a thread checks the files.
-    checking: bool,
+    is_reloading: bool,
     files: Files,
     keys: Arc<Keys>,
     /// The problem with a file that is ignored.
-    trouble: Option<String>,
+    problem: Option<String>,
 }
 
 /// The contents of certificate and key files, by file name.
@@ -131,18 +131,18 @@ impl Keyring {
     /// The file that is missing or wrong.
     pub fn open(folder: impl Into<PathBuf>) -> Result<Keyring, Error> {
         let folder = folder.into();
-        let read = files_in(&folder).map_err(|error| error.to_string()).and_then(|(files, unread)| {
-            if let Some((name, error)) = unread.into_iter().next() {
+        let read = files_in(&folder).map_err(|error| error.to_string()).and_then(|(files, unreadable)| {
+            if let Some((name, error)) = unreadable.into_iter().next() {
                 return Err(format!("{name}: {error}"));
             }
             Ok((Keys::of(&files)?, files))
         });
         match read {
             Ok((keys, files)) => {
-                let at = Instant::now();
+                let checked_at = Instant::now();
                 let keys = Arc::new(keys);
-                let read = Mutex::new(LastRead { at, checking: false, files, keys, trouble: None });
-                Ok(Keyring(Arc::new(Inner { folder, lists: None, read })))
+                let read = Mutex::new(Loaded { checked_at, is_reloading: false, files, keys, problem: None });
+                Ok(Keyring(Arc::new(Inner { folder, lists: None, loaded: read })))
             }
             Err(problem) => Err(Error::Certificates { folder, problem }),
         }
@@ -165,13 +165,14 @@ impl Keyring {
     /// Adds the revocation lists (DER) in another folder, which may be created later. Damaged files
     /// there are ignored.
     pub fn with_lists(&self, lists: PathBuf) -> Keyring {
-        let read = self.read();
-        let files = read.files.clone();
-        let keys = read.keys.clone();
-        let trouble = read.trouble.clone();
-        let read = Mutex::new(LastRead { at: read.at, checking: false, files, keys, trouble });
-        let keyring = Keyring(Arc::new(Inner { folder: self.0.folder.clone(), lists: Some(lists), read }));
-        keyring.check_files();
+        let loaded = self.loaded();
+        let files = loaded.files.clone();
+        let keys = loaded.keys.clone();
+        let problem = loaded.problem.clone();
+        let loaded =
+            Mutex::new(Loaded { checked_at: loaded.checked_at, is_reloading: false, files, keys, problem });
+        let keyring = Keyring(Arc::new(Inner { folder: self.0.folder.clone(), lists: Some(lists), loaded }));
+        keyring.reload();
         keyring
     }
 
@@ -180,120 +181,123 @@ impl Keyring {
         &self.0.folder
     }
 
-    fn read(&self) -> MutexGuard<'_, LastRead> {
-        self.0.read.lock().unwrap_or_else(PoisonError::into_inner)
+    fn loaded(&self) -> MutexGuard<'_, Loaded> {
+        self.0.loaded.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// The current certificates. If a check of the files is due, a thread does it, and this call
     /// does not wait.
     pub fn keys(&self) -> Arc<Keys> {
-        let mut read = self.read();
-        if !read.checking && read.at.elapsed() >= LOOK_EVERY {
+        let mut loaded = self.loaded();
+        if !loaded.is_reloading && loaded.checked_at.elapsed() >= RELOAD_INTERVAL {
             let this = self.clone();
-            read.checking = thread::Builder::new().spawn(move || this.check_files()).is_ok();
+            loaded.is_reloading = thread::Builder::new().spawn(move || this.reload()).is_ok();
         }
-        read.keys.clone()
+        loaded.keys.clone()
     }
 
     /// Reads the folder now, and returns its certificates.
-    pub(super) async fn newest(&self) -> Arc<Keys> {
-        let due = self.read().at.elapsed() >= LOOK_EVERY;
+    pub(super) async fn reloaded_keys(&self) -> Arc<Keys> {
+        let due = self.loaded().checked_at.elapsed() >= RELOAD_INTERVAL;
         if due {
             let this = self.clone();
             // This fails only while the runtime stops. Then no more connections are made.
-            tokio::task::spawn_blocking(move || this.check_files()).await.ok();
+            tokio::task::spawn_blocking(move || this.reload()).await.ok();
         }
-        self.read().keys.clone()
+        self.loaded().keys.clone()
     }
 
-    fn check_files(&self) {
+    fn reload(&self) {
         let found = self.0.files();
-        let (before, keys) = {
-            let read = self.read();
-            (read.files.clone(), read.keys.clone())
+        let (previous, keys) = {
+            let loaded = self.loaded();
+            (loaded.files.clone(), loaded.keys.clone())
         };
         // The files are read without the lock, so that no caller has to wait.
-        let found = found.map(|(mut files, unread)| {
-            for name in unread.keys() {
+        let found = found.map(|(mut files, unreadable)| {
+            for name in unreadable.keys() {
                 // An unreadable file keeps its last content.
-                files.extend(before.get(name).map(|bytes| (name.clone(), bytes.clone())));
+                files.extend(previous.get(name).map(|bytes| (name.clone(), bytes.clone())));
             }
-            let renewed = (files != before).then(|| keys.renewed(&files));
-            let unread = unread.into_iter().next().map(|(name, error)| format!("{name}: {error}"));
-            (files, renewed, unread)
+            let renewed = (files != previous).then(|| keys.renewed(&files));
+            let unreadable = unreadable.into_iter().next().map(|(name, error)| format!("{name}: {error}"));
+            (files, renewed, unreadable)
         });
-        let mut read = self.read();
-        read.at = Instant::now();
-        read.checking = false;
+        let mut loaded = self.loaded();
+        loaded.checked_at = Instant::now();
+        loaded.is_reloading = false;
         match found {
-            Ok((files, Some((keys, trouble)), unread)) => {
-                read.files = files;
-                read.keys = Arc::new(keys);
-                read.trouble = unread.or(trouble);
+            Ok((files, Some((keys, problem)), unreadable)) => {
+                loaded.files = files;
+                loaded.keys = Arc::new(keys);
+                loaded.problem = unreadable.or(problem);
             }
             Ok((_, None, None)) => {}
-            Ok((_, None, unread)) => read.trouble = unread,
-            Err(error) => read.trouble = Some(error.to_string()),
+            Ok((_, None, unreadable)) => loaded.problem = unreadable,
+            Err(error) => loaded.problem = Some(error.to_string()),
         }
     }
 
     /// The problem with a file that is ignored, if there is one.
     pub fn trouble(&self) -> Option<String> {
-        self.read().trouble.clone()
+        self.loaded().problem.clone()
     }
 }
 
 /// The files that were read, and the errors of those that cannot be read.
-type Found = (Files, BTreeMap<String, io::Error>);
+type FolderContents = (Files, BTreeMap<String, io::Error>);
 
 impl Inner {
-    fn files(&self) -> io::Result<Found> {
-        let (mut files, mut unread) = files_in(&self.folder)?;
+    fn files(&self) -> io::Result<FolderContents> {
+        let (mut files, mut unreadable) = files_in(&self.folder)?;
         let lists = self.lists.as_deref().map(files_in);
         match lists {
             Some(Ok(lists)) => {
                 files.extend(lists.0.into_iter().filter(|(_, list)| is_revocation_list(list)));
-                unread.extend(lists.1);
+                unreadable.extend(lists.1);
             }
             Some(Err(error)) if error.kind() != io::ErrorKind::NotFound => return Err(error),
             _ => {}
         }
-        Ok((files, unread))
+        Ok((files, unreadable))
     }
 }
 
 /// The certificates, keys and revocation lists in a folder.
-fn files_in(folder: &Path) -> io::Result<Found> {
+fn files_in(folder: &Path) -> io::Result<FolderContents> {
     let mut files = Files::new();
-    let mut unread = BTreeMap::new();
+    let mut unreadable = BTreeMap::new();
     for entry in fs::read_dir(folder)? {
         let path = entry?.path();
-        let wanted =
-            path.extension().is_some_and(|end| ["crt", "key", "crl"].iter().any(|known| end == *known));
-        let (true, Some(name)) = (wanted, path.file_name().and_then(|name| name.to_str())) else { continue };
-        match read_closed(&path) {
+        let is_relevant = path
+            .extension()
+            .is_some_and(|extension| ["crt", "key", "crl"].iter().any(|known| extension == *known));
+        let (true, Some(name)) = (is_relevant, path.file_name().and_then(|name| name.to_str())) else {
+            continue;
+        };
+        match read_private(&path) {
             Ok(bytes) => _ = files.insert(name.to_owned(), bytes),
-            Err(error) => _ = unread.insert(name.to_owned(), error),
+            Err(error) => _ = unreadable.insert(name.to_owned(), error),
         }
     }
-    Ok((files, unread))
+    Ok((files, unreadable))
 }
 
 /// Reads a file. Refuses a private key that every user of this machine can read, as ssh does.
-fn read_closed(path: &Path) -> io::Result<Vec<u8>> {
+fn read_private(path: &Path) -> io::Result<Vec<u8>> {
     #[cfg(unix)]
-    if path.extension().is_some_and(|end| end == "key") {
+    if path.extension().is_some_and(|extension| extension == "key") {
         use std::os::unix::fs::PermissionsExt;
         if fs::metadata(path)?.permissions().mode() & 0o007 != 0 {
             let problem = format!("every user can read this private key: chmod 600 {}", path.display());
             return Err(io::Error::new(io::ErrorKind::PermissionDenied, problem));
         }
     }
-    fs::read(path).map(unmarked)
+    fs::read(path).map(strip_byte_order_mark)
 }
 
 /// A file without the byte order mark of Notepad or PowerShell, in UTF-8. DER never begins with one.
-fn unmarked(bytes: Vec<u8>) -> Vec<u8> {
+fn strip_byte_order_mark(bytes: Vec<u8>) -> Vec<u8> {
     let utf16 = |text: &[u8], unit: fn([u8; 2]) -> u16| {
         let units: Vec<u16> = text.chunks_exact(2).map(|two| unit([two[0], two[1]])).collect();
         String::from_utf16_lossy(&units).into_bytes()
@@ -375,45 +379,45 @@ impl Keys {
     /// returns the problem with one that is not.
     fn renewed(&self, files: &Files) -> (Keys, Option<String>) {
         let mut read = Vec::new();
-        let mut trouble = None;
+        let mut problem = None;
         for pair in CertificateKeyPair::all(files) {
             match pair {
                 Ok(pair) => read.push(Arc::new(pair)),
-                Err(error) => trouble = Some(error),
+                Err(error) => problem = Some(error),
             }
         }
         match Authorities::of(files).map(Arc::new) {
             Ok(authorities) => {
-                let (pairs, unfit) = self.with(&read, &authorities);
+                let (pairs, rejected) = self.merge_pairs(&read, &authorities);
                 let held =
                     |file: &str| self.in_file(file).is_some_and(|old| self.authorities.own(old).is_ok());
                 let mut held = pairs.iter().filter(|pair| held(&pair.file));
                 let locked_out =
                     held.find_map(|pair| authorities.own(pair).err().filter(|refused| !refused.was_good()));
                 match locked_out {
-                    None => return (Keys::new(authorities, pairs), trouble.or(unfit)),
+                    None => return (Keys::new(authorities, pairs), problem.or(rejected)),
                     Some(refused) => {
-                        trouble = Some(format!(
+                        problem = Some(format!(
                             "the new authorities do not accept the certificate in use: {refused}"
                         ));
                     }
                 }
             }
-            Err(error) => trouble = Some(error),
+            Err(error) => problem = Some(error),
         }
-        let (pairs, unfit) = self.with(&read, &self.authorities);
-        (Keys::new(self.authorities.clone(), pairs), trouble.or(unfit))
+        let (pairs, rejected) = self.merge_pairs(&read, &self.authorities);
+        (Keys::new(self.authorities.clone(), pairs), problem.or(rejected))
     }
 
     /// Combines the own certificates with those that were read. An older one is kept if these
     /// authorities accept only that one.
-    fn with(
+    fn merge_pairs(
         &self,
         read: &[Arc<CertificateKeyPair>],
         authorities: &Authorities,
     ) -> (Vec<Arc<CertificateKeyPair>>, Option<String>) {
         let mut pairs = self.pairs.clone();
-        let mut trouble = None;
+        let mut problem = None;
         for new in read {
             let Some(old) = pairs.iter_mut().find(|old| old.file == new.file) else {
                 pairs.push(new.clone());
@@ -422,15 +426,15 @@ impl Keys {
             let file = &new.file;
             match authorities.own(new) {
                 _ if (&old.ledger, &old.names) != (&new.ledger, &new.names) => {
-                    trouble = Some(format!("{file}.crt has other names than before"));
+                    problem = Some(format!("{file}.crt has other names than before"));
                 }
                 Err(refused) if authorities.own(old).is_ok() => {
-                    trouble = Some(format!("{file}.crt: {refused}"))
+                    problem = Some(format!("{file}.crt: {refused}"))
                 }
                 _ => *old = new.clone(),
             }
         }
-        (pairs, trouble)
+        (pairs, problem)
     }
 
     /// Returns the own certificate that fits a purpose best.
@@ -479,7 +483,7 @@ impl Authorities {
 
 #[cfg(test)]
 mod tests {
-    use super::unmarked;
+    use super::strip_byte_order_mark;
 
     #[test]
     fn a_byte_order_mark_is_no_part_of_a_file() {
@@ -487,8 +491,12 @@ mod tests {
         let marked = format!("\u{feff}{text}");
         let utf16 = |bytes: fn(u16) -> [u8; 2]| marked.encode_utf16().flat_map(bytes).collect::<Vec<u8>>();
         for saved in [marked.as_bytes().to_vec(), utf16(u16::to_le_bytes), utf16(u16::to_be_bytes)] {
-            assert_eq!(unmarked(saved), text.as_bytes());
+            assert_eq!(strip_byte_order_mark(saved), text.as_bytes());
         }
-        assert_eq!(unmarked(vec![0x30, 0xff, 0xfe]), [0x30_u8, 0xff, 0xfe], "DER stays as it is");
+        assert_eq!(
+            strip_byte_order_mark(vec![0x30, 0xff, 0xfe]),
+            [0x30_u8, 0xff, 0xfe],
+            "DER stays as it is"
+        );
     }
 }

@@ -61,7 +61,7 @@ impl Name {
     /// True if the holder of this name may send transactions for a caller, judged by the digits of
     /// the codes. Nodes use their register of institutions instead.
     pub(crate) fn speaks_for(&self, caller: &Caller) -> bool {
-        let begins = |code: &str| match self {
+        let has_prefix = |code: &str| match self {
             Name::Province(province) => code.starts_with(&province.to_string()),
             Name::Agency(area) => code.starts_with(&area.to_string()),
             _ => false,
@@ -70,9 +70,9 @@ impl Name {
             Caller::National => *self == Name::National,
             Caller::Auditor => *self == Name::Auditor,
             Caller::Person(_) => *self == Name::Platform,
-            Caller::Province(code) | Caller::Agency(code) => begins(code),
+            Caller::Province(code) | Caller::Agency(code) => has_prefix(code),
             Caller::Institution(code) => {
-                matches!(self, Name::Institution(own) if own == code) || code.get(1..).is_some_and(begins)
+                matches!(self, Name::Institution(own) if own == code) || code.get(1..).is_some_and(has_prefix)
             }
             Caller::Node => matches!(self, Name::Node(_)),
         }
@@ -102,7 +102,7 @@ impl FromStr for Name {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Name, String> {
-        read(text).ok_or_else(|| {
+        parse(text).ok_or_else(|| {
             format!(
                 "{text:?} is not a name; names are national, province/32, agency/320500, institution/H41010000001, platform, auditor, operator, operator/32, node/32000001"
             )
@@ -110,12 +110,12 @@ impl FromStr for Name {
     }
 }
 
-fn read(text: &str) -> Option<Name> {
+fn parse(text: &str) -> Option<Name> {
     let (kind, rest) = text.split_once('/').map_or((text, None), |(kind, rest)| (kind, Some(rest)));
     let digits = |text: &str, count: usize| {
-        let good =
+        let is_valid =
             text.len() == count && text.bytes().all(|byte| byte.is_ascii_digit()) && !text.starts_with('0');
-        good.then(|| text.parse::<u64>().ok()).flatten()
+        is_valid.then(|| text.parse::<u64>().ok()).flatten()
     };
     Some(match (kind, rest) {
         ("national", None) => Name::National,
@@ -130,19 +130,19 @@ fn read(text: &str) -> Option<Name> {
         ("node", Some(id)) => Name::Node(digits(id, 8)?),
         ("operator", None) => Name::Operator { province: None, person: None },
         ("operator", Some(rest)) => {
-            let (first, behind) =
+            let (first, second) =
                 rest.split_once('/').map_or((rest, None), |(first, rest)| (first, Some(rest)));
             let province = digits(first, 2).and_then(|code| u8::try_from(code).ok());
             // "operator/320500" is a mistake, not a person's name.
             if province.is_none() && first.starts_with(|first: char| first.is_ascii_digit()) {
                 return None;
             }
-            let person = if province.is_some() { behind } else { Some(rest) };
-            let plain = |person: &str| {
+            let person = if province.is_some() { second } else { Some(rest) };
+            let is_plain = |person: &str| {
                 !person.is_empty()
                     && person.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._-".contains(&byte))
             };
-            if person.is_some_and(|person| !plain(person)) {
+            if person.is_some_and(|person| !is_plain(person)) {
                 return None;
             }
             Name::Operator { province, person: person.map(str::to_owned) }

@@ -8,7 +8,7 @@ use sm2::dsa::signature::Verifier;
 use sm2::dsa::{DerSignature, Signature, VerifyingKey};
 
 /// The id of the signer in every signature, as GB/T 35276 sets it.
-const SIGNER: &str = "1234567812345678";
+const SIGNER_ID: &str = "1234567812345678";
 
 /// SM2 with SM3, for the library that checks certificates.
 #[derive(Debug)]
@@ -28,7 +28,7 @@ impl SignatureVerificationAlgorithm for Sm2WithSm3 {
     }
 
     fn verify_signature(&self, key: &[u8], message: &[u8], signature: &[u8]) -> Result<(), InvalidSignature> {
-        let key = VerifyingKey::from_sec1_bytes(SIGNER, key).map_err(|_| InvalidSignature)?;
+        let key = VerifyingKey::from_sec1_bytes(SIGNER_ID, key).map_err(|_| InvalidSignature)?;
         let signature = DerSignature::try_from(signature).map_err(|_| InvalidSignature)?;
         let signature = Signature::try_from(signature).map_err(|_| InvalidSignature)?;
         key.verify(message, &signature).map_err(|_| InvalidSignature)

@@ -31,7 +31,7 @@ use webpki::KeyUsage;
 /// The longest time for making a connection.
 pub(crate) const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// HTTP/2, the only protocol of gRPC.
-const PROTOCOL: &[u8] = b"h2";
+const ALPN_HTTP2: &[u8] = b"h2";
 /// The programs for which a port of a node is open.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Audience {
@@ -45,7 +45,7 @@ pub enum Audience {
 
 /// Checks the certificate at the other end.
 #[derive(Debug)]
-struct Check {
+struct PeerVerifier {
     keys: Arc<Keys>,
     /// The ledger of this end's certificate.
     ledger: String,
@@ -54,10 +54,10 @@ struct Check {
     /// True if the other end needs no certificate.
     optional: bool,
     /// The authorities whose certificates a browser offers to its user. Empty for all.
-    wanted: Vec<DistinguishedName>,
+    root_hints: Vec<DistinguishedName>,
 }
 
-impl Check {
+impl PeerVerifier {
     fn check(
         &self,
         leaf: &CertificateDer<'_>,
@@ -69,7 +69,7 @@ impl Check {
         self.keys.authorities().check(&self.ledger, &chain, now, usage)
     }
 
-    fn node(
+    fn check_node(
         &self,
         leaf: &CertificateDer<'_>,
         others: &[CertificateDer<'_>],
@@ -78,9 +78,9 @@ impl Check {
         let holder = self.check(leaf, others, now, KeyUsage::server_auth())?;
         match (&holder.names[..], self.node) {
             ([Name::Node(_)], None) => Ok(()),
-            ([Name::Node(node)], Some(wanted)) if *node == wanted => Ok(()),
-            (names, Some(wanted)) => {
-                Err(CertificateRefused::new(format!("{} answers there, not node/{wanted}", names[0])))
+            ([Name::Node(node)], Some(expected)) if *node == expected => Ok(()),
+            (names, Some(expected)) => {
+                Err(CertificateRefused::new(format!("{} answers there, not node/{expected}", names[0])))
             }
             (names, None) => {
                 Err(CertificateRefused::new(format!("{} answers there, which is not a node", names[0])))
@@ -118,7 +118,7 @@ macro_rules! signatures {
     };
 }
 
-impl ServerCertVerifier for Check {
+impl ServerCertVerifier for PeerVerifier {
     fn verify_server_cert(
         &self,
         leaf: &CertificateDer<'_>,
@@ -127,20 +127,20 @@ impl ServerCertVerifier for Check {
         _ocsp: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        self.node(leaf, chain, now).map_err(CertificateRefused::in_words)?;
+        self.check_node(leaf, chain, now).map_err(CertificateRefused::into_local_error)?;
         Ok(ServerCertVerified::assertion())
     }
 
     signatures!();
 }
 
-impl ClientCertVerifier for Check {
+impl ClientCertVerifier for PeerVerifier {
     fn client_auth_mandatory(&self) -> bool {
         !self.optional
     }
 
     fn root_hint_subjects(&self) -> &[DistinguishedName] {
-        &self.wanted
+        &self.root_hints
     }
 
     fn verify_client_cert(
@@ -154,7 +154,7 @@ impl ClientCertVerifier for Check {
             return Ok(ClientCertVerified::assertion());
         }
         let checked = self.check(leaf, chain, now, KeyUsage::client_auth());
-        checked.map(|_| ClientCertVerified::assertion()).map_err(CertificateRefused::alert)
+        checked.map(|_| ClientCertVerified::assertion()).map_err(CertificateRefused::into_alert)
     }
 
     signatures!();
@@ -170,16 +170,17 @@ pub fn server_config(
     audience: Audience,
 ) -> Result<ServerConfig, Error> {
     let optional = audience == Audience::Browsers;
-    let wanted = if optional { keys.authorities().subjects() } else { Vec::new() };
-    let check = Check { keys: keys.clone(), ledger: pair.ledger.clone(), node: None, optional, wanted };
+    let root_hints = if optional { keys.authorities().subjects() } else { Vec::new() };
+    let verifier =
+        PeerVerifier { keys: keys.clone(), ledger: pair.ledger.clone(), node: None, optional, root_hints };
     let versions: &[&SupportedProtocolVersion] = match audience {
         Audience::Clients => &[&TLS13, &TLS12],
         Audience::Nodes | Audience::Browsers => &[&TLS13],
     };
     let config = ServerConfig::builder_with_provider(provider().clone()).with_protocol_versions(versions)?;
-    let config = config.with_client_cert_verifier(Arc::new(check));
+    let config = config.with_client_cert_verifier(Arc::new(verifier));
     let mut config = config.with_single_cert(pair.chain.clone(), pair.key.clone_key())?;
-    config.alpn_protocols = vec![PROTOCOL.to_vec()];
+    config.alpn_protocols = vec![ALPN_HTTP2.to_vec()];
     if audience != Audience::Nodes {
         config.alpn_protocols.push(b"http/1.1".to_vec());
     }
@@ -195,13 +196,14 @@ fn client_config(
     node: Option<u64>,
 ) -> Result<ClientConfig, Error> {
     let optional = false;
-    let wanted = Vec::new();
-    let check = Check { keys: keys.clone(), ledger: pair.ledger.clone(), node, optional, wanted };
+    let root_hints = Vec::new();
+    let verifier =
+        PeerVerifier { keys: keys.clone(), ledger: pair.ledger.clone(), node, optional, root_hints };
     let config = ClientConfig::builder_with_provider(provider().clone());
     let config = config.with_protocol_versions(&[&TLS13])?.dangerous();
-    let config = config.with_custom_certificate_verifier(Arc::new(check));
+    let config = config.with_custom_certificate_verifier(Arc::new(verifier));
     let mut config = config.with_client_auth_cert(pair.chain.clone(), pair.key.clone_key())?;
-    config.alpn_protocols = vec![PROTOCOL.to_vec()];
+    config.alpn_protocols = vec![ALPN_HTTP2.to_vec()];
     config.resumption = Resumption::disabled();
     Ok(config)
 }
@@ -219,14 +221,14 @@ pub struct NodeConnector {
 
 /// Removes the wrapping of the TLS library from the reason why this end refuses the other end's
 /// certificate.
-fn in_plain_words(error: io::Error) -> io::Error {
-    let why = match error.get_ref().and_then(|inner| inner.downcast_ref::<Error>()) {
-        Some(Error::InvalidCertificate(CertificateError::Other(OtherError(why)))) => why.to_string(),
+fn unwrap_tls_error(error: io::Error) -> io::Error {
+    let reason = match error.get_ref().and_then(|inner| inner.downcast_ref::<Error>()) {
+        Some(Error::InvalidCertificate(CertificateError::Other(OtherError(reason)))) => reason.to_string(),
         _ => return error,
     };
     io::Error::new(
         io::ErrorKind::PermissionDenied,
-        format!("the certificate at the other end is refused: {why}"),
+        format!("the certificate at the other end is refused: {reason}"),
     )
 }
 
@@ -234,7 +236,7 @@ fn in_plain_words(error: io::Error) -> io::Error {
 pub type TlsConnection = Checked<TlsStream<TcpStream>>;
 
 impl NodeConnector {
-    /// Creates a connector for an address, with the certificate for a purpose. `node` is the node
+    /// Creates a connector for an address, with the certificate for a purpose. `check_node` is the node
     /// that must answer, if only one may.
     pub fn new(keyring: &Keyring, purpose: &Purpose, address: &str, node: Option<u64>) -> NodeConnector {
         let file = keyring.keys().pair(purpose).file.clone();
@@ -251,8 +253,8 @@ impl NodeConnector {
             stream.set_nodelay(true)?;
             self.handshake(stream).await
         };
-        let late = |_| Err(io::Error::new(io::ErrorKind::TimedOut, "no connection in time"));
-        tokio::time::timeout(CONNECT_TIMEOUT, connection).await.unwrap_or_else(late)
+        let timed_out = |_| Err(io::Error::new(io::ErrorKind::TimedOut, "no connection in time"));
+        tokio::time::timeout(CONNECT_TIMEOUT, connection).await.unwrap_or_else(timed_out)
     }
 
     /// Makes a connection secure. Returns once the node has also accepted this end's certificate.
@@ -260,21 +262,21 @@ impl NodeConnector {
     /// # Errors
     /// One end refuses the other's certificate.
     pub async fn handshake(&self, stream: TcpStream) -> io::Result<TlsConnection> {
-        let keys = self.keyring.newest().await;
+        let keys = self.keyring.reloaded_keys().await;
         let pair =
             keys.in_file(&self.file).ok_or_else(|| io::Error::other(format!("{}.crt is gone", self.file)))?;
         let config = client_config(&keys, pair, self.node).map_err(io::Error::other)?;
         // Nodes are identified by their names, not by their addresses.
-        let nowhere = ServerName::IpAddress(std::net::Ipv4Addr::UNSPECIFIED.into());
+        let unspecified = ServerName::IpAddress(std::net::Ipv4Addr::UNSPECIFIED.into());
         let mut stream = tokio_rustls::TlsConnector::from(Arc::new(config))
-            .connect(nowhere, stream)
+            .connect(unspecified, stream)
             .await
-            .map_err(in_plain_words)?;
+            .map_err(unwrap_tls_error)?;
         // A node speaks first, with its HTTP/2 settings. If it refuses the certificate, an alert
         // comes instead.
-        let met = stream.fill_buf().await.map(drop);
+        let first_read = stream.fill_buf().await.map(drop);
         let theirs = stream.get_ref().1.peer_certificates().map(<[_]>::to_vec);
-        if let Err(refused) = met {
+        if let Err(refused) = first_read {
             let ours = issuer_of(&pair.chain[0]);
             let theirs = theirs.as_deref().and_then(<[_]>::first).map(issuer_of);
             let issuers = match theirs {

@@ -9,14 +9,14 @@ use std::time::{Duration, Instant};
 use tokio::task::{spawn_blocking, yield_now};
 
 /// Only code that hangs takes this long.
-const HANG: Duration = Duration::from_secs(60);
+const HANG_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Runs a future while the clock stands still.
-pub async fn still<T>(work: impl Future<Output = T>) -> T {
+pub async fn with_frozen_clock<T>(work: impl Future<Output = T>) -> T {
     let (hold, held) = mpsc::channel::<()>();
     // The clock does not jump while a blocking task runs. After the timeout, tasks that wait for
     // the clock continue.
-    let holding = spawn_blocking(move || held.recv_timeout(HANG) == Err(RecvTimeoutError::Timeout));
+    let holding = spawn_blocking(move || held.recv_timeout(HANG_TIMEOUT) == Err(RecvTimeoutError::Timeout));
     let done = work.await;
     drop(hold);
     assert!(!holding.await.expect("it only waits"), "it waited for the clock");
@@ -24,10 +24,10 @@ pub async fn still<T>(work: impl Future<Output = T>) -> T {
 }
 
 /// Lets all other tasks run until a condition is true.
-pub async fn until(seen: impl Fn() -> bool) {
-    let begun = Instant::now();
-    while !seen() {
-        assert!(begun.elapsed() < HANG, "it never came to that");
+pub async fn yield_until(condition: impl Fn() -> bool) {
+    let started = Instant::now();
+    while !condition() {
+        assert!(started.elapsed() < HANG_TIMEOUT, "it never came to that");
         yield_now().await;
     }
 }

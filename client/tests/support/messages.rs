@@ -1,6 +1,6 @@
 //! Messages of a watch.
 
-use super::{Answers, WatchScript};
+use super::{ResponseStream, WatchScript};
 use client::v1 as pb;
 use proto::status;
 use tokio_stream::StreamExt;
@@ -41,7 +41,7 @@ pub fn entry(index: u64) -> pb::Entry {
 }
 
 /// A feed with three events for each entry, one in a message. Like a node, it greets before it looks for the index.
-pub fn feed(entries: &[pb::Entry], from: u64, script: &mut WatchScript) -> Answers<pb::FeedResponse> {
+pub fn feed(entries: &[pb::Entry], from: u64, script: &mut WatchScript) -> ResponseStream<pb::FeedResponse> {
     let committed = entries.last().map_or(0, |last| last.index);
     let mut messages = vec![Ok(pb::FeedResponse { next: from, committed, ..Default::default() })];
     if from < script.oldest {
@@ -56,10 +56,10 @@ pub fn feed(entries: &[pb::Entry], from: u64, script: &mut WatchScript) -> Answe
             Ok(pb::FeedResponse { events: vec![event], next: index + u64::from(!more), committed, more })
         }));
     }
-    let Some(most) = script.break_after.pop_front() else {
+    let Some(count) = script.break_after.pop_front() else {
         return Box::pin(tokio_stream::iter(messages).chain(tokio_stream::pending()));
     };
-    messages.truncate(most + 1);
+    messages.truncate(count + 1);
     messages.push(Err(Status::unavailable("the connection broke")));
     Box::pin(tokio_stream::iter(messages))
 }

@@ -7,7 +7,7 @@ mod messages;
 mod queries;
 
 #[allow(unused_imports)] // not every test file asks for the time
-pub use clock::{still, until};
+pub use clock::{with_frozen_clock, yield_until};
 #[allow(unused_imports)] // not every test file watches
 pub use messages::entry;
 
@@ -33,32 +33,32 @@ use tonic::{Request, Response, Status, Streaming};
 
 /// The reaction of a server to the next call, or to the next batch of a stream.
 #[derive(Clone, Debug)]
-pub enum Act {
+pub enum Reaction {
     /// Decides and never answers.
-    Lose,
+    NeverReply,
     /// Decides, and breaks the call or the stream.
     Break,
     /// Does not decide, and returns this status.
-    Say(Status),
+    Fail(Status),
     /// Refuses the transaction, and remembers that.
     Refuse(Reason),
     /// Answers a batch with "unknown", without deciding it.
     Unknown(Reason),
     /// Answers a batch with "overloaded" and this pause, without deciding it.
-    Busy(Duration),
+    Overloaded(Duration),
     /// Answers with the result of another transaction.
-    Mistake,
+    WrongResult,
     /// Decides, does not answer, and takes the next batch of the stream.
-    Mute,
+    SkipReply,
     /// Decides, and answers with more bytes than a client accepts.
-    Bloat,
-    /// Delays the transaction until [`Book::catch_up`], and never answers.
+    OversizedReply,
+    /// Delays the transaction until [`FakeLedger::catch_up`], and never answers.
     Delay,
 }
 
 /// The memory of a cluster.
 #[derive(Default)]
-pub struct Book {
+pub struct FakeLedger {
     decided: Mutex<HashMap<String, pb::Result>>,
     /// The bytes of all transactions that arrived, in order.
     pub arrived: Mutex<Vec<(String, Vec<u8>)>>,
@@ -68,7 +68,7 @@ pub struct Book {
     delayed: Mutex<Vec<pb::Transaction>>,
 }
 
-impl Book {
+impl FakeLedger {
     /// The number of decided transactions.
     pub fn len(&self) -> usize {
         self.decided.lock().expect("not poisoned").len()
@@ -128,36 +128,36 @@ pub struct WatchScript {
 
 /// A scripted server.
 #[derive(Clone)]
-pub struct Fake {
+pub struct FakeNode {
     pub address: String,
-    pub book: Arc<Book>,
-    acts: Arc<Mutex<VecDeque<Act>>>,
+    pub ledger: Arc<FakeLedger>,
+    reactions: Arc<Mutex<VecDeque<Reaction>>>,
     pub watch: Arc<Mutex<WatchScript>>,
     /// The consistency of all queries that arrived.
-    pub asked: Arc<Mutex<Vec<pb::Consistency>>>,
+    pub consistencies: Arc<Mutex<Vec<pb::Consistency>>>,
     /// The number of calls and batches that arrived.
     pub calls: Arc<Mutex<usize>>,
     /// The number of connections that were made.
-    pub connection: Arc<AtomicUsize>,
+    pub connections: Arc<AtomicUsize>,
 }
 
-impl Fake {
+impl FakeNode {
     /// Starts a server with a memory and a script.
-    pub async fn start(book: &Arc<Book>, acts: impl IntoIterator<Item = Act>) -> Fake {
+    pub async fn start(ledger: &Arc<FakeLedger>, reactions: impl IntoIterator<Item = Reaction>) -> FakeNode {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
         let address = format!("http://{}", listener.local_addr().expect("bound"));
-        let fake = Fake {
+        let fake = FakeNode {
             address,
-            book: book.clone(),
-            acts: Arc::new(Mutex::new(acts.into_iter().collect())),
+            ledger: ledger.clone(),
+            reactions: Arc::new(Mutex::new(reactions.into_iter().collect())),
             watch: Arc::default(),
-            asked: Arc::default(),
+            consistencies: Arc::default(),
             calls: Arc::default(),
-            connection: Arc::default(),
+            connections: Arc::default(),
         };
-        let connection = fake.connection.clone();
+        let connections = fake.connections.clone();
         let dials = TcpListenerStream::new(listener).map(move |dial| {
-            connection.fetch_add(1, Ordering::Relaxed);
+            connections.fetch_add(1, Ordering::Relaxed);
             dial
         });
         let server = Server::builder()
@@ -168,17 +168,17 @@ impl Fake {
         fake
     }
 
-    fn act(&self) -> Option<Act> {
+    fn reaction(&self) -> Option<Reaction> {
         *self.calls.lock().expect("not poisoned") += 1;
-        self.acts.lock().expect("not poisoned").pop_front()
+        self.reactions.lock().expect("not poisoned").pop_front()
     }
 
     pub fn calls(&self) -> usize {
         *self.calls.lock().expect("not poisoned")
     }
 
-    fn each(&self, transactions: &[pb::Transaction], refuse: Option<Reason>) -> Vec<pb::Result> {
-        let one = |transaction: &pb::Transaction| match &transaction.call {
+    fn decide_all(&self, transactions: &[pb::Transaction], refuse: Option<Reason>) -> Vec<pb::Result> {
+        let decide = |transaction: &pb::Transaction| match &transaction.call {
             // This is a small part of a real server's checks, but enough for these tests.
             Some(pb::transaction::Call::Settle(settle)) if settle.institution.is_empty() => pb::Result {
                 request_id: transaction.request_id.clone(),
@@ -188,43 +188,48 @@ impl Fake {
                 problem: "is empty".into(),
                 ..pb::Result::default()
             },
-            _ => self.book.decide(transaction, refuse),
+            _ => self.ledger.decide(transaction, refuse),
         };
-        transactions.iter().map(one).collect()
+        transactions.iter().map(decide).collect()
     }
 
     /// Follows the script. Returns none if the call should break.
     async fn batch(&self, transactions: &[pb::Transaction]) -> Option<Result<Vec<pb::Result>, Status>> {
-        transactions.iter().for_each(|transaction| self.book.arrive(transaction));
-        let act = self.act();
-        let refuse = match &act {
-            Some(Act::Say(status)) => return Some(Err(status.clone())),
-            Some(Act::Delay) => {
-                self.book.delayed.lock().expect("not poisoned").extend_from_slice(transactions);
+        transactions.iter().for_each(|transaction| self.ledger.arrive(transaction));
+        let reaction = self.reaction();
+        let refuse = match &reaction {
+            Some(Reaction::Fail(status)) => return Some(Err(status.clone())),
+            Some(Reaction::Delay) => {
+                self.ledger.delayed.lock().expect("not poisoned").extend_from_slice(transactions);
                 return pending().await;
             }
-            Some(act @ (Act::Unknown(_) | Act::Busy(_))) => {
-                let reason = if let Act::Unknown(reason) = act { reason } else { &Reason::Overloaded };
-                let pause = if let Act::Busy(pause) = act { Some(pause.as_millis() as u32) } else { None };
+            Some(reaction @ (Reaction::Unknown(_) | Reaction::Overloaded(_))) => {
+                let reason =
+                    if let Reaction::Unknown(reason) = reaction { reason } else { &Reason::Overloaded };
+                let retry_after = if let Reaction::Overloaded(retry_after) = reaction {
+                    Some(retry_after.as_millis() as u32)
+                } else {
+                    None
+                };
                 let unknown = |transaction: &pb::Transaction| pb::Result {
                     request_id: transaction.request_id.clone(),
                     outcome: pb::Outcome::Unknown as i32,
                     reason: *reason as i32,
-                    retry_after_ms: pause,
+                    retry_after_ms: retry_after,
                     ..pb::Result::default()
                 };
                 return Some(Ok(transactions.iter().map(unknown).collect()));
             }
-            Some(Act::Refuse(reason)) => Some(*reason),
+            Some(Reaction::Refuse(reason)) => Some(*reason),
             _ => None,
         };
-        let mut results = self.each(transactions, refuse);
-        match act {
-            Some(Act::Lose) => return pending().await,
-            Some(Act::Break) => return None,
-            Some(Act::Mute) => results.clear(),
-            Some(Act::Bloat) => results[0].problem = "x".repeat(17 << 20),
-            Some(Act::Mistake) => {
+        let mut results = self.decide_all(transactions, refuse);
+        match reaction {
+            Some(Reaction::NeverReply) => return pending().await,
+            Some(Reaction::Break) => return None,
+            Some(Reaction::SkipReply) => results.clear(),
+            Some(Reaction::OversizedReply) => results[0].problem = "x".repeat(17 << 20),
+            Some(Reaction::WrongResult) => {
                 let another = "0193f5a0-0000-7000-8000-000000000001";
                 results.iter_mut().for_each(|result| result.request_id = another.into());
             }
@@ -238,7 +243,7 @@ pub const FATHER: &str = "6f9619ff-8b86-4011-b42d-00c04fc964ff";
 pub const HOSPITAL: &str = "H41010000001";
 
 /// A hospital's client with short deadlines.
-pub fn quick(addresses: &[&str]) -> Client {
+pub fn impatient_client(addresses: &[&str]) -> Client {
     let client = Client::connect_lazy(addresses).expect("addresses");
     client
         .acting_as(Caller::institution(HOSPITAL))
@@ -252,7 +257,7 @@ pub fn payment(client: &Client) -> Call<pb::Settle> {
 }
 
 /// A payment of exactly this many bytes.
-pub fn sized(client: &Client, bytes: usize) -> Prepared {
+pub fn payment_of_size(client: &Client, bytes: usize) -> Prepared {
     let amount = "98.60".parse().expect("an amount");
     let of = |institution: String| client.settle("father", institution, amount).transaction();
     // The encoded lengths grow with their contents, so this takes a few steps.
@@ -267,7 +272,7 @@ pub fn sized(client: &Client, bytes: usize) -> Prepared {
 }
 
 /// An address where every connection is refused. No other test gets its port.
-pub fn nobody() -> String {
+pub fn refusing_address() -> String {
     let socket = TcpSocket::new_v4().expect("a socket");
     socket.bind("127.0.0.1:0".parse().expect("an address")).expect("a free port");
     let address = socket.local_addr().expect("bound");
@@ -276,10 +281,10 @@ pub fn nobody() -> String {
     format!("http://{address}")
 }
 
-type Answers<T> = Pin<Box<dyn Stream<Item = Result<T, Status>> + Send>>;
+type ResponseStream<T> = Pin<Box<dyn Stream<Item = Result<T, Status>> + Send>>;
 
 #[tonic::async_trait]
-impl Ledger for Fake {
+impl Ledger for FakeNode {
     async fn submit(
         &self,
         request: Request<pb::SubmitRequest>,
@@ -308,14 +313,14 @@ impl Ledger for Fake {
         }
     }
 
-    type SubmitStreamStream = Answers<pb::SubmitStreamResponse>;
+    type SubmitStreamStream = ResponseStream<pb::SubmitStreamResponse>;
 
     async fn submit_stream(
         &self,
         request: Request<Streaming<pb::SubmitStreamRequest>>,
     ) -> Result<Response<Self::SubmitStreamStream>, Status> {
         let mut batches = request.into_inner();
-        let (answers, stream) = mpsc::channel(16);
+        let (responses, stream) = mpsc::channel(16);
         let fake = self.clone();
         tokio::spawn(async move {
             while let Some(batch) = batches.next().await {
@@ -323,17 +328,17 @@ impl Ledger for Fake {
                 let batch = match batch {
                     Ok(batch) => batch,
                     Err(status) => {
-                        let _ = answers.send(Err(status)).await;
+                        let _ = responses.send(Err(status)).await;
                         return;
                     }
                 };
-                let answer = match fake.batch(&batch.transactions).await {
+                let response = match fake.batch(&batch.transactions).await {
                     Some(Ok(results)) if results.is_empty() => continue,
                     Some(Ok(results)) => Ok(pb::SubmitStreamResponse { sequence: batch.sequence, results }),
                     Some(Err(status)) => Err(status),
                     None => return,
                 };
-                if answers.send(answer).await.is_err() {
+                if responses.send(response).await.is_err() {
                     return;
                 }
             }
@@ -345,10 +350,10 @@ impl Ledger for Fake {
         &self,
         request: Request<pb::GetReceiptRequest>,
     ) -> Result<Response<pb::GetReceiptResponse>, Status> {
-        if let Some(Act::Say(status)) = self.act() {
+        if let Some(Reaction::Fail(status)) = self.reaction() {
             return Err(status);
         }
-        let decided = self.book.decided.lock().expect("not poisoned");
+        let decided = self.ledger.decided.lock().expect("not poisoned");
         let result = decided.get(&request.into_inner().request_id).cloned();
         let result = result.map(|result| pb::Result { repeated: true, ..result });
         Ok(Response::new(pb::GetReceiptResponse { result, header: None }))
@@ -368,29 +373,29 @@ impl Ledger for Fake {
         Err(status::status(Reason::NotProvedYet, ""))
     }
 
-    type FeedStream = Answers<pb::FeedResponse>;
+    type FeedStream = ResponseStream<pb::FeedResponse>;
 
     async fn feed(&self, request: Request<pb::FeedRequest>) -> Result<Response<Self::FeedStream>, Status> {
-        if let Some(Act::Say(status)) = self.act() {
+        if let Some(Reaction::Fail(status)) = self.reaction() {
             return Err(status);
         }
         let script = &mut self.watch.lock().expect("not poisoned");
-        let entries = self.book.entries.lock().expect("not poisoned");
+        let entries = self.ledger.entries.lock().expect("not poisoned");
         Ok(Response::new(messages::feed(&entries, request.into_inner().from_index.unwrap_or(1), script)))
     }
 
-    type WatchStream = Answers<pb::WatchResponse>;
+    type WatchStream = ResponseStream<pb::WatchResponse>;
 
     async fn watch(&self, request: Request<pb::WatchRequest>) -> Result<Response<Self::WatchStream>, Status> {
-        self.act();
+        self.reaction();
         let mut script = self.watch.lock().expect("not poisoned");
-        let asked = request.into_inner();
-        let from = asked.from_index.unwrap_or(1);
+        let options = request.into_inner();
+        let from = options.from_index.unwrap_or(1);
         if from < script.oldest {
             let oldest = script.oldest.to_string();
             return Err(status::with_metadata(Reason::IndexCompacted, "", &[("oldest", &oldest)]));
         }
-        let entries = self.book.entries.lock().expect("not poisoned");
+        let entries = self.ledger.entries.lock().expect("not poisoned");
         let start = from.saturating_sub(script.repeat);
         let mut messages: Vec<Result<pb::WatchResponse, Status>> =
             vec![Ok(heartbeat(entries.len() as u64, from))];
@@ -399,12 +404,12 @@ impl Ledger for Fake {
                 .iter()
                 .filter(|entry| entry.index >= start)
                 .cloned()
-                .map(|entry| if asked.with_transactions { with_transactions(entry) } else { entry })
+                .map(|entry| if options.with_transactions { with_transactions(entry) } else { entry })
                 .map(|entry| Ok(pb::WatchResponse { kind: Some(pb::watch_response::Kind::Entry(entry)) })),
         );
         match script.break_after.pop_front() {
-            Some(most) => {
-                messages.truncate(most + 1);
+            Some(count) => {
+                messages.truncate(count + 1);
                 messages.push(Err(Status::unavailable("the connection broke")));
                 Ok(Response::new(Box::pin(tokio_stream::iter(messages))))
             }

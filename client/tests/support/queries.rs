@@ -1,6 +1,6 @@
 //! The answers of a scripted server to the queries that the tests ask. It implements no others.
 
-use super::{Act, Fake};
+use super::{FakeNode, Reaction};
 use client::v1 as pb;
 use proto::status;
 use proto::v1::Reason;
@@ -9,15 +9,15 @@ use tonic::codegen::BoxStream;
 use tonic::{Request, Response, Status};
 
 #[tonic::async_trait]
-impl Query for Fake {
+impl Query for FakeNode {
     async fn get_person(
         &self,
         request: Request<pb::GetPersonRequest>,
     ) -> Result<Response<pb::GetPersonResponse>, Status> {
         let request = request.into_inner();
-        self.asked.lock().expect("not poisoned").extend(request.consistency);
-        match self.act() {
-            Some(Act::Say(status)) => Err(status),
+        self.consistencies.lock().expect("not poisoned").extend(request.consistency);
+        match self.reaction() {
+            Some(Reaction::Fail(status)) => Err(status),
             _ => {
                 let header = pb::ReplyHeader { index: 1311, age_ms: 20, node: 32_000_001, ledger_time: None };
                 let person = pb::Person { person: request.person, ..pb::Person::default() };
@@ -76,8 +76,8 @@ impl Query for Fake {
             last: true,
             day_over: true,
         };
-        let messages = match self.act() {
-            Some(Act::Say(status)) => vec![Ok(first), Err(status)],
+        let messages = match self.reaction() {
+            Some(Reaction::Fail(status)) => vec![Ok(first), Err(status)],
             Some(_) => vec![Ok(first)],
             None => vec![Ok(first), Ok(last)],
         };

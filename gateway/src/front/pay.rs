@@ -1,12 +1,12 @@
 //! The ledger pays what the platform has left to pay in cash, or forecasts it.
 
-use super::patience::LEDGER;
-use super::{Front, Passage, later, sums};
-use crate::counter::{Counter, Parts, Share, is_standing};
-use crate::failure::Failure;
+use super::read_timeout::LEDGER_TIMEOUT;
+use super::{Exchange, Front, retry_in_background, sums};
+use crate::error::GatewayError;
 use crate::fields::{Fields, yuan};
-use crate::incidents::{Incident, note};
-use crate::message::{Habits, Money, Request};
+use crate::incidents::{Incident, report};
+use crate::ledger::{LedgerClient, Parts, Share, is_outstanding};
+use crate::message::{MoneyTransaction, Quirks, Request};
 use crate::upstream::Answer;
 use crate::{book, clock, ids};
 use client::v1::Payment;
@@ -15,36 +15,36 @@ use std::time::SystemTime;
 
 impl Front {
     /// Adds the aid to the answer of a settlement or a forecast.
-    pub(super) async fn pay(&self, passage: &Passage<'_>, answer: &mut Answer) -> Result<(), Failure> {
-        let request = passage.request;
-        let counter = &passage.counter;
-        let is_forecast = Money::of(&request.infno) == Some(Money::Forecast);
-        let tell = |kind, what, cause: Option<&Failure>| {
+    pub(super) async fn pay(&self, exchange: &Exchange<'_>, answer: &mut Answer) -> Result<(), GatewayError> {
+        let request = exchange.request;
+        let ledger = &exchange.ledger;
+        let is_forecast = MoneyTransaction::of(&request.infno) == Some(MoneyTransaction::Forecast);
+        let report_incident = |kind, message, cause: Option<&GatewayError>| {
             if !is_forecast {
-                note(kind, request, what, cause);
+                report(kind, request, message, cause);
             }
         };
         let Some(info) = answer.output("setlinfo") else {
-            tell(Incident::Unexamined, "an answer that cannot be read passes without aid", None);
+            report_incident(Incident::Unexamined, "an answer that cannot be read passes without aid", None);
             return Ok(());
         };
-        let person = self.patient(passage, &info);
+        let person = self.patient(exchange, &info);
         let bill = info.text("setl_id").filter(|_| !is_forecast).map(|setl_id| ids::bill(&setl_id));
-        let named = bill.iter().map(|bill| settlement(counter, bill));
-        let named: Vec<_> =
-            named.chain((!is_forecast).then(|| counter.hash(&request.infno, &request.msgid))).collect();
-        named.iter().for_each(|id| self.unaided.begin(*id));
+        let keys = bill.iter().map(|bill| settlement_key(ledger, bill));
+        let keys: Vec<_> =
+            keys.chain((!is_forecast).then(|| ledger.hash(&request.infno, &request.msgid))).collect();
+        keys.iter().for_each(|id| self.unaided.record_new(*id));
         // Nothing is paid that the answer could not show.
-        let cash = match readable(&info).and_then(|()| info.amount("psn_cash_pay")) {
+        let cash = match check_readable(&info).and_then(|()| info.amount("psn_cash_pay")) {
             Ok(Yuan::ZERO) => return Ok(()),
             Ok(cash) => cash,
-            Err(failure) => {
-                tell(
+            Err(error) => {
+                report_incident(
                     Incident::AmountUnreadable,
                     "an amount of the platform cannot be read, so a share stays cash",
                     None,
                 );
-                say_unaided(answer, &failure);
+                warn_unaided(answer, &error);
                 return Ok(());
             }
         };
@@ -52,46 +52,46 @@ impl Front {
             msgid: request.msgid.clone(),
             person: person.clone().unwrap_or_default(),
             amount: cash,
-            total: known(&info, "medfee_sumamt"),
-            fund: known(&info, "fund_pay_sumamt"),
+            total: optional_amount(&info, "medfee_sumamt"),
+            fund: optional_amount(&info, "fund_pay_sumamt"),
             // The platform has used it already.
             own_account: false,
-            med_type: med_type(&info, &passage.data),
+            med_type: med_type(&info, &exchange.data),
             bill,
             booked_as: sums::booked_as(&info),
             booked_on: sums::booked_on(&info),
         };
-        named.iter().for_each(|id| self.unaided.note(*id, false));
-        let id = counter.request(&request.infno, &request.msgid);
+        keys.iter().for_each(|id| self.unaided.record(*id, false));
+        let id = ledger.request(&request.infno, &request.msgid);
         let paid = match person {
-            Some(_) if is_forecast => counter.forecast(id, &share).await,
-            Some(_) => aid(counter, request, id, &share).await,
-            None => aid_of_stranger(counter, &share).await,
+            Some(_) if is_forecast => ledger.forecast(id, &share).await,
+            Some(_) => aid(ledger, request, id, &share).await,
+            None => aid_of_unknown_patient(ledger, &share).await,
         };
-        let is_unaided = !matches!(paid, Ok(Parts { aid: 1.., .. }) | Err(Failure::Unknown));
-        named.iter().for_each(|id| self.unaided.note(*id, is_unaided));
-        self.patience.note(!matches!(paid, Err(Failure::NotSent | Failure::Unknown)));
-        self.persons.heard(matches!(&paid, Err(failure) if failure.is(Reason::PersonUnknown)));
-        match paid.and_then(|parts| fits(parts, cash)) {
+        let is_unaided = !matches!(paid, Ok(Parts { aid: 1.., .. }) | Err(GatewayError::Unknown));
+        keys.iter().for_each(|id| self.unaided.record(*id, is_unaided));
+        self.read_timeout.record(!matches!(paid, Err(GatewayError::NotSent | GatewayError::Unknown)));
+        self.persons.record_lookup(matches!(&paid, Err(error) if error.is(Reason::PersonUnknown)));
+        match paid.and_then(|parts| check_within_cash(parts, cash)) {
             Ok(parts) => {
-                answer.set_output("setlinfo", with_aid(info, parts.aid, passage.habits())?);
+                answer.set_output("setlinfo", with_aid(info, parts.aid, exchange.quirks())?);
                 if let Some(notice) = parts.notice() {
-                    answer.say("warn_msg", &notice);
+                    answer.append_message("warn_msg", &notice);
                 }
             }
-            Err(Failure::Unknown) => return Err(Failure::Unknown),
+            Err(GatewayError::Unknown) => return Err(GatewayError::Unknown),
             // Most patients take no part in mutual aid.
-            Err(failure) if failure.is(Reason::PersonUnknown) || failure.is(Reason::WalletInactive) => {}
-            Err(failure) => {
-                let what = match (&failure, person) {
-                    (Failure::NotSent, _) => "the ledger cannot be reached, so a share stays cash",
+            Err(error) if error.is(Reason::PersonUnknown) || error.is(Reason::WalletInactive) => {}
+            Err(error) => {
+                let message = match (&error, person) {
+                    (GatewayError::NotSent, _) => "the ledger cannot be reached, so a share stays cash",
                     (_, None) => "no answer has named the patient's certificate, so a share stays cash",
                     _ => "the aid is refused, so a share stays cash",
                 };
-                tell(Incident::AidLost, what, Some(&failure));
-                say_unaided(answer, &failure);
-                if failure == Failure::NotSent && !is_forecast {
-                    keep_out(counter.clone().with_patience(LEDGER), id, request);
+                report_incident(Incident::AidLost, message, Some(&error));
+                warn_unaided(answer, &error);
+                if error == GatewayError::NotSent && !is_forecast {
+                    reverse_in_background(ledger.clone().with_read_timeout(LEDGER_TIMEOUT), id, request);
                 }
             }
         }
@@ -99,26 +99,26 @@ impl Front {
     }
 
     /// The patient of a settlement, by the certificate in the answer, or as an earlier answer has named it.
-    fn patient(&self, passage: &Passage<'_>, info: &Fields) -> Option<String> {
-        let psn_no = info.text("psn_no").or_else(|| passage.data.text("psn_no"));
+    fn patient(&self, exchange: &Exchange<'_>, info: &Fields) -> Option<String> {
+        let psn_no = info.text("psn_no").or_else(|| exchange.data.text("psn_no"));
         self.persons.learn(info).or_else(|| self.persons.find(&psn_no?))
     }
 }
 
 /// Says why a share stays cash.
-fn say_unaided(answer: &mut Answer, failure: &Failure) {
-    let why = match failure {
+fn warn_unaided(answer: &mut Answer, error: &GatewayError) {
+    let explanation = match error {
         // The platform has settled, so the hospital must not send it again.
-        failure if failure.is(Reason::ReversedBeforeArrival) => "办理时共济账本无法连接，已按现金结算",
-        Failure::Refused { text, .. } => text,
-        Failure::NotSent | Failure::Unknown => "共济账本暂时无法连接",
+        error if error.is(Reason::ReversedBeforeArrival) => "办理时共济账本无法连接，已按现金结算",
+        GatewayError::Refused { text, .. } => text,
+        GatewayError::NotSent | GatewayError::Unknown => "共济账本暂时无法连接",
     };
-    answer.say("warn_msg", &format!("未使用共济账户：{why}"));
+    answer.append_message("warn_msg", &format!("未使用共济账户：{explanation}"));
 }
 
 /// The id of a settlement among all institutions.
-pub(super) fn settlement(counter: &Counter, bill: &str) -> [u8; 10] {
-    counter.clone().about(None).hash("setl_id", bill)
+pub(super) fn settlement_key(ledger: &LedgerClient, bill: &str) -> [u8; 10] {
+    ledger.clone().for_patient(None).hash("setl_id", bill)
 }
 
 /// The kind of treatment. Below rule level 5, the ledger has no other place for the platform's class (`clr_type`).
@@ -129,72 +129,80 @@ fn med_type(info: &Fields, data: &Fields) -> Option<String> {
 }
 
 /// An amount for the books. None if it is absent or cannot be read.
-fn known(info: &Fields, name: &str) -> Option<Yuan> {
+fn optional_amount(info: &Fields, name: &str) -> Option<Yuan> {
     info.text(name).and_then(|_| info.amount(name).ok())
 }
 
 /// Pays a share. If another message has paid it, returns the parts of that payment.
-async fn aid(counter: &Counter, request: &Request, id: RequestId, share: &Share) -> Result<Parts, Failure> {
+async fn aid(
+    ledger: &LedgerClient,
+    request: &Request,
+    id: RequestId,
+    share: &Share,
+) -> Result<Parts, GatewayError> {
     // Without a bill, only the request id keeps a copy of the message from being paid.
     let id = match share.bill {
         Some(_) => id,
-        None => counter.first_request(&request.infno, &request.msgid).await.map_err(|_| Failure::NotSent)?,
+        None => ledger
+            .first_request_id(&request.infno, &request.msgid)
+            .await
+            .map_err(|_| GatewayError::NotSent)?,
     };
     // A read comes first. It shows that the ledger can be reached before anything is done there, and most
     // patients have nobody who helps.
-    let paid = match counter.forecast(id, share).await {
+    let paid = match ledger.forecast(id, share).await {
         Ok(parts) if parts.aid == 0 => return Ok(parts),
-        Ok(_) => counter.settle(id, share).await.map(|(_, parts)| parts),
+        Ok(_) => ledger.settle(id, share).await.map(|(_, parts)| parts),
         Err(refusal) => Err(refusal),
     };
     match paid {
         Ok(parts) => Ok(parts),
-        Err(refusal) => counter.earlier(share, refusal).await.map(|payment| Parts::from(&payment)),
+        Err(refusal) => ledger.earlier_payment(share, refusal).await.map(|payment| Parts::from(&payment)),
     }
 }
 
 /// The aid for a patient whom this gateway does not know. Another gateway may have paid it.
-async fn aid_of_stranger(counter: &Counter, share: &Share) -> Result<Parts, Failure> {
-    let unknown = Failure::refused("请先查询人员信息（1101）");
+async fn aid_of_unknown_patient(ledger: &LedgerClient, share: &Share) -> Result<Parts, GatewayError> {
+    let unknown = GatewayError::refused("请先查询人员信息（1101）");
     let Some(bill) = &share.bill else { return Err(unknown) };
-    let paid = counter.find(bill).await.map_err(|_| Failure::NotSent)?;
-    let paid = paid.iter().find(|payment| payment.bill == *bill && is_standing(payment));
+    let paid = ledger.find(bill).await.map_err(|_| GatewayError::NotSent)?;
+    let paid = paid.iter().find(|payment| payment.bill == *bill && is_outstanding(payment));
     paid.map(Parts::from).ok_or(unknown)
 }
 
 /// Cash never falls below zero.
-fn fits(parts: Parts, cash: Yuan) -> Result<Parts, Failure> {
+fn check_within_cash(parts: Parts, cash: Yuan) -> Result<Parts, GatewayError> {
     if parts.aid <= cash.fen().cast_signed() {
         return Ok(parts);
     }
-    Err(Failure::refused(format!(
+    Err(GatewayError::refused(format!(
         "该结算在共济账本中已支付 {} 元，多于应付现金，请先冲正（2601）",
         yuan(parts.aid)
     )))
 }
 
 /// The names of the patient's cash. Settlements, cancellations and queries have different ones.
-const CASH: [&str; 3] = ["psn_cash_pay", "pdn_cash_pay", "cash_payamt"];
+const CASH_FIELDS: [&str; 3] = ["psn_cash_pay", "pdn_cash_pay", "cash_payamt"];
 
 /// The names of the amounts that contain the aid.
-const ACCOUNTS: [&str; 2] = ["acct_pay", "acct_mulaid_pay"];
+const ACCOUNT_FIELDS: [&str; 2] = ["acct_pay", "acct_mulaid_pay"];
 
 /// Checks that all amounts can be read that the aid changes.
-fn readable(info: &Fields) -> Result<(), Failure> {
-    CASH.into_iter().chain(ACCOUNTS).try_for_each(|name| info.fen(name).map(drop))
+fn check_readable(info: &Fields) -> Result<(), GatewayError> {
+    CASH_FIELDS.into_iter().chain(ACCOUNT_FIELDS).try_for_each(|name| info.fen(name).map(drop))
 }
 
 /// Moves an amount from cash to mutual aid: in all fields, or in none.
-pub(super) fn with_aid(mut info: Fields, aid: i64, habits: Habits) -> Result<Fields, Failure> {
-    readable(&info)?;
-    for name in ACCOUNTS {
+pub(super) fn with_aid(mut info: Fields, aid: i64, quirks: Quirks) -> Result<Fields, GatewayError> {
+    check_readable(&info)?;
+    for name in ACCOUNT_FIELDS {
         if info.text(name).is_none() {
             info.set_fen(name, 0);
         }
     }
-    let cash = CASH.map(|name| (name, -aid));
+    let cash = CASH_FIELDS.map(|name| (name, -aid));
     for (name, change) in
-        cash.into_iter().chain([("acct_mulaid_pay", aid), ("acct_pay", habits.account(0, aid))])
+        cash.into_iter().chain([("acct_mulaid_pay", aid), ("acct_pay", quirks.account(0, aid))])
     {
         info.add_fen(name, change)?;
     }
@@ -203,28 +211,35 @@ pub(super) fn with_aid(mut info: Fields, aid: i64, habits: Habits) -> Result<Fie
 
 /// Shows the aid of a payment in the answer about its settlement or its cancellation. If an amount cannot be read,
 /// `warn_msg` names the aid instead.
-pub(super) fn show_aid(passage: &Passage<'_>, answer: &mut Answer, payment: &Payment, is_cancellation: bool) {
+pub(super) fn show_aid(
+    exchange: &Exchange<'_>,
+    answer: &mut Answer,
+    payment: &Payment,
+    is_cancellation: bool,
+) {
     let aid = Parts::from(payment).aid;
-    let shown =
-        answer.output("setlinfo").ok_or_else(|| Failure::wrong("setlinfo", "不能为空")).and_then(|info| {
+    let shown = answer
+        .output("setlinfo")
+        .ok_or_else(|| GatewayError::invalid_field("setlinfo", "不能为空"))
+        .and_then(|info| {
             // Most platforms write the amounts of a cancellation below zero.
             let sign = match info.fen("medfee_sumamt").unwrap_or_default().signum() {
                 0 if is_cancellation => -1,
                 0 => 1,
                 sign => sign,
             };
-            with_aid(info, sign * aid, passage.habits())
+            with_aid(info, sign * aid, exchange.quirks())
         });
     match shown {
         Ok(info) => answer.set_output("setlinfo", info),
         Err(_) => {
-            note(
+            report(
                 Incident::AmountUnreadable,
-                passage.request,
+                exchange.request,
                 "an amount of the platform cannot be read, so it shows aid as cash",
                 None,
             );
-            answer.say(
+            answer.append_message(
                 "warn_msg",
                 &format!("平台的金额无法读取：现金中有 {} 元是共济支付，不应收取或退还现金", yuan(aid)),
             );
@@ -234,28 +249,32 @@ pub(super) fn show_aid(passage: &Passage<'_>, answer: &mut Answer, payment: &Pay
 
 /// Keeps a payment out of the ledger that the hospital takes in cash. An earlier copy of the message may have
 /// been paid. If a later copy was paid, the hospital knows of the aid, and the payment stands.
-fn keep_out(counter: Counter, id: RequestId, request: &Request) {
+fn reverse_in_background(ledger: LedgerClient, id: RequestId, request: &Request) {
     // The ledger was asked for this long, so this moment lies between earlier and later copies.
-    let between = clock::now() - LEDGER / 2;
+    let between = clock::now() - LEDGER_TIMEOUT / 2;
     let is_later = move |payment: &Payment| {
         let at = payment.at.and_then(|at| SystemTime::try_from(at).ok());
         at.is_some_and(|at| at > between)
     };
     let msgid = request.msgid.clone();
-    let hash = counter.hash(&request.infno, &request.msgid);
-    later(move || {
-        let counter = counter.clone();
+    let hash = ledger.hash(&request.infno, &request.msgid);
+    retry_in_background(move || {
+        let ledger = ledger.clone();
         let msgid = msgid.clone();
         async move {
-            match counter.paid_by(&msgid).await {
+            match ledger.payments_of_message(&msgid).await {
                 Ok(payments) if payments.iter().any(is_later) => true,
                 Ok(payments) => {
                     // An earlier copy may have had another time in its id.
                     let mut paid = payments.iter().map(|payment| &payment.request_id);
-                    let first = paid.find(|paid| ids::is_of(paid, &hash)).and_then(|paid| paid.parse().ok());
-                    !matches!(counter.take_back(first.unwrap_or(id)).await, Ok(Outcome::Unknown(_)) | Err(_))
+                    let first =
+                        paid.find(|paid| ids::has_hash(paid, &hash)).and_then(|paid| paid.parse().ok());
+                    !matches!(
+                        ledger.reverse_request(first.unwrap_or(id)).await,
+                        Ok(Outcome::Unknown(_)) | Err(_)
+                    )
                 }
-                Err(failure) => matches!(failure, Failure::Refused { .. }),
+                Err(error) => matches!(error, GatewayError::Refused { .. }),
             }
         }
     });

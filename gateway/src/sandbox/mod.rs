@@ -13,10 +13,10 @@ mod sign;
 mod statement;
 mod visit;
 
-use crate::counter::Counter;
-use crate::failure::Failure;
+use crate::error::GatewayError;
 use crate::fields::Fields;
-use crate::message::{Done, Habits, Money, Request};
+use crate::ledger::LedgerClient;
+use crate::message::{MoneyTransaction, Output, Quirks, Request};
 use client::Client;
 use people::People;
 use statement::StoredFiles;
@@ -45,10 +45,10 @@ pub struct Sandbox {
 }
 
 /// A request at the sandbox.
-struct Visit<'a> {
+struct Context<'a> {
     request: &'a Request,
-    habits: Habits,
-    counter: Counter,
+    quirks: Quirks,
+    ledger: LedgerClient,
     client: &'a Client,
     people: &'a People,
     files: &'a StoredFiles,
@@ -59,7 +59,7 @@ struct Visit<'a> {
 #[derive(Debug)]
 pub enum Reply {
     /// A message.
-    Message(Result<Done, Failure>, Option<Fault>),
+    Message(Result<Output, GatewayError>, Option<Fault>),
     /// The number of the transaction is unknown.
     UnknownInfno,
     /// A file.
@@ -73,14 +73,14 @@ impl Sandbox {
     }
 
     /// Answers a request.
-    pub async fn answer(&self, request: &Request, habits: Habits, now: SystemTime) -> Reply {
-        if let Err(failure) = request.check_head() {
-            return Reply::Message(Err(failure), None);
+    pub async fn answer(&self, request: &Request, quirks: Quirks, now: SystemTime) -> Reply {
+        if let Err(error) = request.check_head() {
+            return Reply::Message(Err(error), None);
         }
-        let visit = Visit {
+        let context = Context {
             request,
-            habits,
-            counter: Counter::new(&self.client, &request.institution).strict(),
+            quirks,
+            ledger: LedgerClient::new(&self.client, &request.institution).strict(),
             client: &self.client,
             people: &self.people,
             files: &self.files,
@@ -88,30 +88,30 @@ impl Sandbox {
         };
         let mut fault = None;
         let result = match request.infno.as_str() {
-            "9001" => sign::sign_in(&visit),
-            "9002" => sign::sign_out(&visit),
-            "1101" => query::person(&visit).await,
-            "2201" | "2401" => visit::register(&visit),
+            "9001" => sign::sign_in(&context),
+            "9002" => sign::sign_out(&context),
+            "1101" => query::person(&context).await,
+            "2201" | "2401" => visit::register(&context),
             // Some programs take an `output` of null for a failure.
             "2202" | "2203" | "2205" | "2302" | "2402" | "2403" | "2404" | "2405" => {
-                Ok(Done { output: Some(Fields::default()), ..Done::default() })
+                Ok(Output { output: Some(Fields::default()), ..Output::default() })
             }
-            "2204" | "2301" => visit::fees(&visit),
-            "2601" => reverse::reverse(&visit).await,
-            "3201" => statement::totals(&visit).await,
-            "3202" => statement::rows(&visit).await,
-            "3203" => statement::apply(&visit).await,
-            "5203" => query::settlement_query(&visit).await,
-            "5204" => query::fees_query(&visit).await,
-            "9101" => statement::upload(&visit),
-            "9102" => match statement::download(&visit) {
+            "2204" | "2301" => visit::fees(&context),
+            "2601" => reverse::reverse(&context).await,
+            "3201" => statement::totals(&context).await,
+            "3202" => statement::rows(&context).await,
+            "3203" => statement::apply(&context).await,
+            "5203" => query::settlement_query(&context).await,
+            "5204" => query::fees_query(&context).await,
+            "9101" => statement::upload(&context),
+            "9102" => match statement::download(&context) {
                 Ok(file) => return Reply::File(file),
-                Err(failure) => Err(failure),
+                Err(error) => Err(error),
             },
-            infno => match Money::of(infno) {
-                Some(Money::Forecast) => settle::forecast(&visit).await,
-                Some(Money::Settle) => settle::settle(&visit, &mut fault).await,
-                Some(Money::Cancel) => cancel::cancel(&visit).await,
+            infno => match MoneyTransaction::of(infno) {
+                Some(MoneyTransaction::Forecast) => settle::forecast(&context).await,
+                Some(MoneyTransaction::Settle) => settle::settle(&context, &mut fault).await,
+                Some(MoneyTransaction::Cancel) => cancel::cancel(&context).await,
                 None => return Reply::UnknownInfno,
             },
         };

@@ -3,9 +3,9 @@
 
 use super::{AREA, Fault};
 use crate::clock;
-use crate::counter::fen;
-use crate::failure::{Failure, done};
+use crate::error::{GatewayError, into_receipt};
 use crate::fields::Fields;
+use crate::ledger::fen;
 use crate::person::PersonKey;
 use client::v1::Relation;
 use client::{Caller, Client, Error, Insurance, Kinship, Outcome, Reason, Side, Yuan};
@@ -13,15 +13,15 @@ use std::collections::HashSet;
 use tokio::sync::Mutex;
 
 /// The beginning of all certificate numbers. Real ones are refused.
-const TEST: &str = "TEST-";
+const TEST_PREFIX: &str = "TEST-";
 /// The longest certificate number, so that `psn_no` has at most 30 characters.
-const NUMBER_MAX: usize = 24;
+const MAX_NUMBER_LENGTH: usize = 24;
 /// The area of the relatives who give quotas: Suzhou.
 const DONOR_AREA: &str = "320500";
 /// The money of an employee, of a relative, and of the quota, in fen.
-const OWN: u64 = 200 * 100;
-const CREDIT: u64 = 5_000 * 100;
-const QUOTA: u64 = 500 * 100;
+const OWN_BALANCE_FEN: u64 = 200 * 100;
+const DONOR_BALANCE_FEN: u64 = 5_000 * 100;
+const QUOTA_FEN: u64 = 500 * 100;
 /// The last characters of names, by the last digit of the number.
 const NAMES: [&str; 10] = ["癸", "甲", "乙", "丙", "丁", "戊", "己", "庚", "辛", "壬"];
 
@@ -36,7 +36,7 @@ pub(super) struct Patient {
 
 impl Patient {
     /// The person of a request: that of `psn_no`, or else that of the certificate.
-    pub fn of(data: &Fields) -> Result<Patient, Failure> {
+    pub fn of(data: &Fields) -> Result<Patient, GatewayError> {
         let psn_no = data.text("psn_no");
         let by_psn_no = psn_no.as_deref().and_then(|psn_no| psn_no.strip_prefix(AREA)).map(str::to_owned);
         let numbers = [
@@ -45,14 +45,17 @@ impl Patient {
             ("mdtrt_cert_no", data.text("mdtrt_cert_no")),
         ];
         let mut numbers = numbers.into_iter().filter_map(|(name, number)| Some((name, number?)));
-        let Some((name, number)) = numbers.find(|(_, number)| number.starts_with(TEST)) else {
-            return Err(Failure::refused(
+        let Some((name, number)) = numbers.find(|(_, number)| number.starts_with(TEST_PREFIX)) else {
+            return Err(GatewayError::refused(
                 "测试环境只接受虚构人员：证件号码以 TEST- 开头，如 TEST-ID-0001。请勿使用真实证件号码",
             ));
         };
         let is_plain = |letter: u8| letter.is_ascii_uppercase() || letter.is_ascii_digit() || letter == b'-';
-        if number.len() > NUMBER_MAX || !number.bytes().all(is_plain) {
-            return Err(Failure::wrong(name, "中以 TEST- 开头的号码最多 24 个大写字母、数字或连字符"));
+        if number.len() > MAX_NUMBER_LENGTH || !number.bytes().all(is_plain) {
+            return Err(GatewayError::invalid_field(
+                name,
+                "中以 TEST- 开头的号码最多 24 个大写字母、数字或连字符",
+            ));
         }
         let psn_no = psn_no.unwrap_or_else(|| format!("{AREA}{number}"));
         Ok(Patient { number, psn_no })
@@ -70,7 +73,7 @@ impl Patient {
     }
 
     fn is(&self, kind: &str) -> bool {
-        self.number[TEST.len()..].starts_with(kind)
+        self.number[TEST_PREFIX.len()..].starts_with(kind)
     }
 
     /// The insurance. `TEST-EMP-…` are employees with an account of their own.
@@ -97,20 +100,20 @@ pub(super) struct People(Mutex<HashSet<String>>);
 impl People {
     /// Enrols a person with a relative who gives a quota, unless this was done before. `TEST-CASH-…` have
     /// no relative.
-    pub async fn enrol(&self, client: &Client, patient: &Patient) -> Result<(), Failure> {
+    pub async fn enrol(&self, client: &Client, patient: &Patient) -> Result<(), GatewayError> {
         let mut enrolled = self.0.lock().await;
         let person = patient.id();
         if enrolled.contains(&person) {
             return Ok(());
         }
-        let helped = match client.person(&person).await {
+        let existing_relation = match client.person(&person).await {
             Ok(_) => relation(client, &person).await?,
             Err(Error::Absent { .. }) => None,
             Err(error) => return Err(error.into()),
         };
         // The quota comes last.
-        if helped.as_ref().is_none_or(|relation| fen(&relation.limit) == 0) {
-            complete(client, patient, &person, helped).await?;
+        if existing_relation.as_ref().is_none_or(|relation| fen(&relation.limit) == 0) {
+            enrol_with_relative(client, patient, &person, existing_relation).await?;
         }
         enrolled.insert(person);
         Ok(())
@@ -118,44 +121,45 @@ impl People {
 }
 
 /// The relation with the relative.
-async fn relation(client: &Client, person: &str) -> Result<Option<Relation>, Failure> {
+async fn relation(client: &Client, person: &str) -> Result<Option<Relation>, GatewayError> {
     let relations = client.relations(person, Side::Beneficiary).next().await?;
     Ok(relations.and_then(|page| page.value.into_iter().next()))
 }
 
 /// Enrols a person and the relative. Another gateway, or one that was killed, may have done a part of it.
-async fn complete(
+async fn enrol_with_relative(
     client: &Client,
     patient: &Patient,
     person: &str,
-    helped: Option<Relation>,
-) -> Result<(), Failure> {
+    existing_relation: Option<Relation>,
+) -> Result<(), GatewayError> {
     let agency = client.acting_as(Caller::agency(AREA));
-    let his = client.acting_as(Caller::person(person));
+    let as_patient = client.acting_as(Caller::person(person));
     let insurance = patient.insurance();
-    fine(agency.enrol_person(person, insurance, AREA).send().await)?;
-    fine(his.activate_wallet(person).send().await)?;
+    ignore_refusal(agency.enrol_person(person, insurance, AREA).send().await)?;
+    ignore_refusal(as_patient.activate_wallet(person).send().await)?;
     if insurance == Insurance::Employee {
-        credit(client, &agency, person, OWN).await?;
+        credit(client, &agency, person, OWN_BALANCE_FEN).await?;
     }
     if patient.is("CASH") {
         return Ok(());
     }
     let donor = PersonKey::new("sandbox").person("relative", &patient.number);
-    let there = client.acting_as(Caller::agency(DONOR_AREA));
-    let hers = client.acting_as(Caller::person(&donor));
-    fine(there.enrol_person(&donor, Insurance::Employee, DONOR_AREA).send().await)?;
-    credit(client, &there, &donor, CREDIT).await?;
-    fine(hers.activate_wallet(&donor).send().await)?;
-    let relation = match helped {
+    let donor_agency = client.acting_as(Caller::agency(DONOR_AREA));
+    let as_donor = client.acting_as(Caller::person(&donor));
+    ignore_refusal(donor_agency.enrol_person(&donor, Insurance::Employee, DONOR_AREA).send().await)?;
+    credit(client, &donor_agency, &donor, DONOR_BALANCE_FEN).await?;
+    ignore_refusal(as_donor.activate_wallet(&donor).send().await)?;
+    let relation = match existing_relation {
         Some(relation) => relation.relation,
         None => {
-            let proposed = done(hers.propose_relation(&donor, person, Kinship::Parent).send().await)?;
+            let proposed =
+                into_receipt(as_donor.propose_relation(&donor, person, Kinship::Parent).send().await)?;
             proposed.relation().unwrap_or_default().to_owned()
         }
     };
-    fine(his.accept_relation(&relation).send().await)?;
-    done(hers.set_quota(relation, amount(QUOTA)).send().await).map(drop)
+    ignore_refusal(as_patient.accept_relation(&relation).send().await)?;
+    into_receipt(as_donor.set_quota(relation, amount(QUOTA_FEN)).send().await).map(drop)
 }
 
 fn amount(fen: u64) -> Yuan {
@@ -163,27 +167,27 @@ fn amount(fen: u64) -> Yuan {
 }
 
 /// Credits an account that has never had any money.
-async fn credit(client: &Client, agency: &Client, person: &str, fen: u64) -> Result<(), Failure> {
+async fn credit(client: &Client, agency: &Client, person: &str, fen: u64) -> Result<(), GatewayError> {
     let is_empty = client.balances(person).await?.value.total.parse() == Ok(Yuan::ZERO);
     if is_empty
         && client.payments(person, Side::Beneficiary).next().await?.is_none_or(|page| page.value.is_empty())
     {
         let month = &clock::date(clock::now())[..7];
-        done(agency.credit_account(person, amount(fen), month).send().await)?;
+        into_receipt(agency.credit_account(person, amount(fen), month).send().await)?;
     }
     Ok(())
 }
 
 /// Passes over refusals, because another gateway may have been quicker.
-fn fine(sent: Result<Outcome, Error>) -> Result<(), Failure> {
-    if matches!(sent, Err(Error::Rejected { reason: Some(Reason::CallerNotYours), .. })) {
-        return Err(Failure::refused(
+fn ignore_refusal(result: Result<Outcome, Error>) -> Result<(), GatewayError> {
+    if matches!(result, Err(Error::Rejected { reason: Some(Reason::CallerNotYours), .. })) {
+        return Err(GatewayError::refused(
             "测试环境的网关证书须同时具有 platform、province/32 和 province/41 三种身份",
         ));
     }
-    match done(sent) {
-        Ok(_) | Err(Failure::Refused { .. }) => Ok(()),
-        Err(failure) => Err(failure),
+    match into_receipt(result) {
+        Ok(_) | Err(GatewayError::Refused { .. }) => Ok(()),
+        Err(error) => Err(error),
     }
 }
 
@@ -195,8 +199,8 @@ mod tests {
     fn a_certificate_without_the_right_to_enrol_is_named_as_the_cause() {
         let code = tonic::Code::PermissionDenied;
         let reason = Some(Reason::CallerNotYours);
-        let failure = fine(Err(Error::Rejected { code, reason, message: String::new() }));
-        assert!(matches!(failure, Err(Failure::Refused { text, .. }) if text.contains("platform")));
+        let error = ignore_refusal(Err(Error::Rejected { code, reason, message: String::new() }));
+        assert!(matches!(error, Err(GatewayError::Refused { text, .. }) if text.contains("platform")));
     }
 
     #[test]

@@ -2,19 +2,19 @@
 
 use super::people::Patient;
 use super::settle::{aid_left, settlement};
-use super::{AREA, Visit};
-use crate::counter::fen;
-use crate::failure::Failure;
+use super::{AREA, Context};
+use crate::error::GatewayError;
 use crate::fields::Fields;
 use crate::ids;
-use crate::message::Done;
+use crate::ledger::fen;
+use crate::message::Output;
 use client::v1::Payment;
 
 /// Returns a person with the insurance and the balances.
-pub(super) async fn person(visit: &Visit<'_>) -> Result<Done, Failure> {
-    let patient = Patient::of(&visit.request.input(&["data"])?)?;
-    visit.people.enrol(visit.client, &patient).await?;
-    let balances = visit.client.balances(patient.id()).await?.value;
+pub(super) async fn person(context: &Context<'_>) -> Result<Output, GatewayError> {
+    let patient = Patient::of(&context.request.input(&["data"])?)?;
+    context.people.enrol(context.client, &patient).await?;
+    let balances = context.client.balances(patient.id()).await?.value;
     let base = Fields::default()
         .with("psn_no", &patient.psn_no)
         .with("psn_cert_type", "01")
@@ -36,23 +36,23 @@ pub(super) async fn person(visit: &Visit<'_>) -> Result<Done, Failure> {
         .with("insuplc_admdvs", AREA);
     let output =
         Fields::default().with("baseinfo", base).with("insuinfo", [insurance]).with("idetinfo", [(); 0]);
-    Ok(Done { output: Some(output), ..Done::default() })
+    Ok(Output { output: Some(output), ..Output::default() })
 }
 
 /// Finds the settlement that a query names.
-async fn asked(visit: &Visit<'_>) -> Result<(Fields, Payment), Failure> {
-    let data = visit.request.input(&["data"])?;
-    let payment = match ids::position(&data.needed("setl_id")?) {
-        Some(payment) => visit.counter.payment(&payment).await?,
+async fn requested_settlement(context: &Context<'_>) -> Result<(Fields, Payment), GatewayError> {
+    let data = context.request.input(&["data"])?;
+    let payment = match ids::position(&data.required("setl_id")?) {
+        Some(payment) => context.ledger.payment(&payment).await?,
         None => None,
     };
-    let payment = payment.ok_or_else(|| Failure::refused("未找到该结算信息"))?;
-    Ok((settlement(visit, &data, Patient::of(&data).ok().as_ref(), &payment, &payment.payment, 1), payment))
+    let payment = payment.ok_or_else(|| GatewayError::refused("未找到该结算信息"))?;
+    Ok((settlement(context, &data, Patient::of(&data).ok().as_ref(), &payment, &payment.payment, 1), payment))
 }
 
 /// Returns the fees of a settlement. The sandbox keeps no single ones, so one line has the whole fee.
-pub(super) async fn fees_query(visit: &Visit<'_>) -> Result<Done, Failure> {
-    let (info, _) = asked(visit).await?;
+pub(super) async fn fees_query(context: &Context<'_>) -> Result<Output, GatewayError> {
+    let (info, _) = requested_settlement(context).await?;
     let mut line = Fields::default()
         .with("feedetl_sn", "1")
         .with("fee_ocur_time", info.text("setl_time"))
@@ -66,15 +66,15 @@ pub(super) async fn fees_query(visit: &Visit<'_>) -> Result<Done, Failure> {
     for name in ["selfpay_prop", "fulamt_ownpay_amt", "overlmt_amt", "preselfpay_amt"] {
         line.set_fen(name, 0);
     }
-    Ok(Done {
+    Ok(Output {
         rows: Some(vec![line.with("chrgitm_lv", "01").with("med_chrgitm_type", "14")]),
-        ..Done::default()
+        ..Output::default()
     })
 }
 
 /// Returns a settlement. Two amounts have other names than in the settlement itself.
-pub(super) async fn settlement_query(visit: &Visit<'_>) -> Result<Done, Failure> {
-    let (mut info, payment) = asked(visit).await?;
+pub(super) async fn settlement_query(context: &Context<'_>) -> Result<Output, GatewayError> {
+    let (mut info, payment) = requested_settlement(context).await?;
     info.set("medins_setl_id", &payment.reference);
     for (from, to) in [("psn_part_amt", "psn_pay"), ("psn_cash_pay", "cash_payamt")] {
         info.set_fen(to, info.fen(from)?);
@@ -82,5 +82,5 @@ pub(super) async fn settlement_query(visit: &Visit<'_>) -> Result<Done, Failure>
     }
     let is_refunded = fen(&payment.refunded) == fen(&payment.amount);
     info.set("refd_setl_flag", if is_refunded { "1" } else { "0" });
-    Ok(Done::with("setlinfo", info))
+    Ok(Output::with("setlinfo", info))
 }

@@ -4,20 +4,20 @@
 //! A cancelled payment has two rows. A reversed one has none, because the hospital does not know that it
 //! was done.
 
-use super::{AREA, Visit};
+use super::{AREA, Context};
 use crate::archive::ArchivedText;
 use crate::book::{self, BookRow};
 use crate::clock;
-use crate::counter::fen;
-use crate::failure::Failure;
+use crate::error::GatewayError;
 use crate::fields::{Fields, yuan};
 use crate::ids;
-use crate::message::{Done, Habits};
+use crate::ledger::fen;
+use crate::message::{Output, Quirks};
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, VecDeque};
 
 /// The most files that are kept. The oldest one goes first.
-const FILES_MAX: usize = 20;
+const MAX_FILES: usize = 20;
 
 /// A payment or a refund as the hospital knows it. Amounts of refunds are above zero.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -35,7 +35,7 @@ struct Row {
 
 impl Row {
     /// Converts a row of the ledger. A refund has no fee of its own, because it returns that of its payment.
-    fn of(BookRow { row, refunded, own, aid }: &BookRow, habits: Habits) -> Row {
+    fn of(BookRow { row, refunded, own, aid }: &BookRow, quirks: Quirks) -> Row {
         let amount = row.parts.as_ref().map_or("", |parts| &parts.amount);
         let fen = |amount: &str| fen(amount.trim_start_matches('-'));
         let position = if row.is_refund { &row.refund } else { &row.payment };
@@ -51,15 +51,15 @@ impl Row {
             is_refund: row.is_refund,
             total: fen(total.as_deref().unwrap_or(amount)),
             fund: fund.as_deref().map_or(0, fen),
-            account: habits.account(*own, *aid),
+            account: quirks.account(*own, *aid),
         }
     }
 
     /// Reads a line of the hospital: seven columns between tabs, or eight.
-    fn read(line: &str) -> Result<Row, Failure> {
+    fn read(line: &str) -> Result<Row, GatewayError> {
         let columns: Vec<&str> = line.split('\t').map(str::trim).collect();
         let [setl_id, mdtrt_id, psn_no, total, fund, account, refunded, ..] = columns[..] else {
-            return Err(Failure::refused(format!(
+            return Err(GatewayError::refused(format!(
                 "明细文件每行应有 7 或 8 列，以制表符分隔，本行有 {} 列",
                 columns.len()
             )));
@@ -105,39 +105,39 @@ impl Row {
 }
 
 /// The rows of the ledger for the days and kinds of a request.
-async fn ours(visit: &Visit<'_>, data: &Fields) -> Result<Vec<Row>, Failure> {
+async fn ours(context: &Context<'_>, data: &Fields) -> Result<Vec<Row>, GatewayError> {
     // One agency clears all settlements here.
     if data.text("setl_optins").is_some_and(|agency| agency != AREA) {
         return Ok(Vec::new());
     }
-    let rows = book::rows(&visit.counter, data, ["stmt_begndate", "stmt_enddate"]).await?;
-    Ok(rows.iter().map(|row| Row::of(row, visit.habits)).collect())
+    let rows = book::rows(&context.ledger, data, ["stmt_begndate", "stmt_enddate"]).await?;
+    Ok(rows.iter().map(|row| Row::of(row, context.quirks)).collect())
 }
 
 /// The result of a comparison.
 #[derive(Clone, Copy)]
-enum Compared {
+enum Comparison {
     Balanced,
     CentreMore,
     InstitutionMore,
     Differs,
 }
 
-impl Compared {
-    fn code(self, habits: Habits) -> String {
+impl Comparison {
+    fn code(self, quirks: Quirks) -> String {
         let digit = self as u8;
-        match (self, habits.stmt_rslt_as_digit) {
+        match (self, quirks.stmt_rslt_as_digit) {
             (_, true) => digit.to_string(),
-            (Compared::Balanced, false) => "000000".into(),
+            (Comparison::Balanced, false) => "000000".into(),
             (_, false) => format!("00010{digit}"),
         }
     }
 }
 
 /// Compares the sums. Refunds reduce them, and count as rows.
-pub(super) async fn totals(visit: &Visit<'_>) -> Result<Done, Failure> {
-    let data = visit.request.input(&["data"])?;
-    let rows = ours(visit, &data).await?;
+pub(super) async fn totals(context: &Context<'_>) -> Result<Output, GatewayError> {
+    let data = context.request.input(&["data"])?;
+    let rows = ours(context, &data).await?;
     let sum = |of: fn(&Row) -> i64| -> i64 {
         rows.iter().map(|row| if row.is_refund { -of(row) } else { of(row) }).sum()
     };
@@ -148,11 +148,11 @@ pub(super) async fn totals(visit: &Visit<'_>) -> Result<Done, Failure> {
     let is_balanced = theirs("medfee_sumamt")? == total.abs()
         && theirs("fund_pay_sumamt")? == fund.abs()
         && theirs("acct_pay")? == account.abs()
-        && data.needed("fixmedins_setl_cnt")?.parse() == Ok(rows.len());
-    let (result, text) = match (is_balanced, visit.habits.stmt_rslt_as_digit) {
+        && data.required("fixmedins_setl_cnt")?.parse() == Ok(rows.len());
+    let (result, text) = match (is_balanced, context.quirks.stmt_rslt_as_digit) {
         // Some programs take any text for a failure.
-        (true, true) => (Compared::Balanced, String::new()),
-        (true, false) => (Compared::Balanced, "对总账成功".to_owned()),
+        (true, true) => (Comparison::Balanced, String::new()),
+        (true, false) => (Comparison::Balanced, "对总账成功".to_owned()),
         (false, _) => {
             let text = format!(
                 "对总账不平：中心端 {} 笔，医疗费总额 {}，基金支付 {}，个人账户支付 {}",
@@ -161,26 +161,26 @@ pub(super) async fn totals(visit: &Visit<'_>) -> Result<Done, Failure> {
                 yuan(fund),
                 yuan(account)
             );
-            (Compared::Differs, text)
+            (Comparison::Differs, text)
         }
     };
     let info = Fields::default()
         .with("setl_optins", data.text("setl_optins"))
-        .with("stmt_rslt", result.code(visit.habits))
+        .with("stmt_rslt", result.code(context.quirks))
         .with("stmt_rslt_dscr", text);
-    Ok(Done::with("stmtinfo", info))
+    Ok(Output::with("stmtinfo", info))
 }
 
 /// Compares an uploaded file row by row. The answer names a file with the rows that differ.
-pub(super) async fn rows(visit: &Visit<'_>) -> Result<Done, Failure> {
-    let data = visit.request.input(&["data"])?;
-    let file = visit.files.get(&visit.request.institution, &data.needed("file_qury_no")?)?;
+pub(super) async fn rows(context: &Context<'_>) -> Result<Output, GatewayError> {
+    let data = context.request.input(&["data"])?;
+    let file = context.files.get(&context.request.institution, &data.required("file_qury_no")?)?;
     let text = ArchivedText::unpack(&file)?.text;
     let mut ours: BTreeMap<String, Row> =
-        ours(visit, &data).await?.into_iter().map(|row| (row.setl_id.clone(), row)).collect();
+        ours(context, &data).await?.into_iter().map(|row| (row.setl_id.clone(), row)).collect();
     let mut answer = String::new();
-    let mut differs = |row: &Row, result: Compared, memo: &str| {
-        answer += &row.line(&result.code(visit.habits), memo);
+    let mut differs = |row: &Row, result: Comparison, memo: &str| {
+        answer += &row.line(&result.code(context.quirks), memo);
     };
     for line in text.lines().filter(|line| !line.trim().is_empty()) {
         let theirs = Row::read(line)?;
@@ -188,9 +188,11 @@ pub(super) async fn rows(visit: &Visit<'_>) -> Result<Done, Failure> {
             Some(row) if row.agrees(&theirs) => {}
             Some(row) => {
                 let row = Row { psn_no: theirs.psn_no, ..row };
-                differs(&row, Compared::Differs, "金额不一致，本行为中心端金额");
+                differs(&row, Comparison::Differs, "金额不一致，本行为中心端金额");
             }
-            None => differs(&theirs, Compared::InstitutionMore, missing(visit, &theirs.setl_id).await?),
+            None => {
+                differs(&theirs, Comparison::InstitutionMore, missing_memo(context, &theirs.setl_id).await?)
+            }
         }
     }
     for row in ours.values() {
@@ -198,21 +200,21 @@ pub(super) async fn rows(visit: &Visit<'_>) -> Result<Done, Failure> {
             true => "中心端多，医药机构无此撤销：请补记。本行的 msgid 是原结算的",
             false => "中心端多，医药机构无此结算：请用 msgid 冲正（2601）或补记",
         };
-        differs(row, Compared::CentreMore, memo);
+        differs(row, Comparison::CentreMore, memo);
     }
     let packed = ArchivedText::new("result.txt", answer).pack()?;
-    let until = clock::date_time(visit.now + std::time::Duration::from_secs(24 * 60 * 60));
+    let until = clock::date_time(context.now + std::time::Duration::from_secs(24 * 60 * 60));
     let info = Fields::default()
-        .with("file_qury_no", visit.files.add(&visit.request.institution, packed))
+        .with("file_qury_no", context.files.add(&context.request.institution, packed))
         .with("filename", "result.zip")
         .with("dld_endtime", until);
-    Ok(Done::with("fileinfo", info))
+    Ok(Output::with("fileinfo", info))
 }
 
 /// Tells why a settlement of the hospital is not among the rows.
-async fn missing(visit: &Visit<'_>, setl_id: &str) -> Result<&'static str, Failure> {
+async fn missing_memo(context: &Context<'_>, setl_id: &str) -> Result<&'static str, GatewayError> {
     let payment = match ids::position(setl_id) {
-        Some(payment) => visit.counter.payment(&payment).await?,
+        Some(payment) => context.ledger.payment(&payment).await?,
         None => None,
     };
     Ok(match payment {
@@ -222,38 +224,42 @@ async fn missing(visit: &Visit<'_>, setl_id: &str) -> Result<&'static str, Failu
 }
 
 /// Takes the application for the money of a period, if its sums are right (清算申请).
-pub(super) async fn apply(visit: &Visit<'_>) -> Result<Done, Failure> {
-    let data = visit.request.input(&["data"])?;
-    let rows = book::rows(&visit.counter, &data, ["begndate", "enddate"]).await?;
-    let rows: Vec<Row> = rows.iter().map(|row| Row::of(row, visit.habits)).collect();
+pub(super) async fn apply(context: &Context<'_>) -> Result<Output, GatewayError> {
+    let data = context.request.input(&["data"])?;
+    let rows = book::rows(&context.ledger, &data, ["begndate", "enddate"]).await?;
+    let rows: Vec<Row> = rows.iter().map(|row| Row::of(row, context.quirks)).collect();
     let sum = |of: fn(&Row) -> i64| -> i64 {
         rows.iter().map(|row| if row.is_refund { -of(row) } else { of(row) }).sum()
     };
     let sums = [("medfee_sumamt", sum(|row| row.total)), ("acct_pay", sum(|row| row.account))];
     for (name, ours) in sums {
         if data.fen(name)? != ours {
-            return Err(Failure::refused(format!("清算申请失败：{name} 与中心端的 {} 不一致", yuan(ours))));
+            return Err(GatewayError::refused(format!(
+                "清算申请失败：{name} 与中心端的 {} 不一致",
+                yuan(ours)
+            )));
         }
     }
     let id = uuid::Uuid::now_v7().simple().to_string()[..30].to_owned();
-    Ok(Done::with("result", Fields::default().with("clr_appy_evt_id", id)))
+    Ok(Output::with("result", Fields::default().with("clr_appy_evt_id", id)))
 }
 
 /// Keeps a file.
-pub(super) fn upload(visit: &Visit<'_>) -> Result<Done, Failure> {
-    let data = visit.request.input(&["fsUploadIn", "data"])?;
-    let file = data.bytes("in").ok_or_else(|| Failure::wrong("in", "应为字节数组或 Base64 文本"))?;
+pub(super) fn upload(context: &Context<'_>) -> Result<Output, GatewayError> {
+    let data = context.request.input(&["fsUploadIn", "data"])?;
+    let file =
+        data.bytes("in").ok_or_else(|| GatewayError::invalid_field("in", "应为字节数组或 Base64 文本"))?;
     let output = Fields::default()
-        .with("file_qury_no", visit.files.add(&visit.request.institution, file))
+        .with("file_qury_no", context.files.add(&context.request.institution, file))
         .with("filename", data.text("filename"))
-        .with("fixmedins_code", &visit.request.institution);
-    Ok(Done { output: Some(output), ..Done::default() })
+        .with("fixmedins_code", &context.request.institution);
+    Ok(Output { output: Some(output), ..Output::default() })
 }
 
 /// Returns a file.
-pub(super) fn download(visit: &Visit<'_>) -> Result<Vec<u8>, Failure> {
-    let data = visit.request.input(&["fsDownloadIn", "data"])?;
-    visit.files.get(&visit.request.institution, &data.needed("file_qury_no")?)
+pub(super) fn download(context: &Context<'_>) -> Result<Vec<u8>, GatewayError> {
+    let data = context.request.input(&["fsDownloadIn", "data"])?;
+    context.files.get(&context.request.institution, &data.required("file_qury_no")?)
 }
 
 /// A file with its number and its institution.
@@ -268,18 +274,18 @@ impl StoredFiles {
         let number = uuid::Uuid::now_v7().simple().to_string()[..30].to_owned();
         let mut files = self.0.lock();
         files.push_back((number.clone(), institution.to_owned(), file));
-        if files.len() > FILES_MAX {
+        if files.len() > MAX_FILES {
             files.pop_front();
         }
         number
     }
 
-    fn get(&self, institution: &str, number: &str) -> Result<Vec<u8>, Failure> {
+    fn get(&self, institution: &str, number: &str) -> Result<Vec<u8>, GatewayError> {
         let files = self.0.lock();
         let found = files.iter().find(|(found, owner, _)| found == number && owner == institution);
         found
             .map(|(.., file)| file.clone())
-            .ok_or_else(|| Failure::refused("未找到该文件：file_qury_no 不正确或已过期"))
+            .ok_or_else(|| GatewayError::refused("未找到该文件：file_qury_no 不正确或已过期"))
     }
 }
 
@@ -287,7 +293,7 @@ impl StoredFiles {
 mod tests {
     use super::*;
     use crate::message::Charset;
-    use fuzz::{Format, INPUTS, Read as Decoded};
+    use fuzz::{Decoded, Format, INPUTS};
 
     #[test]
     fn fuzz_rows() {
@@ -296,10 +302,10 @@ mod tests {
             name: "gateway-rows",
             test: "--lib fuzz_rows",
             samples: vec![ArchivedText::new("a.txt", line.into()).pack().expect("an archive"), line.into()],
-            words: &[b"PK", b"\t", b"null", b"-0.01"],
-            seal: None,
+            dictionary: &[b"PK", b"\t", b"null", b"-0.01"],
+            fix_checksums: None,
             inputs: INPUTS,
-            per_byte: 0,
+            memory_per_byte: 0,
         };
         fuzz::run(&format, |bytes| {
             let text = ArchivedText::unpack(bytes).map(|file| file.text).ok();
@@ -309,9 +315,9 @@ mod tests {
                 // The columns of an answer have another order, so they are only written.
                 Ok(rows) => {
                     rows.iter().for_each(|row| assert!(row.line("000102", "").ends_with('\n')));
-                    Decoded::Alike(bytes.to_vec())
+                    Decoded::Equivalent(bytes.to_vec())
                 }
-                Err(failure) => Decoded::Refused(format!("{failure:?}")),
+                Err(error) => Decoded::Refused(format!("{error:?}")),
             }
         });
     }

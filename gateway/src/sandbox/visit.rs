@@ -2,43 +2,43 @@
 //! 费用明细上传).
 
 use super::people::Patient;
-use super::{AREA, Visit};
-use crate::failure::Failure;
+use super::{AREA, Context};
+use crate::error::GatewayError;
 use crate::fields::Fields;
-use crate::message::Done;
+use crate::message::Output;
 use ring::digest;
 
 /// The visit's id follows from the hospital's own number, so nothing is kept.
-pub(super) fn register(visit: &Visit<'_>) -> Result<Done, Failure> {
+pub(super) fn register(context: &Context<'_>) -> Result<Output, GatewayError> {
     // The two have other names for the same things.
-    let (input, number, output) = match visit.request.infno.as_str() {
+    let (input, number, output) = match context.request.infno.as_str() {
         "2401" => ("mdtrtinfo", "ipt_no", "result"),
         _ => ("data", "ipt_otp_no", "data"),
     };
-    let data = visit.request.input(&[input])?;
+    let data = context.request.input(&[input])?;
     let patient = Patient::of(&data)?;
     let name = number;
-    let number = data.needed(number)?;
-    let text = [visit.request.institution.as_str(), &patient.number, &number].join("\0");
+    let number = data.required(number)?;
+    let text = [context.request.institution.as_str(), &patient.number, &number].join("\0");
     let hash = digest::digest(&digest::SHA256, text.as_bytes());
     let first: &[u8; 8] = hash.as_ref().first_chunk().expect("a hash is longer");
     let id = format!("{AREA}G9{:012}", u64::from_be_bytes(*first) % 1_000_000_000_000);
     let registered = Fields::default().with("mdtrt_id", id).with("psn_no", patient.psn_no).with(name, number);
-    Ok(Done::with(output, registered))
+    Ok(Output::with(output, registered))
 }
 
 /// All fees are in the catalogue.
-pub(super) fn fees(visit: &Visit<'_>) -> Result<Done, Failure> {
-    let fees = visit.request.inputs("feedetail");
+pub(super) fn fees(context: &Context<'_>) -> Result<Output, GatewayError> {
+    let fees = context.request.inputs("feedetail");
     if fees.is_empty() {
-        return Err(Failure::wrong("input.feedetail", "不能为空"));
+        return Err(GatewayError::invalid_field("input.feedetail", "不能为空"));
     }
     let checked = fees.iter().map(|fee| {
-        let number = fee.needed("feedetl_sn")?;
+        let number = fee.required("feedetl_sn")?;
         let fen = fee.fen("det_item_fee_sumamt")?;
         let line = Fields::default().with("feedetl_sn", number).with_fen("det_item_fee_sumamt", fen);
         Ok(line.with_fen("inscp_scp_amt", fen).with_fen("fulamt_ownpay_amt", 0).with("chrgitm_lv", "01"))
     });
-    let checked = checked.collect::<Result<Vec<Fields>, Failure>>()?;
-    Ok(Done { output: Some(Fields::default().with("result", checked)), ..Done::default() })
+    let checked = checked.collect::<Result<Vec<Fields>, GatewayError>>()?;
+    Ok(Output { output: Some(Fields::default().with("result", checked)), ..Output::default() })
 }

@@ -1,7 +1,7 @@
 //! CSB: HMAC-SHA1 over the other headers, sorted. It does not cover the body, so it needs a private line
 //! or TLS in front of the gateway.
 
-use super::{Family, Headers, Key, at_second, same, text};
+use super::{Family, Headers, Key, constant_time_eq, parse_seconds, text};
 use axum::http::HeaderMap;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -36,9 +36,9 @@ impl Family for Csb {
         text(headers, KEY)
     }
 
-    fn moment(&self, headers: &HeaderMap) -> Option<SystemTime> {
+    fn timestamp(&self, headers: &HeaderMap) -> Option<SystemTime> {
         let millis = text(headers, TIME)?;
-        at_second(millis.get(..millis.len().checked_sub(3)?)?)
+        parse_seconds(millis.get(..millis.len().checked_sub(3)?)?)
     }
 
     fn sign(&self, key: &Key, _body: &[u8], now: SystemTime, _nonce: &str) -> Headers {
@@ -57,6 +57,6 @@ impl Family for Csb {
     fn is_signed(&self, secret: &str, headers: &HeaderMap, _body: &[u8]) -> bool {
         let values = [KEY, NAME, TIME, VERSION].map(|name| text(headers, name).unwrap_or_default());
         let theirs = text(headers, SIGNATURE).unwrap_or_default();
-        same(signature(secret, values).as_bytes(), theirs.as_bytes())
+        constant_time_eq(signature(secret, values).as_bytes(), theirs.as_bytes())
     }
 }

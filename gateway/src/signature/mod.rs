@@ -19,7 +19,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 /// All families.
 pub const FAMILIES: [&dyn Family; 3] = [&Tif, &Csb, &XCa];
 /// The most that the time of a signature may differ from that of the gateway.
-const VALID: Duration = Duration::from_secs(30 * 60);
+const MAX_CLOCK_SKEW: Duration = Duration::from_secs(30 * 60);
 
 /// Headers of a request.
 pub type Headers = Vec<(&'static str, String)>;
@@ -48,7 +48,7 @@ pub trait Family: Send + Sync {
     }
 
     /// The time of the signature.
-    fn moment(&self, headers: &HeaderMap) -> Option<SystemTime>;
+    fn timestamp(&self, headers: &HeaderMap) -> Option<SystemTime>;
 
     /// The headers with which a hospital signs this body. Tests send such requests. `nonce` is different for each request.
     fn sign(&self, key: &Key, body: &[u8], now: SystemTime, nonce: &str) -> Headers;
@@ -58,9 +58,9 @@ pub trait Family: Send + Sync {
 
     /// True if the secret has signed this body in the last half hour.
     fn check(&self, secret: &str, headers: &HeaderMap, body: &[u8], now: SystemTime) -> bool {
-        let is_recent = self.moment(headers).is_some_and(|at| {
-            let age = now.duration_since(at).unwrap_or_else(|ahead| ahead.duration());
-            age <= VALID
+        let is_recent = self.timestamp(headers).is_some_and(|at| {
+            let age = now.duration_since(at).unwrap_or_else(|skew| skew.duration());
+            age <= MAX_CLOCK_SKEW
         });
         is_recent && self.is_signed(secret, headers, body)
     }
@@ -72,12 +72,12 @@ fn text<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
 }
 
 /// Reads a time in seconds.
-fn at_second(text: &str) -> Option<SystemTime> {
+fn parse_seconds(text: &str) -> Option<SystemTime> {
     UNIX_EPOCH.checked_add(Duration::from_secs(text.parse().ok()?))
 }
 
 /// Compares two signatures. The time that it takes says nothing about the place where they differ.
-fn same(ours: &[u8], theirs: &[u8]) -> bool {
+fn constant_time_eq(ours: &[u8], theirs: &[u8]) -> bool {
     let hash = |bytes| digest::digest(&digest::SHA256, bytes);
     hash(ours).as_ref() == hash(theirs).as_ref()
 }

@@ -41,8 +41,8 @@ fn signatures_are_those_of_other_programs() {
         assert_eq!(family.key(&signed), Some(key.id.as_str()));
         assert!(family.check(&key.secret, &signed, BODY, now));
         assert!(!family.check("another", &signed, BODY, now));
-        assert!(!family.check(&key.secret, &signed, BODY, now + 2 * VALID));
-        assert!(!family.check(&key.secret, &signed, BODY, now - 2 * VALID));
+        assert!(!family.check(&key.secret, &signed, BODY, now + 2 * MAX_CLOCK_SKEW));
+        assert!(!family.check(&key.secret, &signed, BODY, now - 2 * MAX_CLOCK_SKEW));
         assert!(!family.check(&key.secret, &HeaderMap::new(), BODY, now));
         let others = FAMILIES.iter().filter(|other| other.key(&signed).is_some());
         assert_eq!(others.count(), 1);

@@ -1,7 +1,7 @@
 //! TIF: a hash over the time, a token and a nonce. It does not cover the body, so it needs a private line
 //! or TLS in front of the gateway.
 
-use super::{Family, Headers, Key, at_second, hex, same, text};
+use super::{Family, Headers, Key, constant_time_eq, hex, parse_seconds, text};
 use crate::clock;
 use axum::http::HeaderMap;
 use ring::digest;
@@ -30,8 +30,8 @@ impl Family for Tif {
         text(headers, KEY)
     }
 
-    fn moment(&self, headers: &HeaderMap) -> Option<SystemTime> {
-        at_second(text(headers, TIME)?)
+    fn timestamp(&self, headers: &HeaderMap) -> Option<SystemTime> {
+        parse_seconds(text(headers, TIME)?)
     }
 
     fn sign(&self, key: &Key, _body: &[u8], now: SystemTime, nonce: &str) -> Headers {
@@ -44,6 +44,6 @@ impl Family for Tif {
         let value = |name| text(headers, name).unwrap_or_default();
         // Some programs write capital letters.
         let theirs = value(SIGNATURE).to_ascii_lowercase();
-        same(signature(value(TIME), secret, value(NONCE)).as_bytes(), theirs.as_bytes())
+        constant_time_eq(signature(value(TIME), secret, value(NONCE)).as_bytes(), theirs.as_bytes())
     }
 }

@@ -1,6 +1,6 @@
 //! x-ca: HMAC-SM3 over the time and the body.
 
-use super::{Family, Headers, Key, at_second, hex, hmac_sm3, same, text};
+use super::{Family, Headers, Key, constant_time_eq, hex, hmac_sm3, parse_seconds, text};
 use crate::clock;
 use axum::http::HeaderMap;
 use std::time::SystemTime;
@@ -33,8 +33,8 @@ impl Family for XCa {
         true
     }
 
-    fn moment(&self, headers: &HeaderMap) -> Option<SystemTime> {
-        at_second(text(headers, SIGNATURE)?.split_once(':')?.0)
+    fn timestamp(&self, headers: &HeaderMap) -> Option<SystemTime> {
+        parse_seconds(text(headers, SIGNATURE)?.split_once(':')?.0)
     }
 
     fn sign(&self, key: &Key, body: &[u8], now: SystemTime, _nonce: &str) -> Headers {
@@ -45,6 +45,6 @@ impl Family for XCa {
     fn is_signed(&self, secret: &str, headers: &HeaderMap, body: &[u8]) -> bool {
         let theirs = text(headers, SIGNATURE).unwrap_or_default();
         let (time, _) = theirs.split_once(':').unwrap_or_default();
-        same(signature(secret, time, body).as_bytes(), theirs.to_ascii_uppercase().as_bytes())
+        constant_time_eq(signature(secret, time, body).as_bytes(), theirs.to_ascii_uppercase().as_bytes())
     }
 }

@@ -6,7 +6,7 @@
 
 mod traffic;
 
-pub use traffic::{Creation, Habits, Kind, Mix, Paid, Traffic};
+pub use traffic::{Creation, Kind, Mix, RefundablePayment, Traffic, TrafficProfile};
 
 use client::v1::set_quota::Expiry;
 use client::v1::{self, transaction::Call};
@@ -16,24 +16,24 @@ use rand::{RngExt, SeedableRng};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 /// A request, with the one who makes it.
-pub type Ask = (Caller, Call);
+pub type Request = (Caller, Call);
 
 /// The transaction of a request, with an id of the SDK.
-pub fn transaction(ask: Ask) -> v1::Transaction {
+pub fn transaction(request: Request) -> v1::Transaction {
     let mut text = uuid::Uuid::encode_buffer();
-    with_id(ask, RequestId::fresh().uuid().hyphenated().encode_lower(&mut text).to_owned())
+    with_id(request, RequestId::fresh().uuid().hyphenated().encode_lower(&mut text).to_owned())
 }
 
 /// The transaction of a request, with an id that follows from a time and a number.
-pub fn numbered(ask: Ask, now: SystemTime, number: u64) -> v1::Transaction {
+pub fn numbered_transaction(request: Request, now: SystemTime, number: u64) -> v1::Transaction {
     let since = now.duration_since(UNIX_EPOCH).unwrap_or_default();
     let mut rest = [0; 10];
     rest[2..].copy_from_slice(&number.to_be_bytes());
     let id = uuid::Builder::from_unix_timestamp_millis(since.as_millis() as u64, &rest);
-    with_id(ask, id.into_uuid().to_string())
+    with_id(request, id.into_uuid().to_string())
 }
 
-fn with_id((caller, call): Ask, request_id: String) -> v1::Transaction {
+fn with_id((caller, call): Request, request_id: String) -> v1::Transaction {
     v1::Transaction { request_id, caller: Some((&caller).into()), call: Some(call), ..Default::default() }
 }
 
@@ -55,21 +55,21 @@ pub fn area_of(institution: &str) -> &str {
 }
 
 /// Begins a ledger with these areas and their provinces. A cluster of nodes begins by itself.
-pub fn begin(genesis: v1::Genesis, areas: &[&str], opening: SystemTime) -> Vec<Ask> {
-    let mut asks = vec![(Caller::National, Call::Genesis(genesis))];
+pub fn begin(genesis: v1::Genesis, areas: &[&str], opening: SystemTime) -> Vec<Request> {
+    let mut requests = vec![(Caller::National, Call::Genesis(genesis))];
     for area in areas {
         let province = area[..2].to_owned();
         let kinship = KinshipScope::Wide.into();
         let call = v1::RegisterProvince { province, kinship, effective: None };
-        asks.push((Caller::National, Call::RegisterProvince(call)));
-        asks.extend(register(area));
-        asks.push(open(area, opening));
+        requests.push((Caller::National, Call::RegisterProvince(call)));
+        requests.extend(register(area));
+        requests.push(open(area, opening));
     }
-    asks
+    requests
 }
 
 /// Registers an area with its hospital and its pharmacy.
-pub fn register(area: &str) -> Vec<Ask> {
+pub fn register(area: &str) -> Vec<Request> {
     let institutions =
         [(hospital(area), InstitutionKind::Hospital), (pharmacy(area), InstitutionKind::Pharmacy)];
     let institutions = institutions.map(|(institution, kind)| {
@@ -83,7 +83,7 @@ pub fn register(area: &str) -> Vec<Ask> {
 }
 
 /// Opens an area for mutual aid.
-pub fn open(area: &str, from: SystemTime) -> Ask {
+pub fn open(area: &str, from: SystemTime) -> Request {
     let opening = v1::SetAreaOpen { area: area.into(), from: Some(from.into()), until: None };
     (Caller::National, Call::SetAreaOpen(opening))
 }
@@ -103,7 +103,7 @@ pub fn month_of(moment: SystemTime) -> String {
 }
 
 /// The agency of an area pays money into an account.
-pub fn credit(person: &str, area: &str, fen: u64, now: SystemTime) -> Ask {
+pub fn credit(person: &str, area: &str, fen: u64, now: SystemTime) -> Request {
     let person = person.to_owned();
     let amount = yuan(fen).to_string();
     let period = month_of(now);
@@ -111,7 +111,7 @@ pub fn credit(person: &str, area: &str, fen: u64, now: SystemTime) -> Ask {
 }
 
 /// An institution takes a personal share.
-pub fn settle(beneficiary: &str, institution: &str, fen: u64) -> Ask {
+pub fn settle(beneficiary: &str, institution: &str, fen: u64) -> Request {
     let caller = Caller::institution(institution);
     let amount = yuan(fen).to_string();
     let beneficiary = beneficiary.to_owned();
@@ -120,9 +120,9 @@ pub fn settle(beneficiary: &str, institution: &str, fen: u64) -> Ask {
 }
 
 /// A part of a payment is given back.
-pub fn refund(paid: &Paid, fen: u64) -> Ask {
-    let refund = v1::Refund { payment: paid.payment.clone(), amount: Some(yuan(fen).to_string()) };
-    (paid.by.clone(), Call::Refund(refund))
+pub fn refund(payment: &RefundablePayment, fen: u64) -> Request {
+    let refund = v1::Refund { payment: payment.payment.clone(), amount: Some(yuan(fen).to_string()) };
+    (payment.refunder.clone(), Call::Refund(refund))
 }
 
 // ---- People ----
@@ -133,21 +133,21 @@ pub fn person(rng: &mut impl RngExt) -> String {
 }
 
 /// Enrols a person, who opens the wallet. An employee's account gets some money.
-pub fn enrol(person: &str, insurance: Insurance, area: &str, fen: u64, now: SystemTime) -> Vec<Ask> {
+pub fn enrol(person: &str, insurance: Insurance, area: &str, fen: u64, now: SystemTime) -> Vec<Request> {
     let id = person.to_owned();
     let insured = insurance.into();
     let enrolled =
         v1::EnrolPerson { person: id.clone(), insurance: insured, area: area.into(), retired: false };
-    let mut asks = vec![
+    let mut requests = vec![
         (Caller::agency(area), Call::EnrolPerson(enrolled)),
         (Caller::person(person), Call::ActivateWallet(v1::ActivateWallet { person: id })),
     ];
-    asks.extend((insurance == Insurance::Employee).then(|| credit(person, area, fen, now)));
-    asks
+    requests.extend((insurance == Insurance::Employee).then(|| credit(person, area, fen, now)));
+    requests
 }
 
 /// One of two people proposes that the donor helps the beneficiary.
-pub fn propose(by: &str, donor: &str, beneficiary: &str) -> Ask {
+pub fn propose(by: &str, donor: &str, beneficiary: &str) -> Request {
     let donor = donor.into();
     let beneficiary = beneficiary.into();
     let kinship = Kinship::Parent.into();
@@ -156,24 +156,24 @@ pub fn propose(by: &str, donor: &str, beneficiary: &str) -> Ask {
 }
 
 /// The other one accepts.
-pub fn accept(by: &str, relation: &str) -> Ask {
+pub fn accept(by: &str, relation: &str) -> Request {
     (Caller::person(by), Call::AcceptRelation(v1::AcceptRelation { relation: relation.into() }))
 }
 
 /// Either of them ends the relation.
-pub fn release(by: &str, relation: &str) -> Ask {
+pub fn release(by: &str, relation: &str) -> Request {
     (Caller::person(by), Call::ReleaseRelation(v1::ReleaseRelation { relation: relation.into() }))
 }
 
 /// The donor sets the quota.
-pub fn set_quota(donor: &str, relation: &str, fen: u64, expiry: Option<Expiry>) -> Ask {
+pub fn set_quota(donor: &str, relation: &str, fen: u64, expiry: Option<Expiry>) -> Request {
     let relation = relation.into();
     let amount = yuan(fen).to_string();
     (Caller::person(donor), Call::SetQuota(v1::SetQuota { relation, amount, expiry }))
 }
 
 /// The donor takes back a part of the quota.
-pub fn reduce_quota(donor: &str, relation: &str, fen: u64) -> Ask {
+pub fn reduce_quota(donor: &str, relation: &str, fen: u64) -> Request {
     let relation = relation.into();
     let amount = yuan(fen).to_string();
     (Caller::person(donor), Call::ReduceQuota(v1::ReduceQuota { relation, amount }))
@@ -197,18 +197,18 @@ pub struct Family {
 
 impl Family {
     /// Enrols both.
-    pub fn enrol(&self, fen: u64, now: SystemTime) -> Vec<Ask> {
+    pub fn enrol(&self, fen: u64, now: SystemTime) -> Vec<Request> {
         let donor = enrol(&self.donor, Insurance::Employee, self.donor_area, fen, now);
         [donor, enrol(&self.beneficiary, self.insurance, self.area, fen, now)].concat()
     }
 
     /// The donor proposes a relation.
-    pub fn propose(&self) -> Ask {
+    pub fn propose(&self) -> Request {
         propose(&self.donor, &self.donor, &self.beneficiary)
     }
 
     /// The beneficiary accepts it, and the donor sets the quota.
-    pub fn accept(&self, fen: u64) -> [Ask; 2] {
+    pub fn accept(&self, fen: u64) -> [Request; 2] {
         [accept(&self.beneficiary, &self.relation), set_quota(&self.donor, &self.relation, fen, None)]
     }
 }
@@ -224,7 +224,7 @@ pub struct Plan {
     /// The quota of each relation, in fen.
     pub quota: u64,
     /// The share of beneficiaries who also have an account.
-    pub with_account: f64,
+    pub account_ratio: f64,
     /// Persons and their areas follow from it.
     pub seed: u64,
 }
@@ -238,16 +238,24 @@ impl Plan {
 
     fn family(&self, rng: &mut StdRng, number: usize) -> Family {
         let count = self.areas.len();
-        let at = number % count;
+        let donor_index = number % count;
         // Most beneficiaries live in another province.
-        let is_away = count > 1 && rng.random_bool(0.8);
-        let to = if is_away { (at + rng.random_range(1..count)) % count } else { at };
+        let lives_elsewhere = count > 1 && rng.random_bool(0.8);
+        let beneficiary_index =
+            if lives_elsewhere { (donor_index + rng.random_range(1..count)) % count } else { donor_index };
         let insurance =
-            if rng.random_bool(self.with_account) { Insurance::Employee } else { Insurance::Resident };
+            if rng.random_bool(self.account_ratio) { Insurance::Employee } else { Insurance::Resident };
         let donor = person(rng);
         let beneficiary = person(rng);
         let relation = String::new();
-        Family { donor, donor_area: self.areas[at], beneficiary, area: self.areas[to], insurance, relation }
+        Family {
+            donor,
+            donor_area: self.areas[donor_index],
+            beneficiary,
+            area: self.areas[beneficiary_index],
+            insurance,
+            relation,
+        }
     }
 }
 
@@ -265,16 +273,17 @@ mod tests {
 
     #[test]
     fn the_same_seed_gives_the_same_people_who_ask_for_the_same() {
-        let asked = |seed| {
+        let requests = |seed| {
             let areas = vec!["320500", "410100"];
-            let plan = Plan { areas, families: 5, credit: 1, quota: 1, with_account: 0.5, seed };
+            let plan = Plan { areas, families: 5, credit: 1, quota: 1, account_ratio: 0.5, seed };
             let mix = Mix(vec![(Kind::Settle, 3), (Kind::Credit, 1)]);
-            let habits = Habits { mix, amount_max: 900, all_or_nothing: 0.5, odd: 0.5 };
+            let habits =
+                TrafficProfile { mix, max_amount: 900, all_or_nothing_ratio: 0.5, unusual_ratio: 0.5 };
             let families = plan.families();
             let mut traffic = Traffic::new(families.into(), habits, seed);
-            (0..50).map(|_| traffic.ask(UNIX_EPOCH)).collect::<Vec<Ask>>()
+            (0..50).map(|_| traffic.next_request(UNIX_EPOCH)).collect::<Vec<Request>>()
         };
-        assert_eq!(asked(7), asked(7));
-        assert_ne!(asked(7), asked(8));
+        assert_eq!(requests(7), requests(7));
+        assert_ne!(requests(7), requests(8));
     }
 }

@@ -1,7 +1,7 @@
 //! The random requests of people who pay, help one another, and change their minds.
 
 use crate::{
-    Ask, Family, accept, credit, hospital, person, pharmacy, propose, reduce_quota, refund, release,
+    Family, Request, accept, credit, hospital, person, pharmacy, propose, reduce_quota, refund, release,
     set_quota, settle, yuan,
 };
 use client::v1::set_quota::Expiry;
@@ -47,33 +47,33 @@ pub struct Mix(pub Vec<(Kind, u32)>);
 
 /// The ways of the people.
 #[derive(Clone, Debug)]
-pub struct Habits {
+pub struct TrafficProfile {
     pub mix: Mix,
     /// The largest amount, in fen.
-    pub amount_max: u64,
+    pub max_amount: u64,
     /// The share of payments that ask for all or nothing.
-    pub all_or_nothing: f64,
+    pub all_or_nothing_ratio: f64,
     /// The share of unusual requests: payments without the own account or far away, quotas that end soon, and whatever is
     /// about new relations.
-    pub odd: f64,
+    pub unusual_ratio: f64,
 }
 
 /// A payment that can be refunded.
 #[derive(Clone, Debug)]
-pub struct Paid {
+pub struct RefundablePayment {
     pub payment: String,
     /// The one who may refund it: the institution, or whoever has paid a premium.
-    pub by: Caller,
+    pub refunder: Caller,
     /// Its amount, in fen.
     pub fen: u64,
     /// The part for which no refund was asked.
-    left: u64,
+    refundable: u64,
 }
 
 /// The thing that a request creates if it is done, as far as later requests need it.
 #[derive(Clone, Debug)]
 pub enum Creation {
-    Payment { by: Caller, fen: u64 },
+    Payment { refunder: Caller, fen: u64 },
     Hold { institution: String },
     Offer { relation: String },
     Relation { donor: String, beneficiary: String },
@@ -82,14 +82,15 @@ pub enum Creation {
 
 impl Creation {
     pub fn of(call: Option<Call>) -> Creation {
-        let paid = |by, amount: &str| Creation::Payment { by, fen: amount.parse().map_or(0, Yuan::fen) };
+        let paid =
+            |refunder, amount: &str| Creation::Payment { refunder, fen: amount.parse().map_or(0, Yuan::fen) };
         match call {
-            Some(Call::Settle(it)) => paid(Caller::Institution(it.institution), &it.amount),
-            Some(Call::PayPremium(it)) => paid(Caller::Person(it.beneficiary), &it.amount),
-            Some(Call::AuthoriseSpend(it)) => Creation::Hold { institution: it.institution },
-            Some(Call::SetQuota(it)) => Creation::Offer { relation: it.relation },
-            Some(Call::ProposeRelation(it)) => {
-                Creation::Relation { donor: it.donor, beneficiary: it.beneficiary }
+            Some(Call::Settle(call)) => paid(Caller::Institution(call.institution), &call.amount),
+            Some(Call::PayPremium(call)) => paid(Caller::Person(call.beneficiary), &call.amount),
+            Some(Call::AuthoriseSpend(call)) => Creation::Hold { institution: call.institution },
+            Some(Call::SetQuota(call)) => Creation::Offer { relation: call.relation },
+            Some(Call::ProposeRelation(call)) => {
+                Creation::Relation { donor: call.donor, beneficiary: call.beneficiary }
             }
             _ => Creation::Nothing,
         }
@@ -97,19 +98,19 @@ impl Creation {
 }
 
 /// Payments that are remembered for refunds.
-const PAID_MAX: usize = 1_000;
+const MAX_PAYMENTS: usize = 1_000;
 /// New relations, holds and offers that are remembered.
-const NEW_MAX: usize = 16;
+const MAX_RECENT: usize = 16;
 
 /// Random requests that follow from a seed, and from what earlier ones have created.
 #[derive(Clone, Debug)]
 pub struct Traffic {
     pub families: Arc<[Family]>,
     pub rng: SmallRng,
-    habits: Habits,
-    payments: Vec<Paid>,
+    profile: TrafficProfile,
+    payments: Vec<RefundablePayment>,
     /// Relations between people of different families.
-    new: VecDeque<Family>,
+    new_relations: VecDeque<Family>,
     /// Holds with their institutions.
     holds: VecDeque<(String, String)>,
     /// Quotas that may have to be accepted, with their relations.
@@ -117,23 +118,23 @@ pub struct Traffic {
 }
 
 impl Traffic {
-    pub fn new(families: Arc<[Family]>, habits: Habits, seed: u64) -> Traffic {
+    pub fn new(families: Arc<[Family]>, profile: TrafficProfile, seed: u64) -> Traffic {
         let rng = SmallRng::seed_from_u64(seed);
         let payments = Vec::new();
-        let (new, holds, offers) = Default::default();
-        Traffic { families, rng, habits, payments, new, holds, offers }
+        let (new_relations, holds, offers) = Default::default();
+        Traffic { families, rng, profile, payments, new_relations, holds, offers }
     }
 
     /// The next request. If there is nothing to refund, to confirm or to accept, somebody pays.
-    pub fn ask(&mut self, now: SystemTime) -> Ask {
-        let Traffic { families, rng, habits, payments, new, holds, offers } = self;
-        let (kind, _) = *habits.mix.0.choose_weighted(rng, |(_, weight)| *weight).expect("a weight above 0");
+    pub fn next_request(&mut self, now: SystemTime) -> Request {
+        let Traffic { families, rng, profile, payments, new_relations, holds, offers } = self;
+        let (kind, _) = *profile.mix.0.choose_weighted(rng, |(_, weight)| *weight).expect("a weight above 0");
         let [family, stranger] = [(); 2].map(|()| families.choose(rng).expect("a country with people"));
-        let is_odd = |rng: &mut SmallRng| rng.random_bool(habits.odd);
-        let newest = if is_odd(rng) { new.get(rng.random_range(0..NEW_MAX)) } else { None };
+        let is_unusual = |rng: &mut SmallRng| rng.random_bool(profile.unusual_ratio);
+        let newest = if is_unusual(rng) { new_relations.get(rng.random_range(0..MAX_RECENT)) } else { None };
         let family = newest.unwrap_or(family);
         let Family { donor, beneficiary, relation, .. } = family;
-        let fen = rng.random_range(1..=habits.amount_max);
+        let fen = rng.random_range(1..=profile.max_amount);
         match kind {
             // They have no relation yet.
             Kind::Accept | Kind::Release | Kind::SetQuota | Kind::ReduceQuota if relation.is_empty() => {
@@ -145,12 +146,13 @@ impl Traffic {
             Kind::SetQuota => {
                 let seconds = [1, 10, 18_000][rng.random_range(0..3)];
                 let soon = Expiry::ExpiresAt((now + Duration::from_secs(seconds)).into());
-                set_quota(donor, relation, fen, is_odd(rng).then_some(soon))
+                set_quota(donor, relation, fen, is_unusual(rng).then_some(soon))
             }
             Kind::ReduceQuota => reduce_quota(donor, relation, fen),
             Kind::AcceptOffer if !offers.is_empty() => {
                 let (offer, relation) = offers.pop_front().expect("an offer");
-                let family = new.iter().chain(&families[..]).find(|family| family.relation == relation);
+                let family =
+                    new_relations.iter().chain(&families[..]).find(|family| family.relation == relation);
                 let beneficiary = &family.unwrap_or(stranger).beneficiary;
                 (Caller::person(beneficiary), Call::AcceptOffer(v1::AcceptOffer { offer }))
             }
@@ -169,16 +171,16 @@ impl Traffic {
                 (Caller::person(&call.beneficiary), Call::PayPremium(call))
             }
             Kind::Refund if !payments.is_empty() => {
-                let place = rng.random_range(0..payments.len());
-                let paid = &mut payments[place];
+                let index = rng.random_range(0..payments.len());
+                let paid = &mut payments[index];
                 // Half of them in part.
-                let fen = if rng.random() { paid.left } else { rng.random_range(1..=paid.left) };
-                paid.left -= fen;
-                let ask = refund(paid, fen);
-                if paid.left == 0 {
-                    payments.swap_remove(place);
+                let fen = if rng.random() { paid.refundable } else { rng.random_range(1..=paid.refundable) };
+                paid.refundable -= fen;
+                let request = refund(paid, fen);
+                if paid.refundable == 0 {
+                    payments.swap_remove(index);
                 }
-                ask
+                request
             }
             Kind::Confirm if !holds.is_empty() => {
                 let (hold, institution) = holds[rng.random_range(0..holds.len())].clone();
@@ -190,13 +192,13 @@ impl Traffic {
                 (Caller::Institution(institution), call)
             }
             Kind::Settle | Kind::Hold | Kind::Refund | Kind::Confirm | Kind::AcceptOffer => {
-                let area = if is_odd(rng) { stranger.area } else { family.area };
+                let area = if is_unusual(rng) { stranger.area } else { family.area };
                 let institution = if rng.random() { hospital(area) } else { pharmacy(area) };
                 let caller = Caller::institution(&institution);
                 let amount = yuan(fen).to_string();
                 let beneficiary = beneficiary.clone();
-                let use_own_account = is_odd(rng).then_some(false);
-                let all_or_nothing = rng.random_bool(habits.all_or_nothing);
+                let use_own_account = is_unusual(rng).then_some(false);
+                let all_or_nothing = rng.random_bool(profile.all_or_nothing_ratio);
                 let call = match kind {
                     Kind::Hold => Call::AuthoriseSpend(v1::AuthoriseSpend {
                         beneficiary,
@@ -221,61 +223,63 @@ impl Traffic {
     }
 
     /// A request that must be refused, and the reason.
-    pub fn wrong(&mut self, now: SystemTime) -> (Ask, Reason) {
+    pub fn invalid_request(&mut self, now: SystemTime) -> (Request, Reason) {
         let Traffic { families, rng, payments, .. } = self;
         let family = families.choose(rng).expect("a country with people");
-        let shop = pharmacy(family.area);
-        let nobody = person(rng);
-        let elsewhere = families.iter().find(|other| other.donor_area != family.donor_area);
-        let elsewhere = elsewhere.map_or(family.area, |other| other.donor_area);
+        let institution = pharmacy(family.area);
+        let unknown_person = person(rng);
+        let other_area = families.iter().find(|other| other.donor_area != family.donor_area);
+        let other_area = other_area.map_or(family.area, |other| other.donor_area);
         match (rng.random_range(0..5), payments.choose(rng)) {
             (0, Some(paid)) => (refund(paid, paid.fen + 1), Reason::RefundExceedsPayment),
-            (1, _) => (settle(&nobody, &shop, 1), Reason::PersonUnknown),
+            (1, _) => (settle(&unknown_person, &institution, 1), Reason::PersonUnknown),
             (2, _) if !family.relation.is_empty() => {
                 (set_quota(&family.beneficiary, &family.relation, 1, None), Reason::NotPermitted)
             }
-            (3, _) => (credit(&family.donor, elsewhere, 1, now), Reason::NotPermitted),
-            _ => (settle(&family.beneficiary, &shop, 0), Reason::AmountZero),
+            (3, _) => (credit(&family.donor, other_area, 1, now), Reason::NotPermitted),
+            _ => (settle(&family.beneficiary, &institution, 0), Reason::AmountZero),
         }
     }
 
     /// Remembers what a request has created. Its id is the place of the request in the log.
-    pub fn done(&mut self, transaction: &v1::Transaction, index: u64, place: u32) {
-        self.created(Creation::of(transaction.call.clone()), index, place);
+    pub fn record_done(&mut self, transaction: &v1::Transaction, index: u64, place: u32) {
+        self.record_creation(Creation::of(transaction.call.clone()), index, place);
     }
 
     /// The same for a caller that has not kept the transaction.
-    pub fn created(&mut self, creation: Creation, index: u64, place: u32) {
+    pub fn record_creation(&mut self, creation: Creation, index: u64, place: u32) {
         let id = [itoa::Buffer::new().format(index), "-", itoa::Buffer::new().format(place)].concat();
         match creation {
-            Creation::Payment { by, fen } => self.paid(Paid { payment: id, by, fen, left: fen }),
-            Creation::Hold { institution } => keep(&mut self.holds, (id, institution)),
-            Creation::Offer { relation } => keep(&mut self.offers, (id, relation)),
+            Creation::Payment { refunder, fen } => {
+                self.remember_payment(RefundablePayment { payment: id, refunder, fen, refundable: fen })
+            }
+            Creation::Hold { institution } => push_recent(&mut self.holds, (id, institution)),
+            Creation::Offer { relation } => push_recent(&mut self.offers, (id, relation)),
             Creation::Relation { donor, beneficiary } => {
-                let mut theirs =
-                    Arc::make_mut(&mut self.families).iter_mut().filter(|one| one.donor == donor);
-                let Some(family) = theirs.next() else { return };
+                let mut of_donor =
+                    Arc::make_mut(&mut self.families).iter_mut().filter(|family| family.donor == donor);
+                let Some(family) = of_donor.next() else { return };
                 if family.beneficiary == beneficiary {
                     family.relation = id;
                 } else {
                     let stranger = Family { beneficiary, relation: id, ..family.clone() };
-                    keep(&mut self.new, stranger);
+                    push_recent(&mut self.new_relations, stranger);
                 }
             }
             Creation::Nothing => {}
         }
     }
 
-    fn paid(&mut self, paid: Paid) {
-        match self.payments.len() < PAID_MAX {
-            true => self.payments.push(paid),
-            false => self.payments[self.rng.random_range(0..PAID_MAX)] = paid,
+    fn remember_payment(&mut self, remember_payment: RefundablePayment) {
+        match self.payments.len() < MAX_PAYMENTS {
+            true => self.payments.push(remember_payment),
+            false => self.payments[self.rng.random_range(0..MAX_PAYMENTS)] = remember_payment,
         }
     }
 }
 
 /// Keeps the newest things.
-fn keep<T>(all: &mut VecDeque<T>, newest: T) {
-    all.truncate(NEW_MAX - 1);
-    all.push_front(newest);
+fn push_recent<T>(recent: &mut VecDeque<T>, newest: T) {
+    recent.truncate(MAX_RECENT - 1);
+    recent.push_front(newest);
 }

@@ -14,7 +14,7 @@
 
 use anyhow::{Context, Result, bail, ensure};
 use client::{Client, Insurance, Outcome, Prepared, v1};
-use country::Ask;
+use country::Request;
 use ledger::rules::ActivateRules;
 use ledger::state::{GrantRecord, PersonNo, PersonRecord, RelationRecord};
 use ledger::{Area, Fen, Person, Position, RelationId};
@@ -36,9 +36,9 @@ const NODE: u64 = 32_000_001;
 const AREAS: [&str; 10] =
     ["320500", "410100", "110000", "440100", "510100", "610100", "420100", "330100", "370100", "430100"];
 /// Persons that are added between two entries.
-const AT_ONCE: u64 = 50_000;
+const PERSONS_PER_ENTRY: u64 = 50_000;
 /// The distances between a person and the two donors.
-const AWAY: [usize; 2] = [10, 70];
+const DONOR_DISTANCES: [usize; 2] = [10, 70];
 
 /// The id of the nth person.
 fn person(nth: u64) -> uuid::Uuid {
@@ -46,7 +46,7 @@ fn person(nth: u64) -> uuid::Uuid {
     uuid::Builder::from_random_bytes(*hash.as_bytes().first_chunk().expect("32 bytes")).into_uuid()
 }
 
-fn payment(rng: &mut SmallRng, persons: u64) -> Ask {
+fn payment(rng: &mut SmallRng, persons: u64) -> Request {
     let someone = rng.random_range(0..persons);
     let nth = if rng.random_ratio(1, 20) { someone } else { someone / 10 * 10 };
     let hospital = country::hospital(AREAS[rng.random_range(0..AREAS.len())]);
@@ -54,11 +54,11 @@ fn payment(rng: &mut SmallRng, persons: u64) -> Ask {
 }
 
 /// A payment that a donor's quota pays.
-fn with_aid(mut ask: Ask) -> Ask {
-    if let v1::transaction::Call::Settle(settle) = &mut ask.1 {
+fn with_aid(mut request: Request) -> Request {
+    if let v1::transaction::Call::Settle(settle) = &mut request.1 {
         settle.quota_first = true;
     }
-    ask
+    request
 }
 
 /// The most memory that this process has had.
@@ -68,22 +68,22 @@ fn peak_mib() -> u64 {
 
 /// Does something, and says how long it took.
 fn timed<T>(what: &str, work: impl FnOnce() -> T) -> T {
-    let begun = Instant::now();
+    let started = Instant::now();
     let done = work();
-    println!("{what}: {:.2?}; at most {} MiB", begun.elapsed(), peak_mib());
+    println!("{what}: {:.2?}; at most {} MiB", started.elapsed(), peak_mib());
     done
 }
 
 /// Applies requests as the next entry. All must be done. Returns the time that it took.
-fn apply(state: &State, asks: impl IntoIterator<Item = Ask>) -> Result<Duration> {
-    let of_ledger = |ask| node::wire::transaction_from_proto(&country::transaction(ask));
-    let transactions = asks.into_iter().map(of_ledger).collect::<Result<Vec<_>, _>>()?;
+fn apply(state: &State, requests: impl IntoIterator<Item = Request>) -> Result<Duration> {
+    let to_ledger = |request| node::wire::transaction_from_proto(&country::transaction(request));
+    let transactions = requests.into_iter().map(to_ledger).collect::<Result<Vec<_>, _>>()?;
     let last = state.applied().log.unwrap_or(LogId { term: 1, node: NODE, index: 0 });
     let log = LogId { index: last.index + 1, ..last };
     let batch = Some(Batch::new(clock::now(), transactions));
-    let begun = Instant::now();
+    let started = Instant::now();
     let answers = state.apply(Entry { log, membership: None, batch })?;
-    let took = begun.elapsed();
+    let took = started.elapsed();
     let refused = answers.iter().find(|answer| !matches!(answer.outcome, ledger::Outcome::Done(_)));
     ensure!(refused.is_none(), "{refused:?}");
     Ok(took)
@@ -114,7 +114,7 @@ fn begin(state: &State) -> Result<()> {
 }
 
 /// Adds persons who are like the first two. Rules would take hours for them.
-struct Inventor {
+struct PersonGenerator {
     rng: SmallRng,
     person: PersonRecord,
     relation: RelationRecord,
@@ -122,9 +122,9 @@ struct Inventor {
     numbers: VecDeque<PersonNo>,
 }
 
-impl Inventor {
-    fn fen(&mut self, most: u64) -> Fen {
-        Fen::new(self.rng.random_range(most / 2..most)).expect("a small amount")
+impl PersonGenerator {
+    fn fen(&mut self, max: u64) -> Fen {
+        Fen::new(self.rng.random_range(max / 2..max)).expect("a small amount")
     }
 
     fn add(&mut self, ledger: &mut ledger::State, nth: u64) {
@@ -137,14 +137,14 @@ impl Inventor {
         account.available = credit;
         account.credited = credit;
         let beneficiary = ledger.persons.add(Person(person(nth).into_bytes()), record);
-        self.numbers.truncate(AWAY[1] - 1);
+        self.numbers.truncate(DONOR_DISTANCES[1] - 1);
         self.numbers.push_front(beneficiary);
-        for (away, offset) in AWAY.into_iter().zip(0..) {
-            let Some(donor) = self.numbers.get(away - 1).copied() else { continue };
+        for (distance, offset) in DONOR_DISTANCES.into_iter().zip(0..) {
+            let Some(donor) = self.numbers.get(distance - 1).copied() else { continue };
             let position = Position { index: 1_000 + nth, offset };
             let amount = self.fen(200_000);
-            let like = self.relation.clone();
-            let record = RelationRecord { donor, beneficiary, limit: amount, unused: amount, ..like };
+            let template = self.relation.clone();
+            let record = RelationRecord { donor, beneficiary, limit: amount, unused: amount, ..template };
             let relation = ledger.relations.add(RelationId(position), record);
             ledger.persons[beneficiary].donors.push(relation);
             let at = ledger.now;
@@ -163,18 +163,18 @@ fn make(dir: &Path, persons: u64) -> Result<()> {
     let member = Member { peer: "10.0.0.1:7700".into(), api: "10.0.0.1:7701".into(), ..Member::default() };
     node::offline::backup::create(&Founder { data_dir: dir.into(), node: NODE, member }, |state| {
         begin(state)?;
-        let mut inventor = state.invent(|ledger| {
+        let mut generator = state.modify_unlogged(|ledger| {
             let relation = ledger.relations.iter().next().expect("a relation").1.clone();
             let mut person = ledger.persons[relation.beneficiary].clone();
             person.donors.clear();
-            Inventor { rng: SmallRng::seed_from_u64(1), person, relation, numbers: VecDeque::new() }
+            PersonGenerator { rng: SmallRng::seed_from_u64(1), person, relation, numbers: VecDeque::new() }
         });
-        for first in (2..persons).step_by(AT_ONCE as usize) {
-            state.invent(|ledger| {
-                (first..persons.min(first + AT_ONCE)).for_each(|nth| inventor.add(ledger, nth))
+        for first in (2..persons).step_by(PERSONS_PER_ENTRY as usize) {
+            state.modify_unlogged(|ledger| {
+                (first..persons.min(first + PERSONS_PER_ENTRY)).for_each(|nth| generator.add(ledger, nth))
             });
             apply(state, [])?;
-            if (first / AT_ONCE) % 10 == 9 {
+            if (first / PERSONS_PER_ENTRY) % 10 == 9 {
                 state.checkpoint()?;
             }
         }
@@ -194,16 +194,16 @@ fn open(dir: &Path, mib: u64) -> Result<State> {
 }
 
 /// Says how long calls took, and how long a payment took if a call had so many.
-fn tell(what: &str, mut took: Vec<Duration>, payments: Option<f64>) {
-    took.sort_unstable();
-    let sum = took.iter().sum::<Duration>();
-    let len = took.len();
-    let each =
+fn print_latencies(what: &str, mut latencies: Vec<Duration>, payments: Option<f64>) {
+    latencies.sort_unstable();
+    let sum = latencies.iter().sum::<Duration>();
+    let len = latencies.len();
+    let per_payment =
         payments.map(|payments| format!("{:.1} µs each; ", sum.as_secs_f64() * 1e6 / len as f64 / payments));
-    let [p50, p99, longest] = [len / 2, len * 99 / 100, len - 1].map(|place| took[place]);
-    let each = each.unwrap_or_default();
+    let [p50, p99, longest] = [len / 2, len * 99 / 100, len - 1].map(|index| latencies[index]);
+    let per_payment = per_payment.unwrap_or_default();
     println!(
-        "{what}: {each}{len} calls, p50 {p50:.1?}, p99 {p99:.1?}, longest {longest:.1?}; at most {} MiB",
+        "{what}: {per_payment}{len} calls, p50 {p50:.1?}, p99 {p99:.1?}, longest {longest:.1?}; at most {} MiB",
         peak_mib()
     );
 }
@@ -211,12 +211,13 @@ fn tell(what: &str, mut took: Vec<Duration>, payments: Option<f64>) {
 fn pay(state: &State, persons: u64, entries: u64) -> Result<()> {
     let mut rng = SmallRng::seed_from_u64(state.applied().index());
     for what in ["the first payments", "the next payments"] {
-        let took = (0..entries / 2).map(|_| apply(state, (0..1_000).map(|_| payment(&mut rng, persons))));
-        tell(what, took.collect::<Result<_>>()?, Some(1_000.0));
+        let latencies =
+            (0..entries / 2).map(|_| apply(state, (0..1_000).map(|_| payment(&mut rng, persons))));
+        print_latencies(what, latencies.collect::<Result<_>>()?, Some(1_000.0));
     }
     timed("checkpoint", || state.checkpoint())?;
-    let took = (0..100).map(|_| apply(state, (0..1_000).map(|_| with_aid(payment(&mut rng, persons)))));
-    tell("payments with aid", took.collect::<Result<_>>()?, Some(1_000.0));
+    let latencies = (0..100).map(|_| apply(state, (0..1_000).map(|_| with_aid(payment(&mut rng, persons)))));
+    print_latencies("payments with aid", latencies.collect::<Result<_>>()?, Some(1_000.0));
     timed("their checkpoint", || state.checkpoint())?;
     timed("snapshot", || state.build_snapshot())?;
     Ok(())
@@ -224,35 +225,41 @@ fn pay(state: &State, persons: u64, entries: u64) -> Result<()> {
 
 /// Sends payments on a fixed schedule. A payment's time counts from the moment at which it was due.
 #[tokio::main]
-async fn load(address: &str, persons: u64, rate: u64, seconds: u64, kind: fn(Ask) -> Ask) -> Result<()> {
+async fn load(
+    address: &str,
+    persons: u64,
+    rate: u64,
+    seconds: u64,
+    kind: fn(Request) -> Request,
+) -> Result<()> {
     let submitter = Client::connect(address.split(',')).await?.within(Duration::from_secs(60)).submitter();
     let mut rng = SmallRng::seed_from_u64(clock::now().0);
-    let begun = Instant::now();
+    let started = Instant::now();
     let mut calls = Vec::new();
     for number in 0..rate * seconds {
-        let due = begun + Duration::from_secs_f64(number as f64 / rate as f64);
+        let due = started + Duration::from_secs_f64(number as f64 / rate as f64);
         tokio::time::sleep_until(due.into()).await;
         let submitter = submitter.clone();
-        let asked = Prepared::new(&country::transaction(kind(payment(&mut rng, persons))))?;
+        let prepared = Prepared::new(&country::transaction(kind(payment(&mut rng, persons))))?;
         calls.push(tokio::spawn(async move {
-            (matches!(submitter.submit(asked).await, Ok(Outcome::Done(_))), due.elapsed())
+            (matches!(submitter.submit(prepared).await, Ok(Outcome::Done(_))), due.elapsed())
         }));
     }
-    let ended = futures::future::try_join_all(calls).await?;
-    let failed = ended.iter().filter(|(is_done, _)| !is_done).count();
-    for (minute, calls) in (1..).zip(ended.chunks(60 * rate as usize)) {
-        tell(&format!("minute {minute}"), calls.iter().map(|(_, took)| *took).collect(), None);
+    let results = futures::future::try_join_all(calls).await?;
+    let failed = results.iter().filter(|(is_done, _)| !is_done).count();
+    for (minute, calls) in (1..).zip(results.chunks(60 * rate as usize)) {
+        print_latencies(&format!("minute {minute}"), calls.iter().map(|(_, took)| *took).collect(), None);
     }
-    tell("all", ended.into_iter().map(|(_, took)| took).collect(), None);
+    print_latencies("all", results.into_iter().map(|(_, took)| took).collect(), None);
     ensure!(failed == 0, "{failed} payments were not done");
     Ok(())
 }
 
 fn main() -> Result<()> {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
-    let [step, place, numbers @ ..] = &arguments[..] else { bail!("see the head of this example's source") };
+    let [step, target, numbers @ ..] = &arguments[..] else { bail!("see the head of this example's source") };
     let numbers = numbers.iter().map(|number| number.parse()).collect::<Result<Vec<u64>, _>>()?;
-    let dir = Path::new(place);
+    let dir = Path::new(target);
     // As the program does.
     rustix::thread::disable_transparent_huge_pages(true)?;
     match (step.as_str(), &numbers[..]) {
@@ -262,13 +269,13 @@ fn main() -> Result<()> {
         ("audit", &[mib]) => {
             let state = open(dir, mib)?;
             let report = timed("audit", || {
-                node::offline::audit::audit(&state, NODE, &node::offline::audit::Run::default())
+                node::offline::audit::audit(&state, NODE, &node::offline::audit::AuditProgress::default())
             })?;
             ensure!(report.findings.is_empty(), "{:?}", report.findings[0]);
             Ok(())
         }
-        ("load", &[persons, rate, seconds]) => load(place, persons, rate, seconds, |own| own),
-        ("aid", &[persons, rate, seconds]) => load(place, persons, rate, seconds, with_aid),
+        ("load", &[persons, rate, seconds]) => load(target, persons, rate, seconds, |own| own),
+        ("aid", &[persons, rate, seconds]) => load(target, persons, rate, seconds, with_aid),
         _ => bail!("see the head of this example's source"),
     }
 }

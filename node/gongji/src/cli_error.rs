@@ -144,12 +144,12 @@ impl From<client::Error> for CliError {
             client::Error::Rejected { reason: Some(reason), .. } => hint(*reason),
             _ => "gongji status",
         };
-        CliError::new(exit, told(&error)).next(next)
+        CliError::new(exit, describe_client_error(&error)).next(next)
     }
 }
 
 /// An error of the SDK in the language of the user.
-pub fn told(error: &client::Error) -> String {
+pub fn describe_client_error(error: &client::Error) -> String {
     let translated = || {
         Some(match error {
             client::Error::Malformed { field, problem } => format!("{field} {}", FIELD.within(problem)?),
@@ -181,7 +181,7 @@ pub fn told(error: &client::Error) -> String {
 
 /// The next step for a cause, in the language of the user.
 pub fn next_step(cause: Cause, place: &Path) -> String {
-    Cause { next: chinese(cause.next).unwrap_or(cause.next), ..cause }.next_for(place)
+    Cause { hint: chinese(cause.hint).unwrap_or(cause.hint), ..cause }.hint_for(place)
 }
 
 /// A fault in Chinese, without its next step. None if a part of it would stay English.
@@ -242,8 +242,8 @@ impl From<Fault> for CliError {
     }
 }
 
-impl From<node::trust::issue::Failed> for CliError {
-    fn from(failed: node::trust::issue::Failed) -> CliError {
+impl From<node::trust::issue::IssueError> for CliError {
+    fn from(failed: node::trust::issue::IssueError) -> CliError {
         CliError::new(Exit::InputOutput, ISSUE.translate(&failed.to_string()))
     }
 }
@@ -261,7 +261,7 @@ impl From<testbed::Error> for CliError {
                 (Exit::Unreachable, tr!("--dir with a directory on a disk that has room"))
             }
             testbed::Error::NotDone(_) => (Exit::Refused, "gongji status".into()),
-            testbed::Error::NotFormed(_) | testbed::Error::TooLate { .. } => {
+            testbed::Error::NotFormed(_) | testbed::Error::Timeout { .. } => {
                 (Exit::Unreachable, tr!("the same command on a quieter machine"))
             }
         };
@@ -299,11 +299,14 @@ mod tests {
             |problem: &str| client::Error::Certificates { folder: folder(), problem: problem.into() };
         let full = Fault::io("write file", &folder(), std::io::Error::from_raw_os_error(28));
         let said = crate::language::in_chinese(|| {
-            [told(&certificates("a.crt: it holds no certificate")), CliError::from(full).what]
+            [
+                describe_client_error(&certificates("a.crt: it holds no certificate")),
+                CliError::from(full).what,
+            ]
         });
         assert_eq!(said[0], "it is empty: no leader 中的证书无法使用：a.crt：其中没有证书");
         assert_eq!(said[1], "写入文件 失败（it is empty: no leader）：设备上没有空间");
         let unknown = certificates("something new went wrong");
-        assert_eq!(crate::language::in_chinese(|| told(&unknown)), unknown.to_string());
+        assert_eq!(crate::language::in_chinese(|| describe_client_error(&unknown)), unknown.to_string());
     }
 }

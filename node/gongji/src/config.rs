@@ -35,7 +35,7 @@ pub enum ValueOrigin {
 
 impl ValueOrigin {
     /// The priority of an origin. Higher ones win.
-    const fn layer(&self) -> u8 {
+    const fn priority(&self) -> u8 {
         match self {
             ValueOrigin::Default => 0,
             ValueOrigin::File(..) => 1,
@@ -58,7 +58,7 @@ impl fmt::Display for ValueOrigin {
 
 /// A value and its origin.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Given {
+pub struct ConfigValue {
     /// The value as it was written.
     pub text: String,
     /// Its origin.
@@ -68,7 +68,7 @@ pub struct Given {
 /// All settings with their origins. Each value has the right format for its key.
 #[derive(Clone, Debug)]
 pub struct Config {
-    values: BTreeMap<&'static str, Given>,
+    values: BTreeMap<&'static str, ConfigValue>,
 }
 
 impl Config {
@@ -84,29 +84,29 @@ impl Config {
         let mut values = BTreeMap::new();
         for key in KEYS {
             if let Some(text) = key.default {
-                values.insert(key.name, Given { text: text.into(), origin: ValueOrigin::Default });
+                values.insert(key.name, ConfigValue { text: text.into(), origin: ValueOrigin::Default });
             }
         }
         if let Some(path) = file {
             for line in file::read(path)? {
                 let origin = ValueOrigin::File(path.into(), line.line);
-                values.insert(line.name, Given { text: line.text, origin });
+                values.insert(line.name, ConfigValue { text: line.text, origin });
             }
         }
         for key in KEYS {
             if let Some(text) = variable(&key.variable()) {
-                values.insert(key.name, Given { text, origin: ValueOrigin::Variable(key.variable()) });
+                values.insert(key.name, ConfigValue { text, origin: ValueOrigin::Variable(key.variable()) });
             }
         }
         for (name, text) in flags {
             let flag = name.replace(['.', '_'], "-");
-            values.insert(name, Given { text: text.clone(), origin: ValueOrigin::Flag(flag) });
+            values.insert(name, ConfigValue { text: text.clone(), origin: ValueOrigin::Flag(flag) });
         }
         // A node id wins over a province and an incarnation of a lower priority. So a replacement
         // can be started with the old settings file.
-        if let Some(layer) = values.get("node").map(|given: &Given| given.origin.layer()) {
+        if let Some(layer) = values.get("node").map(|given: &ConfigValue| given.origin.priority()) {
             values.retain(|name, given| {
-                !matches!(*name, "province" | "incarnation") || given.origin.layer() >= layer
+                !matches!(*name, "province" | "incarnation") || given.origin.priority() >= layer
             });
         }
         let config = Config { values };
@@ -115,14 +115,14 @@ impl Config {
     }
 
     /// A value with its origin.
-    pub fn given(&self, name: &str) -> Option<&Given> {
+    pub fn get(&self, name: &str) -> Option<&ConfigValue> {
         self.values.get(name)
     }
 
     fn check(&self) -> Result<(), CliError> {
         for key in KEYS {
-            if let Some(given) = self.given(key.name) {
-                fits(key, &given.text).map_err(|what| self.wrong(key.name, &what))?;
+            if let Some(given) = self.get(key.name) {
+                check_format(key, &given.text).map_err(|what| self.wrong(key.name, &what))?;
             }
         }
         let heartbeat = self.duration("raft.heartbeat");
@@ -140,7 +140,7 @@ impl Config {
         if let Some((name, _, what)) = checks.iter().find(|(_, holds, _)| !holds) {
             return Err(self.wrong(name, what));
         }
-        if self.given("node").is_some() || self.given("province").is_some() {
+        if self.get("node").is_some() || self.get("province").is_some() {
             self.node()?;
         }
         Ok(())
@@ -151,7 +151,7 @@ impl Config {
     /// # Errors
     /// The id is missing, or contradicts the province or the incarnation.
     pub fn node(&self) -> Result<u64, CliError> {
-        let number = |name: &str| self.given(name).map(|_| self.count(name));
+        let number = |name: &str| self.get(name).map(|_| self.count(name));
         let id = match (number("node"), number("province"), number("incarnation")) {
             (Some(id), province, incarnation) => {
                 let first = id / 1_000_000;
@@ -176,7 +176,7 @@ impl Config {
                     .next("gongji start --province 32 --data-dir DIR --new"));
             }
         };
-        let name = if self.given("node").is_some() { "node" } else { "province" };
+        let name = if self.get("node").is_some() { "node" } else { "province" };
         if province(id / 1_000_000).is_none() {
             let what = tr!("{} is not a province code (11, 12 … 65, 66)", id / 1_000_000);
             return Err(self.wrong(name, &what));
@@ -188,8 +188,8 @@ impl Config {
     }
 
     /// A required value.
-    pub fn needed(&self, name: &'static str) -> Result<&str, CliError> {
-        self.given(name).map(|given| given.text.as_str()).ok_or_else(|| {
+    pub fn required(&self, name: &'static str) -> Result<&str, CliError> {
+        self.get(name).map(|given| given.text.as_str()).ok_or_else(|| {
             let key = keys::find(name).expect("only keys of the table are asked for");
             let flag = format!("--{} {}", key.flag(), key.kind.placeholder());
             let next = tr!("{flag}, or {}, or {name} in the settings file", flag, key.variable(), name);
@@ -201,7 +201,7 @@ impl Config {
 
     /// A text with a default.
     pub fn text(&self, name: &str) -> &str {
-        self.given(name).map_or("", |given| given.text.as_str())
+        self.get(name).map_or("", |given| given.text.as_str())
     }
 
     /// A number with a default. Its format was checked before.
@@ -216,7 +216,7 @@ impl Config {
 
     /// The election timeout. Its default grows with the heartbeat, so that settings with only a long heartbeat stay valid.
     pub fn election(&self) -> Duration {
-        let is_set = self.given("raft.election").is_some_and(|given| given.origin != ValueOrigin::Default);
+        let is_set = self.get("raft.election").is_some_and(|given| given.origin != ValueOrigin::Default);
         let least = if is_set { Duration::ZERO } else { self.duration("raft.heartbeat").saturating_mul(3) };
         self.duration("raft.election").max(least)
     }
@@ -227,7 +227,7 @@ impl Config {
     }
 
     fn wrong(&self, name: &str, what: &str) -> CliError {
-        match self.given(name) {
+        match self.get(name) {
             Some(given) => CliError::usage(tr!("{name} = {}: {what}", name, given.text, what))
                 .because(tr!("given by {}", given.origin)),
             None => CliError::usage(tr!("{name}: {what}", name, what)),
@@ -252,7 +252,7 @@ pub fn misspelt_variables(names: impl Iterator<Item = String>) -> Vec<(String, S
         .collect()
 }
 
-fn fits(key: &Key, text: &str) -> Result<(), String> {
+fn check_format(key: &Key, text: &str) -> Result<(), String> {
     match key.kind {
         ValueKind::Text | ValueKind::Path if text.is_empty() => Err(tr!("is empty")),
         ValueKind::Text | ValueKind::Path => Ok(()),
@@ -272,11 +272,11 @@ fn fits(key: &Key, text: &str) -> Result<(), String> {
 }
 
 /// Every setting that has a value, one on each line.
-pub fn shown(config: &Config, origin: bool) -> String {
+pub fn render(config: &Config, origin: bool) -> String {
     let mut text = String::new();
     let width = KEYS.iter().map(|key| key.name.len()).max().unwrap_or(0);
     for key in KEYS {
-        let Some(given) = config.given(key.name) else { continue };
+        let Some(given) = config.get(key.name) else { continue };
         let is_number = key.kind == ValueKind::Count;
         let value = if is_number { given.text.clone() } else { format!("{:?}", given.text) };
         text += &match origin {
@@ -313,7 +313,7 @@ mod tests {
         };
         let flags = [("raft.heartbeat", "200ms".to_owned())];
         let config = Config::gather(&flags, variable, Some(file.path())).expect("good settings");
-        let origin = |name: &str| config.given(name).map(|given| given.origin.clone());
+        let origin = |name: &str| config.get(name).map(|given| given.origin.clone());
         assert_eq!(config.duration("raft.heartbeat"), Duration::from_millis(200));
         assert_eq!(origin("raft.heartbeat"), Some(ValueOrigin::Flag("raft-heartbeat".into())));
         assert_eq!(origin("raft.election"), Some(ValueOrigin::Variable("GONGJI_RAFT_ELECTION".into())));
@@ -374,11 +374,11 @@ mod tests {
     #[test]
     fn the_example_file_names_every_setting_with_its_default() {
         let text = include_str!("../../node.example.toml");
-        let shown = file::parse(text, "node.example.toml").expect("the example is good");
+        let render = file::parse(text, "node.example.toml").expect("the example is good");
         let in_comments =
             file::parse(&uncommented(text), "node.example.toml").expect("its comments are good too");
         for key in KEYS {
-            let line = shown.iter().chain(&in_comments).find(|line| line.name == key.name);
+            let line = render.iter().chain(&in_comments).find(|line| line.name == key.name);
             let line = line.unwrap_or_else(|| panic!("{} is missing", key.name));
             if let Some(default) = key.default {
                 assert_eq!(line.text, default, "{}", key.name);

@@ -15,70 +15,73 @@ use std::panic::{self, AssertUnwindSafe, PanicHookInfo};
 use std::path::{Path, PathBuf};
 
 /// A file with a temporary name. If it is dropped before it is renamed, it is deleted.
-pub struct Part {
+pub struct PartialFile {
     pub path: PathBuf,
     out: BufWriter<File>,
-    keep: bool,
+    is_kept: bool,
 }
 
-impl Part {
+impl PartialFile {
     /// Creates the file, unless another process is writing it. Only the owner may read it, because it
     /// has everybody's accounts.
-    pub fn begin(path: PathBuf) -> Result<Part, CliError> {
-        Part::create(path, 0o600)
+    pub fn create(path: PathBuf) -> Result<PartialFile, CliError> {
+        PartialFile::create_with_mode(path, 0o600)
     }
 
-    fn create(path: PathBuf, mode: u32) -> Result<Part, CliError> {
+    fn create_with_mode(path: PathBuf, mode: u32) -> Result<PartialFile, CliError> {
         // The rest of an export that was killed is overwritten, but a file that another process is
         // writing is not.
         let file = File::options().create(true).truncate(false).write(true).mode(mode).open(&path);
-        let file = file.map_err(|why| unwritten(&path, &why))?;
+        let file = file.map_err(|error| write_error(&path, &error))?;
         match file.try_lock() {
             Ok(()) => {}
             Err(TryLockError::WouldBlock) => {
                 return Err(CliError::usage(tr!("{} is being written by another export", path.display()))
                     .next(tr!("fuser -v {}; wait for it, or give another --out", path.display())));
             }
-            Err(TryLockError::Error(why)) => return Err(unwritten(&path, &why)),
+            Err(TryLockError::Error(error)) => return Err(write_error(&path, &error)),
         }
-        let opened = file.metadata().map_err(|why| unwritten(&path, &why))?;
-        if fs::symlink_metadata(&path).map_or(0, |found| found.ino()) != opened.ino() {
+        let opened = file.metadata().map_err(|error| write_error(&path, &error))?;
+        if fs::symlink_metadata(&path).map_or(0, |metadata| metadata.ino()) != opened.ino() {
             // Another export has renamed or deleted the file after it was opened here.
-            return Part::create(path, mode);
+            return PartialFile::create_with_mode(path, mode);
         }
-        file.set_len(0).map_err(|why| unwritten(&path, &why))?;
-        Ok(Part { path, out: BufWriter::with_capacity(1 << 20, file), keep: false })
+        file.set_len(0).map_err(|error| write_error(&path, &error))?;
+        Ok(PartialFile { path, out: BufWriter::with_capacity(1 << 20, file), is_kept: false })
     }
 
     pub fn write(&mut self, bytes: &[u8]) -> Result<(), CliError> {
-        self.out.write_all(bytes).map_err(|why| unwritten(&self.path, &why))
+        self.out.write_all(bytes).map_err(|error| write_error(&self.path, &error))
     }
 
     pub fn sync(&mut self) -> Result<(), CliError> {
         let synced = self.out.flush().and_then(|()| self.out.get_ref().sync_all());
-        synced.map_err(|why| unwritten(&self.path, &why))
+        synced.map_err(|error| write_error(&self.path, &error))
     }
 
     /// Gives up the lock. The caller must keep other processes away.
     pub fn unlock(&self) -> Result<(), CliError> {
-        self.out.get_ref().unlock().map_err(|why| unwritten(&self.path, &why))
+        self.out.get_ref().unlock().map_err(|error| write_error(&self.path, &error))
     }
 
     /// Leaves the file under its temporary name.
     pub fn keep(mut self) -> PathBuf {
-        self.keep = true;
+        self.is_kept = true;
         self.path.clone()
     }
 
     /// Syncs the file, and gives it the first of these names that is free or has the same bytes. None if there is none.
-    pub fn place(mut self, names: impl IntoIterator<Item = PathBuf>) -> Result<Option<PathBuf>, CliError> {
+    pub fn persist_as_any(
+        mut self,
+        names: impl IntoIterator<Item = PathBuf>,
+    ) -> Result<Option<PathBuf>, CliError> {
         self.sync()?;
         let hash = |path: &Path| File::open(path).and_then(|file| hash(&file)).ok();
         for name in names {
             if fs::symlink_metadata(&name).is_err() {
                 return self.rename(&name).map(|()| Some(name));
             }
-            if name.is_file() && hash(&name).is_some_and(|there| Some(there) == hash(&self.path)) {
+            if name.is_file() && hash(&name).is_some_and(|existing| Some(existing) == hash(&self.path)) {
                 return Ok(Some(name));
             }
         }
@@ -92,23 +95,23 @@ impl Part {
             // Another process has created the file meanwhile. The export stays under its temporary name.
             Err(Errno::EXIST) => {
                 let kept = self.keep();
-                return Err(exists(path).because(tr!("the export is in {}", kept.display())));
+                return Err(already_exists(path).because(tr!("the export is in {}", kept.display())));
             }
             // Some file systems do not support this.
             Err(Errno::INVAL | Errno::NOSYS | Errno::OPNOTSUPP) => {
-                fs::rename(&self.path, path).map_err(|why| unwritten(path, &why))?;
+                fs::rename(&self.path, path).map_err(|error| write_error(path, &error))?;
             }
-            Err(why) => return Err(unwritten(path, &why.into())),
+            Err(error) => return Err(write_error(path, &error.into())),
         }
-        self.keep = true;
+        self.is_kept = true;
         let folder = folder_of(path);
-        sync_folder(folder).map_err(|why| unwritten(folder, &why))
+        sync_folder(folder).map_err(|error| write_error(folder, &error))
     }
 }
 
-impl Drop for Part {
+impl Drop for PartialFile {
     fn drop(&mut self) {
-        if !self.keep {
+        if !self.is_kept {
             // A file that cannot be deleted does no harm, because its name shows that it is temporary.
             fs::remove_file(&self.path).ok();
         }
@@ -119,14 +122,14 @@ impl Drop for Part {
 pub struct Draft {
     /// The final name.
     pub name: String,
-    pub part: Part,
+    pub part: PartialFile,
     hash: Context,
     bytes: u64,
 }
 
 /// A file that was written and synced.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Written {
+pub struct WrittenFile {
     pub name: String,
     pub bytes: u64,
     /// In hexadecimal.
@@ -134,21 +137,22 @@ pub struct Written {
 }
 
 impl Draft {
-    pub fn begin(dir: &Path, name: String) -> Result<Draft, CliError> {
-        let part = Part::create(dir.join(format!(".{name}.{}.part", std::process::id())), 0o666)?;
+    pub fn create(dir: &Path, name: String) -> Result<Draft, CliError> {
+        let part =
+            PartialFile::create_with_mode(dir.join(format!(".{name}.{}.part", std::process::id())), 0o666)?;
         Ok(Draft { name, part, hash: Context::new(&SHA256), bytes: 0 })
     }
 
     /// The error of a failed write.
-    pub fn failed(&self, why: &io::Error) -> CliError {
-        unwritten(&folder_of(&self.part.path).join(&self.name), why)
+    pub fn write_error(&self, error: &io::Error) -> CliError {
+        write_error(&folder_of(&self.part.path).join(&self.name), error)
     }
 
     /// Syncs the file.
-    pub fn finish(&mut self) -> Result<Written, CliError> {
+    pub fn finish(&mut self) -> Result<WrittenFile, CliError> {
         self.part.sync()?;
         let sha256 = hex(self.hash.clone().finish().as_ref());
-        Ok(Written { name: self.name.clone(), bytes: self.bytes, sha256 })
+        Ok(WrittenFile { name: self.name.clone(), bytes: self.bytes, sha256 })
     }
 }
 
@@ -171,26 +175,28 @@ impl Write for Draft {
 ///
 /// # Errors
 /// A file cannot be renamed. The files before it already have their final names.
-pub fn publish(dir: &Path, list: &str, drafts: Vec<Draft>) -> Result<Vec<(PathBuf, PathBuf)>, CliError> {
-    let before = fs::read_to_string(dir.join(list)).unwrap_or_default();
-    let mut list = Draft::begin(dir, list.to_owned())?;
+pub fn publish(dir: &Path, manifest: &str, drafts: Vec<Draft>) -> Result<Vec<(PathBuf, PathBuf)>, CliError> {
+    let published = fs::read_to_string(dir.join(manifest)).unwrap_or_default();
+    let mut manifest = Draft::create(dir, manifest.to_owned())?;
     let mut kept = Vec::new();
     for Draft { name, mut part, hash, .. } in drafts {
         let path = dir.join(&name);
         let line = |hash: Context| format!("{}  {name}", hex(hash.finish().as_ref()));
-        let own = line(hash);
-        let is_ours = |there: String| there == own || before.lines().any(|line| line == there);
+        let new_line = line(hash);
+        let is_ours =
+            |existing: String| existing == new_line || published.lines().any(|line| line == existing);
         if fs::symlink_metadata(&path).is_ok() && !sha256(&path).map(line).is_ok_and(is_ours) {
-            kept.push((path.clone(), put_aside(&path)?));
+            kept.push((path.clone(), move_aside(&path)?));
         }
-        fs::rename(&part.path, &path).map_err(|why| unwritten(&path, &why))?;
-        part.keep = true;
-        writeln!(list, "{own}").map_err(|why| list.failed(&why))?;
+        fs::rename(&part.path, &path).map_err(|error| write_error(&path, &error))?;
+        part.is_kept = true;
+        writeln!(manifest, "{new_line}").map_err(|error| manifest.write_error(&error))?;
     }
-    list.finish()?;
-    fs::rename(&list.part.path, dir.join(&list.name)).map_err(|why| list.failed(&why))?;
-    list.part.keep = true;
-    sync_folder(dir).map_err(|why| failed("sync", dir, &why))?;
+    manifest.finish()?;
+    fs::rename(&manifest.part.path, dir.join(&manifest.name))
+        .map_err(|error| manifest.write_error(&error))?;
+    manifest.part.is_kept = true;
+    sync_folder(dir).map_err(|error| io_error("sync", dir, &error))?;
     Ok(kept)
 }
 
@@ -207,53 +213,56 @@ fn sha256(path: &Path) -> io::Result<Context> {
 }
 
 /// Renames `a.xlsx` to `a-kept-1.xlsx`, or to the next such name that is free.
-fn put_aside(path: &Path) -> Result<PathBuf, CliError> {
-    let [stem, ending] = [path.file_stem(), path.extension()].map(|part| part.unwrap_or_default().display());
-    let mut names = (1..).map(|number: u64| path.with_file_name(format!("{stem}-kept-{number}.{ending}")));
+fn move_aside(path: &Path) -> Result<PathBuf, CliError> {
+    let [stem, suffix] = [path.file_stem(), path.extension()].map(|part| part.unwrap_or_default().display());
+    let mut names = (1..).map(|number: u64| path.with_file_name(format!("{stem}-kept-{number}.{suffix}")));
     let free = names.find(|name| fs::symlink_metadata(name).is_err()).expect("the numbers have no end");
-    fs::rename(path, &free).map_err(|why| unwritten(&free, &why))?;
+    fs::rename(path, &free).map_err(|error| write_error(&free, &error))?;
     Ok(free)
 }
 
 /// Writes a workbook, whose library keeps the rows in a temporary file beside `path`. The library panics if it cannot
 /// write them, and this returns the error instead.
-pub fn spooling<T>(path: &Path, write: impl FnOnce() -> anyhow::Result<T>) -> Result<T, CliError> {
-    let why = match panic::catch_unwind(AssertUnwindSafe(write)) {
+pub fn catch_workbook_errors<T>(
+    path: &Path,
+    write: impl FnOnce() -> anyhow::Result<T>,
+) -> Result<T, CliError> {
+    let cause = match panic::catch_unwind(AssertUnwindSafe(write)) {
         Ok(Ok(written)) => return Ok(written),
-        Ok(Err(why)) => match why.downcast() {
-            Ok(XlsxError::IoError(why) | XlsxError::TempFileError(_, why)) => why,
-            Ok(XlsxError::ZipError(zip::result::ZipError::Io(why))) => why,
-            Ok(why) => io::Error::other(why),
-            Err(why) => io::Error::other(why),
+        Ok(Err(error)) => match error.downcast() {
+            Ok(XlsxError::IoError(error) | XlsxError::TempFileError(_, error)) => error,
+            Ok(XlsxError::ZipError(zip::result::ZipError::Io(cause))) => cause,
+            Ok(cause) => io::Error::other(cause),
+            Err(error) => io::Error::other(error),
         },
-        Err(panic) => match panic.downcast_ref::<String>().and_then(|text| system_error(text)) {
-            Some(why) => why,
+        Err(panic) => match panic.downcast_ref::<String>().and_then(|text| os_error_in(text)) {
+            Some(cause) => cause,
             None => panic::resume_unwind(panic),
         },
     };
-    Err(unwritten(path, &why))
+    Err(write_error(path, &cause))
 }
 
-/// True for a panic that [`spooling`] reports as an error.
-pub fn is_unspooled(panic: &PanicHookInfo<'_>) -> bool {
+/// True for a panic that [`catch_workbook_errors`] reports as an error.
+pub fn is_workbook_write_panic(panic: &PanicHookInfo<'_>) -> bool {
     panic.location().is_some_and(|place| place.file().contains("rust_xlsxwriter"))
-        && panic.payload_as_str().and_then(system_error).is_some()
+        && panic.payload_as_str().and_then(os_error_in).is_some()
 }
 
 /// The error of the operating system in the text of a panic.
-fn system_error(text: &str) -> Option<io::Error> {
+fn os_error_in(text: &str) -> Option<io::Error> {
     let (code, _) = text.split_once("Os { code: ")?.1.split_once(',')?;
     code.parse().ok().map(io::Error::from_raw_os_error)
 }
 
 /// Writes a small file in place of an older one. Only the owner may read it.
 pub fn replace(path: &Path, text: &str) -> Result<(), CliError> {
-    let mut part = Part::begin(with_ending(path, ".part"))?;
+    let mut part = PartialFile::create(with_suffix(path, ".part"))?;
     part.write(text.as_bytes())?;
     part.sync()?;
-    fs::rename(&part.path, path).map_err(|why| unwritten(path, &why))?;
-    part.keep = true;
-    sync_folder(folder_of(path)).map_err(|why| unwritten(path, &why))
+    fs::rename(&part.path, path).map_err(|error| write_error(path, &error))?;
+    part.is_kept = true;
+    sync_folder(folder_of(path)).map_err(|error| write_error(path, &error))
 }
 
 /// The hash of a file's bytes.
@@ -272,7 +281,9 @@ pub fn hash(file: &File) -> io::Result<blake3::Hash> {
 /// invalid request. They store names themselves, so that error is ignored.
 pub fn sync_folder(folder: &Path) -> io::Result<()> {
     match File::open(folder).and_then(|folder| folder.sync_all()) {
-        Err(why) if matches!(why.kind(), io::ErrorKind::InvalidInput | io::ErrorKind::Unsupported) => Ok(()),
+        Err(error) if matches!(error.kind(), io::ErrorKind::InvalidInput | io::ErrorKind::Unsupported) => {
+            Ok(())
+        }
         synced => synced,
     }
 }
@@ -283,9 +294,9 @@ pub fn folder_of(path: &Path) -> &Path {
 }
 
 /// A path with an ending behind its name: `day.jsonl.ids`.
-pub fn with_ending(path: &Path, ending: &str) -> PathBuf {
+pub fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
     let mut name = path.as_os_str().to_owned();
-    name.push(ending);
+    name.push(suffix);
     name.into()
 }
 
@@ -299,49 +310,52 @@ pub fn other_owner(path: &Path) -> Option<u32> {
 /// Reads a text.
 pub fn read(path: &Path) -> Result<String, CliError> {
     let text = File::open(path).and_then(text::read_to_string);
-    text.map_err(|why| CliError::new(Exit::InputOutput, tr!("cannot read {}", path.display())).because(why))
+    text.map_err(|error| {
+        CliError::new(Exit::InputOutput, tr!("cannot read {}", path.display())).because(error)
+    })
 }
 
 /// Writes a text. The path may be a pipe or a terminal, so nothing is renamed.
 pub fn write(path: &Path, text: &str) -> Result<(), CliError> {
-    fs::write(path, text)
-        .map_err(|why| CliError::new(Exit::InputOutput, tr!("cannot write {}", path.display())).because(why))
+    fs::write(path, text).map_err(|error| {
+        CliError::new(Exit::InputOutput, tr!("cannot write {}", path.display())).because(error)
+    })
 }
 
 /// The error for a file that must not be there yet.
-pub fn exists(path: &Path) -> CliError {
+pub fn already_exists(path: &Path) -> CliError {
     let place = path.display();
     CliError::usage(tr!("{place} already exists", place))
         .next(tr!("ls -l {place}; give another --out", place))
 }
 
 /// The error for a file that was named by `--out` and cannot be written.
-pub fn unwritten(path: &Path, why: &io::Error) -> CliError {
+pub fn write_error(path: &Path, error: &io::Error) -> CliError {
     let place = path.display();
     let folder = folder_of(path).display();
-    let next = match why.kind() {
+    let next = match error.kind() {
         io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => {
             tr!("df -h {folder}; make room, or give an --out elsewhere", folder)
         }
         io::ErrorKind::PermissionDenied | io::ErrorKind::ReadOnlyFilesystem => format!("ls -ld {folder}"),
         _ => tr!("df -h {folder}; dmesg | tail", folder),
     };
-    CliError::new(Exit::InputOutput, tr!("cannot write {place}", place)).because(why).next(next)
+    CliError::new(Exit::InputOutput, tr!("cannot write {place}", place)).because(error).next(next)
 }
 
 /// The error for a failed step on any other file.
-pub fn failed(step: &str, path: &Path, why: &io::Error) -> CliError {
-    let exit = if why.kind() == io::ErrorKind::NotFound { Exit::NotFound } else { Exit::InputOutput };
+pub fn io_error(step: &str, path: &Path, error: &io::Error) -> CliError {
+    let exit = if error.kind() == io::ErrorKind::NotFound { Exit::NotFound } else { Exit::InputOutput };
     let folder = folder_of(path).display();
     let place = path.display();
-    let next = match why.kind() {
+    let next = match error.kind() {
         io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => format!("df -h {folder}; make room"),
         _ => format!("ls -ld {folder} {place}"),
     };
-    let what = match step {
+    let message = match step {
         "read" => tr!("cannot read {place}", place),
         "write" => tr!("cannot write {place}", place),
         _ => format!("cannot {step} {place}"),
     };
-    CliError::new(exit, what).because(why).next(next)
+    CliError::new(exit, message).because(error).next(next)
 }

@@ -8,14 +8,14 @@ use std::path::Path;
 ///
 /// # Panics
 /// The texts differ.
-pub fn golden(path: &str, is: &str) {
+pub fn assert_golden(path: &str, actual: &str) {
     let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("src").join(path);
     if std::env::var_os("UPDATE_GOLDENFILES").is_some() {
         fs::create_dir_all(file.parent().expect("a folder")).expect("made");
-        fs::write(&file, is).expect("kept");
+        fs::write(&file, actual).expect("kept");
     }
-    let should = fs::read_to_string(&file).unwrap_or_else(|why| panic!("{}: {why}", file.display()));
-    assert_eq!(is, should, "{path} has changed: UPDATE_GOLDENFILES=1 keeps it anew");
+    let expected = fs::read_to_string(&file).unwrap_or_else(|error| panic!("{}: {error}", file.display()));
+    assert_eq!(actual, expected, "{path} has changed: UPDATE_GOLDENFILES=1 keeps it anew");
 }
 
 /// Fuzzes a reader of this program. `test` is its test, and `samples` are texts that it accepts.
@@ -29,9 +29,17 @@ pub fn fuzz_reader(
     read: impl Fn(&[u8]) -> Result<(), String>,
 ) {
     let samples = samples.iter().map(|sample| sample.as_bytes().to_vec()).collect();
-    let format = fuzz::Format { name, test, samples, words, seal: None, inputs, per_byte };
+    let format = fuzz::Format {
+        name,
+        test,
+        samples,
+        dictionary: words,
+        fix_checksums: None,
+        inputs,
+        memory_per_byte: per_byte,
+    };
     fuzz::run(&format, |bytes| match read(bytes) {
-        Ok(()) => fuzz::Read::Same(bytes.to_vec()),
-        Err(why) => fuzz::Read::Refused(why),
+        Ok(()) => fuzz::Decoded::Canonical(bytes.to_vec()),
+        Err(error) => fuzz::Decoded::Refused(error),
     });
 }

@@ -14,7 +14,7 @@ use std::sync::{LazyLock, OnceLock};
 /// name and the form `:?` or `:.1`: `tr!("{count} of {} revoked", count, name)`.
 macro_rules! tr {
     // The block ends the borrows, so that a future with a text can be sent to another thread.
-    ($template:literal $(, $value:expr)* $(,)?) => {{ $crate::language::say($template, &[$(&$value),*]) }};
+    ($template:literal $(, $value:expr)* $(,)?) => {{ $crate::language::format_template($template, &[$(&$value),*]) }};
 }
 
 pub mod relayed;
@@ -80,8 +80,8 @@ pub fn is_chinese() -> bool {
 pub use tests::in_chinese;
 
 /// Fills a template in the language of the user. See [`tr!`].
-pub fn say(english: &str, values: &[&dyn Display]) -> String {
-    let values = holes(english).zip(values).map(|((name, form), value)| match form {
+pub fn format_template(english: &str, values: &[&dyn Display]) -> String {
+    let values = placeholders(english).zip(values).map(|((name, form), value)| match form {
         "?" => (name, format!("{:?}", value.to_string())),
         ".1" => (name, format!("{value:.1}")),
         _ => (name, value.to_string()),
@@ -90,22 +90,23 @@ pub fn say(english: &str, values: &[&dyn Display]) -> String {
 }
 
 /// The texts around the braces of a template.
-pub fn texts(template: &str) -> impl Iterator<Item = &str> {
+pub fn literals(template: &str) -> impl Iterator<Item = &str> {
     template.split(['{', '}']).step_by(2)
 }
 
 /// The name and the form in each pair of braces of a template. Both may be empty.
-pub fn holes(template: &str) -> impl Iterator<Item = (&str, &str)> {
+pub fn placeholders(template: &str) -> impl Iterator<Item = (&str, &str)> {
     template.split(['{', '}']).skip(1).step_by(2).map(|hole| hole.split_once(':').unwrap_or((hole, "")))
 }
 
 /// Puts each value into the first free hole with its name.
 fn fill(template: &str, mut values: Vec<(&str, String)>) -> String {
     let mut filled = String::new();
-    let mut holes = holes(template);
-    for text in texts(template) {
+    let mut placeholders = placeholders(template);
+    for text in literals(template) {
         filled += text;
-        let place = holes.next().and_then(|(name, _)| values.iter().position(|(given, _)| *given == name));
+        let place =
+            placeholders.next().and_then(|(name, _)| values.iter().position(|(given, _)| *given == name));
         filled.extend(place.map(|place| values.remove(place).1));
     }
     filled

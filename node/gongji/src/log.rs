@@ -120,7 +120,7 @@ struct Waiting {
 
 impl Log {
     fn add(&self, line: &[u8]) {
-        node::health::process::keep_log(line);
+        node::health::process::record_log(line);
         let mut waiting = self.waiting.lock();
         if waiting.lines.len() + line.len() > WAITING_MAX {
             waiting.lost += 1;

@@ -22,10 +22,10 @@ mod files;
 mod golden;
 mod json;
 mod log;
-#[cfg(test)]
-mod names;
 mod person_key;
 mod provinces;
+#[cfg(test)]
+mod published_names;
 mod remote;
 #[cfg(test)]
 mod saved;
@@ -51,11 +51,11 @@ use std::sync::OnceLock;
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 /// The error of `println!`, once it has failed.
-static UNPRINTED: OnceLock<String> = OnceLock::new();
+static STDOUT_ERROR: OnceLock<String> = OnceLock::new();
 /// The beginning of the standard library's message for such an error.
-const UNPRINTED_TEXT: &str = "failed printing to stdout: ";
+const STDOUT_ERROR_PREFIX: &str = "failed printing to stdout: ";
 /// The exit code of a program that was ended by SIGPIPE. Most programs end so when nobody reads their output.
-const READER_GONE: u8 = 128 + 13;
+const BROKEN_PIPE_EXIT_CODE: u8 = 128 + 13;
 
 fn main() -> ExitCode {
     // Huge pages are disabled. With them, the allocator needs up to three times more memory,
@@ -63,20 +63,20 @@ fn main() -> ExitCode {
     // The call fails on kernels without huge pages.
     rustix::thread::disable_transparent_huge_pages(true).ok();
     node::listener::raise_open_files();
-    let usual = panic::take_hook();
-    panic::set_hook(Box::new(move |panic| match unprinted(panic) {
-        Some(why) => _ = UNPRINTED.set(why),
-        None if files::is_unspooled(panic) => {}
+    let default_hook = panic::take_hook();
+    panic::set_hook(Box::new(move |panic| match stdout_error(panic) {
+        Some(cause) => _ = STDOUT_ERROR.set(cause),
+        None if files::is_workbook_write_panic(panic) => {}
         None if log::is_on() => log::panicked(panic),
-        None => usual(panic),
+        None => default_hook(panic),
     }));
     // Child processes and temporary directories are removed while the stack unwinds.
-    let ran = panic::catch_unwind(AssertUnwindSafe(cli::run));
-    let code = match ran {
+    let result = panic::catch_unwind(AssertUnwindSafe(cli::run));
+    let code = match result {
         Ok(Ok(exit)) => exit.code(),
         Ok(Err(error)) => report(&error),
-        Err(_) => match UNPRINTED.get() {
-            Some(why) => output_failed(why.contains("Broken pipe"), why),
+        Err(_) => match STDOUT_ERROR.get() {
+            Some(cause) => output_failed(cause.contains("Broken pipe"), cause),
             None => Exit::Bug.code(),
         },
     };
@@ -91,10 +91,10 @@ fn report(error: &anyhow::Error) -> u8 {
         return problem.exit;
     }
     // Only output fails in this way. Network errors come as a `CliError` that names the place.
-    if let Some(why) = error.downcast_ref::<io::Error>()
-        && matches!(why.kind(), io::ErrorKind::BrokenPipe | io::ErrorKind::StorageFull)
+    if let Some(cause) = error.downcast_ref::<io::Error>()
+        && matches!(cause.kind(), io::ErrorKind::BrokenPipe | io::ErrorKind::StorageFull)
     {
-        return output_failed(why.kind() == io::ErrorKind::BrokenPipe, why);
+        return output_failed(cause.kind() == io::ErrorKind::BrokenPipe, cause);
     }
     // An unexpected error is a bug, so the whole chain is shown.
     eprintln!("{}", tr!("error: {}", format!("{error:#}")));
@@ -103,16 +103,16 @@ fn report(error: &anyhow::Error) -> u8 {
 
 /// Reports that the output could not be written. If its reader has only exited, as in `gongji
 /// status | head -1`, nothing is reported. Returns the exit code.
-fn output_failed(reader_gone: bool, why: impl std::fmt::Display) -> u8 {
-    if reader_gone {
-        return READER_GONE;
+fn output_failed(is_broken_pipe: bool, cause: impl std::fmt::Display) -> u8 {
+    if is_broken_pipe {
+        return BROKEN_PIPE_EXIT_CODE;
     }
-    let problem = CliError::new(Exit::InputOutput, tr!("cannot write the output")).because(why);
-    eprintln!("{}", problem.next(tr!("write it to a place that has room: df -h")));
+    let error = CliError::new(Exit::InputOutput, tr!("cannot write the output")).because(cause);
+    eprintln!("{}", error.next(tr!("write it to a place that has room: df -h")));
     Exit::InputOutput.code()
 }
 
 /// The error of `println!`, if this panic comes from it.
-fn unprinted(panic: &PanicHookInfo<'_>) -> Option<String> {
-    panic.payload_as_str()?.strip_prefix(UNPRINTED_TEXT).map(str::to_owned)
+fn stdout_error(panic: &PanicHookInfo<'_>) -> Option<String> {
+    panic.payload_as_str()?.strip_prefix(STDOUT_ERROR_PREFIX).map(str::to_owned)
 }

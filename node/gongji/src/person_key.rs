@@ -7,7 +7,7 @@ use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::path::Path;
 
 /// The length below which a key may be guessed.
-const SHORT: usize = 32;
+const MIN_SAFE_KEY_LENGTH: usize = 32;
 
 /// A key as it was read.
 pub struct KeyFile {
@@ -18,20 +18,20 @@ pub struct KeyFile {
 
 /// Reads a key. A byte order mark and white space around it are no part of it.
 pub fn read(path: &Path) -> Result<KeyFile, String> {
-    let text = fs::read_to_string(path).map_err(|why| why.to_string())?;
+    let text = fs::read_to_string(path).map_err(|error| error.to_string())?;
     let text = text.trim_start_matches('\u{feff}').trim();
     if text.is_empty() {
         return Err(tr!("it is empty"));
     }
     let mut warnings = Vec::new();
     let file = path.display();
-    if text.len() < SHORT {
+    if text.len() < MIN_SAFE_KEY_LENGTH {
         warnings.push(tr!(
             "warning: the key for persons in {file} is short enough to be guessed; see docs/persons.md",
             file
         ));
     }
-    if fs::metadata(path).is_ok_and(|about| about.permissions().mode() & 0o007 != 0) {
+    if fs::metadata(path).is_ok_and(|metadata| metadata.permissions().mode() & 0o007 != 0) {
         warnings.push(tr!(
             "warning: the key for persons in {file} is open to other users; run chmod o= on it",
             file

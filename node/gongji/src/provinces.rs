@@ -15,49 +15,55 @@ pub struct Province {
     /// Its name in Chinese.
     pub zh: &'static str,
     /// True if its in-province scope has all eight kinds of relatives.
-    pub wide: bool,
+    pub has_wide_scope: bool,
     /// One of its pooling areas, by six digits.
     pub area: &'static str,
 }
 
-const fn p(code: u64, name: &'static str, zh: &'static str, wide: bool, area: &'static str) -> Province {
-    Province { code, name, zh, wide, area }
+const fn entry(
+    code: u64,
+    name: &'static str,
+    zh: &'static str,
+    has_wide_scope: bool,
+    area: &'static str,
+) -> Province {
+    Province { code, name, zh, has_wide_scope, area }
 }
 
 /// All 32 provinces, ordered by code.
 pub const PROVINCES: &[Province] = &[
-    p(11, "Beijing", "北京", false, "110000"),
-    p(12, "Tianjin", "天津", true, "120000"),
-    p(13, "Hebei", "河北", true, "130100"),
-    p(14, "Shanxi", "山西", true, "140100"),
-    p(15, "Inner Mongolia", "内蒙古", false, "150100"),
-    p(21, "Liaoning", "辽宁", true, "210100"),
-    p(22, "Jilin", "吉林", true, "220100"),
-    p(23, "Heilongjiang", "黑龙江", true, "230100"),
-    p(31, "Shanghai", "上海", false, "310000"),
-    p(32, "Jiangsu", "江苏", true, "320500"),
-    p(33, "Zhejiang", "浙江", true, "330100"),
-    p(34, "Anhui", "安徽", false, "340100"),
-    p(35, "Fujian", "福建", false, "350100"),
-    p(36, "Jiangxi", "江西", true, "360100"),
-    p(37, "Shandong", "山东", true, "370100"),
-    p(41, "Henan", "河南", true, "410100"),
-    p(42, "Hubei", "湖北", true, "420300"),
-    p(43, "Hunan", "湖南", true, "430100"),
-    p(44, "Guangdong", "广东", false, "440100"),
-    p(45, "Guangxi", "广西", true, "450100"),
-    p(46, "Hainan", "海南", true, "460100"),
-    p(50, "Chongqing", "重庆", false, "500000"),
-    p(51, "Sichuan", "四川", true, "510100"),
-    p(52, "Guizhou", "贵州", true, "520100"),
-    p(53, "Yunnan", "云南", true, "530100"),
-    p(54, "Tibet", "西藏", true, "540100"),
-    p(61, "Shaanxi", "陕西", true, "610100"),
-    p(62, "Gansu", "甘肃", true, "620100"),
-    p(63, "Qinghai", "青海", false, "630100"),
-    p(64, "Ningxia", "宁夏", true, "640100"),
-    p(65, "Xinjiang", "新疆", true, "650100"),
-    p(66, "XPCC", "兵团", false, "660000"),
+    entry(11, "Beijing", "北京", false, "110000"),
+    entry(12, "Tianjin", "天津", true, "120000"),
+    entry(13, "Hebei", "河北", true, "130100"),
+    entry(14, "Shanxi", "山西", true, "140100"),
+    entry(15, "Inner Mongolia", "内蒙古", false, "150100"),
+    entry(21, "Liaoning", "辽宁", true, "210100"),
+    entry(22, "Jilin", "吉林", true, "220100"),
+    entry(23, "Heilongjiang", "黑龙江", true, "230100"),
+    entry(31, "Shanghai", "上海", false, "310000"),
+    entry(32, "Jiangsu", "江苏", true, "320500"),
+    entry(33, "Zhejiang", "浙江", true, "330100"),
+    entry(34, "Anhui", "安徽", false, "340100"),
+    entry(35, "Fujian", "福建", false, "350100"),
+    entry(36, "Jiangxi", "江西", true, "360100"),
+    entry(37, "Shandong", "山东", true, "370100"),
+    entry(41, "Henan", "河南", true, "410100"),
+    entry(42, "Hubei", "湖北", true, "420300"),
+    entry(43, "Hunan", "湖南", true, "430100"),
+    entry(44, "Guangdong", "广东", false, "440100"),
+    entry(45, "Guangxi", "广西", true, "450100"),
+    entry(46, "Hainan", "海南", true, "460100"),
+    entry(50, "Chongqing", "重庆", false, "500000"),
+    entry(51, "Sichuan", "四川", true, "510100"),
+    entry(52, "Guizhou", "贵州", true, "520100"),
+    entry(53, "Yunnan", "云南", true, "530100"),
+    entry(54, "Tibet", "西藏", true, "540100"),
+    entry(61, "Shaanxi", "陕西", true, "610100"),
+    entry(62, "Gansu", "甘肃", true, "620100"),
+    entry(63, "Qinghai", "青海", false, "630100"),
+    entry(64, "Ningxia", "宁夏", true, "640100"),
+    entry(65, "Xinjiang", "新疆", true, "650100"),
+    entry(66, "XPCC", "兵团", false, "660000"),
 ];
 
 /// Finds a province by its code.

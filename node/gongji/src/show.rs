@@ -4,7 +4,7 @@
 use crate::json;
 use crate::language::{chinese, chinese_value};
 use crate::provinces::node_label;
-use crate::statement::facts::clock;
+use crate::statement::data::day_and_time;
 use clap::ValueEnum;
 use comfy_table::{Cell, CellAlignment, ContentArrangement, Table};
 use indicatif::{ProgressBar, ProgressStyle};
@@ -32,10 +32,10 @@ pub enum RowFormat {
 
 impl Output {
     /// Prints a message of the API as JSON for programs, or with `tell` for people.
-    pub fn print<M: Name>(self, message: &M, tell: impl FnOnce()) {
+    pub fn print<M: Name>(self, message: &M, print_table: impl FnOnce()) {
         match self {
-            Output::Json => line(json::whole(message)),
-            Output::Table => tell(),
+            Output::Json => line(json::with_defaults(message)),
+            Output::Table => print_table(),
         }
     }
 }
@@ -46,7 +46,7 @@ pub fn line(text: impl fmt::Display) {
 }
 
 /// Prints the next step: a command, or what to do.
-pub fn next(step: impl fmt::Display) {
+pub fn next_step(step: impl fmt::Display) {
     line(tr!("next: {step}", step));
 }
 
@@ -61,7 +61,7 @@ pub fn warning(text: impl fmt::Display) {
 }
 
 /// A progress bar on stderr. It is hidden if nobody looks.
-pub fn bar(template: &str) -> ProgressBar {
+pub fn progress_bar(template: &str) -> ProgressBar {
     if !io::stderr().is_terminal() {
         return ProgressBar::hidden();
     }
@@ -70,34 +70,34 @@ pub fn bar(template: &str) -> ProgressBar {
 }
 
 /// The progress of a pass over many rows: a bar on a terminal, and otherwise a line every ten seconds.
-pub struct RowMeter {
+pub struct RowProgress {
     bar: ProgressBar,
     step: String,
-    count: Option<u64>,
-    told: Instant,
+    total: Option<u64>,
+    last_report: Instant,
 }
 
-impl RowMeter {
-    pub fn new(step: String, count: Option<u64>) -> RowMeter {
-        let template = count.map_or("{spinner} {msg} {pos}", |_| "{msg} {wide_bar} {pos}/{len}  {eta}");
-        let bar = bar(template).with_message(step.clone());
-        count.into_iter().for_each(|count| bar.set_length(count));
-        RowMeter { bar, step, count, told: Instant::now() }
+impl RowProgress {
+    pub fn new(step: String, total: Option<u64>) -> RowProgress {
+        let template = total.map_or("{spinner} {msg} {pos}", |_| "{msg} {wide_bar} {pos}/{len}  {eta}");
+        let bar = progress_bar(template).with_message(step.clone());
+        total.into_iter().for_each(|total| bar.set_length(total));
+        RowProgress { bar, step, total, last_report: Instant::now() }
     }
 
     /// Passes over rows that take no time.
-    pub fn begin_at(&self, rows: u64) {
+    pub fn start_at(&self, rows: u64) {
         self.bar.set_position(rows);
         self.bar.reset_eta();
     }
 
     pub fn set(&mut self, rows: u64) {
         self.bar.set_position(rows);
-        if self.told.elapsed() >= Duration::from_secs(10) && self.bar.is_hidden() {
-            self.told = Instant::now();
+        if self.last_report.elapsed() >= Duration::from_secs(10) && self.bar.is_hidden() {
+            self.last_report = Instant::now();
             let step = &self.step;
-            let text = match self.count {
-                Some(count) => tr!("{step}: {rows} of {count} rows", step, rows, count),
+            let text = match self.total {
+                Some(total) => tr!("{step}: {rows} of {count} rows", step, rows, total),
                 None => tr!("{step}: {rows} rows", step, rows),
             };
             eprintln!("{text}");
@@ -105,7 +105,7 @@ impl RowMeter {
     }
 }
 
-impl Drop for RowMeter {
+impl Drop for RowProgress {
     fn drop(&mut self) {
         self.bar.finish_and_clear();
     }
@@ -119,15 +119,16 @@ pub fn bare_table() -> Table {
 }
 
 /// An empty table without borders, with its headings in capitals.
-pub fn table(heads: &[&str]) -> Table {
+pub fn table(headings: &[&str]) -> Table {
     let mut table = bare_table();
-    let heads = heads.iter().map(|head| chinese(head).map_or_else(|| head.to_uppercase(), str::to_owned));
-    table.set_header(heads.map(Cell::new).collect::<Vec<_>>());
+    let headings =
+        headings.iter().map(|heading| chinese(heading).map_or_else(|| heading.to_uppercase(), str::to_owned));
+    table.set_header(headings.map(Cell::new).collect::<Vec<_>>());
     table
 }
 
 /// Formats a table, without spaces at the ends of lines.
-pub fn text(table: &Table) -> String {
+pub fn render(table: &Table) -> String {
     table.to_string().lines().map(str::trim_end).collect::<Vec<_>>().join("\n")
 }
 
@@ -138,66 +139,68 @@ pub fn number(text: impl ToString) -> Cell {
 
 /// Formats a list of records as a table with these fields.
 pub fn rows(records: &[Value], fields: &[&str]) -> String {
-    let heads: Vec<String> = fields
+    let headings: Vec<String> = fields
         .iter()
         .map(|field| chinese(field).map_or_else(|| field.replace('_', " "), str::to_owned))
         .collect();
-    let mut table = table(&heads.iter().map(String::as_str).collect::<Vec<_>>());
+    let mut table = table(&headings.iter().map(String::as_str).collect::<Vec<_>>());
     for record in records {
         let cells = fields.iter().map(|field| {
-            let text = plain(field, &record[*field]);
+            let text = format_value(field, &record[*field]);
             if is_number(&text) { number(text) } else { Cell::new(text) }
         });
         table.add_row(cells.collect::<Vec<_>>());
     }
-    text(&table)
+    render(&table)
 }
 
 /// Formats a record with one field per line. Inner records are indented.
 pub fn record(value: &Value) -> String {
     let mut lines = Vec::new();
-    fill(value, 0, &mut lines);
+    push_fields(value, 0, &mut lines);
     lines.join("\n")
 }
 
-fn fill(value: &Value, depth: usize, lines: &mut Vec<String>) {
+fn push_fields(value: &Value, depth: usize, lines: &mut Vec<String>) {
     let Value::Object(fields) = value else { return };
     let indent = "  ".repeat(depth);
     let label = |name: &str| chinese(name).unwrap_or(name).to_owned();
     let width = fields.keys().map(|name| display_width(&label(name))).max().unwrap_or(0);
     for (name, value) in fields {
-        let shown = label(name);
+        let heading = label(name);
         match value {
             Value::Null => {}
             // Missing values are not shown.
             Value::String(text) if text.is_empty() || text.ends_with("_UNSPECIFIED") => {}
             Value::Array(items) if items.is_empty() => {}
             Value::Array(items) if items.iter().any(Value::is_object) => {
-                lines.push(format!("{indent}{shown}"));
+                lines.push(format!("{indent}{heading}"));
                 for item in items {
-                    fill(item, depth + 1, lines);
+                    push_fields(item, depth + 1, lines);
                     lines.push(String::new());
                 }
                 lines.pop();
             }
             Value::Object(_) => {
-                lines.push(format!("{indent}{shown}"));
-                fill(value, depth + 1, lines);
+                lines.push(format!("{indent}{heading}"));
+                push_fields(value, depth + 1, lines);
             }
             Value::Bool(_) | Value::Number(_) | Value::String(_) | Value::Array(_) => {
-                let gap = " ".repeat(width - display_width(&shown) + 2);
-                lines.push(format!("{indent}{shown}{gap}{}", plain(name, value)));
+                let gap = " ".repeat(width - display_width(&heading) + 2);
+                lines.push(format!("{indent}{heading}{gap}{}", format_value(name, value)));
             }
         }
     }
 }
 
 /// Formats a value without quotes. Enum values lose the prefix of their type.
-pub fn plain(name: &str, value: &Value) -> String {
+pub fn format_value(name: &str, value: &Value) -> String {
     match value {
         Value::Null => String::new(),
-        Value::String(text) => moment(text).unwrap_or_else(|| word(name, text)),
-        Value::Array(items) => items.iter().map(|item| plain(name, item)).collect::<Vec<_>>().join(" "),
+        Value::String(text) => format_timestamp(text).unwrap_or_else(|| format_enum(name, text)),
+        Value::Array(items) => {
+            items.iter().map(|item| format_value(name, item)).collect::<Vec<_>>().join(" ")
+        }
         Value::Bool(true) => tr!("true"),
         Value::Bool(false) => tr!("false"),
         Value::Number(_) | Value::Object(_) => value.to_string(),
@@ -206,15 +209,15 @@ pub fn plain(name: &str, value: &Value) -> String {
 
 /// Formats a timestamp in the scheme's time zone: `2026-12-17T16:00:00Z` becomes `2026-12-18
 /// 00:00:00 +08:00`. Returns none for other text.
-fn moment(text: &str) -> Option<String> {
+fn format_timestamp(text: &str) -> Option<String> {
     let at: prost_types::Timestamp = text.ends_with('Z').then(|| text.parse().ok())??;
     let ms = u64::try_from(at.seconds).ok()?.checked_mul(1_000)?;
-    let (day, time) = clock(Stamp(ms));
+    let (day, time) = day_and_time(Stamp(ms));
     Some(format!("{day} {time} +08:00"))
 }
 
 /// Removes the prefix of an enum value: `KINSHIP_PARENT` in the field `kinship` becomes `parent`.
-fn word(name: &str, text: &str) -> String {
+fn format_enum(name: &str, text: &str) -> String {
     if let Some(chinese) = chinese_value(text) {
         return chinese.to_owned();
     }
@@ -244,8 +247,8 @@ fn word(name: &str, text: &str) -> String {
         "OUTCOME_",
         "REASON_",
     ];
-    let named = format!("{}_", name.to_uppercase());
-    let mut prefixes = PREFIXES.into_iter().chain([named.as_str()]);
+    let field_prefix = format!("{}_", name.to_uppercase());
+    let mut prefixes = PREFIXES.into_iter().chain([field_prefix.as_str()]);
     if text.chars().all(|c| c.is_ascii_uppercase() || c == '_')
         && let Some(rest) = prefixes.find_map(|prefix| text.strip_prefix(prefix))
     {

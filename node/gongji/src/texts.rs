@@ -3,7 +3,7 @@
 use crate::cli;
 use crate::config::keys::KEYS;
 use crate::language::relayed::{self, CONNECTION, FAULT, FIELD, NOTE, STATUS};
-use crate::language::{self, PARTS, holes, texts};
+use crate::language::{self, PARTS, literals, placeholders};
 use clap::Command;
 use node::wire::json::POOL;
 use prost_reflect::{Kind, MessageDescriptor};
@@ -96,7 +96,7 @@ fn marked() -> BTreeSet<String> {
         let marks = text.match_indices("tr!(").filter(|(at, _)| !text[..*at].ends_with(char::is_alphabetic));
         for call in marks.map(|(at, mark)| &text[at + mark.len()..]) {
             let Some(template) = string(call) else { continue };
-            let (names, forms): (Vec<&str>, Vec<&str>) = holes(&template).unzip();
+            let (names, forms): (Vec<&str>, Vec<&str>) = placeholders(&template).unzip();
             let values = values(call);
             let is_in_place = |(name, value): (&&str, &&str)| name == value || !names.contains(value);
             let fit = names.len() == values.len() && names.iter().zip(&values).all(is_in_place);
@@ -165,7 +165,7 @@ fn fields() -> (BTreeSet<String>, BTreeSet<String>) {
 
 /// A template with unnamed values, to compare texts of libraries.
 fn bare(text: &str) -> String {
-    texts(text).collect::<Vec<_>>().join("{}")
+    literals(text).collect::<Vec<_>>().join("{}")
 }
 
 #[test]
@@ -363,14 +363,14 @@ fn chinese_has_the_values_of_its_english() {
     for (english, chinese) in PARTS.values().flatten() {
         assert!(seen.insert(english), "{english:?} stands twice");
         let names = |text| {
-            let mut names: Vec<&str> = holes(text).map(|(name, _)| name).collect();
+            let mut names: Vec<&str> = placeholders(text).map(|(name, _)| name).collect();
             names.sort_unstable();
             names
         };
         // A single brace is a letter of a fixed text.
         assert!(!english.contains('{') || names(english) == names(chinese), "{english:?}: {chinese:?}");
         assert!(!chinese.is_empty(), "{english:?}");
-        let mut parts = holes(chinese).flat_map(|(_, source)| source.split_whitespace());
+        let mut parts = placeholders(chinese).flat_map(|(_, source)| source.split_whitespace());
         assert!(parts.all(|part| PARTS.contains_key(part)), "{chinese:?}: no such part of the catalogue");
     }
 }

@@ -1,30 +1,30 @@
 //! Reads and writes amounts in yuan with two decimals. The program itself uses whole fen, which may
 //! be negative.
 
-use crate::text::narrow;
-pub use node::wire::of_fen as text;
+use crate::text::to_half_width;
+pub use node::wire::format_fen as text;
 
 /// The largest amount that is written as a number, in fen. Spreadsheets keep fifteen digits, and
 /// LibreOffice may round the last one when it prints. So larger amounts are written as text.
-pub const NUMBER_MAX: i128 = 99_999_999_999_999;
+pub const MAX_NUMERIC_FEN: i128 = 99_999_999_999_999;
 
 /// The amount with thousands separators: `-1,234.50`.
-pub fn grouped(fen: i128) -> String {
+pub fn format_grouped(fen: i128) -> String {
     let plain = text(fen);
-    let (whole, cents) = plain.split_at(plain.len() - 3);
+    let (whole, decimals) = plain.split_at(plain.len() - 3);
     let (sign, digits) = whole.split_at(whole.len() - whole.trim_start_matches('-').len());
     let mut out = sign.to_owned();
-    for (place, digit) in digits.char_indices() {
-        if place > 0 && (digits.len() - place).is_multiple_of(3) {
+    for (index, digit) in digits.char_indices() {
+        if index > 0 && (digits.len() - index).is_multiple_of(3) {
             out.push(',');
         }
         out.push(digit);
     }
-    out + cents
+    out + decimals
 }
 
 /// The amount in capitals, as Chinese forms have it (大写金额): `人民币壹仟贰佰叁拾肆元伍角整`.
-pub fn capitals(fen: i128) -> String {
+pub fn format_capitals(fen: i128) -> String {
     let sign = if fen < 0 { "负" } else { "" };
     let yuan = fen.unsigned_abs() / 100;
     let fen = (fen.unsigned_abs() % 100) as usize;
@@ -32,92 +32,92 @@ pub fn capitals(fen: i128) -> String {
     let one = fen % 10;
     let mut text = format!("人民币{sign}");
     if yuan > 0 || fen == 0 {
-        text += &format!("{}元", numeral(yuan));
+        text += &format!("{}元", capital_numeral(yuan));
     }
     match (ten, one) {
         (0, 0) => text += "整",
-        (ten, 0) => text += &format!("{}角整", DIGITS[ten]),
-        (0, one) if yuan == 0 => text += &format!("{}分", DIGITS[one]),
-        (0, one) => text += &format!("零{}分", DIGITS[one]),
-        (ten, one) => text += &format!("{}角{}分", DIGITS[ten], DIGITS[one]),
+        (ten, 0) => text += &format!("{}角整", CAPITAL_DIGITS[ten]),
+        (0, one) if yuan == 0 => text += &format!("{}分", CAPITAL_DIGITS[one]),
+        (0, one) => text += &format!("零{}分", CAPITAL_DIGITS[one]),
+        (ten, one) => text += &format!("{}角{}分", CAPITAL_DIGITS[ten], CAPITAL_DIGITS[one]),
     }
     text
 }
 
-const DIGITS: [&str; 10] = ["零", "壹", "贰", "叁", "肆", "伍", "陆", "柒", "捌", "玖"];
+const CAPITAL_DIGITS: [&str; 10] = ["零", "壹", "贰", "叁", "肆", "伍", "陆", "柒", "捌", "玖"];
 
 /// A whole number in capitals. Everything above 亿 is counted in 亿 again.
-fn numeral(number: u128) -> String {
+fn capital_numeral(number: u128) -> String {
     const UNITS: [(u128, &str); 5] =
         [(100_000_000, "亿"), (10_000, "万"), (1_000, "仟"), (100, "佰"), (10, "拾")];
     let Some((unit, name)) = UNITS.into_iter().find(|(unit, _)| number >= *unit) else {
-        return DIGITS[number as usize].to_owned(); // below ten
+        return CAPITAL_DIGITS[number as usize].to_owned(); // below ten
     };
     let above = number / unit;
     let rest = number % unit;
     let between = if rest > 0 && rest < unit / 10 { "零" } else { "" };
-    let below = if rest > 0 { numeral(rest) } else { String::new() };
-    format!("{}{name}{between}{below}", numeral(above))
+    let below = if rest > 0 { capital_numeral(rest) } else { String::new() };
+    format!("{}{name}{between}{below}", capital_numeral(above))
 }
 
 /// Reads an amount: `1,234.5`, `-3`, `+0.20`. Returns none for fractions of a fen, for misplaced
 /// commas, and for `4.500`, whose point may separate thousands.
-pub fn parse(written: &str) -> Option<i128> {
-    let written = written.trim();
+pub fn parse(input: &str) -> Option<i128> {
+    let written = input.trim();
     let (negative, digits) = match written.as_bytes().first()? {
         b'-' => (true, &written[1..]),
         b'+' => (false, &written[1..]),
         _ => (false, written),
     };
-    let (whole, cents) = digits.split_once('.').unwrap_or((digits, ""));
+    let (whole, decimals) = digits.split_once('.').unwrap_or((digits, ""));
     let mut groups = whole.split(',');
     let first = groups.next().unwrap_or_default();
-    let grouped = first.len() <= 3 && groups.clone().all(|group| group.len() == 3);
-    if whole.contains(',') && !grouped || first.is_empty() || cents.len() == 3 {
+    let is_grouped = first.len() <= 3 && groups.clone().all(|group| group.len() == 3);
+    if whole.contains(',') && !is_grouped || first.is_empty() || decimals.len() == 3 {
         return None; // "98,60" is not 9860
     }
     let whole = groups.fold(first.to_owned(), |whole, group| whole + group);
-    let cents = cents.trim_end_matches('0');
+    let decimals = decimals.trim_end_matches('0');
     let is_digits = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit());
     // No sum of the ledger has more digits, and a longer number might not fit.
-    if whole.len() > 30 || cents.len() > 2 || !is_digits(&whole) || !is_digits(cents) {
+    if whole.len() > 30 || decimals.len() > 2 || !is_digits(&whole) || !is_digits(decimals) {
         return None;
     }
-    let fen: i128 = format!("{whole}{cents:0<2}").parse().ok()?;
+    let fen: i128 = format!("{whole}{decimals:0<2}").parse().ok()?;
     Some(if negative { -fen } else { fen })
 }
 
 /// Reads an amount as people, programs and spreadsheets write it. It also accepts `¥98.60`, `98.60元`,
 /// `(8.60)` and `8.60-` for a negative amount, `-` for zero, and `34.800000000000004`, which a program has
 /// calculated.
-pub fn written(written: &str) -> Option<i128> {
-    let written = narrow(written);
+pub fn parse_lenient(parse_lenient: &str) -> Option<i128> {
+    let written = to_half_width(parse_lenient);
     let written = written.trim();
-    let inside = written.strip_prefix('(').and_then(|text| text.strip_suffix(')'));
-    let mut negative = inside.is_some();
-    let mut text = inside.unwrap_or(written).trim();
-    let without = |text: &mut &str, signs: &[char]| {
+    let bracketed = written.strip_prefix('(').and_then(|text| text.strip_suffix(')'));
+    let mut negative = bracketed.is_some();
+    let mut text = bracketed.unwrap_or(written).trim();
+    let strip_sign = |text: &mut &str, signs: &[char]| {
         let rest = text.strip_prefix(signs);
         *text = rest.unwrap_or(text).trim_start();
         rest.is_some()
     };
     // The sign may stand before or after the currency.
-    negative = negative || without(&mut text, &['-']);
-    let is_marked = without(&mut text, &['¥', '\u{ffe5}']);
+    negative = negative || strip_sign(&mut text, &['-']);
+    let has_symbol = strip_sign(&mut text, &['¥', '\u{ffe5}']);
     let code =
-        ["RMB", "CNY", "人民币"].iter().find_map(|code| text.strip_prefix(code)).filter(|_| !is_marked);
+        ["RMB", "CNY", "人民币"].iter().find_map(|code| text.strip_prefix(code)).filter(|_| !has_symbol);
     text = code.unwrap_or(text).trim_start();
-    negative = negative || without(&mut text, &['-']);
+    negative = negative || strip_sign(&mut text, &['-']);
     // The bytes of 元 in GB18030 are another letter in UTF-8.
     text = text.strip_suffix(['元', 'Ԫ']).unwrap_or(text).trim_end();
-    if text.is_empty() && negative && inside.is_none() {
+    if text.is_empty() && negative && bracketed.is_none() {
         return Some(0);
     }
     if let Some(before) = text.strip_suffix('-').filter(|_| !negative) {
         negative = true;
         text = before.trim_end();
     }
-    let fen = parse(text).or_else(|| calculated(text))?;
+    let fen = parse(text).or_else(|| parse_calculated(text))?;
     match negative {
         true if text.starts_with(['-', '+']) => None,
         true => Some(-fen),
@@ -126,13 +126,13 @@ pub fn written(written: &str) -> Option<i128> {
 }
 
 /// Reads a number with what a floating-point calculation has left behind the fen.
-fn calculated(text: &str) -> Option<i128> {
-    const DECIMALS_MIN: usize = 6;
-    const LEFT_MAX: f64 = 1e-4;
+fn parse_calculated(text: &str) -> Option<i128> {
+    const MIN_DECIMALS: usize = 6;
+    const MAX_ERROR_FEN: f64 = 1e-4;
     let (whole, decimals) = text.split_once('.')?;
     let are_digits = [whole, decimals].iter().all(|part| part.bytes().all(|byte| byte.is_ascii_digit()));
-    let fen = text.parse::<f64>().ok().filter(|_| are_digits && decimals.len() >= DECIMALS_MIN)? * 100.0;
-    let fits = (fen - fen.round()).abs() < LEFT_MAX && fen < NUMBER_MAX as f64;
+    let fen = text.parse::<f64>().ok().filter(|_| are_digits && decimals.len() >= MIN_DECIMALS)? * 100.0;
+    let fits = (fen - fen.round()).abs() < MAX_ERROR_FEN && fen < MAX_NUMERIC_FEN as f64;
     fits.then_some(fen.round() as i128)
 }
 
@@ -142,13 +142,13 @@ mod tests {
 
     #[test]
     fn what_is_written_reads_back() {
-        for fen in [0, 1, -1, 99, 100, -320, 123_456_789, NUMBER_MAX, i128::from(u64::MAX) * 1_000] {
+        for fen in [0, 1, -1, 99, 100, -320, 123_456_789, MAX_NUMERIC_FEN, i128::from(u64::MAX) * 1_000] {
             assert_eq!(parse(&text(fen)), Some(fen));
-            assert_eq!(parse(&grouped(fen)), Some(fen));
+            assert_eq!(parse(&format_grouped(fen)), Some(fen));
         }
         assert_eq!((text(-320).as_str(), text(5).as_str()), ("-3.20", "0.05"));
-        assert_eq!(grouped(-123_456_700), "-1,234,567.00");
-        assert_eq!(grouped(99_999), "999.99");
+        assert_eq!(format_grouped(-123_456_700), "-1,234,567.00");
+        assert_eq!(format_grouped(99_999), "999.99");
     }
 
     #[test]
@@ -165,7 +165,7 @@ mod tests {
             (10_000_000_100, "壹亿零壹元整"),
             (999_999_999_999_999, "玖万玖仟玖佰玖拾玖亿玖仟玖佰玖拾玖万玖仟玖佰玖拾玖元玖角玖分"),
         ] {
-            assert_eq!(capitals(fen), format!("人民币{text}"), "{fen}");
+            assert_eq!(format_capitals(fen), format!("人民币{text}"), "{fen}");
         }
     }
 
@@ -204,7 +204,7 @@ mod tests {
             ("34.800000000000004", 3_480),
             ("-34.799999999999997", -3_480),
         ] {
-            assert_eq!(written(text), Some(fen), "{text}");
+            assert_eq!(parse_lenient(text), Some(fen), "{text}");
         }
         for wrong in [
             "98,60",
@@ -220,13 +220,13 @@ mod tests {
             "1¥2",
             "1.2345678901234567",
         ] {
-            assert_eq!(written(wrong), None, "{wrong}");
+            assert_eq!(parse_lenient(wrong), None, "{wrong}");
         }
     }
 
     #[test]
     fn a_number_in_a_spreadsheet_shows_every_fen() {
-        for fen in [1_i64, 10_001, 12_345_678_901_234, NUMBER_MAX as i64] {
+        for fen in [1_i64, 10_001, 12_345_678_901_234, MAX_NUMERIC_FEN as i64] {
             let number = fen as f64 / 100.0;
             assert_eq!(format!("{number:.2}"), text(i128::from(fen)));
             // A spreadsheet saves only fifteen digits.

@@ -1,14 +1,14 @@
 //! Applies log entries to the state. Nothing else changes it.
 
-mod ahead;
-mod warm;
+mod cpu_prefetch;
+mod prefetch;
 
 use crate::codec;
 use crate::decision::{Answer, Outcome, Refusal};
 use crate::limits::ENTRY_TRANSACTIONS_MAX;
-use crate::rules::{ANY_BODY, Call, RuleResult, Transaction, ensure, hint};
+use crate::rules::{Call, RuleResult, TOMBSTONE_FINGERPRINT, Transaction, ensure, hint};
 use crate::stamp::At;
-use crate::state::{FEW, RequestRecord, State};
+use crate::state::{PREFETCH_WIDTH, RequestRecord, State};
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
@@ -19,17 +19,17 @@ use alloc::vec::Vec;
 /// If the entry holds more than [`ENTRY_TRANSACTIONS_MAX`] transactions.
 pub fn apply(state: &mut State, at: At, transactions: &[Transaction]) -> Vec<Answer> {
     assert!(transactions.len() <= ENTRY_TRANSACTIONS_MAX, "an entry of {} transactions", transactions.len());
-    ahead::read(state, transactions);
-    state.open(at);
+    prefetch::prefetch_from_disk(state, transactions);
+    state.begin_entry(at);
     let mut answers = Vec::with_capacity(transactions.len());
-    for few in transactions.chunks(FEW) {
-        warm::read(state, few);
-        for transaction in few {
+    for chunk in transactions.chunks(PREFETCH_WIDTH) {
+        cpu_prefetch::prefetch_into_cache(state, chunk);
+        for transaction in chunk {
             state.position.offset = answers.len() as u16; // within the bound above
             answers.push(decide(state, transaction));
         }
     }
-    state.close();
+    state.end_entry();
     answers
 }
 
@@ -48,10 +48,10 @@ pub fn preview<T>(state: &mut State, at: At, question: impl FnOnce(&State) -> T)
 fn decide(state: &mut State, transaction: &Transaction) -> Answer {
     let position = state.position;
     let key = (transaction.request, transaction.caller);
-    let signed = fingerprint(transaction, &transaction.signature, &mut state.buffer);
+    let signed_fingerprint = fingerprint(transaction, &transaction.signature, &mut state.buffer);
     // From level 2 on, only the call and the deadline identify a request.
     let fingerprint = match transaction.signature.is_empty() || state.rule_level() < 2 {
-        true => signed,
+        true => signed_fingerprint,
         false => fingerprint(transaction, &[], &mut state.buffer),
     };
     let refused = |refusal, first: Option<&RequestRecord>| Answer {
@@ -61,11 +61,11 @@ fn decide(state: &mut State, transaction: &Transaction) -> Answer {
 
     // A remembered answer comes before every other check.
     let cutoff = state.ledger.as_ref().map_or(0, |ledger| ledger.forgotten_before_ms);
-    let known = state.requests.get(key);
-    if let Some(first) = known.filter(|first| first.is_remembered(transaction.request, cutoff)) {
-        return match [fingerprint, signed, ANY_BODY].contains(&first.fingerprint) {
+    let stored = state.requests.get(key);
+    if let Some(first) = stored.filter(|first| first.is_remembered(transaction.request, cutoff)) {
+        return match [fingerprint, signed_fingerprint, TOMBSTONE_FINGERPRINT].contains(&first.fingerprint) {
             true => first.first().into(),
-            false => refused(Refusal::RequestReused, known),
+            false => refused(Refusal::RequestReused, stored),
         };
     }
     // There is no window before genesis, so no id is too old or too early.
@@ -74,15 +74,15 @@ fn decide(state: &mut State, transaction: &Transaction) -> Answer {
         // `SetTimeBack` may have an old id: while ledger time is ahead, all ids of honest
         // clocks are old.
         if time < cutoff && !matches!(transaction.call, Call::SetTimeBack(_)) {
-            return refused(Refusal::RequestExpired, known);
+            return refused(Refusal::RequestExpired, stored);
         }
         if time > state.now.plus_ms(state.policy.request_ahead_ms).0 {
             return refused(Refusal::RequestTooEarly, None);
         }
     }
-    let is_new = known.is_none();
+    let is_new = stored.is_none();
     state.request = transaction.request;
-    let outcome = match rule(state, transaction) {
+    let outcome = match apply_rule(state, transaction) {
         Ok(events) => Outcome::Done(events),
         Err(refusal) => {
             Outcome::Refused(refusal, hint(state, &transaction.caller, &transaction.call, refusal))
@@ -99,10 +99,10 @@ fn decide(state: &mut State, transaction: &Transaction) -> Answer {
 }
 
 /// Checks the deadline and the caller's rights, then applies the rule.
-fn rule(state: &mut State, transaction: &Transaction) -> RuleResult {
+fn apply_rule(state: &mut State, transaction: &Transaction) -> RuleResult {
     let verb = transaction.call.verb();
     let caller = &transaction.caller;
-    ensure(transaction.not_after.is_none_or(|moment| state.now <= moment), Refusal::DeadlinePassed)?;
+    ensure(transaction.not_after.is_none_or(|deadline| state.now <= deadline), Refusal::DeadlinePassed)?;
     let is_permitted = verb.permits(caller) || state.rule_level() >= 5 && verb.also_permits(caller);
     ensure(is_permitted, Refusal::NotPermitted)?;
     ensure(state.ledger.is_some() || matches!(transaction.call, Call::Genesis(_)), Refusal::NotBegun)?;
@@ -110,8 +110,8 @@ fn rule(state: &mut State, transaction: &Transaction) -> RuleResult {
     let mut events = verb.decide(state, caller)?;
     if state.rule_level() >= 5 {
         // Events have the present id of a person, whichever one the request has (rule 5g.8).
-        let present = |id| state.find_person(id).map_or(id, |person| state.id_of(person));
-        events.iter_mut().for_each(|event| event.name_persons(present));
+        let current_id = |id| state.find_person(id).map_or(id, |person| state.current_id(person));
+        events.iter_mut().for_each(|event| event.map_persons(current_id));
     }
     Ok(events)
 }
@@ -120,8 +120,8 @@ fn rule(state: &mut State, transaction: &Transaction) -> RuleResult {
 /// removed before the transaction is decided again.
 pub fn needs_signature(state: &State, transaction: &Transaction) -> bool {
     let first = state.requests.get((transaction.request, transaction.caller));
-    let signed = || fingerprint(transaction, &transaction.signature, &mut Vec::new());
-    !transaction.signature.is_empty() && first.is_some_and(|first| first.fingerprint == signed())
+    let signed_fingerprint = || fingerprint(transaction, &transaction.signature, &mut Vec::new());
+    !transaction.signature.is_empty() && first.is_some_and(|first| first.fingerprint == signed_fingerprint())
 }
 
 /// Hashes the call, the deadline and a signature. Who repeats a request must send the same ones. `buffer` is

@@ -20,8 +20,8 @@
 //! refund 1    −5.00 to relation 7   ─┘
 //! ```
 //!
-//! Each table is read once, in steps. Between two steps, records may leave memory ([`Desk`]). The audit keeps a few
-//! numbers for each person, relation and payment on a [`Sheet`], which may be a file. So it needs little memory
+//! Each table is read once, in steps. Between two steps, records may leave memory ([`StateSource`]). The audit keeps a few
+//! numbers for each person, relation and payment on a [`Worksheet`], which may be a file. So it needs little memory
 //! for a ledger of any size.
 //!
 //! [`Invariant`] lists everything that is checked, with fixed numbers. A violation becomes a
@@ -35,27 +35,27 @@
 //!
 //! * `report` has the invariants and the report.
 //! * `steps` has the order of the checks, and `sums` the numbers on the sheet.
-//! * `people` checks persons, relations, offers and transfers.
-//! * `books` checks debits, credits with references, applications and moves.
-//! * `changes` checks later ids, joined persons, deaths, successors and mergers.
+//! * `persons` checks persons, relations, offers and transfers.
+//! * `bookings` checks debits, credits with references, applications and moves.
+//! * `corrections` checks later ids, joined persons, deaths, successors and mergers.
 //! * `spending` checks payments, refunds, holds and requests, and `bills` that none is paid twice.
-//! * `areas` checks obligations, clearing, funds and statistics.
+//! * `clearing` checks obligations, clearing, funds and statistics.
 //! * `node/src/offline/audit.rs` reads the state from the disk, and compares it with the one in memory.
 
-mod areas;
 mod bills;
-mod books;
-mod changes;
+mod bookings;
+mod clearing;
+mod corrections;
 mod history;
-mod people;
+mod persons;
 mod report;
 mod spending;
 mod steps;
 mod sums;
 
 pub use report::{Audit, Finding, Invariant};
-pub use steps::{Desk, audit_at};
-pub use sums::{Sheet, cells};
+pub use steps::{StateSource, audit_in_steps};
+pub use sums::{Worksheet, worksheet_cells};
 
 use crate::id::Area;
 use crate::money::Fen;
@@ -65,8 +65,8 @@ use sums::{Sums, Totals};
 
 /// Checks a whole state in memory.
 pub fn audit(mut state: &State) -> Audit {
-    let mut sheet = alloc::vec![0; cells(state) as usize]; // nodes have 64 bits
-    audit_at(&mut state, &mut sheet).expect("nobody ends it")
+    let mut worksheet = alloc::vec![0; worksheet_cells(state) as usize]; // nodes have 64 bits
+    audit_in_steps(&mut state, &mut worksheet).expect("nobody ends it")
 }
 
 /// A step of an audit.
@@ -78,38 +78,39 @@ struct Auditor<'a, 'b> {
 }
 
 /// The amount as a number that can be negative.
-fn wide(amount: Fen) -> i128 {
+fn signed(amount: Fen) -> i128 {
     i128::from(amount.get())
 }
 
 impl Auditor<'_, '_> {
     /// True if the moment is between genesis and the latest ledger time.
-    fn in_time(&self, at: Stamp) -> bool {
+    fn is_possible_time(&self, at: Stamp) -> bool {
         let begun = self.state.ledger.as_ref().map_or(Stamp(0), |ledger| ledger.begun);
         begun <= at && at <= self.state.time().max(self.state.past.latest)
     }
 
     /// True if two moments are in order. Moments of a time that was set back need not be.
-    fn in_order(&self, one: Stamp, later: Stamp) -> bool {
+    fn are_in_order(&self, one: Stamp, later: Stamp) -> bool {
         one <= later || one <= self.state.past.latest
     }
 
     /// True if the area was open at this moment. Openings cannot be set for the past, so the
     /// answer never changes.
-    fn open(&self, area: Area, at: Stamp) -> bool {
+    fn was_open(&self, area: Area, at: Stamp) -> bool {
         let areas = &self.state.areas;
         // Money may have been held before a merger, and paid after it.
-        let merged = || areas.iter().any(|(other, record)| self.are_one(*other, area) && record.open_at(at));
-        areas.get(area).is_some_and(|record| record.open_at(at)) || merged()
+        let merged =
+            || areas.iter().any(|(other, record)| self.are_same_area(*other, area) && record.is_open_at(at));
+        areas.get(area).is_some_and(|record| record.is_open_at(at)) || merged()
     }
 
     /// True if two areas are the same, or have been merged.
-    fn are_one(&self, one: Area, other: Area) -> bool {
-        let pool = |area| self.state.area_in(area, self.state.latest_month());
+    fn are_same_area(&self, one: Area, other: Area) -> bool {
+        let pool = |area| self.state.effective_area_in(area, self.state.latest_month());
         one == other || pool(one) == pool(other)
     }
 
-    fn open_between(&self, one: Area, other: Area, at: Stamp) -> bool {
-        one.province() == other.province() || self.open(one, at) && self.open(other, at)
+    fn were_open_between(&self, one: Area, other: Area, at: Stamp) -> bool {
+        one.province() == other.province() || self.was_open(one, at) && self.was_open(other, at)
     }
 }

@@ -57,7 +57,7 @@ mod types;
 
 pub use apply::{apply, forecast, needs_signature, preview};
 pub use audit::{Audit, audit};
-pub use command::{Caller, Level, Policy};
+pub use command::{Caller, FundLevel, Policy};
 pub use decision::{Answer, Event, Hint, Outcome, Refusal};
 pub use id::{
     ApplicationId, Area, CaseId, FileNumber, HoldId, Institution, MedType, OfferId, PaymentId, Person,

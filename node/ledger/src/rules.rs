@@ -24,25 +24,25 @@
 //! after that. `docs/rules.md` lists the rules by number, such as "rule 5b.4" in the comments here.
 //!
 //! Some files have no verb. They hold steps that several rules share, such as paying (`pay`),
-//! refunding (`give_back`) and ending relations (`release`). Read `activate_wallet` first, then
+//! refunding (`refunding`) and ending relations (`release`). Read `activate_wallet` first, then
 //! `settle` and `pay`.
 
 // Steps that several rules share.
 mod application;
 mod booking;
 mod calendar;
-mod give_back;
 mod hint;
+mod hold;
 pub(crate) mod invoice;
 mod offer;
 pub(crate) mod pay;
 mod post;
 mod quota;
+mod refunding;
 mod release;
-mod resolve;
 mod tally;
 mod transfer;
-mod undo;
+mod undo_refund;
 
 // One file for each verb.
 mod abandon_transfer;
@@ -125,7 +125,7 @@ mod void_spend;
 
 pub(crate) use hint::hint;
 pub(crate) use pay::usage;
-pub(crate) use reverse::ANY_BODY;
+pub(crate) use reverse::TOMBSTONE_FINGERPRINT;
 pub use tick::tick_due;
 
 use crate::command::Caller;
@@ -298,8 +298,8 @@ verbs! {
 }
 
 /// Refuses unless the condition holds.
-pub(crate) fn ensure(holds: bool, otherwise: Refusal) -> RuleResult<()> {
-    if holds { Ok(()) } else { Err(otherwise) }
+pub(crate) fn ensure(condition: bool, refusal: Refusal) -> RuleResult<()> {
+    if condition { Ok(()) } else { Err(refusal) }
 }
 
 /// Refuses with the reason that comes first in the order of precedence.
@@ -327,25 +327,25 @@ fn insures(caller: &Caller, area: Area) -> bool {
 }
 
 /// The same for the area as which this one counts now (rule 5g.13).
-fn serves(state: &State, caller: &Caller, area: Area) -> bool {
-    insures(caller, state.area_now(area))
+fn insures_now(state: &State, caller: &Caller, area: Area) -> bool {
+    insures(caller, state.effective_area(area))
 }
 
 /// Refuses a setting of an area that is not registered, or whose settings no longer count.
-fn stands_alone(state: &State, area: Area) -> RuleResult<&AreaRecord> {
+fn require_unmerged_area(state: &State, area: Area) -> RuleResult<&AreaRecord> {
     let record = state.areas.get(area).ok_or(Refusal::AreaUnknown)?;
-    ensure(state.area_now(area) == area, Refusal::AreaMerged)?;
+    ensure(state.effective_area(area) == area, Refusal::AreaMerged)?;
     Ok(record)
 }
 
 /// True if the institution is suspended, and the rules in force let that hold its money (rule 5g.12).
-fn is_held_back(state: &State, institution: Institution) -> bool {
+fn is_payee_blocked(state: &State, institution: Institution) -> bool {
     state.rule_level() >= 5
         && state.institutions.get(institution).is_some_and(|record| record.suspended.is_some())
 }
 
 /// Refuses to let the money of a suspended person leave (rule 5g.12).
-fn may_leave(state: &State, person: PersonNo) -> RuleResult<()> {
+fn ensure_money_may_leave(state: &State, person: PersonNo) -> RuleResult<()> {
     ensure(state.rule_level() < 5 || state.persons[person].suspended.is_none(), Refusal::PersonSuspended)
 }
 
@@ -355,44 +355,45 @@ fn is_person(state: &State, caller: &Caller, person: Person) -> bool {
 }
 
 /// True if the person is insured with the caller.
-fn insured_by(state: &State, caller: &Caller, person: Person) -> bool {
-    state.find_person(person).is_some_and(|person| insures(caller, state.home(person)))
+fn is_insurer_of(state: &State, caller: &Caller, person: Person) -> bool {
+    state.find_person(person).is_some_and(|person| insures(caller, state.home_area(person)))
 }
 
 /// True if the caller keeps the person's account. A resident's account may be in another area than
 /// the insurance.
-fn kept_by(state: &State, caller: &Caller, person: Person) -> bool {
-    state.find_person(person).is_some_and(|person| insures(caller, state.keeper(person)))
+fn keeps_account_of(state: &State, caller: &Caller, person: Person) -> bool {
+    state.find_person(person).is_some_and(|person| insures(caller, state.account_area(person)))
 }
 
 /// True if the caller is this person, or the agency that insures the person.
 fn acts_for(state: &State, caller: &Caller, person: Person) -> bool {
-    is_person(state, caller, person) || is_agency(caller) && insured_by(state, caller, person)
+    is_person(state, caller, person) || is_agency(caller) && is_insurer_of(state, caller, person)
 }
 
 /// True if the caller keeps the account of the relation's donor.
-fn keeps_donor(state: &State, caller: &Caller, relation: RelationId) -> bool {
-    let keeps = |record: &RelationRecord| insures(caller, state.keeper(state.owner(record.donor)));
-    state.relations.get(relation).map_or(state.is_ahead(relation.0), keeps)
+fn keeps_donor_account(state: &State, caller: &Caller, relation: RelationId) -> bool {
+    let keeps = |record: &RelationRecord| insures(caller, state.account_area(state.owner(record.donor)));
+    state.relations.get(relation).map_or(state.is_in_future(relation.0), keeps)
 }
 
 /// True if the caller acts for a party who may do this with the relation.
-fn concerns(
+fn acts_for_party(
     state: &State,
     relation: RelationId,
     caller: &Caller,
-    may: impl Fn(&RelationRecord, PersonNo) -> bool,
+    is_entitled: impl Fn(&RelationRecord, PersonNo) -> bool,
 ) -> bool {
-    let Some(relation) = state.relations.find(relation) else { return state.is_ahead(relation.0) };
+    let Some(relation) = state.relations.find(relation) else { return state.is_in_future(relation.0) };
     let record = &state.relations[relation];
-    let acts = |party: PersonNo| may(record, party) && acts_for(state, caller, state.persons.key(party));
+    let acts =
+        |party: PersonNo| is_entitled(record, party) && acts_for(state, caller, state.persons.key(party));
     acts(record.donor) || acts(record.beneficiary)
 }
 
 /// True if the hold at this position belongs to the caller, or if the caller may refund the payment
 /// there. Ids of holds and payments look alike. A caller who confuses two own ones is told that the
 /// id is unknown.
-fn spent_at(state: &State, caller: &Caller, position: Position) -> bool {
+fn owns_hold_or_payment(state: &State, caller: &Caller, position: Position) -> bool {
     use crate::id::{HoldId, PaymentId};
     use crate::state::Payee;
     if let Some(hold) = state.holds.get(HoldId(position)) {
@@ -401,10 +402,10 @@ fn spent_at(state: &State, caller: &Caller, position: Position) -> bool {
     match state.payments.get(PaymentId(position)) {
         Some(payment) => match payment.payee {
             Payee::Institution(institution, _) => {
-                state.heirs(institution).any(|heir| *caller == Caller::Institution(heir))
+                state.succession(institution).any(|heir| *caller == Caller::Institution(heir))
             }
             Payee::Premium(..) => is_person(state, caller, state.persons.key(payment.beneficiary)),
         },
-        None => state.is_ahead(position),
+        None => state.is_in_future(position),
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! A [`Table`] gives each record a number when it is added, and finds it by a hash of its key.
 //! Records refer to each other by number, which saves memory and time. A [`Map`] keeps its records
-//! in the order of their keys, and can remove them. A [`Shelf`] is a map whose records may leave memory.
+//! in the order of their keys, and can remove them. A [`EvictableMap`] is a map whose records may leave memory.
 //!
 //! ```
 //! use ledger::{Person, State};
@@ -25,40 +25,40 @@
 //! be rebuilt from the records, so their keys are no parts. A node stores them beside the parts ([`State::take_keys`]). With
 //! them, [`State::take_over`] needs few parts at a start, and rules read the others from [`Storage`] when they need them.
 
+mod aliases;
 mod application;
 mod booking;
 mod case;
-mod derive;
+mod clearing;
 mod entry;
-mod ids;
+mod indexes;
 mod keys;
 mod life;
+mod limit_usage;
 mod lineage;
-mod list;
 mod mergers;
-mod months;
 mod payment;
+mod persistence;
 mod person;
 mod person_life;
 mod relation;
 mod requests;
+mod schema;
 mod scheme;
-mod stored;
-mod uses;
 
 use scheme::in_force;
 
+pub use aliases::AliasRecord;
 pub use application::{ApplicationRecord, ApplicationState};
 pub use booking::{Areas, Booked, BookingName, BookingRecord, MoveRecord};
 pub use case::{CaseRecord, CaseState, PortabilityRecord};
-pub(crate) use derive::Indexed;
-pub use ids::AliasRecord;
-pub use life::{Death, Life};
-pub use mergers::MergerRecord;
-pub(crate) use months::within;
-pub use months::{
+pub(crate) use clearing::min_of;
+pub use clearing::{
     ClearingRecord, ObligationRecord, PeriodRecord, PrepaymentRecord, Recall, Scope, TallyRecord, Use,
 };
+pub(crate) use indexes::IndexedRanges;
+pub use life::{Death, Life};
+pub use mergers::MergerRecord;
 pub use payment::{
     Cancellation, Cancellations, Destination, HeldLeg, HoldRecord, HoldState, InvoiceRecord, Leg, OwnPart,
     Payee, PaymentRecord, Recovery, RefundPart, RefundRecord, Spent,
@@ -74,9 +74,10 @@ pub use scheme::{
     Suspension, TariffRecord,
 };
 pub use tables::{
-    ALIKE, EVICTIONS, HASHED, KeyChange, Map, Part, PartName, RecordNo, Shelf, Storage, StoredKey, Table,
+    EVICTION_STEPS, EvictableMap, HASH_PREFIX_LEN, HASHED_SET_BIT, KeyChange, Map, Part, PartName, RecordNo,
+    Storage, StoredKey, Table,
 };
-pub(crate) use tables::{FEW, Few, Keys};
+pub(crate) use tables::{KeySet, PREFETCH_WIDTH, PrefetchVec};
 
 use crate::command::{Policy, Premium};
 use crate::decision::Refusal;
@@ -116,10 +117,10 @@ pub type ObligationNo = RecordNo<[ObligationRecord; Use::ALL.len()]>;
 pub type CaseNo = RecordNo<CaseRecord>;
 
 /// An index of the records of each person, the newest first.
-pub(crate) type ByPerson<R> = Keys<(PersonNo, Reverse<RecordNo<R>>)>;
+pub(crate) type ByPerson<R> = KeySet<(PersonNo, Reverse<RecordNo<R>>)>;
 
 /// The number of the ledger's own record in the names of parts.
-pub const OWN: u8 = 1;
+pub const LEDGER_TABLE: u8 = 1;
 
 /// The whole state.
 #[derive(Clone, Debug, Default)]
@@ -143,17 +144,17 @@ pub struct State {
     pub request: RequestId,
     /// The hash of all changes since genesis. It is the same on every node at
     /// the same index.
-    pub root: [u8; 32],
+    pub digest: [u8; 32],
     /// The parameters in force.
     pub policy: Policy,
     /// Scratch space for encoding.
     pub(crate) buffer: Vec<u8>,
     /// The first part of an image that is being taken.
-    image: Option<Part>,
+    pending_ledger_part: Option<Part>,
     /// True until an image that has begun is stored.
-    is_imaged: bool,
+    is_image_pending: bool,
 
-    // Tables. Each has a line in `list::KEPT`.
+    // Tables. Each has a line in `schema::KEPT`.
     /// Provinces of the scheme.
     pub provinces: Map<Province, ProvinceRecord>,
     /// Pooling areas and the times at which they are open.
@@ -175,7 +176,7 @@ pub struct State {
     /// Holds of authorised spending.
     pub holds: Table<HoldId, HoldRecord>,
     /// The payment for a person's premium of a year. There is none if it was refunded in full.
-    pub premiums: Shelf<(PersonNo, Premium, u16), PaymentNo>,
+    pub premiums: EvictableMap<(PersonNo, Premium, u16), PaymentNo>,
     /// Refunds, and undone refunds.
     pub refunds: Table<RefundId, RefundRecord>,
     /// Transfers to another province.
@@ -187,7 +188,7 @@ pub struct State {
     /// Months that are closed or being closed.
     pub periods: Map<Month, PeriodRecord>,
     /// Clearing lines: the debt of a payer's area to a payee's area for a closed month.
-    pub lines: Shelf<(Month, Area, Area), ClearingRecord>,
+    pub lines: EvictableMap<(Month, Area, Area), ClearingRecord>,
     /// Provinces' prepayment funds.
     pub funds: Map<Province, PrepaymentRecord>,
     /// Money that donors of one province paid for beneficiaries of another, for the statistics.
@@ -216,31 +217,31 @@ pub struct State {
     /// Areas that count as another one from a month on.
     pub mergers: Map<Area, MergerRecord>,
 
-    // Indexes, which can be rebuilt from the records. Each has a line in `list::DERIVED`.
+    // Indexes, which can be rebuilt from the records. Each has a line in `schema::INDEX_SPECS`.
     /// Pairs of payer and payee that owe each other something in a month.
-    pub(crate) obligations_by_pair: Keys<(Month, Area, Area)>,
+    pub(crate) obligations_by_pair: KeySet<(Month, Area, Area)>,
     /// Active relations and pending proposals by donor.
-    pub(crate) relations_by_donor: Keys<(PersonNo, RelationNo)>,
+    pub(crate) relations_by_donor: KeySet<(PersonNo, RelationNo)>,
     /// Pending proposals by beneficiary.
-    pub(crate) proposals_by_beneficiary: Keys<(PersonNo, RelationNo)>,
+    pub(crate) proposals_by_beneficiary: KeySet<(PersonNo, RelationNo)>,
     /// Pending proposals by the time at which they lapse.
-    pub(crate) proposals_by_deadline: Keys<(Stamp, RelationNo)>,
+    pub(crate) proposals_by_deadline: KeySet<(Stamp, RelationNo)>,
     /// Quotas by the time at which they expire.
-    pub(crate) quotas_by_expiry: Keys<(Stamp, RelationNo)>,
+    pub(crate) quotas_by_expiry: KeySet<(Stamp, RelationNo)>,
     /// Open offers by the time at which they return.
-    pub(crate) offers_by_return: Keys<(Stamp, OfferNo)>,
+    pub(crate) offers_by_return: KeySet<(Stamp, OfferNo)>,
     /// Open offers by donor and by the time at which they return.
-    pub(crate) offers_by_donor: Keys<(PersonNo, Stamp, OfferNo)>,
+    pub(crate) offers_by_donor: KeySet<(PersonNo, Stamp, OfferNo)>,
     /// Open holds by the time at which they expire.
-    pub(crate) holds_by_expiry: Keys<(Stamp, HoldNo)>,
+    pub(crate) holds_by_expiry: KeySet<(Stamp, HoldNo)>,
     /// Open transfers by the deadlines of their steps.
-    pub(crate) transfers_by_deadline: Keys<(Stamp, CaseNo)>,
+    pub(crate) transfers_by_deadline: KeySet<(Stamp, CaseNo)>,
     /// Persons whose relations are being released in steps.
-    pub(crate) persons_releasing: Keys<Person>,
+    pub(crate) persons_releasing: KeySet<Person>,
     /// Open applications by the time at which they lapse.
-    pub(crate) applications_by_deadline: Keys<(Stamp, ApplicationNo)>,
+    pub(crate) applications_by_deadline: KeySet<(Stamp, ApplicationNo)>,
     /// Open applications by relation.
-    pub(crate) applications_by_relation: Keys<(RelationNo, ApplicationNo)>,
+    pub(crate) applications_by_relation: KeySet<(RelationNo, ApplicationNo)>,
     // Only queries read these. They have records of level 5 only, so the stored keys of an older program lack nothing.
     /// Relations and proposals that have an end, by donor.
     pub(crate) ended_by_donor: ByPerson<RelationRecord>,
@@ -274,7 +275,7 @@ impl State {
     }
 
     /// The ledger's own record. Only genesis can run without one.
-    pub(crate) fn ledger(&mut self) -> &mut LedgerRecord {
+    pub(crate) fn ledger_mut(&mut self) -> &mut LedgerRecord {
         self.ledger.as_mut().expect("only genesis is decided before genesis")
     }
 
@@ -295,12 +296,12 @@ impl State {
         after: Option<(Area, Area)>,
     ) -> impl Iterator<Item = ((Month, Area, Area), ClearingRecord)> {
         let first = Bound::Included((month, Area::MIN, Area::MIN));
-        let from = after.map_or(first, |(one, other)| Bound::Excluded((month, one, other)));
+        let from = after.map_or(first, |(payer, payee)| Bound::Excluded((month, payer, payee)));
         self.lines.range(month, (from, Bound::Excluded((month.next(), Area::MIN, Area::MIN))))
     }
 
     /// True if the log has not reached this position, so that no record can have it as its id.
-    pub(crate) fn is_ahead(&self, position: Position) -> bool {
+    pub(crate) fn is_in_future(&self, position: Position) -> bool {
         position >= self.position
     }
 }

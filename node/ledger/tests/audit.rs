@@ -19,9 +19,9 @@ use std::sync::LazyLock;
 
 /// A ledger with a bit of everything: payments of all kinds, refunds, holds, offers, premiums, a
 /// transfer in progress, a closed month that was advanced and partly paid, bookings, moves and applications.
-static SOUND: LazyLock<Stage> = LazyLock::new(|| {
+static CONSISTENT: LazyLock<Stage> = LazyLock::new(|| {
     let mut stage = Stage::new();
-    let story = "at 2026-02-10 08:00
+    let commands = "at 2026-02-10 08:00
         world
         insure B resident zhengzhou 0
         insure D1 employee suzhou 30000
@@ -74,23 +74,23 @@ static SOUND: LazyLock<Stage> = LazyLock::new(|| {
         set-quota as=A relation=R5 amount=70
         set-quota as=A0 relation=R5 amount=80
         fund-application as=K5 application=A0 reference=K-5";
-    for line in story.lines().map(str::trim) {
-        stage.run(&[line]).unwrap_or_else(|why| panic!("{line}: {why}"));
+    for line in commands.lines().map(str::trim) {
+        stage.run(&[line]).unwrap_or_else(|error| panic!("{line}: {error}"));
     }
     stage
 });
 
 /// The audit of the correct state after a change.
-fn changed(change: impl FnOnce(&mut State)) -> Audit {
-    let mut state = SOUND.state.clone();
+fn audit_after(change: impl FnOnce(&mut State)) -> Audit {
+    let mut state = CONSISTENT.state.clone();
     change(&mut state);
     audit(&state)
 }
 
 /// Damages the correct state in one place. The audit must name this invariant.
 #[track_caller]
-fn damage(invariant: Invariant, change: impl FnOnce(&mut State)) {
-    let found = changed(change);
+fn assert_detected(invariant: Invariant, change: impl FnOnce(&mut State)) {
+    let found = audit_after(change);
     assert!(
         found.findings.iter().any(|finding| finding.invariant == invariant),
         "{invariant:?} holds:\n{found}"
@@ -101,7 +101,7 @@ macro_rules! records {
     ($($name:ident $id:ident in $table:ident: $record:ty,)*) => {$(
         /// The record with this name on the stage.
         fn $name<'a>(state: &'a mut State, name: &str) -> &'a mut $record {
-            let no = state.$table.find($id(SOUND.named[name])).expect("the record is there");
+            let no = state.$table.find($id(CONSISTENT.named[name])).expect("the record is there");
             &mut state.$table[no]
         }
     )*};
@@ -120,7 +120,7 @@ records! {
 
 /// The booking that the transaction with this name has made.
 fn booking<'a>(state: &'a mut State, name: &str) -> &'a mut BookingRecord {
-    let no = state.bookings.numbers().find(|no| state.bookings[*no].position == SOUND.named[name]);
+    let no = state.bookings.numbers().find(|no| state.bookings[*no].position == CONSISTENT.named[name]);
     &mut state.bookings[no.expect("it was booked")]
 }
 
@@ -136,7 +136,7 @@ fn account(state: &mut State) -> &mut Account {
 
 /// The debt of Suzhou to Zhengzhou for payments at pharmacies.
 fn debt(state: &mut State, month: u8) -> &mut ObligationRecord {
-    &mut state.obligations.at(line(month))[Use::Pharmacy as usize - 1]
+    &mut state.obligations.get_or_default(line(month))[Use::Pharmacy as usize - 1]
 }
 
 fn line(month: u8) -> (Month, Area, Area) {
@@ -153,9 +153,9 @@ fn fen(amount: u64) -> Fen {
 
 #[test]
 fn a_sound_state_is_clean_and_everything_was_counted() {
-    let audit = changed(|_| {});
+    let audit = audit_after(|_| {});
     assert!(audit.is_clean(), "{audit}");
-    for (invariant, number) in &audit.counted {
+    for (invariant, number) in &audit.checks {
         assert!(*number > 0, "nothing was checked for {invariant:?}:\n{audit}");
     }
     assert!(ledger::audit(&State::new()).is_clean());
@@ -163,21 +163,21 @@ fn a_sound_state_is_clean_and_everything_was_counted() {
 
 #[test]
 fn money_from_nowhere_is_found() {
-    damage(Conservation, |state| account(state).available = fen(20_000));
-    damage(Conservation, |state| account(state).credited = fen(30_001));
-    damage(Conservation, |state| account(state).paid_out = fen(1));
-    damage(Reserved, |state| account(state).reserved = fen(9));
-    damage(Reserved, |state| account(state).held = fen(9));
-    damage(Reserved, |state| account(state).offers += 1);
-    damage(Reserved, |state| insured(state, "D1").holds += 1);
-    damage(OwnSpend, |state| insured(state, "D1").account = None);
-    damage(OnePair, |state| insured(state, "D1").insurance = Insurance::Resident);
+    assert_detected(Conservation, |state| account(state).available = fen(20_000));
+    assert_detected(Conservation, |state| account(state).credited = fen(30_001));
+    assert_detected(Conservation, |state| account(state).paid_out = fen(1));
+    assert_detected(Reserved, |state| account(state).reserved = fen(9));
+    assert_detected(Reserved, |state| account(state).held = fen(9));
+    assert_detected(Reserved, |state| account(state).offers += 1);
+    assert_detected(Reserved, |state| insured(state, "D1").holds += 1);
+    assert_detected(OwnSpend, |state| insured(state, "D1").account = None);
+    assert_detected(OnePair, |state| insured(state, "D1").insurance = Insurance::Resident);
 }
 
 #[test]
 fn a_bill_that_is_paid_twice_or_not_known_as_paid_is_found() {
-    damage(OneEffect, |state| payment(state, "V").invoice = payment(state, "Q").invoice.clone());
-    damage(OneEffect, |state| {
+    assert_detected(OneEffect, |state| payment(state, "V").invoice = payment(state, "Q").invoice.clone());
+    assert_detected(OneEffect, |state| {
         let bill = state.invoices.numbers().next().expect("a bill");
         state.invoices[bill].billed = None;
     });
@@ -188,64 +188,64 @@ fn a_damaged_booking_or_debit_is_found() {
     fn debited(state: &mut State) -> &mut Account {
         insured(state, "K").account.as_mut().expect("310")
     }
-    damage(Conservation, |state| debited(state).debited = None);
+    assert_detected(Conservation, |state| debited(state).debited = None);
     // The account still adds up, but no booking shows the debit.
-    damage(Conservation, |state| {
+    assert_detected(Conservation, |state| {
         (debited(state).debited, debited(state).available) = (Some(fen(201)), fen(699))
     });
-    damage(Conservation, |state| booking(state, "K3").amount = fen(199));
-    damage(Conservation, |state| booking(state, "K3").booked = Booked::Funding);
-    damage(Conservation, |state| booking(state, "K1").amount = fen(901));
-    damage(Conservation, |state| booking(state, "K5").amount = fen(81));
-    damage(Attributable, |state| booking(state, "K1").amount = Fen::ZERO);
-    damage(Attributable, |state| booking(state, "K1").at = Stamp(9));
-    damage(Attributable, |state| booking(state, "K1").person = relation(state, "R1").donor);
-    damage(Attributable, |state| booking(state, "K3").position = SOUND.named["K1"]);
+    assert_detected(Conservation, |state| booking(state, "K3").amount = fen(199));
+    assert_detected(Conservation, |state| booking(state, "K3").booked = Booked::Funding);
+    assert_detected(Conservation, |state| booking(state, "K1").amount = fen(901));
+    assert_detected(Conservation, |state| booking(state, "K5").amount = fen(81));
+    assert_detected(Attributable, |state| booking(state, "K1").amount = Fen::ZERO);
+    assert_detected(Attributable, |state| booking(state, "K1").at = Stamp(9));
+    assert_detected(Attributable, |state| booking(state, "K1").person = relation(state, "R1").donor);
+    assert_detected(Attributable, |state| booking(state, "K3").position = CONSISTENT.named["K1"]);
 }
 
 #[test]
 fn a_damaged_application_is_found() {
-    damage(OneEffect, |state| {
+    assert_detected(OneEffect, |state| {
         application(state, "A").relation =
-            state.relations.find(RelationId(SOUND.named["R3"])).expect("proposed")
+            state.relations.find(RelationId(CONSISTENT.named["R3"])).expect("proposed")
     });
-    damage(Attributable, |state| application(state, "A").amount = Fen::ZERO);
-    damage(Attributable, |state| application(state, "A0").made = Stamp(9));
-    damage(Attributable, |state| application(state, "A0").lapses = Stamp(9));
+    assert_detected(Attributable, |state| application(state, "A").amount = Fen::ZERO);
+    assert_detected(Attributable, |state| application(state, "A0").made = Stamp(9));
+    assert_detected(Attributable, |state| application(state, "A0").lapses = Stamp(9));
 }
 
 #[test]
 fn a_damaged_move_is_found() {
-    damage(OneEffect, |state| moved(state, "K4").previous = None);
-    damage(OneEffect, |state| moved(state, "K2").person = relation(state, "R1").donor);
-    damage(OneEffect, |state| insured(state, "K").moved = moved(state, "K4").previous);
-    damage(OneEffect, |state| insured(state, "K").moved = None);
-    damage(Attributable, |state| moved(state, "K2").left.account = area(320_500));
+    assert_detected(OneEffect, |state| moved(state, "K4").previous = None);
+    assert_detected(OneEffect, |state| moved(state, "K2").person = relation(state, "R1").donor);
+    assert_detected(OneEffect, |state| insured(state, "K").moved = moved(state, "K4").previous);
+    assert_detected(OneEffect, |state| insured(state, "K").moved = None);
+    assert_detected(Attributable, |state| moved(state, "K2").left.account = area(320_500));
     // A history that runs in a circle must not keep the audit from ending.
-    damage(OneEffect, |state| moved(state, "K2").previous = insured(state, "K").moved);
+    assert_detected(OneEffect, |state| moved(state, "K2").previous = insured(state, "K").moved);
 }
 
 #[test]
 fn a_relation_that_does_not_add_up_is_found() {
-    damage(Limit, |state| relation(state, "R1").limit = fen(1));
-    damage(Limit, |state| relation(state, "R1").raised = None);
-    damage(Limit, |state| {
+    assert_detected(Limit, |state| relation(state, "R1").limit = fen(1));
+    assert_detected(Limit, |state| relation(state, "R1").raised = None);
+    assert_detected(Limit, |state| {
         let record = relation(state, "R1");
         record.used = fen(8_000);
         record.limit = record.used.checked_add(record.unused).expect("small");
     });
-    damage(OnePair, |state| {
+    assert_detected(OnePair, |state| {
         relation(state, "R1").state = RelationState::Released { cause: ReleaseCause::Donor };
     });
-    damage(OnePair, |state| relation(state, "R1").sequence = 77);
-    damage(OnePair, |state| {
+    assert_detected(OnePair, |state| relation(state, "R1").sequence = 77);
+    assert_detected(OnePair, |state| {
         let record = relation(state, "R1");
         record.beneficiary = record.donor;
     });
-    damage(Conservation, |state| relation(state, "R1").donor = relation(state, "R2").donor);
-    damage(Openness, |state| relation(state, "R1").raised = Some(Stamp(5)));
-    damage(OnePair, |state| _ = insured(state, "B").donors.pop());
-    damage(OnePair, |state| {
+    assert_detected(Conservation, |state| relation(state, "R1").donor = relation(state, "R2").donor);
+    assert_detected(Openness, |state| relation(state, "R1").raised = Some(Stamp(5)));
+    assert_detected(OnePair, |state| _ = insured(state, "B").donors.pop());
+    assert_detected(OnePair, |state| {
         let donors = &mut insured(state, "B").donors;
         donors.push(donors[0]);
     });
@@ -256,7 +256,7 @@ fn a_relation_that_does_not_add_up_is_found() {
 fn an_index_that_does_not_fit_its_records_is_found() {
     type Change = fn(&mut State);
     let changes: [(&[&str], Change); 8] = [
-        (&["obligations_by_pair"], |state| _ = state.obligations.at(line(4))),
+        (&["obligations_by_pair"], |state| _ = state.obligations.get_or_default(line(4))),
         (&["relations_by_donor", "proposals_by_beneficiary", "proposals_by_deadline"], |state| {
             relation(state, "R3").state = RelationState::Closed
         }),
@@ -270,78 +270,82 @@ fn an_index_that_does_not_fit_its_records_is_found() {
         (&["persons_releasing"], |state| insured(state, "D3").releasing = Some(ReleaseCause::Death)),
     ];
     for (indexes, change) in changes {
-        let found = changed(change);
+        let found = audit_after(change);
         for index in indexes {
             let place = format!("{index:?}");
-            assert!(found.findings.iter().any(|finding| finding.place == place), "{index}:\n{found}");
+            assert!(found.findings.iter().any(|finding| finding.record == place), "{index}:\n{found}");
         }
     }
 }
 
 #[test]
 fn a_settlement_that_does_not_add_up_is_found() {
-    damage(Split, |state| payment(state, "P").cash = fen(999));
-    damage(Split, |state| payment(state, "P").legs[0].amount = Fen::ZERO);
-    damage(Refunds, |state| payment(state, "P").cash_refunded = fen(1_001));
-    damage(Refunds, |state| payment(state, "P").legs[0].refunded = fen(1));
-    damage(Conservation, |state| payment(state, "P").legs[1].refunded = fen(1));
-    damage(Limit, |state| payment(state, "P").legs[1].amount = fen(1));
-    damage(Obligations, |state| payment(state, "P").legs[1].amount = fen(1));
-    damage(Uses, |state| payment(state, "P").usage = Use::Institution);
-    damage(Attributable, |state| payment(state, "P").at = Stamp(u64::MAX));
-    damage(Openness, |state| payment(state, "P").legs[0].area = area(370_100)); // Jinan was never open
-    damage(OwnSpend, |state| {
-        let other = state.relations.find(RelationId(SOUND.named["R3"])).expect("proposed");
+    assert_detected(Split, |state| payment(state, "P").cash = fen(999));
+    assert_detected(Split, |state| payment(state, "P").legs[0].amount = Fen::ZERO);
+    assert_detected(Refunds, |state| payment(state, "P").cash_refunded = fen(1_001));
+    assert_detected(Refunds, |state| payment(state, "P").legs[0].refunded = fen(1));
+    assert_detected(Conservation, |state| payment(state, "P").legs[1].refunded = fen(1));
+    assert_detected(Limit, |state| payment(state, "P").legs[1].amount = fen(1));
+    assert_detected(Obligations, |state| payment(state, "P").legs[1].amount = fen(1));
+    assert_detected(Uses, |state| payment(state, "P").usage = Use::Institution);
+    assert_detected(Attributable, |state| payment(state, "P").at = Stamp(u64::MAX));
+    assert_detected(Openness, |state| payment(state, "P").legs[0].area = area(370_100)); // Jinan was never open
+    assert_detected(OwnSpend, |state| {
+        let other = state.relations.find(RelationId(CONSISTENT.named["R3"])).expect("proposed");
         payment(state, "P").legs[0].relation = other;
     });
-    damage(Uses, |state| payment(state, "Y").usage = Use::CarePremium);
-    damage(Uses, |state| payment(state, "Y").payee = Payee::Premium(Premium::Resident, 2027));
+    assert_detected(Uses, |state| payment(state, "Y").usage = Use::CarePremium);
+    assert_detected(Uses, |state| payment(state, "Y").payee = Payee::Premium(Premium::Resident, 2027));
 }
 
 #[test]
 fn what_is_held_offered_or_given_back_wrongly_is_found() {
-    damage(Split, |state| hold(state, "H").cash = fen(77));
-    damage(Limit, |state| hold(state, "H").state = HoldState::Voided);
-    damage(Reserved, |state| hold(state, "H").legs.clear());
-    damage(Reserved, |state| hold(state, "H0").state = HoldState::Held);
-    damage(OneEffect, |state| hold(state, "H0").beneficiary = payment(state, "P").beneficiary);
-    damage(OneEffect, |state| offer(state, "O").state = OfferState::Returned);
-    damage(Reserved, |state| offer(state, "O").amount = fen(399));
-    damage(Attributable, |state| offer(state, "O").made = Stamp(9));
-    damage(Refunds, |state| refund(state, "F").amount = fen(1));
-    damage(Refunds, |state| refund(state, "F").legs[0].amount = fen(1));
-    damage(Limit, |state| refund(state, "F").legs[0].to = Destination::Account(area(320_500)));
-    damage(Obligations, |state| refund(state, "F").legs[0].to = Destination::Quota(area(110_000)));
-    damage(OneEffect, |state| refund(state, "F").undoes = state.refunds.numbers().next());
-    damage(Attributable, |state| refund(state, "F").legs[0].place = 9);
-    damage(Refunds, |state| refund(state, "F").payment = state.payments.numbers().next().expect("paid"));
+    assert_detected(Split, |state| hold(state, "H").cash = fen(77));
+    assert_detected(Limit, |state| hold(state, "H").state = HoldState::Voided);
+    assert_detected(Reserved, |state| hold(state, "H").legs.clear());
+    assert_detected(Reserved, |state| hold(state, "H0").state = HoldState::Held);
+    assert_detected(OneEffect, |state| hold(state, "H0").beneficiary = payment(state, "P").beneficiary);
+    assert_detected(OneEffect, |state| offer(state, "O").state = OfferState::Returned);
+    assert_detected(Reserved, |state| offer(state, "O").amount = fen(399));
+    assert_detected(Attributable, |state| offer(state, "O").made = Stamp(9));
+    assert_detected(Refunds, |state| refund(state, "F").amount = fen(1));
+    assert_detected(Refunds, |state| refund(state, "F").legs[0].amount = fen(1));
+    assert_detected(Limit, |state| refund(state, "F").legs[0].to = Destination::Account(area(320_500)));
+    assert_detected(Obligations, |state| refund(state, "F").legs[0].to = Destination::Quota(area(110_000)));
+    assert_detected(OneEffect, |state| refund(state, "F").undoes = state.refunds.numbers().next());
+    assert_detected(Attributable, |state| refund(state, "F").legs[0].place = 9);
+    assert_detected(Refunds, |state| {
+        refund(state, "F").payment = state.payments.numbers().next().expect("paid")
+    });
 }
 
 #[test]
-fn a_person_in_two_minds_is_found() {
-    damage(Cases, |state| insured(state, "M").transfer = None);
-    damage(Cases, |state| insured(state, "M").account.as_mut().expect("310").available = fen(4_000));
-    damage(Cases, |state| account(state).area = area(410_100));
-    damage(NoSurvivors, |state| insured(state, "D1").status = InsuranceStatus::Deceased);
-    damage(Cases, |state| case(state, "T").state = CaseState::Completed);
-    damage(Cases, |state| case(state, "T").state = CaseState::Received);
-    damage(Cases, |state| case(state, "T").due = None);
-    damage(Conservation, |state| case(state, "T").balance = fen(3_999));
+fn an_inconsistent_person_or_transfer_is_found() {
+    assert_detected(Cases, |state| insured(state, "M").transfer = None);
+    assert_detected(Cases, |state| insured(state, "M").account.as_mut().expect("310").available = fen(4_000));
+    assert_detected(Cases, |state| account(state).area = area(410_100));
+    assert_detected(NoSurvivors, |state| insured(state, "D1").status = InsuranceStatus::Deceased);
+    assert_detected(Cases, |state| case(state, "T").state = CaseState::Completed);
+    assert_detected(Cases, |state| case(state, "T").state = CaseState::Received);
+    assert_detected(Cases, |state| case(state, "T").due = None);
+    assert_detected(Conservation, |state| case(state, "T").balance = fen(3_999));
 }
 
 #[test]
 fn areas_that_owe_something_else_are_found() {
-    let posted = SOUND.named["E"];
-    damage(Obligations, |state| debt(state, 3).charged = Sum::ZERO);
-    damage(Obligations, |state| debt(state, 3).refunded = Sum::new(1));
-    damage(Obligations, |state| state.portability.get_mut(posted).expect("posted").lines[0].2 = fen(61));
-    damage(Obligations, |state| state.portability.get_mut(posted).expect("posted").lines.clear());
-    damage(Obligations, |state| state.portability.get_mut(posted).expect("posted").at = Stamp(9));
-    damage(Statistics, |state| {
+    let posted = CONSISTENT.named["E"];
+    assert_detected(Obligations, |state| debt(state, 3).charged = Sum::ZERO);
+    assert_detected(Obligations, |state| debt(state, 3).refunded = Sum::new(1));
+    assert_detected(Obligations, |state| {
+        state.portability.get_mut(posted).expect("posted").lines[0].2 = fen(61)
+    });
+    assert_detected(Obligations, |state| state.portability.get_mut(posted).expect("posted").lines.clear());
+    assert_detected(Obligations, |state| state.portability.get_mut(posted).expect("posted").at = Stamp(9));
+    assert_detected(Statistics, |state| {
         let tally = state.tallies.numbers().next().expect("a tally");
         state.tallies[tally].count += 1;
     });
-    damage(Statistics, |state| {
+    assert_detected(Statistics, |state| {
         let tally = state.tallies.numbers().next().expect("a tally");
         state.tallies[tally].paid = Sum::ZERO;
     });
@@ -351,16 +355,20 @@ fn areas_that_owe_something_else_are_found() {
 fn a_closed_month_that_changed_is_found() {
     let february = line(2).0;
     let jiangsu = Province::new(32).expect("Jiangsu");
-    damage(Closed, |state| debt(state, 2).charged = Sum::new(4_001));
-    damage(Closed, |state| state.lines.at(line(2)).amount = Sum::new(4_001));
-    damage(Closed, |state| state.lines.at(line(2)).paid = Sum::new(4_001));
-    damage(Closed, |state| state.lines.at(line(2)).refilled = Sum::new(2_000));
-    damage(Positions, |state| state.lines.at(line(2)).advanced = Sum::new(3_001));
-    damage(Closed, |state| state.periods.get_mut(february).expect("closed").lines = 2);
-    damage(Closed, |state| state.periods.get_mut(february).expect("closed").digest = Default::default());
-    damage(Positions, |state| state.periods.get_mut(february).expect("closed").provinces.truncate(1));
-    damage(Positions, |state| state.funds.at(jiangsu).balance = fen(1));
-    damage(Positions, |state| state.usages.set((february, jiangsu), Sum::ZERO));
+    assert_detected(Closed, |state| debt(state, 2).charged = Sum::new(4_001));
+    assert_detected(Closed, |state| state.lines.get_or_default(line(2)).amount = Sum::new(4_001));
+    assert_detected(Closed, |state| state.lines.get_or_default(line(2)).paid = Sum::new(4_001));
+    assert_detected(Closed, |state| state.lines.get_or_default(line(2)).refilled = Sum::new(2_000));
+    assert_detected(Positions, |state| state.lines.get_or_default(line(2)).advanced = Sum::new(3_001));
+    assert_detected(Closed, |state| state.periods.get_mut(february).expect("closed").lines = 2);
+    assert_detected(Closed, |state| {
+        state.periods.get_mut(february).expect("closed").digest = Default::default()
+    });
+    assert_detected(Positions, |state| {
+        state.periods.get_mut(february).expect("closed").provinces.truncate(1)
+    });
+    assert_detected(Positions, |state| state.funds.get_or_default(jiangsu).balance = fen(1));
+    assert_detected(Positions, |state| state.usages.set((february, jiangsu), Sum::ZERO));
 }
 
 /// Other records still refer to records that were removed.
@@ -368,8 +376,8 @@ fn a_closed_month_that_changed_is_found() {
 fn a_record_that_is_gone_is_found() {
     macro_rules! gone {
         ($($table:ident: $invariant:ident,)*) => {$(
-            let key = SOUND.state.$table.iter().next().expect("a record").0.to_owned();
-            damage($invariant, |state| state.$table.remove(key));
+            let key = CONSISTENT.state.$table.iter().next().expect("a record").0.to_owned();
+            assert_detected($invariant, |state| state.$table.remove(key));
         )*};
     }
     gone! {
@@ -385,9 +393,9 @@ fn a_record_that_is_gone_is_found() {
 
 #[test]
 fn a_request_with_two_effects_is_found() {
-    let mut later = SOUND.clone();
+    let mut later = CONSISTENT.clone();
     let before: Vec<_> = later.state.requests.iter().map(|(id, _)| *id).collect();
-    damage(OneEffect, |state| {
+    assert_detected(OneEffect, |state| {
         let first = state.requests.get(before[0]).expect("remembered").clone();
         state.requests.set(before[1], first);
     });
@@ -395,12 +403,12 @@ fn a_request_with_two_effects_is_found() {
     later.run(&["settle beneficiary=B institution=pharmacy amount=1"]).expect("it is asked");
     let (id, settled) =
         later.state.requests.iter().find(|(id, _)| !before.contains(id)).expect("the new one");
-    damage(OneEffect, |state| state.requests.set(*id, settled.clone()));
+    assert_detected(OneEffect, |state| state.requests.set(*id, settled.clone()));
 }
 
 #[test]
-fn damage_to_what_was_put_right_is_found() {
-    let mut later = SOUND.clone();
+fn damage_to_corrections_is_found() {
+    let mut later = CONSISTENT.clone();
     for line in [
         "insure X employee suzhou 0",
         "replace-id person=X new-id=D1",
@@ -410,25 +418,25 @@ fn damage_to_what_was_put_right_is_found() {
         "replace-institution institution=hospital successor=H41030000009 by=41",
         "merge-area area=zhengzhou pool=luoyang month=2026-04",
     ] {
-        later.run(&[&format!("quietly {line}")]).unwrap_or_else(|why| panic!("{line}: {why}"));
+        later.run(&[&format!("quietly {line}")]).unwrap_or_else(|error| panic!("{line}: {error}"));
     }
     assert!(audit(&later.state).is_clean());
-    let harm = |invariant, change: &dyn Fn(&mut State)| {
-        damage(invariant, |state| {
+    let assert_detected_later = |invariant, change: &dyn Fn(&mut State)| {
+        assert_detected(invariant, |state| {
             *state = later.state.clone();
             change(state);
         });
     };
-    harm(OnePair, &|state| insured(state, "D2").life = None);
-    harm(OnePair, &|state| insured(state, "D1").life = None);
-    harm(NoSurvivors, &|state| insured(state, "X").holds = 1);
-    harm(OnePair, &|state| insured(state, "W").status = InsuranceStatus::Stopped);
-    harm(OnePair, &|state| {
+    assert_detected_later(OnePair, &|state| insured(state, "D2").life = None);
+    assert_detected_later(OnePair, &|state| insured(state, "D1").life = None);
+    assert_detected_later(NoSurvivors, &|state| insured(state, "X").holds = 1);
+    assert_detected_later(OnePair, &|state| insured(state, "W").status = InsuranceStatus::Stopped);
+    assert_detected_later(OnePair, &|state| {
         let has_successor = |no: &_| state.institutions[*no].successor().is_some();
         let old = state.institutions.numbers().find(has_successor).expect("it was replaced");
         state.institutions[old].lineage = None;
     });
-    harm(Attributable, &|state| {
+    assert_detected_later(Attributable, &|state| {
         let (area, merger) =
             state.mergers.iter().map(|(area, merger)| (*area, *merger)).next().expect("merged");
         state.mergers.set(area, MergerRecord { pool: area, ..merger });
@@ -437,7 +445,7 @@ fn damage_to_what_was_put_right_is_found() {
 
 #[test]
 fn persons_print_masked() {
-    let found = changed(|state| account(state).available = fen(1));
+    let found = audit_after(|state| account(state).available = fen(1));
     assert!(!found.is_clean());
     assert!(!found.to_string().contains("4431"), "a person's id in clear:\n{found}"); // "D1"
     assert!(!found.to_string().contains("[68, 49"), "a person's id in clear:\n{found}");

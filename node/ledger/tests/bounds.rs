@@ -10,14 +10,14 @@ use ledger::{At, Call, Caller, Fen, Outcome, Refusal, RelationId, Transaction, a
 #[test]
 fn a_donor_has_no_more_offers_than_the_account_counts() {
     let mut stage = Stage::new();
-    let story = [
+    let commands = [
         "world",
         "set-policy effective=now offers=yes",
         "insure A employee suzhou 1000",
         "insure B resident zhengzhou 0",
         "relate R A B parent 0",
     ];
-    let out = stage.run(&story).expect("the story is told");
+    let out = stage.run(&commands).expect("the story is told");
     assert!(!out.contains("refused"), "{out}");
 
     let donor = stage.state.persons.find(person("A")).expect("enrolled");
@@ -25,7 +25,7 @@ fn a_donor_has_no_more_offers_than_the_account_counts() {
     let relation = RelationId(stage.position("R").expect("a relation"));
     let quota = SetQuota { relation, amount: Fen::new(1).expect("a fen"), expiry: Expiry::Keep };
     let mut offer = |index| {
-        let request = stage.request(None, stage.now.0);
+        let request = stage.request_id(None, stage.now.0);
         let caller = Caller::Person(person("A"));
         let call = Call::SetQuota(quota.clone());
         let transaction = Transaction { request, caller, not_after: None, signature: vec![], call };

@@ -11,7 +11,7 @@ use ledger::rules::{
     AdjustPrepayment, ClosePeriod, ConfirmClearing, DisputeClearing, FundPrepayment, PayClearing, Tick,
 };
 use ledger::state::Use;
-use ledger::{Area, Call, Caller, Event, Fen, FileNumber, Level, Month, Refusal, Stamp, Sum, tick_due};
+use ledger::{Area, Call, Caller, Event, Fen, FileNumber, FundLevel, Month, Refusal, Stamp, Sum, tick_due};
 use setup::{ClearingTest, area, fen, hefei, lianyungang, province, suzhou, zhengzhou};
 use std::collections::BTreeMap;
 
@@ -36,17 +36,17 @@ fn uses_are_summed_and_what_is_below_zero_turns_round() {
     assert_eq!(test.close(MARCH), [closed]);
 
     let lines: Vec<_> = test.lines(MARCH).into_iter().map(|(pair, line)| (pair, line.amount.get())).collect();
-    let should =
+    let expected =
         [((suzhou(), zhengzhou()), 980), ((lianyungang(), suzhou()), 7), ((zhengzhou(), hefei()), 30)];
-    assert_eq!(lines, should);
-    let should = [(32, 980, 0), (34, 0, 30), (41, 30, 980)];
-    let should = should.map(|(code, owes, owed)| ProvincePosition {
+    assert_eq!(lines, expected);
+    let expected = [(32, 980, 0), (34, 0, 30), (41, 30, 980)];
+    let expected = expected.map(|(code, owes, owed)| ProvincePosition {
         province: province(code),
         owes: Sum::new(owes),
         owed: Sum::new(owed),
     });
-    assert_eq!(test.positions(MARCH), should);
-    assert_eq!(open, should, "the open month stood as it was closed");
+    assert_eq!(test.positions(MARCH), expected);
+    assert_eq!(open, expected, "the open month stood as it was closed");
     let period = test.state.periods.get(MARCH).expect("the month");
     assert_eq!((period.obligations, period.closed, period.reached), (6, Some(APRIL.start()), None));
     let obligations = clearing::obligations(&test.state, MARCH, None, 4);
@@ -60,21 +60,21 @@ fn uses_are_summed_and_what_is_below_zero_turns_round() {
 fn months_are_closed_in_turn_and_once() {
     let mut test = ClearingTest::new(Policy::default());
     let close = |month| Call::ClosePeriod(ClosePeriod { month });
-    test.refused(Caller::National, close(MARCH), Refusal::PeriodNotOver);
+    test.expect_refused(Caller::National, close(MARCH), Refusal::PeriodNotOver);
     test.now = Stamp(APRIL.start().0 - 1);
-    test.refused(Caller::National, close(MARCH), Refusal::PeriodNotOver);
+    test.expect_refused(Caller::National, close(MARCH), Refusal::PeriodNotOver);
     test.now = MAY.start();
-    test.refused(Caller::National, close(APRIL), Refusal::PeriodOutOfOrder);
-    test.refused(Caller::National, close(MARCH.previous()), Refusal::PeriodOutOfOrder);
-    test.refused(Caller::Province(province(32)), close(MARCH), Refusal::NotPermitted);
+    test.expect_refused(Caller::National, close(APRIL), Refusal::PeriodOutOfOrder);
+    test.expect_refused(Caller::National, close(MARCH.previous()), Refusal::PeriodOutOfOrder);
+    test.expect_refused(Caller::Province(province(32)), close(MARCH), Refusal::NotPermitted);
     test.close(MARCH);
-    test.refused(Caller::National, close(MARCH), Refusal::PeriodClosed);
+    test.expect_refused(Caller::National, close(MARCH), Refusal::PeriodClosed);
     test.close(APRIL);
-    test.refused(Caller::National, close(MAY), Refusal::PeriodNotOver);
+    test.expect_refused(Caller::National, close(MAY), Refusal::PeriodNotOver);
 }
 
 /// A small random generator with a fixed seed.
-fn dice(seed: &mut u64, sides: u64) -> u64 {
+fn next_random(seed: &mut u64, sides: u64) -> u64 {
     *seed = seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
     (*seed >> 33) % sides
 }
@@ -96,9 +96,9 @@ fn a_large_month_is_closed_in_steps_to_the_same_lines() {
     for payer in &areas {
         for payee in areas.iter().filter(|payee| *payee != payer) {
             for usage in Use::ALL {
-                if dice(&mut seed, 10) < 6 {
-                    let charged = dice(&mut seed, 1_000);
-                    let refunded = dice(&mut seed, 700);
+                if next_random(&mut seed, 10) < 6 {
+                    let charged = next_random(&mut seed, 1_000);
+                    let refunded = next_random(&mut seed, 700);
                     let charged = u128::from(charged);
                     let refunded = u128::from(refunded);
                     debts.push((*payer, *payee, usage, charged, refunded));
@@ -110,19 +110,19 @@ fn a_large_month_is_closed_in_steps_to_the_same_lines() {
     let count = debts.len();
     assert!(count > 3 * OBLIGATIONS_PER_STEP, "{count} obligations");
     test.owe_all(MARCH, debts);
-    let mut should: BTreeMap<(Area, Area), u128> = BTreeMap::new();
+    let mut expected: BTreeMap<(Area, Area), u128> = BTreeMap::new();
     for ((payer, payee), net) in nets {
         let pair = if net < 0 { (payee, payer) } else { (payer, payee) };
-        *should.entry(pair).or_default() += net.unsigned_abs();
+        *expected.entry(pair).or_default() += net.unsigned_abs();
     }
-    should.retain(|_, amount| *amount > 0);
+    expected.retain(|_, amount| *amount > 0);
     let open = test.positions(MARCH);
 
     test.now = APRIL.start();
     assert_eq!(test.close(MARCH), [Event::PeriodClosing { month: MARCH }]);
     let mut steps = Vec::new();
     loop {
-        test.refused(
+        test.expect_refused(
             Caller::National,
             Call::ClosePeriod(ClosePeriod { month: MARCH }),
             Refusal::PeriodOutOfOrder,
@@ -130,7 +130,7 @@ fn a_large_month_is_closed_in_steps_to_the_same_lines() {
         assert!(test.lines(MARCH).is_empty(), "lines are shown before the month is closed");
         assert_eq!(test.positions(MARCH), open);
         assert!(tick_due(&test.state, test.now), "a tick goes on");
-        let events = test.done(Caller::Node, Call::Tick(Tick));
+        let events = test.expect_done(Caller::Node, Call::Tick(Tick));
         let closed = events.iter().any(|event| matches!(event, Event::PeriodClosed { .. }));
         steps.push(events);
         if closed {
@@ -142,12 +142,12 @@ fn a_large_month_is_closed_in_steps_to_the_same_lines() {
 
     let lines = test.lines(MARCH);
     let amounts: BTreeMap<_, _> = lines.iter().map(|(pair, line)| (*pair, line.amount.get())).collect();
-    assert!(amounts == should, "the lines differ");
+    assert!(amounts == expected, "the lines differ");
     assert_eq!(test.positions(MARCH), open);
     let period = test.state.periods.get(MARCH).expect("the month");
     assert_eq!(period.obligations as usize, count);
     assert_eq!(period.digest, test.digest(MARCH));
-    assert_eq!((period.lines as usize, period.total.get()), (should.len(), should.values().sum()));
+    assert_eq!((period.lines as usize, period.total.get()), (expected.len(), expected.values().sum()));
 
     // The fund of province 32 covers only a part, that of 41 covers all, that of 51 is empty,
     // and 34 has none.
@@ -199,8 +199,8 @@ fn lines_are_confirmed_by_both_sides_disputed_and_paid() {
     let pay = |amount| Call::PayClearing(PayClearing { month, payer, payee, amount: fen(amount) });
     let jiangsu = Caller::Province(province(32));
     let henan = Caller::Province(province(41));
-    test.refused(jiangsu, confirm(700), Refusal::PeriodOpen);
-    test.refused(jiangsu, pay(1), Refusal::PeriodOpen);
+    test.expect_refused(jiangsu, confirm(700), Refusal::PeriodOpen);
+    test.expect_refused(jiangsu, pay(1), Refusal::PeriodOpen);
 
     test.now = APRIL.start();
     let events = test.close(MARCH);
@@ -212,21 +212,21 @@ fn lines_are_confirmed_by_both_sides_disputed_and_paid() {
     assert_eq!(test.line(month, payer, payee).advanced.get(), 600);
     assert_eq!(test.line(month, lianyungang(), payee).advanced.get(), 0);
 
-    test.refused(jiangsu, pay(1), Refusal::LineUnconfirmed);
-    test.refused(jiangsu, confirm(699), Refusal::LineDiffers);
+    test.expect_refused(jiangsu, pay(1), Refusal::LineUnconfirmed);
+    test.expect_refused(jiangsu, confirm(699), Refusal::LineDiffers);
     let unknown =
         Call::ConfirmClearing(ConfirmClearing { month, payer: payee, payee: payer, amount: Sum::new(700) });
-    test.refused(jiangsu, unknown, Refusal::LineUnknown);
-    test.refused(Caller::Province(province(34)), confirm(700), Refusal::NotPermitted);
+    test.expect_refused(jiangsu, unknown, Refusal::LineUnknown);
+    test.expect_refused(Caller::Province(province(34)), confirm(700), Refusal::NotPermitted);
     let confirmed =
         |by_payer| Event::ClearingConfirmed { month, payer, payee, by_payer, by_payee: !by_payer };
-    assert_eq!(test.done(jiangsu, confirm(700)), [confirmed(true)]);
-    test.refused(jiangsu, confirm(700), Refusal::LineConfirmed);
-    test.refused(jiangsu, pay(1), Refusal::LineUnconfirmed);
-    assert_eq!(test.done(henan, confirm(700)), [confirmed(false)]);
-    test.refused(henan, pay(1), Refusal::NotPermitted);
-    test.refused(jiangsu, pay(701), Refusal::LineExceeded);
-    test.refused(jiangsu, pay(0), Refusal::AmountZero);
+    assert_eq!(test.expect_done(jiangsu, confirm(700)), [confirmed(true)]);
+    test.expect_refused(jiangsu, confirm(700), Refusal::LineConfirmed);
+    test.expect_refused(jiangsu, pay(1), Refusal::LineUnconfirmed);
+    assert_eq!(test.expect_done(henan, confirm(700)), [confirmed(false)]);
+    test.expect_refused(henan, pay(1), Refusal::NotPermitted);
+    test.expect_refused(jiangsu, pay(701), Refusal::LineExceeded);
+    test.expect_refused(jiangsu, pay(0), Refusal::AmountZero);
 
     // The payment refills the fund first.
     let paid = |amount, refilled, outstanding| {
@@ -235,18 +235,18 @@ fn lines_are_confirmed_by_both_sides_disputed_and_paid() {
         let outstanding = Sum::new(outstanding);
         [Event::ClearingPaid { month, payer, payee, amount, refilled, outstanding }]
     };
-    assert_eq!(test.done(jiangsu, pay(400)), paid(400, 400, 300));
+    assert_eq!(test.expect_done(jiangsu, pay(400)), paid(400, 400, 300));
     assert_eq!((test.prepayment(32).balance, test.prepayment(32).drawn), (fen(400), Sum::new(200)));
-    assert_eq!(test.done(jiangsu, pay(300)), paid(300, 200, 0));
+    assert_eq!(test.expect_done(jiangsu, pay(300)), paid(300, 200, 0));
     assert_eq!((test.prepayment(32).balance, test.prepayment(32).drawn), (fen(600), Sum::ZERO));
-    test.refused(jiangsu, pay(1), Refusal::LineExceeded);
+    test.expect_refused(jiangsu, pay(1), Refusal::LineExceeded);
 
     // One province on both sides confirms both at once.
     let inside = |amount| {
         Call::ConfirmClearing(ConfirmClearing { month, payer: lianyungang(), payee: suzhou(), amount })
     };
-    test.done(jiangsu, inside(Sum::new(5)));
-    test.refused(jiangsu, inside(Sum::new(5)), Refusal::LineConfirmed);
+    test.expect_done(jiangsu, inside(Sum::new(5)));
+    test.expect_refused(jiangsu, inside(Sum::new(5)), Refusal::LineConfirmed);
     let line = test.line(month, lianyungang(), suzhou());
     assert!(line.payer_confirmed && line.payee_confirmed);
 
@@ -259,9 +259,9 @@ fn lines_are_confirmed_by_both_sides_disputed_and_paid() {
         file,
     });
     for _ in 0..DISPUTES_MAX {
-        test.done(henan, dispute.clone());
+        test.expect_done(henan, dispute.clone());
     }
-    test.refused(jiangsu, dispute, Refusal::DisputesFull);
+    test.expect_refused(jiangsu, dispute, Refusal::DisputesFull);
     let line = test.line(month, payer, payee);
     assert_eq!(line.disputes[0], (test.now, province(41), DisputeReason::CountedTwice, file));
 }
@@ -274,7 +274,7 @@ fn payment_may_come_before_confirmation_where_the_policy_says_so() {
     test.close(MARCH);
     let pay =
         Call::PayClearing(PayClearing { month: MARCH, payer: suzhou(), payee: zhengzhou(), amount: fen(70) });
-    test.done(Caller::Province(province(32)), pay);
+    test.expect_done(Caller::Province(province(32)), pay);
 }
 
 #[test]
@@ -283,26 +283,26 @@ fn a_fund_is_paid_in_up_to_its_size_and_what_is_above_goes_back() {
     let henan = Caller::Province(province(41));
     let fund = |amount| Call::FundPrepayment(FundPrepayment { province: province(41), amount: fen(amount) });
     let adjust = |size| Call::AdjustPrepayment(AdjustPrepayment { province: province(41), size: fen(size) });
-    test.refused(henan, fund(1), Refusal::FundExceeded);
-    test.refused(henan, adjust(1), Refusal::NotPermitted);
-    test.done(Caller::National, adjust(1_000));
-    test.refused(henan, fund(1_001), Refusal::FundExceeded);
-    test.refused(henan, fund(0), Refusal::AmountZero);
+    test.expect_refused(henan, fund(1), Refusal::FundExceeded);
+    test.expect_refused(henan, adjust(1), Refusal::NotPermitted);
+    test.expect_done(Caller::National, adjust(1_000));
+    test.expect_refused(henan, fund(1_001), Refusal::FundExceeded);
+    test.expect_refused(henan, fund(0), Refusal::AmountZero);
     let elsewhere = Call::AdjustPrepayment(AdjustPrepayment { province: province(66), size: fen(1) });
-    test.refused(Caller::National, elsewhere, Refusal::ProvinceUnknown);
-    test.done(henan, fund(900));
+    test.expect_refused(Caller::National, elsewhere, Refusal::ProvinceUnknown);
+    test.expect_done(henan, fund(900));
     test.owe(MARCH, zhengzhou(), suzhou(), Use::Institution, 700, 0);
     test.now = APRIL.start();
     test.close(MARCH);
-    test.refused(henan, fund(101), Refusal::FundExceeded); // what is drawn comes back to it
+    test.expect_refused(henan, fund(101), Refusal::FundExceeded); // what is drawn comes back to it
 
     // The new size is below the advances, so all money in the fund goes back.
     let adjusted = |size, returned| {
         let province = province(41);
         [Event::PrepaymentAdjusted { province, size: fen(size), returned: fen(returned) }]
     };
-    assert_eq!(test.done(Caller::National, adjust(850)), adjusted(850, 50));
-    assert_eq!(test.done(Caller::National, adjust(500)), adjusted(500, 150));
+    assert_eq!(test.expect_done(Caller::National, adjust(850)), adjusted(850, 50));
+    assert_eq!(test.expect_done(Caller::National, adjust(500)), adjusted(500, 150));
     for caller in [henan, Caller::Province(province(32))] {
         let amount = Sum::new(700);
         let confirm = Call::ConfirmClearing(ConfirmClearing {
@@ -311,7 +311,7 @@ fn a_fund_is_paid_in_up_to_its_size_and_what_is_above_goes_back() {
             payee: suzhou(),
             amount,
         });
-        test.done(caller, confirm);
+        test.expect_done(caller, confirm);
     }
     let pay = Call::PayClearing(PayClearing {
         month: MARCH,
@@ -319,10 +319,10 @@ fn a_fund_is_paid_in_up_to_its_size_and_what_is_above_goes_back() {
         payee: suzhou(),
         amount: fen(700),
     });
-    test.done(henan, pay);
+    test.expect_done(henan, pay);
     let record = test.prepayment(41);
     assert_eq!((record.balance, record.drawn), (fen(700), Sum::ZERO), "paid back whole");
-    assert_eq!(test.done(Caller::National, adjust(500)), adjusted(500, 200));
+    assert_eq!(test.expect_done(Caller::National, adjust(500)), adjusted(500, 200));
     let record = test.prepayment(41);
     assert_eq!((record.balance, record.funded, record.returned), (fen(500), Sum::new(900), Sum::new(400)));
 }
@@ -355,7 +355,7 @@ fn a_fund_is_recommended_by_the_months_cleared() {
 }
 
 #[test]
-fn the_use_of_a_fund_is_told_while_the_month_runs_and_as_it_was_closed() {
+fn the_use_of_a_fund_is_reported_for_a_running_and_a_closed_month() {
     let mut test = ClearingTest::new(Policy::default());
     test.fund(32, 1_000, 1_000);
     let usage = |test: &ClearingTest, code| {
@@ -366,14 +366,14 @@ fn the_use_of_a_fund_is_told_while_the_month_runs_and_as_it_was_closed() {
         test.state.usages.set((MARCH, province(32)), Sum::new(owed));
         usage(test, 32)
     };
-    assert_eq!(usage(&test, 32), (0, Some(0), Level::Normal));
-    assert_eq!(used(&mut test, 699), (699, Some(69), Level::Normal));
-    assert_eq!(used(&mut test, 700), (700, Some(70), Level::Yellow));
-    assert_eq!(used(&mut test, 899), (899, Some(89), Level::Yellow));
-    assert_eq!(used(&mut test, 900), (900, Some(90), Level::Red));
-    assert_eq!(usage(&test, 34), (0, None, Level::Normal));
+    assert_eq!(usage(&test, 32), (0, Some(0), FundLevel::Normal));
+    assert_eq!(used(&mut test, 699), (699, Some(69), FundLevel::Normal));
+    assert_eq!(used(&mut test, 700), (700, Some(70), FundLevel::Yellow));
+    assert_eq!(used(&mut test, 899), (899, Some(89), FundLevel::Yellow));
+    assert_eq!(used(&mut test, 900), (900, Some(90), FundLevel::Red));
+    assert_eq!(usage(&test, 34), (0, None, FundLevel::Normal));
     test.owe(MARCH, suzhou(), zhengzhou(), Use::Institution, 2_500, 0);
     test.now = APRIL.start();
     test.close(MARCH);
-    assert_eq!(usage(&test, 32), (2_500, Some(250), Level::Red));
+    assert_eq!(usage(&test, 32), (2_500, Some(250), FundLevel::Red));
 }

@@ -1,10 +1,10 @@
 //! Mutated bytes for everything that the codec reads. It must refuse them, or encode the value to
 //! the same bytes again.
 
-use crate::golden::names::{AT, REQUEST, shop};
+use crate::golden::names::{AT, REQUEST, hospital};
 use crate::golden::samples::{calls, events};
 use crate::golden::state::state;
-use fuzz::{Format, INPUTS, Read};
+use fuzz::{Decoded, Format, INPUTS};
 use ledger::codec::{VERSION, decode, encode};
 use ledger::decision::First;
 use ledger::state::Part;
@@ -12,34 +12,37 @@ use ledger::{Answer, Caller, Event, Outcome, Position, Stamp, State, Transaction
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-fn same<T: Serialize + DeserializeOwned>(bytes: &[u8]) -> Read {
+fn round_trip<T: Serialize + DeserializeOwned>(bytes: &[u8]) -> Decoded {
     match decode::<T>(bytes) {
-        Ok(value) => Read::Same(encode(&value)),
-        Err(why) => Read::Refused(why.to_string()),
+        Ok(value) => Decoded::Canonical(encode(&value)),
+        Err(error) => Decoded::Refused(error.to_string()),
     }
 }
 
 fn transactions() -> Vec<Transaction> {
-    let caller = Caller::Institution(shop());
-    let one = |call| Transaction {
+    let caller = Caller::Institution(hospital());
+    let transaction = |call| Transaction {
         request: REQUEST,
         caller,
         not_after: Some(AT),
         signature: vec![0xaa, 0xbb],
         call,
     };
-    calls().into_iter().map(one).collect()
+    calls().into_iter().map(transaction).collect()
 }
 
 fn format(name: &'static str, test: &'static str, samples: Vec<Vec<u8>>) -> Format<'static> {
     let words: &[&[u8]] = &[b"H41010000001", &[0; 16], &[1, 0, 0, 0]];
-    Format { name, test, samples, words, seal: None, inputs: INPUTS, per_byte: 0 }
+    Format { name, test, samples, dictionary: words, fix_checksums: None, inputs: INPUTS, memory_per_byte: 0 }
 }
 
 #[test]
 fn fuzz_transactions() {
     let samples = transactions().iter().map(encode).collect();
-    fuzz::run(&format("transaction", "--test ledger fuzz::fuzz_transactions", samples), same::<Transaction>);
+    fuzz::run(
+        &format("transaction", "--test ledger fuzz::fuzz_transactions", samples),
+        round_trip::<Transaction>,
+    );
 }
 
 #[test]
@@ -47,7 +50,7 @@ fn fuzz_batches() {
     let all = transactions();
     let samples = all.chunks(5).map(|some| encode(&(AT, some.to_vec()))).collect();
     let format = format("batch", "--test ledger fuzz::fuzz_batches", samples);
-    fuzz::run(&format, same::<(Stamp, Vec<Transaction>)>);
+    fuzz::run(&format, round_trip::<(Stamp, Vec<Transaction>)>);
 }
 
 /// Transactions that a follower forwards to the leader.
@@ -56,38 +59,38 @@ fn fuzz_passed_on() {
     let all = transactions();
     let samples = all.chunks(5).map(|some| encode(&some.to_vec())).collect();
     let format = format("passed-on", "--test ledger fuzz::fuzz_passed_on", samples);
-    fuzz::run(&format, same::<Vec<Transaction>>);
+    fuzz::run(&format, round_trip::<Vec<Transaction>>);
 }
 
 /// The leader's answers to forwarded transactions.
 #[test]
 fn fuzz_answers() {
-    let answer = |(place, some): (usize, &[Event])| Answer {
-        position: Position { index: 77, offset: place as u16 },
+    let answer = |(index, some): (usize, &[Event])| Answer {
+        position: Position { index: 77, offset: index as u16 },
         outcome: Outcome::Done(some.into()),
-        repeated: place % 2 == 1,
-        reversed_by: (place % 3 == 1).then_some(Position { index: 78, offset: 1 }),
-        first: (place % 3 == 2).then(|| {
+        repeated: index % 2 == 1,
+        reversed_by: (index % 3 == 1).then_some(Position { index: 78, offset: 1 }),
+        first: (index % 3 == 2).then(|| {
             let position = Position { index: 76, offset: 0 };
             Box::new(First { position, outcome: Outcome::Done(some.into()), reversed_by: None })
         }),
     };
     let answers: Vec<Answer> = events().chunks(3).enumerate().map(answer).collect();
     let samples = answers.chunks(4).map(|some| encode(&some.to_vec())).collect();
-    fuzz::run(&format("answers", "--test ledger fuzz::fuzz_answers", samples), same::<Vec<Answer>>);
+    fuzz::run(&format("answers", "--test ledger fuzz::fuzz_answers", samples), round_trip::<Vec<Answer>>);
 }
 
 #[test]
 fn fuzz_outcomes() {
     let done: Vec<Outcome> = events().chunks(3).map(|some| Outcome::Done(some.into())).collect();
     let samples = done.iter().map(encode).collect();
-    fuzz::run(&format("outcome", "--test ledger fuzz::fuzz_outcomes", samples), same::<Outcome>);
+    fuzz::run(&format("outcome", "--test ledger fuzz::fuzz_outcomes", samples), round_trip::<Outcome>);
 }
 
 #[test]
 fn fuzz_events() {
     let samples = events().iter().map(encode).collect();
-    fuzz::run(&format("event", "--test ledger fuzz::fuzz_events", samples), same::<Event>);
+    fuzz::run(&format("event", "--test ledger fuzz::fuzz_events", samples), round_trip::<Event>);
 }
 
 /// An empty place among the answers is stored as one byte, so a part of zeros has very many records.
@@ -96,8 +99,8 @@ fn a_part_with_more_records_than_a_chunk_is_refused() {
     let name = [13, 0, 0, 0, 0];
     for (places, is_chunk) in [(0, false), (1, true), (64, true), (65, false), (1 << 20, false)] {
         let value = [vec![VERSION], vec![0; places]].concat();
-        assert_eq!(State::new().load(&name, &value).is_ok(), is_chunk, "{places} places");
-        assert_eq!(State::check(&name, &value).is_ok(), is_chunk, "{places} places");
+        assert_eq!(State::new().load_part(&name, &value).is_ok(), is_chunk, "{places} places");
+        assert_eq!(State::check_part(&name, &value).is_ok(), is_chunk, "{places} places");
     }
 }
 
@@ -117,18 +120,20 @@ fn fuzz_parts() {
     let related: Vec<Vec<u8>> = samples.iter().filter(|sample| sample[1] == relations).cloned().collect();
     fuzz::run(&format("part", "--test ledger fuzz::fuzz_parts", samples), |bytes| {
         let split = bytes.split_first().and_then(|(length, rest)| rest.split_at_checked((*length).into()));
-        let Some((name, value)) = split else { return Read::Refused("no name".into()) };
+        let Some((name, value)) = split else { return Decoded::Refused("no name".into()) };
         let mut state = State::new();
         for part in related.iter().filter(|_| name.first() == Some(&applications)) {
             let (name, value) = part[1..].split_at(part[0].into());
-            state.load(name, value).expect("a sample");
+            state.load_part(name, value).expect("a sample");
         }
-        match state.load(name, value) {
+        match state.load_part(name, value) {
             Ok(_) => {
                 let parts = state.parts();
-                Read::Same(joined(parts.iter().find(|part| part.name()[0] == name[0]).expect("it is loaded")))
+                Decoded::Canonical(joined(
+                    parts.iter().find(|part| part.name()[0] == name[0]).expect("it is loaded"),
+                ))
             }
-            Err(why) => Read::Refused(why.to_string()),
+            Err(error) => Decoded::Refused(error.to_string()),
         }
     });
 }

@@ -7,8 +7,8 @@ pub mod names;
 pub mod samples;
 pub mod state;
 
-use crate::variants::{name_of, variants};
-use ledger::codec::{DecodeError, GROWN, VERSION, decode, encode};
+use crate::variants::{name_of, variant_names};
+use ledger::codec::{DecodeError, EXTENDED_VERSION, VERSION, decode, encode};
 use ledger::command::{
     Credential, CredentialKind, InstitutionKind, Insurance, InsuranceStatus, Keeping, KinshipScope, Spend,
     Termination,
@@ -24,14 +24,14 @@ use ledger::{
     Area, At, Call, Caller, Event, Fen, FileNumber, Hint, Institution, MedType, Outcome, PaymentId, Policy,
     Position, Province, Refusal, RequestId, State, Transaction, apply,
 };
-use names::{AT, RELATION, REQUEST, USER, area, fen, invoice, province, shop};
+use names::{AT, BENEFICIARY, RELATION, REQUEST, area, fen, hospital, invoice, province};
 use samples::{calls, events, full, golden};
 use serde::Serialize;
 use state::state;
 use std::fmt::Write;
 use std::path::Path;
 
-const OFFICIAL: &str = "豫医保异〔2026〕3号";
+const OFFICIAL_FILE_NUMBER: &str = "豫医保异〔2026〕3号";
 
 fn hex(bytes: &[u8]) -> String {
     bytes.iter().map(|byte| format!("{byte:02x}")).collect()
@@ -39,9 +39,9 @@ fn hex(bytes: &[u8]) -> String {
 
 fn spend() -> Spend {
     Spend {
-        beneficiary: USER,
-        credential: Credential { kind: CredentialKind::IdentityCard, holder: USER },
-        institution: shop(),
+        beneficiary: BENEFICIARY,
+        credential: Credential { kind: CredentialKind::IdentityCard, holder: BENEFICIARY },
+        institution: hospital(),
         med_type: MedType::OUTPATIENT,
         amount: fen(12_000),
         use_own_account: true,
@@ -52,7 +52,7 @@ fn spend() -> Spend {
 }
 
 fn transaction(call: Call) -> Transaction {
-    let caller = Caller::Institution(shop());
+    let caller = Caller::Institution(hospital());
     Transaction { request: REQUEST, caller, not_after: Some(AT), signature: vec![0xaa, 0xbb], call }
 }
 
@@ -91,16 +91,19 @@ fn all_bytes() -> String {
         line(format!("refused {} {}", name_of(&hint), hex(&encode(&refused))));
     }
     line(format!("transaction {}", hex(&encode(&transaction(Call::Settle(Settle(spend())))))));
-    line(format!("root {}", hex(&begun().root)));
+    line(format!("root {}", hex(&state_after_a_refund().digest)));
     let grown = |value: &dyn Fn(usize) -> (String, Vec<u8>), count| {
-        (0..count).map(value).filter(|(_, bytes)| bytes[0] == GROWN).collect::<Vec<_>>()
+        (0..count).map(value).filter(|(_, bytes)| bytes[0] == EXTENDED_VERSION).collect::<Vec<_>>()
     };
     let calls = grown(&|number| named(&full::<Call>(number)), Call::NAMES.len());
-    let events = grown(&|number| named(&full::<Event>(number)), variants::<Event>().len());
-    for (name, bytes) in calls.into_iter().chain(events).chain(later()) {
+    let events = grown(&|number| named(&full::<Event>(number)), variant_names::<Event>().len());
+    for (name, bytes) in calls.into_iter().chain(events).chain(later_fields()) {
         line(format!("later {name} {}", hex(&bytes)));
     }
-    line(format!("official FileNumber {}", hex(&encode(&FileNumber::new(OFFICIAL).expect("a number")))));
+    line(format!(
+        "official FileNumber {}",
+        hex(&encode(&FileNumber::new(OFFICIAL_FILE_NUMBER).expect("a number")))
+    ));
     out
 }
 
@@ -110,7 +113,7 @@ fn named(value: &(impl std::fmt::Debug + Serialize)) -> (String, Vec<u8>) {
 
 /// Encoded records with fields that they got after a release, by the names of these fields. The samples above have
 /// none of them. Those of verbs and events are found by themselves.
-fn later() -> Vec<(String, Vec<u8>)> {
+fn later_fields() -> Vec<(String, Vec<u8>)> {
     let skipped = Some([Skipped { relation: RELATION, reason: Refusal::BelowFloor }].into());
     let state = state();
     let (_, payment) = state.payments.iter().next().expect("a payment");
@@ -152,13 +155,13 @@ fn later() -> Vec<(String, Vec<u8>)> {
         ("province.keeping".into(), encode(&ProvinceRecord { keeping, ..ProvinceRecord::default() })),
     ]
     .into_iter()
-    .chain(corrected(&state))
-    .chain(histories(&state))
+    .chain(correction_fields(&state))
+    .chain(history_fields(&state))
     .collect()
 }
 
 /// The same for the fields that lead through the history of a person.
-fn histories(state: &State) -> Vec<(String, Vec<u8>)> {
+fn history_fields(state: &State) -> Vec<(String, Vec<u8>)> {
     let (_, relation) = state.relations.iter().next().expect("a relation");
     let (_, payment) = state.payments.iter().next().expect("a payment");
     let (_, refund) = state.refunds.iter().next().expect("a refund");
@@ -172,7 +175,7 @@ fn histories(state: &State) -> Vec<(String, Vec<u8>)> {
 }
 
 /// The same for the fields of corrections.
-fn corrected(state: &State) -> Vec<(String, Vec<u8>)> {
+fn correction_fields(state: &State) -> Vec<(String, Vec<u8>)> {
     let number = state.persons.numbers().next().expect("a person");
     let month = Month { year: 2026, month: 2 };
     let by = Caller::Province(province(41));
@@ -180,18 +183,18 @@ fn corrected(state: &State) -> Vec<(String, Vec<u8>)> {
     let mut person = state.persons[number].clone();
     person.suspended.as_mut().expect("a suspension").by = Some(by);
     person.life = Some(Box::new(Life {
-        ids: vec![(RELATION.0, USER)],
+        ids: vec![(RELATION.0, BENEFICIARY)],
         joined: vec![number],
         raises: vec![(Day(2), 3)],
         joined_to: Some((names::CASE.0, number)),
         termination: Some(Termination::Other),
         death: Some(Death { day: Day(4), before: InsuranceStatus::Terminated }),
     }));
-    let mut institution = state.institutions.get(shop()).expect("an institution").clone();
+    let mut institution = state.institutions.get(hospital()).expect("an institution").clone();
     institution.lineage = Some(Box::new(Lineage {
         left: vec![area(410_300)],
-        predecessors: vec![shop()],
-        successor: Some(shop()),
+        predecessors: vec![hospital()],
+        successor: Some(hospital()),
     }));
     let mut relation = state.relations.get(RELATION).expect("a relation").clone();
     relation.direct.as_mut().expect("direct aid").others = Some(vec![(month, fen(5))]);
@@ -212,12 +215,12 @@ fn corrected(state: &State) -> Vec<(String, Vec<u8>)> {
 
 /// A state after a payment to another province and its refund. Records were added, changed and
 /// removed, and the root covers all of that.
-fn begun() -> State {
+fn state_after_a_refund() -> State {
     let home = area(320_500);
-    let place = area(410_100);
-    let [insurer, shop_, beneficiary] =
-        [Caller::Agency(home), Caller::Institution(shop()), Caller::Person(USER)];
-    let province_ = Caller::Province(province(41));
+    let payee_area = area(410_100);
+    let [insurer, hospital_caller, beneficiary] =
+        [Caller::Agency(home), Caller::Institution(hospital()), Caller::Person(BENEFICIARY)];
+    let henan = Caller::Province(province(41));
     let month = Month { year: 2026, month: 3 };
     let open = |area| SetAreaOpen { area, from: AT, until: None }.into();
     let join = |code| {
@@ -226,12 +229,13 @@ fn begun() -> State {
         (Caller::National, Call::from(join))
     };
     let hospital = RegisterInstitution {
-        institution: shop(),
+        institution: hospital(),
         kind: InstitutionKind::Hospital,
-        area: place,
+        area: payee_area,
         wallet_open: true,
     };
-    let person = EnrolPerson { person: USER, insurance: Insurance::Employee, area: home, retired: false };
+    let person =
+        EnrolPerson { person: BENEFICIARY, insurance: Insurance::Employee, area: home, retired: false };
     let payment = PaymentId(Position { index: 2, offset: 0 });
     let entries: [Vec<(Caller, Call)>; 3] = [
         vec![
@@ -239,27 +243,27 @@ fn begun() -> State {
             join(32),
             join(41),
             (Caller::National, RegisterArea { area: home }.into()),
-            (Caller::National, RegisterArea { area: place }.into()),
+            (Caller::National, RegisterArea { area: payee_area }.into()),
             (Caller::National, open(home)),
-            (Caller::National, open(place)),
-            (province_, hospital.into()),
+            (Caller::National, open(payee_area)),
+            (henan, hospital.into()),
             (insurer, person.into()),
-            (insurer, CreditAccount { person: USER, amount: fen(50_000), period: month }.into()),
-            (beneficiary, ActivateWallet { person: USER }.into()),
+            (insurer, CreditAccount { person: BENEFICIARY, amount: fen(50_000), period: month }.into()),
+            (beneficiary, ActivateWallet { person: BENEFICIARY }.into()),
         ],
-        vec![(shop_, Settle(spend()).into())],
-        vec![(shop_, Refund { payment, amount: None }.into())],
+        vec![(hospital_caller, Settle(spend()).into())],
+        vec![(hospital_caller, Refund { payment, amount: None }.into())],
     ];
     let mut state = State::new();
     for (index, entry) in (1..).zip(entries) {
-        let one = |(place, (caller, call))| Transaction {
-            request: RequestId::earliest_at(AT.0 + 100 * index + place),
+        let transaction_at = |(offset, (caller, call))| Transaction {
+            request: RequestId::earliest_at(AT.0 + 100 * index + offset),
             caller,
             not_after: None,
             signature: vec![],
             call,
         };
-        let transactions: Vec<Transaction> = (0..).zip(entry).map(one).collect();
+        let transactions: Vec<Transaction> = (0..).zip(entry).map(transaction_at).collect();
         let answers = apply(&mut state, At { index, stamp: AT }, &transactions);
         assert!(answers.iter().all(|answer| matches!(answer.outcome, Outcome::Done(_))), "{answers:?}");
         assert_eq!(state.usages.len(), usize::from(index == 2), "a debt that comes and goes");
@@ -275,9 +279,9 @@ fn everything_has_these_bytes() {
         std::fs::write(&path, &now).expect("the file can be written");
     }
     let golden = std::fs::read_to_string(&path).expect("the file is there");
-    for (is, should) in now.lines().zip(golden.lines()) {
+    for (actual, expected) in now.lines().zip(golden.lines()) {
         assert_eq!(
-            is, should,
+            actual, expected,
             "scripts/golden.sh adds verbs; for other bytes, see \"Add a field\" in CONTRIBUTING.md"
         );
     }
@@ -290,9 +294,9 @@ fn what_was_stored_is_read() {
     for (name, part) in golden("part") {
         let byte = |at| u8::from_str_radix(&name[at..at + 2], 16).expect("two digits");
         let key: Vec<u8> = (0..name.len()).step_by(2).map(byte).collect();
-        assert_eq!(again.load(&key, &part).map(|records| records > 0), Ok(true), "{name}");
+        assert_eq!(again.load_part(&key, &part).map(|records| records > 0), Ok(true), "{name}");
     }
-    again.loaded();
+    again.finish_loading();
     assert_eq!(parts(&again), parts(&state()));
 }
 
@@ -312,18 +316,18 @@ fn stored_bytes_mean_what_they_meant() {
     if std::env::var_os("UPDATE_GOLDENFILES").is_some() {
         std::fs::write(&path, &now).expect("the file can be written");
     }
-    let meant = std::fs::read_to_string(&path).expect("the file is there");
-    for (is, should) in now.lines().zip(meant.lines()) {
-        assert_eq!(is, should);
+    let golden_values = std::fs::read_to_string(&path).expect("the file is there");
+    for (actual, expected) in now.lines().zip(golden_values.lines()) {
+        assert_eq!(actual, expected);
     }
-    assert_eq!(now.lines().count(), meant.lines().count());
+    assert_eq!(now.lines().count(), golden_values.lines().count());
 }
 
 #[test]
 fn what_is_encoded_decodes() {
     for call in calls() {
-        let one = transaction(call);
-        assert_eq!(decode(&encode(&one)), Ok(one));
+        let sent = transaction(call);
+        assert_eq!(decode(&encode(&sent)), Ok(sent));
     }
     for event in events() {
         assert_eq!(decode(&encode(&event)), Ok(event));
@@ -336,8 +340,8 @@ fn every_kind_of_caller_has_its_number() {
         (Caller::National, "00000000"),
         (Caller::Province(province(41)), "0100000029"),
         (Caller::Agency(area(410_100)), "02000000f4410600"),
-        (Caller::Institution(shop()), "03000000483431303130303030303031"),
-        (Caller::Person(USER), "04000000b0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b0"),
+        (Caller::Institution(hospital()), "03000000483431303130303030303031"),
+        (Caller::Person(BENEFICIARY), "04000000b0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b0"),
         (Caller::Auditor, "05000000"),
         (Caller::Node, "06000000"),
     ];
@@ -384,7 +388,7 @@ fn bytes_that_are_no_value_do_not_decode() {
 #[test]
 fn case_numbers_of_both_forms_are_read_again() {
     let longest = format!("{}〔2026〕第123456号", "医".repeat(12));
-    for (text, stored) in [("A", 24), (&"9".repeat(24), 24), (OFFICIAL, 64), (&longest, 64)] {
+    for (text, stored) in [("A", 24), (&"9".repeat(24), 24), (OFFICIAL_FILE_NUMBER, 64), (&longest, 64)] {
         let file = FileNumber::new(text).expect(text);
         assert_eq!((file.as_str(), encode(&file).len()), (text, 1 + stored));
         assert_eq!(decode(&encode(&(file, 7_u8))), Ok((file, 7_u8)));
@@ -392,7 +396,7 @@ fn case_numbers_of_both_forms_are_read_again() {
         let (_, payment) =
             state().payments.iter().map(|(id, record)| (id, record.clone())).next().expect("one");
         let both = (file, PaymentRecord { skipped: Some([].into()), ..payment });
-        assert_eq!((encode(&both)[0], decode(&encode(&both))), (GROWN, Ok(both)));
+        assert_eq!((encode(&both)[0], decode(&encode(&both))), (EXTENDED_VERSION, Ok(both)));
     }
     let long = "9".repeat(25);
     let longer = format!("医{longest}");
@@ -409,7 +413,7 @@ fn case_numbers_of_both_forms_are_read_again() {
     ] {
         assert_eq!(FileNumber::new(text), None, "{text}");
     }
-    let mut bytes = encode(&FileNumber::new(OFFICIAL).expect("a number"));
+    let mut bytes = encode(&FileNumber::new(OFFICIAL_FILE_NUMBER).expect("a number"));
     assert_eq!(decode::<FileNumber>(&bytes[..25]), Err(DecodeError::Layout));
     bytes[64] = b'1';
     assert_eq!(decode::<FileNumber>(&bytes), Err(DecodeError::Layout));

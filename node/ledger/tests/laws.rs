@@ -9,8 +9,8 @@
 //! `LAWS_TRANSACTIONS=300000 cargo test --workspace --test ledger laws::long -- --nocapture`. Without a
 //! seed, it chooses a new one. World n of seed s is the first world of seed s + n.
 
-use crate::chance::{Start, Step, history};
-use crate::checker::{Care, Pair, Replica, Report, play, play_flood, play_world};
+use crate::checker::{Checker, Coverage, Replica, Thoroughness, play, play_flood, play_world};
+use crate::random::{Start, Step, history};
 use ledger::codec::{decode, encode};
 use ledger::rules::*;
 use ledger::state::{PersonRecord, RelationRecord};
@@ -22,7 +22,7 @@ use proptest::test_runner::{Config, RngSeed, TestCaseError, TestRunner};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
-type Law = Result<(), TestCaseError>;
+type PropertyResult = Result<(), TestCaseError>;
 
 macro_rules! hold {
     ($holds:expr, $($what:tt)*) => {
@@ -32,22 +32,22 @@ macro_rules! hold {
     };
 }
 
-fn number(name: &str, usual: u64) -> u64 {
-    std::env::var(name).map_or(usual, |text| text.parse().expect("a number"))
+fn env_number(name: &str, default: u64) -> u64 {
+    std::env::var(name).map_or(default, |text| text.parse().expect("a number"))
 }
 
 /// The seed that the environment names, or else the usual one.
-fn seed(usual: u64) -> u64 {
-    number("LAWS_SEED", number("GONGJI_TEST_SEED", usual))
+fn seed(default: u64) -> u64 {
+    env_number("LAWS_SEED", env_number("GONGJI_TEST_SEED", default))
 }
 
 const SEED: u64 = 20_260_109;
-const LONG: &str = "cargo test --workspace --test ledger laws::long -- --nocapture";
+const LONG_COMMAND: &str = "cargo test --workspace --test ledger laws::long -- --nocapture";
 
 /// Runs a test over so many histories. A failure says how to replay it.
-fn over_histories(test: &str, cases: u32, law: impl Fn(Start, Vec<Step>) -> Law) {
+fn over_histories(test: &str, cases: u32, property: impl Fn(Start, Vec<Step>) -> PropertyResult) {
     let seed = seed(SEED);
-    let cases = number("LAWS_CASES", u64::from(cases)) as u32;
+    let cases = env_number("LAWS_CASES", u64::from(cases)) as u32;
     let replay =
         format!("LAWS_SEED={seed} LAWS_CASES={cases} cargo test --workspace --test ledger laws::{test}");
     println!("replay: {replay}");
@@ -58,45 +58,45 @@ fn over_histories(test: &str, cases: u32, law: impl Fn(Start, Vec<Step>) -> Law)
         max_shrink_iters: 20_000,
         ..Config::default()
     };
-    let outcome = TestRunner::new(config).run(&history(), |(start, steps)| law(start, steps));
+    let outcome = TestRunner::new(config).run(&history(), |(start, steps)| property(start, steps));
     if let Err(failure) = outcome {
         panic!("{failure}\nreplay: {replay}");
     }
 }
 
-fn played(start: Start, steps: &[Step]) -> Result<Pair, TestCaseError> {
-    play(start, steps, Care::Quick, &mut Report::new()).map_err(TestCaseError::fail)
+fn played(start: Start, steps: &[Step]) -> Result<Checker, TestCaseError> {
+    play(start, steps, Thoroughness::Quick, &mut Coverage::new()).map_err(TestCaseError::fail)
 }
 
 #[test]
 fn the_naive_ledger_agrees() {
-    let report = RefCell::new(Report::new());
+    let coverage = RefCell::new(Coverage::new());
     over_histories("the_naive_ledger_agrees", 300, |start, steps| {
-        let mut report = report.borrow_mut();
-        report.turn();
-        play(start, &steps, Care::Thorough, &mut report).map(|_| ()).map_err(TestCaseError::fail)
+        let mut coverage = coverage.borrow_mut();
+        coverage.begin_history();
+        play(start, &steps, Thoroughness::Thorough, &mut coverage).map(|_| ()).map_err(TestCaseError::fail)
     });
-    report.borrow().print();
+    coverage.borrow().print();
 }
 
 /// Plays worlds until so many transactions were decided.
-fn worlds(seed: u64, transactions: u64) -> Report {
-    let mut report = Report::new();
+fn play_worlds(seed: u64, transactions: u64) -> Coverage {
+    let mut coverage = Coverage::new();
     let mut done = 0;
     let mut world = seed;
     while done < transactions {
         let replay = Replay(world);
-        report.turn();
-        match play_world(world, &mut report) {
+        coverage.begin_history();
+        match play_world(world, &mut coverage) {
             Ok(more) => done += more,
-            Err(what) => panic!("{what}"),
+            Err(difference) => panic!("{difference}"),
         }
         world = world.wrapping_add(1);
         std::mem::forget(replay);
     }
     println!("{done} transactions in {} worlds", world.wrapping_sub(seed));
-    report.print();
-    report
+    coverage.print();
+    coverage
 }
 
 /// Prints the line that replays the current world, if anything in it panics.
@@ -104,7 +104,7 @@ struct Replay(u64);
 
 impl Drop for Replay {
     fn drop(&mut self) {
-        eprintln!("replay: LAWS_SEED={} LAWS_TRANSACTIONS=1 {LONG}", self.0);
+        eprintln!("replay: LAWS_SEED={} LAWS_TRANSACTIONS=1 {LONG_COMMAND}", self.0);
     }
 }
 
@@ -112,48 +112,49 @@ impl Drop for Replay {
 /// transactions.
 #[test]
 fn every_verb_and_every_refusal_happens() {
-    let mut report = worlds(SEED, 60_000);
-    for kind in (0..=255).step_by(5) {
-        report.turn();
-        play_flood(kind, &mut report).unwrap_or_else(|what| panic!("flood {kind}: {what}"));
+    let mut coverage = play_worlds(SEED, 60_000);
+    for summary in (0..=255).step_by(5) {
+        coverage.begin_history();
+        play_flood(summary, &mut coverage)
+            .unwrap_or_else(|difference| panic!("flood {summary}: {difference}"));
     }
-    assert_eq!(report.never(), Vec::<String>::new(), "never happened in the whole run");
+    assert_eq!(coverage.missed(), Vec::<String>::new(), "never happened in the whole run");
 }
 
 #[test]
 fn long() {
-    let seed = seed(fuzz::fresh());
-    let transactions = number("LAWS_TRANSACTIONS", 10_000);
-    println!("seed {seed}; replay: LAWS_SEED={seed} LAWS_TRANSACTIONS={transactions} {LONG}");
-    let report = worlds(seed, transactions);
-    println!("pairs that never met: {:?}", report.pairs_never());
-    println!("impossible pairs that met: {:?}", report.pairs_impossible());
-    assert_eq!(report.pairs_impossible(), Vec::<String>::new(), "the list of impossible pairs is wrong");
+    let seed = seed(fuzz::fresh_seed());
+    let transactions = env_number("LAWS_TRANSACTIONS", 10_000);
+    println!("seed {seed}; replay: LAWS_SEED={seed} LAWS_TRANSACTIONS={transactions} {LONG_COMMAND}");
+    let coverage = play_worlds(seed, transactions);
+    println!("pairs that never met: {:?}", coverage.missed_pairs());
+    println!("impossible pairs that met: {:?}", coverage.unexpected_pairs());
+    assert_eq!(coverage.unexpected_pairs(), Vec::<String>::new(), "the list of impossible pairs is wrong");
     // A million transactions may miss rare cases. For example, the limit of offers is reached
     // about twenty times, and only in a few worlds.
     if transactions >= 10_000_000 {
-        assert_eq!(report.never(), Vec::<String>::new(), "never happened in the whole run");
-        assert_eq!(report.pairs_never(), Vec::<String>::new(), "pairs that never met on a relation");
+        assert_eq!(coverage.missed(), Vec::<String>::new(), "never happened in the whole run");
+        assert_eq!(coverage.missed_pairs(), Vec::<String>::new(), "pairs that never met on a relation");
     }
 }
 
 #[test]
 fn the_same_log_gives_the_same_state() {
     over_histories("the_same_log_gives_the_same_state", 150, |start, steps| {
-        let mut pair = played(start, &steps)?;
+        let mut checker = played(start, &steps)?;
         let mut replica = Replica::default();
         let mut answers = vec![];
-        for (at, transactions) in &pair.log {
+        for (at, transactions) in &checker.log {
             let transactions: Vec<Transaction> = transactions
                 .iter()
-                .map(|one| decode(&encode(one)).expect("what was encoded decodes"))
+                .map(|transaction| decode(&encode(transaction)).expect("what was encoded decodes"))
                 .collect();
             answers.extend(apply(&mut replica.state, *at, &transactions));
         }
-        hold!(answers == pair.answers, "the answers differ");
-        hold!(replica.state.root == pair.plain.state.root, "the roots differ");
-        replica.store().and_then(|()| pair.plain.store()).map_err(TestCaseError::fail)?;
-        hold!(replica.stored() == pair.plain.stored(), "the stored parts differ");
+        hold!(answers == checker.answers, "the answers differ");
+        hold!(replica.state.digest == checker.plain.state.digest, "the roots differ");
+        replica.store().and_then(|()| checker.plain.store()).map_err(TestCaseError::fail)?;
+        hold!(replica.stored() == checker.plain.stored(), "the stored parts differ");
         Ok(())
     });
 }
@@ -161,36 +162,42 @@ fn the_same_log_gives_the_same_state() {
 #[test]
 fn how_transactions_are_batched_changes_no_balance() {
     over_histories("how_transactions_are_batched_changes_no_balance", 150, |start, steps| {
-        let pair = played(start, &steps)?;
+        let checker = played(start, &steps)?;
         // The same transactions come in an entry each, so ids that contain a position are
         // changed.
         let mut moved: BTreeMap<Position, Position> = BTreeMap::new();
         let mut alone = State::new();
-        let mut answers = pair.answers.iter();
-        for (at, transactions) in &pair.log {
-            for (place, transaction) in transactions.iter().enumerate() {
+        let mut answers = checker.answers.iter();
+        for (at, transactions) in &checker.log {
+            for (offset, transaction) in transactions.iter().enumerate() {
                 let index = moved.len() as u64 + 1;
                 moved.insert(
-                    Position { index: at.index, offset: place as u16 },
+                    Position { index: at.index, offset: offset as u16 },
                     Position { index, offset: 0 },
                 );
                 let mut transaction = transaction.clone();
-                rename(&mut transaction.call, &moved);
-                let is = apply(&mut alone, At { index, ..*at }, &[transaction]).remove(0);
-                let was = answers.next().expect("an answer each");
-                hold!(is.repeated == was.repeated, "repeated only in one");
-                hold!(kind(&is.outcome) == kind(&was.outcome), "{was:?}\nalone: {is:?}");
+                map_positions(&mut transaction.call, &moved);
+                let actual = apply(&mut alone, At { index, ..*at }, &[transaction]).remove(0);
+                let original = answers.next().expect("an answer each");
+                hold!(actual.repeated == original.repeated, "repeated only in one");
+                hold!(
+                    summary(&actual.outcome) == summary(&original.outcome),
+                    "{original:?}\nalone: {actual:?}"
+                );
             }
         }
-        let state = &pair.plain.state;
-        for (id, was) in state.persons.iter() {
-            let figures = |one: &PersonRecord| (one.account, one.status, one.holds, one.donors.len());
-            hold!(alone.persons.get(*id).map(figures) == Some(figures(was)), "{id:?} differs");
+        let state = &checker.plain.state;
+        for (id, original) in state.persons.iter() {
+            let figures =
+                |record: &PersonRecord| (record.account, record.status, record.holds, record.donors.len());
+            hold!(alone.persons.get(*id).map(figures) == Some(figures(original)), "{id:?} differs");
         }
-        for (id, was) in state.relations.iter() {
-            let is = alone.relations.get(RelationId(moved[&id.0]));
-            let figures = |one: &RelationRecord| (one.state, one.limit, one.used, one.held, one.expires);
-            hold!(is.map(figures) == Some(figures(was)), "{id:?} differs");
+        for (id, original) in state.relations.iter() {
+            let actual = alone.relations.get(RelationId(moved[&id.0]));
+            let figures = |record: &RelationRecord| {
+                (record.state, record.limit, record.used, record.held, record.expires)
+            };
+            hold!(actual.map(figures) == Some(figures(original)), "{id:?} differs");
         }
         hold!(alone.obligations.iter().eq(state.obligations.iter()), "the obligations differ");
         let lines = |state: &ledger::State| state.lines.iter().collect::<BTreeMap<_, _>>();
@@ -202,7 +209,7 @@ fn how_transactions_are_batched_changes_no_balance() {
 }
 
 /// The outcome without any positions.
-fn kind(outcome: &Outcome) -> Result<usize, Refusal> {
+fn summary(outcome: &Outcome) -> Result<usize, Refusal> {
     match outcome {
         Outcome::Done(events) => {
             Ok(events.iter().filter(|event| !matches!(event, Event::Ticked { .. })).count())
@@ -211,7 +218,7 @@ fn kind(outcome: &Outcome) -> Result<usize, Refusal> {
     }
 }
 
-fn rename(call: &mut Call, moved: &BTreeMap<Position, Position>) {
+fn map_positions(call: &mut Call, moved: &BTreeMap<Position, Position>) {
     let new = |position: Position| moved.get(&position).copied().unwrap_or(position);
     match call {
         Call::AcceptRelation(AcceptRelation { relation })
@@ -250,22 +257,22 @@ fn rename(call: &mut Call, moved: &BTreeMap<Position, Position>) {
 }
 
 /// The number of the table with remembered answers.
-const REQUESTS: u8 = 13;
+const REQUESTS_TABLE: u8 = 13;
 
 #[test]
 fn a_damaged_part_is_refused() {
     over_histories("a_damaged_part_is_refused", 60, |start, steps| {
-        let mut pair = played(start, &steps)?;
-        pair.plain.store().map_err(TestCaseError::fail)?;
+        let mut checker = played(start, &steps)?;
+        checker.plain.store().map_err(TestCaseError::fail)?;
         let mut state = State::new();
-        for (name, part) in &pair.plain.stored() {
+        for (name, part) in &checker.plain.stored() {
             let damaged =
                 [&part[..part.len() - 1], &[&part[..], &[0]].concat(), &[&[9], &part[1..]].concat()];
             // One byte more or less may be the empty place of a forgotten answer.
-            for damaged in damaged.into_iter().skip(if name[0] == REQUESTS { 2 } else { 0 }) {
-                hold!(state.clone().load(name, damaged).is_err(), "{name:?} loads with other bytes");
+            for damaged in damaged.into_iter().skip(if name[0] == REQUESTS_TABLE { 2 } else { 0 }) {
+                hold!(state.clone().load_part(name, damaged).is_err(), "{name:?} loads with other bytes");
             }
-            hold!(state.load(name, part).is_ok(), "{name:?} does not load");
+            hold!(state.load_part(name, part).is_ok(), "{name:?} does not load");
         }
         Ok(())
     });

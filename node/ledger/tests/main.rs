@@ -17,10 +17,10 @@ mod signatures;
 mod stamp;
 mod statistics;
 
-// Their tools. Tests of other crates include `chance`, `fields`, `model` and `stage` by their paths.
-mod chance;
+// Their tools. Tests of other crates include `random`, `fields`, `model` and `stage` by their paths.
 mod checker;
 mod model;
+mod random;
 mod rules;
 mod stage;
 #[path = "fields/variants.rs"]

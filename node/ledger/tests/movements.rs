@@ -1,12 +1,12 @@
 //! The movements of a month must add up to its obligations, whatever the size of the pages.
 
 use crate::stage::Stage;
-use ledger::query::movements::{Kind, Movement, PageLimits, page};
+use ledger::query::movements::{Movement, MovementKind, PageLimits, page};
 use ledger::state::{ObligationRecord, Use};
 use ledger::{Area, Month, Position, Province, State};
 use std::collections::{BTreeMap, BTreeSet};
 
-const MANY: PageLimits = PageLimits { transactions: 1_000_000, rows: 1_000_000 };
+const UNLIMITED: PageLimits = PageLimits { transactions: 1_000_000, rows: 1_000_000 };
 
 /// Charged and refunded sums, by payer, payee and use.
 type Lines = BTreeMap<(Area, Area, Use), (u128, u128)>;
@@ -37,11 +37,11 @@ fn sums(rows: &[Movement]) -> Lines {
     lines
 }
 
-fn movements(state: &State, month: Month, province: Option<Province>, most: PageLimits) -> Vec<Movement> {
+fn movements(state: &State, month: Month, province: Option<Province>, limits: PageLimits) -> Vec<Movement> {
     let mut rows = Vec::new();
     let mut after = None::<Position>;
     loop {
-        let found = page(state, month, province, after, most);
+        let found = page(state, month, province, after, limits);
         rows.extend(found.rows);
         assert!(found.next.is_none() || found.next > after, "a page goes on");
         after = found.next;
@@ -55,24 +55,24 @@ fn movements(state: &State, month: Month, province: Option<Province>, most: Page
 fn check(state: &State, months: &BTreeSet<Month>) -> Vec<Movement> {
     let mut whole = Vec::new();
     for month in months {
-        let all = movements(state, *month, None, MANY);
+        let all = movements(state, *month, None, UNLIMITED);
         assert_eq!(sums(&all), obligations(state, *month), "{month:?}");
         let names: Vec<_> = all.iter().map(|row| (row.position, row.line)).collect();
         assert!(names.is_sorted_by(|a, b| a < b), "in the order of the log, each name once");
         assert!(all.iter().all(|row| row.at.month() == *month && row.payer != row.payee && row.fen != 0));
-        for looked in [1, 2, 3, 7] {
+        for transactions in [1, 2, 3, 7] {
             for rows in [1, 4, 1_000] {
                 assert!(
-                    movements(state, *month, None, PageLimits { transactions: looked, rows }) == all,
-                    "{looked} looked at, {rows} rows"
+                    movements(state, *month, None, PageLimits { transactions: transactions, rows }) == all,
+                    "{transactions} looked at, {rows} rows"
                 );
             }
         }
         for code in [32, 34, 37, 41] {
             let province = Province::new(code).expect("a province");
             let own = movements(state, *month, Some(province), PageLimits { transactions: 5, rows: 3 });
-            let should: Vec<Movement> = all.iter().filter(|row| row.concerns(province)).cloned().collect();
-            assert_eq!(own, should, "of {code}");
+            let expected: Vec<Movement> = all.iter().filter(|row| row.concerns(province)).cloned().collect();
+            assert_eq!(own, expected, "of {code}");
         }
         whole.extend(all);
     }
@@ -80,23 +80,23 @@ fn check(state: &State, months: &BTreeSet<Month>) -> Vec<Movement> {
 }
 
 /// A small random generator with a fixed seed.
-struct Dice(u64);
+struct Rng(u64);
 
-impl Dice {
-    fn roll(&mut self, sides: usize) -> usize {
+impl Rng {
+    fn below(&mut self, sides: usize) -> usize {
         self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
         (self.0 >> 33) as usize % sides
     }
 
-    fn one<'a, T>(&mut self, of: &'a [T]) -> &'a T {
-        &of[self.roll(of.len())]
+    fn choose<'a, T>(&mut self, of: &'a [T]) -> &'a T {
+        &of[self.below(of.len())]
     }
 }
 
 /// People of four provinces who pay, give, move, and change their minds.
-fn beginning() -> Stage {
+fn initial_stage() -> Stage {
     let mut stage = Stage::new();
-    let story = "world
+    let commands = "world
         insure B resident zhengzhou 0
         insure C employee luoyang 20000
         insure D1 employee suzhou 90000
@@ -109,47 +109,47 @@ fn beginning() -> Stage {
         relate R4 D4 B parent 20000
         relate R5 D1 C parent 9000
         relate R6 C D1 child 5000";
-    let lines: Vec<&str> = story.lines().map(str::trim).collect();
+    let lines: Vec<&str> = commands.lines().map(str::trim).collect();
     let out = stage.run(&lines).expect("the story begins");
     assert!(!out.contains("refused"), "{out}");
     stage
 }
 
 /// A random command. It may refer to things that have ended, and is refused then.
-fn chance(dice: &mut Dice, stage: &Stage, number: usize) -> Vec<String> {
+fn random_commands(rng: &mut Rng, stage: &Stage, number: usize) -> Vec<String> {
     let persons = ["B", "C", "D1", "D2", "D3", "D4"];
-    let person = *dice.one(&persons);
-    let shop = dice.one(&["hospital", "pharmacy", "clinic", "drugstore"]);
-    let amount = 1 + dice.roll(4_000);
-    let letter = *dice.one(&['F', 'F', 'F', 'F', 'P']);
-    let some = |dice: &mut Dice, letter: char| {
+    let person = *rng.choose(&persons);
+    let institution = rng.choose(&["hospital", "pharmacy", "clinic", "drugstore"]);
+    let amount = 1 + rng.below(4_000);
+    let letter = *rng.choose(&['F', 'F', 'F', 'F', 'P']);
+    let some = |rng: &mut Rng, letter: char| {
         let known: Vec<&String> = stage.named.keys().filter(|name| name.starts_with(letter)).collect();
-        (!known.is_empty()).then(|| (*dice.one(&known)).clone())
+        (!known.is_empty()).then(|| (*rng.choose(&known)).clone())
     };
-    let one = match dice.roll(100) {
+    let command = match rng.below(100) {
         0..35 => format!(
-            "settle as=P{number} id=P{number} beneficiary={person} institution={shop} amount={amount}"
+            "settle as=P{number} id=P{number} beneficiary={person} institution={institution} amount={amount}"
         ),
         35..38 => format!(
             "pay-premium as=P{number} id=P{number} beneficiary={person} premium=resident year={} amount={amount}",
             2000 + number
         ),
-        38..58 => match some(dice, 'P') {
+        38..58 => match some(rng, 'P') {
             Some(payment) => {
                 format!("refund as=F{number} id=F{number} payment={payment} amount={}", amount / 2 + 1)
             }
             None => "tick".into(),
         },
-        58..68 => match some(dice, letter) {
+        58..68 => match some(rng, letter) {
             Some(original) => format!("reverse as=U{number} original={original}"),
             None => "tick".into(),
         },
         68..72 => format!(
             "move-within-province person={person} to={}",
-            dice.one(&["suzhou", "lianyungang", "zhengzhou", "luoyang"])
+            rng.choose(&["suzhou", "lianyungang", "zhengzhou", "luoyang"])
         ),
         72..76 => {
-            let to = dice.one(&["suzhou", "zhengzhou", "hefei", "jinan"]);
+            let to = rng.choose(&["suzhou", "zhengzhou", "hefei", "jinan"]);
             return vec![
                 format!("set-insurance-status person={person} status=stopped"),
                 format!("apply-transfer as=T{number} person={person} to={to}"),
@@ -157,37 +157,37 @@ fn chance(dice: &mut Dice, stage: &Stage, number: usize) -> Vec<String> {
                 format!("quietly send-transfer case=T{number}"),
             ];
         }
-        76..92 => match some(dice, 'T') {
+        76..92 => match some(rng, 'T') {
             Some(case) => {
-                let verb = dice.one(&["receive", "complete", "complete", "fail", "abandon"]);
+                let verb = rng.choose(&["receive", "complete", "complete", "fail", "abandon"]);
                 format!("{verb}-transfer case={case}")
             }
             None => "tick".into(),
         },
         92..94 => {
-            let donor = dice.one(&persons[2..]);
+            let donor = rng.choose(&persons[2..]);
             return vec![
                 format!("propose-relation as=R{number} donor={donor} beneficiary=B kinship=parent"),
                 format!("quietly accept-relation relation=R{number}"),
                 format!("quietly set-quota relation=R{number} amount={amount}"),
             ];
         }
-        94 => format!("release-relation relation={}", some(dice, 'R').expect("some")),
+        94 => format!("release-relation relation={}", some(rng, 'R').expect("some")),
         95 if number > 150 => format!("register-death person={person}"),
-        95.. => format!("wait {}h", 1 + dice.roll(200)),
+        95.. => format!("wait {}h", 1 + rng.below(200)),
     };
-    vec![one]
+    vec![command]
 }
 
 #[test]
 fn movements_add_up_to_the_obligations_of_every_month() {
-    let mut kinds: BTreeMap<(Kind, bool, bool), u32> = BTreeMap::new();
+    let mut kinds: BTreeMap<(MovementKind, bool, bool), u32> = BTreeMap::new();
     for seed in 0..12 {
-        let mut dice = Dice(seed);
-        let mut stage = beginning();
+        let mut rng = Rng(seed);
+        let mut stage = initial_stage();
         let mut months = BTreeSet::from([stage.now.month(), stage.now.month().previous()]);
         for number in 0..220 {
-            let lines = chance(&mut dice, &stage, number);
+            let lines = random_commands(&mut rng, &stage, number);
             for line in lines {
                 // A refused step has no record, so later steps that refer to it are
                 // refused as well.
@@ -204,9 +204,9 @@ fn movements_add_up_to_the_obligations_of_every_month() {
         println!("seed {seed}: {} months, {carried} cases carried lines", months.len());
     }
     println!("{kinds:?}");
-    use Kind::{Payment, Portability, Refund, Undoing};
+    use MovementKind::{Payment, Portability, Refund, Undoing};
     let seen: Vec<_> = kinds.into_keys().collect();
-    let should = [
+    let expected = [
         (Payment, true, false),
         (Refund, false, false),
         (Undoing, true, false),
@@ -214,13 +214,13 @@ fn movements_add_up_to_the_obligations_of_every_month() {
         (Portability, true, false),
         (Portability, true, true),
     ];
-    assert_eq!(seen, should, "all kinds came up, each on its side");
+    assert_eq!(seen, expected, "all kinds came up, each on its side");
 }
 
 #[test]
 fn a_row_says_where_its_money_went() {
     let mut stage = Stage::new();
-    let story = "world
+    let commands = "world
         insure son employee suzhou 50000
         insure mother resident zhengzhou 0
         relate R son mother parent 1000
@@ -240,7 +240,7 @@ fn a_row_says_where_its_money_went() {
         at 2026-06-01 09:00
         refund as=F4 id=F4 payment=P amount=50
         reverse as=U original=F4";
-    let lines: Vec<&str> = story.lines().map(str::trim).collect();
+    let lines: Vec<&str> = commands.lines().map(str::trim).collect();
     let out = stage.run(&lines).expect("the story is told");
     assert!(!out.contains("refused"), "{out}");
     let months: BTreeSet<Month> = (2..=7).map(|month| Month::new(2026, month).expect("a month")).collect();
@@ -249,7 +249,7 @@ fn a_row_says_where_its_money_went() {
         let found = stage.named.iter().find(|(_, named)| **named == position);
         found.map_or_else(|| position.to_string(), |(name, _)| name.clone())
     };
-    let said: Vec<String> = rows
+    let described: Vec<String> = rows
         .iter()
         .map(|row| {
             let of = row.payment.map_or_else(|| name(row.case.expect("of one of them").0), |id| name(id.0));
@@ -267,7 +267,7 @@ fn a_row_says_where_its_money_went() {
         })
         .collect();
     assert_eq!(
-        said,
+        described,
         [
             "3-1 P.0 Payment of P: 320500 to 410100 600 through R",
             "3-1 Q.0 Payment of Q: 320500 to 410100 300",
@@ -283,6 +283,6 @@ fn a_row_says_where_its_money_went() {
         ]
     );
     // Days and months without entries have no rows.
-    let none = page(&stage.state, Month::new(2026, 2).expect("a month"), None, None, MANY);
+    let none = page(&stage.state, Month::new(2026, 2).expect("a month"), None, None, UNLIMITED);
     assert!(none.rows.is_empty() && none.next.is_none());
 }

@@ -10,9 +10,9 @@ use ledger::{Area, Day, Institution, PaymentId, Position, RefundId};
 
 /// Two days with payments at a hospital and a pharmacy of Zhengzhou, and one at a hospital
 /// elsewhere.
-fn days() -> (Stage, Day) {
+fn two_days() -> (Stage, Day) {
     let mut stage = Stage::new();
-    let story = "world
+    let commands = "world
         insure B resident zhengzhou 0
         insure E employee zhengzhou 700
         insure D employee suzhou 100000
@@ -34,7 +34,7 @@ fn days() -> (Stage, Day) {
         at 2026-03-03 23:59
         refund payment=P3
         confirm-spend as=P7 hold=H";
-    let lines: Vec<&str> = story.lines().map(str::trim).collect();
+    let lines: Vec<&str> = commands.lines().map(str::trim).collect();
     // The hold has expired by then, so its confirmation is refused and appears on no day.
     let out = stage.run(&lines).expect("the story is told");
     assert_eq!(out.matches("refused").count(), 1, "{out}");
@@ -61,9 +61,9 @@ fn total(
 }
 
 /// The totals and the positions of all rows, read in pages of `most`.
-fn day(stage: &Stage, who: Reconciler, day: Day, most: usize) -> (Totals, Vec<Position>) {
+fn day(stage: &Stage, who: Reconciler, day: Day, page_size: usize) -> (Totals, Vec<Position>) {
     let mut rows = Vec::new();
-    let totals = reconcile(&stage.state, who, day, most, |row| rows.push(row.position));
+    let totals = reconcile(&stage.state, who, day, page_size, |row| rows.push(row.position));
     (totals, rows)
 }
 
@@ -71,7 +71,7 @@ fn day(stage: &Stage, who: Reconciler, day: Day, most: usize) -> (Totals, Vec<Po
 fn a_day_has_its_totals_and_its_rows() {
     use ClearingType::{Deferred, Inpatient, Outpatient, Pharmacy, ResidentPremium};
     use Insurance::{Employee, Resident};
-    let (stage, monday) = days();
+    let (stage, monday) = two_days();
     let inpatient = [
         total(Employee, Inpatient, false, 1, [1_100, 700, 300, 100]),
         total(Employee, Inpatient, true, 1, [-1_100, -700, -300, -100]),
@@ -86,37 +86,37 @@ fn a_day_has_its_totals_and_its_rows() {
     let premium = [total(Resident, ResidentPremium, false, 1, [400, 0, 400, 0])];
 
     let (totals, rows) = day(&stage, hospital(), monday, 100);
-    let should = [&inpatient[..], &outpatient, &deferred].concat();
-    assert_eq!(totals.into_iter().collect::<Vec<_>>(), should);
+    let expected = [&inpatient[..], &outpatient, &deferred].concat();
+    assert_eq!(totals.into_iter().collect::<Vec<_>>(), expected);
     let named = |names: &[&str]| names.iter().map(|name| stage.named[*name]).collect::<Vec<_>>();
     assert_eq!(rows, named(&["P1", "P2", "P4", "F1", "F2", "F3", "F4"]));
 
     let (totals, rows) = day(&stage, zhengzhou(), monday, 100);
-    let should = [&inpatient[..], &outpatient, &pharmacy, &deferred, &premium].concat();
-    assert_eq!(totals.into_iter().collect::<Vec<_>>(), should);
+    let expected = [&inpatient[..], &outpatient, &pharmacy, &deferred, &premium].concat();
+    assert_eq!(totals.into_iter().collect::<Vec<_>>(), expected);
     assert_eq!(rows, named(&["P1", "P2", "P3", "P4", "P6", "F1", "F2", "F3", "F4"]));
 
     let (totals, _) = day(&stage, zhengzhou(), monday.next(), 100);
-    let should = [total(Resident, Pharmacy, true, 1, [-40, 0, -40, 0])];
-    assert_eq!(totals.into_iter().collect::<Vec<_>>(), should);
+    let expected = [total(Resident, Pharmacy, true, 1, [-40, 0, -40, 0])];
+    assert_eq!(totals.into_iter().collect::<Vec<_>>(), expected);
     let (totals, rows) = day(&stage, zhengzhou(), monday.next().next(), 100);
     assert!(totals.is_empty() && rows.is_empty(), "a day on which nothing was decided");
 }
 
 #[test]
 fn pages_of_any_size_show_the_same() {
-    let (stage, monday) = days();
+    let (stage, monday) = two_days();
     for who in [hospital(), zhengzhou()] {
         let whole = day(&stage, who, monday, 100);
-        for most in 0..12 {
-            assert_eq!(day(&stage, who, monday, most), whole, "{most} at a time");
+        for page_size in 0..12 {
+            assert_eq!(day(&stage, who, monday, page_size), whole, "{page_size} at a time");
         }
     }
 }
 
 #[test]
 fn a_row_names_its_payment_and_its_refund() {
-    let (stage, monday) = days();
+    let (stage, monday) = two_days();
     let DayPage { rows, next } = page(&stage.state, hospital(), monday, None, 100);
     assert_eq!(next, None);
     let refund = rows.iter().find(|row| row.position == stage.named["F2"]).expect("the row");

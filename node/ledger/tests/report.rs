@@ -23,7 +23,7 @@ type Amounts = [[u64; 2]; 4];
 const UNTIL_SEPTEMBER: Amounts = [[24_321, 2_943], [1_100, 66], [1_503, 200], [260, 64]];
 const OCTOBER: Amounts = [[3_000, 400], [200, 50], [2_551, 200], [40, 10]];
 /// The number of fen in 0.01 亿元.
-const GRAIN: u64 = 100_000_000;
+const FEN_PER_UNIT: u64 = 100_000_000;
 
 /// Provinces with their shares of the counts and of the amounts, in percent.
 const PROVINCES: [(u8, u64, u64); 7] =
@@ -72,8 +72,8 @@ impl Ledger {
             })
             .collect();
         let answers = apply(&mut self.state, At { index: self.index, stamp }, &transactions);
-        for (answer, asked) in answers.iter().zip(&transactions) {
-            assert!(matches!(answer.outcome, Outcome::Done(_)), "{asked:?}: {:?}", answer.outcome);
+        for (answer, transaction) in answers.iter().zip(&transactions) {
+            assert!(matches!(answer.outcome, Outcome::Done(_)), "{transaction:?}: {:?}", answer.outcome);
         }
         answers.into_iter().map(|answer| answer.position).collect()
     }
@@ -88,7 +88,7 @@ fn area(province: u8, elsewhere: bool) -> Area {
     Area::new(u32::from(province) * 10_000 + if elsewhere { 200 } else { 100 }).expect("an area")
 }
 
-fn shop(province: u8, letter: char) -> Institution {
+fn institution_code(province: u8, letter: char) -> Institution {
     Institution::new(&format!("{letter}{province}010000001")).expect("a code")
 }
 
@@ -125,7 +125,7 @@ fn begin() -> Ledger {
                 .map(|elsewhere| national(Call::RegisterArea(RegisterArea { area: area(code, elsewhere) }))),
         );
         for (kind, letter) in [(InstitutionKind::Hospital, 'H'), (InstitutionKind::Pharmacy, 'P')] {
-            let institution = shop(code, letter);
+            let institution = institution_code(code, letter);
             let area = area(code, false);
             let call =
                 Call::RegisterInstitution(RegisterInstitution { institution, kind, area, wallet_open: true });
@@ -184,7 +184,7 @@ fn payment(province: u8, role: u8, usage: usize, amount: u64, october: bool) -> 
         }
         _ => ('H', MedType::new("9903").expect("a kind")),
     };
-    let institution = shop(province, letter);
+    let institution = institution_code(province, letter);
     let credential = Credential { kind: CredentialKind::ElectronicCode, holder: beneficiary };
     let spend = Spend {
         beneficiary,
@@ -207,13 +207,13 @@ fn payments(counts: [u64; 2], amounts: Amounts, factor: u64, october: bool) -> V
     for role in [0, 1] {
         let by_count = shares(counts[role], PROVINCES.iter().map(|(_, count, _)| *count));
         for (usage, by_scope) in amounts.iter().enumerate() {
-            let amount = (by_scope[role] * GRAIN + factor / 2) / factor;
+            let amount = (by_scope[role] * FEN_PER_UNIT + factor / 2) / factor;
             let by_amount = shares(amount, PROVINCES.iter().map(|(.., amount)| *amount));
-            for (place, (code, ..)) in PROVINCES.iter().enumerate() {
+            for (index, (code, ..)) in PROVINCES.iter().enumerate() {
                 // One payment is a premium. Of the rest, a tenth are at pharmacies,
                 // and a hundredth are for other services.
-                let count = by_count[place] - 1;
-                let amount = by_amount[place];
+                let count = by_count[index] - 1;
+                let amount = by_amount[index];
                 let pharmacy = count / 10;
                 let other = (count / 100).max(1);
                 let count = [count - pharmacy - other, pharmacy, 1, other][usage];
@@ -270,14 +270,14 @@ fn the_published_report_comes_out_to_the_last_digit() {
     let checked = audit(&ledger.state);
     assert!(checked.is_clean(), "{checked}");
 
-    let made = report(&ledger.state, month(10));
-    let scaled = made.scaled(factor.try_into().expect("small"));
-    as_printed(&scaled);
-    as_in_the_fixture(&scaled);
+    let actual = report(&ledger.state, month(10));
+    let scaled = actual.scaled(factor.try_into().expect("small"));
+    assert_as_printed(&scaled);
+    assert_as_in_the_fixture(&scaled);
     let september = report(&ledger.state, month(9));
     assert_eq!(
-        made.total.sum,
-        september.total.sum + made.total.growth,
+        actual.total.sum,
+        september.total.sum + actual.total.growth,
         "cumulative is what was, and the month"
     );
     let september = september.scaled(factor.try_into().expect("small")).total.sum;
@@ -288,7 +288,7 @@ fn the_published_report_comes_out_to_the_last_digit() {
 }
 
 /// Compares every figure with the text of the published report.
-fn as_printed(report: &Report) {
+fn assert_as_printed(report: &Report) {
     let yi = |figure: Figure| (figure.count_in_yi().to_string(), figure.amount_in_yi().to_string());
     let printed = |count: &str, amount: &str| (count.to_string(), amount.to_string());
     let amount = |figure: Figure| figure.amount_in_yi().to_string();
@@ -309,7 +309,7 @@ fn as_printed(report: &Report) {
 }
 
 /// Compares every figure and the rankings with the published data.
-fn as_in_the_fixture(report: &Report) {
+fn assert_as_in_the_fixture(report: &Report) {
     let fixture = published();
     let figure = |value: &Value| Figure { count: number(&value["count"]), fen: number(&value["fen"]) };
     let total = &fixture["total"];

@@ -14,13 +14,13 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-fn scripts() -> Vec<PathBuf> {
+fn script_paths() -> Vec<PathBuf> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/scripts");
     let mut found: Vec<PathBuf> = fs::read_dir(folder)
         .expect("the folder is there")
         .map(|file| file.expect("readable").path())
         .collect();
-    found.retain(|path| path.extension().is_some_and(|ending| ending == "script"));
+    found.retain(|path| path.extension().is_some_and(|extension| extension == "script"));
     found.sort();
     found
 }
@@ -38,7 +38,7 @@ fn replay(name: &str, text: &str) -> String {
             let block = std::mem::take(&mut commands);
             out += &stage
                 .run(&block)
-                .unwrap_or_else(|why| panic!("{name}, block before line {}: {why}", number + 1));
+                .unwrap_or_else(|error| panic!("{name}, block before line {}: {error}", number + 1));
             in_output = true;
         } else if in_output {
             if line.is_empty() {
@@ -58,28 +58,28 @@ fn replay(name: &str, text: &str) -> String {
 }
 
 #[test]
-fn every_script_says_what_happens() {
+fn every_script_has_its_expected_output() {
     let update = std::env::var_os("UPDATE_GOLDENFILES").is_some();
-    let part = std::env::var("SCRIPT").unwrap_or_default();
-    let named: Vec<PathBuf> =
-        scripts().into_iter().filter(|path| path.to_string_lossy().contains(&part)).collect();
-    assert!(!named.is_empty(), "no script is called {part}");
+    let filter = std::env::var("SCRIPT").unwrap_or_default();
+    let selected: Vec<PathBuf> =
+        script_paths().into_iter().filter(|path| path.to_string_lossy().contains(&filter)).collect();
+    assert!(!selected.is_empty(), "no script is called {filter}");
     let mut differing = Vec::new();
-    for path in named {
+    for path in selected {
         let name = path.file_name().expect("a file").to_string_lossy().to_string();
         let text = fs::read_to_string(&path).expect("readable");
-        let now = replay(&name, &text);
-        if now == text {
+        let actual = replay(&name, &text);
+        if actual == text {
             continue;
         }
         if update {
-            fs::write(&path, &now).expect("writable");
+            fs::write(&path, &actual).expect("writable");
             continue;
         }
-        for (number, (said, is)) in
-            text.lines().zip(now.lines()).enumerate().filter(|(_, (a, b))| a != b).take(3)
+        for (number, (expected, current)) in
+            text.lines().zip(actual.lines()).enumerate().filter(|(_, (a, b))| a != b).take(3)
         {
-            println!("{name}:{}\n  script: {said}\n  now:    {is}", number + 1);
+            println!("{name}:{}\n  script: {expected}\n  now:    {current}", number + 1);
         }
         differing.push(name);
     }
@@ -89,7 +89,7 @@ fn every_script_says_what_happens() {
 #[test]
 fn every_rule_is_fixed_and_the_rule_book_is_up_to_date() {
     let mut fixed = rules::Fixed::new();
-    for path in scripts() {
+    for path in script_paths() {
         let text = fs::read_to_string(&path).expect("readable");
         let name = path.file_stem().expect("a file").to_string_lossy().to_string();
         let (marks, sentence) =
@@ -99,20 +99,20 @@ fn every_rule_is_fixed_and_the_rule_book_is_up_to_date() {
             fixed.0.push(name.clone());
         }
     }
-    let now = rules::book(fixed);
+    let actual = rules::book(fixed);
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/rules.md");
     if std::env::var_os("UPDATE_GOLDENFILES").is_some() {
-        fs::write(&path, &now).expect("writable");
+        fs::write(&path, &actual).expect("writable");
     }
-    let said = fs::read_to_string(&path).expect("readable");
-    let differing = said.lines().zip(now.lines()).find(|(said, now)| said != now);
-    assert!(said == now, "docs/rules.md is not up to date: {differing:?}");
+    let output = fs::read_to_string(&path).expect("readable");
+    let differing = output.lines().zip(actual.lines()).find(|(output, actual)| output != actual);
+    assert!(output == actual, "docs/rules.md is not up to date: {differing:?}");
 }
 
 #[test]
 fn every_refusal_ends_a_script() {
     let mut missing: BTreeSet<&str> = Refusal::ALL.iter().map(|refusal| refusal.name()).collect();
-    for path in scripts() {
+    for path in script_paths() {
         let text = fs::read_to_string(path).expect("readable");
         // Indented lines continue the line before.
         let last = text.lines().rfind(|line| !line.starts_with("  "));

@@ -12,7 +12,7 @@ fn send(stage: &mut Stage, request: &str, signature: &[u8]) -> (Answer, Transact
 }
 
 fn send_call(stage: &mut Stage, request: &str, signature: &[u8], call: Call) -> (Answer, Transaction) {
-    let request = stage.request(Some(request), stage.now.0);
+    let request = stage.request_id(Some(request), stage.now.0);
     let caller = Caller::National;
     let transaction = Transaction { request, caller, not_after: None, signature: signature.to_vec(), call };
     let index = stage.state.position.index + 1;

@@ -97,7 +97,7 @@ fn the_first_moment_and_the_last() {
     assert_eq!(Stamp(0).next_at_minute(600), Stamp(2 * HOUR_MS));
     assert_eq!(Stamp(0).next_at_minute(480), Stamp(DAY_MS), "after this moment, not at it");
     assert_eq!(Stamp(0).next_at_minute(360), Stamp(22 * HOUR_MS));
-    assert_eq!(Stamp(0).years_on(1), Stamp(365 * DAY_MS));
+    assert_eq!(Stamp(0).plus_years(1), Stamp(365 * DAY_MS));
 
     let end = Stamp(Day::MAX.start().0 + DAY_MS - 1);
     assert_eq!((end.day(), end.minute()), (Day::MAX, 1_439));
@@ -105,7 +105,7 @@ fn the_first_moment_and_the_last() {
         assert_eq!(beyond.day(), Day::MAX);
         assert_eq!(beyond.month(), Month { year: 9_999, month: 12 });
         assert!(beyond.minute() < 1_440);
-        let _ = (beyond.next_at_minute(360), beyond.years_on(1), beyond.years_on(u16::MAX));
+        let _ = (beyond.next_at_minute(360), beyond.plus_years(1), beyond.plus_years(u16::MAX));
     }
     assert_eq!(Stamp(u64::MAX).plus_ms(1), Stamp(u64::MAX));
 }
@@ -139,7 +139,7 @@ fn the_same_date_years_on() {
         (day(9_998, 12, 31), 1, Day::MAX),
     ] {
         for (hour, minute) in [(0, 0), (7, 59), (8, 0), (23, 59)] {
-            assert_eq!(at(from, hour, minute).years_on(years), at(on, hour, minute), "{from:?}");
+            assert_eq!(at(from, hour, minute).plus_years(years), at(on, hour, minute), "{from:?}");
         }
     }
 }

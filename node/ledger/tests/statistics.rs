@@ -8,7 +8,7 @@ use ledger::{Fen, Month, Province, State, Sum};
 
 /// A beneficiary B with donors from three areas: in another province, in the same province, and in
 /// B's own area. Then plays a story.
-fn play(story: &str) -> Stage {
+fn play(commands: &str) -> Stage {
     let mut stage = Stage::new();
     let beginning = "world
         insure B resident zhengzhou 0
@@ -19,12 +19,12 @@ fn play(story: &str) -> Stage {
         relate R2 NEAR B parent 150
         relate R3 HOME B parent 5000";
     run(&mut stage, beginning);
-    run(&mut stage, story);
+    run(&mut stage, commands);
     stage
 }
 
-fn run(stage: &mut Stage, story: &str) -> String {
-    let lines: Vec<&str> = story.lines().map(str::trim).collect();
+fn run(stage: &mut Stage, commands: &str) -> String {
+    let lines: Vec<&str> = commands.lines().map(str::trim).collect();
     let out = stage.run(&lines).expect("the story is told");
     assert!(!out.contains("refused"), "{out}");
     out
@@ -35,13 +35,24 @@ fn run(stage: &mut Stage, story: &str) -> String {
 type Tally = (u8, u8, u8, Scope, Use, u128, u128, u64, u64);
 
 fn tallies(state: &State) -> Vec<Tally> {
-    let all = state.tallies.iter().map(|(&(month, giving, using, scope, usage), record)| {
-        let paid = record.paid.get();
-        let refunded = record.refunded.get();
-        let giving = giving.code();
-        let using = using.code();
-        (month.month, giving, using, scope, usage, paid, refunded, record.count, record.count_back)
-    });
+    let all =
+        state.tallies.iter().map(|(&(month, donor_province, beneficiary_province, scope, usage), record)| {
+            let paid = record.paid.get();
+            let refunded = record.refunded.get();
+            let donor_province = donor_province.code();
+            let beneficiary_province = beneficiary_province.code();
+            (
+                month.month,
+                donor_province,
+                beneficiary_province,
+                scope,
+                usage,
+                paid,
+                refunded,
+                record.count,
+                record.count_back,
+            )
+        });
     let mut all: Vec<Tally> = all.collect();
     all.sort();
     all
@@ -56,25 +67,25 @@ const WIDEST: (u8, u8, Scope) = (41, 41, Scope::CrossProvince);
 
 fn row(
     month: u8,
-    (giving, using, scope): (u8, u8, Scope),
+    (donor_province, beneficiary_province, scope): (u8, u8, Scope),
     paid: u128,
     refunded: u128,
     count: u64,
-    back: u64,
+    count_back: u64,
 ) -> Tally {
-    (month, giving, using, scope, Use::Pharmacy, paid, refunded, count, back)
+    (month, donor_province, beneficiary_province, scope, Use::Pharmacy, paid, refunded, count, count_back)
 }
 
 #[test]
-fn money_is_told_by_its_leg_and_the_count_by_the_largest() {
+fn money_is_tallied_by_its_leg_and_the_count_by_the_largest() {
     let stage = play("settle as=P beneficiary=B institution=pharmacy amount=300");
-    let should = [
+    let expected = [
         row(3, FAR, 100, 0, 0, 0),
         row(3, HOME, 50, 0, 0, 0),
         row(3, NEAR, 150, 0, 0, 0),
         row(3, WIDEST, 0, 0, 1, 0),
     ];
-    assert_eq!(tallies(&stage.state), should);
+    assert_eq!(tallies(&stage.state), expected);
 
     // FAR and NEAR pay 100 each, so the first one counts.
     let stage = play("settle as=P beneficiary=B institution=pharmacy amount=200");
@@ -106,7 +117,7 @@ fn the_count_is_taken_back_when_all_aid_is_and_again_when_that_is_undone() {
     ];
     assert_eq!(tallies(&stage.state), [&march[..], &april].concat());
     run(&mut stage, "reverse original=last");
-    let paid: i128 = [FAR, NEAR, HOME, WIDEST].iter().map(|place| net(&stage.state, 4, *place).fen).sum();
+    let paid: i128 = [FAR, NEAR, HOME, WIDEST].iter().map(|key| net(&stage.state, 4, *key).fen).sum();
     assert_eq!(paid, -200, "the undoing counts against April's refunds");
     assert_eq!(net(&stage.state, 4, WIDEST).count, 0, "counted again");
     run(&mut stage, "refund payment=P");
@@ -125,10 +136,10 @@ fn cash_alone_takes_no_count_back() {
     assert_eq!(net(&stage.state, 3, (41, 41, Scope::CrossProvince)).count, 0);
 }
 
-fn net(state: &State, month: u8, place: (u8, u8, Scope)) -> Figure {
-    let rows = tallies(state).into_iter().filter(|row| (row.0, (row.1, row.2, row.3)) == (month, place));
-    let each = rows.map(|(.., paid, refunded, count, back)| Figure {
-        count: i128::from(count) - i128::from(back),
+fn net(state: &State, month: u8, key: (u8, u8, Scope)) -> Figure {
+    let rows = tallies(state).into_iter().filter(|row| (row.0, (row.1, row.2, row.3)) == (month, key));
+    let each = rows.map(|(.., paid, refunded, count, count_back)| Figure {
+        count: i128::from(count) - i128::from(count_back),
         fen: paid as i128 - refunded as i128,
     });
     each.fold(Figure::default(), |sum, figure| sum + figure)
@@ -138,9 +149,17 @@ fn month(month: u8) -> Month {
     Month::new(2026, month).expect("a month")
 }
 
-fn tally(state: &mut State, month: Month, giving: u8, scope: Scope, usage: Use, paid: u128, count: u64) {
+fn tally(
+    state: &mut State,
+    month: Month,
+    donor_province: u8,
+    scope: Scope,
+    usage: Use,
+    paid: u128,
+    count: u64,
+) {
     let province = |code| Province::new(code).expect("a province");
-    *state.tallies.at((month, province(giving), province(11), scope, usage)) =
+    *state.tallies.get_or_default((month, province(donor_province), province(11), scope, usage)) =
         TallyRecord { paid: Sum::new(paid + 5), refunded: Sum::new(5), count: count + 1, count_back: 1 };
 }
 
@@ -184,10 +203,10 @@ fn a_report_is_cumulative_from_january() {
     assert_eq!(scaled.premium, line(100_000, 270_000, 80_000, 70_000));
     assert_eq!(scaled.top_by_count, february.top_by_count);
     for month in 1..=12 {
-        for giving in Province::ALL {
+        for donor_province in Province::ALL {
             for usage in Use::ALL {
                 let year = Month::new(2027, month).expect("a month");
-                tally(&mut state, year, giving, Scope::SameArea, usage, 10, 1);
+                tally(&mut state, year, donor_province, Scope::SameArea, usage, 10, 1);
             }
         }
     }
@@ -209,7 +228,7 @@ fn figures_are_rounded_half_up_to_two_decimals() {
     assert_eq!(figure(0, 39_900_000).amount_in_wan(), Hundredths(3_990));
     let text: Vec<String> = [36_908, 5, 0, -5, -123].map(|value| Hundredths(value).to_string()).to_vec();
     assert_eq!(text, ["369.08", "0.05", "0.00", "-0.05", "-1.23"]);
-    let most = Fen::MAX.get().into();
-    assert_eq!(figure(0, most).amount_in_yi(), Hundredths(100_000_000));
+    let max_fen = Fen::MAX.get().into();
+    assert_eq!(figure(0, max_fen).amount_in_yi(), Hundredths(100_000_000));
     assert_eq!(figure(-500_000, 0).count_in_yi(), Hundredths(0), "half up is towards the larger number");
 }

@@ -14,15 +14,15 @@ pub struct FatalSignal {
 impl FatalSignal {
     /// Reports a fault, which stops the node.
     pub fn report(&self, fault: Fault) {
-        let first = self.fault.send_if_modified(|known| {
-            let first = known.is_none();
-            if first {
+        let is_first = self.fault.send_if_modified(|known| {
+            let is_first = known.is_none();
+            if is_first {
                 *known = Some(fault.clone());
             }
-            first
+            is_first
         });
         // Logged after the signal, so that the node stops even if it cannot write its log.
-        if first {
+        if is_first {
             tracing::error!(%fault, "this node stops");
         }
     }
@@ -36,7 +36,11 @@ impl FatalSignal {
     }
 
     /// Runs a task that the node cannot do without. If it panics, a fault is reported.
-    pub fn guard(&self, name: &'static str, task: impl Future<Output = ()> + Send + 'static) -> Task<()> {
+    pub fn spawn_critical(
+        &self,
+        name: &'static str,
+        task: impl Future<Output = ()> + Send + 'static,
+    ) -> Task<()> {
         let fatal = self.clone();
         let task = AbortOnDrop(crate::spawn(task));
         crate::spawn(async move {
@@ -73,9 +77,9 @@ mod tests {
     #[tokio::test]
     async fn a_panic_is_reported_and_an_end_is_not() {
         let fatal = FatalSignal::default();
-        fatal.guard("a task that ends", async {}).await.expect("the guard itself does not panic");
+        fatal.spawn_critical("a task that ends", async {}).await.expect("the guard itself does not panic");
         assert!(fatal.fault.borrow().is_none());
-        fatal.guard("a task that panics", async { panic!("on purpose") });
+        fatal.spawn_critical("a task that panics", async { panic!("on purpose") });
         assert!(fatal.reported().await.to_string().contains("a task that panics"));
         fatal.report(Fault::Stopped { reason: "later".into() });
         assert!(!fatal.reported().await.to_string().contains("later"), "the first fault is kept");

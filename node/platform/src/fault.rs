@@ -136,7 +136,7 @@ impl Fault {
             Fault::Config { .. } => 2,
             Fault::Corrupt { .. } | Fault::Diverged { .. } | Fault::Overruled { .. } => 8,
             Fault::WrongDirectory { .. } | Fault::Outdated { .. } | Fault::InUse { .. } => 9,
-            Fault::Io { path, source, .. } => Cause::of(source, path).exit,
+            Fault::Io { path, source, .. } => Cause::of(source, path).exit_code,
             Fault::Stopped { .. } => 10,
             Fault::Listen { .. } => 5,
         }
@@ -148,7 +148,7 @@ impl Fault {
     }
 
     /// True for damage that was noted for the next start, which mends it.
-    pub fn needs_a_start(&self) -> bool {
+    pub fn is_repaired_by_restart(&self) -> bool {
         matches!(self, Fault::Corrupt { hint, .. } if hint.starts_with("start the node again"))
     }
 
@@ -161,7 +161,7 @@ impl Fault {
     /// The next command for the operator.
     pub fn hint(&self) -> String {
         let text = match self {
-            Fault::Io { path, source, .. } => return Cause::of(source, path).next_for(path),
+            Fault::Io { path, source, .. } => return Cause::of(source, path).hint_for(path),
             Fault::InUse { path } => {
                 let lock = path.join("LOCK");
                 let lock = lock.display();
@@ -219,7 +219,7 @@ mod tests {
     fn the_next_command_fits_the_problem() {
         let system = io::Error::from_raw_os_error;
         let io = |step, path: &str, source| Fault::io(step, Path::new(path), source);
-        for (fault, said, unsaid) in [
+        for (fault, expected, unexpected) in [
             // A share that cannot sync is not taken for a broken disk, nor is a lack of file descriptors.
             (io("sync folder", "/share", system(22)), "next: df -T /share; use a local disk", "dmesg"),
             (io("write file", "/d/MARK.tmp", system(24)), "next: raise the limit of open files", "disk"),
@@ -228,7 +228,7 @@ mod tests {
             (Fault::Diverged { index: 7, ours: [0xab; 32], theirs: [1; 32] }, "index 7: ours abababab", "\n"),
         ] {
             let text = fault.to_string();
-            assert!(text.contains(said) && !text.contains(unsaid), "{text}");
+            assert!(text.contains(expected) && !text.contains(unexpected), "{text}");
         }
     }
 }

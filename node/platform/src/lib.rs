@@ -45,22 +45,22 @@ use tokio::sync::oneshot;
 pub type NodeId = u64;
 
 /// Called when data is durable, or when syncing it has failed.
-pub type Synced = Box<dyn FnOnce(io::Result<()>) + Send + Sync>;
+pub type SyncCallback = Box<dyn FnOnce(io::Result<()>) + Send + Sync>;
 
-/// A change of a [`Table`]: a key with its new value, or without one to remove it.
-pub type TableChange = (Vec<u8>, Option<Vec<u8>>);
+/// A change of a [`KvStore`]: a key with its new value, or without one to remove it.
+pub type KvChange = (Vec<u8>, Option<Vec<u8>>);
 
 /// Receives a key and its value.
-pub type EachRow<'a> = &'a mut dyn FnMut(&[u8], &[u8]) -> Result<(), Fault>;
+pub type KvVisitor<'a> = &'a mut dyn FnMut(&[u8], &[u8]) -> Result<(), Fault>;
 
 /// Values by key, on disk.
-pub trait Table: Send + Sync {
+pub trait KvStore: Send + Sync {
     /// Returns a value.
     fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, Fault>;
     /// Makes changes. They are durable after the next sync.
-    fn change(&self, changes: Vec<TableChange>) -> Result<(), Fault>;
+    fn write_batch(&self, changes: Vec<KvChange>) -> Result<(), Fault>;
     /// Passes on all rows with `from <= key < until`, in the order of their keys.
-    fn each(&self, from: &[u8], until: &[u8], take: EachRow<'_>) -> Result<(), Fault>;
+    fn scan(&self, from: &[u8], until: &[u8], visit: KvVisitor<'_>) -> Result<(), Fault>;
     /// Makes all changes durable.
     fn sync(&self) -> Result<(), Fault>;
 }
@@ -78,9 +78,9 @@ pub trait SimulatedMachine: Send + Sync {
     /// Makes a file or the entries of a folder durable.
     fn sync(&self, path: &Path) -> io::Result<()>;
     /// Makes the current content of the log files in a folder durable after a while.
-    fn sync_log(&self, folder: &Path, done: Synced);
+    fn sync_log(&self, folder: &Path, done: SyncCallback);
     /// Opens or creates the table in a folder.
-    fn open_table(&self, folder: &Path) -> Result<Box<dyn Table>, Fault>;
+    fn open_kv_store(&self, folder: &Path) -> Result<Box<dyn KvStore>, Fault>;
 }
 
 thread_local! {
@@ -89,17 +89,17 @@ thread_local! {
 
 /// Sets the simulated machine of this thread until it is dropped.
 pub struct MachineGuard {
-    before: Option<Arc<dyn SimulatedMachine>>,
+    previous: Option<Arc<dyn SimulatedMachine>>,
 }
 
 /// Sets the simulated machine of this thread.
 pub fn enter(machine: Arc<dyn SimulatedMachine>) -> MachineGuard {
-    MachineGuard { before: MACHINE.replace(Some(machine)) }
+    MachineGuard { previous: MACHINE.replace(Some(machine)) }
 }
 
 impl Drop for MachineGuard {
     fn drop(&mut self) {
-        MACHINE.set(self.before.take());
+        MACHINE.set(self.previous.take());
     }
 }
 
@@ -121,7 +121,7 @@ enum TaskKind<T> {
     Simulated {
         machine: Arc<dyn SimulatedMachine>,
         number: u64,
-        ended: oneshot::Receiver<Result<T, TaskError>>,
+        receiver: oneshot::Receiver<Result<T, TaskError>>,
     },
 }
 
@@ -152,14 +152,14 @@ impl From<tokio::task::JoinError> for TaskError {
 }
 
 impl From<TaskError> for io::Error {
-    fn from(ended: TaskError) -> io::Error {
-        io::Error::other(ended)
+    fn from(error: TaskError) -> io::Error {
+        io::Error::other(error)
     }
 }
 
 impl From<TaskError> for Fault {
-    fn from(ended: TaskError) -> Fault {
-        Fault::Stopped { reason: ended.to_string() }
+    fn from(error: TaskError) -> Fault {
+        Fault::Stopped { reason: error.to_string() }
     }
 }
 
@@ -179,8 +179,8 @@ impl<T> Future for Task<T> {
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
         match &mut self.0 {
             TaskKind::Tokio(handle) => Pin::new(handle).poll(cx).map_err(TaskError::from),
-            TaskKind::Simulated { ended, .. } => {
-                Pin::new(ended).poll(cx).map(|ended| ended.unwrap_or(Err(TaskError { panic: None })))
+            TaskKind::Simulated { receiver, .. } => {
+                Pin::new(receiver).poll(cx).map(|ended| ended.unwrap_or(Err(TaskError { panic: None })))
             }
         }
     }
@@ -206,13 +206,13 @@ fn spawn_simulated<T: Send + 'static>(
     machine: Arc<dyn SimulatedMachine>,
     task: BoxFuture<'static, T>,
 ) -> Task<T> {
-    let (sender, ended) = oneshot::channel();
+    let (sender, receiver) = oneshot::channel();
     let task = AssertUnwindSafe(task).catch_unwind().map(|result| {
         // The result may not be needed.
         sender.send(result.map_err(|panic| TaskError::panicked(&*panic))).ok();
     });
     let number = machine.spawn(task.boxed());
-    Task(TaskKind::Simulated { machine, number, ended })
+    Task(TaskKind::Simulated { machine, number, receiver })
 }
 
 /// Runs blocking work outside of the runtime's threads.
@@ -261,41 +261,39 @@ impl<T: Send + 'static> Worker<T> {
     /// after the last order once this is dropped.
     pub fn start(
         name: &str,
-        queue: usize,
+        capacity: usize,
         mut work: impl FnMut(T) -> bool + Send + 'static,
     ) -> io::Result<Worker<T>> {
         if current().is_some() {
             return Ok(Worker(WorkerKind::Simulated(Mutex::new(Some(Box::new(work))))));
         }
-        let (sender, orders) = sync_channel(queue);
-        thread::Builder::new()
-            .name(name.into())
-            .spawn(move || while orders.recv().is_ok_and(&mut work) {})?;
+        let (sender, queue) = sync_channel(capacity);
+        thread::Builder::new().name(name.into()).spawn(move || while queue.recv().is_ok_and(&mut work) {})?;
         Ok(Worker(WorkerKind::Thread(sender)))
     }
 
     /// Sends an order. Waits while too many others do. Returns false if the worker has ended.
-    pub fn send(&self, order: T) -> bool {
+    pub fn send(&self, message: T) -> bool {
         match &self.0 {
-            WorkerKind::Thread(orders) => orders.send(order).is_ok(),
+            WorkerKind::Thread(queue) => queue.send(message).is_ok(),
             WorkerKind::Simulated(work) => {
                 let mut work = work.lock();
-                let goes_on = work.as_mut().is_some_and(|work| work(order));
-                if !goes_on {
+                let is_running = work.as_mut().is_some_and(|work| work(message));
+                if !is_running {
                     *work = None;
                 }
-                goes_on
+                is_running
             }
         }
     }
 
     /// Sends an order unless too many others wait. Returns false if the worker has ended.
-    pub fn offer(&self, order: T) -> bool {
+    pub fn try_send(&self, message: T) -> bool {
         match &self.0 {
-            WorkerKind::Thread(orders) => {
-                !matches!(orders.try_send(order), Err(TrySendError::Disconnected(_)))
+            WorkerKind::Thread(queue) => {
+                !matches!(queue.try_send(message), Err(TrySendError::Disconnected(_)))
             }
-            WorkerKind::Simulated(_) => self.send(order),
+            WorkerKind::Simulated(_) => self.send(message),
         }
     }
 }
@@ -325,16 +323,17 @@ pub fn file_id(file: &File) -> io::Result<String> {
     if let Some(machine) = current() {
         return Ok(machine.disk_id().to_string());
     }
-    let made = creation_time(file).map(|made| format!("-{}", made.as_nanos())).unwrap_or_default();
-    Ok(format!("{}{made}", file.metadata()?.ino()))
+    let created = creation_time(file).map(|created| format!("-{}", created.as_nanos())).unwrap_or_default();
+    Ok(format!("{}{created}", file.metadata()?.ino()))
 }
 
 /// The time from 1970 until a file was created. The kernel is asked directly, because the standard library knows this
 /// time only with glibc, and the packages of earlier versions have musl.
 fn creation_time(file: &File) -> Option<Duration> {
-    let about = statx(file, "", AtFlags::EMPTY_PATH, StatxFlags::BTIME).ok()?;
-    let seconds = u64::try_from(about.stx_btime.tv_sec).ok()?;
-    (about.stx_mask & StatxFlags::BTIME.bits() != 0).then(|| Duration::new(seconds, about.stx_btime.tv_nsec))
+    let metadata = statx(file, "", AtFlags::EMPTY_PATH, StatxFlags::BTIME).ok()?;
+    let seconds = u64::try_from(metadata.stx_btime.tv_sec).ok()?;
+    (metadata.stx_mask & StatxFlags::BTIME.bits() != 0)
+        .then(|| Duration::new(seconds, metadata.stx_btime.tv_nsec))
 }
 
 /// True if two ids are for the same file. Creation times count only if both ids have one, because a
@@ -360,9 +359,9 @@ pub fn sync_data(file: &File, path: &Path) -> io::Result<()> {
 /// disk has made them durable, `remove` removes purged files.
 pub fn sync_log(
     folder: &Path,
-    write: impl FnOnce(Option<Synced>) -> io::Result<()>,
+    write: impl FnOnce(Option<SyncCallback>) -> io::Result<()>,
     remove: impl FnOnce() -> io::Result<()> + Send + Sync + 'static,
-    done: Synced,
+    done: SyncCallback,
 ) -> io::Result<()> {
     let Some(machine) = current() else {
         // The log's thread must not hold what `remove` holds.
@@ -375,11 +374,11 @@ pub fn sync_log(
 }
 
 /// Opens the table in a folder. `open` does so on a real machine.
-pub fn open_table(
+pub fn open_kv_store(
     folder: &Path,
-    open: impl FnOnce() -> Result<Box<dyn Table>, Fault>,
-) -> Result<Box<dyn Table>, Fault> {
-    current().map_or_else(open, |machine| machine.open_table(folder))
+    open: impl FnOnce() -> Result<Box<dyn KvStore>, Fault>,
+) -> Result<Box<dyn KvStore>, Fault> {
+    current().map_or_else(open, |machine| machine.open_kv_store(folder))
 }
 
 #[cfg(test)]
@@ -390,11 +389,11 @@ mod tests {
     fn the_id_of_a_file_is_the_one_that_earlier_programs_have_stored() {
         let file = tempfile::tempfile().expect("a file");
         let id = file_id(&file).expect("an id");
-        let about = file.metadata().expect("it is there");
-        assert!(is_same_file(&about.ino().to_string(), &id), "with musl: {id}");
-        if let Ok(made) = about.created() {
-            let made = made.duration_since(std::time::UNIX_EPOCH).expect("after 1970");
-            assert_eq!(id, format!("{}-{}", about.ino(), made.as_nanos()), "with glibc");
+        let metadata = file.metadata().expect("it is there");
+        assert!(is_same_file(&metadata.ino().to_string(), &id), "with musl: {id}");
+        if let Ok(created) = metadata.created() {
+            let created = created.duration_since(std::time::UNIX_EPOCH).expect("after 1970");
+            assert_eq!(id, format!("{}-{}", metadata.ino(), created.as_nanos()), "with glibc");
         }
     }
 

@@ -12,29 +12,30 @@ static FILES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/console.rs"
 
 /// Returns the requested file, compressed if the browser accepts that. `folder` replaces the files in the program
 /// while somebody develops the page.
-pub(super) fn file(folder: Option<&Path>, request: &Request) -> Response {
+pub(super) fn serve_file(folder: Option<&Path>, request: &Request) -> Response {
     let name = match request.uri().path().trim_start_matches('/') {
         "" => "index.html",
         name => name,
     };
     let Some(bytes) = read(folder, name) else { return StatusCode::NOT_FOUND.into_response() };
-    let is_packed = gzip::is_accepted(request);
+    let is_compressed = gzip::is_accepted(request);
     // Both forms of a file have tags of their own.
-    let tag = format!("\"{}{}\"", &blake3::hash(&bytes).to_hex()[..16], if is_packed { "-gzip" } else { "" });
+    let etag =
+        format!("\"{}{}\"", &blake3::hash(&bytes).to_hex()[..16], if is_compressed { "-gzip" } else { "" });
     // The browser keeps the file, and asks each time if it is still the same.
     let headers = [
         ("content-type", content_type(name)),
         ("cache-control", "no-cache"),
         ("vary", "accept-encoding"),
-        ("etag", tag.as_str()),
+        ("etag", etag.as_str()),
     ];
-    if request.headers().get("if-none-match").is_some_and(|known| known == tag.as_str()) {
+    if request.headers().get("if-none-match").is_some_and(|known| known == etag.as_str()) {
         return (StatusCode::NOT_MODIFIED, headers).into_response();
     }
-    if !is_packed {
+    if !is_compressed {
         return (headers, bytes).into_response();
     }
-    (headers, [("content-encoding", "gzip")], gzip::packed(&bytes)).into_response()
+    (headers, [("content-encoding", "gzip")], gzip::compress(&bytes)).into_response()
 }
 
 fn read(folder: Option<&Path>, name: &str) -> Option<Cow<'static, [u8]>> {
@@ -42,12 +43,12 @@ fn read(folder: Option<&Path>, name: &str) -> Option<Cow<'static, [u8]>> {
         return FILES.iter().find(|(known, _)| *known == name).map(|(_, bytes)| Cow::Borrowed(*bytes));
     };
     let name = PathBuf::from(name);
-    let lies_below = name.components().all(|part| matches!(part, Component::Normal(_)));
-    std::fs::read(folder.join(name)).ok().filter(|_| lies_below).map(Cow::Owned)
+    let is_inside = name.components().all(|part| matches!(part, Component::Normal(_)));
+    std::fs::read(folder.join(name)).ok().filter(|_| is_inside).map(Cow::Owned)
 }
 
 fn content_type(name: &str) -> &'static str {
-    match name.rsplit_once('.').map_or("", |(_, ending)| ending) {
+    match name.rsplit_once('.').map_or("", |(_, extension)| extension) {
         "html" => "text/html; charset=utf-8",
         "js" => "text/javascript; charset=utf-8",
         "css" => "text/css; charset=utf-8",
@@ -70,7 +71,7 @@ mod tests {
     /// Asks for a file of the program, and returns its encoding and its bytes.
     async fn get(name: &str, accepted: &str) -> (Option<String>, Vec<u8>) {
         let request = Request::builder().uri(format!("/{name}")).header("accept-encoding", accepted);
-        let response = file(None, &request.body(Body::empty()).expect("a request"));
+        let response = serve_file(None, &request.body(Body::empty()).expect("a request"));
         let encoding =
             response.headers().get("content-encoding").map(|name| name.to_str().expect("a word").into());
         let bytes = to_bytes(response.into_body(), usize::MAX).await;
@@ -81,11 +82,11 @@ mod tests {
     async fn browsers_get_compressed_files_if_they_accept_them() {
         for (name, bytes) in FILES {
             assert_eq!(get(name, "br").await, (None, bytes.to_vec()));
-            let (encoding, packed) = get(name, "gzip, deflate, br").await;
+            let (encoding, compressed) = get(name, "gzip, deflate, br").await;
             assert_eq!(encoding.as_deref(), Some("gzip"));
-            let mut unpacked = Vec::new();
-            GzDecoder::new(&*packed).read_to_end(&mut unpacked).expect("it was compressed");
-            assert_eq!(unpacked, *bytes);
+            let mut decompressed = Vec::new();
+            GzDecoder::new(&*compressed).read_to_end(&mut decompressed).expect("it was compressed");
+            assert_eq!(decompressed, *bytes);
         }
     }
 }

@@ -15,15 +15,15 @@ pub(super) fn is_accepted(request: &Request) -> bool {
     accepted.is_some_and(|accepted| accepted.contains("gzip"))
 }
 
-pub(super) fn packed(bytes: &[u8]) -> Vec<u8> {
-    let mut packed = Vec::new();
-    GzEncoder::new(bytes, Compression::default()).read_to_end(&mut packed).expect("memory can be read");
-    packed
+pub(super) fn compress(bytes: &[u8]) -> Vec<u8> {
+    let mut compressed = Vec::new();
+    GzEncoder::new(bytes, Compression::default()).read_to_end(&mut compressed).expect("memory can be read");
+    compressed
 }
 
 /// Compresses the status of the cluster. Records of persons stay as they are: the length of a compressed answer
 /// tells something about its contents, even through TLS.
-pub(super) async fn status(request: Request, next: Next) -> Response {
+pub(super) async fn compress_status(request: Request, next: Next) -> Response {
     if request.uri().path() != "/v1/cluster" || !is_accepted(&request) {
         return next.run(request).await;
     }
@@ -34,5 +34,5 @@ pub(super) async fn status(request: Request, next: Next) -> Response {
     head.headers.remove("content-length");
     head.headers.insert("content-encoding", HeaderValue::from_static("gzip"));
     head.headers.append("vary", HeaderValue::from_static("accept-encoding"));
-    Response::from_parts(head, Body::from(packed(&bytes)))
+    Response::from_parts(head, Body::from(compress(&bytes)))
 }

@@ -34,10 +34,10 @@ use std::sync::Arc;
 use tonic::codegen::http::{HeaderValue, StatusCode};
 
 /// The flow-control window of a connection, in bytes.
-const WINDOW: u32 = 256 << 10;
+const WINDOW_BYTES: u32 = 256 << 10;
 /// Headers of every response that has none of its own. The page may load and ask only what this port serves, so nothing that gets
 /// into it can send data elsewhere.
-const HEADERS: [(&str, &str); 3] = [
+const SECURITY_HEADERS: [(&str, &str); 3] = [
     ("content-security-policy", "default-src 'self'; frame-ancestors 'none'"),
     ("x-content-type-options", "nosniff"),
     ("referrer-policy", "no-referrer"),
@@ -74,7 +74,7 @@ pub(crate) async fn serve(
         .route("/readyz", get(async move || readiness(&ready).await))
         .route(
             "/metrics",
-            get(async move || ([("content-type", OPEN_METRICS)], metrics::text(&measured).await)),
+            get(async move || ([("content-type", OPEN_METRICS)], metrics::render(&measured).await)),
         );
     if let Some(file) = drill {
         let start = async move || match std::fs::write(file, "") {
@@ -84,15 +84,15 @@ pub(crate) async fn serve(
         routes = routes.route("/drill", get(async || StatusCode::NO_CONTENT).post(start));
     }
     let routes = routes
-        .fallback(async move |request: Request| files::file(files.as_deref(), &request))
-        .layer(middleware::from_fn(gzip::status))
-        .layer(middleware::map_request(move |request| std::future::ready(identified(&known, request))))
-        .layer(middleware::map_response(with_headers));
-    listener::serve(routes, connections, WINDOW, stop).await;
+        .fallback(async move |request: Request| files::serve_file(files.as_deref(), &request))
+        .layer(middleware::from_fn(gzip::compress_status))
+        .layer(middleware::map_request(move |request| std::future::ready(authenticate(&known, request))))
+        .layer(middleware::map_response(with_security_headers));
+    listener::serve(routes, connections, WINDOW_BYTES, stop).await;
 }
 
-async fn with_headers(mut response: Response) -> Response {
-    for (name, value) in HEADERS {
+async fn with_security_headers(mut response: Response) -> Response {
+    for (name, value) in SECURITY_HEADERS {
         response.headers_mut().entry(name).or_insert(HeaderValue::from_static(value));
     }
     response
@@ -101,8 +101,8 @@ async fn with_headers(mut response: Response) -> Response {
 /// The page that checks receipts. It has a stricter policy of its own, and its scripts are inside.
 async fn receipt_page(shared: &Arc<Shared>) -> Response {
     let Some(witnesses) = shared.witnesses().await else {
-        let text = "this node does not know the keys of all nodes yet: try again in a minute\n";
-        return (StatusCode::SERVICE_UNAVAILABLE, text).into_response();
+        let message = "this node does not know the keys of all nodes yet: try again in a minute\n";
+        return (StatusCode::SERVICE_UNAVAILABLE, message).into_response();
     };
     let headers =
         [("content-type", "text/html; charset=utf-8"), ("content-security-policy", "frame-ancestors 'none'")];
@@ -118,7 +118,7 @@ async fn readiness(shared: &Shared) -> (StatusCode, String) {
 }
 
 /// The name of the cookie. Nodes on the same machine have different ones.
-fn cookie(shared: &Shared) -> String {
+fn cookie_name(shared: &Shared) -> String {
     format!("__Host-gongji-{}", shared.pool.node())
 }
 
@@ -133,29 +133,29 @@ fn sign_in(shared: &Shared, request: &Request) -> Response {
     let secret =
         sessions(shared).zip(link).and_then(|((sessions, keys), link)| sessions.sign_in(link, &keys));
     let Some(secret) = secret else {
-        let text = "This link was used before, or is too old. Get a new one: gongji console\n";
-        return (StatusCode::FORBIDDEN, text).into_response();
+        let message = "This link was used before, or is too old. Get a new one: gongji console\n";
+        return (StatusCode::FORBIDDEN, message).into_response();
     };
-    let name = cookie(shared);
-    let seconds = listener::SESSION_TIME.as_secs();
+    let name = cookie_name(shared);
+    let seconds = listener::SESSION_LIFETIME.as_secs();
     let cookie = format!("{name}={secret}; Path=/; Max-Age={seconds}; Secure; HttpOnly; SameSite=Strict");
     (StatusCode::SEE_OTHER, [("location", "/"), ("set-cookie", &cookie)]).into_response()
 }
 
 /// Gives a request without a certificate the identity behind its cookie. Refuses pages of others if the
 /// console is open to everybody on this machine.
-fn identified(shared: &Shared, mut request: Request) -> Result<Request, (StatusCode, &'static str)> {
+fn authenticate(shared: &Shared, mut request: Request) -> Result<Request, (StatusCode, &'static str)> {
     let connection = request.extensions().get::<ConnectionInfo>();
     let connection = connection.ok_or((StatusCode::UNAUTHORIZED, "nobody is known to ask\n"))?;
     match connection.identity {
-        Identity::Anyone if !rest::names_this_machine(&request) => {
+        Identity::Anyone if !rest::has_local_host(&request) => {
             return Err((StatusCode::FORBIDDEN, "use the address 127.0.0.1 or localhost\n"));
         }
         Identity::Anyone | Identity::Named(_) => return Ok(request),
         Identity::Nobody => {}
     }
     let origin = connection.origin;
-    let name = cookie(shared);
+    let name = cookie_name(shared);
     let cookies = request.headers().get_all("cookie").iter().filter_map(|cookies| cookies.to_str().ok());
     let mut cookies = cookies.flat_map(|cookies| cookies.split("; ")).filter_map(|pair| pair.split_once('='));
     let secret = cookies.find(|(found, _)| *found == name).map(|(_, secret)| secret);

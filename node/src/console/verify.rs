@@ -38,16 +38,16 @@ fn between<'a>(text: &'a str, begin: &str, end: &str) -> &'a str {
 /// kind: the name of a message, the names of an enumeration's values, or the type of a plain value.
 fn messages(root: &str) -> Value {
     let mut messages = Map::new();
-    let mut open = vec![POOL.get_message_by_name(root).expect("the API has this message")];
-    while let Some(message) = open.pop() {
+    let mut pending = vec![POOL.get_message_by_name(root).expect("the API has this message")];
+    while let Some(message) = pending.pop() {
         if messages.contains_key(message.full_name()) {
             continue;
         }
         let fields = message.fields().map(|field| {
             let kind = match field.kind() {
-                Kind::Message(below) => {
-                    open.push(below.clone());
-                    json!(below.full_name())
+                Kind::Message(nested) => {
+                    pending.push(nested.clone());
+                    json!(nested.full_name())
                 }
                 Kind::Enum(values) => {
                     values.values().map(|value| (value.number().to_string(), json!(value.name()))).collect()
@@ -75,9 +75,9 @@ mod tests {
         let reachable = messages("gongji.v1.Decision");
         for name in reachable.as_object().expect("messages").keys() {
             for field in POOL.get_message_by_name(name).expect("it is there").fields() {
-                let strange =
+                let unsupported =
                     [Kind::Sint32, Kind::Sint64, Kind::Fixed32, Kind::Fixed64, Kind::Float, Kind::Double];
-                assert!(!strange.contains(&field.kind()), "{}", field.full_name());
+                assert!(!unsupported.contains(&field.kind()), "{}", field.full_name());
             }
         }
     }

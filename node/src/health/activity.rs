@@ -11,20 +11,20 @@ use state::State;
 use std::collections::BTreeMap;
 
 /// The number of seconds that are shown.
-pub(crate) const SECONDS: u64 = 120;
+pub(crate) const ACTIVITY_SECONDS: u64 = 120;
 /// The number of seconds in which payments count by province.
 const PROVINCE_SECONDS: u64 = 30;
 /// The number of seconds in which mutual aid counts.
 const FLOW_SECONDS: u64 = 60;
 /// Payments that are counted while no entry can be applied.
-const STEP: usize = 10_000;
+const PAYMENTS_PER_LOCK: usize = 10_000;
 
 /// The payments of the last two minutes, as far as they were counted.
 #[derive(Debug, Default)]
-pub(crate) struct Activity(Mutex<Counted>);
+pub(crate) struct Activity(Mutex<Counters>);
 
 #[derive(Debug, Default)]
-struct Counted {
+struct Counters {
     /// The number of payments in the ledger that were counted, or were too old.
     payments: usize,
     /// The payments by second of ledger time.
@@ -66,7 +66,7 @@ impl Second {
     }
 }
 
-impl Counted {
+impl Counters {
     /// Counts the payments since the last call, and forgets those before the second `oldest`.
     fn catch_up(&mut self, state: &State, oldest: u64) -> Result<(), Fault> {
         loop {
@@ -74,11 +74,11 @@ impl Counted {
             let old = reader.payments.partition_point(|payment| payment.at.0 / 1_000 < oldest);
             let known = self.payments.max(old);
             self.payments = known;
-            for payment in reader.payments.behind(known).take(STEP) {
+            for payment in reader.payments.records_from(known).take(PAYMENTS_PER_LOCK) {
                 self.seconds.entry(payment.at.0 / 1_000).or_default().add(payment);
                 self.payments += 1;
             }
-            if self.payments < known + STEP {
+            if self.payments < known + PAYMENTS_PER_LOCK {
                 break;
             }
         }
@@ -91,10 +91,10 @@ impl Activity {
     /// The payments of the last seconds that were complete at this moment.
     pub(crate) fn recent(&self, state: &State, now: Stamp) -> Result<RecentPayments, Fault> {
         let until = now.0 / 1_000;
-        let from = until.saturating_sub(SECONDS);
-        let mut counted = self.0.lock();
-        counted.catch_up(state, from)?;
-        let seconds = &counted.seconds;
+        let from = until.saturating_sub(ACTIVITY_SECONDS);
+        let mut counters = self.0.lock();
+        counters.catch_up(state, from)?;
+        let seconds = &counters.seconds;
         let by_second = (from..until).map(|second| seconds.get(&second).map_or(0, |second| second.payments));
         let mut provinces = BTreeMap::new();
         let mut flows = Flows::new();
@@ -106,7 +106,7 @@ impl Activity {
         for (_, second) in seconds.range(until.saturating_sub(FLOW_SECONDS)..until) {
             for (pair, (amount, payments)) in &second.flows {
                 let (sum, count) = flows.entry(*pair).or_default();
-                *sum = sum.and(*amount);
+                *sum = sum.plus_sum(*amount);
                 *count = *count + payments;
             }
         }

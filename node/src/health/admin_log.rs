@@ -20,47 +20,47 @@ use std::path::{Path, PathBuf};
 use time::OffsetDateTime;
 
 /// The number of days that are kept. The law asks for six months.
-const DAYS_KEPT: usize = 200;
+const RETENTION_DAYS: usize = 200;
 /// The hash before the very first line.
-const FIRST: &str = "";
+const FIRST_HASH: &str = "";
 /// The period in which a reader's looks at the same records count as one, in milliseconds.
-const LOOKS_MS: u64 = 10 * 60_000;
+const ACCESS_PERIOD_MS: u64 = 10 * 60_000;
 /// The most looks of one reader that are named in such a period. So a program that reads all persons fills no disk.
-const LOOKS_NAMED: usize = 1_000;
+const MAX_NAMED_ACCESSES: usize = 1_000;
 
 /// The administration log of a node.
 #[derive(Debug)]
 pub struct AdminLog {
     folder: PathBuf,
     end: Mutex<ChainEnd>,
-    looks: Mutex<Looks>,
+    accesses: Mutex<Accesses>,
 }
 
 /// The records that each reader has looked at in one period.
 #[derive(Debug, Default)]
-struct Looks {
+struct Accesses {
     period: u64,
     by_reader: HashMap<String, HashSet<String>>,
     /// The readers and the words of the lines that are still to be written.
     unwritten: Vec<(String, String)>,
 }
 
-impl Looks {
+impl Accesses {
     /// Counts a look. Returns the words for it, if it needs a line.
-    fn count(&mut self, period: u64, who: &str, whose: &str) -> Option<String> {
+    fn count(&mut self, period: u64, who: &str, subject: &str) -> Option<String> {
         if self.period != period {
             self.period = period;
             self.by_reader = HashMap::new();
         }
         let seen = self.by_reader.entry(who.to_owned()).or_default();
-        if seen.len() > LOOKS_NAMED || !seen.insert(whose.to_owned()) {
+        if seen.len() > MAX_NAMED_ACCESSES || !seen.insert(subject.to_owned()) {
             return None;
         }
-        Some(match seen.len() > LOOKS_NAMED {
+        Some(match seen.len() > MAX_NAMED_ACCESSES {
             true => format!(
-                "look at more than {LOOKS_NAMED} records; the others of these ten minutes are not named"
+                "look at more than {MAX_NAMED_ACCESSES} records; the others of these ten minutes are not named"
             ),
-            false => format!("look at {whose}"),
+            false => format!("look at {subject}"),
         })
     }
 }
@@ -78,36 +78,37 @@ impl AdminLog {
     /// without it and logs an error.
     pub fn open(data_dir: &Path) -> AdminLog {
         let folder = data_dir.join("trail");
-        let hash = fs::create_dir_all(&folder).and_then(|()| whole(&folder)).unwrap_or_else(|error| {
-            tracing::error!(%error, folder = %folder.display(), "the admin log cannot be read");
-            FIRST.into()
-        });
-        AdminLog { folder, end: Mutex::new(ChainEnd { hash, file: None }), looks: Mutex::default() }
+        let hash =
+            fs::create_dir_all(&folder).and_then(|()| recover_last_hash(&folder)).unwrap_or_else(|error| {
+                tracing::error!(%error, folder = %folder.display(), "the admin log cannot be read");
+                FIRST_HASH.into()
+            });
+        AdminLog { folder, end: Mutex::new(ChainEnd { hash, file: None }), accesses: Mutex::default() }
     }
 
     /// Records an action and its outcome. If that fails, the action is only in the log of the process.
     pub fn record(&self, who: &str, what: &str, outcome: &str) {
         tracing::info!(who, what, outcome, "administration");
-        self.write_or_complain(who, what, outcome);
+        self.write_or_log_error(who, what, outcome);
     }
 
     /// Notes that a reader is shown records, such as those of `person UUID`. It touches no file, so the ledger may be
-    /// locked meanwhile. [`AdminLog::write_looks`] must follow.
-    pub fn note_look(&self, who: &str, whose: &str) {
-        let mut looks = self.looks.lock();
-        let what = looks.count(clock::now().0 / LOOKS_MS, who, whose);
-        looks.unwritten.extend(what.map(|what| (who.to_owned(), what)));
+    /// locked meanwhile. [`AdminLog::write_accesses`] must follow.
+    pub fn note_access(&self, who: &str, subject: &str) {
+        let mut accesses = self.accesses.lock();
+        let what = accesses.count(clock::now().0 / ACCESS_PERIOD_MS, who, subject);
+        accesses.unwritten.extend(what.map(|what| (who.to_owned(), what)));
     }
 
     /// Writes the looks that were noted.
-    pub fn write_looks(&self) {
-        let unwritten = std::mem::take(&mut self.looks.lock().unwritten);
+    pub fn write_accesses(&self) {
+        let unwritten = std::mem::take(&mut self.accesses.lock().unwritten);
         for (who, what) in unwritten {
-            self.write_or_complain(&who, &what, "shown");
+            self.write_or_log_error(&who, &what, "shown");
         }
     }
 
-    fn write_or_complain(&self, who: &str, what: &str, outcome: &str) {
+    fn write_or_log_error(&self, who: &str, what: &str, outcome: &str) {
         if let Err(error) = self.write(who, what, outcome) {
             tracing::error!(%error, folder = %self.folder.display(), "the admin log cannot be written");
         }
@@ -121,12 +122,12 @@ impl AdminLog {
         // If the clock went back, the newest file is still the current one.
         if end.file.as_ref().is_none_or(|(open, _)| *open < day) {
             let newest =
-                days(&self.folder)?.pop().and_then(|path| Some(path.file_stem()?.to_str()?.to_owned()));
+                day_files(&self.folder)?.pop().and_then(|path| Some(path.file_stem()?.to_str()?.to_owned()));
             let day = newest.filter(|newest| *newest > day).unwrap_or(day);
             let path = self.folder.join(format!("{day}.jsonl"));
             end.file = Some((day, OpenOptions::new().append(true).create(true).open(path)?));
-            let days = days(&self.folder)?;
-            days.iter().take(days.len().saturating_sub(DAYS_KEPT)).try_for_each(fs::remove_file)?;
+            let days = day_files(&self.folder)?;
+            days.iter().take(days.len().saturating_sub(RETENTION_DAYS)).try_for_each(fs::remove_file)?;
         }
         let line =
             json!({ "at": at, "who": who, "what": what, "outcome": outcome, "before": end.hash }).to_string();
@@ -143,8 +144,8 @@ fn hash_of(line: &[u8]) -> String {
 }
 
 /// Removes a last line that a power failure has cut off. Returns the hash of the last complete line.
-fn whole(folder: &Path) -> std::io::Result<String> {
-    for day in days(folder)?.into_iter().rev() {
+fn recover_last_hash(folder: &Path) -> std::io::Result<String> {
+    for day in day_files(folder)?.into_iter().rev() {
         let bytes = fs::read(&day)?;
         let end = bytes.iter().rposition(|byte| *byte == b'\n').map_or(0, |end| end + 1);
         if end < bytes.len() {
@@ -154,11 +155,11 @@ fn whole(folder: &Path) -> std::io::Result<String> {
             return Ok(hash_of(last));
         }
     }
-    Ok(FIRST.into())
+    Ok(FIRST_HASH.into())
 }
 
 /// The files of the days, the oldest first.
-fn days(folder: &Path) -> std::io::Result<Vec<PathBuf>> {
+fn day_files(folder: &Path) -> std::io::Result<Vec<PathBuf>> {
     let days = fs::read_dir(folder)?.map(|entry| Ok(entry?.path()));
     let mut days = days.collect::<std::io::Result<Vec<_>>>()?;
     days.retain(|path| path.extension().is_some_and(|end| end == "jsonl"));
@@ -173,19 +174,20 @@ pub fn read(data_dir: &Path) -> Result<(Vec<String>, Option<String>), Fault> {
     let failed = |source| Fault::io("read the admin log", &folder, source);
     let mut lines = Vec::new();
     let mut broken = None;
-    let mut before = None;
-    for day in days(&folder).map_err(failed)? {
+    let mut previous_hash = None;
+    for day in day_files(&folder).map_err(failed)? {
         let text = fs::read(&day).map_err(failed)?;
         for (number, line) in String::from_utf8_lossy(&text).lines().enumerate() {
             // A line that is not JSON breaks the chain.
-            let named = serde_json::from_str::<Value>(line).ok();
-            let named = named.as_ref().and_then(|line| line.get("before")?.as_str());
+            let claimed_hash = serde_json::from_str::<Value>(line).ok();
+            let claimed_hash = claimed_hash.as_ref().and_then(|line| line.get("before")?.as_str());
             // Older days may have been deleted, so the hash in the first line cannot be checked.
-            let fits = named.is_some() && (before.is_none() || named == before.as_deref());
-            if !fits && broken.is_none() {
+            let is_chained = claimed_hash.is_some()
+                && (previous_hash.is_none() || claimed_hash == previous_hash.as_deref());
+            if !is_chained && broken.is_none() {
                 broken = Some(format!("{}, line {}", day.display(), number + 1));
             }
-            before = Some(hash_of(line.as_bytes()));
+            previous_hash = Some(hash_of(line.as_bytes()));
             lines.push(line.to_owned());
         }
     }
@@ -197,18 +199,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_look_has_one_line_in_a_period_and_a_flood_of_them_has_few() {
-        let mut looks = Looks::default();
-        assert_eq!(looks.count(1, "auditor", "person 1").as_deref(), Some("look at person 1"));
-        assert_eq!(looks.count(1, "auditor", "person 1"), None);
-        let flood =
-            (0..3 * LOOKS_NAMED).filter_map(|number| looks.count(1, "national", &format!("person {number}")));
+    fn an_access_has_one_line_in_a_period_and_a_flood_of_them_has_few() {
+        let mut accesses = Accesses::default();
+        assert_eq!(accesses.count(1, "auditor", "person 1").as_deref(), Some("look at person 1"));
+        assert_eq!(accesses.count(1, "auditor", "person 1"), None);
+        let flood = (0..3 * MAX_NAMED_ACCESSES)
+            .filter_map(|number| accesses.count(1, "national", &format!("person {number}")));
         let flood: Vec<String> = flood.collect();
-        assert!(flood.len() == LOOKS_NAMED + 1 && flood[LOOKS_NAMED].contains("not named"));
-        assert!(looks.count(1, "auditor", "person 2").is_some(), "the flood of one hides no other");
+        assert!(flood.len() == MAX_NAMED_ACCESSES + 1 && flood[MAX_NAMED_ACCESSES].contains("not named"));
+        assert!(accesses.count(1, "auditor", "person 2").is_some(), "the flood of one hides no other");
         assert!(
-            looks.count(2, "auditor", "person 1").is_some()
-                && looks.count(2, "national", "person 1").is_some()
+            accesses.count(2, "auditor", "person 1").is_some()
+                && accesses.count(2, "national", "person 1").is_some()
         );
     }
 
@@ -216,15 +218,15 @@ mod tests {
     fn a_line_that_is_changed_removed_or_inserted_is_found() {
         let dir = tempfile::tempdir().expect("a folder");
         // Each restart of the node continues the log.
-        for life in 0..3 {
+        for run in 0..3 {
             let log = AdminLog::open(dir.path());
             for what in ["start", "remove node/41000001", "stop"] {
-                log.record("operator/32/zhang.wei", what, &format!("life {life}"));
+                log.record("operator/32/zhang.wei", what, &format!("life {run}"));
             }
         }
         let (lines, broken) = read(dir.path()).expect("it is read");
         assert_eq!((lines.len(), broken), (9, None));
-        let day = days(&dir.path().join("trail")).expect("days").pop().expect("today");
+        let day = day_files(&dir.path().join("trail")).expect("days").pop().expect("today");
         let rewritten = |lines: &[String]| {
             fs::write(&day, lines.join("\n") + "\n").expect("written");
             read(dir.path()).expect("it is read").1

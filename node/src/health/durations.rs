@@ -1,7 +1,7 @@
 //! The durations of calls and log entries, for consoles and monitoring.
 
 use parking_lot::Mutex;
-use platform::clock::histogram;
+use platform::clock::duration_histogram;
 use prometheus_client::encoding::{EncodeLabelSet, EncodeLabelValue, LabelValueEncoder};
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::histogram::Histogram;
@@ -32,16 +32,16 @@ impl EncodeLabelValue for CodeLabel {
 
 impl Default for CallTimes {
     fn default() -> CallTimes {
-        CallTimes(Family::new_with_constructor(histogram))
+        CallTimes(Family::new_with_constructor(duration_histogram))
     }
 }
 
 impl CallTimes {
     /// Adds a call. Methods that do not exist are left out, because callers could invent them without end.
-    pub(crate) fn add(&self, method: &str, code: Code, took: Duration) {
+    pub(crate) fn add(&self, method: &str, code: Code, latency: Duration) {
         if code != Code::Unimplemented {
             let labels = CallLabels { method: method.to_owned(), code: CodeLabel(code) };
-            self.0.get_or_create(&labels).observe(took.as_secs_f64());
+            self.0.get_or_create(&labels).observe(latency.as_secs_f64());
         }
     }
 
@@ -52,9 +52,9 @@ impl CallTimes {
 }
 
 /// The age after which an entry does not count in the median.
-const AGE_MAX: Duration = Duration::from_secs(60);
+const MAX_SAMPLE_AGE: Duration = Duration::from_secs(60);
 /// The most entries that count there. Under load, these are the last seconds.
-const ENTRIES_MAX: usize = 1_000;
+const MAX_SAMPLES: usize = 1_000;
 
 /// The times that log entries take to be committed and applied, on the node that proposes them.
 #[derive(Debug)]
@@ -67,27 +67,27 @@ pub(crate) struct CommitTimes {
 
 impl Default for CommitTimes {
     fn default() -> CommitTimes {
-        CommitTimes { recent: Mutex::default(), histogram: histogram() }
+        CommitTimes { recent: Mutex::default(), histogram: duration_histogram() }
     }
 }
 
 impl CommitTimes {
     /// Adds an entry that was proposed at this moment and is applied now.
     pub(crate) fn add(&self, proposed: Instant) {
-        let took = proposed.elapsed();
-        self.histogram.observe(took.as_secs_f64());
+        let latency = proposed.elapsed();
+        self.histogram.observe(latency.as_secs_f64());
         let mut times = self.recent.lock();
-        if times.len() == ENTRIES_MAX {
+        if times.len() == MAX_SAMPLES {
             times.pop_front();
         }
-        times.push_back((proposed, took));
+        times.push_back((proposed, latency));
     }
 
     /// The median of the last minute. None if nothing was committed.
     pub(crate) fn median(&self) -> Option<Duration> {
         let times = self.recent.lock();
-        let recent = times.iter().filter(|(proposed, _)| proposed.elapsed() < AGE_MAX);
-        let mut recent: Vec<Duration> = recent.map(|(_, took)| *took).collect();
+        let recent = times.iter().filter(|(proposed, _)| proposed.elapsed() < MAX_SAMPLE_AGE);
+        let mut recent: Vec<Duration> = recent.map(|(_, latency)| *latency).collect();
         drop(times);
         let middle = recent.len() / 2;
         (!recent.is_empty()).then(|| *recent.select_nth_unstable(middle).1)
@@ -112,7 +112,7 @@ mod tests {
             tokio::time::advance(Duration::from_millis(ms)).await;
             times.add(proposed);
             if ms == 500 {
-                tokio::time::advance(AGE_MAX).await;
+                tokio::time::advance(MAX_SAMPLE_AGE).await;
             }
         }
         assert_eq!(times.median(), Some(Duration::from_millis(2)));

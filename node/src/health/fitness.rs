@@ -13,83 +13,86 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// The interval of the samples.
-pub(crate) const ROUND: Duration = Duration::from_millis(500);
+pub(crate) const SAMPLE_INTERVAL: Duration = Duration::from_millis(500);
 /// The samples without progress after which work stands still. Samples are counted, because a process that was paused
 /// has seen nothing.
-const ROUNDS_MAX: u32 = 10;
+const STALL_SAMPLES: u32 = 10;
 /// The election timeouts without a leader after which a node is cut off.
-pub(crate) const ELECTIONS_MAX: u32 = 5;
+pub(crate) const CUT_OFF_ELECTION_TIMEOUTS: u32 = 5;
 
 /// Work that may wait.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Wait {
+pub(crate) struct StallDetector {
     /// A number that changes with each step of the work.
-    done: u64,
-    /// The samples in a row in which work has waited, and `done` was the same.
-    rounds: u32,
+    progress: u64,
+    /// The samples in a row in which work has waited, and `progress` was the same.
+    stalled_samples: u32,
 }
 
-impl Wait {
+impl StallDetector {
     /// Takes a sample.
-    pub fn note(&mut self, waits: bool, done: u64) {
-        let rounds = if waits && done == self.done { self.rounds.saturating_add(1) } else { 0 };
-        *self = Wait { done, rounds };
+    pub fn sample(&mut self, is_pending: bool, progress: u64) {
+        let stalled_samples =
+            if is_pending && progress == self.progress { self.stalled_samples.saturating_add(1) } else { 0 };
+        *self = StallDetector { progress, stalled_samples };
     }
 
-    fn is_long(self) -> bool {
-        self.rounds >= ROUNDS_MAX
+    fn is_stalled(self) -> bool {
+        self.stalled_samples >= STALL_SAMPLES
     }
 }
 
 /// Everything that a node waits for.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Waits {
+pub(crate) struct Stalls {
     /// The leader's answer to a question.
-    pub answer: Wait,
+    pub read_index: StallDetector,
     /// A leader that does not say that it is stuck.
-    pub leader: Wait,
+    pub leader: StallDetector,
     /// Calls of so many voters that they are a majority with this one.
-    pub calls: Wait,
+    pub inbound_calls: StallDetector,
     /// Committed entries that are not applied.
-    pub apply: Wait,
+    pub apply: StallDetector,
     /// On the leader: entries that are not committed, or a right clock.
-    pub commit: Wait,
+    pub commit: StallDetector,
     /// Syncs of the log.
-    pub sync: Wait,
+    pub sync: StallDetector,
     /// A look at the disk and the ledger.
-    pub survey: Wait,
+    pub survey: StallDetector,
     /// On the leader: the first answers of the members.
-    pub office: Wait,
+    pub tenure: StallDetector,
 }
 
-impl Waits {
+impl Stalls {
     /// True if no leader has answered for longer than an election takes on sound disks.
-    pub fn is_cut_off(&self, election: Duration) -> bool {
-        self.answer.is_long() && ROUND * self.answer.rounds >= election * ELECTIONS_MAX
+    pub fn is_cut_off(&self, election_timeout: Duration) -> bool {
+        self.read_index.is_stalled()
+            && SAMPLE_INTERVAL * self.read_index.stalled_samples
+                >= election_timeout * CUT_OFF_ELECTION_TIMEOUTS
     }
 
     /// True if this node has led for so long that all members could have answered it.
     pub fn is_settled(&self) -> bool {
-        self.office.rounds >= ROUNDS_MAX / 2
+        self.tenure.stalled_samples >= STALL_SAMPLES / 2
     }
 }
 
 /// The progress of this node.
 #[derive(Debug, Default)]
 pub(crate) struct Progress {
-    pub waits: Mutex<Waits>,
+    pub stalls: Mutex<Stalls>,
     /// True while a question to the leader is open.
-    pub asks: AtomicBool,
+    pub is_read_index_pending: AtomicBool,
     /// The committed index in the leader's last answer.
     pub committed: AtomicU64,
     /// The verdicts of the other nodes.
-    pub told: Told,
+    pub peer_verdicts: PeerVerdicts,
 }
 
 /// The facts that count at once.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Facts {
-    pub election: Duration,
+    pub election_timeout: Duration,
     pub is_removed: bool,
     /// It may not vote, because its log may lack what it has acknowledged.
     pub is_barred: bool,
@@ -98,23 +101,26 @@ pub(crate) struct Facts {
     /// A snapshot arrives, or did so lately.
     pub is_receiving: bool,
     /// It takes itself for the leader, but no majority hears it.
-    pub is_unheard: bool,
+    pub has_lost_quorum: bool,
 }
 
 /// The verdict. Of several reasons, it names the one that explains the others.
-pub(crate) fn verdict(facts: Facts, waits: &Waits) -> Fitness {
+pub(crate) fn verdict(facts: Facts, stalls: &Stalls) -> Fitness {
     // A node whose peers are gone gets no calls either.
-    let has_leader = waits.answer.rounds < ROUNDS_MAX / 2;
+    let has_leader = stalls.read_index.stalled_samples < STALL_SAMPLES / 2;
     match facts {
         Facts { is_removed: true, .. } => Fitness::Removed,
         Facts { is_barred: true, .. } => Fitness::Barred,
         Facts { is_installing: true, .. } => Fitness::Installing,
-        Facts { is_receiving: true, .. } if waits.apply.is_long() || !has_leader => Fitness::Installing,
-        _ if waits.calls.is_long() && has_leader => Fitness::Uncalled,
-        _ if waits.apply.is_long() => Fitness::NotApplying,
-        _ if waits.commit.is_long() && !facts.is_unheard => Fitness::NotDeciding,
-        _ if waits.sync.is_long() || waits.survey.is_long() => Fitness::DiskHangs,
-        _ if facts.is_unheard || waits.is_cut_off(facts.election) || waits.leader.is_long() => {
+        Facts { is_receiving: true, .. } if stalls.apply.is_stalled() || !has_leader => Fitness::Installing,
+        _ if stalls.inbound_calls.is_stalled() && has_leader => Fitness::Uncalled,
+        _ if stalls.apply.is_stalled() => Fitness::NotApplying,
+        _ if stalls.commit.is_stalled() && !facts.has_lost_quorum => Fitness::NotDeciding,
+        _ if stalls.sync.is_stalled() || stalls.survey.is_stalled() => Fitness::DiskHangs,
+        _ if facts.has_lost_quorum
+            || stalls.is_cut_off(facts.election_timeout)
+            || stalls.leader.is_stalled() =>
+        {
             Fitness::CutOff
         }
         _ => Fitness::Fit,
@@ -144,28 +150,28 @@ pub(crate) fn reason(fitness: Fitness) -> Option<&'static str> {
 }
 
 /// True unless a node is known to be unfit. Nodes before version 0.3.0 do not tell.
-pub(crate) fn counts(fitness: Fitness) -> bool {
+pub(crate) fn counts_as_fit(fitness: Fitness) -> bool {
     matches!(fitness, Fitness::Unspecified | Fitness::Fit)
 }
 
 /// The verdict on a node, with that of its leader.
-pub(crate) fn with_leaders(own: Fitness, is_left_behind: bool) -> Fitness {
-    if counts(own) && is_left_behind { Fitness::LeftBehind } else { own }
+pub(crate) fn with_leader_view(own: Fitness, is_left_behind: bool) -> Fitness {
+    if counts_as_fit(own) && is_left_behind { Fitness::LeftBehind } else { own }
 }
 
 /// Counts the voters that may fail. `answers` has the verdicts on the nodes that answer. The count is negative if, and only
 /// if, payments have stopped.
 pub(crate) fn margin(
     voters: &BTreeSet<NodeId>,
-    answers: &BTreeMap<NodeId, Fitness>,
+    responses: &BTreeMap<NodeId, Fitness>,
     leader: Option<NodeId>,
 ) -> Margin {
-    let verdicts = || voters.iter().filter_map(|voter| answers.get(voter).copied());
+    let verdicts = || voters.iter().filter_map(|voter| responses.get(voter).copied());
     let needed = voters.len() as i32 / 2 + 1;
     let reachable = verdicts().count() as i32;
-    let unfit = verdicts().filter(|fitness| !counts(*fitness)).count() as i32;
+    let unfit = verdicts().filter(|fitness| !counts_as_fit(*fitness)).count() as i32;
     let spare = reachable - unfit - needed;
-    let spare = match leader.and_then(|leader| answers.get(&leader)) {
+    let spare = match leader.and_then(|leader| responses.get(&leader)) {
         _ if reachable < needed => reachable - needed,
         None => spare,
         // Voters that are unfit may still store its entries, and it needs no disk of its own for a majority.
@@ -178,14 +184,14 @@ pub(crate) fn margin(
 
 /// The last verdicts that the other nodes have told.
 #[derive(Debug, Default)]
-pub(crate) struct Told(Mutex<BTreeMap<NodeId, (Fitness, Option<Instant>)>>);
+pub(crate) struct PeerVerdicts(Mutex<BTreeMap<NodeId, (Fitness, Option<Instant>)>>);
 
-impl Told {
+impl PeerVerdicts {
     /// Notes the answer of a node, or that it gave none.
-    pub fn note(&self, node: NodeId, answer: Option<Fitness>) {
-        let mut told = self.0.lock();
-        let known = told.entry(node).or_default();
-        *known = match answer {
+    pub fn record(&self, node: NodeId, response: Option<Fitness>) {
+        let mut verdicts = self.0.lock();
+        let known = verdicts.entry(node).or_default();
+        *known = match response {
             Some(fitness) => (fitness, None),
             None => (known.0, known.1.or_else(|| Some(Instant::now()))),
         };
@@ -197,7 +203,7 @@ impl Told {
     }
 
     /// The moment from which all calls to a node have failed.
-    pub fn silent_since(&self, node: NodeId) -> Option<Instant> {
+    pub fn failing_since(&self, node: NodeId) -> Option<Instant> {
         self.0.lock().get(&node)?.1
     }
 }
@@ -207,50 +213,54 @@ mod tests {
     use super::*;
     use Fitness::{CutOff, DiskHangs, Fit, Installing, NotApplying, Unspecified};
 
-    const LONG: Wait = Wait { done: 0, rounds: ROUNDS_MAX };
+    const STALLED: StallDetector = StallDetector { progress: 0, stalled_samples: STALL_SAMPLES };
 
     #[test]
     fn only_work_that_waits_without_a_step_stands_still() {
-        let is_long = |sample: fn(u64) -> (bool, u64)| {
-            let mut wait = Wait::default();
-            (0..100).map(sample).for_each(|(waits, done)| wait.note(waits, done));
-            wait.is_long()
+        let is_stalled = |sample: fn(u64) -> (bool, u64)| {
+            let mut detector = StallDetector::default();
+            (0..100).map(sample).for_each(|(is_pending, progress)| detector.sample(is_pending, progress));
+            detector.is_stalled()
         };
-        assert!(is_long(|_| (true, 7)));
-        assert!(!is_long(|_| (false, 7)), "nothing is to do");
-        assert!(!is_long(|round| (true, round / 8)), "it is slow, and never done");
-        assert!(!is_long(|round| (round < 99, 7)), "it has just ended");
+        assert!(is_stalled(|_| (true, 7)));
+        assert!(!is_stalled(|_| (false, 7)), "nothing is to do");
+        assert!(!is_stalled(|round| (true, round / 8)), "it is slow, and never done");
+        assert!(!is_stalled(|round| (round < 99, 7)), "it has just ended");
     }
 
     #[test]
     fn the_verdict_names_the_reason_that_explains_the_others() {
-        let well = Facts::default();
-        let rest = Waits::default();
-        for (facts, waits, expected) in [
-            (well, rest, Fit),
-            (Facts { is_removed: true, ..well }, Waits { answer: LONG, ..rest }, Fitness::Removed),
-            (Facts { is_barred: true, ..well }, rest, Fitness::Barred),
-            (Facts { is_installing: true, ..well }, rest, Installing),
-            (Facts { is_receiving: true, ..well }, Waits { apply: LONG, ..rest }, Installing),
-            (Facts { is_receiving: true, ..well }, rest, Fit),
-            (well, Waits { calls: LONG, apply: LONG, ..rest }, Fitness::Uncalled),
-            (well, Waits { calls: LONG, answer: LONG, ..rest }, CutOff),
-            (well, Waits { apply: LONG, ..rest }, NotApplying),
-            (well, Waits { commit: LONG, ..rest }, Fitness::NotDeciding),
-            (Facts { is_unheard: true, ..well }, Waits { commit: LONG, ..rest }, CutOff),
-            (well, Waits { sync: LONG, ..rest }, DiskHangs),
-            (well, Waits { survey: LONG, ..rest }, DiskHangs),
-            (well, Waits { leader: LONG, ..rest }, CutOff),
-            (Facts { election: Duration::from_secs(3), ..well }, Waits { answer: LONG, ..rest }, Fit),
+        let healthy = Facts::default();
+        let idle = Stalls::default();
+        for (facts, stalls, expected) in [
+            (healthy, idle, Fit),
+            (Facts { is_removed: true, ..healthy }, Stalls { read_index: STALLED, ..idle }, Fitness::Removed),
+            (Facts { is_barred: true, ..healthy }, idle, Fitness::Barred),
+            (Facts { is_installing: true, ..healthy }, idle, Installing),
+            (Facts { is_receiving: true, ..healthy }, Stalls { apply: STALLED, ..idle }, Installing),
+            (Facts { is_receiving: true, ..healthy }, idle, Fit),
+            (healthy, Stalls { inbound_calls: STALLED, apply: STALLED, ..idle }, Fitness::Uncalled),
+            (healthy, Stalls { inbound_calls: STALLED, read_index: STALLED, ..idle }, CutOff),
+            (healthy, Stalls { apply: STALLED, ..idle }, NotApplying),
+            (healthy, Stalls { commit: STALLED, ..idle }, Fitness::NotDeciding),
+            (Facts { has_lost_quorum: true, ..healthy }, Stalls { commit: STALLED, ..idle }, CutOff),
+            (healthy, Stalls { sync: STALLED, ..idle }, DiskHangs),
+            (healthy, Stalls { survey: STALLED, ..idle }, DiskHangs),
+            (healthy, Stalls { leader: STALLED, ..idle }, CutOff),
+            (
+                Facts { election_timeout: Duration::from_secs(3), ..healthy },
+                Stalls { read_index: STALLED, ..idle },
+                Fit,
+            ),
         ] {
-            assert_eq!(verdict(facts, &waits), expected, "{facts:?} {waits:?}");
-            assert_eq!(reason(expected).is_none(), counts(expected));
+            assert_eq!(verdict(facts, &stalls), expected, "{facts:?} {stalls:?}");
+            assert_eq!(reason(expected).is_none(), counts_as_fit(expected));
         }
     }
 
     /// The count for three voters, of which the first ones answer. The fourth node is a learner.
-    fn spare(answers: &[Fitness], leader: Option<NodeId>) -> i32 {
-        margin(&(1..=3).collect(), &(1..).zip(answers.iter().copied()).collect(), leader).spare
+    fn spare(responses: &[Fitness], leader: Option<NodeId>) -> i32 {
+        margin(&(1..=3).collect(), &(1..).zip(responses.iter().copied()).collect(), leader).spare
     }
 
     #[test]
@@ -258,8 +268,8 @@ mod tests {
         assert_eq!(spare(&[Fit, Fit, Fit, Installing], Some(1)), 1);
         assert_eq!(spare(&[Unspecified, Unspecified, Fit], Some(1)), 1, "old nodes do not tell");
         assert_eq!(spare(&[Fit, Fit, Installing, Fit], Some(1)), 0);
-        assert_eq!(spare(&[Fit, Fit, with_leaders(Unspecified, true)], Some(1)), 0);
-        assert_eq!(with_leaders(Installing, true), Installing, "a node knows its reason best");
+        assert_eq!(spare(&[Fit, Fit, with_leader_view(Unspecified, true)], Some(1)), 0);
+        assert_eq!(with_leader_view(Installing, true), Installing, "a node knows its reason best");
         assert_eq!(spare(&[Fit, Fit], Some(1)), 0);
     }
 

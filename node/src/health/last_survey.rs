@@ -26,13 +26,13 @@ pub(crate) struct Survey {
 #[derive(Debug, Default)]
 pub(crate) struct Surveys {
     /// Held during a survey.
-    pub turn: Arc<tokio::sync::Mutex<()>>,
+    pub lock: Arc<tokio::sync::Mutex<()>>,
     pub last: Mutex<Arc<Survey>>,
 }
 
 impl Surveys {
     /// True while a survey is under way, and the number of those that have ended.
     pub fn progress(&self) -> (bool, u64) {
-        (self.turn.try_lock().is_err(), self.last.lock().number)
+        (self.lock.try_lock().is_err(), self.last.lock().number)
     }
 }

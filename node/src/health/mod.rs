@@ -4,7 +4,7 @@
 //! * `fitness` is the verdict of the node on itself, and counts the voters that may fail.
 //! * `last_backup` has the time of the ledger's last backup, and `last_survey` the last look at the disk and the ledger.
 //! * [`process`] has the settings of the process, and the last lines of its log.
-//! * `scrubbing` has the progress of the search for damaged files.
+//! * `scrub_status` has the progress of the search for damaged files.
 //! * [`admin_log`] records who administered the node, and who looked at whose records.
 
 pub(crate) mod activity;
@@ -14,4 +14,4 @@ pub(crate) mod fitness;
 pub(crate) mod last_backup;
 pub(crate) mod last_survey;
 pub mod process;
-pub(crate) mod scrubbing;
+pub(crate) mod scrub_status;

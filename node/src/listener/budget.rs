@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use tonic::codegen::http::Extensions;
 
 /// One connection may use a budget divided by this number.
-const CONNECTION_PART: usize = 4;
+const CONNECTION_SHARE_DIVISOR: usize = 4;
 
 /// Identifies a connection and its client.
 #[derive(Clone, Copy, Debug)]
@@ -29,7 +29,7 @@ impl Origin {
     }
 
     /// Adds the certificate of the connection.
-    pub(crate) fn of_holder(self, holder: &trust::Holder) -> Origin {
+    pub(crate) fn with_certificate(self, holder: &trust::Holder) -> Origin {
         let hash = |value: &dyn Fn(&mut DefaultHasher)| {
             let mut hasher = DefaultHasher::new();
             value(&mut hasher);
@@ -44,7 +44,7 @@ impl Origin {
     /// If there is a certificate, the address does not count. All hospitals of a province may come
     /// through one gateway, and one hospital may use many addresses. IPv6 addresses of one network
     /// (/64) count as one, because most clients have a whole network.
-    fn holders(self) -> [BudgetOwner; 2] {
+    fn owners(self) -> [BudgetOwner; 2] {
         let owner = match (self.certificate, self.address) {
             (Some((certificate, _)), _) => BudgetOwner::Certificate(certificate),
             (None, IpAddr::V6(address)) => {
@@ -75,62 +75,64 @@ enum BudgetOwner {
 /// and there is always room for new ones. One connection may use a quarter.
 #[derive(Clone, Debug)]
 pub(crate) struct Budget {
-    most: usize,
-    held: Arc<Mutex<Held>>,
+    capacity: usize,
+    usage: Arc<Mutex<Usage>>,
 }
 
 #[derive(Debug, Default)]
-struct Held {
-    all: usize,
-    by: BTreeMap<BudgetOwner, usize>,
+struct Usage {
+    total: usize,
+    by_owner: BTreeMap<BudgetOwner, usize>,
 }
 
 impl Budget {
-    /// Creates a budget of `most` units.
-    pub(crate) fn new(most: usize) -> Budget {
-        Budget { most, held: Arc::default() }
+    /// Creates a budget of `capacity` units.
+    pub(crate) fn new(capacity: usize) -> Budget {
+        Budget { capacity, usage: Arc::default() }
     }
 
     /// The number of reserved units.
     pub(crate) fn used(&self) -> usize {
-        self.held.lock().all
+        self.usage.lock().total
     }
 
     /// Reserves units until the share is dropped. Returns none if the client already uses too much.
-    pub(crate) fn take(&self, origin: Origin, units: usize) -> Option<Share> {
-        let [address, connection] = origin.holders();
-        let mut held = self.held.lock();
-        let holds = |holder| held.by.get(holder).copied().unwrap_or(0);
-        let left = self.most.checked_sub(held.all + units)?;
-        if holds(&address) + units > left || holds(&connection) + units > self.most / CONNECTION_PART {
+    pub(crate) fn try_acquire(&self, origin: Origin, units: usize) -> Option<Permit> {
+        let [client, connection] = origin.owners();
+        let mut usage = self.usage.lock();
+        let used_by = |owner| usage.by_owner.get(owner).copied().unwrap_or(0);
+        let remaining = self.capacity.checked_sub(usage.total + units)?;
+        if used_by(&client) + units > remaining
+            || used_by(&connection) + units > self.capacity / CONNECTION_SHARE_DIVISOR
+        {
             return None;
         }
-        held.all += units;
-        for holder in [address, connection] {
-            *held.by.entry(holder).or_default() += units;
+        usage.total += units;
+        for owner in [client, connection] {
+            *usage.by_owner.entry(owner).or_default() += units;
         }
-        drop(held);
-        Some(Share { budget: self.clone(), origin, units })
+        drop(usage);
+        Some(Permit { budget: self.clone(), origin, units })
     }
 }
 
 /// A reserved part of a budget. Dropping it returns the units.
 #[derive(Debug)]
-pub(crate) struct Share {
+pub(crate) struct Permit {
     budget: Budget,
     origin: Origin,
     units: usize,
 }
 
-impl Drop for Share {
+impl Drop for Permit {
     fn drop(&mut self) {
-        let mut held = self.budget.held.lock();
-        held.all -= self.units;
-        for holder in self.origin.holders() {
-            if let Some(units) = held.by.get_mut(&holder) {
+        let mut usage = self.budget.usage.lock();
+        usage.total -= self.units;
+        for owner in self.origin.owners() {
+            if let Some(units) = usage.by_owner.get_mut(&owner) {
                 *units -= self.units;
                 if *units == 0 {
-                    held.by.remove(&holder);
+                    usage.by_owner.remove(&owner);
                 }
             }
         }
@@ -138,27 +140,27 @@ impl Drop for Share {
 }
 
 /// The longest time that a client may be ahead of its rate.
-const AHEAD_MAX: Duration = Duration::from_secs(10);
+const MAX_BURST: Duration = Duration::from_secs(10);
 
 /// Limits the average number of units per second for each client.
 #[derive(Debug)]
-pub(crate) struct Rate {
+pub(crate) struct RateLimiter {
     per_second: u32,
     /// The time until which each client has used up its units.
     used_until: Mutex<HashMap<u64, Instant>>,
 }
 
-impl Rate {
-    pub(crate) fn new(per_second: u32) -> Rate {
-        Rate { per_second, used_until: Mutex::default() }
+impl RateLimiter {
+    pub(crate) fn new(per_second: u32) -> RateLimiter {
+        RateLimiter { per_second, used_until: Mutex::default() }
     }
 
     /// Uses up units. Returns false if the client is too far ahead of its rate.
-    pub(crate) fn take(&self, origin: Origin, units: usize, now: Instant) -> bool {
+    pub(crate) fn try_acquire(&self, origin: Origin, units: usize, now: Instant) -> bool {
         let Some((_, names)) = origin.certificate else { return true };
         let mut used = self.used_until.lock();
         let next = used.get(&names).copied().unwrap_or(now).max(now);
-        if next - now > AHEAD_MAX {
+        if next - now > MAX_BURST {
             return false;
         }
         used.retain(|_, until| *until > now);
@@ -178,42 +180,42 @@ mod tests {
     #[test]
     fn an_address_gets_half_and_the_next_ones_always_find_room() {
         let budget = Budget::new(64);
-        let mut held = Vec::new();
-        for (address, most) in [("192.0.2.1", 32), ("192.0.2.2", 16), ("192.0.2.3", 8)] {
-            let took: Vec<Share> =
-                (0..).map_while(|connection| budget.take(origin(address, connection), 1)).collect();
-            assert_eq!(took.len(), most, "{address}");
-            held.push(took);
+        let mut usage = Vec::new();
+        for (address, capacity) in [("192.0.2.1", 32), ("192.0.2.2", 16), ("192.0.2.3", 8)] {
+            let permits: Vec<Permit> =
+                (0..).map_while(|connection| budget.try_acquire(origin(address, connection), 1)).collect();
+            assert_eq!(permits.len(), capacity, "{address}");
+            usage.push(permits);
         }
-        held.clear();
-        let now = budget.held.lock();
-        assert!(now.all == 0 && now.by.is_empty(), "{now:?}");
+        usage.clear();
+        let now = budget.usage.lock();
+        assert!(now.total == 0 && now.by_owner.is_empty(), "{now:?}");
     }
 
     #[test]
     fn a_connection_gets_a_quarter() {
         let budget = Budget::new(32);
-        let first = budget.take(origin("192.0.2.1", 1), 8).expect("a quarter");
-        assert!(budget.take(origin("192.0.2.1", 1), 1).is_none());
-        assert!(budget.take(origin("192.0.2.1", 2), 9).is_none());
-        let _second = budget.take(origin("192.0.2.1", 2), 8).expect("another connection's quarter");
+        let first = budget.try_acquire(origin("192.0.2.1", 1), 8).expect("a quarter");
+        assert!(budget.try_acquire(origin("192.0.2.1", 1), 1).is_none());
+        assert!(budget.try_acquire(origin("192.0.2.1", 2), 9).is_none());
+        let _second = budget.try_acquire(origin("192.0.2.1", 2), 8).expect("another connection's quarter");
         drop(first);
-        assert!(budget.take(origin("192.0.2.1", 1), 8).is_some(), "it was given back");
-        assert!(budget.take(origin("192.0.2.1", 1), usize::MAX / 2).is_none(), "more than there is");
+        assert!(budget.try_acquire(origin("192.0.2.1", 1), 8).is_some(), "it was given back");
+        assert!(budget.try_acquire(origin("192.0.2.1", 1), usize::MAX / 2).is_none(), "more than there is");
     }
 
     #[test]
     fn a_network_of_ipv6_counts_as_one_address() {
-        let holders = |address: &str| origin(address, 1).holders();
-        assert_eq!(holders("2001:db8::1"), holders("2001:db8::ffff:1"));
-        assert_ne!(holders("2001:db8::1"), holders("2001:db8:0:1::1"));
-        assert_eq!(holders("::ffff:192.0.2.1"), holders("192.0.2.1"));
+        let owners = |address: &str| origin(address, 1).owners();
+        assert_eq!(owners("2001:db8::1"), owners("2001:db8::ffff:1"));
+        assert_ne!(owners("2001:db8::1"), owners("2001:db8:0:1::1"));
+        assert_eq!(owners("::ffff:192.0.2.1"), owners("192.0.2.1"));
     }
 
     fn named(names: &[trust::Name], address: &str, connection: u64) -> Origin {
         let names = names.to_vec();
         let until = std::time::SystemTime::UNIX_EPOCH;
-        origin(address, connection).of_holder(&trust::Holder { names, serial: String::new(), until })
+        origin(address, connection).with_certificate(&trust::Holder { names, serial: String::new(), until })
     }
 
     #[test]
@@ -221,24 +223,25 @@ mod tests {
         let budget = Budget::new(64);
         let hospital = [trust::Name::Platform];
         let pharmacy = [trust::Name::Auditor];
-        let from = |place: u64| named(&hospital, &format!("192.0.2.{}", place % 8), place);
-        let took: Vec<Share> = (0..).map_while(|place| budget.take(from(place), 1)).collect();
-        assert_eq!(took.len(), 32, "one certificate at eight addresses");
+        let from = |connection: u64| named(&hospital, &format!("192.0.2.{}", connection % 8), connection);
+        let permits: Vec<Permit> =
+            (0..).map_while(|connection| budget.try_acquire(from(connection), 1)).collect();
+        assert_eq!(permits.len(), 32, "one certificate at eight addresses");
         let other = named(&pharmacy, "192.0.2.1", 99);
-        assert!(budget.take(other, 16).is_some(), "another one at the same address");
+        assert!(budget.try_acquire(other, 16).is_some(), "another one at the same address");
     }
 
     #[test]
     fn a_rate_lets_somebody_be_ahead_for_a_while() {
-        let rate = Rate::new(100);
-        let began = Instant::now();
+        let rate = RateLimiter::new(100);
+        let started = Instant::now();
         let hospital = named(&[trust::Name::Platform], "192.0.2.1", 1);
-        let take = |seconds: u64| rate.take(hospital, 100, began + Duration::from_secs(seconds));
+        let take = |seconds: u64| rate.try_acquire(hospital, 100, started + Duration::from_secs(seconds));
         assert_eq!((0..20).filter(|_| take(0)).count(), 11);
         assert!(!take(0) && take(1) && !take(1), "a second later there is room for a second's units");
         let other = named(&[trust::Name::Auditor], "192.0.2.1", 2);
-        assert!(rate.take(other, 100, began), "others have their own");
+        assert!(rate.try_acquire(other, 100, started), "others have their own");
         let nobody = origin("192.0.2.1", 3);
-        assert!(rate.take(nobody, usize::MAX, began), "without certificates there is no limit");
+        assert!(rate.try_acquire(nobody, usize::MAX, started), "without certificates there is no limit");
     }
 }

@@ -15,12 +15,12 @@ use tonic::body::Body;
 use tonic::codegen::{Bytes, Service, http};
 
 /// Interval and timeout of HTTP/2 pings, which detect connections whose other end has vanished.
-const KEEP_ALIVE: Duration = Duration::from_secs(10);
+const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(10);
 /// The most open calls of one connection. Client libraries hold further calls back.
-const CONNECTION_CALLS_MAX: u32 = 1_024;
+const MAX_CONCURRENT_STREAMS: u32 = 1_024;
 /// The longest time between two requests of an HTTP/1.1 connection. Programs of hospitals keep
 /// theirs open, and some cannot cope with a connection that ends just when they need it.
-const IDLE_MAX: Duration = Duration::from_secs(3_600);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(3_600);
 
 /// Answers requests until `stop`, and then until the last one has its answer. `window` is the
 /// flow-control window of an HTTP/2 connection in bytes. One call gets half of it.
@@ -31,7 +31,7 @@ const IDLE_MAX: Duration = Duration::from_secs(3_600);
 pub(crate) async fn serve<S, B>(
     service: S,
     connections: impl Stream<Item = Connection>,
-    window: u32,
+    window_bytes: u32,
     stop: impl Future<Output = ()>,
 ) where
     S: Service<http::Request<Body>, Response = http::Response<B>, Error = Infallible>,
@@ -41,16 +41,16 @@ pub(crate) async fn serve<S, B>(
     B::Error: Into<Box<dyn Error + Send + Sync>>,
 {
     let mut server = auto::Builder::new(TokioExecutor::new());
-    server.http1().timer(TokioTimer::new()).header_read_timeout(IDLE_MAX);
+    server.http1().timer(TokioTimer::new()).header_read_timeout(IDLE_TIMEOUT);
     server
         .http2()
         .timer(TokioTimer::new())
-        .max_concurrent_streams(CONNECTION_CALLS_MAX)
-        .initial_stream_window_size(window / 2)
-        .initial_connection_window_size(window)
-        .keep_alive_interval(KEEP_ALIVE)
-        .keep_alive_timeout(KEEP_ALIVE);
-    let ending = GracefulShutdown::new();
+        .max_concurrent_streams(MAX_CONCURRENT_STREAMS)
+        .initial_stream_window_size(window_bytes / 2)
+        .initial_connection_window_size(window_bytes)
+        .keep_alive_interval(KEEP_ALIVE_INTERVAL)
+        .keep_alive_timeout(KEEP_ALIVE_INTERVAL);
+    let graceful = GracefulShutdown::new();
     let mut connections = pin!(connections.take_until(stop));
     while let Some(connection) = connections.next().await {
         // Only the connection's own task takes the lock. That costs less than a clone for each request.
@@ -64,7 +64,7 @@ pub(crate) async fn serve<S, B>(
         let server = if connection.is_http2 { server.clone().http2_only() } else { server.clone() };
         let served = server.serve_connection(TokioIo::new(connection), service).into_owned();
         // A connection that breaks has nobody who would hear of it.
-        tokio::spawn(ending.watch(served));
+        tokio::spawn(graceful.watch(served));
     }
-    ending.shutdown().await;
+    graceful.shutdown().await;
 }

@@ -36,28 +36,29 @@
 //! # Where to read on
 //!
 //! * `budget` has the shares, and the limits of rates.
-//! * `calls` has `LimitedRoutes`.
-//! * `throttle` keeps the log short, and hides nobody who was refused.
+//! * `admission` has `LimitedRoutes`.
+//! * `log_throttle` keeps the log short, and hides nobody who was refused.
 //! * `http` serves the connections, which speak HTTP/1.1 or HTTP/2.
 //! * [`crate::trust::identity`] has the table of the methods that each kind of holder may call.
 
+mod admission;
 mod budget;
-mod calls;
 mod http;
+mod log_throttle;
 mod sessions;
-mod throttle;
 
-pub(crate) use budget::{Budget, Origin, Rate, Share};
-pub(crate) use calls::LimitedRoutes;
+pub(crate) use admission::LimitedRoutes;
+pub(crate) use budget::{Budget, Origin, Permit, RateLimiter};
 pub(crate) use http::serve;
-pub(crate) use sessions::{SESSION_TIME, Sessions};
-pub(crate) use throttle::LogThrottle;
+pub(crate) use log_throttle::LogThrottle;
+pub(crate) use sessions::{SESSION_LIFETIME, Sessions};
 
 use crate::health::admin_log::AdminLog;
 use crate::raft::NodeId;
 use crate::trust::identity::Identity;
 use client::trust::{Audience, Checked, Holder, KeyUsage, Keyring, Keys, Name, Purpose, server_config};
 use futures::Stream;
+use log_throttle::RefusalThrottle;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use rustls::ServerConfig;
 use std::io;
@@ -66,7 +67,6 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
-use throttle::Refusals;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
@@ -76,18 +76,18 @@ use tokio_rustls::server::TlsStream;
 use tokio_util::either::Either;
 
 /// The most connections from clients, if the process may open enough files.
-const CLIENTS_MAX: usize = 4_096;
+const MAX_CLIENT_CONNECTIONS: usize = 4_096;
 /// The most connections from other nodes, if the process may open enough files. Each of the 31
 /// other nodes has three.
-const PEERS_MAX: usize = 1_024;
+const MAX_PEER_CONNECTIONS: usize = 1_024;
 /// The longest time until a new connection has sent its first bytes.
-const OPENING_TIMEOUT: Duration = Duration::from_secs(5);
+const FIRST_BYTES_TIMEOUT: Duration = Duration::from_secs(5);
 /// The first bytes of every HTTP/2 connection (RFC 9113, 3.4).
 const PREFACE_BYTES: usize = 24;
 /// The pause after a connection could not be accepted.
-const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
+const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 /// The most connections from browsers.
-const BROWSERS_MAX: usize = 128;
+const MAX_BROWSER_CONNECTIONS: usize = 128;
 
 /// The most connections at each port.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -102,24 +102,24 @@ impl ConnectionLimits {
     pub(crate) fn of_this_process() -> ConnectionLimits {
         let files = getrlimit(Resource::Nofile).current;
         let count = files.and_then(|files| usize::try_from(files).ok());
-        let room = ConnectionLimits::within(count.unwrap_or(usize::MAX));
-        if room.clients < CLIENTS_MAX {
+        let limits = ConnectionLimits::within(count.unwrap_or(usize::MAX));
+        if limits.clients < MAX_CLIENT_CONNECTIONS {
             tracing::warn!(
                 files,
-                clients = room.clients,
+                clients = limits.clients,
                 "few files may be open, so few clients may connect; raise the hard limit (LimitNOFILE= of systemd, ulimit -Hn)"
             );
         }
-        room
+        limits
     }
 
     /// Reserves a quarter of the files for the node itself and for browsers, and a quarter for other nodes.
     fn within(files: usize) -> ConnectionLimits {
-        let peers = (files / 4).min(PEERS_MAX);
+        let peers = (files / 4).min(MAX_PEER_CONNECTIONS);
         ConnectionLimits {
             peers,
-            clients: (files - files / 4 - peers).min(CLIENTS_MAX),
-            browsers: (files / 16).min(BROWSERS_MAX),
+            clients: (files - files / 4 - peers).min(MAX_CLIENT_CONNECTIONS),
+            browsers: (files / 16).min(MAX_BROWSER_CONNECTIONS),
         }
     }
 }
@@ -142,7 +142,7 @@ pub(crate) struct ConnectionInfo {
 impl ConnectionInfo {
     /// The other end if it has a certificate.
     pub(crate) fn of_holder(origin: Origin, holder: Arc<Holder>) -> ConnectionInfo {
-        ConnectionInfo { origin: origin.of_holder(&holder), identity: Identity::Named(holder) }
+        ConnectionInfo { origin: origin.with_certificate(&holder), identity: Identity::Named(holder) }
     }
 }
 
@@ -150,7 +150,7 @@ impl ConnectionInfo {
 type SecureStream = Either<TlsStream<TcpStream>, Checked<TlsStream<TcpStream>>>;
 
 /// The result of a successful TLS handshake.
-struct Shaken {
+struct TlsSession {
     stream: SecureStream,
     holder: Option<Holder>,
     is_http2: bool,
@@ -164,7 +164,7 @@ pub(crate) struct Connection {
     info: ConnectionInfo,
     /// The number of bytes received, and the timer for the first ones. None after those.
     opening: Option<(usize, Pin<Box<Sleep>>)>,
-    _share: Share,
+    _permit: Permit,
 }
 
 impl AsyncRead for Connection {
@@ -175,12 +175,12 @@ impl AsyncRead for Connection {
     ) -> Poll<io::Result<()>> {
         let before = into.filled().len();
         let read = Pin::new(&mut self.stream).poll_read(cx, into);
-        if let Some((received, late)) = &mut self.opening {
+        if let Some((received, timer)) = &mut self.opening {
             *received += into.filled().len() - before;
             if *received >= PREFACE_BYTES {
                 self.opening = None;
             } else if read.is_pending() {
-                ready!(late.as_mut().poll(cx));
+                ready!(timer.as_mut().poll(cx));
                 return Poll::Ready(Err(io::ErrorKind::TimedOut.into()));
             }
         }
@@ -221,21 +221,21 @@ impl AsyncWrite for Connection {
 /// this node's certificate. Without it, anybody may connect.
 pub(crate) fn connections(
     listener: TcpListener,
-    whom: &'static str,
-    most: usize,
+    port_name: &'static str,
+    max_connections: usize,
     tls: Option<TlsIdentity>,
     admin_log: Arc<AdminLog>,
 ) -> impl Stream<Item = Connection> + Send {
     let acceptor = Acceptor {
         listener,
-        whom,
-        budget: Budget::new(most),
+        port_name,
+        budget: Budget::new(max_connections),
         count: 0,
-        turned_away: LogThrottle::default(),
-        refused: Refusals::default(),
+        overload_throttle: LogThrottle::default(),
+        handshake_failures: RefusalThrottle::default(),
         tls,
         admin_log,
-        under_way: JoinSet::new(),
+        handshakes: JoinSet::new(),
     };
     futures::stream::unfold(acceptor, |mut acceptor| async { Some((acceptor.next().await, acceptor)) })
 }
@@ -246,15 +246,15 @@ type Handshake = Result<Option<Connection>, (IpAddr, io::Error)>;
 
 struct Acceptor {
     listener: TcpListener,
-    whom: &'static str,
+    port_name: &'static str,
     budget: Budget,
     /// The number of connections so far.
     count: u64,
-    turned_away: LogThrottle,
-    refused: Refusals,
+    overload_throttle: LogThrottle,
+    handshake_failures: RefusalThrottle,
     tls: Option<TlsIdentity>,
     admin_log: Arc<AdminLog>,
-    under_way: JoinSet<Handshake>,
+    handshakes: JoinSet<Handshake>,
 }
 
 /// The certificate that this node uses at a port.
@@ -275,7 +275,7 @@ impl TlsIdentity {
         &mut self,
         stream: TcpStream,
         admin_log: &AdminLog,
-    ) -> io::Result<impl Future<Output = io::Result<Option<Shaken>>> + Send + use<>> {
+    ) -> io::Result<impl Future<Output = io::Result<Option<TlsSession>>> + Send + use<>> {
         let keys = self.keyring.keys();
         let pair = keys.pair(&Purpose::Node(self.node));
         let config = match &self.current {
@@ -294,29 +294,29 @@ impl TlsIdentity {
         let ledger = pair.ledger.clone();
         let audience = self.audience;
         Ok(async move {
-            let first = timeout(OPENING_TIMEOUT, stream.peek(&mut [0])).await;
+            let first = timeout(FIRST_BYTES_TIMEOUT, stream.peek(&mut [0])).await;
             if !matches!(first, Ok(Ok(1..))) {
                 return Ok(None);
             }
-            let shaken = timeout(OPENING_TIMEOUT, TlsAcceptor::from(config).accept(stream)).await;
-            let stream = shaken.map_err(|_| io::Error::from(io::ErrorKind::TimedOut))??;
+            let finished = timeout(FIRST_BYTES_TIMEOUT, TlsAcceptor::from(config).accept(stream)).await;
+            let stream = finished.map_err(|_| io::Error::from(io::ErrorKind::TimedOut))??;
             let session = stream.get_ref().1;
             let chain = session.peer_certificates().map(<[_]>::to_vec);
             // The certificate of a browser may be for something else.
-            let is_ours = |chain: &Vec<_>| {
+            let is_trusted = |chain: &Vec<_>| {
                 Checked::new((), &keyring, &ledger, Some(chain), KeyUsage::client_auth()).is_ok()
             };
-            let chain = chain.filter(|chain| audience != Audience::Browsers || is_ours(chain));
+            let chain = chain.filter(|chain| audience != Audience::Browsers || is_trusted(chain));
             let is_http2 = session.alpn_protocol() == Some(b"h2");
             if chain.is_none() && audience == Audience::Browsers {
-                return Ok(Some(Shaken { stream: Either::Left(stream), holder: None, is_http2 }));
+                return Ok(Some(TlsSession { stream: Either::Left(stream), holder: None, is_http2 }));
             }
             let checked = Checked::new(stream, &keyring, &ledger, chain.as_deref(), KeyUsage::client_auth());
             let (stream, holder) = checked.map_err(io::Error::other)?;
             if audience == Audience::Nodes && !matches!(holder.names[..], [Name::Node(_)]) {
                 return Err(io::Error::other(format!("{} is not a node", holder.names[0])));
             }
-            Ok(Some(Shaken { stream: Either::Right(stream), holder: Some(holder), is_http2 }))
+            Ok(Some(TlsSession { stream: Either::Right(stream), holder: Some(holder), is_http2 }))
         })
     }
 }
@@ -326,7 +326,7 @@ impl Acceptor {
         loop {
             let accepted = tokio::select! {
                 accepted = self.listener.accept() => accepted,
-                Some(shaken) = self.under_way.join_next() => match shaken {
+                Some(finished) = self.handshakes.join_next() => match finished {
                     Ok(Ok(Some(connection))) => return connection,
                     Ok(Ok(None)) => continue,
                     Err(ended) => {
@@ -335,8 +335,8 @@ impl Acceptor {
                     }
                     Ok(Err((from, error))) => {
                         let error = error.to_string();
-                        if let Some(times) = self.refused.again(from, &error) {
-                            let what = format!("connect to the port for {}", self.whom);
+                        if let Some(times) = self.handshake_failures.record(from, &error) {
+                            let what = format!("connect to the port for {}", self.port_name);
                             self.admin_log.record(&from.to_string(), &what, &format!("refused {times} times: {error}"));
                         }
                         continue;
@@ -346,41 +346,41 @@ impl Acceptor {
             let (stream, address) = match accepted {
                 Ok(accepted) => accepted,
                 Err(error) => {
-                    if let Some(times) = self.turned_away.again() {
-                        tracing::warn!(whom = self.whom, %error, times, "connections cannot be accepted");
+                    if let Some(times) = self.overload_throttle.record() {
+                        tracing::warn!(whom = self.port_name, %error, times, "connections cannot be accepted");
                     }
-                    tokio::time::sleep(ACCEPT_PAUSE).await;
+                    tokio::time::sleep(ACCEPT_BACKOFF).await;
                     continue;
                 }
             };
             self.count += 1;
             let origin = Origin::new(address.ip(), self.count);
-            let Some(share) = self.budget.take(origin, 1) else {
-                if let Some(times) = self.turned_away.again() {
+            let Some(permit) = self.budget.try_acquire(origin, 1) else {
+                if let Some(times) = self.overload_throttle.record() {
                     let from = address.ip();
-                    tracing::warn!(whom = self.whom, %from, times, "too many connections: new ones are closed");
+                    tracing::warn!(whom = self.port_name, %from, times, "too many connections: new ones are closed");
                 }
                 continue;
             };
             // If the connection is already broken, reading from it will fail.
             stream.set_nodelay(true).ok();
-            let opening = Some((0, Box::pin(tokio::time::sleep(OPENING_TIMEOUT))));
+            let opening = Some((0, Box::pin(tokio::time::sleep(FIRST_BYTES_TIMEOUT))));
             let Some(tls) = &mut self.tls else {
                 let stream = Either::Left(stream);
                 let info = ConnectionInfo { origin, identity: Identity::Anyone };
-                return Connection { stream, is_http2: false, info, opening, _share: share };
+                return Connection { stream, is_http2: false, info, opening, _permit: permit };
             };
             let handshake = tls.handshake(stream, &self.admin_log);
-            self.under_way.spawn(async move {
-                let met = async { handshake?.await };
-                let met = met.await.map_err(|error| (address.ip(), error))?;
-                let Some(Shaken { stream, holder, is_http2 }) = met else { return Ok(None) };
+            self.handshakes.spawn(async move {
+                let session = async { handshake?.await };
+                let session = session.await.map_err(|error| (address.ip(), error))?;
+                let Some(TlsSession { stream, holder, is_http2 }) = session else { return Ok(None) };
                 let info = match holder {
                     Some(holder) => ConnectionInfo::of_holder(origin, Arc::new(holder)),
                     None => ConnectionInfo { origin, identity: Identity::Nobody },
                 };
                 let stream = Either::Right(Box::new(stream));
-                Ok(Some(Connection { stream, is_http2, info, opening, _share: share }))
+                Ok(Some(Connection { stream, is_http2, info, opening, _permit: permit }))
             });
         }
     }
@@ -407,38 +407,45 @@ mod tests {
     fn files_are_kept_for_the_node_itself() {
         let few = ConnectionLimits { clients: 512, peers: 256, browsers: 64 };
         assert_eq!(ConnectionLimits::within(1_024), few);
-        let many = ConnectionLimits { clients: CLIENTS_MAX, peers: PEERS_MAX, browsers: BROWSERS_MAX };
+        let many = ConnectionLimits {
+            clients: MAX_CLIENT_CONNECTIONS,
+            peers: MAX_PEER_CONNECTIONS,
+            browsers: MAX_BROWSER_CONNECTIONS,
+        };
         assert_eq!(ConnectionLimits::within(usize::MAX), many);
         for files in 0..10_000 {
-            let room = ConnectionLimits::within(files);
-            assert!(files - room.clients - room.peers - room.browsers >= files / 8, "{files}: {room:?}");
+            let limits = ConnectionLimits::within(files);
+            assert!(
+                files - limits.clients - limits.peers - limits.browsers >= files / 8,
+                "{files}: {limits:?}"
+            );
         }
     }
 
     #[tokio::test]
     async fn what_is_more_than_the_limit_is_closed_and_one_that_ends_makes_room() {
-        let (address, mut taken) = listening().await;
+        let (address, mut accepted) = listening().await;
         let mut held = Vec::new();
         for _ in 0..8 {
             let client = TcpStream::connect(address).await.expect("connected");
-            held.push((client, taken.next().await.expect("never ends")));
+            held.push((client, accepted.next().await.expect("never ends")));
         }
         let mut ninth = TcpStream::connect(address).await.expect("connected");
         let ended = async { ninth.read(&mut [0]).await };
         tokio::select! {
-            _ = taken.next() => panic!("an address got more than half"),
+            _ = accepted.next() => panic!("an address got more than half"),
             read = ended => assert!(!matches!(read, Ok(1..)), "{read:?}"),
         }
         drop(held.pop());
         let _tenth = TcpStream::connect(address).await.expect("connected");
-        taken.next().await.expect("never ends");
+        accepted.next().await.expect("never ends");
     }
 
     #[tokio::test]
     async fn a_connection_without_its_first_bytes_ends() {
-        let (address, mut taken) = listening().await;
+        let (address, mut accepted) = listening().await;
         let mut client = TcpStream::connect(address).await.expect("connected");
-        let mut connection = taken.next().await.expect("never ends");
+        let mut connection = accepted.next().await.expect("never ends");
         assert!(connection.opening.is_some());
         connection.opening = Some((0, Box::pin(tokio::time::sleep(Duration::from_millis(1)))));
         client.write_all(b"PRI * HTTP/2.0").await.expect("written");

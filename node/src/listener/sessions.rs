@@ -5,7 +5,7 @@
 //! in memory only. All of them end when the node reads other certificates or revocation lists, because
 //! the certificate behind them may have been revoked.
 
-use crate::listener::{Budget, Origin, Share};
+use crate::listener::{Budget, Origin, Permit};
 use client::trust::{Holder, Keys, random_secret};
 use parking_lot::Mutex;
 use platform::clock;
@@ -15,11 +15,11 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 /// The time in which a link must be opened.
-const LINK_TIME: Duration = Duration::from_secs(5 * 60);
+const LINK_LIFETIME: Duration = Duration::from_secs(5 * 60);
 /// The longest time for which a browser stays signed in.
-pub(crate) const SESSION_TIME: Duration = Duration::from_secs(8 * 3_600);
+pub(crate) const SESSION_LIFETIME: Duration = Duration::from_secs(8 * 3_600);
 /// The most links and sessions at the same time. One certificate gets at most half.
-const SESSIONS_MAX: usize = 1_024;
+const MAX_SESSIONS: usize = 1_024;
 
 /// The links and sessions of a node, by their secrets.
 pub(crate) struct Sessions {
@@ -31,22 +31,22 @@ struct Session {
     /// True for a link that nobody has opened yet.
     is_link: bool,
     holder: Arc<Holder>,
-    until: SystemTime,
+    expires_at: SystemTime,
     /// The certificates and revocation lists at the time of the link.
     keys: Arc<Keys>,
-    _share: Share,
+    _permit: Permit,
 }
 
 impl Session {
     fn is_valid(&self, keys: &Arc<Keys>) -> bool {
         let now = clock::time_of_day();
-        now < self.until && now < self.holder.until && Arc::ptr_eq(&self.keys, keys)
+        now < self.expires_at && now < self.holder.until && Arc::ptr_eq(&self.keys, keys)
     }
 }
 
 impl Default for Sessions {
     fn default() -> Sessions {
-        Sessions { budget: Budget::new(SESSIONS_MAX), open: Mutex::default() }
+        Sessions { budget: Budget::new(MAX_SESSIONS), open: Mutex::default() }
     }
 }
 
@@ -56,10 +56,10 @@ impl Sessions {
         let mut open = self.open.lock();
         // Their shares return to the budget first.
         open.retain(|_, session| session.is_valid(&keys));
-        let share = self.budget.take(origin, 1)?;
-        let until = clock::time_of_day() + LINK_TIME;
+        let permit = self.budget.try_acquire(origin, 1)?;
+        let expires_at = clock::time_of_day() + LINK_LIFETIME;
         let secret = hex(&random_secret());
-        open.insert(secret.clone(), Session { is_link: true, holder, until, keys, _share: share });
+        open.insert(secret.clone(), Session { is_link: true, holder, expires_at, keys, _permit: permit });
         Some(secret)
     }
 
@@ -70,7 +70,7 @@ impl Sessions {
         let secret = hex(&random_secret());
         let mut session = open.remove(link)?;
         session.is_link = false;
-        session.until = clock::time_of_day() + SESSION_TIME;
+        session.expires_at = clock::time_of_day() + SESSION_LIFETIME;
         open.insert(secret.clone(), session);
         Some(secret)
     }

@@ -13,9 +13,9 @@ pub(super) struct Background(Worker<Job>);
 
 impl Background {
     pub(super) fn start() -> io::Result<Background> {
-        let mut is_low = false;
+        let mut is_lowered = false;
         let work = move |job: Job| {
-            if !std::mem::replace(&mut is_low, true) {
+            if !std::mem::replace(&mut is_lowered, true) {
                 platform::lower_priority();
             }
             job();
@@ -29,22 +29,23 @@ impl Background {
     pub(super) async fn run<T: Send + 'static>(
         &self,
         work: impl Fn() -> T + Send + Sync + 'static,
-        wanted: impl Future<Output = ()>,
+        urgent: impl Future<Output = ()>,
     ) -> Result<T, TaskError> {
         let work = Arc::new(work);
-        let mut wanted = std::pin::pin!(wanted);
-        if wanted.as_mut().now_or_never().is_none() {
+        let mut urgent = std::pin::pin!(urgent);
+        if urgent.as_mut().now_or_never().is_none() {
             // A job that waits must not keep the state of a node that stops.
             let weak = Arc::downgrade(&work);
             let (reply, done) = oneshot::channel();
             // Nobody may need the result any more.
-            self.0
-                .offer(Box::new(move || _ = weak.upgrade().map(|work| work()).map(|done| reply.send(done))));
+            self.0.try_send(Box::new(move || {
+                _ = weak.upgrade().map(|work| work()).map(|done| reply.send(done))
+            }));
             tokio::select! {
                 biased;
                 // There is no result if the thread is still busy with earlier work, or has ended.
                 done = done => if let Ok(done) = done { return Ok(done) },
-                () = wanted => {}
+                () = urgent => {}
             }
         }
         platform::blocking(move || work()).await
@@ -57,15 +58,15 @@ mod tests {
     use std::future::{pending, ready};
     use std::sync::Barrier;
 
-    fn gives_way() -> bool {
+    fn is_background_thread() -> bool {
         std::thread::current().name() == Some("notary")
     }
 
     #[tokio::test]
     async fn only_work_that_nobody_waits_for_gives_way() {
         let background = Background::start().expect("a thread");
-        assert!(background.run(gives_way, pending()).await.expect("a result"));
-        assert!(!background.run(gives_way, ready(())).await.expect("a result"));
+        assert!(background.run(is_background_thread, pending()).await.expect("a result"));
+        assert!(!background.run(is_background_thread, ready(())).await.expect("a result"));
     }
 
     #[tokio::test]
@@ -75,11 +76,11 @@ mod tests {
         let (begins, mut begun) = tokio::sync::mpsc::unbounded_channel();
         let stuck = end.clone();
         let work = move || {
-            if gives_way() {
+            if is_background_thread() {
                 begins.send(()).expect("the test waits");
                 stuck.wait();
             }
-            gives_way()
+            is_background_thread()
         };
         assert!(!background.run(work, begun.recv().map(drop)).await.expect("a result"));
 
@@ -88,7 +89,12 @@ mod tests {
         let held = state.clone();
         assert!(background.run(move || Arc::strong_count(&held), pending()).now_or_never().is_none());
         assert_eq!(Arc::strong_count(&state), 1);
-        assert!(!background.run(gives_way, pending()).await.expect("a result without room in the queue"));
+        assert!(
+            !background
+                .run(is_background_thread, pending())
+                .await
+                .expect("a result without room in the queue")
+        );
         end.wait();
     }
 }

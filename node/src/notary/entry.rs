@@ -63,7 +63,7 @@ fn leaf_of(record: &JournalRecord) -> Result<EntryLeaf, Fault> {
 }
 
 /// The hashes of the leaves for a page of the journal, which begins at the log index `next`. Each entry is checked first.
-pub(super) fn leaves(
+pub(super) fn leaf_hashes(
     mut next: u64,
     page: &JournalPage,
     check: impl Fn(&JournalRecord) -> Result<(), Fault>,
@@ -82,7 +82,7 @@ pub(super) fn leaves(
 }
 
 /// The time and the transactions of an entry. Fails if the entry cannot be decoded.
-pub(super) fn content(record: &JournalRecord) -> Result<&(Stamp, SealedTransactions), Fault> {
+pub(super) fn decode_content(record: &JournalRecord) -> Result<&(Stamp, SealedTransactions), Fault> {
     let place = || format!("journal entry {}", record.index);
     record.batch.sealed().map_err(|error| Fault::undecodable(place(), error))
 }
@@ -91,7 +91,7 @@ pub(super) fn content(record: &JournalRecord) -> Result<&(Stamp, SealedTransacti
 fn decisions(
     record: &JournalRecord,
 ) -> Result<impl Iterator<Item = (usize, (&Transaction, &Answer))>, Fault> {
-    let (_, SealedTransactions { transactions, .. }) = content(record)?;
+    let (_, SealedTransactions { transactions, .. }) = decode_content(record)?;
     Ok(transactions.iter().zip(&record.answers).enumerate().filter(|(_, (_, answer))| !answer.repeated))
 }
 

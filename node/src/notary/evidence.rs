@@ -39,36 +39,37 @@ pub(crate) struct Evidence {
     /// The folder with the evidence.
     pub(crate) dir: PathBuf,
     /// The other nodes, and the log index from which on their histories differ from ours.
-    found: Mutex<BTreeMap<NodeId, u64>>,
+    contradictions: Mutex<BTreeMap<NodeId, u64>>,
 }
 
 impl Evidence {
     /// Opens the folder of a tree.
     pub(super) fn open(tree: &Path) -> Evidence {
         let dir = tree.join("contradictions");
-        let of_name = |(name, _): (String, PathBuf)| {
+        let parse_name = |(name, _): (String, PathBuf)| {
             let (node, index) = name.split_once('-')?;
             Some((node.parse().ok()?, index.parse().ok()?))
         };
-        let found = files::list(&dir).unwrap_or_default().into_iter().filter_map(of_name).collect();
-        Evidence { dir, found: Mutex::new(found) }
+        let contradictions =
+            files::list(&dir).unwrap_or_default().into_iter().filter_map(parse_name).collect();
+        Evidence { dir, contradictions: Mutex::new(contradictions) }
     }
 
     /// The nodes that have signed another history than this one, and the first log index that differs.
-    pub(crate) fn found(&self) -> BTreeMap<NodeId, u64> {
-        self.found.lock().clone()
+    pub(crate) fn contradictions(&self) -> BTreeMap<NodeId, u64> {
+        self.contradictions.lock().clone()
     }
 
     /// Keeps two heads that contradict each other from this log index on.
-    pub(crate) fn keep(&self, node: NodeId, index: u64, ours: &OwnHead, theirs: &OwnHead) {
+    pub(crate) fn store(&self, node: NodeId, index: u64, ours: &OwnHead, theirs: &OwnHead) {
         tracing::error!(node, index, "another node has signed another history");
         let path = self.dir.join(format!("{node}-{index}"));
         let text = [ours, theirs].map(|OwnHead { signed, key }| format!("{key}\n{signed}")).join("\n");
-        let kept = files::make_dir(&self.dir).and_then(|()| files::replace(&path, text.as_bytes()));
-        if let Err(fault) = kept {
+        let stored = files::make_dir(&self.dir).and_then(|()| files::replace(&path, text.as_bytes()));
+        if let Err(fault) = stored {
             tracing::error!(%fault, text, "the evidence cannot be stored");
         }
-        self.found.lock().insert(node, index);
+        self.contradictions.lock().insert(node, index);
     }
 }
 
@@ -95,10 +96,10 @@ mod tests {
         assert_eq!(compare(41_000_001, &ours, &other), Comparison::Unsigned, "the key of another node");
         assert_eq!(compare(32_000_001, &ours, &other), Comparison::Different);
         let tree = tempfile::tempdir().expect("a folder");
-        Evidence::open(tree.path()).keep(32_000_001, 7, &ours, &other);
+        Evidence::open(tree.path()).store(32_000_001, 7, &ours, &other);
         // It outlives a restart.
         let evidence = Evidence::open(tree.path());
-        assert_eq!(evidence.found(), BTreeMap::from([(32_000_001, 7)]));
+        assert_eq!(evidence.contradictions(), BTreeMap::from([(32_000_001, 7)]));
         let text = std::fs::read_to_string(evidence.dir.join("32000001-7")).expect("it is kept");
         assert!(text.contains(&ours.signed.to_string()) && text.contains(&other.signed.to_string()));
     }

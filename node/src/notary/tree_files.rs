@@ -16,7 +16,7 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
 /// The hashes of one level that make one of the next.
-const TILE: usize = 256;
+const TILE_HASHES: usize = 256;
 /// The levels of a tree with 2^64 leaves.
 const LEVELS: usize = 8;
 
@@ -36,14 +36,14 @@ struct Level {
     file: File,
     count: u64,
     /// The last hashes, which do not fill a tile yet.
-    last: Vec<TreeHash>,
+    partial_tile: Vec<TreeHash>,
 }
 
 impl Level {
     fn open(dir: &Path, level: usize) -> io::Result<Level> {
         let path = dir.join(level.to_string());
         let file = File::options().create(true).truncate(false).read(true).write(true).open(&path)?;
-        Ok(Level { path, file, count: 0, last: Vec::new() })
+        Ok(Level { path, file, count: 0, partial_tile: Vec::new() })
     }
 
     fn read(&self, first: u64, count: usize) -> io::Result<Vec<TreeHash>> {
@@ -58,15 +58,15 @@ impl Level {
         }
     }
 
-    /// Cuts the file, so that `last` ends it. There are `count` hashes then, some perhaps in a hole.
-    fn set(&mut self, count: u64, last: Vec<TreeHash>) -> io::Result<()> {
-        let first = count - last.len() as u64;
+    /// Cuts the file, so that `partial_tile` ends it. There are `count` hashes then, some perhaps in a hole.
+    fn set(&mut self, count: u64, partial_tile: Vec<TreeHash>) -> io::Result<()> {
+        let first = count - partial_tile.len() as u64;
         let length = self.file.metadata()?.len();
         self.file.set_len(length.min(first * 32))?;
-        self.file.write_all_at(last.as_flattened(), first * 32)?;
+        self.file.write_all_at(partial_tile.as_flattened(), first * 32)?;
         self.file.set_len(count * 32)?;
         self.count = count;
-        self.last = last;
+        self.partial_tile = partial_tile;
         Ok(())
     }
 
@@ -76,11 +76,11 @@ impl Level {
         self.count += hashes.len() as u64;
         let mut full = Vec::new();
         for hash in hashes {
-            self.last.push(*hash);
-            if self.last.len() == TILE {
-                let Ok(tile) = tree::root(&self.last[..], TILE as u64);
+            self.partial_tile.push(*hash);
+            if self.partial_tile.len() == TILE_HASHES {
+                let Ok(tile) = tree::root(&self.partial_tile[..], TILE_HASHES as u64);
                 full.push(tile);
-                self.last.clear();
+                self.partial_tile.clear();
             }
         }
         Ok(full)
@@ -88,7 +88,7 @@ impl Level {
 }
 
 impl TreeFiles {
-    /// Opens the files of a folder. The tree is empty until [`TreeFiles::cut`] or [`TreeFiles::add`].
+    /// Opens the files of a folder. The tree is empty until [`TreeFiles::truncate`] or [`TreeFiles::add`].
     pub(super) fn open(dir: &Path) -> io::Result<TreeFiles> {
         let levels = (0..LEVELS).map(|level| Level::open(dir, level)).collect::<io::Result<_>>()?;
         Ok(TreeFiles { dir: dir.to_path_buf(), levels })
@@ -115,13 +115,13 @@ impl TreeFiles {
     pub(super) fn ends(&self, size: u64) -> io::Result<Vec<Vec<TreeHash>>> {
         let end = |(level, files): (usize, &Level)| {
             let count = size >> (8 * level);
-            files.read(count - count % TILE as u64, (count % TILE as u64) as usize)
+            files.read(count - count % TILE_HASHES as u64, (count % TILE_HASHES as u64) as usize)
         };
         self.levels.iter().enumerate().map(end).collect()
     }
 
     /// Keeps this many leaves of the files' content. Fails if the files are smaller.
-    pub(super) fn cut(&mut self, size: u64) -> io::Result<()> {
+    pub(super) fn truncate(&mut self, size: u64) -> io::Result<()> {
         let ends = self.ends(size)?;
         self.continue_at(size, ends)
     }
@@ -136,26 +136,28 @@ impl TreeFiles {
 
     /// Compares a tile with its hash in the next level, or with memory if it is not full. Returns its size, or none if
     /// they differ.
-    pub(super) fn check(&self, (level, tile): Tile) -> io::Result<Option<u64>> {
+    pub(super) fn verify_tile(&self, (level, tile): Tile) -> io::Result<Option<u64>> {
         let ours = &self.levels[level];
-        let first = tile * TILE as u64;
-        let count = ours.count.saturating_sub(first).min(TILE as u64) as usize;
-        let is_whole = ours.read(first, count).and_then(|hashes| match count {
-            0 => Ok(true),
-            TILE => Ok(tree::root(&hashes[..], TILE as u64) == Ok(self.levels[level + 1].read(tile, 1)?[0])),
-            _ => Ok(hashes == ours.last),
-        });
-        match is_whole {
+        let first = tile * TILE_HASHES as u64;
+        let count = ours.count.saturating_sub(first).min(TILE_HASHES as u64) as usize;
+        let is_intact =
+            ours.read(first, count).and_then(|hashes| match count {
+                0 => Ok(true),
+                TILE_HASHES => Ok(tree::root(&hashes[..], TILE_HASHES as u64)
+                    == Ok(self.levels[level + 1].read(tile, 1)?[0])),
+                _ => Ok(hashes == ours.partial_tile),
+            });
+        match is_intact {
             // It lies in a hole.
-            Err(e) if e.kind() == io::ErrorKind::NotFound => Ok(Some(0)),
-            Err(e) if e.kind() == io::ErrorKind::UnexpectedEof => Ok(None),
-            is_whole => Ok(is_whole?.then_some(32 * count as u64)),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Some(0)),
+            Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => Ok(None),
+            is_intact => Ok(is_intact?.then_some(32 * count as u64)),
         }
     }
 
     /// The tile behind one, in the same level or the next.
-    pub(super) fn after(&self, (level, tile): Tile) -> Option<Tile> {
-        let is_last = (tile + 1) * TILE as u64 >= self.levels[level].count;
+    pub(super) fn next_tile(&self, (level, tile): Tile) -> Option<Tile> {
+        let is_last = (tile + 1) * TILE_HASHES as u64 >= self.levels[level].count;
         if is_last { (level + 1 < LEVELS).then_some((level + 1, 0)) } else { Some((level, tile + 1)) }
     }
 
@@ -176,10 +178,10 @@ impl TreeFiles {
 impl Subtrees for TreeFiles {
     type Error = io::Error;
 
-    fn subtree(&self, height: u32, place: u64) -> io::Result<TreeHash> {
+    fn subtree(&self, height: u32, position: u64) -> io::Result<TreeHash> {
         let level = height as usize / 8;
         let height = height % 8;
-        let hashes = self.levels[level].read(place << height, 1 << height)?;
+        let hashes = self.levels[level].read(position << height, 1 << height)?;
         let Ok(hash) = tree::root(&hashes[..], hashes.len() as u64);
         Ok(hash)
     }
@@ -187,8 +189,9 @@ impl Subtrees for TreeFiles {
 
 /// The root of a tree of this size, from its [`TreeFiles::ends`]. None if they do not fit the size.
 pub(crate) fn root_of_ends(size: u64, ends: &[Vec<TreeHash>]) -> Option<TreeHash> {
-    let fits =
-        |(level, end): (usize, &Vec<TreeHash>)| end.len() as u64 == (size >> (8 * level)) % TILE as u64;
+    let fits = |(level, end): (usize, &Vec<TreeHash>)| {
+        end.len() as u64 == (size >> (8 * level)) % TILE_HASHES as u64
+    };
     if ends.len() != LEVELS || !ends.iter().enumerate().all(fits) {
         return None;
     }
@@ -204,12 +207,12 @@ struct Ends<'a> {
 impl Subtrees for Ends<'_> {
     type Error = std::convert::Infallible;
 
-    fn subtree(&self, height: u32, place: u64) -> Result<TreeHash, Self::Error> {
+    fn subtree(&self, height: u32, position: u64) -> Result<TreeHash, Self::Error> {
         let level = height as usize / 8;
         let height = height % 8;
         // The complete subtrees of a root lie behind the last full tile of their level.
-        let before = (self.size >> (8 * level)) / TILE as u64 * TILE as u64;
-        let first = ((place << height) - before) as usize;
+        let before = (self.size >> (8 * level)) / TILE_HASHES as u64 * TILE_HASHES as u64;
+        let first = ((position << height) - before) as usize;
         tree::root(&self.ends[level][first..first + (1 << height)], 1 << height)
     }
 }
@@ -270,8 +273,8 @@ mod tests {
         joined.sync().expect("synced");
         let mut again = TreeFiles::open(new.path()).expect("opened");
         assert_eq!(again.size(), 0);
-        again.cut(100_000).expect("read");
+        again.truncate(100_000).expect("read");
         assert_eq!(root(&again, 100_000).expect("read"), root(&whole, 100_000).expect("read"));
-        assert!(again.cut(140_001).is_err(), "there are fewer leaves now");
+        assert!(again.truncate(140_001).is_err(), "there are fewer leaves now");
     }
 }

@@ -5,22 +5,22 @@ use crate::offline::data_dir::DataDir;
 use crate::raft::NodeId;
 use platform::fault::{Fault, hex};
 use proto::v1 as pb;
-use state::{Reread, State, StateSettings};
+use state::{DiskCheck, State, StateSettings};
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Instant;
 
 /// The number of the invariant that only the node can check: the state in memory is the same as on disk.
-const DIGEST: u32 = 18;
+const MEMORY_MATCHES_DISK: u32 = 18;
 
 /// The progress of an audit.
 #[derive(Debug, Default)]
-pub struct Run {
+pub struct AuditProgress {
     records: AtomicU64,
     stopped: AtomicBool,
 }
 
-impl Run {
+impl AuditProgress {
     /// The number of records that have been read.
     pub fn records_read(&self) -> u64 {
         self.records.load(Ordering::Relaxed)
@@ -34,7 +34,7 @@ impl Run {
 
 /// The reason why an audit ended early.
 #[derive(Clone, Debug, thiserror::Error)]
-pub enum Ended {
+pub enum AuditError {
     /// The audit was stopped.
     #[error("the audit was stopped")]
     Stopped,
@@ -45,30 +45,31 @@ pub enum Ended {
 
 /// Audits the current state as it is on disk. The node goes on meanwhile. Fails with the reason why the audit
 /// ended early. A violated invariant is a finding, not an error.
-pub fn audit(state: &State, node: NodeId, run: &Run) -> Result<pb::AuditReport, Ended> {
-    let begun = Instant::now();
-    let goes_on = |records: usize| {
-        run.records.fetch_add(records as u64, Ordering::Relaxed);
-        !run.stopped.load(Ordering::Relaxed)
+pub fn audit(state: &State, node: NodeId, progress: &AuditProgress) -> Result<pb::AuditReport, AuditError> {
+    let started = Instant::now();
+    let should_continue = |records: usize| {
+        progress.records.fetch_add(records as u64, Ordering::Relaxed);
+        !progress.stopped.load(Ordering::Relaxed)
     };
-    let Reread { applied, mut ledger, same, different } = state.reread(&goes_on)?.ok_or(Ended::Stopped)?;
-    let audit = state.audit(&mut ledger, &goes_on)?.ok_or(Ended::Stopped)?;
+    let DiskCheck { applied, mut ledger, same, different } =
+        state.check_disk(&should_continue)?.ok_or(AuditError::Stopped)?;
+    let audit = state.audit(&mut ledger, &should_continue)?.ok_or(AuditError::Stopped)?;
     let findings = |number: u8| {
         audit.findings.iter().filter(|finding| finding.invariant.number() == number).count() as u64
     };
-    let of_ledger = audit.counted.iter().map(|(invariant, checked)| pb::AuditedInvariant {
+    let of_ledger = audit.checks.iter().map(|(invariant, checked)| pb::AuditedInvariant {
         number: invariant.number().into(),
         what: invariant.counts().into(),
         checked: *checked,
         findings: findings(invariant.number()),
     });
-    let (of_node, differs) = memory_and_disk(same, different);
+    let (of_node, differs) = compare_memory_with_disk(same, different);
     let mut invariants: Vec<_> = of_ledger.chain([of_node]).collect();
     invariants.sort_by_key(|invariant| invariant.number);
     let listed = audit.findings.iter().map(|finding| pb::AuditFinding {
         invariant: finding.invariant.number().into(),
-        place: finding.place.clone(),
-        what: finding.what.into(),
+        place: finding.record.clone(),
+        what: finding.message.into(),
     });
     Ok(pb::AuditReport {
         node,
@@ -76,28 +77,36 @@ pub fn audit(state: &State, node: NodeId, run: &Run) -> Result<pb::AuditReport, 
         digest: hex(&applied.digest),
         invariants,
         findings: listed.chain(differs).collect(),
-        more_findings: audit.more,
-        took_ms: begun.elapsed().as_millis() as u64,
+        more_findings: audit.omitted,
+        took_ms: started.elapsed().as_millis() as u64,
     })
 }
 
 /// The invariant that only the node can check, from the numbers of equal and of different parts.
-fn memory_and_disk(same: u64, different: u64) -> (pb::AuditedInvariant, Option<pb::AuditFinding>) {
+fn compare_memory_with_disk(same: u64, different: u64) -> (pb::AuditedInvariant, Option<pb::AuditFinding>) {
     let what = "parts of the state that are the same in memory and on disk".into();
     let finding = (different > 0).then(|| pb::AuditFinding {
-        invariant: DIGEST,
+        invariant: MEMORY_MATCHES_DISK,
         place: "the state in memory".into(),
         what: "it is not the one on disk".into(),
     });
-    (pb::AuditedInvariant { number: DIGEST, what, checked: same + different, findings: different }, finding)
+    (
+        pb::AuditedInvariant {
+            number: MEMORY_MATCHES_DISK,
+            what,
+            checked: same + different,
+            findings: different,
+        },
+        finding,
+    )
 }
 
 /// Audits the files of a stopped node. The state is opened as in a normal start. Log entries behind it are
 /// not read. Fails if the directory is in use, is not a node's, or cannot be read.
-pub fn audit_stopped(dir: &Path, run: &Run) -> Result<pb::AuditReport, Ended> {
+pub fn audit_stopped(dir: &Path, progress: &AuditProgress) -> Result<pb::AuditReport, AuditError> {
     let data_dir = DataDir::open(dir)?;
     let state = State::open(dir, StateSettings { cluster: data_dir.cluster(), ..StateSettings::offline() })?;
-    let report = audit(&state, data_dir.node, run);
+    let report = audit(&state, data_dir.node, progress);
     state.close();
     report
 }
@@ -108,19 +117,19 @@ mod tests {
 
     #[test]
     fn a_part_that_differs_in_memory_is_a_finding() {
-        let (invariant, finding) = memory_and_disk(6, 1);
+        let (invariant, finding) = compare_memory_with_disk(6, 1);
         assert_eq!((invariant.number, invariant.checked, invariant.findings), (18, 7, 1));
         assert_eq!(finding.expect("a finding").what, "it is not the one on disk");
-        assert_eq!(memory_and_disk(7, 0).1, None);
+        assert_eq!(compare_memory_with_disk(7, 0).1, None);
     }
 
     #[test]
     fn an_audit_that_nobody_wants_ends() {
         let dir = tempfile::tempdir().expect("a folder");
         let state = State::open(dir.path(), StateSettings::default()).expect("a fresh state");
-        let run = Run::default();
-        run.stop();
-        assert!(matches!(audit(&state, 32_000_001, &run), Err(Ended::Stopped)));
+        let progress = AuditProgress::default();
+        progress.stop();
+        assert!(matches!(audit(&state, 32_000_001, &progress), Err(AuditError::Stopped)));
         state.checkpoint().expect("nothing holds it up");
     }
 }

@@ -30,7 +30,7 @@ use uuid::Uuid;
 const FORMAT: u64 = 5;
 const VERSION: &str = "VERSION";
 /// The first words of the lines in `VERSION`.
-const WORDS: [&str; 6] = ["format", "node", "instance", "file", "cluster", "check"];
+const VERSION_KEYS: [&str; 6] = ["format", "node", "instance", "file", "cluster", "check"];
 const LOCK: &str = "LOCK";
 /// This file exists from the first start with a copied directory until the node has caught up.
 const COPIED: &str = "COPIED";
@@ -38,19 +38,19 @@ const COPIED: &str = "COPIED";
 /// next try, because it may be incomplete.
 const UNFINISHED: &str = "UNFINISHED";
 /// The files and folders that such a command writes.
-const FILLED: [&str; 9] =
+const RESTORED_FILES: [&str; 9] =
     ["snap", "sm", "quarantine", "journal", "log", "old-log", "VOTE", "RESTORES", UNFINISHED];
 /// This file exists once the node knows that it was removed from its cluster.
 const REMOVED: &str = "REMOVED";
 /// The files of a directory whose first `VERSION` was not written because of a crash.
-const OURS: [&str; 5] = [LOCK, UNFINISHED, "UNFINISHED.tmp", "VERSION.tmp", "lost+found"];
+const LEFTOVER_FILES: [&str; 5] = [LOCK, UNFINISHED, "UNFINISHED.tmp", "VERSION.tmp", "lost+found"];
 
 /// The expected state of a data directory.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Expected {
     /// The directory exists, and nobody has moved it since the node's last stop.
     #[default]
-    Kept,
+    Existing,
     /// The node is new. The directory is created if it does not exist.
     New,
     /// The directory was copied from another disk after the node's last stop.
@@ -75,9 +75,9 @@ struct Version {
     node: u64,
     instance: Instance,
     /// The file in which this was written: see [`platform::file_id`].
-    file: String,
+    recorded_file_id: String,
     /// The file from which this was read.
-    found: String,
+    actual_file_id: String,
     cluster: Option<[u8; 16]>,
 }
 
@@ -92,19 +92,19 @@ impl DataDir {
                 dir.write_version(None)?;
                 return Ok(dir);
             }
-            None => return Err(missing(path, node)),
+            None => return Err(missing_fault(path, node)),
         };
-        refuse_foreign(path, &version, node)?;
+        check_format_and_node(path, &version, node)?;
         let dir = DataDir::locked(path, &version)?;
         if expected == Expected::Copied {
             // Written first, because later starts do not see that the directory is a copy. Nor does this one if the whole
             // disk was reverted.
             files::replace(&path.join(COPIED), b"")?;
-        } else if !platform::is_same_file(&version.file, &version.found) {
-            return Err(copied(path, node));
+        } else if !platform::is_same_file(&version.recorded_file_id, &version.actual_file_id) {
+            return Err(copied_fault(path, node));
         }
-        dir.renew()?;
-        keep_private(&path.canonicalize().unwrap_or_else(|_| path.to_path_buf()));
+        dir.rewrite_version()?;
+        restrict_permissions(&path.canonicalize().unwrap_or_else(|_| path.to_path_buf()));
         Ok(dir)
     }
 
@@ -112,20 +112,20 @@ impl DataDir {
     /// [`DataDir::set_cluster`] is called. Fails if the directory is not empty, is in use, or cannot be
     /// created.
     pub fn reserve(path: &Path, node: u64) -> Result<DataDir, Fault> {
-        fs::create_dir_all(path).map_err(|e| Fault::io("create data directory", path, e))?;
+        fs::create_dir_all(path).map_err(|error| Fault::io("create data directory", path, error))?;
         let is_unfinished = path.join(UNFINISHED).exists() && !path.join(VERSION).exists();
         if !is_unfinished {
-            refuse_used(path)?;
+            check_unused(path)?;
         }
         let lock = lock(path)?;
         if is_unfinished {
-            remove_filled(path)?;
+            remove_restored_files(path)?;
         }
         files::replace(&path.join(UNFINISHED), b"")?;
         if let Some(parent) = path.parent().filter(|parent| !parent.as_os_str().is_empty()) {
             files::sync_dir(parent)?;
         }
-        keep_private(&path.canonicalize().unwrap_or_else(|_| path.to_path_buf()));
+        restrict_permissions(&path.canonicalize().unwrap_or_else(|_| path.to_path_buf()));
         let instance = platform::random_id();
         let cluster = Mutex::new(None);
         Ok(DataDir { path: path.to_path_buf(), node, instance, cluster, _lock: lock })
@@ -144,12 +144,12 @@ impl DataDir {
     /// Opens the directory of any stopped node. Never creates one.
     pub fn open(path: &Path) -> Result<DataDir, Fault> {
         let Some(version) = read_version(&path.join(VERSION))? else {
-            let listed = fs::read_dir(path).map_err(|e| Fault::io("open data directory", path, e));
+            let listed = fs::read_dir(path).map_err(|error| Fault::io("open data directory", path, error));
             let hint = format!("ls -la {}; give the data_dir of a node's settings", path.display());
             let unnamed = || Fault::wrong_directory(path, "it has no VERSION file", hint);
             return Err(listed.err().unwrap_or_else(unnamed));
         };
-        refuse_foreign(path, &version, version.node)?;
+        check_format_and_node(path, &version, version.node)?;
         DataDir::locked(path, &version)
     }
 
@@ -184,21 +184,21 @@ impl DataDir {
     pub fn set_cluster(&self, cluster: [u8; 16]) -> Result<(), Fault> {
         match self.cluster() {
             Some(known) if known == cluster => Ok(()),
-            Some(known) => Err(other_cluster(&self.path, known, cluster)),
+            Some(known) => Err(other_cluster_fault(&self.path, known, cluster)),
             None => self.write_version(Some(cluster)),
         }
     }
 
     /// Writes `VERSION` as a new file. From now on, all earlier backups of the directory are
     /// recognized as copies.
-    pub fn renew(&self) -> Result<(), Fault> {
+    pub fn rewrite_version(&self) -> Result<(), Fault> {
         self.write_version(self.cluster())
     }
 
     /// Writes `VERSION` again if it is damaged. Returns that damage.
-    pub(crate) fn mend(&self) -> Result<Option<Fault>, Fault> {
+    pub(crate) fn repair(&self) -> Result<Option<Fault>, Fault> {
         let damage = read_version(&self.path.join(VERSION)).err();
-        damage.map(|damage| self.renew().map(|()| damage)).transpose()
+        damage.map(|damage| self.rewrite_version().map(|()| damage)).transpose()
     }
 
     fn write_version(&self, cluster: Option<[u8; 16]>) -> Result<(), Fault> {
@@ -218,13 +218,13 @@ impl DataDir {
 }
 
 /// Removes what an interrupted command has written.
-fn remove_filled(path: &Path) -> Result<(), Fault> {
-    for name in FILLED {
+fn remove_restored_files(path: &Path) -> Result<(), Fault> {
+    for name in RESTORED_FILES {
         let path = path.join(name);
         let removed = if path.is_dir() { fs::remove_dir_all(&path) } else { fs::remove_file(&path) };
         match removed {
-            Err(e) if e.kind() != io::ErrorKind::NotFound => {
-                return Err(Fault::io("remove folder", &path, e));
+            Err(error) if error.kind() != io::ErrorKind::NotFound => {
+                return Err(Fault::io("remove folder", &path, error));
             }
             _ => {}
         }
@@ -238,18 +238,18 @@ fn check_line(text: &str) -> String {
 }
 
 /// Removes the access rights of other users, because the directory has people's accounts.
-fn keep_private(path: &Path) {
-    let close = || -> io::Result<()> {
-        let found = fs::symlink_metadata(path)?;
-        if !found.is_symlink() && found.mode() & 0o077 != 0 {
-            fs::set_permissions(path, fs::Permissions::from_mode(found.mode() & 0o700))?;
+fn restrict_permissions(path: &Path) {
+    let restrict = || -> io::Result<()> {
+        let metadata = fs::symlink_metadata(path)?;
+        if !metadata.is_symlink() && metadata.mode() & 0o077 != 0 {
+            fs::set_permissions(path, fs::Permissions::from_mode(metadata.mode() & 0o700))?;
         }
-        if found.is_dir() {
-            fs::read_dir(path)?.flatten().for_each(|entry| keep_private(&entry.path()));
+        if metadata.is_dir() {
+            fs::read_dir(path)?.flatten().for_each(|entry| restrict_permissions(&entry.path()));
         }
         Ok(())
     };
-    if let Err(error) = close()
+    if let Err(error) = restrict()
         && !path.ends_with("lost+found")
     {
         tracing::warn!(path = %path.display(), %error, "others may be able to read this: chmod go= it");
@@ -257,13 +257,13 @@ fn keep_private(path: &Path) {
 }
 
 fn lock(path: &Path) -> Result<File, Fault> {
-    let place = path.join(LOCK);
-    let file = File::options().create(true).truncate(false).write(true).open(&place);
-    let file = file.map_err(|e| Fault::io("open lock file", &place, e))?;
+    let lock_path = path.join(LOCK);
+    let file = File::options().create(true).truncate(false).write(true).open(&lock_path);
+    let file = file.map_err(|error| Fault::io("open lock file", &lock_path, error))?;
     match file.try_lock() {
         Ok(()) => Ok(file),
         Err(TryLockError::WouldBlock) => Err(Fault::InUse { path: path.to_path_buf() }),
-        Err(TryLockError::Error(e)) => Err(Fault::io("lock data directory", &place, e)),
+        Err(TryLockError::Error(error)) => Err(Fault::io("lock data directory", &lock_path, error)),
     }
 }
 
@@ -274,10 +274,10 @@ fn read_version(path: &Path) -> Result<Option<Version>, Fault> {
         file.read_to_end(&mut bytes)?;
         Ok((bytes, platform::file_id(&file)?))
     };
-    let (bytes, found) = match read() {
+    let (bytes, actual_file_id) = match read() {
         Ok(read) => read,
-        Err(e) if e.kind() == io::ErrorKind::NotFound => return Ok(None),
-        Err(e) => return Err(Fault::io("read VERSION", path, e)),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
+        Err(error) => return Err(Fault::io("read VERSION", path, error)),
     };
     let damaged = |what: &str| {
         let hint = "keep the directory for study, and replace this node under a new id: gongji start --new, gongji cluster replace";
@@ -286,12 +286,12 @@ fn read_version(path: &Path) -> Result<Option<Version>, Fault> {
     let text = String::from_utf8(bytes).map_err(|_| damaged("it is not text"))?;
     let mut fields = BTreeMap::new();
     for line in text.lines() {
-        let field = line.split_once(' ').filter(|(word, _)| !fields.contains_key(word));
-        let (word, value) = field.ok_or_else(|| damaged(&format!("line {line:?} is not understood")))?;
-        fields.insert(word, value);
+        let field = line.split_once(' ').filter(|(key, _)| !fields.contains_key(key));
+        let (key, value) = field.ok_or_else(|| damaged(&format!("line {line:?} is not understood")))?;
+        fields.insert(key, value);
     }
-    let wrong = |word: &str| damaged(&format!("its {word} is wrong or missing"));
-    let number = |word| fields.get(word)?.parse::<u64>().ok();
+    let wrong = |key: &str| damaged(&format!("its {key} is wrong or missing"));
+    let number = |key| fields.get(key)?.parse::<u64>().ok();
     let (format, node) = number("format").zip(number("node")).ok_or_else(|| wrong("format or node"))?;
     if fields.contains_key("check") && !text.ends_with(&check_line(text.split("check ").next().unwrap_or("")))
     {
@@ -299,67 +299,75 @@ fn read_version(path: &Path) -> Result<Option<Version>, Fault> {
     }
     if format != FORMAT {
         // Other formats have other lines, and are refused by their number.
-        return Ok(Some(Version { format, node, found, ..Version::default() }));
+        return Ok(Some(Version { format, node, actual_file_id, ..Version::default() }));
     }
-    if let Some(word) = fields.keys().find(|word| !WORDS.contains(word)) {
-        return Err(damaged(&format!("line {word:?} is not understood")));
+    if let Some(key) = fields.keys().find(|key| !VERSION_KEYS.contains(key)) {
+        return Err(damaged(&format!("line {key:?} is not understood")));
     }
     // An id has one form only.
-    let id = |word: &str, form: fn(Uuid) -> String| match fields.get(word) {
+    let id = |key: &str, form: fn(Uuid) -> String| match fields.get(key) {
         Some(text) => match Uuid::try_parse(text) {
             Ok(id) if form(id) == *text => Ok(Some(id.into_bytes())),
-            _ => Err(wrong(word)),
+            _ => Err(wrong(key)),
         },
         None => Ok(None),
     };
     let instance = id("instance", |id| id.simple().to_string())?.ok_or_else(|| wrong("instance"))?;
     let file = fields.get("file").ok_or_else(|| wrong("file"))?.to_string();
-    Ok(Some(Version { format, node, instance, file, found, cluster: id("cluster", |id| id.to_string())? }))
+    Ok(Some(Version {
+        format,
+        node,
+        instance,
+        recorded_file_id: file,
+        actual_file_id,
+        cluster: id("cluster", |id| id.to_string())?,
+    }))
 }
 
-fn refuse_foreign(path: &Path, found: &Version, node: u64) -> Result<(), Fault> {
-    let format = format!("its format is {}, this binary reads {FORMAT}", found.format);
-    if found.format > FORMAT {
+fn check_format_and_node(path: &Path, version: &Version, node: u64) -> Result<(), Fault> {
+    let format = format!("its format is {}, this binary reads {FORMAT}", version.format);
+    if version.format > FORMAT {
         return Err(Fault::wrong_directory(path, format, "start it with the newer gongji that wrote it"));
     }
-    if found.format < FORMAT {
+    if version.format < FORMAT {
         let hint = "bring its ledger over: gongji ledger export with the older gongji, then gongji ledger import with this one";
         return Err(Fault::wrong_directory(path, format, hint));
     }
-    if found.node != node {
-        let what = format!("it belongs to node {}, not to node {node}", found.node);
-        let hint = format!("set the data directory of node {node}, or start this one as node {}", found.node);
+    if version.node != node {
+        let what = format!("it belongs to node {}, not to node {node}", version.node);
+        let hint =
+            format!("set the data directory of node {node}, or start this one as node {}", version.node);
         return Err(Fault::wrong_directory(path, what, hint));
     }
     Ok(())
 }
 
 /// The command that replaces a node whose data directory is lost or may be incomplete.
-pub(crate) fn replacement(node: u64) -> String {
+pub(crate) fn replacement_hint(node: u64) -> String {
     format!(
         "set node id {0} and an empty data directory in its settings, gongji start --new, then gongji cluster replace {node} {0}=PEER_ADDR,API_ADDR",
         node + 1
     )
 }
 
-fn missing(path: &Path, node: u64) -> Fault {
+fn missing_fault(path: &Path, node: u64) -> Fault {
     let hint = format!(
         "check that its disk is mounted; if this node was never started before, add --new; if its data is lost: {}",
-        replacement(node)
+        replacement_hint(node)
     );
     Fault::wrong_directory(path, "there is no VERSION file", hint)
 }
 
-fn copied(path: &Path, node: u64) -> Fault {
+fn copied_fault(path: &Path, node: u64) -> Fault {
     let what = "it is a copy, and may lack what the node has acknowledged since it was made";
     let hint = format!(
         "{}; only if it was copied after the node's last stop: add --copied to this start",
-        replacement(node)
+        replacement_hint(node)
     );
     Fault::wrong_directory(path, what, hint)
 }
 
-fn other_cluster(path: &Path, theirs: [u8; 16], ours: [u8; 16]) -> Fault {
+fn other_cluster_fault(path: &Path, theirs: [u8; 16], ours: [u8; 16]) -> Fault {
     let [theirs, ours] = [theirs, ours].map(Uuid::from_bytes);
     let what = format!("it belongs to cluster {theirs}, not to cluster {ours}");
     let hint = "start this node with its own data directory, or check the addresses of the cluster's members";
@@ -367,11 +375,11 @@ fn other_cluster(path: &Path, theirs: [u8; 16], ours: [u8; 16]) -> Fault {
 }
 
 /// Refuses a directory that has files but no `VERSION`, because it may belong to something else.
-fn refuse_used(path: &Path) -> Result<(), Fault> {
-    let entries = fs::read_dir(path).map_err(|e| Fault::io("list data directory", path, e))?;
+fn check_unused(path: &Path) -> Result<(), Fault> {
+    let entries = fs::read_dir(path).map_err(|error| Fault::io("list data directory", path, error))?;
     for entry in entries {
-        let name = entry.map_err(|e| Fault::io("list data directory", path, e))?.file_name();
-        if !OURS.iter().any(|ours| name == *ours) {
+        let name = entry.map_err(|error| Fault::io("list data directory", path, error))?.file_name();
+        if !LEFTOVER_FILES.iter().any(|ours| name == *ours) {
             let what = format!("it has no VERSION file but holds {:?}", name.to_string_lossy());
             let hint = format!("ls -la {}; give an empty directory", path.display());
             return Err(Fault::wrong_directory(path, what, hint));

@@ -1,7 +1,7 @@
 //! The queue of a lane, whose messages are gathered into log entries.
 
-use super::lanes::{Lane, Lanes};
-use super::{BATCH_MAX, Decision, ENTRY_BYTES_MAX, Forwarder, LEADER_TIMEOUT, ProposeError};
+use super::lanes::{AdmissionControl, Lane};
+use super::{BATCH_MAX, Decision, Forwarder, LEADER_TIMEOUT, MAX_ENTRY_BYTES, ProposeError};
 use ledger::rules::SetPriority;
 use ledger::{Call, Transaction};
 use state::batch::SealedTransactions;
@@ -10,33 +10,33 @@ use std::sync::Arc;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 
 /// The most bytes of transactions in one log entry, roughly.
-const BATCH_BYTES_MAX: usize = 512 << 10;
+const MAX_GROUP_BYTES: usize = 512 << 10;
 /// The most log entries of a lane in flight. Measured with 256 callers on two cores: 29.2, 31.1, 29.7 and
 /// 29.2 thousand transactions a second with 1, 2, 4 and 8.
-const IN_FLIGHT_MAX: usize = 2;
-/// The most submissions that may wait. Further ones are refused with [`ProposeError::Busy`].
-const QUEUE_MAX: usize = 16_384;
+const MAX_ENTRIES_IN_FLIGHT: usize = 2;
+/// The most submissions that may wait. Further ones are refused with [`ProposeError::Overloaded`].
+const MAX_QUEUED_SUBMISSIONS: usize = 16_384;
 /// The most KiB of transactions that may wait.
-const QUEUE_KIB_MAX: usize = 64 << 10;
+const MAX_QUEUED_KIB: usize = 64 << 10;
 
 /// The end of a queue at which transactions are put in.
 #[derive(Clone)]
 pub(super) struct Queue {
     submissions: mpsc::Sender<Submission>,
-    room: Arc<Semaphore>,
+    capacity: Arc<Semaphore>,
 }
 
 impl Queue {
     /// Creates a queue, and its other end.
     pub(super) fn new(lane: Lane) -> (Queue, Batcher) {
-        let (submissions, receiver) = mpsc::channel(QUEUE_MAX);
-        let batcher = Batcher { lane, submissions: receiver, left_over: VecDeque::new() };
-        (Queue { submissions, room: Arc::new(Semaphore::new(QUEUE_KIB_MAX)) }, batcher)
+        let (submissions, receiver) = mpsc::channel(MAX_QUEUED_SUBMISSIONS);
+        let batcher = Batcher { lane, submissions: receiver, deferred: VecDeque::new() };
+        (Queue { submissions, capacity: Arc::new(Semaphore::new(MAX_QUEUED_KIB)) }, batcher)
     }
 
     /// The size of all transactions that wait, rounded up for each caller.
     pub(super) fn waiting_bytes(&self) -> usize {
-        (QUEUE_KIB_MAX - self.room.available_permits()) << 10
+        (MAX_QUEUED_KIB - self.capacity.available_permits()) << 10
     }
 
     /// Gets transactions decided in one log entry.
@@ -50,25 +50,26 @@ impl Queue {
         forwarded: bool,
     ) -> Result<oneshot::Receiver<Decision>, ProposeError> {
         let count = content.transactions.len();
-        let bytes = content.transactions.iter().map(size_of).sum::<usize>() + content.seal_bytes();
-        if bytes > ENTRY_BYTES_MAX / 2 {
+        let bytes = content.transactions.iter().map(estimated_size).sum::<usize>() + content.seal_bytes();
+        if bytes > MAX_ENTRY_BYTES / 2 {
             // The services check this for clients. A peer of another version might not.
-            return Err(ProposeError::Busy);
+            return Err(ProposeError::Overloaded);
         }
         let kib = (bytes / 1_024 + 1) as u32;
-        let room = self.room.clone().try_acquire_many_owned(kib).map_err(|_| ProposeError::Busy)?;
+        let permit =
+            self.capacity.clone().try_acquire_many_owned(kib).map_err(|_| ProposeError::Overloaded)?;
         let (reply, decision) = oneshot::channel();
-        let waiter = Waiter { count, reply, _room: room };
+        let waiter = Waiter { count, reply, _permit: permit };
         match self.submissions.try_send(Submission { content, bytes, forwarded, waiter }) {
             Ok(()) => Ok(decision),
-            Err(mpsc::error::TrySendError::Full(_)) => Err(ProposeError::Busy),
+            Err(mpsc::error::TrySendError::Full(_)) => Err(ProposeError::Overloaded),
             Err(mpsc::error::TrySendError::Closed(_)) => Err(ProposeError::NoLeader),
         }
     }
 }
 
 /// The size of a transaction in a log entry. It is a rough lower bound.
-fn size_of(transaction: &Transaction) -> usize {
+fn estimated_size(transaction: &Transaction) -> usize {
     let order = match &transaction.call {
         Call::SetPriority(SetPriority { order, .. }) => order.len() * 10,
         _ => 0,
@@ -91,15 +92,15 @@ pub(super) struct Waiter {
     count: usize,
     reply: oneshot::Sender<Decision>,
     /// The caller's share of the queue.
-    _room: OwnedSemaphorePermit,
+    _permit: OwnedSemaphorePermit,
 }
 
 /// Hands each caller the answers to its own transactions.
-pub(super) fn answer(waiters: Vec<Waiter>, mut decision: Decision) {
+pub(super) fn answer_waiters(waiters: Vec<Waiter>, mut decision: Decision) {
     for waiter in waiters {
         let own = match &mut decision {
             Ok(answers) => Ok(answers.split_to(waiter.count)),
-            Err(why) => Err(why.clone()),
+            Err(error) => Err(error.clone()),
         };
         // A caller that no longer waits will ask again with the same request ids.
         waiter.reply.send(own).ok();
@@ -120,16 +121,16 @@ pub(super) struct Batcher {
     lane: Lane,
     submissions: mpsc::Receiver<Submission>,
     /// Submissions that did not fit into the last group, in their order. They come before those in the queue.
-    left_over: VecDeque<Submission>,
+    deferred: VecDeque<Submission>,
 }
 
 impl Batcher {
     /// Runs until the node stops.
-    pub(super) async fn run(mut self, forwarder: Arc<Forwarder>, lanes: Lanes) {
+    pub(super) async fn run(mut self, forwarder: Arc<Forwarder>, control: AdmissionControl) {
         let lane = self.lane;
-        let in_flight = Arc::new(Semaphore::new(IN_FLIGHT_MAX));
+        let in_flight = Arc::new(Semaphore::new(MAX_ENTRIES_IN_FLIGHT));
         // The leader shortens what other nodes forward.
-        let most = || if forwarder.consensus.leads() { lanes.entry_max(lane) } else { BATCH_MAX };
+        let max_len = || if forwarder.consensus.leads() { control.max_entry_len(lane) } else { BATCH_MAX };
         loop {
             let permit = in_flight.clone().acquire_owned();
             let permit = match tokio::time::timeout(LEADER_TIMEOUT, permit).await {
@@ -140,11 +141,14 @@ impl Batcher {
                     // quorum. The transactions in the queue have not been proposed, so their
                     // callers may be told that there is no leader.
                     let all = std::iter::from_fn(|| self.take_waiting());
-                    answer(all.map(|submission| submission.waiter).collect(), Err(ProposeError::NoLeader));
+                    answer_waiters(
+                        all.map(|submission| submission.waiter).collect(),
+                        Err(ProposeError::NoLeader),
+                    );
                     continue;
                 }
             };
-            let Some(group) = self.next_group(&most).await else { return };
+            let Some(group) = self.next_group(&max_len).await else { return };
             forwarder.clone().decide(group, permit).await;
         }
     }
@@ -153,7 +157,7 @@ impl Batcher {
     /// catch up if it decided both.
     fn take_waiting(&mut self) -> Option<Submission> {
         let mut all =
-            std::iter::from_fn(|| self.left_over.pop_front().or_else(|| self.submissions.try_recv().ok()));
+            std::iter::from_fn(|| self.deferred.pop_front().or_else(|| self.submissions.try_recv().ok()));
         all.find(|submission| !submission.waiter.reply.is_closed())
     }
 
@@ -162,7 +166,7 @@ impl Batcher {
     ///
     /// Forwarded submissions share no group with those of this node's clients. A leader gets the two kinds mixed, so a
     /// group passes over the other kind, which makes the next group. Otherwise each change would cost a round trip.
-    async fn next_group(&mut self, most: impl Fn() -> usize) -> Option<Group> {
+    async fn next_group(&mut self, max_len: impl Fn() -> usize) -> Option<Group> {
         let first = match self.take_waiting() {
             Some(submission) => submission,
             None => self.submissions.recv().await?,
@@ -171,25 +175,25 @@ impl Batcher {
         tokio::task::yield_now().await;
         let Submission { content, mut bytes, forwarded, waiter } = first;
         let mut group = Group { lane: self.lane, content, forwarded, waiters: vec![waiter] };
-        let most = most();
-        let mut passed = Vec::new();
-        while passed.len() < BATCH_MAX
+        let max_len = max_len();
+        let mut skipped = Vec::new();
+        while skipped.len() < BATCH_MAX
             && let Some(next) = self.take_waiting()
         {
             if next.forwarded != forwarded {
-                passed.push(next);
+                skipped.push(next);
                 continue;
             }
             bytes += next.bytes;
             let count = group.content.transactions.len() + next.content.transactions.len();
-            if count > most || bytes > BATCH_BYTES_MAX {
-                passed.push(next);
+            if count > max_len || bytes > MAX_GROUP_BYTES {
+                skipped.push(next);
                 break;
             }
             group.content.append(next.content);
             group.waiters.push(next.waiter);
         }
-        passed.into_iter().rev().for_each(|submission| self.left_over.push_front(submission));
+        skipped.into_iter().rev().for_each(|submission| self.deferred.push_front(submission));
         Some(group)
     }
 }
@@ -203,13 +207,14 @@ mod tests {
 
     /// The groups that a queue gives. Submissions and groups are written as their kind and their transactions. The
     /// callers with these numbers of transactions have given up.
-    async fn groups(waiting: &[(bool, usize)], gone: &[usize]) -> Vec<(bool, Vec<usize>)> {
+    async fn groups(waiting: &[(bool, usize)], abandoned: &[usize]) -> Vec<(bool, Vec<usize>)> {
         let mut callers = Vec::new();
         let (queue, mut batcher) = Queue::new(Lane::Bulk);
         for (forwarded, count) in waiting.iter().copied() {
-            let content = vec![clock::unsigned(Stamp(1), Caller::Node, Call::Tick(Tick)); count].into();
+            let content =
+                vec![clock::unsigned_transaction(Stamp(1), Caller::Node, Call::Tick(Tick)); count].into();
             let caller = queue.push(content, forwarded).expect("room");
-            callers.extend((!gone.contains(&count)).then_some(caller));
+            callers.extend((!abandoned.contains(&count)).then_some(caller));
         }
         drop(queue);
         let mut groups = Vec::new();

@@ -8,27 +8,35 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// The interval for checking the members.
-const LOOK: Duration = Duration::from_secs(1);
+const MEMBER_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The state of the cluster when it was last logged.
 pub(super) struct ClusterEvents {
     node: NodeId,
     /// The silence after which a node counts as not answering.
-    silence: Duration,
+    unresponsive_after: Duration,
     leader: Option<(u64, Option<NodeId>)>,
     /// The members. The value is true for voters.
     members: Option<BTreeMap<NodeId, bool>>,
-    silent: BTreeSet<NodeId>,
+    unresponsive: BTreeSet<NodeId>,
     /// The time since which this node has been the leader.
-    leads_since: Option<Instant>,
-    looked: Instant,
+    leader_since: Option<Instant>,
+    last_member_check: Instant,
 }
 
 impl ClusterEvents {
-    pub fn new(node: NodeId, silence: Duration) -> ClusterEvents {
-        let silent = BTreeSet::new();
-        let looked = Instant::now();
-        ClusterEvents { node, silence, leader: None, members: None, silent, leads_since: None, looked }
+    pub fn new(node: NodeId, unresponsive_after: Duration) -> ClusterEvents {
+        let unresponsive = BTreeSet::new();
+        let last_member_check = Instant::now();
+        ClusterEvents {
+            node,
+            unresponsive_after,
+            leader: None,
+            members: None,
+            unresponsive,
+            leader_since: None,
+            last_member_check,
+        }
     }
 
     /// Logs the changes since the last call.
@@ -36,8 +44,8 @@ impl ClusterEvents {
         let term = metrics.current_term;
         let leader = metrics.current_leader;
         if self.leader.replace((term, leader)) != Some((term, leader)) {
-            self.silent.clear();
-            self.leads_since = (leader == Some(self.node)).then(Instant::now);
+            self.unresponsive.clear();
+            self.leader_since = (leader == Some(self.node)).then(Instant::now);
             match leader {
                 Some(leader) if leader == self.node => tracing::info!(term, "leading"),
                 Some(leader) => tracing::info!(term, leader, "following"),
@@ -45,10 +53,10 @@ impl ClusterEvents {
             }
         }
         // Metrics change with every entry, so the members are not checked each time.
-        if self.looked.elapsed() >= LOOK {
-            self.looked = Instant::now();
+        if self.last_member_check.elapsed() >= MEMBER_CHECK_INTERVAL {
+            self.last_member_check = Instant::now();
             self.log_members(metrics);
-            self.log_silent(metrics);
+            self.log_unresponsive(metrics);
         }
     }
 
@@ -57,35 +65,35 @@ impl ClusterEvents {
         let voters: BTreeSet<NodeId> = membership.voter_ids().collect();
         let members: BTreeMap<NodeId, bool> =
             membership.nodes().map(|(node, _)| (*node, voters.contains(node))).collect();
-        let known = self.members.replace(members.clone());
+        let previous = self.members.replace(members.clone());
         // The first known state is not a change.
-        let Some(known) = known.filter(|known| *known != members) else { return };
-        for (&node, votes) in &members {
-            match (known.get(&node), votes) {
-                (Some(voted), votes) if voted == votes => {}
+        let Some(previous) = previous.filter(|previous| *previous != members) else { return };
+        for (&node, is_voter) in &members {
+            match (previous.get(&node), is_voter) {
+                (Some(was_voter), is_voter) if was_voter == is_voter => {}
                 (_, true) => tracing::info!(node, "a node has become a voter"),
                 (None, false) => tracing::info!(node, "a node has joined as a learner"),
                 (Some(_), false) => tracing::info!(node, "a voter has become a learner"),
             }
         }
-        for node in known.keys().filter(|node| !members.contains_key(node)) {
+        for node in previous.keys().filter(|node| !members.contains_key(node)) {
             tracing::info!(node, "a node is no longer a member");
         }
     }
 
     /// Logs on the leader which nodes have stopped answering, and which answer again.
-    fn log_silent(&mut self, metrics: &RaftMetrics<TypeConfig>) {
-        let (Some(since), Some(answered)) = (self.leads_since, &metrics.heartbeat) else { return };
-        for (&node, at) in answered.iter().filter(|(node, _)| **node != self.node) {
+    fn log_unresponsive(&mut self, metrics: &RaftMetrics<TypeConfig>) {
+        let (Some(since), Some(last_acks)) = (self.leader_since, &metrics.heartbeat) else { return };
+        for (&node, at) in last_acks.iter().filter(|(node, _)| **node != self.node) {
             let silence = at.as_ref().map_or(since.elapsed(), |at| (**at).elapsed());
-            if silence < self.silence {
-                if self.silent.remove(&node) {
+            if silence < self.unresponsive_after {
+                if self.unresponsive.remove(&node) {
                     tracing::info!(node, "a node answers again");
                 }
-            } else if self.silent.insert(node) {
+            } else if self.unresponsive.insert(node) {
                 tracing::warn!(node, "a node does not answer");
             }
         }
-        self.silent.retain(|node| answered.contains_key(node));
+        self.unresponsive.retain(|node| last_acks.contains_key(node));
     }
 }

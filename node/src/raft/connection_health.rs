@@ -1,7 +1,7 @@
 //! Health of the connections to other nodes.
 //!
 //! A connection can hang for ever without breaking, or misread every message after its HTTP/2 header tables
-//! were damaged. So each connection watches the calls on it. It is replaced after [`SILENCE_MAX`] without a
+//! were damaged. So each connection watches the calls on it. It is replaced after [`RESPONSE_TIMEOUT`] without a
 //! successful response, or after a status that a valid request never gets.
 
 use bytes::Bytes;
@@ -18,7 +18,7 @@ use tonic::{Code, Status};
 ///
 /// A connection is also kept for this long after an unexpected status. Otherwise a faulty peer
 /// would be reconnected to all the time.
-pub(super) const SILENCE_MAX: Duration = Duration::from_secs(2);
+pub(super) const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The health of one connection.
 ///
@@ -66,8 +66,9 @@ impl ConnectionHealth {
     /// True if the connection should be replaced.
     pub(super) fn is_unhealthy(&self, now: Instant) -> bool {
         let state = self.0.lock();
-        let long_ago = |since: Instant| now.duration_since(since) > SILENCE_MAX;
-        state.waiting_since.is_some_and(long_ago) || (state.unexpected_status && long_ago(state.connected_at))
+        let has_expired = |since: Instant| now.duration_since(since) > RESPONSE_TIMEOUT;
+        state.waiting_since.is_some_and(has_expired)
+            || (state.unexpected_status && has_expired(state.connected_at))
     }
 }
 
@@ -160,8 +161,8 @@ mod tests {
     fn one_kind_of_call_that_is_broken_ends_a_connection_on_which_others_succeed() {
         let health = ConnectionHealth::new();
         let connected_at = health.0.lock().connected_at;
-        let soon = connected_at + SILENCE_MAX / 2;
-        let later = connected_at + SILENCE_MAX * 2;
+        let soon = connected_at + RESPONSE_TIMEOUT / 2;
+        let later = connected_at + RESPONSE_TIMEOUT * 2;
         health.request_sent();
         health.response_ended(Some(Code::Ok));
         assert!(!health.is_unhealthy(later), "all is well");

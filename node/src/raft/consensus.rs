@@ -5,11 +5,11 @@
 //! membership, `peer_requests` answers other nodes, and [`clocks`] keeps the time of the cluster.
 
 pub mod clocks;
-mod copy;
+mod compaction;
+mod election;
 mod scrub;
-mod succession;
-mod upkeep;
-mod usefulness;
+mod step_down;
+mod vote_floor;
 
 use super::cluster_events::ClusterEvents;
 use super::log::LogStore;
@@ -18,7 +18,7 @@ use super::state_machine::{Raft, StateMachine};
 use super::transport::{ConnectionPool, TrafficClass};
 use super::types::{self, Member, NodeId, TypeConfig, VoteBytes};
 use clocks::Clocks;
-use copy::Floor;
+use compaction::ApplyRate;
 use openraft::async_runtime::WatchReceiver;
 use openraft::errors::{ClientWriteError, Fatal, LinearizableReadError, RaftError};
 use openraft::impls::OneshotResponder;
@@ -36,7 +36,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 use tokio::sync::{Notify, watch};
-use upkeep::Pace;
+use vote_floor::VoteFloor;
 
 /// The settings of consensus.
 #[derive(Clone, Debug)]
@@ -94,7 +94,7 @@ pub struct RaftStatus {
     /// On the leader: the last entry that each member is known to have.
     pub matched: BTreeMap<NodeId, u64>,
     /// On the leader: the members that have answered within the lease.
-    pub heard: BTreeSet<NodeId>,
+    pub responsive: BTreeSet<NodeId>,
 }
 
 /// A handle to this node's part in consensus.
@@ -106,17 +106,17 @@ pub struct Consensus {
     pub(super) pool: Arc<ConnectionPool>,
     pub(super) state: State,
     pub(super) clocks: Arc<Clocks>,
-    pub(super) election: Duration,
-    floor: Arc<Mutex<Floor>>,
-    pace: Arc<Mutex<Pace>>,
+    pub(super) election_timeout: Duration,
+    vote_floor: Arc<Mutex<VoteFloor>>,
+    apply_rate: Arc<Mutex<ApplyRate>>,
     /// The entries up to this index are not kept behind a snapshot, because their file is damaged.
-    purge_early: Arc<AtomicU64>,
+    forced_purge_index: Arc<AtomicU64>,
     /// True while this node may stand for election.
-    elects: watch::Sender<bool>,
+    elections_allowed: watch::Sender<bool>,
     /// Notified when a leader's stream of entries has ended.
     pub(super) stream_ended: Arc<Notify>,
     /// The last call of each other node.
-    calls: Arc<Mutex<BTreeMap<NodeId, tokio::time::Instant>>>,
+    last_calls: Arc<Mutex<BTreeMap<NodeId, tokio::time::Instant>>>,
     /// True once this node knows that it was removed from the cluster.
     pub removed: watch::Sender<bool>,
 }
@@ -142,10 +142,10 @@ impl Consensus {
             max_append_entries: Some(64),
             replication_lag_threshold: 100,
             snapshot_policy: SnapshotPolicy::LogsSinceLast(settings.snapshot_entries),
-            // `upkeep` purges the log, because openraft would not wait for nodes that need it.
+            // `compaction` purges the log, because openraft would not wait for nodes that need it.
             max_in_snapshot_log_to_keep: u64::MAX,
             enable_pre_vote: Some(true),
-            // Only `succession` starts elections. openraft's timer would interrupt one that waits for slow disks.
+            // Only `election` starts elections. openraft's timer would interrupt one that waits for slow disks.
             enable_elect: false,
             // At least the lease and the longest election timeout, which are twice the shortest one each.
             quorum_loss_probe_interval: Some(millis(settings.election) * 4),
@@ -162,15 +162,16 @@ impl Consensus {
         let network = super::network::NetworkFactory::new(pool.clone(), log.clone());
         let raft = Raft::new(node, Arc::new(config), network, log.clone(), machine)
             .await
-            .map_err(|fatal| cause(&log, &state, &fatal))?;
+            .map_err(|fatal| root_cause(&log, &state, &fatal))?;
         // openraft publishes no members before its core has run once.
         let running = raft.with_raft_state(|_| ()).await;
-        running.map_err(|fatal| cause(&log, &state, &fatal))?;
+        running.map_err(|fatal| root_cause(&log, &state, &fatal))?;
         pool.watch_membership(raft.server_metrics());
         let clocks = Arc::new(Clocks::new(clock));
-        let election = settings.election;
+        let election_timeout = settings.election;
         let removed = watch::Sender::new(false);
-        let (floor, pace, purge_early, elects, stream_ended, calls) = Default::default();
+        let (vote_floor, apply_rate, forced_purge_index, elections_allowed, stream_ended, last_calls) =
+            Default::default();
         Ok(Consensus {
             node,
             raft: Opaque::new(raft),
@@ -178,44 +179,45 @@ impl Consensus {
             pool,
             state,
             clocks,
-            election,
-            floor,
-            pace,
-            purge_early,
-            elects,
+            election_timeout,
+            vote_floor,
+            apply_rate,
+            forced_purge_index,
+            elections_allowed,
             stream_ended,
-            calls,
+            last_calls,
             removed,
         })
     }
 
     /// The time after a leader's message in which a voter elects no other.
     fn lease(&self) -> Duration {
-        self.election * 2
+        self.election_timeout * 2
     }
 
     /// Asks another node for its term and its last applied entry. Returns none if the call fails.
-    async fn ask_briefly(&self, node: NodeId, member: &Member) -> Option<proto::v1::NodeStatusResponse> {
+    async fn peer_status(&self, node: NodeId, member: &Member) -> Option<proto::v1::NodeStatusResponse> {
         let mut client = self.pool.client(node, member, TrafficClass::Control).ok()?;
         let header = Some(self.pool.header(node, member));
-        let asked = proto::v1::NodeStatusRequest { header, digest_index: 0, digest_only: true };
-        Some(client.node_status(asked).await.ok()?.into_inner())
+        let request = proto::v1::NodeStatusRequest { header, digest_index: 0, digest_only: true };
+        Some(client.node_status(request).await.ok()?.into_inner())
     }
 
     /// The state of consensus, as this node sees it.
     pub fn status(&self) -> RaftStatus {
-        let watched = self.raft.metrics();
-        let metrics = watched.borrow_watched();
+        let receiver = self.raft.metrics();
+        let metrics = receiver.borrow_watched();
         let membership = &metrics.membership_config;
         let configs = membership.membership().get_joint_config();
         let index = |id: &Option<types::RaftLogId>| id.as_ref().map_or(0, |id| id.index);
-        let lately = |at: &openraft::metrics::SerdeInstant<_>| {
+        let is_within_lease = |at: &openraft::metrics::SerdeInstant<_>| {
             openraft::async_runtime::Instant::elapsed(&**at) < self.lease()
         };
-        let heard = metrics.heartbeat.iter().flatten().filter(|(_, at)| at.as_ref().is_some_and(lately));
+        let responsive =
+            metrics.heartbeat.iter().flatten().filter(|(_, at)| at.as_ref().is_some_and(is_within_lease));
         let matched = metrics.replication.iter().flatten();
         RaftStatus {
-            heard: heard.map(|(id, _)| *id).collect(),
+            responsive: responsive.map(|(id, _)| *id).collect(),
             node: self.node,
             role: match metrics.state {
                 ServerState::Learner => Role::Learner,
@@ -240,21 +242,21 @@ impl Consensus {
     }
 
     /// The index of the last entry in the log. The status may still have an earlier one.
-    pub(crate) fn last_logged(&self) -> u64 {
+    pub(crate) fn last_log_index(&self) -> u64 {
         self.log.promise().last.map_or(0, |last| last.index)
     }
 
     /// True if this node's log holds everything that the node is said to have promised.
-    pub fn remembers(&self, promise: &proto::v1::Promise) -> bool {
+    pub fn keeps_promise(&self, promise: &proto::v1::Promise) -> bool {
         self.log.promise() >= Promise::from(promise)
     }
 
     /// The promise that this node makes by what is durable on its disk: its vote, and the last entry of the
     /// leader that it voted for. Entries of other leaders may still be truncated under this vote.
-    pub fn promise(&self) -> Option<proto::v1::Promise> {
+    pub fn durable_promise(&self) -> Option<proto::v1::Promise> {
         let flushed = self.raft.watch_log_progress().get()?;
         let vote = VoteBytes::from(&flushed.vote);
-        let last = flushed.last_log_id.as_ref().map(types::mark);
+        let last = flushed.last_log_id.as_ref().map(types::from_raft_log_id);
         let last = last.filter(|last| (last.term, last.node) == (vote.term, vote.node));
         Some(Promise::new(vote, last).into())
     }
@@ -265,54 +267,55 @@ impl Consensus {
     }
 
     /// True while a sync of the log is under way, and the number of those that have ended.
-    pub(crate) fn syncs(&self) -> (bool, u64) {
-        self.log.progress.syncs()
+    pub(crate) fn sync_progress(&self) -> (bool, u64) {
+        self.log.progress.sync_progress()
     }
 
     /// Sets if this node may stand for election. A node below its floor never does.
     pub fn allow_elections(&self, allowed: bool) {
-        self.elects.send_replace(allowed && !self.is_below_floor());
+        self.elections_allowed.send_replace(allowed && !self.is_below_vote_floor());
     }
 
     /// True if this node leads, and a quorum has heard it lately. A leader without a quorum would put
     /// transactions into its log whose outcome nobody can tell.
     pub fn leads(&self) -> bool {
-        self.raft.is_leader() && self.is_heard()
+        self.raft.is_leader() && self.is_lease_valid()
     }
 
     /// True if this node takes itself for the leader, but no quorum has heard it lately.
-    pub(crate) fn has_lost_its_quorum(&self) -> bool {
-        self.raft.is_leader() && !self.is_heard()
+    pub(crate) fn has_lost_quorum(&self) -> bool {
+        self.raft.is_leader() && !self.is_lease_valid()
     }
 
     /// On the leader: true if a quorum has heard it lately. It also holds until the first answers
     /// after an election.
-    fn is_heard(&self) -> bool {
-        let watched = self.raft.metrics();
-        let metrics = watched.borrow_watched();
+    fn is_lease_valid(&self) -> bool {
+        let receiver = self.raft.metrics();
+        let metrics = receiver.borrow_watched();
         let configs = metrics.membership_config.membership().get_joint_config();
         let is_alone = configs.iter().all(|voters| voters.iter().all(|voter| *voter == self.node));
-        let heard = metrics.last_quorum_acked.as_deref();
-        is_alone || heard.is_none_or(|at| openraft::async_runtime::Instant::elapsed(at) < self.lease())
+        let last_quorum_ack = metrics.last_quorum_acked.as_deref();
+        is_alone
+            || last_quorum_ack.is_none_or(|at| openraft::async_runtime::Instant::elapsed(at) < self.lease())
     }
 
     /// The shortest silence after which a voter stands for election.
-    pub fn election(&self) -> Duration {
-        self.election
+    pub fn election_timeout(&self) -> Duration {
+        self.election_timeout
     }
 
     /// The current term.
     pub fn term(&self) -> u64 {
-        let watched = self.raft.server_metrics();
-        let vote = watched.borrow_watched().vote;
+        let receiver = self.raft.server_metrics();
+        let vote = receiver.borrow_watched().vote;
         vote.leader_id.term
     }
 
     /// The leader, as far as this node knows. None if it is this node, and has lost its quorum.
     pub fn leader(&self) -> Option<(NodeId, Member)> {
-        let watched = self.raft.server_metrics();
-        let metrics = watched.borrow_watched();
-        let leader = metrics.current_leader.filter(|leader| *leader != self.node || self.is_heard())?;
+        let receiver = self.raft.server_metrics();
+        let metrics = receiver.borrow_watched();
+        let leader = metrics.current_leader.filter(|leader| *leader != self.node || self.is_lease_valid())?;
         let member = metrics.membership_config.get_node(&leader)?.clone();
         Some((leader, member))
     }
@@ -360,35 +363,35 @@ impl Consensus {
     }
 
     /// Starts a snapshot.
-    pub async fn snapshot(&self) -> Result<(), Fault> {
+    pub async fn trigger_snapshot(&self) -> Result<(), Fault> {
         self.raft.trigger().snapshot().await.map_err(|fatal| stopped(&fatal))
     }
 
     /// Returns the reason when consensus has stopped by itself. Logs the events of the cluster meanwhile.
     pub async fn failed(&self) -> Fault {
-        let mut watched = self.raft.metrics();
-        let mut events = ClusterEvents::new(self.node, self.election * 3);
+        let mut receiver = self.raft.metrics();
+        let mut events = ClusterEvents::new(self.node, self.election_timeout * 3);
         loop {
             {
-                let metrics = watched.borrow_watched();
+                let metrics = receiver.borrow_watched();
                 if let Err(fatal) = &metrics.running_state {
-                    return cause(&self.log, &self.state, fatal);
+                    return root_cause(&self.log, &self.state, fatal);
                 }
                 events.log_changes(&metrics);
             }
-            if WatchReceiver::changed(&mut watched).await.is_err() {
+            if WatchReceiver::changed(&mut receiver).await.is_err() {
                 return stopped(&Fatal::Stopped);
             }
         }
     }
 
     /// Sees to it that a useful leader leads, until `stop`. It needs a task of its own, which never waits for the state.
-    pub(crate) async fn keep_a_leader(self, stop: impl Future<Output = ()>) {
+    pub(crate) async fn maintain_leadership(self, stop: impl Future<Output = ()>) {
         tokio::select! {
             biased;
             () = stop => {}
-            never = self.stand_when_needed() => match never {},
-            never = self.lead_only_if_useful() => match never {},
+            never = self.run_election_timer() => match never {},
+            never = self.step_down_when_stalled() => match never {},
         }
     }
 
@@ -401,7 +404,7 @@ impl Consensus {
 }
 
 /// The fault of the log or the state that has stopped consensus. openraft only quotes it, without its exit code.
-fn cause(log: &LogStore, state: &State, fatal: &Fatal<TypeConfig>) -> Fault {
+fn root_cause(log: &LogStore, state: &State, fatal: &Fatal<TypeConfig>) -> Fault {
     log.fault().or_else(|| state.fault().borrow().clone()).unwrap_or_else(|| stopped(fatal))
 }
 

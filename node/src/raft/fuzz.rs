@@ -2,11 +2,11 @@
 
 use super::log::{OwnerId, StoredLogId, StoredVote};
 use super::message::{AppendResponseBody, TransferLeaderBody, VoteRequestBody, VoteResponseBody};
-use super::message::{read_append, write_append};
-use super::types::{self, Entry, Member, MembershipBytes, Register, VoteBytes};
-use super::vote;
+use super::message::{decode_append, encode_append};
+use super::types::{self, Entry, Member, MembershipBytes, MembershipRecord, VoteBytes};
+use super::vote_copy;
 use bytes::Bytes;
-use fuzz::{Format, INPUTS, Read};
+use fuzz::{Decoded, Format, INPUTS};
 use ledger::{Stamp, codec};
 use openraft::EntryPayload;
 use openraft::raft::AppendEntriesRequest;
@@ -18,10 +18,18 @@ use state::LogId;
 use state::batch::Batch;
 use std::collections::BTreeMap;
 
-const AT: LogId = LogId { term: 3, node: 11_000_001, index: 77 };
+const LOG_ID: LogId = LogId { term: 3, node: 11_000_001, index: 77 };
 
 fn format(name: &'static str, test: &'static str, samples: Vec<Vec<u8>>) -> Format<'static> {
-    Format { name, test, samples, words: &[&[0xff; 4], &[0; 8]], seal: None, inputs: INPUTS, per_byte: 0 }
+    Format {
+        name,
+        test,
+        samples,
+        dictionary: &[&[0xff; 4], &[0; 8]],
+        fix_checksums: None,
+        inputs: INPUTS,
+        memory_per_byte: 0,
+    }
 }
 
 fn membership() -> openraft::Membership<u64, Member> {
@@ -34,7 +42,7 @@ fn membership() -> openraft::Membership<u64, Member> {
 }
 
 fn entries() -> Vec<Entry> {
-    let entry = |index, payload| Entry { log_id: types::log_id(LogId { index, ..AT }), payload };
+    let entry = |index, payload| Entry { log_id: types::to_raft_log_id(LogId { index, ..LOG_ID }), payload };
     vec![
         entry(77, EntryPayload::Blank),
         entry(78, EntryPayload::Normal(Batch::new(Stamp(5), Vec::new()))),
@@ -43,7 +51,7 @@ fn entries() -> Vec<Entry> {
     ]
 }
 
-fn written(entry: &Entry) -> Vec<u8> {
+fn encoded(entry: &Entry) -> Vec<u8> {
     let mut bytes = Vec::new();
     types::write_entry(entry, &mut bytes);
     bytes
@@ -65,32 +73,32 @@ fn seal(bytes: &mut [u8]) {
 
 #[test]
 fn fuzz_entries() {
-    let samples: Vec<Vec<u8>> = entries().iter().map(written).collect();
+    let samples: Vec<Vec<u8>> = entries().iter().map(encoded).collect();
     for sample in &samples {
         let mut sealed = sample.clone();
         seal(&mut sealed);
         assert_eq!(sealed, *sample, "the seal is the format's");
     }
-    let format = Format { seal: Some(&seal), ..format("log-entry", "--lib fuzz_entries", samples) };
+    let format = Format { fix_checksums: Some(&seal), ..format("log-entry", "--lib fuzz_entries", samples) };
     fuzz::run(&format, |bytes| {
         let mut rest = bytes;
         match types::read_entry(&mut rest) {
-            Ok(_) if !rest.is_empty() => Read::Refused("bytes behind it".into()),
-            Ok(entry) => Read::Same(written(&entry)),
-            Err(why) => Read::Refused(why.to_string()),
+            Ok(_) if !rest.is_empty() => Decoded::Refused("bytes behind it".into()),
+            Ok(entry) => Decoded::Canonical(encoded(&entry)),
+            Err(error) => Decoded::Refused(error.to_string()),
         }
     });
 }
 
-fn stored<T: Encode + Decode>(mut bytes: &[u8]) -> Read {
+fn round_trip<T: Encode + Decode>(mut bytes: &[u8]) -> Decoded {
     match T::decode(&mut bytes) {
-        Ok(_) if !bytes.is_empty() => Read::Refused("bytes behind it".into()),
+        Ok(_) if !bytes.is_empty() => Decoded::Refused("bytes behind it".into()),
         Ok(value) => {
             let mut again = Vec::new();
             value.encode(&mut again).expect("a Vec takes all");
-            Read::Same(again)
+            Decoded::Canonical(again)
         }
-        Err(why) => Read::Refused(why.to_string()),
+        Err(error) => Decoded::Refused(error.to_string()),
     }
 }
 
@@ -99,35 +107,37 @@ fn fuzz_votes_and_marks() {
     let stored_vote = [&3u64.to_le_bytes()[..], &11_000_001u64.to_le_bytes(), &[1]].concat();
     let mark = [stored_vote[..16].to_vec(), 77u64.to_le_bytes().to_vec()].concat();
     let test = "--lib fuzz_votes_and_marks";
-    fuzz::run(&format("vote", test, vec![stored_vote.clone()]), stored::<StoredVote>);
-    let known = vote::encode(VoteBytes { term: 3, node: 11_000_001, committed: true });
+    fuzz::run(&format("vote", test, vec![stored_vote.clone()]), round_trip::<StoredVote>);
+    let known = vote_copy::encode(VoteBytes { term: 3, node: 11_000_001, committed: true });
     let seal = |bytes: &mut [u8]| {
         if let Some(body) = bytes.len().checked_sub(4) {
             let crc = crc32fast::hash(&bytes[..body]);
             bytes[body..].copy_from_slice(&crc.to_le_bytes());
         }
     };
-    fuzz::run(&Format { seal: Some(&seal), ..format("vote-copy", test, vec![known]) }, |bytes| {
-        match vote::decode(bytes) {
-            Ok(known) => Read::Same(vote::encode(known)),
-            Err(why) => Read::Refused(why.into()),
+    fuzz::run(&Format { fix_checksums: Some(&seal), ..format("vote-copy", test, vec![known]) }, |bytes| {
+        match vote_copy::decode(bytes) {
+            Ok(known) => Decoded::Canonical(vote_copy::encode(known)),
+            Err(error) => Decoded::Refused(error.into()),
         }
     });
-    fuzz::run(&format("log-mark", test, vec![mark]), stored::<StoredLogId>);
-    fuzz::run(&format("log-owner", test, vec![stored_vote[8..16].to_vec()]), stored::<OwnerId>);
+    fuzz::run(&format("log-mark", test, vec![mark]), round_trip::<StoredLogId>);
+    fuzz::run(&format("log-owner", test, vec![stored_vote[8..16].to_vec()]), round_trip::<OwnerId>);
 }
 
 #[test]
 fn fuzz_memberships() {
-    let stored = MembershipBytes::of(Some(&types::log_id(AT)), &membership());
-    let formed = Register::default().next(stored);
+    let stored = MembershipBytes::of(Some(&types::to_raft_log_id(LOG_ID)), &membership());
+    let formed = MembershipRecord::default().next(stored);
     let left = formed.clone().next(MembershipBytes::default());
     assert_eq!(left.removed().len(), 4);
-    let samples = [Register::default(), formed, left].iter().map(codec::encode).collect();
+    let samples = [MembershipRecord::default(), formed, left].iter().map(codec::encode).collect();
     let format = format("membership", "--lib fuzz_memberships", samples);
-    fuzz::run(&format, |bytes| match types::membership_from(bytes).and_then(|_| Register::decode(bytes)) {
-        Ok(register) => Read::Alike(codec::encode(&register)),
-        Err(why) => Read::Refused(why.to_string()),
+    fuzz::run(&format, |bytes| {
+        match types::membership_from(bytes).and_then(|_| MembershipRecord::decode(bytes)) {
+            Ok(register) => Decoded::Equivalent(codec::encode(&register)),
+            Err(error) => Decoded::Refused(error.to_string()),
+        }
     });
 }
 
@@ -135,37 +145,40 @@ fn fuzz_memberships() {
 fn fuzz_appends() {
     let request = |entries: Vec<Entry>| AppendEntriesRequest {
         vote: VoteBytes { term: 3, node: 11_000_001, committed: true }.into(),
-        prev_log_id: Some(types::log_id(AT)),
+        prev_log_id: Some(types::to_raft_log_id(LOG_ID)),
         leader_commit: None,
         entries,
     };
-    let samples = [entries(), Vec::new()].map(|entries| write_append(&request(entries)).to_vec());
+    let samples = [entries(), Vec::new()].map(|entries| encode_append(&request(entries)).to_vec());
     let format = format("append", "--lib fuzz_appends", samples.to_vec());
-    fuzz::run(&format, |bytes| match read_append(bytes) {
-        Ok(request) => Read::Same(write_append(&request).to_vec()),
-        Err(why) => Read::Refused(why.to_string()),
+    fuzz::run(&format, |bytes| match decode_append(bytes) {
+        Ok(request) => Decoded::Canonical(encode_append(&request).to_vec()),
+        Err(error) => Decoded::Refused(error.to_string()),
     });
 }
 
 /// Fuzzes the bodies of messages between nodes. The first byte selects the kind of message.
 #[test]
 fn fuzz_peer_bodies() {
-    fn body<T: Serialize + DeserializeOwned>(kind: u8, bytes: &[u8]) -> Read {
+    fn body<T: Serialize + DeserializeOwned>(kind: u8, bytes: &[u8]) -> Decoded {
         match types::decode::<T>("a message", bytes) {
-            Ok(value) => Read::Same([&[kind][..], &codec::encode(&value)].concat()),
-            Err(why) => Read::Refused(format!("{} {why}", char::from(kind))),
+            Ok(value) => Decoded::Canonical([&[kind][..], &codec::encode(&value)].concat()),
+            Err(error) => Decoded::Refused(format!("{} {error}", char::from(kind))),
         }
     }
     let vote = || VoteBytes { term: 3, node: 11_000_001, committed: true };
-    let given =
-        VoteResponse { vote: vote().into(), vote_granted: true, last_log_id: Some(types::log_id(AT)) };
+    let response = VoteResponse {
+        vote: vote().into(),
+        vote_granted: true,
+        last_log_id: Some(types::to_raft_log_id(LOG_ID)),
+    };
     let samples: Vec<(u8, Vec<u8>)> = vec![
-        (b'a', codec::encode(&AppendResponseBody::Matched(Some(AT)))),
+        (b'a', codec::encode(&AppendResponseBody::Matched(Some(LOG_ID)))),
         (b'a', codec::encode(&AppendResponseBody::Matched(None))),
-        (b'a', codec::encode(&AppendResponseBody::Conflict(AT))),
+        (b'a', codec::encode(&AppendResponseBody::Conflict(LOG_ID))),
         (b'a', codec::encode(&AppendResponseBody::HigherVote(vote()))),
-        (b'q', codec::encode(&VoteRequestBody { vote: vote(), last: Some(AT), transfer: true })),
-        (b'g', codec::encode(&VoteResponseBody::from(given))),
+        (b'q', codec::encode(&VoteRequestBody { vote: vote(), last: Some(LOG_ID), transfer: true })),
+        (b'g', codec::encode(&VoteResponseBody::from(response))),
         (b't', codec::encode(&TransferLeaderBody { from: vote(), to: 12_000_001, last: None })),
         (b's', codec::encode(&vote())),
         (b'd', codec::encode(&true)),
@@ -183,6 +196,6 @@ fn fuzz_peer_bodies() {
         Some((b'd', rest)) => body::<bool>(b'd', rest),
         // The vote that comes with a snapshot, and the vote in the response.
         Some((b's', rest)) => body::<VoteBytes>(b's', rest),
-        _ => Read::Refused("no such message".into()),
+        _ => Decoded::Refused("no such message".into()),
     });
 }

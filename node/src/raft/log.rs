@@ -3,19 +3,19 @@
 //! An append is acknowledged only after fdatasync, and each one has its own. If a sync fails, the node stops. It must
 //! not try again, because nobody knows what the disk did with the unsynced pages.
 
-use super::log_pages::LogPages;
+use super::log_pages::PageCacheAdvisor;
 use super::log_progress::LogProgress;
 pub use super::log_records::{FlushCallback, OwnerId, StoredEntry, StoredLogId, StoredTypes, StoredVote};
 use super::promises::Promise;
 use super::types::{self, Entry, NodeId, RaftLogId, TypeConfig, Vote, VoteBytes};
-use super::vote::VoteCopy;
+use super::vote_copy::VoteCopy;
 use ledger::codec;
 use openraft::entry::RaftEntry;
 use openraft::storage::{IOFlushed, RaftLogStorage};
 use openraft::{EntryPayload, LogIdOptionExt, LogState, OptionalSend, RaftLogReader};
 use parking_lot::{Mutex, RwLock};
-use platform::Synced;
-use platform::clock::histogram;
+use platform::SyncCallback;
+use platform::clock::duration_histogram;
 use platform::fault::Fault;
 use prometheus_client::metrics::histogram::Histogram;
 use raft_log::api::raft_log_writer::RaftLogWriter;
@@ -45,21 +45,21 @@ impl Default for LogSettings {
 }
 
 /// The most bytes of entries in one replication message.
-const READ_BYTES_MAX: usize = 1 << 20;
+const MAX_READ_BYTES: usize = 1 << 20;
 
 /// The most records of one log file, and the most entries in the cache.
-const RECORDS_MOST: usize = 50_000;
+const MAX_RECORDS: usize = 50_000;
 
 /// The node's Raft log.
 #[derive(Clone, Debug)]
 pub struct LogStore {
     pub(super) log: Arc<RwLock<raft_log::RaftLog<StoredTypes>>>,
     pub(super) folder: Arc<Path>,
-    pub(super) vote: VoteCopy,
+    pub(super) vote_copy: VoteCopy,
     /// The times until new entries were durable.
     pub(super) sync_times: Histogram,
     pub(super) progress: Arc<LogProgress>,
-    pages: Arc<LogPages>,
+    page_cache: Arc<PageCacheAdvisor>,
     /// The fault with which this log has stopped the node.
     fault: Arc<Mutex<Option<Fault>>>,
 }
@@ -76,10 +76,10 @@ impl LogStore {
         // The cache must hold the whole last file, because raft-log reads entries from closed files only. It
         // decides by the log id which entries are in a closed file. After entries of a newer term were
         // truncated, their replacements have lower ids. So it would look for them in the wrong files.
-        let last_file = settings.chunk_bytes + settings.chunk_bytes.min(codec::VALUE_MAX);
+        let last_file = settings.chunk_bytes + settings.chunk_bytes.min(codec::MAX_VALUE_BYTES);
         config.log_cache_capacity = Some(settings.cache_bytes.max(last_file));
-        config.log_cache_max_items = Some(RECORDS_MOST);
-        config.wal.chunk_max_records = Some(RECORDS_MOST);
+        config.log_cache_max_items = Some(MAX_RECORDS);
+        config.wal.chunk_max_records = Some(MAX_RECORDS);
         config.wal.read_buffer_size = Some(1 << 20);
         config.wal.chunk_max_size = Some(settings.chunk_bytes);
         // Entries leave the cache only after they were written. So no more than this may wait for
@@ -103,14 +103,22 @@ impl LogStore {
         }
         // Unsynced records of the last run are still readable, and would be taken for durable.
         files::sync_tree(dir)?;
-        let vote = VoteCopy::next_to(dir);
-        vote.compare(dir, log.log_state().vote().map(|vote| vote.0))?;
+        let vote_copy = VoteCopy::next_to(dir);
+        vote_copy.reconcile(dir, log.log_state().vote().map(|vote| vote.0))?;
         let progress = Arc::new(LogProgress::default());
         *progress.promise.lock() = promise_of(&log);
         let log = Arc::new(RwLock::new(log));
         let folder = Arc::from(dir);
-        let sync_times = histogram();
-        Ok(LogStore { log, folder, vote, sync_times, progress, pages: Arc::default(), fault: Arc::default() })
+        let sync_times = duration_histogram();
+        Ok(LogStore {
+            log,
+            folder,
+            vote_copy,
+            sync_times,
+            progress,
+            page_cache: Arc::default(),
+            fault: Arc::default(),
+        })
     }
 
     /// The fault with which this log has stopped the node, if any.
@@ -119,19 +127,19 @@ impl LogStore {
     }
 
     /// Passes on a result of reading. An error stops consensus, and damage is mended at the next start.
-    fn noted<T>(&self, read: io::Result<T>) -> io::Result<T> {
+    fn record_read_error<T>(&self, read: io::Result<T>) -> io::Result<T> {
         read.inspect_err(|e| {
             *self.fault.lock() = Some(fault_of(&self.folder, io::Error::new(e.kind(), e.to_string())))
         })
     }
 
     /// The index of the last purged entry. Earlier entries are only in snapshots.
-    pub fn purged(&self) -> u64 {
+    pub fn purged_index(&self) -> u64 {
         self.log.read().log_state().purged().map_or(0, |id| id.0.index)
     }
 
     /// The index of the last entry.
-    pub fn last(&self) -> u64 {
+    pub fn last_index(&self) -> u64 {
         self.log.read().log_state().last().map_or(0, |id| id.0.index)
     }
 
@@ -146,25 +154,25 @@ impl LogStore {
     }
 
     /// Makes everything written so far durable. Then calls `on_flushed`.
-    fn flush(&self, log: LogGuard<'_>, on_flushed: Synced) -> io::Result<()> {
+    fn flush(&self, log: LogGuard<'_>, on_flushed: SyncCallback) -> io::Result<()> {
         *self.progress.promise.lock() = promise_of(&log);
         platform::sync_log(
             &self.folder,
             |synced| write(log, synced),
             || Ok(()),
-            self.progress.begin(on_flushed),
+            self.progress.track_sync(on_flushed),
         )
     }
 
     /// Makes everything written so far durable. The returned channel reports when it is.
-    pub(super) fn durable(&self, log: LogGuard<'_>) -> io::Result<oneshot::Receiver<io::Result<()>>> {
-        let (sender, durable) = oneshot::channel();
+    pub(super) fn sync(&self, log: LogGuard<'_>) -> io::Result<oneshot::Receiver<io::Result<()>>> {
+        let (sender, receiver) = oneshot::channel();
         let on_flushed = move |result| {
             // The receiver is only gone while the node stops.
             sender.send(result).ok();
         };
         self.flush(log, Box::new(on_flushed))?;
-        Ok(durable)
+        Ok(receiver)
     }
 
     /// Removes the files of purged entries, unless a later purge will do it.
@@ -180,9 +188,11 @@ impl LogStore {
 
 fn fault_of(dir: &Path, source: io::Error) -> Fault {
     match source.kind() {
-        io::ErrorKind::InvalidData | io::ErrorKind::UnexpectedEof => {
-            Fault::corrupt(dir.display(), format!("the Raft log: {source}"), state::renewal::REPLACE)
-        }
+        io::ErrorKind::InvalidData | io::ErrorKind::UnexpectedEof => Fault::corrupt(
+            dir.display(),
+            format!("the Raft log: {source}"),
+            state::salvage::DAMAGED_SNAPSHOT_HINT,
+        ),
         _ => Fault::io("open the Raft log", dir, source),
     }
 }
@@ -195,7 +205,7 @@ fn promise_of(log: &raft_log::RaftLog<StoredTypes>) -> Promise {
 }
 
 /// Passes everything to the log's files. With a callback, the log's thread then syncs them.
-fn write(mut log: LogGuard<'_>, synced: Option<Synced>) -> io::Result<()> {
+fn write(mut log: LogGuard<'_>, synced: Option<SyncCallback>) -> io::Result<()> {
     if synced.is_some() {
         return log.flush(true, Some(FlushCallback(synced)));
     }
@@ -206,9 +216,9 @@ fn write(mut log: LogGuard<'_>, synced: Option<Synced>) -> io::Result<()> {
 pub(super) type LogGuard<'a> = parking_lot::RwLockWriteGuard<'a, raft_log::RaftLog<StoredTypes>>;
 
 /// An entry with another form of its batch.
-fn with_batch(mut entry: Entry, form: fn(&Batch) -> Batch) -> Entry {
+fn with_batch(mut entry: Entry, convert: fn(&Batch) -> Batch) -> Entry {
     if let EntryPayload::Normal(batch) = &mut entry.payload {
-        *batch = form(batch);
+        *batch = convert(batch);
     }
     entry
 }
@@ -234,7 +244,9 @@ impl RaftLogReader<TypeConfig> for LogStore {
     ) -> Result<Vec<Entry>, io::Error> {
         let (from, until) = bounds(&range);
         let log = self.log.read();
-        log.read(from, until).map(|read| Ok(with_batch(self.noted(read)?.1.0, Batch::for_use))).collect()
+        log.read(from, until)
+            .map(|read| Ok(with_batch(self.record_read_error(read)?.1.0, Batch::upgrade)))
+            .collect()
     }
 
     async fn read_vote(&mut self) -> Result<Option<Vote>, io::Error> {
@@ -248,13 +260,13 @@ impl RaftLogReader<TypeConfig> for LogStore {
         let mut entries = Vec::new();
         let mut bytes = 0;
         for read in log.read(from, until) {
-            let (id, payload) = self.noted(read)?;
+            let (id, payload) = self.record_read_error(read)?;
             if id.0.index != from + entries.len() as u64 {
                 break;
             }
             bytes += types::entry_size(&payload.0);
-            entries.push(with_batch(payload.0, Batch::for_use));
-            if bytes >= READ_BYTES_MAX {
+            entries.push(with_batch(payload.0, Batch::upgrade));
+            if bytes >= MAX_READ_BYTES {
                 break;
             }
         }
@@ -269,8 +281,8 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         let log = self.log.read();
         let state = log.log_state();
         Ok(LogState {
-            last_purged_log_id: state.purged().map(|id| types::log_id(id.0)),
-            last_log_id: state.last().map(|id| types::log_id(id.0)),
+            last_purged_log_id: state.purged().map(|id| types::to_raft_log_id(id.0)),
+            last_log_id: state.last().map(|id| types::to_raft_log_id(id.0)),
         })
     }
 
@@ -280,8 +292,8 @@ impl RaftLogStorage<TypeConfig> for LogStore {
 
     async fn save_vote(&mut self, vote: &Vote) -> Result<(), io::Error> {
         let vote = VoteBytes::from(vote);
-        let begun = tokio::time::Instant::now();
-        let written = {
+        let started = tokio::time::Instant::now();
+        let synced = {
             let mut log = self.log.write();
             let stored = log.log_state().vote().map(|stored| stored.0);
             log.save_vote(StoredVote(vote))?;
@@ -290,12 +302,12 @@ impl RaftLogStorage<TypeConfig> for LogStore {
             if stored == Some(VoteBytes { committed: false, ..vote }) {
                 return Ok(());
             }
-            self.durable(log)?
+            self.sync(log)?
         };
-        written.await.map_err(io::Error::other)??;
-        let copy = self.vote.clone();
+        synced.await.map_err(io::Error::other)??;
+        let copy = self.vote_copy.clone();
         platform::blocking(move || copy.write(vote)).await?.map_err(io::Error::other)?;
-        *self.progress.vote_sync_time.lock() = begun.elapsed();
+        *self.progress.vote_sync_time.lock() = started.elapsed();
         Ok(())
     }
 
@@ -303,13 +315,13 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         // This becomes durable with the next sync. After a crash, an older committed index only
         // means that more entries wait for the new leader before they are applied.
         if let Some(committed) = committed {
-            self.log.write().commit(StoredLogId(types::mark(&committed)))?;
+            self.log.write().commit(StoredLogId(types::from_raft_log_id(&committed)))?;
         }
         Ok(())
     }
 
     async fn read_committed(&mut self) -> Result<Option<RaftLogId>, io::Error> {
-        Ok(self.log.read().log_state().committed().map(|id| types::log_id(id.0)))
+        Ok(self.log.read().log_state().committed().map(|id| types::to_raft_log_id(id.0)))
     }
 
     async fn append<I>(&mut self, entries: I, done: IOFlushed<TypeConfig>) -> Result<(), io::Error>
@@ -320,16 +332,18 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         let mut log = self.log.write();
         let mut bytes = 0;
         let entries = entries.into_iter().inspect(|entry| bytes += types::entry_size(entry));
-        let entries = entries.map(|entry| with_batch(entry, Batch::lean));
-        log.append(entries.map(|entry| (StoredLogId(types::mark(&entry.log_id())), StoredEntry(entry))))?;
+        let entries = entries.map(|entry| with_batch(entry, Batch::without_decoded));
+        log.append(
+            entries.map(|entry| (StoredLogId(types::from_raft_log_id(&entry.log_id())), StoredEntry(entry))),
+        )?;
         let sync_times = self.sync_times.clone();
-        let begun = Instant::now();
-        let pages = self.pages.clone();
+        let started = Instant::now();
+        let page_cache = self.page_cache.clone();
         let folder = self.folder.clone();
         let on_flushed = move |result| {
-            sync_times.observe(begun.elapsed().as_secs_f64());
+            sync_times.observe(started.elapsed().as_secs_f64());
             done.io_completed(result);
-            pages.synced(bytes, &folder);
+            page_cache.record_synced(bytes, &folder);
         };
         self.flush(log, Box::new(on_flushed))
     }
@@ -338,7 +352,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         // The truncation must be durable before newer entries are applied. After a power failure,
         // the state may be ahead of the log, and must not find entries that were replaced.
         let from = last.next_index();
-        let written = {
+        let synced = {
             let mut log = self.log.write();
             let end = log.log_state().last().map(|id| id.0.index + 1).unwrap_or(0);
             if from >= end {
@@ -354,16 +368,16 @@ impl RaftLogStorage<TypeConfig> for LogStore {
                 return Err(io::Error::other(fault));
             }
             log.truncate(from)?;
-            self.durable(log)?
+            self.sync(log)?
         };
-        written.await.map_err(io::Error::other)?
+        synced.await.map_err(io::Error::other)?
     }
 
     async fn purge(&mut self, upto: RaftLogId) -> Result<(), io::Error> {
         let mut log = self.log.write();
         let next = log.log_state().purged().map(|id| id.0.index + 1).unwrap_or(0);
         if upto.index >= next {
-            log.purge(StoredLogId(types::mark(&upto)))?;
+            log.purge(StoredLogId(types::from_raft_log_id(&upto)))?;
             *self.progress.promise.lock() = promise_of(&log);
             let this = self.clone();
             let remove = move || this.remove_purged(upto.index);

@@ -2,7 +2,7 @@
 
 /// Stricter log levels for libraries that the filter does not name. Otherwise, openraft logs every
 /// vote that a read asks for, every heartbeat to a node that is down, and every repeated failure.
-const LIBRARIES: [(&str, &str); 3] = [
+const QUIET_LIBRARIES: [(&str, &str); 3] = [
     (
         "openraft",
         "openraft=warn,openraft::core::heartbeat=error,openraft::engine::handler::replication_handler=error",
@@ -16,11 +16,11 @@ const LIBRARIES: [(&str, &str); 3] = [
 pub fn with_quiet_libraries(filter: &str) -> String {
     let mut directives: Vec<&str> =
         filter.split(',').map(str::trim).filter(|directive| !directive.is_empty()).collect();
-    let much = ["info", "debug", "trace"];
-    if directives.iter().any(|directive| much.contains(&directive.to_ascii_lowercase().as_str())) {
+    let verbose_levels = ["info", "debug", "trace"];
+    if directives.iter().any(|directive| verbose_levels.contains(&directive.to_ascii_lowercase().as_str())) {
         let unnamed = |library: &str| !directives.iter().any(|directive| directive.starts_with(library));
         let quiet: Vec<&str> =
-            LIBRARIES.iter().filter(|(library, _)| unnamed(library)).map(|(_, quiet)| *quiet).collect();
+            QUIET_LIBRARIES.iter().filter(|(library, _)| unnamed(library)).map(|(_, quiet)| *quiet).collect();
         directives.splice(0..0, quiet);
     }
     directives.join(",")
@@ -35,13 +35,13 @@ mod tests {
         let quiet = "openraft=warn,openraft::core::heartbeat=error,openraft::engine::handler::replication_handler=error,\
                      raft_log=warn,chunked_wal=warn";
         assert_eq!(with_quiet_libraries("info"), format!("{quiet},info"));
-        let much = with_quiet_libraries(" DEBUG , node::raft=trace");
-        assert_eq!(much, format!("{quiet},DEBUG,node::raft=trace"));
+        let verbose = with_quiet_libraries(" DEBUG , node::raft=trace");
+        assert_eq!(verbose, format!("{quiet},DEBUG,node::raft=trace"));
         let named = with_quiet_libraries("info,openraft::core=debug");
         assert_eq!(named, "raft_log=warn,chunked_wal=warn,info,openraft::core=debug");
         // A strict filter stays as it is.
-        for little in ["error", "warn", "off", "", "node=debug"] {
-            assert_eq!(with_quiet_libraries(little), little);
+        for strict in ["error", "warn", "off", "", "node=debug"] {
+            assert_eq!(with_quiet_libraries(strict), strict);
         }
         assert!(with_quiet_libraries("info").parse::<tracing_subscriber::filter::Targets>().is_ok());
     }

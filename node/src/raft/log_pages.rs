@@ -11,18 +11,18 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 /// The bytes that are written between two such notices.
-const EVERY: usize = 4 << 20;
+const RELEASE_INTERVAL_BYTES: usize = 4 << 20;
 /// The end of a file stays, because the next write would have to read its page again.
-const KEPT: u64 = 256 << 10;
+const RESIDENT_TAIL_BYTES: u64 = 256 << 10;
 
 /// The bytes that were written since the last notice.
 #[derive(Debug, Default)]
-pub(super) struct LogPages(AtomicUsize);
+pub(super) struct PageCacheAdvisor(AtomicUsize);
 
-impl LogPages {
+impl PageCacheAdvisor {
     /// Counts bytes that have become durable in this folder.
-    pub(super) fn synced(&self, bytes: usize, folder: &Path) {
-        if self.0.fetch_add(bytes, Ordering::Relaxed) + bytes >= EVERY {
+    pub(super) fn record_synced(&self, bytes: usize, folder: &Path) {
+        if self.0.fetch_add(bytes, Ordering::Relaxed) + bytes >= RELEASE_INTERVAL_BYTES {
             self.0.store(0, Ordering::Relaxed);
             // If this fails, the pages only stay in memory. The entries are durable.
             release(folder).ok();
@@ -31,20 +31,20 @@ impl LogPages {
 }
 
 fn release(folder: &Path) -> io::Result<()> {
-    for (path, length) in written(folder)? {
+    for (path, length) in releasable_files(folder)? {
         fadvise(File::open(path)?, 0, Some(length), Advice::DontNeed)?;
     }
     Ok(())
 }
 
 /// The last two files, each with the length that no write will touch.
-fn written(folder: &Path) -> io::Result<Vec<(PathBuf, NonZero<u64>)>> {
+fn releasable_files(folder: &Path) -> io::Result<Vec<(PathBuf, NonZero<u64>)>> {
     let paths = std::fs::read_dir(folder)?.filter_map(|file| Some(file.ok()?.path()));
     let mut paths: Vec<PathBuf> =
-        paths.filter(|path| path.extension().is_some_and(|it| it == "wal")).collect();
+        paths.filter(|path| path.extension().is_some_and(|extension| extension == "wal")).collect();
     paths.sort_unstable();
-    let files = paths.into_iter().rev().zip([KEPT, 0]).filter_map(|(path, kept)| {
-        let length = NonZero::new(path.metadata().ok()?.len().saturating_sub(kept))?;
+    let files = paths.into_iter().rev().zip([RESIDENT_TAIL_BYTES, 0]).filter_map(|(path, resident)| {
+        let length = NonZero::new(path.metadata().ok()?.len().saturating_sub(resident))?;
         Some((path, length))
     });
     Ok(files.collect())
@@ -60,12 +60,16 @@ mod tests {
         let folder = tempfile::tempdir().expect("a folder");
         let folder = folder.path().join("log");
         drop(LogStore::open(&folder, 1, LogSettings::default()).expect("a log"));
-        let lengths = || written(&folder).expect("a list").into_iter().map(|(_, length)| length.get());
+        let lengths =
+            || releasable_files(&folder).expect("a list").into_iter().map(|(_, length)| length.get());
         assert_eq!(lengths().count(), 0, "the only file is short");
         let next = File::create(folder.join("r-00_000_000_000_000_001_000.wal")).expect("a file");
-        next.set_len(KEPT + 7).expect("a length");
+        next.set_len(RESIDENT_TAIL_BYTES + 7).expect("a length");
         let lengths: Vec<u64> = lengths().collect();
-        assert!(matches!(lengths[..], [7, 1..KEPT]), "{lengths:?}: the log's own file is whole");
+        assert!(
+            matches!(lengths[..], [7, 1..RESIDENT_TAIL_BYTES]),
+            "{lengths:?}: the log's own file is whole"
+        );
         release(&folder).expect("advice");
     }
 }

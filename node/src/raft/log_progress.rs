@@ -2,7 +2,7 @@
 
 use super::promises::Promise;
 use parking_lot::Mutex;
-use platform::Synced;
+use platform::SyncCallback;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
@@ -14,24 +14,24 @@ pub(super) struct LogProgress {
     pub promise: Mutex<Promise>,
     /// The time that it took to make the last vote and its copy durable.
     pub vote_sync_time: Mutex<Duration>,
-    begun: AtomicU64,
-    ended: AtomicU64,
+    syncs_started: AtomicU64,
+    syncs_finished: AtomicU64,
 }
 
 impl LogProgress {
     /// Counts a sync that begins now. It ends when the returned callback is called.
-    pub fn begin(self: &Arc<Self>, on_flushed: Synced) -> Synced {
-        self.begun.fetch_add(1, Relaxed);
+    pub fn track_sync(self: &Arc<Self>, on_flushed: SyncCallback) -> SyncCallback {
+        self.syncs_started.fetch_add(1, Relaxed);
         let progress = self.clone();
         Box::new(move |result| {
-            progress.ended.fetch_add(1, Relaxed);
+            progress.syncs_finished.fetch_add(1, Relaxed);
             on_flushed(result);
         })
     }
 
     /// True while a sync is under way, and the number of those that have ended.
-    pub fn syncs(&self) -> (bool, u64) {
-        let ended = self.ended.load(Relaxed);
-        (self.begun.load(Relaxed) > ended, ended)
+    pub fn sync_progress(&self) -> (bool, u64) {
+        let finished = self.syncs_finished.load(Relaxed);
+        (self.syncs_started.load(Relaxed) > finished, finished)
     }
 }

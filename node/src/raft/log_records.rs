@@ -1,14 +1,14 @@
 //! The types that raft-log stores, and their bytes.
 
 use super::types::{self, Entry, VoteBytes};
-use platform::Synced;
+use platform::SyncCallback;
 use raft_log::codeq::{Decode, Encode};
 use state::LogId;
 use std::fmt::Debug;
 use std::io;
 
 /// The callback for a sync, which also reports failures.
-pub struct FlushCallback(pub(super) Option<Synced>);
+pub struct FlushCallback(pub(super) Option<SyncCallback>);
 
 impl Drop for FlushCallback {
     /// Reports an error if the sync thread ended without a result, so that nobody waits for ever.
@@ -117,7 +117,7 @@ impl Decode for StoredVote {
         from.read_exact(&mut flag)?;
         match flag[0] {
             0 | 1 => Ok(StoredVote(VoteBytes { term, node, committed: flag[0] == 1 })),
-            _ => Err(types::bad("a vote", "its flag is damaged").into()),
+            _ => Err(types::invalid("a vote", "its flag is damaged").into()),
         }
     }
 }

@@ -3,7 +3,7 @@
 //! openraft's own serialization is not a stable format, so each message has a plain copy here,
 //! which `ledger::codec` encodes. These bytes are the `body` of the gRPC messages in `peer.proto`.
 
-use super::types::{self, BadBytes, Entry, NodeId, TypeConfig, VoteBytes};
+use super::types::{self, Entry, InvalidData, NodeId, TypeConfig, VoteBytes};
 use bytes::{Buf, Bytes};
 use ledger::codec;
 use openraft::raft::{AppendEntriesRequest, StreamAppendError, StreamAppendResult, VoteResponse};
@@ -19,11 +19,11 @@ struct AppendHead {
     entries: u32,
 }
 
-pub(super) fn write_append(request: &AppendEntriesRequest<TypeConfig>) -> Bytes {
+pub(super) fn encode_append(request: &AppendEntriesRequest<TypeConfig>) -> Bytes {
     let head = codec::encode(&AppendHead {
         vote: VoteBytes::from(&request.vote),
-        prev: request.prev_log_id.as_ref().map(types::mark),
-        commit: request.leader_commit.as_ref().map(types::mark),
+        prev: request.prev_log_id.as_ref().map(types::from_raft_log_id),
+        commit: request.leader_commit.as_ref().map(types::from_raft_log_id),
         entries: request.entries.len() as u32,
     });
     let size: usize = request.entries.iter().map(types::entry_size).sum();
@@ -36,29 +36,29 @@ pub(super) fn write_append(request: &AppendEntriesRequest<TypeConfig>) -> Bytes 
     Bytes::from(out)
 }
 
-pub(super) fn read_append(bytes: &[u8]) -> Result<AppendEntriesRequest<TypeConfig>, BadBytes> {
+pub(super) fn decode_append(bytes: &[u8]) -> Result<AppendEntriesRequest<TypeConfig>, InvalidData> {
     const WHAT: &str = "an append request";
     let mut rest = bytes;
     if rest.len() < 4 {
-        return Err(types::bad(WHAT, "it is too short"));
+        return Err(types::invalid(WHAT, "it is too short"));
     }
     let head_len = rest.get_u32_le() as usize;
     if rest.len() < head_len {
-        return Err(types::bad(WHAT, "its head is cut off"));
+        return Err(types::invalid(WHAT, "its head is cut off"));
     }
     let (head, mut rest) = rest.split_at(head_len);
     let head: AppendHead = types::decode(WHAT, head)?;
     let mut entries: Vec<Entry> = Vec::new();
     for _ in 0..head.entries {
-        entries.push(types::read_entry(&mut rest).map_err(|error| types::bad(WHAT, error))?);
+        entries.push(types::read_entry(&mut rest).map_err(|error| types::invalid(WHAT, error))?);
     }
     if !rest.is_empty() {
-        return Err(types::bad(WHAT, "bytes are left over after its entries"));
+        return Err(types::invalid(WHAT, "bytes are left over after its entries"));
     }
     Ok(AppendEntriesRequest {
         vote: head.vote.into(),
-        prev_log_id: head.prev.map(types::log_id),
-        leader_commit: head.commit.map(types::log_id),
+        prev_log_id: head.prev.map(types::to_raft_log_id),
+        leader_commit: head.commit.map(types::to_raft_log_id),
         entries,
     })
 }
@@ -74,8 +74,10 @@ pub(super) enum AppendResponseBody {
 impl AppendResponseBody {
     pub fn of(result: StreamAppendResult<TypeConfig>) -> AppendResponseBody {
         match result {
-            Ok(matched) => AppendResponseBody::Matched(matched.as_ref().map(types::mark)),
-            Err(StreamAppendError::Conflict(at)) => AppendResponseBody::Conflict(types::mark(&at)),
+            Ok(matched) => AppendResponseBody::Matched(matched.as_ref().map(types::from_raft_log_id)),
+            Err(StreamAppendError::Conflict(at)) => {
+                AppendResponseBody::Conflict(types::from_raft_log_id(&at))
+            }
             Err(StreamAppendError::HigherVote(vote)) => {
                 AppendResponseBody::HigherVote(VoteBytes::from(&vote))
             }
@@ -84,8 +86,8 @@ impl AppendResponseBody {
 
     pub fn into_result(self) -> StreamAppendResult<TypeConfig> {
         match self {
-            AppendResponseBody::Matched(matched) => Ok(matched.map(types::log_id)),
-            AppendResponseBody::Conflict(at) => Err(StreamAppendError::Conflict(types::log_id(at))),
+            AppendResponseBody::Matched(matched) => Ok(matched.map(types::to_raft_log_id)),
+            AppendResponseBody::Conflict(at) => Err(StreamAppendError::Conflict(types::to_raft_log_id(at))),
             AppendResponseBody::HigherVote(vote) => Err(StreamAppendError::HigherVote(vote.into())),
         }
     }
@@ -107,21 +109,21 @@ pub(super) struct VoteResponseBody {
 }
 
 impl From<VoteResponse<TypeConfig>> for VoteResponseBody {
-    fn from(answer: VoteResponse<TypeConfig>) -> Self {
+    fn from(response: VoteResponse<TypeConfig>) -> Self {
         VoteResponseBody {
-            vote: VoteBytes::from(&answer.vote),
-            granted: answer.vote_granted,
-            last: answer.last_log_id.as_ref().map(types::mark),
+            vote: VoteBytes::from(&response.vote),
+            granted: response.vote_granted,
+            last: response.last_log_id.as_ref().map(types::from_raft_log_id),
         }
     }
 }
 
 impl From<VoteResponseBody> for VoteResponse<TypeConfig> {
-    fn from(given: VoteResponseBody) -> Self {
+    fn from(body: VoteResponseBody) -> Self {
         VoteResponse {
-            vote: given.vote.into(),
-            vote_granted: given.granted,
-            last_log_id: given.last.map(types::log_id),
+            vote: body.vote.into(),
+            vote_granted: body.granted,
+            last_log_id: body.last.map(types::to_raft_log_id),
         }
     }
 }

@@ -21,33 +21,32 @@
 //!
 //! * [`consensus`]: the interface for the rest of the node. Start here.
 //! * [`log`]: stores the log and the vote. An entry is acknowledged only after it is synced to the
-//!   disk. `vote` has a second copy of the vote. `log_records` has their bytes, and `log_progress` counts the syncs.
+//!   disk. `vote_copy` has a second copy of the vote. `log_records` has their bytes, and `log_progress` counts the syncs.
 //! * [`state_machine`]: applies committed entries to the ledger.
 //! * [`network`]: sends openraft's messages to other nodes, over the connections of [`transport`].
 //!   `connection_health` tells when a connection must be replaced. `message` encodes the messages, and
-//!   `entry_stream` sends log entries. `reply` checks the answers, and `open_calls` tells if any are missing.
+//!   `entry_stream` sends log entries. `response` checks the answers, and `open_calls` tells if any are missing.
 //! * `peer_requests`: answers the messages of other nodes.
 //! * `read_index`: confirms that this node still leads, for linearizable reads.
-//! * `members`: adds, removes and promotes members, and hands over leadership.
+//! * `membership`: adds, removes and promotes members, and hands over leadership.
 //! * [`clocks`]: compares the clocks of the voters, and refuses entries with wrong timestamps.
 //! * `consensus/succession.rs` starts an election as soon as the leader is gone. `consensus/usefulness.rs` makes a leader
 //!   go that sends heartbeats, but gets nothing done.
 //! * `promises`: detects a voter that has forgotten its vote or its log. `consensus/copy.rs` lets a node whose disk came
 //!   back from a copy vote only after it has caught up.
-//! * `window` fits messages to the speed of a line. `delivery` knows what other nodes are receiving, and
+//! * `flow_control` fits messages to the speed of a line. `transfers` knows what other nodes are receiving, and
 //!   `consensus/upkeep.rs` keeps the log for them.
-//! * `salvage` reads what is left of a damaged log, and `consensus/scrub.rs` finds damage while the node runs. `spares`
+//! * `salvage` reads what is left of a damaged log, and `consensus/scrub.rs` finds damage while the node runs. `peer_repair`
 //!   asks other nodes for whole parts and records. `recovery` creates the log of a new cluster.
 //! * `cluster_events` and `log_filter`: what is written into the log of the process.
 //! * [`types`]: the types that openraft works with, and their encoding. `runtime`: the tasks and
 //!   timers of openraft.
 
-mod arrival;
 mod cluster_events;
 mod connection_health;
 pub mod consensus;
-mod delivery;
 mod entry_stream;
+mod flow_control;
 #[cfg(test)]
 mod fuzz;
 pub mod log;
@@ -55,27 +54,28 @@ mod log_filter;
 mod log_pages;
 mod log_progress;
 mod log_records;
-mod members;
+mod membership;
 mod message;
 pub mod network;
 mod open_calls;
+mod peer_repair;
 mod peer_requests;
 pub(crate) mod promises;
 mod read_index;
 mod recovery;
-mod reply;
+mod response;
 mod runtime;
 pub(crate) mod salvage;
-mod spares;
+mod snapshot_progress;
 pub mod state_machine;
+mod transfers;
 pub mod transport;
 pub mod types;
-mod vote;
-mod window;
+mod vote_copy;
 
-pub(crate) use arrival::Arrival;
 pub use consensus::{Consensus, NotLeader, RaftStatus, clocks};
 pub use log_filter::with_quiet_libraries;
-pub use members::removed;
-pub(crate) use spares::{members_of, note_members, noted_members};
+pub use membership::removed_nodes;
+pub(crate) use peer_repair::{load_members, members_of, save_members};
+pub(crate) use snapshot_progress::SnapshotProgress;
 pub use types::{Instance, Member, NodeId};

@@ -1,20 +1,20 @@
 //! Sends openraft's messages to other nodes over gRPC.
 //!
-//! Entries go through one long stream per follower, in messages that fit the speed of the line (see `window`).
+//! Entries go through one long stream per follower, in messages that fit the speed of the line (see `flow_control`).
 //! Heartbeats, votes and transfers of leadership are single calls on another connection, so that they never wait
 //! behind entries. Of a snapshot, the list of its pages is sent in pieces, or all of it to a node with an older program. If a transfer breaks off, the next one continues it.
 
-use super::delivery::Parcel;
-use super::entry_stream::{Sending, replies, requests};
+use super::entry_stream::{SendPump, decode_responses, encode_requests};
+use super::flow_control::SendWindow;
 use super::log::LogStore;
-use super::message::write_append;
+use super::message::encode_append;
 use super::message::{AppendResponseBody, TransferLeaderBody, VoteRequestBody, VoteResponseBody};
 use super::promises::Promise;
-use super::reply::{RpcError, check_term, failed, read_reply, unreachable};
+use super::response::{RpcError, check_term, decode_append_response, failed, unreachable};
 use super::runtime::VOTE_TIMEOUT;
+use super::transfers::OutgoingSnapshot;
 use super::transport::{ConnectionPool, PeerChannel, TrafficClass};
 use super::types::{self, Member, NodeId, TypeConfig, Vote, VoteBytes};
-use super::window::Window;
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use futures::stream::BoxStream;
@@ -34,7 +34,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// The size of a piece of a snapshot, in bytes.
-const SNAPSHOT_CHUNK: usize = 64 << 10;
+const SNAPSHOT_CHUNK_BYTES: usize = 64 << 10;
 /// The longest time for opening a stream.
 const OPEN_TIMEOUT: Duration = Duration::from_secs(5);
 /// The longest time for a piece of a snapshot. Then the transfer is given up, and the next one
@@ -69,16 +69,16 @@ pub struct PeerNetwork {
     log: LogStore,
     to: NodeId,
     member: Member,
-    window: Arc<Window>,
+    window: Arc<SendWindow>,
 }
 
 /// Waits for the response to a call.
-async fn ask<T>(
+async fn await_response<T>(
     timeout: Duration,
     call: impl Future<Output = Result<tonic::Response<T>, tonic::Status>>,
 ) -> Result<T, RpcError> {
     match tokio::time::timeout(timeout, call).await {
-        Ok(Ok(answer)) => Ok(answer.into_inner()),
+        Ok(Ok(response)) => Ok(response.into_inner()),
         Ok(Err(status)) => Err(unreachable(&status)),
         Err(elapsed) => Err(unreachable(&elapsed)),
     }
@@ -102,73 +102,80 @@ impl PeerNetwork {
         option: &RPCOption,
     ) -> Result<StreamAppendResult<TypeConfig>, RpcError> {
         let header = self.header();
-        let body = write_append(request);
+        let body = encode_append(request);
         let mut client = self.client(TrafficClass::Control)?;
         let message = proto::v1::AppendRequest { header, body };
-        let body = ask(option.hard_ttl(), client.append(message)).await?.body;
-        let reply = read_reply(&body, request.vote.leader_id.term)?;
-        self.acknowledged(&reply, &request.vote);
+        let body = await_response(option.hard_ttl(), client.append(message)).await?.body;
+        let reply = decode_append_response(&body, request.vote.leader_id.term)?;
+        self.record_ack(&reply, &request.vote);
         Ok(reply.into_result())
     }
 
     /// Records the peer's promise to keep these entries.
-    fn acknowledged(&self, reply: &AppendResponseBody, vote: &Vote) {
+    fn record_ack(&self, reply: &AppendResponseBody, vote: &Vote) {
         if let AppendResponseBody::Matched(last) = reply {
-            self.pool.promises.made(self.to, Promise::new(VoteBytes::from(vote), *last));
+            self.pool.promises.record(self.to, Promise::new(VoteBytes::from(vote), *last));
             if let Some(last) = last {
-                self.pool.deliveries.entries(self.to, last.index);
+                self.pool.transfers.record_entries(self.to, last.index);
             }
         }
     }
 
-    async fn vote_or_pre(
+    async fn request_vote(
         &self,
         request: VoteRequest<TypeConfig>,
         option: RPCOption,
-        pre: bool,
+        is_pre_vote: bool,
     ) -> Result<VoteResponse<TypeConfig>, RpcError> {
-        let asked = VoteRequestBody {
+        let request_body = VoteRequestBody {
             vote: VoteBytes::from(&request.vote),
-            last: request.last_log_id.as_ref().map(types::mark),
+            last: request.last_log_id.as_ref().map(types::from_raft_log_id),
             transfer: request.leadership_transfer,
         };
         let header = self.header();
-        let body = Bytes::from(codec::encode(&asked));
+        let body = Bytes::from(codec::encode(&request_body));
         let mut client = self.client(TrafficClass::Control)?;
-        let body = if pre {
-            ask(option.hard_ttl(), client.pre_vote(proto::v1::PreVoteRequest { header, body })).await?.body
+        let body = if is_pre_vote {
+            await_response(option.hard_ttl(), client.pre_vote(proto::v1::PreVoteRequest { header, body }))
+                .await?
+                .body
         } else {
             let call = client.vote(proto::v1::VoteRequest { header, body });
-            self.pool.vote_calls.count(ask(option.hard_ttl().max(VOTE_TIMEOUT), call)).await?.body
+            self.pool.vote_calls.track(await_response(option.hard_ttl().max(VOTE_TIMEOUT), call)).await?.body
         };
-        let given: VoteResponseBody = types::decode("a vote", &body).map_err(|error| failed(&error))?;
-        check_term(given.vote, asked.vote.term)?;
-        if given.granted && !pre {
-            self.pool.promises.made(self.to, Promise::new(asked.vote, None));
+        let response: VoteResponseBody = types::decode("a vote", &body).map_err(|error| failed(&error))?;
+        check_term(response.vote, request_body.vote.term)?;
+        if response.granted && !is_pre_vote {
+            self.pool.promises.record(self.to, Promise::new(request_body.vote, None));
         }
-        Ok(given.into())
+        Ok(response.into())
     }
 
     /// The file that the peer takes of a snapshot, its name there, and the bytes of it that have arrived.
-    async fn parcel(&self, snapshot: &Snapshot) -> Result<(Arc<Parcel>, String, u64), RpcError> {
+    async fn prepare_snapshot(
+        &self,
+        snapshot: &Snapshot,
+    ) -> Result<(Arc<OutgoingSnapshot>, String, u64), RpcError> {
         let offset_of = async |name: &str| {
-            let asked = proto::v1::SnapshotOffsetRequest { header: self.header(), snapshot: name.into() };
-            ask(SNAPSHOT_TIMEOUT, self.client(TrafficClass::Snapshot)?.snapshot_offset(asked)).await
+            let request = proto::v1::SnapshotOffsetRequest { header: self.header(), snapshot: name.into() };
+            await_response(SNAPSHOT_TIMEOUT, self.client(TrafficClass::Snapshot)?.snapshot_offset(request))
+                .await
         };
         // Each node has its own pages.
         let mut name = format!("{}-{}", snapshot.id, self.pool.node());
-        let mut answer = offset_of(&name).await?;
-        let by_parts = answer.collects && snapshot.has_pages();
+        let mut response = offset_of(&name).await?;
+        let by_parts = response.collects && snapshot.has_pages();
         if !by_parts {
             name.clone_from(&snapshot.id);
-            answer = offset_of(&name).await?;
+            response = offset_of(&name).await?;
         }
-        let known = self.pool.deliveries.parcel(&snapshot.id, by_parts);
+        let known = self.pool.transfers.find_snapshot(&snapshot.id, by_parts);
         let snapshot = snapshot.clone();
-        let open = move || known.map_or_else(|| Parcel::open(snapshot, by_parts).map(Arc::new), Ok);
-        let parcel = platform::blocking(open).await.map_err(|e| failed(&e))?;
-        let parcel = parcel.inspect_err(|_| self.pool.deliveries.doubt()).map_err(|fault| failed(&fault))?;
-        Ok((parcel, name, answer.offset))
+        let open = move || known.map_or_else(|| OutgoingSnapshot::open(snapshot, by_parts).map(Arc::new), Ok);
+        let outgoing = platform::blocking(open).await.map_err(|e| failed(&e))?;
+        let outgoing =
+            outgoing.inspect_err(|_| self.pool.transfers.mark_suspect()).map_err(|fault| failed(&fault))?;
+        Ok((outgoing, name, response.offset))
     }
 
     async fn send_snapshot(
@@ -176,63 +183,63 @@ impl PeerNetwork {
         vote: Vote,
         snapshot: Snapshot,
     ) -> Result<SnapshotResponse<TypeConfig>, RpcError> {
-        let (parcel, name, offset) = self.parcel(&snapshot).await?;
-        self.pool.deliveries.snapshot(self.to, &parcel);
+        let (outgoing, name, offset) = self.prepare_snapshot(&snapshot).await?;
+        self.pool.transfers.record_snapshot(self.to, &outgoing);
         let mut client = self.client(TrafficClass::Snapshot)?;
         let header = self.header();
-        let total = parcel.bytes;
+        let total = outgoing.bytes;
         let term = vote.leader_id.term;
         let mut members = Bytes::from(codec::encode(&self.pool.members()));
         let body = Bytes::from(codec::encode(&VoteBytes::from(&vote)));
-        let (sender, pieces) = tokio::sync::mpsc::channel(4);
+        let (sender, chunks) = tokio::sync::mpsc::channel(4);
         // The peer asks for parts until it has answered.
-        let _open = parcel.clone();
+        let _open = outgoing.clone();
         let reading = async move {
-            let mut at = offset.min(total);
+            let mut position = offset.min(total);
             loop {
-                let parcel = parcel.clone();
-                let length = SNAPSHOT_CHUNK.min((total - at) as usize);
+                let outgoing = outgoing.clone();
+                let length = SNAPSHOT_CHUNK_BYTES.min((total - position) as usize);
                 let read = platform::blocking(move || {
                     let mut chunk = vec![0; length];
-                    parcel.file.read_exact_at(&mut chunk, at).map(|()| chunk)
+                    outgoing.file.read_exact_at(&mut chunk, position).map(|()| chunk)
                 });
                 let chunk = read.await??;
-                let next = at + chunk.len() as u64;
-                let piece = proto::v1::InstallSnapshotRequest {
+                let next = position + chunk.len() as u64;
+                let message = proto::v1::InstallSnapshotRequest {
                     header: header.clone(),
                     snapshot: name.clone(),
                     body: body.clone(),
                     total_bytes: total,
-                    offset: at,
+                    offset: position,
                     crc32: crc32fast::hash(&chunk),
                     chunk: Bytes::from(chunk),
                     last: next == total,
                     members: std::mem::take(&mut members),
                 };
-                let sent = tokio::time::timeout(SNAPSHOT_TIMEOUT, sender.send(piece)).await?;
+                let sent = tokio::time::timeout(SNAPSHOT_TIMEOUT, sender.send(message)).await?;
                 // A closed channel means that the peer ended the call. The response says why.
                 if sent.is_err() || next == total {
                     return Ok::<(), std::io::Error>(());
                 }
-                at = next;
+                position = next;
             }
         };
-        let call = client.install_snapshot(tokio_stream::wrappers::ReceiverStream::new(pieces));
+        let call = client.install_snapshot(tokio_stream::wrappers::ReceiverStream::new(chunks));
         let call = async { call.await.map_err(|status| unreachable(&status)) };
         let reading = async { reading.await.map_err(|error| failed(&error)) };
-        let under_way = async {
+        let keep_alive = async {
             loop {
                 tokio::time::sleep(SNAPSHOT_TIMEOUT).await;
-                self.pool.deliveries.goes_on(self.to);
+                self.pool.transfers.keep_alive(self.to);
             }
         };
-        let (answer, ()) = tokio::select! {
+        let (response, ()) = tokio::select! {
             sent = async { futures::try_join!(call, reading) } => sent?,
-            never = under_way => never,
+            never = keep_alive => never,
         };
         // From here on, it needs the log.
-        self.pool.deliveries.entries(self.to, snapshot.applied.index());
-        let body = answer.into_inner().body;
+        self.pool.transfers.record_entries(self.to, snapshot.applied.index());
+        let body = response.into_inner().body;
         let vote: VoteBytes = types::decode("a snapshot's answer", &body).map_err(|error| failed(&error))?;
         check_term(vote, term)?;
         Ok(SnapshotResponse { vote: vote.into() })
@@ -267,12 +274,12 @@ impl RaftNetworkV2<TypeConfig> for PeerNetwork {
             // openraft 0.10.0-alpha.37 sends a heartbeat as a stream with one request. It must not
             // wait behind entries.
             if input.size_hint().1 == Some(1) {
-                let answer = match input.next().await {
+                let response = match input.next().await {
                     Some(heartbeat) => Some(self.append(&heartbeat, &option).await),
                     None => None,
                 };
-                let answers: BoxStream<'s, _> = Box::pin(futures::stream::iter(answer));
-                return Ok(answers);
+                let responses: BoxStream<'s, _> = Box::pin(futures::stream::iter(response));
+                return Ok(responses);
             }
             let mut client = self.client(TrafficClass::Entries)?;
             // openraft pauses after an error only if the stream has taken a request. Without this,
@@ -282,13 +289,15 @@ impl RaftNetworkV2<TypeConfig> for PeerNetwork {
                 return Ok(nothing);
             };
             let vote = first.vote;
-            let requests = requests(first, input, self.header(), self.log.clone(), self.window.clone());
-            let (mut sending, body) = Sending::of(requests);
-            let answers = sending.during(ask(OPEN_TIMEOUT, client.append_stream(body))).await?;
-            let replies = replies(sending, answers, self.window.clone(), vote.leader_id.term);
+            let requests =
+                encode_requests(first, input, self.header(), self.log.clone(), self.window.clone());
+            let (mut pump, body) = SendPump::new(requests);
+            let responses =
+                pump.drive_while(await_response(OPEN_TIMEOUT, client.append_stream(body))).await?;
+            let replies = decode_responses(pump, responses, self.window.clone(), vote.leader_id.term);
             let replies: BoxStream<'_, _> = Box::pin(replies.map(move |reply| {
                 let reply = reply?;
-                self.acknowledged(&reply, &vote);
+                self.record_ack(&reply, &vote);
                 Ok(reply.into_result())
             }));
             Ok(replies)
@@ -300,7 +309,7 @@ impl RaftNetworkV2<TypeConfig> for PeerNetwork {
         request: VoteRequest<TypeConfig>,
         option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig>, RpcError> {
-        self.vote_or_pre(request, option, false).await
+        self.request_vote(request, option, false).await
     }
 
     async fn pre_vote(
@@ -308,7 +317,7 @@ impl RaftNetworkV2<TypeConfig> for PeerNetwork {
         request: VoteRequest<TypeConfig>,
         option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig>, RpcError> {
-        self.vote_or_pre(request, option, true).await
+        self.request_vote(request, option, true).await
     }
 
     async fn full_snapshot(
@@ -334,16 +343,16 @@ impl RaftNetworkV2<TypeConfig> for PeerNetwork {
         request: TransferLeaderRequest<TypeConfig>,
         option: RPCOption,
     ) -> Result<TransferLeaderResponse<TypeConfig>, RpcError> {
-        let asked = TransferLeaderBody {
+        let request_body = TransferLeaderBody {
             from: VoteBytes::from(request.from_leader()),
             to: *request.to_node_id(),
-            last: request.last_log_id().map(types::mark),
+            last: request.last_log_id().map(types::from_raft_log_id),
         };
         let header = self.header();
-        let body = Bytes::from(codec::encode(&asked));
+        let body = Bytes::from(codec::encode(&request_body));
         let mut client = self.client(TrafficClass::Control)?;
         let message = proto::v1::TransferLeaderRequest { header, body };
-        let body = ask(option.hard_ttl(), client.transfer_leader(message)).await?.body;
+        let body = await_response(option.hard_ttl(), client.transfer_leader(message)).await?.body;
         let accepted: bool = types::decode("a transfer's answer", &body).map_err(|error| failed(&error))?;
         let refused = openraft::raft::TransferLeaderError::VoteChanged {
             expected: *request.from_leader(),
@@ -442,11 +451,11 @@ mod tests {
         let unfolded = futures::stream::unfold(true, async |is_first| is_first.then(|| (request(), false)));
         let entries: BoxStream<'static, _> = Box::pin(unfolded);
         let option = RPCOption::new(Duration::from_secs(1));
-        let beaten = link.stream_append(heartbeat, option.clone()).await.expect("a stream").next().await;
-        assert!(matches!(beaten, Some(Err(_))), "nobody answers");
+        let response = link.stream_append(heartbeat, option.clone()).await.expect("a stream").next().await;
+        assert!(matches!(response, Some(Err(_))), "nobody answers");
         assert!(link.stream_append(entries, option).await.is_err(), "nobody answers");
-        let went = nowhere.0.lock().clone();
-        let wanted = [(TrafficClass::Control, "Append"), (TrafficClass::Entries, "AppendStream")];
-        assert_eq!(went, wanted.map(|(class, call)| (class, format!("/gongji.v1.Peer/{call}"))));
+        let sent = nowhere.0.lock().clone();
+        let expected = [(TrafficClass::Control, "Append"), (TrafficClass::Entries, "AppendStream")];
+        assert_eq!(sent, expected.map(|(class, call)| (class, format!("/gongji.v1.Peer/{call}"))));
     }
 }

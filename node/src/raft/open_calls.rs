@@ -8,12 +8,12 @@ pub(super) struct OpenCalls(Arc<()>);
 
 impl OpenCalls {
     /// Counts a call as open until it ends or is dropped.
-    pub(super) async fn count<T>(&self, call: impl Future<Output = T>) -> T {
+    pub(super) async fn track<T>(&self, call: impl Future<Output = T>) -> T {
         let _open = self.0.clone();
         call.await
     }
 
-    pub(super) fn are_open(&self) -> bool {
+    pub(super) fn any_open(&self) -> bool {
         Arc::strong_count(&self.0) > 1
     }
 }

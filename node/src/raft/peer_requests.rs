@@ -3,10 +3,10 @@
 
 use super::consensus::Consensus;
 use super::message::{
-    AppendResponseBody, TransferLeaderBody, VoteRequestBody, VoteResponseBody, read_append,
+    AppendResponseBody, TransferLeaderBody, VoteRequestBody, VoteResponseBody, decode_append,
 };
-use super::state_machine::described;
-use super::types::{self, BadBytes, TypeConfig, VoteBytes};
+use super::state_machine::to_raft_snapshot;
+use super::types::{self, InvalidData, TypeConfig, VoteBytes};
 use futures::{Stream, StreamExt};
 use ledger::codec;
 use openraft::raft::{AppendEntriesRequest, TransferLeaderRequest, VoteRequest};
@@ -16,9 +16,9 @@ use state::Snapshot;
 use std::sync::Arc;
 use tonic::Status;
 
-impl From<BadBytes> for Status {
+impl From<InvalidData> for Status {
     /// The bytes cannot be decoded. They are damaged or from another version.
-    fn from(bad: BadBytes) -> Status {
+    fn from(bad: InvalidData) -> Status {
         Status::invalid_argument(bad.to_string())
     }
 }
@@ -29,9 +29,9 @@ fn stopped(error: impl ToString) -> Status {
 }
 
 /// Tells when a leader's stream has ended, for whatever reason.
-struct EndNotice(Arc<tokio::sync::Notify>);
+struct StreamEndGuard(Arc<tokio::sync::Notify>);
 
-impl Drop for EndNotice {
+impl Drop for StreamEndGuard {
     fn drop(&mut self) {
         self.0.notify_one();
     }
@@ -46,11 +46,11 @@ impl Consensus {
         let refused = Arc::new(parking_lot::Mutex::new(None));
         let consensus = self.clone();
         let refuse = refused.clone();
-        let requests = requests.scan(EndNotice(self.stream_ended.clone()), move |_, bytes| {
+        let requests = requests.scan(StreamEndGuard(self.stream_ended.clone()), move |_, bytes| {
             let consensus = consensus.clone();
             let refuse = refuse.clone();
             async move {
-                let request = consensus.read_append(&bytes).await;
+                let request = consensus.decode_and_validate(&bytes).await;
                 request.map_err(|error| *refuse.lock() = Some(Status::from(error))).ok()
             }
         });
@@ -64,9 +64,12 @@ impl Consensus {
     }
 
     /// Decodes and checks an append request.
-    async fn read_append(&self, bytes: &[u8]) -> Result<AppendEntriesRequest<TypeConfig>, BadBytes> {
+    async fn decode_and_validate(
+        &self,
+        bytes: &[u8],
+    ) -> Result<AppendEntriesRequest<TypeConfig>, InvalidData> {
         let read = async {
-            let request = read_append(bytes)?;
+            let request = decode_append(bytes)?;
             self.check_append(&request).await?;
             Ok(request)
         };
@@ -75,7 +78,7 @@ impl Consensus {
 
     /// Answers a single append request, such as a heartbeat.
     pub async fn on_append(&self, body: &[u8]) -> Result<Vec<u8>, Status> {
-        let request = self.read_append(body).await?;
+        let request = self.decode_and_validate(body).await?;
         let prev = request.prev_log_id;
         let last = request.entries.last().map(|entry| entry.log_id);
         let reply = self.raft.append_entries(request).await.map_err(stopped)?;
@@ -84,27 +87,28 @@ impl Consensus {
 
     /// Answers a request for this node's vote. `pre` only asks if the node would vote, without
     /// changing anything.
-    pub async fn on_vote(&self, body: &[u8], pre: bool) -> Result<Vec<u8>, Status> {
+    pub async fn on_vote(&self, body: &[u8], is_pre_vote: bool) -> Result<Vec<u8>, Status> {
         const WHAT: &str = "a vote request";
-        let asked: VoteRequestBody = types::decode(WHAT, body)?;
-        self.check_vote(WHAT, asked.vote, asked.last).await?;
-        self.check_candidate(WHAT, asked.last)?;
+        let decoded: VoteRequestBody = types::decode(WHAT, body)?;
+        self.check_vote(WHAT, decoded.vote, decoded.last).await?;
+        self.check_candidate(WHAT, decoded.last)?;
         let request = VoteRequest {
-            vote: asked.vote.into(),
-            last_log_id: asked.last.map(types::log_id),
-            leadership_transfer: asked.transfer,
+            vote: decoded.vote.into(),
+            last_log_id: decoded.last.map(types::to_raft_log_id),
+            leadership_transfer: decoded.transfer,
         };
-        let answer = if pre { self.raft.pre_vote(request).await } else { self.raft.vote(request).await };
-        Ok(codec::encode(&VoteResponseBody::from(answer.map_err(stopped)?)))
+        let response =
+            if is_pre_vote { self.raft.pre_vote(request).await } else { self.raft.vote(request).await };
+        Ok(codec::encode(&VoteResponseBody::from(response.map_err(stopped)?)))
     }
 
     /// Accepts leadership from the current leader.
-    pub async fn on_transfer(&self, body: &[u8]) -> Result<Vec<u8>, Status> {
+    pub async fn on_transfer_leader(&self, body: &[u8]) -> Result<Vec<u8>, Status> {
         const WHAT: &str = "a leader transfer";
-        let asked: TransferLeaderBody = types::decode(WHAT, body)?;
-        self.check_vote(WHAT, asked.from, asked.last).await?;
-        let last = asked.last.map(types::log_id);
-        let request = TransferLeaderRequest::new(asked.from.into(), asked.to, last);
+        let decoded: TransferLeaderBody = types::decode(WHAT, body)?;
+        self.check_vote(WHAT, decoded.from, decoded.last).await?;
+        let last = decoded.last.map(types::to_raft_log_id);
+        let request = TransferLeaderRequest::new(decoded.from.into(), decoded.to, last);
         let accepted = self.raft.handle_transfer_leader(request).await.map_err(stopped)?;
         Ok(codec::encode(&accepted.is_ok()))
     }
@@ -114,7 +118,7 @@ impl Consensus {
         const WHAT: &str = "a snapshot's vote";
         let vote: VoteBytes = types::decode(WHAT, vote)?;
         self.check_vote(WHAT, vote, snapshot.applied.log).await?;
-        let snapshot = described(snapshot).map_err(stopped)?;
+        let snapshot = to_raft_snapshot(snapshot).map_err(stopped)?;
         let reply = self.raft.install_full_snapshot(vote.into(), snapshot).await.map_err(stopped)?;
         Ok(codec::encode(&VoteBytes::from(&reply.vote)))
     }

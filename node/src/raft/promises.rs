@@ -61,14 +61,14 @@ pub struct Promises(Mutex<HashMap<NodeId, Promise>>);
 
 impl Promises {
     /// Records a promise of a peer.
-    pub fn made(&self, by: NodeId, promise: Promise) {
-        let mut known = self.0.lock();
-        let last = known.entry(by).or_default();
+    pub fn record(&self, peer: NodeId, promise: Promise) {
+        let mut promises = self.0.lock();
+        let last = promises.entry(peer).or_default();
         *last = promise.max(*last);
     }
 
     /// Returns the last promise of a peer, for messages to it.
-    pub fn of(&self, peer: NodeId) -> Option<pb::Promise> {
+    pub fn latest(&self, peer: NodeId) -> Option<pb::Promise> {
         self.0.lock().get(&peer).copied().map(pb::Promise::from)
     }
 }
@@ -98,10 +98,10 @@ mod tests {
     #[test]
     fn the_last_promise_counts() {
         let promises = Promises::default();
-        assert_eq!(promises.of(2), None);
+        assert_eq!(promises.latest(2), None);
         let last = |made: Promise| {
-            promises.made(2, made);
-            Promise::from(&promises.of(2).expect("known"))
+            promises.record(2, made);
+            Promise::from(&promises.latest(2).expect("known"))
         };
         let first = promise(3, 1, Some((3, 10)));
         assert_eq!(last(first), first);

@@ -19,33 +19,34 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 /// The longest time for a voter's answer.
-const TIMEOUT: Duration = Duration::from_secs(1);
+const CONFIRM_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Returns true if no other node can have been elected before this call.
 pub(super) async fn confirm_leadership(raft: &Raft, pool: &ConnectionPool) -> bool {
-    let asked = raft.with_raft_state(|state| {
+    let query = raft.with_raft_state(|state| {
         (VoteBytes::from(state.vote_ref()), state.membership_state.effective().membership().clone())
     });
-    let Ok((vote, membership)) = asked.await else { return false };
-    let here = pool.node();
-    if (vote.node, vote.committed) != (here, true) {
+    let Ok((vote, membership)) = query.await else { return false };
+    let own_id = pool.node();
+    if (vote.node, vote.committed) != (own_id, true) {
         return false;
     }
     let configs = membership.get_joint_config();
-    let voters: BTreeSet<NodeId> = configs.iter().flatten().copied().filter(|voter| *voter != here).collect();
-    let mut answers: FuturesUnordered<_> = voters
+    let voters: BTreeSet<NodeId> =
+        configs.iter().flatten().copied().filter(|voter| *voter != own_id).collect();
+    let mut responses: FuturesUnordered<_> = voters
         .into_iter()
         .filter_map(|voter| Some((voter, membership.get_node(&voter)?.clone())))
         .map(|(voter, member)| async move { (voter, vote_of(pool, voter, &member, vote).await) })
         .collect();
-    let mut with_us = BTreeSet::from([here]);
+    let mut confirmed = BTreeSet::from([own_id]);
     loop {
-        if configs.iter().all(|config| config.intersection(&with_us).count() * 2 > config.len()) {
+        if configs.iter().all(|config| config.intersection(&confirmed).count() * 2 > config.len()) {
             return true;
         }
-        match answers.next().await {
+        match responses.next().await {
             Some((voter, Some(theirs))) if (theirs.term, theirs.node) <= (vote.term, vote.node) => {
-                with_us.insert(voter);
+                confirmed.insert(voter);
             }
             Some(_) => {}
             None => return false,
@@ -58,7 +59,7 @@ async fn vote_of(pool: &ConnectionPool, to: NodeId, member: &Member, ours: VoteB
     let body = Bytes::from(codec::encode(&VoteRequestBody { vote: ours, last: None, transfer: false }));
     let mut client = pool.client(to, member, TrafficClass::Control).ok()?;
     let call = client.pre_vote(proto::v1::PreVoteRequest { header: Some(pool.header(to, member)), body });
-    let answer = tokio::time::timeout(TIMEOUT, call).await.ok()?.ok()?.into_inner();
-    let given: VoteResponseBody = types::decode("a vote", &answer.body).ok()?;
-    Some(given.vote)
+    let response = tokio::time::timeout(CONFIRM_TIMEOUT, call).await.ok()?.ok()?.into_inner();
+    let decoded: VoteResponseBody = types::decode("a vote", &response.body).ok()?;
+    Some(decoded.vote)
 }

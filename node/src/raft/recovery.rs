@@ -11,22 +11,22 @@ use std::path::Path;
 impl LogStore {
     /// Creates a log that continues after an entry that is only in the state. Fails if the log cannot be
     /// written.
-    pub fn create_behind(
+    pub fn create_after(
         dir: &Path,
         node: NodeId,
-        behind: LogId,
+        last_applied: LogId,
         settings: LogSettings,
     ) -> Result<(), Fault> {
         let store = LogStore::open(dir, node, settings)?;
-        let vote = VoteBytes { term: behind.term, node: behind.node, committed: false };
+        let vote = VoteBytes { term: last_applied.term, node: last_applied.node, committed: false };
         let write = || -> io::Result<()> {
             let mut log = store.log.write();
             log.save_vote(StoredVote(vote))?;
-            log.purge(StoredLogId(behind))?;
-            log.commit(StoredLogId(behind))?;
-            store.durable(log)?.blocking_recv().map_err(io::Error::other)?
+            log.purge(StoredLogId(last_applied))?;
+            log.commit(StoredLogId(last_applied))?;
+            store.sync(log)?.blocking_recv().map_err(io::Error::other)?
         };
         write().map_err(|e| Fault::io("write the Raft log", dir, e))?;
-        store.vote.write(vote)
+        store.vote_copy.write(vote)
     }
 }

@@ -61,8 +61,8 @@ impl AsyncRuntime for Runtime {
         TokioRuntime::timeout_at(deadline, future)
     }
 
-    fn is_panic(ended: &TaskError) -> bool {
-        ended.is_panic()
+    fn is_panic(error: &TaskError) -> bool {
+        error.is_panic()
     }
 
     /// Creates a generator for election timeouts, which are rarely needed.

@@ -12,7 +12,7 @@
 
 use super::log::{LogSettings, LogStore, StoredEntry, StoredLogId, StoredTypes, StoredVote};
 use super::types::{NodeId, VoteBytes};
-use super::vote::VoteCopy;
+use super::vote_copy::VoteCopy;
 use openraft::EntryPayload;
 use platform::fault::Fault;
 use raft_log::api::raft_log_writer::RaftLogWriter;
@@ -27,19 +27,19 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 /// The folder in which a new log is written, beside the old one.
-const NEW: &str = "mended";
+const STAGING_DIR: &str = "mended";
 /// This file in it says that the new log is complete.
-const COMPLETE: &str = "COMPLETE";
+const COMPLETE_MARKER: &str = "COMPLETE";
 
 pub(super) type Record = RaftLogRecord<StoredTypes>;
 
 /// The place of an entry in the files.
 #[derive(Clone, Debug)]
-pub struct Placed {
+pub struct EntryLocation {
     /// Its id.
     pub id: LogId,
     file: Arc<Path>,
-    at: u64,
+    offset: u64,
 }
 
 /// A series of undamaged records.
@@ -47,13 +47,13 @@ pub struct Placed {
 struct Run {
     /// The run has all entries behind this one, or all from the beginning. None if it does not tell how the log ends.
     anchor: Option<Option<LogId>>,
-    entries: BTreeMap<u64, Placed>,
+    entries: BTreeMap<u64, EntryLocation>,
     committed: Option<LogId>,
 }
 
 impl Run {
     fn last(&self) -> Option<LogId> {
-        self.entries.values().next_back().map(|placed| placed.id).or(self.anchor.flatten())
+        self.entries.values().next_back().map(|location| location.id).or(self.anchor.flatten())
     }
 }
 
@@ -71,19 +71,19 @@ pub struct Salvage {
 
 /// The files of a log in their order, each with the position in the whole log at which it begins.
 pub(super) fn log_files(dir: &Path) -> Result<Vec<(u64, PathBuf)>, Fault> {
-    let begin = |name: &str| name.strip_prefix("r-")?.strip_suffix(".wal")?.replace('_', "").parse().ok();
-    Ok(files::list(dir)?.into_iter().filter_map(|(name, path)| Some((begin(&name)?, path))).collect())
+    let start = |name: &str| name.strip_prefix("r-")?.strip_suffix(".wal")?.replace('_', "").parse().ok();
+    Ok(files::list(dir)?.into_iter().filter_map(|(name, path)| Some((start(&name)?, path))).collect())
 }
 
 /// Reads a file from a position on.
-pub(super) fn records_at(path: &Path, at: u64) -> io::Result<BufReader<File>> {
+pub(super) fn records_at(path: &Path, offset: u64) -> io::Result<BufReader<File>> {
     let mut file = BufReader::new(File::open(path)?);
-    file.seek(SeekFrom::Start(at)).map(|_| file)
+    file.seek(SeekFrom::Start(offset)).map(|_| file)
 }
 
-impl Placed {
+impl EntryLocation {
     fn entry(&self) -> Result<StoredEntry, Fault> {
-        match records_at(&self.file, self.at).and_then(Record::decode) {
+        match records_at(&self.file, self.offset).and_then(Record::decode) {
             Ok(WALRecord::Action(RaftLogAction::Append(id, entry))) if id.0 == self.id => Ok(entry),
             other => {
                 let error = other.err().unwrap_or_else(|| io::Error::other("the file has changed"));
@@ -103,43 +103,43 @@ impl Salvage {
     pub fn read(dir: &Path) -> Result<Salvage, Fault> {
         let (earlier, run, vote) = Default::default();
         let mut salvage = Salvage { dir: dir.to_path_buf(), earlier, run, vote, is_torn: false };
-        let found = log_files(dir)?;
+        let paths = log_files(dir)?;
         let mut end = None;
-        for (number, (begin, path)) in found.iter().enumerate() {
+        for (number, (start, path)) in paths.iter().enumerate() {
             let bytes = std::fs::read(path).map_err(|e| Fault::io("read the Raft log", path, e))?;
-            if end.replace(begin + bytes.len() as u64).is_some_and(|end| end != *begin) {
+            if end.replace(start + bytes.len() as u64).is_some_and(|end| end != *start) {
                 salvage.end_run();
             }
-            salvage.read_file(&bytes, path.as_path().into(), number + 1 == found.len());
+            salvage.read_file(&bytes, path.as_path().into(), number + 1 == paths.len());
         }
         Ok(salvage)
     }
 
     fn read_file(&mut self, bytes: &[u8], file: Arc<Path>, is_last: bool) {
-        let mut at = 0;
-        let mut is_lost = false;
-        while at < bytes.len() {
-            let mut rest = &bytes[at..];
+        let mut offset = 0;
+        let mut is_resyncing = false;
+        while offset < bytes.len() {
+            let mut rest = &bytes[offset..];
             // Each record begins with a small number.
-            let may_be = !is_lost || matches!(rest, [0, 0, 0, 0..=5, ..]);
-            match may_be.then(|| Record::decode(&mut rest)) {
+            let may_be_record = !is_resyncing || matches!(rest, [0, 0, 0, 0..=5, ..]);
+            match may_be_record.then(|| Record::decode(&mut rest)) {
                 Some(Ok(record)) => {
-                    self.take(record, &file, at as u64);
-                    at = bytes.len() - rest.len();
-                    is_lost = false;
+                    self.add_record(record, &file, offset as u64);
+                    offset = bytes.len() - rest.len();
+                    is_resyncing = false;
                 }
-                Some(Err(error)) if !is_lost => {
+                Some(Err(error)) if !is_resyncing => {
                     let is_cut = error.kind() == io::ErrorKind::UnexpectedEof;
                     // A crash leaves such an end. It was never acknowledged.
-                    if is_last && (is_cut || bytes[at..].iter().all(|byte| *byte == 0)) {
+                    if is_last && (is_cut || bytes[offset..].iter().all(|byte| *byte == 0)) {
                         self.is_torn = true;
                         return;
                     }
                     self.end_run();
-                    at = at + 1;
-                    is_lost = true;
+                    offset = offset + 1;
+                    is_resyncing = true;
                 }
-                _ => at += 1,
+                _ => offset += 1,
             }
         }
     }
@@ -148,7 +148,7 @@ impl Salvage {
         self.earlier.push(std::mem::take(&mut self.run));
     }
 
-    fn take(&mut self, record: Record, file: &Arc<Path>, at: u64) {
+    fn add_record(&mut self, record: Record, file: &Arc<Path>, offset: u64) {
         let run = &mut self.run;
         match record {
             WALRecord::Checkpoint(head) => {
@@ -160,7 +160,7 @@ impl Salvage {
             WALRecord::Action(RaftLogAction::Commit(id)) => run.committed = Some(id.0),
             WALRecord::Action(RaftLogAction::Append(StoredLogId(id), _)) => {
                 run.anchor.get_or_insert(Some(id));
-                run.entries.insert(id.index, Placed { id, file: file.clone(), at });
+                run.entries.insert(id.index, EntryLocation { id, file: file.clone(), offset });
             }
             WALRecord::Action(RaftLogAction::TruncateAfter(last)) => {
                 let last = last.map(|id| id.0);
@@ -183,7 +183,7 @@ impl Salvage {
     }
 
     /// The index that the state must have reached to do without the lost entries. None if the end of the log is damaged.
-    pub fn needs(&self) -> Option<u64> {
+    pub fn required_index(&self) -> Option<u64> {
         self.run.anchor.map(|anchor| anchor.map_or(0, |anchor| anchor.index))
     }
 
@@ -202,16 +202,18 @@ impl Salvage {
     }
 
     /// The entry of the newest of these logs at an index, from any log that is sure to have the same.
-    pub fn entry_of<'a>(logs: &[&'a Salvage], index: u64) -> Option<&'a Placed> {
+    pub fn entry_of<'a>(logs: &[&'a Salvage], index: u64) -> Option<&'a EntryLocation> {
         let newest = logs.iter().max_by_key(|log| log.last())?.runs().rfind(|run| run.last().is_some())?;
         // A leader writes only one entry at each index.
-        let behind = newest.entries.range(index..).next().map(|(_, placed)| placed.id).or(newest.last());
-        let is_before =
-            |id: LogId| behind.is_some_and(|next| next >= id && next == LogId { index: next.index, ..id });
-        let is_sure =
-            |run: &Run, id: LogId| is_before(id) || run.committed.is_some_and(|last| last.index >= index);
+        let following =
+            newest.entries.range(index..).next().map(|(_, location)| location.id).or(newest.last());
+        let precedes_following =
+            |id: LogId| following.is_some_and(|next| next >= id && next == LogId { index: next.index, ..id });
+        let is_confirmed = |run: &Run, id: LogId| {
+            precedes_following(id) || run.committed.is_some_and(|last| last.index >= index)
+        };
         let mut runs = logs.iter().flat_map(|log| log.runs());
-        runs.find_map(|run| run.entries.get(&index).filter(|placed| is_sure(run, placed.id)))
+        runs.find_map(|run| run.entries.get(&index).filter(|location| is_confirmed(run, location.id)))
     }
 
     /// The node's vote. None if its copy is gone or damaged: then a lost record may have had a later one.
@@ -224,39 +226,44 @@ impl Salvage {
         self.vote().is_some()
     }
 
-    /// Replaces the log by one that begins behind an applied entry. That must be as far as the log [`Salvage::needs`].
-    pub fn rewrite(&self, node: NodeId, behind: Option<LogId>, settings: LogSettings) -> Result<(), Fault> {
-        let new = self.dir.with_file_name(NEW);
-        let failed = |e| Fault::io("write the Raft log", &new, e);
+    /// Replaces the log by one that begins behind an applied entry. That must be as far as the log [`Salvage::required_index`].
+    pub fn rewrite(
+        &self,
+        node: NodeId,
+        last_applied: Option<LogId>,
+        settings: LogSettings,
+    ) -> Result<(), Fault> {
+        let staging = self.dir.with_file_name(STAGING_DIR);
+        let failed = |e| Fault::io("write the Raft log", &staging, e);
         let vote = self.vote().ok_or_else(|| failed(io::Error::other("the copy of the vote is gone")))?;
-        let leader = behind.map(|id| VoteBytes { term: id.term, node: id.node, committed: false });
+        let leader = last_applied.map(|id| VoteBytes { term: id.term, node: id.node, committed: false });
         let run = &self.run;
-        let next = behind.map_or(0, |id| id.index + 1);
-        let ours = behind.and_then(|id| run.entries.get(&id.index)).map(|placed| placed.id);
+        let next = last_applied.map_or(0, |id| id.index + 1);
+        let ours = last_applied.and_then(|id| run.entries.get(&id.index)).map(|location| location.id);
         // With another entry in the place of the applied one, all later ones are overruled.
-        let continues = run.anchor.is_some_and(|anchor| ours.or(anchor) == behind);
-        finish(&self.dir)?;
-        files::make_dir(&new)?;
-        let store = LogStore::open(&new.join("log"), node, settings)?;
+        let continues = run.anchor.is_some_and(|anchor| ours.or(anchor) == last_applied);
+        finish_rewrite(&self.dir)?;
+        files::make_dir(&staging)?;
+        let store = LogStore::open(&staging.join("log"), node, settings)?;
         let mut log = store.log.write();
         log.save_vote(StoredVote(leader.map_or(vote, |leader| vote.max(leader)))).map_err(failed)?;
-        behind.map(|id| log.purge(StoredLogId(id))).transpose().map_err(failed)?;
-        for (_, placed) in run.entries.range(next..).filter(|_| continues) {
-            log.append([(StoredLogId(placed.id), placed.entry()?)]).map_err(failed)?;
+        last_applied.map(|id| log.purge(StoredLogId(id))).transpose().map_err(failed)?;
+        for (_, location) in run.entries.range(next..).filter(|_| continues) {
+            log.append([(StoredLogId(location.id), location.entry()?)]).map_err(failed)?;
         }
-        let committed = run.committed.filter(|_| continues).max(behind);
+        let committed = run.committed.filter(|_| continues).max(last_applied);
         committed.map(|id| log.commit(StoredLogId(id))).transpose().map_err(failed)?;
         log.flush(false, None).and_then(|()| log.wait_worker_idle()).map_err(failed)?;
         drop(log);
         drop(store);
-        files::sync_tree(&new)?;
-        files::replace(&new.join(COMPLETE), b"")?;
-        finish(&self.dir)
+        files::sync_tree(&staging)?;
+        files::replace(&staging.join(COMPLETE_MARKER), b"")?;
+        finish_rewrite(&self.dir)
     }
 }
 
 /// Writes a damaged copy of the vote again, if the log has no flaw that could hide a later one. Returns that damage.
-pub fn mend_vote(dir: &Path) -> Result<Option<Fault>, Fault> {
+pub fn repair_vote_copy(dir: &Path) -> Result<Option<Fault>, Fault> {
     let copy = VoteCopy::next_to(dir);
     let Err(damage @ Fault::Corrupt { .. }) = copy.read() else { return Ok(None) };
     let log = Salvage::read(dir)?;
@@ -269,20 +276,20 @@ pub fn mend_vote(dir: &Path) -> Result<Option<Fault>, Fault> {
 
 /// Puts a new log in the place of the old one if it is complete, and removes it. The log may be on a disk of its own, so
 /// the files are copied. After a crash, this is done again.
-pub fn finish(dir: &Path) -> Result<(), Fault> {
-    let new = dir.with_file_name(NEW);
-    if new.join(COMPLETE).exists() {
+pub fn finish_rewrite(dir: &Path) -> Result<(), Fault> {
+    let staging = dir.with_file_name(STAGING_DIR);
+    if staging.join(COMPLETE_MARKER).exists() {
         log_files(dir)?.iter().try_for_each(|(_, path)| files::remove(path))?;
-        for (_, path) in log_files(&new.join("log"))? {
+        for (_, path) in log_files(&staging.join("log"))? {
             let copy = dir.join(path.file_name().unwrap_or_default());
             std::fs::copy(&path, &copy).map_err(|e| Fault::io("copy file", &copy, e))?;
         }
         files::sync_tree(dir)?;
-        files::remove(&new.join(COMPLETE))?;
-        files::sync_dir(&new)?;
+        files::remove(&staging.join(COMPLETE_MARKER))?;
+        files::sync_dir(&staging)?;
     }
-    match std::fs::remove_dir_all(&new) {
-        Err(e) if e.kind() != io::ErrorKind::NotFound => Err(Fault::io("remove folder", &new, e)),
+    match std::fs::remove_dir_all(&staging) {
+        Err(e) if e.kind() != io::ErrorKind::NotFound => Err(Fault::io("remove folder", &staging, e)),
         _ => Ok(()),
     }
 }

@@ -1,7 +1,7 @@
 //! Applies committed log entries to the ledger.
 
 use super::transport::ConnectionPool;
-use super::types::{self, RaftLogId, Register, SnapshotMeta, StoredMembership, TypeConfig};
+use super::types::{self, MembershipRecord, RaftLogId, SnapshotMeta, StoredMembership, TypeConfig};
 use futures::{Stream, TryStreamExt};
 use ledger::codec;
 use openraft::storage::{EntryResponder, RaftStateMachine};
@@ -31,8 +31,8 @@ impl StateMachine {
     /// Creates the state machine of a node. `applied` receives the index after each entry. `pool` knows the
     /// snapshot that is being sent.
     pub fn new(state: State, applied: watch::Sender<u64>, pool: Arc<ConnectionPool>) -> StateMachine {
-        if let Some(mark) = state.applied().log {
-            applied.send_replace(mark.index);
+        if let Some(log_id) = state.applied().log {
+            applied.send_replace(log_id.index);
         }
         StateMachine { state, applied, pool }
     }
@@ -41,21 +41,21 @@ impl StateMachine {
         let (membership, batch) = match &entry.payload {
             EntryPayload::Blank => (None, None),
             EntryPayload::Membership(membership) => {
-                let known = Register::decode(&self.state.applied().membership);
-                let known = known.map_err(|error| Fault::undecodable("the state", error))?;
-                let register = known.next(types::MembershipBytes::of(Some(&entry.log_id), membership));
-                (Some(codec::encode(&register)), None)
+                let previous = MembershipRecord::decode(&self.state.applied().membership);
+                let previous = previous.map_err(|error| Fault::undecodable("the state", error))?;
+                let record = previous.next(types::MembershipBytes::of(Some(&entry.log_id), membership));
+                (Some(codec::encode(&record)), None)
             }
             EntryPayload::Normal(batch) => (None, Some(batch.clone())),
         };
-        self.state.apply(Entry { log: types::mark(&entry.log_id), membership, batch })
+        self.state.apply(Entry { log: types::from_raft_log_id(&entry.log_id), membership, batch })
     }
 }
 
 /// Describes a snapshot for openraft.
-pub(super) fn described(snapshot: Snapshot) -> io::Result<RaftSnapshot> {
+pub(super) fn to_raft_snapshot(snapshot: Snapshot) -> io::Result<RaftSnapshot> {
     let meta = SnapshotMeta {
-        last_log_id: snapshot.applied.log.map(types::log_id),
+        last_log_id: snapshot.applied.log.map(types::to_raft_log_id),
         last_membership: types::membership_from(&snapshot.applied.membership)?,
     };
     Ok(RaftSnapshot { meta, snapshot })
@@ -75,7 +75,7 @@ impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {
 
     async fn build_snapshot(&mut self) -> Result<RaftSnapshot, io::Error> {
         let state = self.0.clone();
-        described(blocking(move || state.build_snapshot()).await?)
+        to_raft_snapshot(blocking(move || state.build_snapshot()).await?)
     }
 }
 
@@ -85,7 +85,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
 
     async fn applied_state(&mut self) -> Result<(Option<RaftLogId>, StoredMembership), io::Error> {
         let applied = self.state.applied();
-        Ok((applied.log.map(types::log_id), types::membership_from(&applied.membership)?))
+        Ok((applied.log.map(types::to_raft_log_id), types::membership_from(&applied.membership)?))
     }
 
     async fn apply<S>(&mut self, mut entries: S) -> Result<(), io::Error>
@@ -118,8 +118,8 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
     async fn install_snapshot(&mut self, _meta: &SnapshotMeta, snapshot: Snapshot) -> Result<(), io::Error> {
         let state = self.state.clone();
         let installed = blocking(move || state.install_snapshot(&snapshot.path)).await?;
-        if let Some(mark) = installed.applied.log {
-            self.applied.send_replace(mark.index);
+        if let Some(log_id) = installed.applied.log {
+            self.applied.send_replace(log_id.index);
         }
         Ok(())
     }
@@ -127,10 +127,10 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
     /// A snapshot that is being sent stays the current one. Otherwise, a node behind a thin line would get the
     /// beginning of each, and never a whole one.
     async fn get_current_snapshot(&mut self) -> Result<Option<RaftSnapshot>, io::Error> {
-        if let Some(sent) = self.pool.deliveries.sent_snapshot() {
-            return described(sent).map(Some);
+        if let Some(sent) = self.pool.transfers.snapshot_in_transfer() {
+            return to_raft_snapshot(sent).map(Some);
         }
         let state = self.state.clone();
-        blocking(move || state.current_snapshot()).await?.map(described).transpose()
+        blocking(move || state.current_snapshot()).await?.map(to_raft_snapshot).transpose()
     }
 }

@@ -9,9 +9,9 @@
 //! data directory and its cluster.
 
 use super::connection_health::{BodyKind, ConnectionHealth, monitored, status_in};
-use super::delivery::Deliveries;
 use super::open_calls::OpenCalls;
 use super::promises::Promises;
+use super::transfers::Transfers;
 use super::types::{Instance, Member, NodeId, TypeConfig};
 use crate::trust::certificate::Certificate;
 use bytes::Bytes;
@@ -30,7 +30,7 @@ use tonic::transport::{Channel, Endpoint};
 
 /// The most bytes of one message between nodes. It holds a full batch of entries and one more entry
 /// of any size.
-pub const PEER_MESSAGE_MAX: usize = 2 * ledger::codec::VALUE_MAX;
+pub const MAX_PEER_MESSAGE_BYTES: usize = 2 * ledger::codec::MAX_VALUE_BYTES;
 
 /// The longest time for making a connection.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
@@ -38,7 +38,7 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// Interval and timeout of HTTP/2 pings on connections with open calls.
 const KEEP_ALIVE: Duration = Duration::from_secs(10);
 /// The same timeout for log entries and snapshots, because a ping waits behind them on a thin line.
-const KEEP_ALIVE_BEHIND: Duration = Duration::from_secs(300);
+const BULK_KEEP_ALIVE_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// The kinds of traffic between two nodes. Each has a connection of its own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -104,14 +104,14 @@ impl Service<GrpcRequest> for PeerChannel {
     fn call(&mut self, request: GrpcRequest) -> Self::Future {
         match self {
             PeerChannel::Connected(channel, health) => {
-                let streams = request.uri().path().ends_with("/AppendStream");
+                let is_stream = request.uri().path().ends_with("/AppendStream");
                 let request = request.map(|body| monitored(body, health, BodyKind::Request));
                 let call = channel.call(request);
                 let health = health.clone();
                 Box::pin(async move {
                     let response = call.await.map_err(StdError::from)?;
                     let status = status_in(response.headers());
-                    let kind = match (status, streams) {
+                    let kind = match (status, is_stream) {
                         _ if response.status() != http::StatusCode::OK => {
                             health.response_ended(None);
                             BodyKind::Finished
@@ -155,7 +155,7 @@ pub struct ConnectionPool {
     /// This node's requests for votes.
     pub(super) vote_calls: OpenCalls,
     /// The snapshots and entries that other nodes are receiving from this node.
-    pub(crate) deliveries: Deliveries,
+    pub(crate) transfers: Transfers,
     overrides: Mutex<HashMap<NodeId, AddressOverride>>,
     /// The source of the membership, once consensus has started.
     metrics: OnceLock<Metrics>,
@@ -185,7 +185,7 @@ impl ConnectionPool {
     }
 
     /// A pool for the same node with connections of its own.
-    pub(super) fn apart(&self) -> ConnectionPool {
+    pub(super) fn with_own_connections(&self) -> ConnectionPool {
         let pool = ConnectionPool::new(self.node, self.instance, self.cluster());
         ConnectionPool {
             overrides: self.overrides.lock().clone().into(),
@@ -234,7 +234,7 @@ impl ConnectionPool {
     /// The header of a response.
     pub fn reply_header(&self, to: NodeId) -> proto::v1::PeerHeader {
         let cluster = self.cluster().map(|id| Bytes::copy_from_slice(&id)).unwrap_or_default();
-        let promise = self.promises.of(to);
+        let promise = self.promises.latest(to);
         proto::v1::PeerHeader { cluster, from: self.node, to, instance: Bytes::new(), promise }
     }
 
@@ -304,8 +304,8 @@ impl ConnectionPool {
             }
         };
         Ok(PeerClient::new(channel)
-            .max_decoding_message_size(PEER_MESSAGE_MAX)
-            .max_encoding_message_size(PEER_MESSAGE_MAX))
+            .max_decoding_message_size(MAX_PEER_MESSAGE_BYTES)
+            .max_encoding_message_size(MAX_PEER_MESSAGE_BYTES))
     }
 
     fn connect(
@@ -319,7 +319,11 @@ impl ConnectionPool {
         }
         let endpoint = Endpoint::from_shared(format!("http://{address}"))?
             .http2_keep_alive_interval(KEEP_ALIVE)
-            .keep_alive_timeout(if class == TrafficClass::Control { KEEP_ALIVE } else { KEEP_ALIVE_BEHIND })
+            .keep_alive_timeout(if class == TrafficClass::Control {
+                KEEP_ALIVE
+            } else {
+                BULK_KEEP_ALIVE_TIMEOUT
+            })
             .tcp_nodelay(true)
             .initial_stream_window_size(8 << 20)
             .initial_connection_window_size(16 << 20);
@@ -329,7 +333,7 @@ impl ConnectionPool {
 
 #[cfg(test)]
 mod tests {
-    use super::super::connection_health::SILENCE_MAX;
+    use super::super::connection_health::RESPONSE_TIMEOUT;
     use super::*;
     use futures::StreamExt;
     use proto::v1::{AppendStreamRequest, ReadIndexRequest};
@@ -350,7 +354,7 @@ mod tests {
             loop {
                 let client = pool.client(2, &member, TrafficClass::Control).expect("a good address");
                 // Only the call matters, not its result.
-                timeout(SILENCE_MAX / 20, call(client)).await.ok();
+                timeout(RESPONSE_TIMEOUT / 20, call(client)).await.ok();
             }
         };
         let connected_twice = async {
@@ -363,7 +367,7 @@ mod tests {
         };
         tokio::select! {
             () = calls => {}
-            connected = timeout(SILENCE_MAX * 30, connected_twice) => assert!(connected.is_ok(), "it connected once"),
+            connected = timeout(RESPONSE_TIMEOUT * 30, connected_twice) => assert!(connected.is_ok(), "it connected once"),
         }
     }
 
@@ -388,10 +392,10 @@ mod tests {
                 let nothing = futures::stream::pending::<Result<Bytes, std::io::Error>>();
                 ([("content-type", "application/grpc")], axum::body::Body::from_stream(nothing))
             });
-            let one =
+            let incoming =
                 futures::stream::iter([Ok::<_, std::io::Error>(stream)]).chain(futures::stream::pending());
             let server = Server::builder().add_routes(headers_only.into());
-            server.serve_with_incoming(one).await.expect("serves");
+            server.serve_with_incoming(incoming).await.expect("serves");
         })
         .await;
     }

@@ -66,40 +66,37 @@ impl fmt::Display for Member {
 
 /// The error for bytes that cannot be decoded.
 #[derive(Debug, thiserror::Error)]
-#[error("{what}: {problem}")]
-pub struct BadBytes {
+#[error("{what}: {message}")]
+pub struct InvalidData {
     what: &'static str,
-    problem: String,
+    message: String,
 }
 
-impl From<BadBytes> for std::io::Error {
-    fn from(bad: BadBytes) -> Self {
-        std::io::Error::new(std::io::ErrorKind::InvalidData, bad)
+impl From<InvalidData> for std::io::Error {
+    fn from(error: InvalidData) -> Self {
+        std::io::Error::new(std::io::ErrorKind::InvalidData, error)
     }
 }
 
-pub(super) fn bad(what: &'static str, problem: impl fmt::Display) -> BadBytes {
-    BadBytes { what, problem: problem.to_string() }
+pub(super) fn invalid(what: &'static str, message: impl fmt::Display) -> InvalidData {
+    InvalidData { what, message: message.to_string() }
 }
 
 pub(super) fn decode<T: serde::de::DeserializeOwned>(
     what: &'static str,
     bytes: &[u8],
-) -> Result<T, BadBytes> {
-    codec::decode(bytes).map_err(|error| bad(what, error))
+) -> Result<T, InvalidData> {
+    codec::decode(bytes).map_err(|error| invalid(what, error))
 }
 
 /// Converts openraft's log id to the node's own type.
-pub(super) fn mark(id: &RaftLogId) -> LogId {
+pub(super) fn from_raft_log_id(id: &RaftLogId) -> LogId {
     LogId { term: id.leader_id.term, node: id.leader_id.node_id, index: id.index }
 }
 
 /// Converts a log id to openraft's type.
-pub(super) fn log_id(mark: LogId) -> RaftLogId {
-    RaftLogId::new(
-        openraft::impls::leader_id_adv::LeaderId { term: mark.term, node_id: mark.node },
-        mark.index,
-    )
+pub(super) fn to_raft_log_id(id: LogId) -> RaftLogId {
+    RaftLogId::new(openraft::impls::leader_id_adv::LeaderId { term: id.term, node_id: id.node }, id.index)
 }
 
 /// A vote, as stored and sent.
@@ -127,13 +124,13 @@ impl From<VoteBytes> for Vote {
 }
 
 /// The largest step to a new term. Even with an election every second, a cluster needs eleven days for it.
-const TERM_JUMP_MAX: u64 = 1_000_000;
+const MAX_TERM_JUMP: u64 = 1_000_000;
 /// The highest term that is accepted, so that later terms do not overflow.
-const TERM_MAX: u64 = u64::MAX - TERM_JUMP_MAX;
+const MAX_TERM: u64 = u64::MAX - MAX_TERM_JUMP;
 
 /// True if a healthy cluster could reach a term from a known one.
-pub(super) fn is_near(term: u64, known: u64) -> bool {
-    term <= known.saturating_add(TERM_JUMP_MAX).min(TERM_MAX)
+pub(super) fn is_plausible_term(term: u64, known: u64) -> bool {
+    term <= known.saturating_add(MAX_TERM_JUMP).min(MAX_TERM)
 }
 
 /// A membership, as stored and sent.
@@ -147,43 +144,43 @@ pub(super) struct MembershipBytes {
 impl MembershipBytes {
     pub fn of(log: Option<&RaftLogId>, membership: &openraft::Membership<NodeId, Member>) -> Self {
         MembershipBytes {
-            log: log.map(mark),
+            log: log.map(from_raft_log_id),
             configs: membership.get_joint_config().clone(),
             members: membership.nodes().map(|(id, member)| (*id, member.clone())).collect(),
         }
     }
 
-    pub fn into_stored(self) -> Result<StoredMembership, BadBytes> {
-        let log = self.log.map(log_id);
+    pub fn into_stored(self) -> Result<StoredMembership, InvalidData> {
+        let log = self.log.map(to_raft_log_id);
         Ok(StoredMembership::new(log, self.into_membership()?))
     }
 
-    pub fn into_membership(self) -> Result<openraft::Membership<NodeId, Member>, BadBytes> {
+    pub fn into_membership(self) -> Result<openraft::Membership<NodeId, Member>, InvalidData> {
         if self.configs.is_empty() {
             return Ok(openraft::Membership::default());
         }
-        openraft::Membership::new(self.configs, self.members).map_err(|error| bad("a membership", error))
+        openraft::Membership::new(self.configs, self.members).map_err(|error| invalid("a membership", error))
     }
 }
 
 /// The membership in the state. It includes all removed ids, which must never come back.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Register {
+pub(super) struct MembershipRecord {
     current: MembershipBytes,
     removed: BTreeSet<NodeId>,
 }
 
-impl Register {
+impl MembershipRecord {
     /// Decodes a register. Empty bytes stand for a cluster that is not formed yet.
-    pub fn decode(bytes: &[u8]) -> Result<Register, BadBytes> {
-        if bytes.is_empty() { Ok(Register::default()) } else { decode("a membership", bytes) }
+    pub fn decode(bytes: &[u8]) -> Result<MembershipRecord, InvalidData> {
+        if bytes.is_empty() { Ok(MembershipRecord::default()) } else { decode("a membership", bytes) }
     }
 
     /// Updates the register after a change of the membership.
-    pub fn next(self, current: MembershipBytes) -> Register {
-        let Register { current: before, mut removed } = self;
-        removed.extend(before.members.into_keys().filter(|node| !current.members.contains_key(node)));
-        Register { current, removed }
+    pub fn next(self, current: MembershipBytes) -> MembershipRecord {
+        let MembershipRecord { current: previous, mut removed } = self;
+        removed.extend(previous.members.into_keys().filter(|node| !current.members.contains_key(node)));
+        MembershipRecord { current, removed }
     }
 
     /// The ids that were removed.
@@ -193,15 +190,15 @@ impl Register {
 }
 
 /// Creates the register of a cluster with one voter. `log` is the entry that it stands for.
-pub(crate) fn founding(log: LogId, node: NodeId, member: Member) -> Vec<u8> {
+pub(crate) fn founding_membership(log: LogId, node: NodeId, member: Member) -> Vec<u8> {
     let configs = vec![BTreeSet::from([node])];
     let members = BTreeMap::from([(node, member)]);
-    codec::encode(&Register::default().next(MembershipBytes { log: Some(log), configs, members }))
+    codec::encode(&MembershipRecord::default().next(MembershipBytes { log: Some(log), configs, members }))
 }
 
 /// Reads the membership from a register.
-pub(super) fn membership_from(bytes: &[u8]) -> Result<StoredMembership, BadBytes> {
-    Register::decode(bytes)?.current.into_stored()
+pub(super) fn membership_from(bytes: &[u8]) -> Result<StoredMembership, InvalidData> {
+    MembershipRecord::decode(bytes)?.current.into_stored()
 }
 
 /// The head of a log entry. The bytes of the batch follow it.
@@ -226,9 +223,9 @@ pub(super) fn entry_size(entry: &Entry) -> usize {
     }
 }
 
-const HEAD_MAX: usize = 1 << 20;
+const MAX_HEAD_BYTES: usize = 1 << 20;
 /// The largest batch that is read, in bytes. Proposals are far smaller.
-const BATCH_MAX: usize = 64 << 20;
+const MAX_BATCH_BYTES: usize = 64 << 20;
 
 /// Appends a log entry: the head's length, its complement, its checksum, the head, and the batch.
 ///
@@ -252,7 +249,7 @@ pub(super) fn write_head<'a>(entry: &'a Entry, out: &mut Vec<u8>) -> &'a [u8] {
             (EntryKind::Membership(MembershipBytes::of(Some(&entry.log_id), membership)), None)
         }
     };
-    let head = codec::encode(&EntryHead { log: mark(&entry.log_id), kind });
+    let head = codec::encode(&EntryHead { log: from_raft_log_id(&entry.log_id), kind });
     let length = head.len() as u32;
     out.extend_from_slice(&length.to_le_bytes());
     out.extend_from_slice(&(!length).to_le_bytes());
@@ -283,42 +280,42 @@ pub(super) fn read_entry(mut from: impl std::io::Read) -> std::io::Result<Entry>
     let length = word(0);
     let complement = word(4);
     let crc = word(8);
-    if length != !complement || length as usize > HEAD_MAX {
-        return Err(bad("a log entry", "its head's length is damaged").into());
+    if length != !complement || length as usize > MAX_HEAD_BYTES {
+        return Err(invalid("a log entry", "its head's length is damaged").into());
     }
     let mut head = vec![0; length as usize];
     from.read_exact(&mut head)?;
     if crc32fast::hash(&head) != crc {
-        return Err(bad("a log entry", "its head does not match its checksum").into());
+        return Err(invalid("a log entry", "its head does not match its checksum").into());
     }
     let head_bytes = head;
     let head: EntryHead = decode("a log entry's head", &head_bytes)?;
     let payload = match head.kind {
         EntryKind::Blank => EntryPayload::Blank,
-        EntryKind::Membership(given) => {
-            let membership = given.into_membership()?;
+        EntryKind::Membership(stored) => {
+            let membership = stored.into_membership()?;
             // The same membership could be written in other bytes, for example with its maps in
             // another order. Only one form is valid.
-            let ours = MembershipBytes::of(Some(&log_id(head.log)), &membership);
-            let again = EntryHead { log: head.log, kind: EntryKind::Membership(ours) };
-            if codec::encode(&again) != head_bytes {
-                return Err(bad("a log entry", "its membership is not written as such").into());
+            let canonical = MembershipBytes::of(Some(&to_raft_log_id(head.log)), &membership);
+            let reencoded = EntryHead { log: head.log, kind: EntryKind::Membership(canonical) };
+            if codec::encode(&reencoded) != head_bytes {
+                return Err(invalid("a log entry", "its membership is not written as such").into());
             }
             EntryPayload::Membership(membership)
         }
         EntryKind::Normal { bytes, crc } => {
             let length = bytes as usize;
-            if length > BATCH_MAX {
-                return Err(bad("a log entry", "its batch is larger than the limit").into());
+            if length > MAX_BATCH_BYTES {
+                return Err(invalid("a log entry", "its batch is larger than the limit").into());
             }
             let batch = read_bytes(&mut from, length)?;
             if crc32fast::hash(&batch) != crc {
-                return Err(bad("a log entry", "its batch does not match its checksum").into());
+                return Err(invalid("a log entry", "its batch does not match its checksum").into());
             }
             EntryPayload::Normal(Batch::from_bytes(Bytes::from(batch)))
         }
     };
-    Ok(Entry { log_id: log_id(head.log), payload })
+    Ok(Entry { log_id: to_raft_log_id(head.log), payload })
 }
 
 #[cfg(test)]
@@ -327,7 +324,9 @@ mod tests {
 
     #[test]
     fn terms_are_near_or_refused() {
-        assert!(is_near(7, 7) && is_near(TERM_JUMP_MAX, 0) && is_near(0, u64::MAX));
-        assert!(!is_near(TERM_JUMP_MAX + 1, 0) && !is_near(u64::MAX, u64::MAX - 1));
+        assert!(
+            is_plausible_term(7, 7) && is_plausible_term(MAX_TERM_JUMP, 0) && is_plausible_term(0, u64::MAX)
+        );
+        assert!(!is_plausible_term(MAX_TERM_JUMP + 1, 0) && !is_plausible_term(u64::MAX, u64::MAX - 1));
     }
 }

@@ -12,39 +12,44 @@ use tokio::net::{TcpListener, TcpSocket, lookup_host};
 const BACKLOG: u32 = 1024;
 
 /// A bound port that still refuses connections.
-pub(super) struct Port {
+pub(super) struct BoundPort {
     socket: TcpSocket,
     address: String,
-    whom: &'static str,
+    audience: &'static str,
 }
 
-impl Port {
+impl BoundPort {
     /// Binds the first address of `host:port` that can be bound, and returns it, too.
-    pub(super) async fn bind(address: &str, whom: &'static str) -> Result<(Port, SocketAddr), Fault> {
-        let mut last = io::Error::new(io::ErrorKind::InvalidInput, "could not resolve to any address");
-        for at in lookup_host(address).await.map_err(|e| failed(address, whom, e))? {
-            match bound(at) {
-                Ok((socket, local)) => return Ok((Port { socket, address: address.into(), whom }, local)),
-                Err(error) => last = error,
+    pub(super) async fn bind(
+        address: &str,
+        audience: &'static str,
+    ) -> Result<(BoundPort, SocketAddr), Fault> {
+        let mut last_error = io::Error::new(io::ErrorKind::InvalidInput, "could not resolve to any address");
+        for candidate in lookup_host(address).await.map_err(|e| listen_fault(address, audience, e))? {
+            match bind_socket(candidate) {
+                Ok((socket, local)) => {
+                    return Ok((BoundPort { socket, address: address.into(), audience }, local));
+                }
+                Err(error) => last_error = error,
             }
         }
-        Err(failed(address, whom, last))
+        Err(listen_fault(address, audience, last_error))
     }
 
     /// Begins to take connections.
     pub(super) fn listen(self) -> Result<TcpListener, Fault> {
-        self.socket.listen(BACKLOG).map_err(|e| failed(&self.address, self.whom, e))
+        self.socket.listen(BACKLOG).map_err(|e| listen_fault(&self.address, self.audience, e))
     }
 }
 
-fn bound(at: SocketAddr) -> io::Result<(TcpSocket, SocketAddr)> {
-    let socket = if at.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
+fn bind_socket(candidate: SocketAddr) -> io::Result<(TcpSocket, SocketAddr)> {
+    let socket = if candidate.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
     // The connections of the last run may still linger.
     socket.set_reuseaddr(true)?;
-    socket.bind(at)?;
+    socket.bind(candidate)?;
     socket.local_addr().map(|local| (socket, local))
 }
 
-fn failed(address: &str, whom: &'static str, source: io::Error) -> Fault {
-    Fault::Listen { whom, address: address.into(), source: Arc::new(source) }
+fn listen_fault(address: &str, audience: &'static str, source: io::Error) -> Fault {
+    Fault::Listen { whom: audience, address: address.into(), source: Arc::new(source) }
 }

@@ -11,61 +11,64 @@ use std::sync::Arc;
 use wire::BadField;
 
 /// The reason for which a request stays out of the log.
-pub(super) enum KeptOut {
+pub(super) enum ActivationRefusal {
     /// The rules refuse it. The refusal has no position, and is not remembered.
     Refused(Box<Answer>),
     /// A node could not follow.
-    TooEarly(BadField),
+    MemberTooOld(BadField),
 }
 
 impl Shared {
     /// Decides for each transaction if it must stay out of the log. The list is empty if none asks for a higher level.
-    pub(super) async fn kept_out(
+    pub(super) async fn screen_activations(
         self: &Arc<Self>,
         transactions: &[Transaction],
-    ) -> Result<Vec<Option<KeptOut>>, Reason> {
-        let level_of = |asked: &Transaction| match asked.call {
+    ) -> Result<Vec<Option<ActivationRefusal>>, Reason> {
+        let level_of = |transaction: &Transaction| match transaction.call {
             Call::ActivateRules(ActivateRules { level }) => level,
             _ => 0,
         };
-        if transactions.iter().all(|asked| level_of(asked) == 0) {
+        if transactions.iter().all(|transaction| level_of(transaction) == 0) {
             return Ok(Vec::new());
         }
-        self.fresh(None).await.map_err(|_| Reason::NoLeader)?;
-        let in_force = self.state.reader().map_err(|_| Reason::NodeUnwell)?.rule_level();
+        self.wait_until_fresh(None).await.map_err(|_| Reason::NoLeader)?;
+        let active_level = self.state.reader().map_err(|_| Reason::NodeUnwell)?.rule_level();
         let now = self.consensus.now().await;
-        let mut oldest = None;
-        let mut all = Vec::with_capacity(transactions.len());
-        for asked in transactions {
-            let level = level_of(asked);
+        let mut lowest = None;
+        let mut refusals = Vec::with_capacity(transactions.len());
+        for transaction in transactions {
+            let level = level_of(transaction);
             // Every node that runs knows the level in force.
-            if level <= in_force || level > ActivateRules::KNOWN {
-                all.push(None);
+            if level <= active_level || level > ActivateRules::KNOWN {
+                refusals.push(None);
                 continue;
             }
-            let outcome = self.state.forecast(now, asked).map_err(|_| Reason::NodeUnwell)?;
+            let outcome = self.state.forecast(now, transaction).map_err(|_| Reason::NodeUnwell)?;
             if matches!(outcome, Outcome::Refused(..)) {
-                all.push(Some(KeptOut::Refused(Box::new(Answer::new(Position::default(), outcome)))));
+                refusals.push(Some(ActivationRefusal::Refused(Box::new(Answer::new(
+                    Position::default(),
+                    outcome,
+                )))));
                 continue;
             }
-            if oldest.is_none() {
-                oldest = self.oldest_member().await;
+            if lowest.is_none() {
+                lowest = self.lowest_known_level().await;
             }
-            all.push(oldest.filter(|(known, _)| *known < u32::from(level)).map(|(known, node)| {
-                let problem = format!(
+            refusals.push(lowest.filter(|(known, _)| *known < u32::from(level)).map(|(known, node)| {
+                let message = format!(
                     "is not known to node {node}, whose program knows levels up to {known}: upgrade it first"
                 );
-                KeptOut::TooEarly(BadField::new("activate_rules.level", problem))
+                ActivationRefusal::MemberTooOld(BadField::new("activate_rules.level", message))
             }));
         }
-        Ok(all)
+        Ok(refusals)
     }
 
     /// The lowest level that another member knows, with that member. Those that do not answer are left to
     /// `gongji upgrade finalize`, which asks for `--without`.
-    async fn oldest_member(self: &Arc<Self>) -> Option<(u32, u64)> {
-        let known = self.ask_members(|shared, node, member| async move {
-            Some(shared.ask_status(node, &member, 0, false).await.ok()?.status?.known_rule_level)
+    async fn lowest_known_level(self: &Arc<Self>) -> Option<(u32, u64)> {
+        let known = self.call_members(|shared, node, member| async move {
+            Some(shared.fetch_status(node, &member, 0, false).await.ok()?.status?.known_rule_level)
         });
         known.await.into_iter().map(|(node, known)| (known, node)).min()
     }

@@ -19,8 +19,8 @@ use futures::stream::BoxStream;
 use ledger::command::{KinshipScope, Policy};
 use ledger::rules::{ActivateRules, Genesis, RegisterProvince};
 use ledger::{Call, Caller, Outcome, Province};
-use members::{Change, members_from_proto};
-use platform::clock::unsigned;
+use members::{ChangeRequest, members_from_proto};
+use platform::clock::unsigned_transaction;
 use platform::fault::hex;
 use proto::status;
 use proto::v1::{self as pb, Reason};
@@ -31,41 +31,41 @@ use tokio::sync::Semaphore;
 use tonic::{Request, Response, Status};
 
 /// Provinces whose in-province scope has all eight kinds of relatives, as published by November 2024.
-const WIDE_KINSHIP: [u8; 23] =
+const WIDE_KINSHIP_PROVINCES: [u8; 23] =
     [12, 13, 14, 21, 22, 23, 32, 33, 36, 37, 41, 42, 43, 45, 46, 51, 52, 53, 54, 61, 62, 64, 65];
 /// The longest time until a new cluster has its first leader.
 const FORM_TIMEOUT: Duration = Duration::from_secs(30);
-const POLL: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The gRPC service `gongji.v1.Cluster`.
 pub struct ClusterService {
     pub(super) shared: Arc<Shared>,
     /// Has one permit, for one audit at a time.
-    auditing: Arc<Semaphore>,
+    audit_permits: Arc<Semaphore>,
     /// Limits the backups at the same time.
     backups: Budget,
 }
 
 impl ClusterService {
     pub(crate) fn new(shared: Arc<Shared>) -> ClusterService {
-        let backups = Budget::new(super::backup::BACKUPS_MAX);
-        ClusterService { shared, auditing: Arc::new(Semaphore::new(1)), backups }
+        let backups = Budget::new(super::backup::MAX_CONCURRENT_BACKUPS);
+        ClusterService { shared, audit_permits: Arc::new(Semaphore::new(1)), backups }
     }
 
     /// Proposes the first transactions of the ledger: genesis, and the registration of all provinces.
-    async fn begin(&self, cluster: [u8; 16], policy: Policy) -> Result<u64, Status> {
+    async fn propose_genesis(&self, cluster: [u8; 16], policy: Policy) -> Result<u64, Status> {
         let mut calls = vec![Call::Genesis(Genesis { cluster, policy })];
         for province in Province::ALL.into_iter().filter_map(Province::new) {
-            let wide = WIDE_KINSHIP.contains(&province.code());
-            let kinship = if wide { KinshipScope::Wide } else { KinshipScope::Narrow };
+            let is_wide = WIDE_KINSHIP_PROVINCES.contains(&province.code());
+            let kinship = if is_wide { KinshipScope::Wide } else { KinshipScope::Narrow };
             calls.push(Call::RegisterProvince(RegisterProvince { province, kinship, effective: None }));
         }
         // A new ledger begins with the newest rules.
         calls.push(Call::ActivateRules(ActivateRules { level: ActivateRules::KNOWN }));
         let now = self.shared.consensus.now().await;
-        let transactions = calls.into_iter().map(|call| unsigned(now, Caller::National, call));
+        let transactions = calls.into_iter().map(|call| unsigned_transaction(now, Caller::National, call));
         let answers = self.shared.proposer.submit(transactions.collect::<Vec<_>>()).await;
-        let answers = answers.map_err(|why| status::status(why.reason(), ""))?;
+        let answers = answers.map_err(|error| status::status(error.reason(), ""))?;
         for answer in &answers {
             if let Outcome::Refused(refusal, _) = answer.outcome {
                 return Err(status::status(Reason::AlreadyFormed, refusal.name()));
@@ -75,22 +75,22 @@ impl ClusterService {
     }
 
     /// True if the ledger has begun, as far as this node has applied.
-    fn begun(&self) -> Result<bool, Status> {
+    fn has_genesis(&self) -> Result<bool, Status> {
         Ok(self.shared.reader()?.ledger.is_some())
     }
 
     /// Waits until there is a leader and this node has applied everything from it.
-    async fn wait_for_a_leader(&self) -> Result<(), Status> {
-        let led = async {
+    async fn wait_for_leader(&self) -> Result<(), Status> {
+        let elected = async {
             while self.shared.reads.wait(Freshness::Linearizable).await.is_err() {
-                tokio::time::sleep(POLL).await;
+                tokio::time::sleep(POLL_INTERVAL).await;
             }
         };
-        let late = |_| {
-            let text = "no leader was elected: check that all voters are running and can reach one another, then init again";
-            status::status(Reason::NoLeader, text)
+        let timed_out = |_| {
+            let message = "no leader was elected: check that all voters are running and can reach one another, then init again";
+            status::status(Reason::NoLeader, message)
         };
-        tokio::time::timeout(FORM_TIMEOUT, led).await.map_err(late)
+        tokio::time::timeout(FORM_TIMEOUT, elected).await.map_err(timed_out)
     }
 }
 
@@ -101,21 +101,21 @@ impl pb::cluster_server::Cluster for ClusterService {
         let node = self.shared.pool.node();
         let mut voters = members_from_proto("voters", &asked.voters)?;
         if !voters.contains_key(&node) {
-            let text = format!("this is node {node}: it must be one of the voters, or ask one of them");
-            return Err(status::bad_field("voters", &text));
+            let message = format!("this is node {node}: it must be one of the voters, or ask one of them");
+            return Err(status::bad_field("voters", &message));
         }
         let policy = match &asked.policy {
             Some(policy) => wire::policy_from_proto("policy", policy)?,
             None => Policy::default(),
         };
-        if self.begun()? {
+        if self.has_genesis()? {
             return Err(status::status(Reason::AlreadyFormed, "this node is part of a cluster already"));
         }
         // An `init` that was interrupted continues with the same cluster.
         let cluster = match (self.shared.pool.cluster(), asked.cluster.as_str()) {
             (Some(known), _) => known,
             (None, "") => uuid::Uuid::now_v7().into_bytes(),
-            (None, text) => wire::cluster_from_proto("cluster", text)?,
+            (None, message) => wire::cluster_from_proto("cluster", message)?,
         };
         // Every node is asked for its id before any of them is bound to the cluster.
         for (node, member) in &mut voters {
@@ -123,47 +123,47 @@ impl pb::cluster_server::Cluster for ClusterService {
         }
         self.shared.set_cluster(cluster)?;
         for (node, member) in &voters {
-            self.contact(*node, member).await?;
+            self.join_peer(*node, member).await?;
         }
         tracing::info!(cluster = wire::cluster_to_proto(cluster), voters = voters.len(), "forming a cluster");
         if self.shared.consensus.status().members.is_empty() {
             let formed = self.shared.consensus.initialize(voters).await;
             formed.map_err(|error| status::status(Reason::AlreadyFormed, &error))?;
         }
-        self.wait_for_a_leader().await?;
-        let genesis_index = self.begin(cluster, policy).await?;
+        self.wait_for_leader().await?;
+        let genesis_index = self.propose_genesis(cluster, policy).await?;
         let cluster = wire::cluster_to_proto(cluster);
         Ok(Response::new(pb::InitResponse { cluster, genesis_index }))
     }
 
     async fn status(&self, request: Request<pb::StatusRequest>) -> Reply<pb::StatusResponse> {
         if !request.get_ref().local {
-            return Ok(Response::new(self.shared.whole_status().await));
+            return Ok(Response::new(self.shared.cluster_status().await));
         }
-        let survey = self.shared.survey(survey::PATIENT).await;
+        let survey = self.shared.survey(survey::CLIENT_TIMEOUT).await;
         let status = self.shared.node_status_at(&survey, request.get_ref().digest_index);
-        let compared = status.digest_index;
-        Ok(Response::new(self.shared.status_of(&survey, vec![status], compared)))
+        let digest_index = status.digest_index;
+        Ok(Response::new(self.shared.status_response(&survey, vec![status], digest_index)))
     }
 
     async fn add_learner(&self, request: Request<pb::AddLearnerRequest>) -> Reply<pb::AddLearnerResponse> {
-        self.handle_add_learner(Change::of(request)?).await.map(Response::new)
+        self.handle_add_learner(ChangeRequest::of(request)?).await.map(Response::new)
     }
 
     async fn r#move(&self, request: Request<pb::MoveRequest>) -> Reply<pb::MoveResponse> {
-        self.handle_move(Change::of(request)?).await.map(Response::new)
+        self.handle_move(ChangeRequest::of(request)?).await.map(Response::new)
     }
 
     async fn promote(&self, request: Request<pb::PromoteRequest>) -> Reply<pb::PromoteResponse> {
-        self.handle_promote(Change::of(request)?).await.map(Response::new)
+        self.handle_promote(ChangeRequest::of(request)?).await.map(Response::new)
     }
 
     async fn demote(&self, request: Request<pb::DemoteRequest>) -> Reply<pb::DemoteResponse> {
-        self.handle_demote(Change::of(request)?).await.map(Response::new)
+        self.handle_demote(ChangeRequest::of(request)?).await.map(Response::new)
     }
 
     async fn remove(&self, request: Request<pb::RemoveRequest>) -> Reply<pb::RemoveResponse> {
-        self.handle_remove(Change::of(request)?).await.map(Response::new)
+        self.handle_remove(ChangeRequest::of(request)?).await.map(Response::new)
     }
 
     async fn hand_over(&self, request: Request<pb::HandOverRequest>) -> Reply<pb::HandOverResponse> {
@@ -172,19 +172,19 @@ impl pb::cluster_server::Cluster for ClusterService {
 
     async fn snapshot(&self, _request: Request<pb::SnapshotRequest>) -> Reply<pb::SnapshotResponse> {
         let applied = *self.shared.applied.borrow();
-        self.shared.consensus.snapshot().await.map_err(fault_status)?;
-        let taken = async {
+        self.shared.consensus.trigger_snapshot().await.map_err(fault_status)?;
+        let written = async {
             loop {
                 let current = self.shared.state.current_snapshot().map_err(fault_status)?;
-                if let Some(snapshot) = current.filter(|found| found.applied.index() >= applied) {
+                if let Some(snapshot) = current.filter(|latest| latest.applied.index() >= applied) {
                     return Ok::<_, Status>(snapshot);
                 }
-                tokio::time::sleep(POLL).await;
+                tokio::time::sleep(POLL_INTERVAL).await;
             }
         };
-        let late = |_| Status::deadline_exceeded("the snapshot is still being written");
+        let timed_out = |_| Status::deadline_exceeded("the snapshot is still being written");
         let Snapshot { applied, bytes, .. } =
-            tokio::time::timeout(FORM_TIMEOUT, taken).await.map_err(late)??;
+            tokio::time::timeout(FORM_TIMEOUT, written).await.map_err(timed_out)??;
         Ok(Response::new(pb::SnapshotResponse {
             index: applied.index(),
             bytes,
@@ -192,18 +192,18 @@ impl pb::cluster_server::Cluster for ClusterService {
         }))
     }
 
-    type AuditStream = BoxStream<'static, super::audit::Step>;
+    type AuditStream = BoxStream<'static, super::audit::AuditMessage>;
 
     async fn audit(&self, _request: Request<pb::AuditRequest>) -> Reply<Self::AuditStream> {
-        let steps = super::audit::start(&self.shared, &self.auditing)?;
-        Ok(Response::new(tokio_stream::wrappers::ReceiverStream::new(steps).boxed()))
+        let messages = super::audit::start(&self.shared, &self.audit_permits)?;
+        Ok(Response::new(tokio_stream::wrappers::ReceiverStream::new(messages).boxed()))
     }
 
     type BackupStream = BoxStream<'static, Result<pb::BackupResponse, Status>>;
 
     async fn backup(&self, request: Request<pb::BackupRequest>) -> Reply<Self::BackupStream> {
         let origin = Origin::of(request.extensions());
-        super::backup::send(&self.shared, &self.backups, None, origin).map(Response::new)
+        super::backup::stream_backup(&self.shared, &self.backups, None, origin).map(Response::new)
     }
 
     type BackupChangesStream = BoxStream<'static, Result<pb::BackupChangesResponse, Status>>;
@@ -214,8 +214,8 @@ impl pb::cluster_server::Cluster for ClusterService {
     ) -> Reply<Self::BackupChangesStream> {
         let origin = Origin::of(request.extensions());
         let since = request.get_ref().since;
-        let pieces = super::backup::send(&self.shared, &self.backups, Some(since), origin)?;
-        Ok(Response::new(Box::pin(pieces.map_ok(|piece| pb::BackupChangesResponse { backup: Some(piece) }))))
+        let chunks = super::backup::stream_backup(&self.shared, &self.backups, Some(since), origin)?;
+        Ok(Response::new(Box::pin(chunks.map_ok(|chunk| pb::BackupChangesResponse { backup: Some(chunk) }))))
     }
 
     type ReadLogStream = BoxStream<'static, Result<pb::ReadLogResponse, Status>>;
@@ -226,7 +226,7 @@ impl pb::cluster_server::Cluster for ClusterService {
     }
 
     async fn diagnose(&self, _request: Request<pb::DiagnoseRequest>) -> Reply<pb::DiagnoseResponse> {
-        let metrics = super::metrics::text(&self.shared).await;
+        let metrics = super::metrics::render(&self.shared).await;
         Ok(Response::new(pb::DiagnoseResponse {
             metrics,
             settings: process::settings(),
@@ -250,11 +250,11 @@ impl pb::cluster_server::Cluster for ClusterService {
 
     async fn server_info(&self, request: Request<pb::ServerInfoRequest>) -> Reply<pb::ServerInfoResponse> {
         /// The most names of a certificate that are told. A gateway has one for each of its institutions.
-        const NAMES_TOLD: usize = 100;
+        const MAX_NAMES: usize = 100;
         let identity = Identity::of(request.extensions())?;
         let mut names: Vec<_> = identity.names().unwrap_or_default().iter().collect();
         names.sort();
-        let names = names.into_iter().take(NAMES_TOLD).map(ToString::to_string).collect();
+        let names = names.into_iter().take(MAX_NAMES).map(ToString::to_string).collect();
         let node = self.shared.pool.node();
         let key = self.shared.notary.key().await.map_err(fault_status)?;
         Ok(Response::new(pb::ServerInfoResponse {
@@ -263,7 +263,7 @@ impl pb::cluster_server::Cluster for ClusterService {
             province: (node / 1_000_000).to_string(),
             cluster: self.shared.cluster_text(),
             batch_max: crate::propose::BATCH_MAX as u32,
-            message_bytes_max: super::API_MESSAGE_MAX as u64,
+            message_bytes_max: super::MAX_API_MESSAGE_BYTES as u64,
             instance: self.shared.pool.instance().to_vec().into(),
             ledger: self.shared.ledger_text().await,
             applied_index: self.shared.state.applied().index(),

@@ -20,9 +20,9 @@ use tonic::server::NamedService;
 
 /// The longest time by which a call ends before its deadline. Otherwise, the timer of tonic or of
 /// the client could end it first.
-const MARGIN_MAX: Duration = Duration::from_millis(5);
+const MAX_MARGIN: Duration = Duration::from_millis(5);
 /// Read-only methods. Their callers lose nothing with a late response.
-const QUESTIONS: [&str; 5] = [
+const READ_ONLY_METHODS: [&str; 5] = [
     "/gongji.v1.Query/",
     "/gongji.v1.Ledger/GetReceipt",
     "/gongji.v1.Ledger/Watch",
@@ -52,28 +52,32 @@ where
     }
 
     fn call(&mut self, request: http::Request<Body>) -> Self::Future {
-        let given = request.headers().get("grpc-timeout").and_then(|text| time_of(text.to_str().ok()?));
+        let timeout =
+            request.headers().get("grpc-timeout").and_then(|text| parse_timeout(text.to_str().ok()?));
         // A time that the clock cannot represent is no deadline.
-        let deadline = given.and_then(|time| Instant::now().checked_add(time - (time / 10).min(MARGIN_MAX)));
-        let question = QUESTIONS.iter().any(|path| request.uri().path().starts_with(path));
-        let reason = if question { Reason::AnswerLate } else { Reason::OutcomeUnknown };
+        let deadline =
+            timeout.and_then(|time| Instant::now().checked_add(time - (time / 10).min(MAX_MARGIN)));
+        let is_read_only = READ_ONLY_METHODS.iter().any(|path| request.uri().path().starts_with(path));
+        let reason = if is_read_only { Reason::AnswerLate } else { Reason::OutcomeUnknown };
         let call = self.0.call(request);
         let Some(deadline) = deadline else { return Box::pin(call) };
         Box::pin(async move {
             match timeout_at(deadline, call).await {
-                Ok(answer) => answer.map(|response| response.map(|body| until(deadline, reason, body))),
-                Err(_) => Ok(late(reason).into_http()),
+                Ok(result) => {
+                    result.map(|response| response.map(|body| body_with_deadline(deadline, reason, body)))
+                }
+                Err(_) => Ok(deadline_status(reason).into_http()),
             }
         })
     }
 }
 
-fn late(reason: Reason) -> Status {
+fn deadline_status(reason: Reason) -> Status {
     status::status(reason, "")
 }
 
 /// Parses a gRPC timeout: "300m" stands for 300 milliseconds.
-fn time_of(text: &str) -> Option<Duration> {
+fn parse_timeout(text: &str) -> Option<Duration> {
     let unit = text.len().checked_sub(1).filter(|digits| (1..=8).contains(digits))?;
     let (number, unit) = text.split_at_checked(unit)?;
     let number: u64 = number.parse().ok().filter(|_| number.bytes().all(|digit| digit.is_ascii_digit()))?;
@@ -89,7 +93,7 @@ fn time_of(text: &str) -> Option<Duration> {
 }
 
 /// Ends the body of a response at the deadline.
-fn until(deadline: Instant, reason: Reason, body: Body) -> Body {
+fn body_with_deadline(deadline: Instant, reason: Reason, body: Body) -> Body {
     // Then the call has failed, with a status in the headers.
     if body.is_end_stream() {
         return body;
@@ -100,7 +104,7 @@ fn until(deadline: Instant, reason: Reason, body: Body) -> Body {
             Ok(frame) => Some((frame?, Some(body))),
             Err(_) => {
                 let mut trailers = http::HeaderMap::new();
-                let added = late(reason).add_header(&mut trailers);
+                let added = deadline_status(reason).add_header(&mut trailers);
                 Some((added.map(|()| Frame::trailers(trailers)), None))
             }
         }
@@ -126,7 +130,7 @@ mod tests {
             ("5s", None),
             ("五S", None),
         ] {
-            assert_eq!(time_of(text), time, "{text:?}");
+            assert_eq!(parse_timeout(text), time, "{text:?}");
         }
     }
 }

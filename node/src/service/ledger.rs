@@ -1,8 +1,8 @@
 //! The service for clients that submit transactions, ask for receipts, and watch the decisions of the ledger.
 
 use super::Reply;
-use super::submit::Sender;
-use super::visibility::{Viewer, check_caller};
+use super::authorization::{Viewer, authorize_caller};
+use super::submit::Submitter;
 use crate::shared::Shared;
 use crate::trust::identity::Identity;
 use futures::StreamExt;
@@ -15,7 +15,7 @@ use std::sync::Arc;
 use tonic::{Request, Response, Status, Streaming};
 
 /// The most messages of one submit stream that are processed at the same time.
-const STREAM_UNDER_WAY_MAX: usize = 16;
+const MAX_IN_FLIGHT_PER_STREAM: usize = 16;
 
 /// The gRPC service `gongji.v1.Ledger`.
 pub struct LedgerService {
@@ -31,16 +31,16 @@ impl LedgerService {
 #[tonic::async_trait]
 impl ledger_server::Ledger for LedgerService {
     async fn submit(&self, request: Request<pb::SubmitRequest>) -> Reply<EncodedResult> {
-        let sender = Sender::of(&self.shared, &request)?;
+        let submitter = Submitter::of(&self.shared, &request)?;
         let pb::SubmitRequest { transaction, seal } = request.into_inner();
         let message = transaction.ok_or_else(|| status::bad_field("transaction", "is missing"))?;
-        Ok(Response::new(EncodedResult { result: sender.result(message, seal).await? }))
+        Ok(Response::new(EncodedResult { result: submitter.submit_one(message, seal).await? }))
     }
 
     async fn submit_batch(&self, request: Request<EncodedBatch>) -> Reply<EncodedResults> {
-        let sender = Sender::of(&self.shared, &request)?;
+        let submitter = Submitter::of(&self.shared, &request)?;
         let EncodedBatch { transactions, seal } = request.into_inner();
-        Ok(Response::new(EncodedResults { results: sender.results(transactions, seal).await? }))
+        Ok(Response::new(EncodedResults { results: submitter.submit_batch(transactions, seal).await? }))
     }
 
     type SubmitStreamStream = BoxStream<'static, Result<EncodedStreamResults, Status>>;
@@ -49,19 +49,19 @@ impl ledger_server::Ledger for LedgerService {
         &self,
         request: Request<Streaming<EncodedStreamBatch>>,
     ) -> Reply<Self::SubmitStreamStream> {
-        let sender = Sender::of(&self.shared, &request)?;
+        let submitter = Submitter::of(&self.shared, &request)?;
         // Clients keep their streams open for ever. When the node stops or was removed, it takes no more messages,
         // and the clients move on to another node.
         let stop = crate::shared::until_closed(self.shared.clone());
         let replies = request.into_inner().take_until(stop).map(move |message| {
-            let sender = sender.clone();
+            let submitter = submitter.clone();
             async move {
                 let EncodedStreamBatch { sequence, transactions, seal } = message?;
-                let results = sender.results(transactions, seal).await?;
+                let results = submitter.submit_batch(transactions, seal).await?;
                 Ok(EncodedStreamResults { sequence, results })
             }
         });
-        Ok(Response::new(replies.buffer_unordered(STREAM_UNDER_WAY_MAX).boxed()))
+        Ok(Response::new(replies.buffer_unordered(MAX_IN_FLIGHT_PER_STREAM).boxed()))
     }
 
     async fn get_receipt(&self, request: Request<pb::GetReceiptRequest>) -> Reply<pb::GetReceiptResponse> {
@@ -70,9 +70,9 @@ impl ledger_server::Ledger for LedgerService {
         let request = wire::request_id_from_proto("request_id", &asked.request_id)?;
         let caller = wire::caller_from_proto(asked.caller.as_ref())?;
         if !identity.reads_everything() {
-            check_caller(&self.shared, &identity, &caller).await?;
+            authorize_caller(&self.shared, &identity, &caller).await?;
         }
-        self.shared.fresh(asked.consistency.as_ref()).await?;
+        self.shared.wait_until_fresh(asked.consistency.as_ref()).await?;
         let reader = self.shared.reader()?;
         // An empty result is valid, too. The header tells at which index nothing was found.
         let record = reader.requests.get((request, caller));
@@ -97,6 +97,6 @@ impl ledger_server::Ledger for LedgerService {
     }
 
     async fn get_head(&self, request: Request<pb::GetHeadRequest>) -> Reply<pb::GetHeadResponse> {
-        super::prove::head(&self.shared, request.get_ref()).await.map(Response::new)
+        super::prove::get_head(&self.shared, request.get_ref()).await.map(Response::new)
     }
 }

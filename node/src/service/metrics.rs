@@ -34,8 +34,8 @@ impl Metrics {
     /// Adds a value for each label.
     fn gauges(&mut self, name: &str, help: &str, label: &'static str, values: Vec<(String, u64)>) {
         let family = Family::<[(&str, String); 1], Gauge<u64, AtomicU64>>::default();
-        for (text, value) in values {
-            family.get_or_create(&[(label, text)]).set(value);
+        for (label_value, value) in values {
+            family.get_or_create(&[(label, label_value)]).set(value);
         }
         self.0.register(name, help, family);
     }
@@ -43,16 +43,16 @@ impl Metrics {
     /// Adds a counter for each label.
     fn counters(&mut self, name: &str, help: &str, label: &'static str, values: Vec<(String, u64)>) {
         let family = Family::<[(&str, String); 1], Counter>::default();
-        for (text, value) in values {
-            family.get_or_create(&[(label, text)]).inc_by(value);
+        for (label_value, value) in values {
+            family.get_or_create(&[(label, label_value)]).inc_by(value);
         }
         self.0.register(name, help, family);
     }
 }
 
 /// All metrics of a node.
-pub(crate) async fn text(shared: &Arc<Shared>) -> String {
-    let (is_ready, survey) = tokio::join!(shared.is_ready(), shared.survey(survey::PATIENT));
+pub(crate) async fn render(shared: &Arc<Shared>) -> String {
+    let (is_ready, survey) = tokio::join!(shared.is_ready(), shared.survey(survey::CLIENT_TIMEOUT));
     let mut metrics = Metrics(Registry::with_prefix("gongji"));
     let node = shared.pool.node();
     let labels = [
@@ -76,11 +76,12 @@ pub(crate) async fn text(shared: &Arc<Shared>) -> String {
 }
 
 fn add_fitness(metrics: &mut Metrics, verdict: Fitness) {
-    let all = (1..).map_while(|number| Fitness::try_from(number).ok());
+    let verdicts = (1..).map_while(|number| Fitness::try_from(number).ok());
     // Only the leader knows who is left behind.
-    let reasons = all.filter(|reason| !matches!(reason, Fitness::Fit | Fitness::LeftBehind)).map(|reason| {
-        (reason.as_str_name().trim_start_matches("FITNESS_").to_lowercase(), (reason == verdict).into())
-    });
+    let reasons =
+        verdicts.filter(|reason| !matches!(reason, Fitness::Fit | Fitness::LeftBehind)).map(|reason| {
+            (reason.as_str_name().trim_start_matches("FITNESS_").to_lowercase(), (reason == verdict).into())
+        });
     let help = "1 while the cluster cannot count on the node for this reason. gongji status describes it";
     metrics.gauges("unfit", help, "why", reasons.collect());
 }
@@ -103,8 +104,12 @@ fn add_consensus(metrics: &mut Metrics, shared: &Shared) {
         let lags = status.members.keys().map(|node| (node.to_string(), lag(node))).collect();
         metrics.gauges("peer_lag_entries", "On the leader: entries that a member is missing", "peer", lags);
     }
-    let ahead = shared.consensus.clock_ahead_ms() as f64 / 1_000.0;
-    metrics.gauge("clock_ahead_seconds", "The lead of the node's clock over the voters' clocks", ahead);
+    let offset_seconds = shared.consensus.clock_skew_ms() as f64 / 1_000.0;
+    metrics.gauge(
+        "clock_ahead_seconds",
+        "The lead of the node's clock over the voters' clocks",
+        offset_seconds,
+    );
 }
 
 fn add_work(metrics: &mut Metrics, shared: &Shared) {
@@ -118,15 +123,15 @@ fn add_work(metrics: &mut Metrics, shared: &Shared) {
     let help = "The time until a call was answered, or until the answers to a stream began";
     metrics.0.register("rpc_duration_seconds", help, shared.call_times.family());
     // Entries that are applied again after a crash were counted before it.
-    let all = shared.state.decisions();
-    let replayed = shared.replayed.get().unwrap_or(&all);
-    let refused = all
+    let total = shared.state.decisions();
+    let replayed = shared.replayed.get().unwrap_or(&total);
+    let refused = total
         .refused
         .iter()
         .map(|(refusal, count)| (*refusal, count - replayed.refused.get(refusal).copied().unwrap_or(0)));
     let refused: BTreeMap<Refusal, u64> = refused.filter(|(_, count)| *count > 0).collect();
-    let done = all.done - replayed.done;
-    let repeated = all.repeated - replayed.repeated;
+    let done = total.done - replayed.done;
+    let repeated = total.repeated - replayed.repeated;
     let outcomes = [("done", done), ("refused", refused.values().sum()), ("repeated", repeated)];
     let outcomes = outcomes.map(|(outcome, count)| (outcome.to_owned(), count)).to_vec();
     metrics.counters("transactions", "Transactions in applied entries", "outcome", outcomes);
@@ -160,7 +165,7 @@ fn add_state(metrics: &mut Metrics, shared: &Shared, survey: &Survey) {
 }
 
 fn add_scrubbing(metrics: &mut Metrics, shared: &Shared) {
-    let scrubbing = shared.scrubbing.lock().clone();
+    let scrubbing = shared.scrub_status.lock().clone();
     let help = "The part of the node's files that was checked for damage in this round";
     metrics.gauge("scrub_progress_ratio", help, f64::from(scrubbing.percent()) / 100.0);
     let at = scrubbing.finished.map_or(0, |at| at.0 / 1_000) as f64;
@@ -172,21 +177,21 @@ fn add_scrubbing(metrics: &mut Metrics, shared: &Shared) {
     metrics.0.register(
         "scrub_read_bytes",
         "Bytes that were checked for damage",
-        ConstCounter::new(scrubbing.read),
+        ConstCounter::new(scrubbing.bytes_read),
     );
     metrics.0.register(
         "repairs",
         "Damage that the node has mended",
-        ConstCounter::new(shared.state.repairs()),
+        ConstCounter::new(shared.state.repair_count()),
     );
 }
 
 fn add_upkeep(metrics: &mut Metrics, shared: &Shared, survey: &Survey) {
-    let found = &survey.warnings;
+    let raised = &survey.warnings;
     let kinds = (1..).map_while(|number| Warning::try_from(number).ok());
     let warnings = kinds.map(|kind| {
         let about = kind.as_str_name().trim_start_matches("WARNING_").to_lowercase();
-        (about, found.iter().any(|(known, _)| *known == kind).into())
+        (about, raised.iter().any(|(known, _)| *known == kind).into())
     });
     let help = "1 while the node has a problem of this kind. gongji status describes it";
     metrics.gauges("warning", help, "about", warnings.collect());

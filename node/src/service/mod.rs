@@ -16,7 +16,7 @@
 //!    call this method at all.
 //! 2. [`ledger`] passes the message to `submit`, which converts it with [`wire`]. A malformed one
 //!    is refused here.
-//! 3. `visibility` checks that the sender speaks for the caller in the transaction. A hospital cannot
+//! 3. `authorization` checks that the sender speaks for the caller in the transaction. A hospital cannot
 //!    send payments of another one.
 //! 4. [`crate::propose`] brings the transaction into the log, and returns the answer of the ledger.
 //! 5. The answer is converted back. A refusal by a rule is an answer too, not an error.
@@ -36,17 +36,18 @@
 //!
 //! * [`ledger`], [`query`], [`cluster`] and [`peer`] have one service each. Start with [`ledger`].
 //! * `cluster/members`, `node_status`, `metrics`, `backup` and `audit` do the work of operators' calls.
-//! * `watch` sends decisions to their callers, and `feed` sends events to their parties. Both `follow` the journal.
+//! * `watch` sends decisions to their callers, and `feed` sends events to their parties. Both `subscription` the journal.
 //! * `prove` proves decisions with signatures of the other nodes.
 //! * `serve` puts the services behind the two ports. `rest` also answers HTTP requests with them.
 
 mod activation;
 mod audit;
+mod authorization;
 mod backup;
 pub mod cluster;
 pub mod deadline;
+mod disk_space;
 mod feed;
-mod follow;
 pub mod ledger;
 pub(crate) mod metrics;
 mod node_status;
@@ -54,15 +55,14 @@ pub mod peer;
 mod prove;
 pub mod query;
 pub(crate) mod rest;
-mod room;
 pub(crate) mod serve;
 mod submit;
-mod visibility;
+mod subscription;
 mod watch;
 
-use room::check_room;
+use disk_space::check_free_space;
 
-use crate::listener::{Origin, Share};
+use crate::listener::{Origin, Permit};
 use crate::read::{Freshness, ReadError};
 use crate::shared::Shared;
 use crate::trust::seal::SealCheck;
@@ -78,11 +78,11 @@ use std::time::Duration;
 use tonic::{Response, Status};
 
 /// The most bytes of one message from a client.
-pub const API_MESSAGE_MAX: usize = 4 << 20;
+pub const MAX_API_MESSAGE_BYTES: usize = 4 << 20;
 
 /// The number of log entries by which messages need signatures before the log does. A message waits for some
 /// entries until it is in the log.
-const SEALS_EARLY: u64 = 10_000;
+const SEAL_LEAD_ENTRIES: u64 = 10_000;
 
 /// The longest time for finding out if this node is ready.
 const READY_TIMEOUT: Duration = Duration::from_secs(2);
@@ -91,7 +91,7 @@ const READY_TIMEOUT: Duration = Duration::from_secs(2);
 type Reply<T> = Result<Response<T>, Status>;
 
 /// Reads a client's transaction. Clients cannot send transactions for the cluster itself.
-fn from_client(message: &pb::Transaction) -> Result<Transaction, wire::BadField> {
+fn parse_client_transaction(message: &pb::Transaction) -> Result<Transaction, wire::BadField> {
     let transaction = wire::transaction_from_proto(message)?;
     match transaction.caller {
         Caller::Node => Err(wire::BadField::new("caller.node", "is for the cluster itself, not for clients")),
@@ -103,26 +103,27 @@ impl Shared {
     /// Transactions of a message without a seal, as the log gets them. From level 2 on, they have no signature
     /// there, because nobody checks it and the log keeps it for ever. A request keeps it if its answer is
     /// remembered with it.
-    fn unsealed(&self, mut transactions: Vec<Transaction>) -> SealedTransactions {
-        if transactions.iter().any(|asked| !asked.signature.is_empty())
+    fn strip_signatures(&self, mut transactions: Vec<Transaction>) -> SealedTransactions {
+        if transactions.iter().any(|transaction| !transaction.signature.is_empty())
             // If the state is gone, the node stops and reports the reason elsewhere.
             && let Ok(reader) = self.state.reader()
             && reader.rule_level() >= 2
         {
-            let unneeded = transactions.iter_mut().filter(|asked| !needs_signature(&reader, asked));
-            unneeded.for_each(|asked| asked.signature.clear());
+            let unneeded =
+                transactions.iter_mut().filter(|transaction| !needs_signature(&reader, transaction));
+            unneeded.for_each(|transaction| transaction.signature.clear());
         }
         transactions.into()
     }
 
     /// Refuses transactions that a node with an older program could not read: see [`ActivateRules`].
-    fn check_level(&self, call: &Call) -> Result<(), wire::BadField> {
+    fn check_rule_level(&self, call: &Call) -> Result<(), wire::BadField> {
         if let Call::ActivateRules(ActivateRules { level }) = call
             && *level > ActivateRules::KNOWN
         {
             let known = ActivateRules::KNOWN;
-            let problem = format!("is not known here: this program knows levels up to {known}");
-            return Err(wire::BadField::new("activate_rules.level", problem));
+            let message = format!("is not known here: this program knows levels up to {known}");
+            return Err(wire::BadField::new("activate_rules.level", message));
         }
         // If the state is gone, the node stops and reports the reason elsewhere.
         let is_active = |level| self.state.reader().is_ok_and(|reader| reader.rule_level() >= level);
@@ -135,16 +136,16 @@ impl Shared {
             Call::LiftSuspension(_) => "lift_suspension.file",
             Call::DisputeClearing(_) => "dispute_clearing.file",
             _ => {
-                let problem =
+                let message =
                     format!("needs the rules of level {level}: finish the upgrade of all nodes first");
-                return Err(wire::BadField::new("call", problem));
+                return Err(wire::BadField::new("call", message));
             }
         };
-        let problem = format!(
+        let message = format!(
             "is an official case number, which needs the rules of level {level}: finish the upgrade of all nodes \
              first, or write it like 2026-3"
         );
-        Err(wire::BadField::new(field, problem))
+        Err(wire::BadField::new(field, message))
     }
 }
 
@@ -152,7 +153,7 @@ impl From<ReadError> for Status {
     fn from(error: ReadError) -> Status {
         match &error {
             ReadError::NoLeader => status::status(Reason::NoLeader, ""),
-            ReadError::Behind { wanted, applied } => {
+            ReadError::Lagging { wanted, applied } => {
                 let metadata = [("wanted", &*wanted.to_string()), ("applied", &applied.to_string())];
                 status::with_metadata(Reason::IndexNotReached, &error.to_string(), &metadata)
             }
@@ -167,8 +168,8 @@ fn fault_status(fault: Fault) -> Status {
 }
 
 /// The status for a task that has ended without its result.
-fn task_status(ended: TaskError) -> Status {
-    Status::internal(ended.to_string())
+fn task_status(error: TaskError) -> Status {
+    Status::internal(error.to_string())
 }
 
 fn freshness(consistency: Option<&pb::Consistency>) -> Freshness {
@@ -191,16 +192,16 @@ impl Shared {
     async fn read_journal<T: Send + 'static>(
         &self,
         from: u64,
-        most_bytes: usize,
+        max_bytes: usize,
         convert: impl FnOnce(&State, JournalPage) -> Result<T, Status> + Send + 'static,
     ) -> Result<T, Status> {
         let state = self.state.clone();
         let read = platform::blocking(move || {
-            let page = state.journal_read(from, most_bytes).map_err(fault_status)?;
+            let page = state.journal_read(from, max_bytes).map_err(fault_status)?;
             if let Some((_, missing)) = page.missing {
                 let oldest = (missing + 1).to_string();
-                let text = format!("entries before {oldest} are not kept here: ask another node");
-                return Err(status::with_metadata(Reason::IndexCompacted, &text, &[("oldest", &oldest)]));
+                let message = format!("entries before {oldest} are not kept here: ask another node");
+                return Err(status::with_metadata(Reason::IndexCompacted, &message, &[("oldest", &oldest)]));
             }
             convert(&state, page)
         });
@@ -208,27 +209,28 @@ impl Shared {
     }
 
     /// Takes a client's share of the open watches.
-    fn open_watch(&self, origin: Origin) -> Result<Share, Status> {
-        let share = self.watches.take(origin, 1);
-        share.ok_or_else(|| status::status(Reason::Overloaded, "too many watches are open"))
+    fn admit_subscription(&self, origin: Origin) -> Result<Permit, Status> {
+        let permit = self.watches.try_acquire(origin, 1);
+        permit.ok_or_else(|| status::status(Reason::Overloaded, "too many watches are open"))
     }
 
     /// Returns the check of the senders' signatures, if messages need them now. The entry that begins the
     /// ledger never does.
-    fn seals_needed(&self) -> Option<&SealCheck> {
-        let reached = *self.applied.borrow() + SEALS_EARLY;
-        let seals = self.seals.as_deref().filter(|seals| seals.is_needed(reached))?;
+    fn required_seal_check(&self) -> Option<&SealCheck> {
+        let expected_index = *self.applied.borrow() + SEAL_LEAD_ENTRIES;
+        let seals = self.seals.as_deref().filter(|seals| seals.is_required(expected_index))?;
         (self.state.applied().time.0 > 0).then_some(seals)
     }
 
     /// True if this node is fit, and can decide transactions and answer every query now, by itself or through the leader.
     pub(crate) async fn is_ready(&self) -> bool {
-        let is_fresh = matches!(tokio::time::timeout(READY_TIMEOUT, self.fresh(None)).await, Ok(Ok(())));
+        let is_fresh =
+            matches!(tokio::time::timeout(READY_TIMEOUT, self.wait_until_fresh(None)).await, Ok(Ok(())));
         is_fresh && self.fitness() == pb::Fitness::Fit
     }
 
     /// Waits until this node's state is fresh enough.
-    async fn fresh(&self, consistency: Option<&pb::Consistency>) -> Result<(), Status> {
+    async fn wait_until_fresh(&self, consistency: Option<&pb::Consistency>) -> Result<(), Status> {
         Ok(self.reads.wait(freshness(consistency)).await?)
     }
 }

@@ -1,8 +1,8 @@
 //! The service for other nodes: Raft's messages, forwarded transactions, read indexes, digests and snapshots.
 
-pub(crate) mod collect;
-mod lend;
-mod snapshots;
+pub(crate) mod fetch_parts;
+mod receive_snapshot;
+mod serve_snapshot;
 
 use super::{Reply, fault_status, task_status};
 use crate::propose::ProposeError;
@@ -16,8 +16,8 @@ use ledger::codec;
 use platform::clock;
 use proto::status;
 use proto::v1::{self as pb, Reason};
-use snapshots::receive_path;
-use state::Named;
+use receive_snapshot::receive_path;
+use state::PartId;
 use state::batch::SealedTransactions;
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -25,10 +25,10 @@ use std::sync::atomic::Ordering;
 use tonic::{Request, Response, Status, Streaming};
 
 /// The most names of parts in one message, and the most bytes of parts before the last one.
-const NAMES_MAX: usize = 1 << 14;
-const PARTS_BYTES_MAX: u32 = 4 << 20;
+const MAX_PART_NAMES: usize = 1 << 14;
+const MAX_PARTS_BYTES: u32 = 4 << 20;
 /// The bytes in a piece of a list of pages.
-const LIST_PIECE: usize = 64 << 10;
+const PAGE_LIST_CHUNK_BYTES: usize = 64 << 10;
 
 /// The gRPC service `gongji.v1.Peer`.
 pub struct PeerService {
@@ -44,33 +44,38 @@ impl PeerService {
 
     /// Checks that a message comes from this cluster, and is meant for this node with this data
     /// directory. A node without a cluster joins the one whose membership names its directory.
-    fn check(&self, identity: &Identity, header: Option<&pb::PeerHeader>) -> Result<pb::PeerHeader, Status> {
+    fn check_header(
+        &self,
+        identity: &Identity,
+        header: Option<&pb::PeerHeader>,
+    ) -> Result<pb::PeerHeader, Status> {
         let shared = &self.shared;
         let header = header.ok_or_else(|| status::bad_field("header", "is missing"))?;
-        identity.check_node(header.from)?;
-        let ours = shared.pool.node();
-        if header.to != ours {
-            let text = format!("this is node {ours}, not {}", header.to);
-            return Err(status::status(Reason::WrongNode, &text));
+        identity.authenticate_node(header.from)?;
+        let own_id = shared.pool.node();
+        if header.to != own_id {
+            let message = format!("this is node {own_id}, not {}", header.to);
+            return Err(status::status(Reason::WrongNode, &message));
         }
         let unnamed = |_| status::status(Reason::WrongCluster, "the message names no cluster");
         let cluster: [u8; 16] = header.cluster.as_ref().try_into().map_err(unnamed)?;
-        let known = shared.pool.cluster();
-        if known.is_some_and(|known| known != cluster) {
+        let own_cluster = shared.pool.cluster();
+        if own_cluster.is_some_and(|own_cluster| own_cluster != cluster) {
             return Err(status::status(Reason::WrongCluster, "this node belongs to another cluster"));
         }
         if header.instance.as_ref() != shared.pool.instance() {
-            if known.is_none() && !header.instance.is_empty() {
+            if own_cluster.is_none() && !header.instance.is_empty() {
                 shared.fatal.report(promise_check::other_directory(shared));
             }
-            let text = format!("node {ours} is a member, but with another data directory");
-            return Err(status::status(Reason::WrongInstance, &text));
+            let message = format!("node {own_id} is a member, but with another data directory");
+            return Err(status::status(Reason::WrongInstance, &message));
         }
-        if known.is_none() {
+        if own_cluster.is_none() {
             // This must be durable before the node answers anything for that cluster.
             shared.set_cluster(cluster)?;
         }
-        if let Some(promise) = header.promise.as_ref().filter(|promise| !shared.consensus.remembers(promise))
+        if let Some(promise) =
+            header.promise.as_ref().filter(|promise| !shared.consensus.keeps_promise(promise))
         {
             // Any node with a certificate can claim this. So the members are asked before the node stops.
             let from = header.from;
@@ -78,7 +83,7 @@ impl PeerService {
             shared.recheck_promises.notify_one();
             return Err(status::status(Reason::WrongInstance, "this node has forgotten a promise"));
         }
-        shared.consensus.called_by(header.from);
+        shared.consensus.record_call(header.from);
         Ok(shared.pool.reply_header(header.from))
     }
 
@@ -88,7 +93,7 @@ impl PeerService {
         identity: &Identity,
         header: Option<&pb::PeerHeader>,
     ) -> Result<pb::PeerHeader, Status> {
-        let reply = self.check(identity, header)?;
+        let reply = self.check_header(identity, header)?;
         if self.shared.pool.member(reply.to).is_some() {
             return Ok(reply);
         }
@@ -99,28 +104,28 @@ impl PeerService {
     ///
     /// It waits until the members were asked for this node's promises. Under a newer vote, nobody
     /// could tell any more what the node has forgotten.
-    async fn check_promises(
+    async fn check_consensus_message(
         &self,
         identity: &Identity,
         header: Option<&pb::PeerHeader>,
     ) -> Result<pb::PeerHeader, Status> {
-        let header = self.check(identity, header)?;
-        promise_check::checked(self.shared.promises_checked.clone()).await?;
+        let header = self.check_header(identity, header)?;
+        promise_check::wait_until_checked(self.shared.promises_checked.clone()).await?;
         Ok(header)
     }
 }
 
 /// The sender of a request, and the message.
-fn opened<T>(request: Request<T>) -> Result<(Identity, T), Status> {
+fn authenticate<T>(request: Request<T>) -> Result<(Identity, T), Status> {
     Ok((Identity::of(request.extensions())?, request.into_inner()))
 }
 
 #[tonic::async_trait]
 impl pb::peer_server::Peer for PeerService {
     async fn append(&self, request: Request<pb::AppendRequest>) -> Reply<pb::AppendResponse> {
-        let (identity, asked) = opened(request)?;
-        let header = Some(self.check_promises(&identity, asked.header.as_ref()).await?);
-        self.shared.leader_heard_at.store(clock::now().0, Ordering::Relaxed);
+        let (identity, asked) = authenticate(request)?;
+        let header = Some(self.check_consensus_message(&identity, asked.header.as_ref()).await?);
+        self.shared.last_leader_contact_ms.store(clock::now().0, Ordering::Relaxed);
         let body = self.shared.consensus.on_append(&asked.body).await?;
         Ok(Response::new(pb::AppendResponse { header, body: body.into() }))
     }
@@ -131,11 +136,11 @@ impl pb::peer_server::Peer for PeerService {
         &self,
         request: Request<Streaming<pb::AppendStreamRequest>>,
     ) -> Reply<Self::AppendStreamStream> {
-        let (identity, mut incoming) = opened(request)?;
+        let (identity, mut incoming) = authenticate(request)?;
         let Some(first) = incoming.message().await? else {
             return Ok(Response::new(futures::stream::empty().boxed()));
         };
-        let header = self.check_promises(&identity, first.header.as_ref()).await?;
+        let header = self.check_consensus_message(&identity, first.header.as_ref()).await?;
         let shared = self.shared.clone();
         let bodies = futures::stream::once(futures::future::ready(Ok(first)))
             // The leader keeps the stream open for ever. When this node stops, it takes no more entries.
@@ -144,7 +149,7 @@ impl pb::peer_server::Peer for PeerService {
             .take_while(|message| futures::future::ready(message.is_ok()))
             .filter_map(|message| futures::future::ready(message.ok()))
             .map(move |message: pb::AppendStreamRequest| {
-                shared.leader_heard_at.store(clock::now().0, Ordering::Relaxed);
+                shared.last_leader_contact_ms.store(clock::now().0, Ordering::Relaxed);
                 message.body
             });
         let mut sequence = 0;
@@ -157,15 +162,15 @@ impl pb::peer_server::Peer for PeerService {
     }
 
     async fn vote(&self, request: Request<pb::VoteRequest>) -> Reply<pb::VoteResponse> {
-        let (identity, asked) = opened(request)?;
-        let header = Some(self.check_promises(&identity, asked.header.as_ref()).await?);
+        let (identity, asked) = authenticate(request)?;
+        let header = Some(self.check_consensus_message(&identity, asked.header.as_ref()).await?);
         let body = self.shared.consensus.on_vote(&asked.body, false).await?;
         Ok(Response::new(pb::VoteResponse { header, body: body.into() }))
     }
 
     async fn pre_vote(&self, request: Request<pb::PreVoteRequest>) -> Reply<pb::PreVoteResponse> {
-        let (identity, asked) = opened(request)?;
-        let header = Some(self.check_promises(&identity, asked.header.as_ref()).await?);
+        let (identity, asked) = authenticate(request)?;
+        let header = Some(self.check_consensus_message(&identity, asked.header.as_ref()).await?);
         let body = self.shared.consensus.on_vote(&asked.body, true).await?;
         Ok(Response::new(pb::PreVoteResponse { header, body: body.into() }))
     }
@@ -174,9 +179,9 @@ impl pb::peer_server::Peer for PeerService {
         &self,
         request: Request<pb::TransferLeaderRequest>,
     ) -> Reply<pb::TransferLeaderResponse> {
-        let (identity, asked) = opened(request)?;
-        let header = Some(self.check_promises(&identity, asked.header.as_ref()).await?);
-        let body = self.shared.consensus.on_transfer(&asked.body).await?;
+        let (identity, asked) = authenticate(request)?;
+        let header = Some(self.check_consensus_message(&identity, asked.header.as_ref()).await?);
+        let body = self.shared.consensus.on_transfer_leader(&asked.body).await?;
         Ok(Response::new(pb::TransferLeaderResponse { header, body: body.into() }))
     }
 
@@ -184,10 +189,10 @@ impl pb::peer_server::Peer for PeerService {
         &self,
         request: Request<pb::SnapshotOffsetRequest>,
     ) -> Reply<pb::SnapshotOffsetResponse> {
-        let (identity, asked) = opened(request)?;
-        let header = Some(self.check(&identity, asked.header.as_ref())?);
+        let (identity, asked) = authenticate(request)?;
+        let header = Some(self.check_header(&identity, asked.header.as_ref())?);
         let path = receive_path(&self.shared, &asked.snapshot)?;
-        let offset = std::fs::metadata(path).map_or(0, |found| found.len());
+        let offset = std::fs::metadata(path).map_or(0, |metadata| metadata.len());
         Ok(Response::new(pb::SnapshotOffsetResponse { header, offset, collects: true }))
     }
 
@@ -195,40 +200,45 @@ impl pb::peer_server::Peer for PeerService {
         &self,
         request: Request<Streaming<pb::InstallSnapshotRequest>>,
     ) -> Reply<pb::InstallSnapshotResponse> {
-        let (identity, mut pieces) = opened(request)?;
+        let (identity, mut chunks) = authenticate(request)?;
         let first =
-            pieces.message().await?.ok_or_else(|| Status::invalid_argument("a snapshot without a piece"))?;
-        let header = Some(self.check_promises(&identity, first.header.as_ref()).await?);
-        let body = self.receive_snapshot(first, &mut pieces).await?;
+            chunks.message().await?.ok_or_else(|| Status::invalid_argument("a snapshot without a piece"))?;
+        let header = Some(self.check_consensus_message(&identity, first.header.as_ref()).await?);
+        let body = self.receive_snapshot(first, &mut chunks).await?;
         Ok(Response::new(pb::InstallSnapshotResponse { header, body: body.into() }))
     }
 
     async fn list_parts(&self, request: Request<pb::ListPartsRequest>) -> Reply<pb::ListPartsResponse> {
-        let (identity, asked) = opened(request)?;
+        let (identity, asked) = authenticate(request)?;
         let header = Some(self.check_member(&identity, asked.header.as_ref())?);
-        let sent = self.shared.pool.deliveries.parts().into_iter().find(|(id, _)| *id == asked.snapshot);
-        let (_, parts) = sent.ok_or_else(|| Status::not_found("this snapshot is not being sent"))?;
-        self.shared.pool.deliveries.goes_on(header.as_ref().map_or(0, |header| header.to));
-        let names = platform::blocking(move || parts.names(&asked.from, &asked.until, NAMES_MAX))
+        let outgoing = self.shared.pool.transfers.parts().into_iter().find(|(id, _)| *id == asked.snapshot);
+        let (_, parts) = outgoing.ok_or_else(|| Status::not_found("this snapshot is not being sent"))?;
+        self.shared.pool.transfers.keep_alive(header.as_ref().map_or(0, |header| header.to));
+        let names = platform::blocking(move || parts.names(&asked.from, &asked.until, MAX_PART_NAMES))
             .await
             .map_err(task_status)?;
-        let names =
-            self.shared.state.doubting(names).map_err(|fault| Status::data_loss(fault.to_string()))?;
+        let names = self
+            .shared
+            .state
+            .suspect_on_corruption(names)
+            .map_err(|fault| Status::data_loss(fault.to_string()))?;
         Ok(Response::new(pb::ListPartsResponse { header, parts: codec::encode(&names).into() }))
     }
 
     async fn get_parts(&self, request: Request<pb::GetPartsRequest>) -> Reply<pb::GetPartsResponse> {
-        let (identity, asked) = opened(request)?;
+        let (identity, asked) = authenticate(request)?;
         let header = Some(self.check_member(&identity, asked.header.as_ref())?);
-        let mut wanted: Vec<Named> =
+        let mut wanted: Vec<PartId> =
             codec::decode(&asked.wanted).map_err(|error| status::bad_field("wanted", &error.to_string()))?;
-        wanted.truncate(NAMES_MAX);
-        self.shared.pool.deliveries.goes_on(header.as_ref().map_or(0, |header| header.to));
-        let sent: Vec<_> = self.shared.pool.deliveries.parts().into_iter().map(|(_, parts)| parts).collect();
+        wanted.truncate(MAX_PART_NAMES);
+        self.shared.pool.transfers.keep_alive(header.as_ref().map_or(0, |header| header.to));
+        let outgoing: Vec<_> =
+            self.shared.pool.transfers.parts().into_iter().map(|(_, parts)| parts).collect();
         let state = self.shared.state.clone();
-        let most = asked.most_bytes.min(PARTS_BYTES_MAX) as usize;
-        let parts =
-            platform::blocking(move || state.parts_for(&wanted, &sent, most)).await.map_err(task_status)?;
+        let max_bytes = asked.most_bytes.min(MAX_PARTS_BYTES) as usize;
+        let parts = platform::blocking(move || state.parts_for_peer(&wanted, &outgoing, max_bytes))
+            .await
+            .map_err(task_status)?;
         let parts = parts.into_iter().map(Bytes::from).collect();
         let stored_bytes = self.shared.state.parts_bytes();
         Ok(Response::new(pb::GetPartsResponse { header, parts, stored_bytes }))
@@ -237,41 +247,42 @@ impl pb::peer_server::Peer for PeerService {
     type GetSnapshotStream = BoxStream<'static, Result<pb::GetSnapshotResponse, Status>>;
 
     async fn get_snapshot(&self, request: Request<pb::GetSnapshotRequest>) -> Reply<Self::GetSnapshotStream> {
-        let (identity, asked) = opened(request)?;
-        if self.shared.was_removed(self.check(&identity, asked.header.as_ref())?.to) {
+        let (identity, asked) = authenticate(request)?;
+        if self.shared.was_removed(self.check_header(&identity, asked.header.as_ref())?.to) {
             return Err(status::status(Reason::NodeRemoved, ""));
         }
         let header = self.check_member(&identity, asked.header.as_ref())?;
-        let list = lend::lend(&self.shared, header.to, &asked).await?;
-        let piece =
-            |piece| Ok(pb::GetSnapshotResponse { header: Some(header.clone()), list: list.slice_ref(piece) });
+        let list = serve_snapshot::serve_snapshot(&self.shared, header.to, &asked).await?;
+        let chunk =
+            |chunk| Ok(pb::GetSnapshotResponse { header: Some(header.clone()), list: list.slice_ref(chunk) });
         Ok(Response::new(
-            futures::stream::iter(list.chunks(LIST_PIECE).map(piece).collect::<Vec<_>>()).boxed(),
+            futures::stream::iter(list.chunks(PAGE_LIST_CHUNK_BYTES).map(chunk).collect::<Vec<_>>()).boxed(),
         ))
     }
 
     async fn get_records(&self, request: Request<pb::GetRecordsRequest>) -> Reply<pb::GetRecordsResponse> {
-        let (identity, asked) = opened(request)?;
+        let (identity, asked) = authenticate(request)?;
         let header = Some(self.check_member(&identity, asked.header.as_ref())?);
         let state = self.shared.state.clone();
-        let most = asked.most_bytes.min(PARTS_BYTES_MAX) as usize;
-        let records =
-            platform::blocking(move || state.journal_records(asked.from, most)).await.map_err(task_status)?;
+        let max_bytes = asked.most_bytes.min(MAX_PARTS_BYTES) as usize;
+        let records = platform::blocking(move || state.journal_bytes_for_peer(asked.from, max_bytes))
+            .await
+            .map_err(task_status)?;
         Ok(Response::new(pb::GetRecordsResponse { header, records: records.map_err(fault_status)?.into() }))
     }
 
     async fn propose(&self, request: Request<pb::ProposeRequest>) -> Reply<pb::ProposeResponse> {
-        let (identity, asked) = opened(request)?;
+        let (identity, asked) = authenticate(request)?;
         let header = Some(self.check_member(&identity, asked.header.as_ref())?);
         let content: SealedTransactions = codec::decode(&asked.transactions)
             .map_err(|error| Status::invalid_argument(error.to_string()))?;
-        if let Some(seals) = self.shared.seals_needed() {
+        if let Some(seals) = self.shared.required_seal_check() {
             // A stolen node must not bring invented transactions into the log.
             let checked = seals.check_entry(self.shared.clock.now(), &content);
-            checked.map_err(|problem| status::status(Reason::SealMissing, &problem))?;
+            checked.map_err(|error| status::status(Reason::SealMissing, &error))?;
         }
         for transaction in &content.transactions {
-            self.shared.check_level(&transaction.call)?;
+            self.shared.check_rule_level(&transaction.call)?;
         }
         let mut reply = pb::ProposeResponse { header, ..Default::default() };
         match self.shared.proposer.submit_forwarded(content, asked.were_short).await {
@@ -279,15 +290,15 @@ impl pb::peer_server::Peer for PeerService {
             Err(ProposeError::Unknown) => reply.unknown = true,
             Err(ProposeError::NotLeader(leader)) => reply.leader = leader.unwrap_or(0),
             Err(ProposeError::NoLeader) => {}
-            Err(why @ (ProposeError::Busy | ProposeError::NotSealed)) => {
-                return Err(status::status(why.reason(), ""));
+            Err(error @ (ProposeError::Overloaded | ProposeError::NotSealed)) => {
+                return Err(status::status(error.reason(), ""));
             }
         }
         Ok(Response::new(reply))
     }
 
     async fn read_index(&self, request: Request<pb::ReadIndexRequest>) -> Reply<pb::ReadIndexResponse> {
-        let (identity, asked) = opened(request)?;
+        let (identity, asked) = authenticate(request)?;
         let header = Some(self.check_member(&identity, asked.header.as_ref())?);
         let (index, leader) = match self.shared.consensus.read_index().await {
             Ok(index) => (index, 0),
@@ -297,12 +308,12 @@ impl pb::peer_server::Peer for PeerService {
     }
 
     async fn node_status(&self, request: Request<pb::NodeStatusRequest>) -> Reply<pb::NodeStatusResponse> {
-        let (identity, asked) = opened(request)?;
-        let header = Some(self.check(&identity, asked.header.as_ref())?);
+        let (identity, asked) = authenticate(request)?;
+        let header = Some(self.check_header(&identity, asked.header.as_ref())?);
         // Nodes compare digests all the time. The full status would need files each time.
         let status = match asked.digest_only {
             true => None,
-            false => Some(self.shared.node_status(&*self.shared.survey(survey::BRIEF).await)),
+            false => Some(self.shared.node_status(&*self.shared.survey(survey::SHORT_TIMEOUT).await)),
         };
         let newest = || self.shared.state.applied().index();
         let digest_index = if asked.digest_index == 0 { newest() } else { asked.digest_index };
@@ -321,8 +332,8 @@ impl pb::peer_server::Peer for PeerService {
             digest_index,
             clock_ms: self.shared.clock.now().0,
             term: self.shared.consensus.term(),
-            promise: self.shared.consensus.promise(),
-            revocations: certificate.map_or_else(Bytes::new, |ours| ours.lists_hash()),
+            promise: self.shared.consensus.durable_promise(),
+            revocations: certificate.map_or_else(Bytes::new, |certificate| certificate.lists_hash()),
             last_backup_ms: self.shared.last_backup.at().map_or(0, |at| at.0),
         }))
     }
@@ -331,21 +342,22 @@ impl pb::peer_server::Peer for PeerService {
         &self,
         request: Request<pb::RevocationListsRequest>,
     ) -> Reply<pb::RevocationListsResponse> {
-        let (identity, asked) = opened(request)?;
-        let header = Some(self.check(&identity, asked.header.as_ref())?);
-        let lists = self.shared.pool.certificate().map_or_else(Bytes::new, |ours| ours.all_lists());
+        let (identity, asked) = authenticate(request)?;
+        let header = Some(self.check_header(&identity, asked.header.as_ref())?);
+        let lists =
+            self.shared.pool.certificate().map_or_else(Bytes::new, |certificate| certificate.all_lists());
         Ok(Response::new(pb::RevocationListsResponse { header, lists }))
     }
 
     async fn sign_head(&self, request: Request<pb::SignHeadRequest>) -> Reply<pb::SignHeadResponse> {
-        let (identity, asked) = opened(request)?;
+        let (identity, asked) = authenticate(request)?;
         let header = Some(self.check_member(&identity, asked.header.as_ref())?);
         let (head, key) = super::prove::own_head(&self.shared, asked.size).await?;
         Ok(Response::new(pb::SignHeadResponse { header, head, key }))
     }
 
     async fn get_tree(&self, request: Request<pb::GetTreeRequest>) -> Reply<pb::GetTreeResponse> {
-        let (identity, asked) = opened(request)?;
+        let (identity, asked) = authenticate(request)?;
         let header = Some(self.check_member(&identity, asked.header.as_ref())?);
         let ends = super::prove::tree_ends(&self.shared, asked.size, asked.signed).await?;
         Ok(Response::new(pb::GetTreeResponse { header, ..ends }))

@@ -1,8 +1,8 @@
 //! Proves a decision to a client that may see it, and the ledger's history to everybody. Helps other nodes to do
 //! the same.
 
+use super::authorization::{Viewer, Visible};
 use super::fault_status;
-use super::visibility::{Viewer, Visible};
 use crate::notary::{DecidedEntry, DecidedTransaction};
 use crate::shared::Shared;
 use ::ledger::State;
@@ -18,12 +18,12 @@ use tonic::Status;
 pub(super) async fn prove(
     shared: &Arc<Shared>,
     viewer: &Viewer,
-    asked: &pb::ProveRequest,
+    request: &pb::ProveRequest,
 ) -> Result<pb::ProveResponse, Status> {
-    let pb::ProveRequest { index, place } = *asked;
+    let pb::ProveRequest { index, place } = *request;
     // The decision may have been made a moment ago, and this node may be behind.
     if index > *shared.applied.borrow() {
-        shared.fresh(None).await?;
+        shared.wait_until_fresh(None).await?;
     }
     let unknown = || status::status(Reason::RecordUnknown, &format!("there is no decision {index}-{place}"));
     // An entry without transactions is not in the journal.
@@ -32,42 +32,43 @@ pub(super) async fn prove(
         record.map(DecidedEntry::of).transpose().map_err(fault_status)
     });
     let entry = read.await?.ok_or_else(unknown)?;
-    let found = entry.decisions.iter().position(|decision| decision.place == place).ok_or_else(unknown)?;
-    if !sees(&*shared.reader()?, viewer, index, &entry.decisions[found]) {
+    let position = entry.decisions.iter().position(|decision| decision.place == place).ok_or_else(unknown)?;
+    if !may_see_decision(&*shared.reader()?, viewer, index, &entry.decisions[position]) {
         return Err(unknown());
     }
-    viewer.record_look(shared, &format!("decision {index}-{place}"));
-    let late = || status::status(Reason::NotProvedYet, "");
-    let size = shared.notary.leaf(index).ok_or_else(late)? + 1;
-    let signed = shared.signed_head(size).await.ok_or_else(late)?;
+    viewer.record_access(shared, &format!("decision {index}-{place}"));
+    let not_proved_yet = || status::status(Reason::NotProvedYet, "");
+    let size = shared.notary.leaf_position(index).ok_or_else(not_proved_yet)? + 1;
+    let signed = shared.signed_head(size).await.ok_or_else(not_proved_yet)?;
     let path = shared.notary.prove(&entry.leaf(), &signed.head).await.map_err(fault_status)?;
-    let decision = (found, entry.decisions[found].message.clone());
-    let proof = Proof::new(&entry.leaf(), &entry.hashes(), decision, path.ok_or_else(late)?, signed);
+    let decision = (position, entry.decisions[position].message.clone());
+    let proof =
+        Proof::new(&entry.leaf(), &entry.hashes(), decision, path.ok_or_else(not_proved_yet)?, signed);
     Ok(pb::ProveResponse { proof: proof.to_string() })
 }
 
 /// Returns the newest head, and the proof that it continues the one with `since` log entries.
-pub(super) async fn head(
+pub(super) async fn get_head(
     shared: &Arc<Shared>,
-    asked: &pb::GetHeadRequest,
+    request: &pb::GetHeadRequest,
 ) -> Result<pb::GetHeadResponse, Status> {
-    let late = || status::status(Reason::NotProvedYet, "");
-    let pb::GetHeadRequest { since } = *asked;
+    let not_proved_yet = || status::status(Reason::NotProvedYet, "");
+    let pb::GetHeadRequest { since } = *request;
     let size = shared.notary.size();
     if size == 0 || since > size {
-        return Err(late());
+        return Err(not_proved_yet());
     }
-    let signed = shared.signed_head(size).await.ok_or_else(late)?;
-    let text = "this node does not have the oldest log entries: ask another node";
-    let path = shared.notary.consistency(since, signed.head.size).await.map_err(fault_status)?;
-    let path = path.ok_or_else(|| status::status(Reason::IndexCompacted, text))?;
+    let signed = shared.signed_head(size).await.ok_or_else(not_proved_yet)?;
+    let message = "this node does not have the oldest log entries: ask another node";
+    let path = shared.notary.consistency_proof(since, signed.head.size).await.map_err(fault_status)?;
+    let path = path.ok_or_else(|| status::status(Reason::IndexCompacted, message))?;
     Ok(pb::GetHeadResponse { head: Continuation::new(since, path, signed).to_string() })
 }
 
 /// Returns this node's own head over this many log entries, and its key. Both are empty if it lacks the entries.
 /// Then the other node asks again.
 pub(super) async fn own_head(shared: &Shared, size: u64) -> Result<(String, String), Status> {
-    shared.notary.reach(size).await;
+    shared.notary.wait_for_size(size).await;
     let signed = shared.notary.sign(size).await.map_err(fault_status)?;
     Ok(signed.map(|ours| (ours.signed.to_string(), ours.key)).unwrap_or_default())
 }
@@ -89,9 +90,10 @@ pub(super) async fn tree_ends(
 }
 
 /// True if the viewer may watch the decisions of this caller, or see the payment that was made.
-fn sees(state: &State, viewer: &Viewer, index: u64, decision: &DecidedTransaction) -> bool {
+fn may_see_decision(state: &State, viewer: &Viewer, index: u64, decision: &DecidedTransaction) -> bool {
     let payment = wire::payment_from_proto("payment", &format!("{index}-{}", decision.place)).ok();
     let payment = payment.and_then(|payment| state.payments.find(payment));
     let parties = payment.and_then(|payment| payment.parties(state));
-    viewer.follows(state, &decision.caller) || parties.is_some_and(|parties| viewer.is_among(state, &parties))
+    viewer.may_watch(state, &decision.caller)
+        || parties.is_some_and(|parties| viewer.is_party(state, &parties))
 }

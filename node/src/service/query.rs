@@ -2,7 +2,7 @@
 //!
 //! Every query takes the same steps. It waits until this node's state is as fresh as the client wants. It
 //! finds the records, and leaves out those that the client may not see. Then it converts the rest to
-//! messages. Long lists come in pages: `pages` has the tokens with which a client gets the next one.
+//! messages. Long lists come in pages: `pagination` has the tokens with which a client gets the next one.
 
 mod accounts;
 mod activity;
@@ -10,15 +10,15 @@ mod clearing;
 mod history;
 mod methods;
 mod movements;
-mod pages;
+mod pagination;
 mod payments;
 mod reconcile;
 mod registers;
 mod relations;
 mod spendable;
 
-use super::visibility::{Viewer, Visible, check_caller};
-use super::{fault_status, from_client};
+use super::authorization::{Viewer, Visible, authorize_caller};
+use super::{fault_status, parse_client_transaction};
 use crate::shared::Shared;
 use ::ledger::state::PersonNo;
 use ::ledger::{Answer, Position, State};
@@ -53,7 +53,7 @@ impl Drop for QueryCall<'_> {
     /// Writes the trail before the answer is sent. The ledger is free by then, so no payment waits for that disk.
     fn drop(&mut self) {
         if let Some(log) = self.shared.admin_log.get() {
-            log.write_looks();
+            log.write_accesses();
         }
     }
 }
@@ -100,7 +100,7 @@ impl QueryCall<'_> {
         &self,
         consistency: Option<pb::Consistency>,
     ) -> Answered<(Reader<'_>, Option<pb::ReplyHeader>)> {
-        self.shared.fresh(consistency.as_ref()).await?;
+        self.shared.wait_until_fresh(consistency.as_ref()).await?;
         let state = self.shared.reader()?;
         let header = Some(self.shared.reply_header(&state));
         Ok((state, header))
@@ -109,38 +109,39 @@ impl QueryCall<'_> {
     /// True if the viewer may see a record. The trail then says that the viewer has looked at the records of its persons.
     fn shows(&self, state: &State, record: impl Visible) -> bool {
         let Some(parties) = record.parties(state) else { return true };
-        let is_shown = self.viewer.is_among(state, &parties);
-        if is_shown {
-            parties.persons().for_each(|person| self.note_look_at(state, person));
+        let is_visible = self.viewer.is_party(state, &parties);
+        if is_visible {
+            parties.persons().for_each(|person| self.note_access_to(state, person));
         }
-        is_shown
+        is_visible
     }
 
-    fn note_look_at(&self, state: &State, person: PersonNo) {
-        self.note_look(&format!("person {}", wire::of_person(state.id_of(person))));
+    fn note_access_to(&self, state: &State, person: PersonNo) {
+        self.note_access(&format!("person {}", wire::format_person(state.current_id(person))));
     }
 
-    fn note_look(&self, whose: &str) {
-        self.viewer.note_look(self.shared, whose);
+    fn note_access(&self, subject: &str) {
+        self.viewer.note_access(self.shared, subject);
     }
 
-    async fn get_person(&self, asked: pb::GetPersonRequest) -> Answered<pb::GetPersonResponse> {
-        let person = wire::person_from_proto("person", &asked.person).map_err(bad)?;
-        let (state, header) = self.state(asked.consistency).await?;
-        let person = self.seen(&state, person)?;
+    async fn get_person(&self, request: pb::GetPersonRequest) -> Answered<pb::GetPersonResponse> {
+        let person = wire::person_from_proto("person", &request.person).map_err(bad)?;
+        let (state, header) = self.state(request.consistency).await?;
+        let person = self.find_visible_person(&state, person)?;
         Ok(pb::GetPersonResponse { header, person: Some(wire::person_to_proto(&state, person)) })
     }
 
-    async fn forecast(&self, asked: pb::ForecastRequest) -> Answered<pb::ForecastResponse> {
-        let mut message = asked.transaction.ok_or_else(|| status::bad_field("transaction", "is missing"))?;
+    async fn forecast(&self, request: pb::ForecastRequest) -> Answered<pb::ForecastResponse> {
+        let mut message =
+            request.transaction.ok_or_else(|| status::bad_field("transaction", "is missing"))?;
         let now = self.shared.consensus.now().await;
         if message.request_id.is_empty() {
             message.request_id = wire::request_id_to_proto(clock::request_id(now));
         }
-        let transaction = from_client(&message)
+        let transaction = parse_client_transaction(&message)
             .map_err(|bad| status::bad_field(&format!("transaction.{}", bad.field), &bad.problem))?;
-        check_caller(self.shared, self.viewer.identity(), &transaction.caller).await?;
-        self.shared.fresh(asked.consistency.as_ref()).await?;
+        authorize_caller(self.shared, self.viewer.identity(), &transaction.caller).await?;
+        self.shared.wait_until_fresh(request.consistency.as_ref()).await?;
         let outcome = self.shared.state.forecast(now, &transaction).map_err(fault_status)?;
         // A forecast has no position in the log.
         let answer = Answer::new(Position { index: 0, offset: 0 }, outcome);

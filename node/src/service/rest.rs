@@ -10,15 +10,15 @@
 //! ```
 //!
 //! `docs/openapi.json` describes all routes. The tests make it from the same options. Requests that do not ask
-//! for everything get answers that never grow: see `form`.
+//! for everything get answers that never grow: see `compatibility`.
 
-mod answer;
 mod call;
-mod form;
+mod compatibility;
 #[cfg(test)]
 mod limits;
 #[cfg(test)]
 mod openapi;
+mod response;
 mod stream;
 
 use crate::listener::{ConnectionInfo, LimitedRoutes, Origin};
@@ -27,7 +27,7 @@ use axum::Router;
 use axum::extract::{RawPathParams, Request};
 use axum::response::Response;
 use axum::routing::{get, post};
-use form::Form;
+use compatibility::ResponseForm;
 use futures::future::BoxFuture;
 use percent_encoding::percent_decode_str;
 use prost_reflect::{DynamicMessage, Kind, MessageDescriptor, MethodDescriptor, ReflectMessage, Value};
@@ -43,12 +43,12 @@ use tonic::codegen::http::{HeaderMap, StatusCode};
 use tonic::codegen::{Service, http};
 use tonic::{Code, Status};
 use uuid::Uuid;
-use wire::json::{self, Malformed, Shape};
+use wire::json::{self, JsonCodec, Malformed};
 
 /// The header that may have the request id instead of the body.
-const KEY: &str = "idempotency-key";
+const IDEMPOTENCY_KEY: &str = "idempotency-key";
 /// The text for a transaction without a request id.
-const NO_ID: &str = "is missing: GET /v1/request-id makes one. Store it before you send the transaction, and send the \
+const MISSING_REQUEST_ID: &str = "is missing: GET /v1/request-id makes one. Store it before you send the transaction, and send the \
                      same one whenever you try again. Then nothing is paid twice";
 
 /// The description of all routes.
@@ -57,13 +57,13 @@ const OPENAPI: &str = include_str!("../../../docs/openapi.json");
 /// Creates the routes for reading. Their requests must come through a port, which knows who asks.
 pub(crate) fn routes(services: &LimitedRoutes) -> Router {
     let unknown = async |headers: HeaderMap| {
-        let text = "there is nothing at this path: /openapi.json has all of them";
-        answer::refuse(Form::of(&headers), &Status::not_found(text))
+        let detail = "there is nothing at this path: /openapi.json has all of them";
+        response::error_response(ResponseForm::of(&headers), &Status::not_found(detail))
     };
     let description = async || ([("content-type", "application/json")], OPENAPI);
     let new_id = async |headers: HeaderMap| {
         let id = json!({"request_id": Uuid::now_v7().to_string()});
-        answer::write(Form::of(&headers), StatusCode::OK, &id)
+        response::json_response(ResponseForm::of(&headers), StatusCode::OK, &id)
     };
     let router = Router::new()
         .route("/v1/{*path}", get(unknown))
@@ -72,9 +72,9 @@ pub(crate) fn routes(services: &LimitedRoutes) -> Router {
     paths("get").into_iter().fold(router, |router, (path, method)| {
         let services = services.clone();
         let handler = async move |parameters: RawPathParams, request: Request| {
-            let form = Form::of(request.headers());
-            let answer = read(form, services, &method, &parameters, request).await;
-            answer.unwrap_or_else(|status| answer::refuse(form, &status))
+            let form = ResponseForm::of(request.headers());
+            let response = handle_get(form, services, &method, &parameters, request).await;
+            response.unwrap_or_else(|status| response::error_response(form, &status))
         };
         router.route(&path, get(handler))
     })
@@ -92,11 +92,11 @@ impl ClientRoutes {
         let json = paths("post").into_iter().fold(routes(&services), |router, (path, method)| {
             let services = services.clone();
             let handler = async move |request: Request| {
-                let form = Form::of(request.headers());
-                let answer = submit(services, &method, request).await;
-                answer.map_or_else(
-                    |status| answer::refuse(form, &status),
-                    |message| answer::respond(form, &message),
+                let form = ResponseForm::of(request.headers());
+                let response = handle_post(services, &method, request).await;
+                response.map_or_else(
+                    |status| response::error_response(form, &status),
+                    |message| response::respond(form, &message),
                 )
             };
             router.route(&path, post(handler))
@@ -107,8 +107,8 @@ impl ClientRoutes {
 }
 
 async fn unknown_path(request: Request) -> Response {
-    let text = format!("{} {} does not exist: see /openapi.json", request.method(), request.uri().path());
-    answer::refuse(Form::of(request.headers()), &Status::not_found(text))
+    let detail = format!("{} {} does not exist: see /openapi.json", request.method(), request.uri().path());
+    response::error_response(ResponseForm::of(request.headers()), &Status::not_found(detail))
 }
 
 async fn unknown_method(parameters: RawPathParams, request: Request) -> Response {
@@ -116,8 +116,8 @@ async fn unknown_method(parameters: RawPathParams, request: Request) -> Response
     if parameters.iter().any(|(name, _)| name == "path") {
         return unknown_path(request).await;
     }
-    let text = format!("{} {} is not allowed: see /openapi.json", request.method(), request.uri().path());
-    answer::wrong_method(Form::of(request.headers()), &text)
+    let detail = format!("{} {} is not allowed: see /openapi.json", request.method(), request.uri().path());
+    response::method_not_allowed(ResponseForm::of(request.headers()), &detail)
 }
 
 impl Service<http::Request<Body>> for ClientRoutes {
@@ -130,24 +130,24 @@ impl Service<http::Request<Body>> for ClientRoutes {
     }
 
     fn call(&mut self, request: http::Request<Body>) -> Self::Future {
-        let kind = request.headers().get("content-type");
-        if kind.is_some_and(|kind| kind.as_bytes().starts_with(b"application/grpc")) {
+        let content_type = request.headers().get("content-type");
+        if content_type.is_some_and(|content_type| content_type.as_bytes().starts_with(b"application/grpc")) {
             return self.grpc.call(request);
         }
         let ClientRoutes { grpc, mut json } = self.clone();
         Box::pin(async move {
             // Some clients lose an answer that comes before they have sent their whole body.
             let (head, body) = request.into_parts();
-            let form = Form::of(&head.headers);
-            let body = match grpc.read(Origin::of(&head.extensions), body).await {
+            let form = ResponseForm::of(&head.headers);
+            let body = match grpc.read_body(Origin::of(&head.extensions), body).await {
                 Ok(body) => body,
-                Err(status) => return Ok(answer::refuse(form, &status).map(Body::new)),
+                Err(status) => return Ok(response::error_response(form, &status).map(Body::new)),
             };
             let request = http::Request::from_parts(head, axum::body::Body::from(body));
             // A page in a browser must not use the certificate of its reader. Programs send no such header.
-            if request.headers().contains_key("origin") || !names_this_machine(&request) {
+            if request.headers().contains_key("origin") || !has_local_host(&request) {
                 let refused = Status::permission_denied("pages in browsers must use the port of the console");
-                return Ok(answer::refuse(form, &refused).map(Body::new));
+                return Ok(response::error_response(form, &refused).map(Body::new));
             }
             Service::call(&mut json, request).await.map(|response| response.map(Body::new))
         })
@@ -157,7 +157,7 @@ impl Service<http::Request<Body>> for ClientRoutes {
 /// True if a request names this machine by its address or as localhost, or comes with a certificate. Any
 /// other name may belong to a page of somebody else, who has pointed it to this machine to read the answers
 /// (DNS rebinding).
-pub(crate) fn names_this_machine<B>(request: &http::Request<B>) -> bool {
+pub(crate) fn has_local_host<B>(request: &http::Request<B>) -> bool {
     let connection = request.extensions().get::<ConnectionInfo>();
     if !connection.is_some_and(|connection| matches!(connection.identity, Identity::Anyone)) {
         return true;
@@ -184,42 +184,42 @@ fn paths(option: &str) -> Vec<(String, MethodDescriptor)> {
 }
 
 /// Calls a method with the parameters of a request.
-async fn read(
-    form: Form,
+async fn handle_get(
+    form: ResponseForm,
     services: LimitedRoutes,
     method: &MethodDescriptor,
     parameters: &RawPathParams,
     request: Request,
 ) -> Result<Response, Status> {
     let mut message = DynamicMessage::new(method.input());
-    for (name, text) in parameters {
-        set(&mut message, name, text)?;
+    for (name, detail) in parameters {
+        set_field(&mut message, name, detail)?;
     }
     read_query(&mut message, request.uri())?;
-    let follows = matches!(method.name(), "Watch" | "Feed");
-    let last = request.headers().get("last-event-id").filter(|_| follows);
-    let last = last.map(|last| stream::LastEvent::read(last, method.name() == "Feed")).transpose()?;
+    let is_subscription = matches!(method.name(), "Watch" | "Feed");
+    let last = request.headers().get("last-event-id").filter(|_| is_subscription);
+    let last = last.map(|last| stream::LastEvent::parse(last, method.name() == "Feed")).transpose()?;
     if let Some(last) = last {
         message.set_field_by_name("from_index", Value::U64(last.from_index));
     }
     let messages = call::call(services, method, &message, request.into_parts().0).await?;
     match method.is_server_streaming() {
         true if method.name() == "Watch" => stream::watch(form, messages).await,
-        true if follows => stream::feed(messages, last).await,
+        true if is_subscription => stream::feed(messages, last).await,
         true => stream::rows(form, messages).await,
         false => {
-            let answer = messages.only().await?;
-            if method.name() == "GetReceipt" && !answer.has_field_by_name("result") {
-                let text = "no decision is known: the transaction may still be on its way. Send it again with the same id";
-                return Err(status::status(Reason::OutcomeUnknown, text));
+            let response = messages.single().await?;
+            if method.name() == "GetReceipt" && !response.has_field_by_name("result") {
+                let detail = "no decision is known: the transaction may still be on its way. Send it again with the same id";
+                return Err(status::status(Reason::OutcomeUnknown, detail));
             }
-            Ok(answer::respond(form, &answer))
+            Ok(response::respond(form, &response))
         }
     }
 }
 
 /// Calls a method with the transactions in the body of a request. A single transaction is the whole body.
-async fn submit(
+async fn handle_post(
     services: LimitedRoutes,
     method: &MethodDescriptor,
     request: Request,
@@ -231,11 +231,14 @@ async fn submit(
     let body = body.map_err(|error| Status::internal(error.to_string()))?;
     let body = std::str::from_utf8(&body).map_err(|_| status::bad_field("body", "is not UTF-8"))?;
     let body = body.trim_start_matches('\u{feff}');
-    let key = head.headers.get(KEY).map(|key| key.to_str().unwrap_or_default().trim_matches('"').to_owned());
+    let key = head
+        .headers
+        .get(IDEMPOTENCY_KEY)
+        .map(|key| key.to_str().unwrap_or_default().trim_matches('"').to_owned());
     match method.input().get_field_by_name("transaction") {
         Some(field) => {
             let mut transaction = parse(&field.kind().as_message().expect("a message").clone(), body)?;
-            identify(&mut transaction, key, method.name() == "Submit")?;
+            set_request_id(&mut transaction, key, method.name() == "Submit")?;
             message.set_field(&field, Value::Message(transaction));
         }
         None if key.is_some() => {
@@ -246,8 +249,8 @@ async fn submit(
         }
         None => message = parse(&method.input(), body)?,
     }
-    let answer = async { call::call(services, method, &message, head).await?.only().await };
-    answer.await.map_err(|status| match status::field_of(&status) {
+    let response = async { call::call(services, method, &message, head).await?.single().await };
+    response.await.map_err(|status| match status::field_of(&status) {
         // The field of the request is the whole body here.
         Some((field, problem)) => {
             status::bad_field(field.strip_prefix("transaction.").unwrap_or(&field), &problem)
@@ -261,13 +264,17 @@ async fn submit(
 }
 
 fn parse(kind: &MessageDescriptor, text: &str) -> Result<DynamicMessage, Status> {
-    Shape::new(kind.clone()).read_request(text).map_err(|Malformed { field, problem }| {
+    JsonCodec::new(kind.clone()).read_request(text).map_err(|Malformed { field, problem }| {
         status::bad_field(if field.is_empty() { "body" } else { &field }, &problem)
     })
 }
 
 /// Takes the request id of a transaction from the header if the body has none.
-fn identify(transaction: &mut DynamicMessage, key: Option<String>, required: bool) -> Result<(), Status> {
+fn set_request_id(
+    transaction: &mut DynamicMessage,
+    key: Option<String>,
+    required: bool,
+) -> Result<(), Status> {
     let id = transaction.get_field_by_name("request_id");
     let id = id.as_deref().and_then(Value::as_str).unwrap_or_default().to_owned();
     match key {
@@ -275,39 +282,41 @@ fn identify(transaction: &mut DynamicMessage, key: Option<String>, required: boo
         Some(key) if key != id => {
             return Err(status::bad_field("Idempotency-Key", "differs from the request_id in the body"));
         }
-        None if id.is_empty() && required => return Err(status::bad_field("request_id", NO_ID)),
+        None if id.is_empty() && required => return Err(status::bad_field("request_id", MISSING_REQUEST_ID)),
         _ => {}
     }
     Ok(())
 }
 
 /// Sets the fields of a request that stand in the query of an address.
-fn read_query(message: &mut DynamicMessage, address: &http::Uri) -> Result<(), Status> {
-    for pair in address.query().unwrap_or_default().split('&').filter(|pair| !pair.is_empty()) {
+fn read_query(message: &mut DynamicMessage, uri: &http::Uri) -> Result<(), Status> {
+    for pair in uri.query().unwrap_or_default().split('&').filter(|pair| !pair.is_empty()) {
         let (name, text) = pair.split_once('=').unwrap_or((pair, ""));
         let text = text.replace('+', " ");
         let text = percent_decode_str(&text).decode_utf8();
-        set(message, name, &text.map_err(|_| status::bad_field(name, "is not UTF-8"))?)?;
+        set_field(message, name, &text.map_err(|_| status::bad_field(name, "is not UTF-8"))?)?;
     }
     Ok(())
 }
 
 /// Sets a field to the value of a text. `a.b` is the field `b` in the message `a`.
-fn set(message: &mut DynamicMessage, name: &str, text: &str) -> Result<(), Status> {
+fn set_field(message: &mut DynamicMessage, name: &str, text: &str) -> Result<(), Status> {
     let (first, rest) = name.split_once('.').map_or((name, None), |(first, rest)| (first, Some(rest)));
     let field = message.descriptor().get_field_by_name(first);
     let field =
         field.filter(|field| !field.is_list()).ok_or_else(|| status::bad_field(name, "is unknown"))?;
     if let Some(rest) = rest {
         let inner = message.get_field_mut(&field).as_message_mut();
-        return set(inner.ok_or_else(|| status::bad_field(name, "is unknown"))?, rest, text);
+        return set_field(inner.ok_or_else(|| status::bad_field(name, "is unknown"))?, rest, text);
     }
     let value = match field.kind() {
         Kind::String => Some(Value::String(text.into())),
         Kind::Bool => text.parse().ok().map(Value::Bool),
         Kind::Uint32 => text.parse().ok().map(Value::U32),
         Kind::Uint64 => text.parse().ok().map(Value::U64),
-        Kind::Enum(words) => words.get_value_by_name(text).map(|word| Value::EnumNumber(word.number())),
+        Kind::Enum(enumeration) => {
+            enumeration.get_value_by_name(text).map(|variant| Value::EnumNumber(variant.number()))
+        }
         // `consistency.local=` sets an empty message.
         Kind::Message(inner) if text.is_empty() => Some(Value::Message(DynamicMessage::new(inner))),
         _ => None,
@@ -342,14 +351,14 @@ mod tests {
             ("page_size", "7"),
             ("consistency.at_least", "18446744073709551615"),
         ] {
-            set(&mut message, name, text).unwrap_or_else(|status| panic!("{name}: {status}"));
+            set_field(&mut message, name, text).unwrap_or_else(|status| panic!("{name}: {status}"));
         }
-        let wanted = json!({
+        let expected = json!({
             "person": "p", "side": "SIDE_DONOR", "page_size": 7,
             "consistency": {"at_least": "18446744073709551615"},
         });
-        assert_eq!(json::write(&message, true), wanted);
-        set(&mut message, "consistency.local", "").expect("an empty message");
+        assert_eq!(json::write(&message, true), expected);
+        set_field(&mut message, "consistency.local", "").expect("an empty message");
         assert_eq!(json::write(&message, true)["consistency"], json!({"local": {}}));
         for (name, text) in [
             ("persons", "p"),
@@ -358,7 +367,7 @@ mod tests {
             ("person.x", "p"),
             ("consistency", "x"),
         ] {
-            let status = set(&mut message, name, text).expect_err(name);
+            let status = set_field(&mut message, name, text).expect_err(name);
             assert_eq!(status::field_of(&status).map(|(field, _)| field).as_deref(), Some(name));
         }
     }

@@ -1,9 +1,9 @@
 //! Serves the gRPC services at the node's two ports.
 
-use super::{API_MESSAGE_MAX, cluster::ClusterService, deadline::WithDeadline};
+use super::{MAX_API_MESSAGE_BYTES, cluster::ClusterService, deadline::WithDeadline};
 use super::{ledger::LedgerService, peer::PeerService, query::QueryService, rest::ClientRoutes};
 use crate::listener::{self, Connection, LimitedRoutes};
-use crate::raft::transport::PEER_MESSAGE_MAX;
+use crate::raft::transport::MAX_PEER_MESSAGE_BYTES;
 use crate::shared::{Shared, until_stop};
 use futures::Stream;
 use proto::encoded::ledger_server::LedgerServer;
@@ -19,28 +19,32 @@ const WINDOWS: (u32, u32) = (256 << 10, 4 << 20);
 /// The interval at which health checks learn if the node is ready.
 const HEALTH_INTERVAL: Duration = Duration::from_secs(5);
 /// The most bytes of all unfinished messages at a port.
-const UNFINISHED_MAX: usize = 256 << 20;
+const MAX_BUFFERED_BYTES: usize = 256 << 20;
 
 /// The service for other nodes.
 pub(crate) fn peer_server(shared: Arc<Shared>) -> PeerServer<PeerService> {
     PeerServer::new(PeerService::new(shared))
-        .max_decoding_message_size(PEER_MESSAGE_MAX)
-        .max_encoding_message_size(PEER_MESSAGE_MAX)
+        .max_decoding_message_size(MAX_PEER_MESSAGE_BYTES)
+        .max_encoding_message_size(MAX_PEER_MESSAGE_BYTES)
 }
 
 /// Serves other nodes until the node stops.
 pub(crate) async fn serve_peers(shared: Arc<Shared>, connections: impl Stream<Item = Connection>) {
     let stop = until_stop(shared.stopping.clone());
     let times = shared.call_times.clone();
-    let routes =
-        LimitedRoutes::new(Routes::new(peer_server(shared)), PEER_MESSAGE_MAX, UNFINISHED_MAX, times);
+    let routes = LimitedRoutes::new(
+        Routes::new(peer_server(shared)),
+        MAX_PEER_MESSAGE_BYTES,
+        MAX_BUFFERED_BYTES,
+        times,
+    );
     listener::serve(routes, connections, WINDOWS.1, stop).await;
 }
 
 /// The services for clients and operators.
 pub(crate) fn client_services(shared: Arc<Shared>) -> LimitedRoutes {
     let (health, health_service) = tonic_health::server::health_reporter();
-    shared.fatal.guard("the health reports", report_health(shared.clone(), health));
+    shared.fatal.spawn_critical("the health reports", report_health(shared.clone(), health));
     let reflection = || {
         tonic_reflection::server::Builder::configure()
             .register_encoded_file_descriptor_set(proto::DESCRIPTORS)
@@ -53,16 +57,16 @@ pub(crate) fn client_services(shared: Arc<Shared>) -> LimitedRoutes {
     let admin_log = shared.admin_log.get().cloned();
     let times = shared.call_times.clone();
     let removed = shared.consensus.removed.subscribe();
-    let ledger =
-        LedgerServer::new(LedgerService::new(shared.clone())).max_decoding_message_size(API_MESSAGE_MAX);
+    let ledger = LedgerServer::new(LedgerService::new(shared.clone()))
+        .max_decoding_message_size(MAX_API_MESSAGE_BYTES);
     let routes = Routes::new(WithDeadline(ledger))
         .add_service(WithDeadline(QueryServer::new(QueryService::new(shared.clone()))))
         .add_service(WithDeadline(ClusterServer::new(ClusterService::new(shared))))
         .add_service(health_service)
         .add_service(reflection_v1)
         .add_service(reflection_alpha);
-    LimitedRoutes::new(routes, API_MESSAGE_MAX, UNFINISHED_MAX, times)
-        .with_permissions(node, removed, admin_log)
+    LimitedRoutes::new(routes, MAX_API_MESSAGE_BYTES, MAX_BUFFERED_BYTES, times)
+        .with_authorization(node, removed, admin_log)
 }
 
 /// Tells health checks if the node is ready, until it stops.

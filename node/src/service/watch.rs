@@ -1,8 +1,8 @@
 //! Sends the decisions of the ledger to watchers, in the order of the log.
 
-use super::feed::{Decided, each_decision};
-use super::follow::{self, Telling, transactions_of};
-use super::visibility::Viewer;
+use super::authorization::Viewer;
+use super::feed::{Decision, for_each_decision};
+use super::subscription::{self, StreamEncoder, transactions_of};
 use super::{Reply, fault_status};
 use crate::listener::Origin;
 use crate::shared::Shared;
@@ -19,7 +19,7 @@ use tonic::metadata::MetadataValue;
 use tonic::{Request, Response, Status};
 
 /// The most bytes of one message to a client that may not take a larger one. Most gRPC libraries take 4 MiB.
-const PART_BYTES: usize = 4_000_000;
+const MAX_MESSAGE_BYTES: usize = 4_000_000;
 
 /// Sends the decisions from an index on to a client.
 pub(super) fn watch(
@@ -31,11 +31,16 @@ pub(super) fn watch(
         Some(filter) if filter == proto::BY_PARTY => true,
         Some(_) => return Err(status::bad_field(proto::FILTER, "must be party, or be left out")),
     };
-    let asked = *request.get_ref();
+    let options = *request.get_ref();
     let origin = Origin::of(request.extensions());
-    let watch = Watch { viewer: Viewer::of(request)?, asked, by_party, part_bytes: part_bytes(request) };
-    watch.viewer.record_look(shared, "the journal");
-    let mut response = Response::new(follow::open(shared, origin, asked.from_index, watch)?);
+    let watch = WatchEncoder {
+        viewer: Viewer::of(request)?,
+        request: options,
+        by_party,
+        max_message_bytes: max_message_bytes(request),
+    };
+    watch.viewer.record_access(shared, "the journal");
+    let mut response = Response::new(subscription::open(shared, origin, options.from_index, watch)?);
     if by_party {
         response.metadata_mut().insert(proto::FILTER, MetadataValue::from_static(proto::BY_PARTY));
     }
@@ -43,75 +48,76 @@ pub(super) fn watch(
 }
 
 /// The watch of one client.
-struct Watch {
+struct WatchEncoder {
     viewer: Viewer,
-    asked: pb::WatchRequest,
+    request: pb::WatchRequest,
     /// True if the client also gets the decisions of other callers that concern it.
     by_party: bool,
-    part_bytes: usize,
+    max_message_bytes: usize,
 }
 
-impl Telling for Watch {
+impl StreamEncoder for WatchEncoder {
     type Message = pb::WatchResponse;
 
-    const TELLS_NEXT: bool = false;
+    const PAGES_REPORT_PROGRESS: bool = false;
 
     fn heartbeat(committed: u64, next: u64) -> pb::WatchResponse {
         pb::WatchResponse { kind: Some(Kind::Heartbeat(pb::Heartbeat { committed, next })) }
     }
 
-    fn page(&self, state: &State, page: &JournalPage) -> Result<Vec<pb::WatchResponse>, Status> {
+    fn encode_page(&self, state: &State, page: &JournalPage) -> Result<Vec<pb::WatchResponse>, Status> {
         let entries = page.entries.iter().map(|record| self.entry(state, record));
         let entries = entries.collect::<Result<Vec<_>, _>>()?;
         let entries = entries.into_iter().filter(|entry| !entry.decisions.is_empty());
-        let parts = entries.flat_map(|entry| parts(entry, self.part_bytes));
+        let parts = entries.flat_map(|entry| split_entry(entry, self.max_message_bytes));
         Ok(parts.map(|entry| pb::WatchResponse { kind: Some(Kind::Entry(entry)) }).collect())
     }
 }
 
-impl Watch {
+impl WatchEncoder {
     /// Converts a journal record.
     fn entry(&self, state: &State, record: &JournalRecord) -> Result<pb::Entry, Status> {
         let mut decisions = Vec::new();
-        each_decision(state, record, |ledger, decided| {
-            decisions.extend(self.decision(ledger, &decided)?);
+        for_each_decision(state, record, |ledger, decision| {
+            decisions.extend(self.decision(ledger, &decision)?);
             Ok(())
         })?;
-        let mut shown = Vec::new();
-        if self.asked.with_seals {
+        let mut visible_seals = Vec::new();
+        if self.request.with_seals {
             let SealedTransactions { transactions, seals } = transactions_of(record)?;
             let reader = state.reader().map_err(fault_status)?;
-            let follows = |caller: &Caller| self.viewer.follows(&reader, caller);
-            shown.extend(seals.iter().filter_map(|seal| seal_to_proto(seal, transactions, follows)));
+            let may_watch = |caller: &Caller| self.viewer.may_watch(&reader, caller);
+            visible_seals
+                .extend(seals.iter().filter_map(|seal| seal_to_proto(seal, transactions, may_watch)));
         }
         let stamp = Some(wire::stamp_to_proto(Stamp(record.stamp)));
-        Ok(pb::Entry { index: record.index, stamp, decisions, seals: shown, more: false })
+        Ok(pb::Entry { index: record.index, stamp, decisions, seals: visible_seals, more: false })
     }
 
     /// The part of a decision that the client gets.
     fn decision(
         &self,
         state: &::ledger::State,
-        decided: &Decided<'_>,
+        decision: &Decision<'_>,
     ) -> Result<Option<pb::Decision>, Status> {
-        let Decided { transaction, answer, .. } = *decided;
-        let whole = || pb::Decision {
-            transaction: self.asked.with_transactions.then(|| wire::transaction_to_proto(transaction)),
+        let Decision { transaction, answer, .. } = *decision;
+        let in_full = || pb::Decision {
+            transaction: self.request.with_transactions.then(|| wire::transaction_to_proto(transaction)),
             ..wire::decision_to_proto(transaction.caller, transaction.request, answer)
         };
-        let follows = self.viewer.follows(state, &transaction.caller);
-        if follows || !self.by_party {
-            return Ok(follows.then(whole));
+        let may_watch = self.viewer.may_watch(state, &transaction.caller);
+        if may_watch || !self.by_party {
+            return Ok(may_watch.then(in_full));
         }
-        let told = decided.told(state, &self.viewer)?;
-        if told.events.is_empty() {
+        let visible = decision.visible_events(state, &self.viewer)?;
+        if visible.events.is_empty() {
             return Ok(None);
         }
-        let mut decision = match told.with_cause {
-            true => whole(),
+        let mut decision = match visible.shows_cause {
+            true => in_full(),
             false => wire::decision_to_proto(Caller::Node, transaction.request, answer),
         };
-        let events = told.events.into_iter().filter_map(|told| told.event);
+        let events = visible.events.into_iter().filter_map(|visible| visible.event);
         decision.result.get_or_insert_default().events = events.collect();
         Ok(Some(decision))
     }
@@ -119,28 +125,32 @@ impl Watch {
 
 /// The most bytes of an entry in one message. Rust programs take entries of any size, and those of the first release
 /// would skip a second part. Over HTTP, there is no limit either.
-fn part_bytes<T>(request: &Request<T>) -> usize {
-    let program = request.metadata().get("user-agent").and_then(|program| program.to_str().ok());
-    if program.is_none_or(|program| program.contains("tonic/")) { usize::MAX } else { PART_BYTES }
+fn max_message_bytes<T>(request: &Request<T>) -> usize {
+    let user_agent = request.metadata().get("user-agent").and_then(|user_agent| user_agent.to_str().ok());
+    if user_agent.is_none_or(|user_agent| user_agent.contains("tonic/")) {
+        usize::MAX
+    } else {
+        MAX_MESSAGE_BYTES
+    }
 }
 
 /// Divides an entry into parts of at most so many bytes, if it has more than one decision.
-fn parts(mut entry: pb::Entry, most: usize) -> Vec<pb::Entry> {
-    if entry.encoded_len() <= most {
+fn split_entry(mut entry: pb::Entry, max_bytes: usize) -> Vec<pb::Entry> {
+    if entry.encoded_len() <= max_bytes {
         return vec![entry];
     }
     let decisions = std::mem::take(&mut entry.decisions);
     let seals = std::mem::take(&mut entry.seals);
     // Each part says its index and its time, and each of its messages has a tag and a length.
-    let empty = entry.encoded_len() + 16;
-    let head = 6;
+    let part_overhead = entry.encoded_len() + 16;
+    let field_overhead = 6;
     let mut parts = vec![pb::Entry { more: true, ..entry.clone() }];
-    let mut bytes = empty;
+    let mut bytes = part_overhead;
     let mut part_for = |length: usize| {
-        bytes += length + head;
-        if bytes > most && bytes > empty + length + head {
+        bytes += length + field_overhead;
+        if bytes > max_bytes && bytes > part_overhead + length + field_overhead {
             parts.push(pb::Entry { more: true, ..entry.clone() });
-            bytes = empty + length + head;
+            bytes = part_overhead + length + field_overhead;
         }
         parts.len() - 1
     };
@@ -168,13 +178,16 @@ mod tests {
         let seals = vec![pb::Seal { hashes: vec![7; 300].into(), ..Default::default() }; 20];
         let decisions = (0..1_000).map(decision).collect();
         let entry = pb::Entry { index: 8, stamp: Some(Default::default()), decisions, seals, more: false };
-        assert_eq!(parts(entry.clone(), usize::MAX), std::slice::from_ref(&entry));
-        for most in [1, 400, 1_000, 20_000] {
-            let parts = parts(entry.clone(), most);
+        assert_eq!(split_entry(entry.clone(), usize::MAX), std::slice::from_ref(&entry));
+        for max_bytes in [1, 400, 1_000, 20_000] {
+            let parts = split_entry(entry.clone(), max_bytes);
             let (last, others) = parts.split_last().expect("at least one");
             assert!(!last.more && others.iter().all(|part| part.more));
             let is_single = |part: &pb::Entry| part.decisions.len() + part.seals.len() == 1;
-            assert!(parts.iter().all(|part| is_single(part) || part.encoded_len() <= most), "{most}");
+            assert!(
+                parts.iter().all(|part| is_single(part) || part.encoded_len() <= max_bytes),
+                "{max_bytes}"
+            );
             let whole = parts.into_iter().reduce(|mut whole, part| {
                 whole.decisions.extend(part.decisions);
                 whole.seals.extend(part.seals);

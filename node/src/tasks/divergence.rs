@@ -12,18 +12,18 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// The interval of the comparisons.
-const ROUND: Duration = Duration::from_secs(2);
+const COMPARE_INTERVAL: Duration = Duration::from_secs(2);
 /// The distance to the last applied entry, under load. The other nodes have probably applied that entry, too.
-const BACK: u64 = 64;
+const INDEX_LAG: u64 = 64;
 
 /// Runs until this node differs from the others. The fault names the index.
 pub(crate) async fn run(shared: Arc<Shared>) -> Fault {
-    let mut last = 0;
+    let mut previous = 0;
     loop {
-        tokio::time::sleep(ROUND).await;
+        tokio::time::sleep(COMPARE_INTERVAL).await;
         let applied = *shared.applied.borrow();
-        let index = place(applied, last);
-        last = applied;
+        let index = comparison_index(applied, previous);
+        previous = applied;
         if index > 0
             && let Some(fault) = compare(&shared, index).await
         {
@@ -33,28 +33,28 @@ pub(crate) async fn run(shared: Arc<Shared>) -> Fault {
 }
 
 /// Chooses the index of the next comparison. `last` is the last entry applied at the comparison before.
-fn place(applied: u64, last: u64) -> u64 {
+fn comparison_index(applied: u64, previous: u64) -> u64 {
     // If there are few new entries, the others have had enough time to apply the last one.
-    applied.saturating_sub(BACK).max(last)
+    applied.saturating_sub(INDEX_LAG).max(previous)
 }
 
 async fn compare(shared: &Arc<Shared>, index: u64) -> Option<Fault> {
     let ours = shared.state.digest_at(index)?;
-    let replies = shared.ask_members(|shared, node, member| async move {
-        let reply = shared.ask_status(node, &member, index, true).await.ok()?;
-        shared.learn_revocations(node, &member, &reply.revocations);
+    let replies = shared.call_members(|shared, node, member| async move {
+        let reply = shared.fetch_status(node, &member, index, true).await.ok()?;
+        shared.fetch_revocation_lists(node, &member, &reply.revocations);
         shared.last_backup.learn(Stamp(reply.last_backup_ms));
         Some(reply)
     });
-    let mut held: BTreeMap<Vec<u8>, usize> = BTreeMap::from([(ours.to_vec(), 1)]);
+    let mut nodes_by_digest: BTreeMap<Vec<u8>, usize> = BTreeMap::from([(ours.to_vec(), 1)]);
     for reply in replies.await.into_values() {
         if reply.digest_index == index && !reply.digest.is_empty() {
-            *held.entry(reply.digest.to_vec()).or_default() += 1;
+            *nodes_by_digest.entry(reply.digest.to_vec()).or_default() += 1;
         }
     }
-    let answered: usize = held.values().sum();
+    let answered: usize = nodes_by_digest.values().sum();
     let (theirs, count) =
-        held.iter().filter(|(digest, _)| **digest != ours).max_by_key(|(_, count)| **count)?;
+        nodes_by_digest.iter().filter(|(digest, _)| **digest != ours).max_by_key(|(_, count)| **count)?;
     if count * 2 > answered {
         let theirs: [u8; 32] = theirs.as_slice().try_into().ok()?;
         return Some(Fault::Diverged { index, ours, theirs });
@@ -69,7 +69,7 @@ mod tests {
 
     #[test]
     fn the_newest_entry_is_compared_once_the_ledger_rests() {
-        assert_eq!(place(5, 5), 5);
-        assert_eq!(place(1_000, 10), 936);
+        assert_eq!(comparison_index(5, 5), 5);
+        assert_eq!(comparison_index(1_000, 10), 936);
     }
 }

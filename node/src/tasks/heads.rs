@@ -7,7 +7,7 @@
 //! If another node has signed another root for the same size, both heads are evidence. The first entry that
 //! differs is then found by comparing the roots of smaller trees.
 
-use crate::notary::{Comparison, Missing, OwnHead, TreeEnds, compare, root_of_ends};
+use crate::notary::{Comparison, MissingLeaves, OwnHead, TreeEnds, compare, root_of_ends};
 use crate::raft::transport::TrafficClass;
 use crate::raft::{Member, NodeId};
 use crate::shared::{Shared, until_stop};
@@ -22,28 +22,28 @@ use std::time::Duration;
 use tokio::time::{sleep, timeout};
 
 /// The pause at the end of the journal, so that many entries are hashed at once.
-const GATHER: Duration = Duration::from_millis(100);
+const BATCH_DELAY: Duration = Duration::from_millis(100);
 /// The pause after an error, or if other nodes cannot help yet.
-const RETRY: Duration = Duration::from_secs(5);
+const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 /// The interval at which the leader collects signatures if something was decided. Then a fork is noticed even if
 /// nobody asks for a proof.
 const HEAD_INTERVAL: Duration = Duration::from_secs(60);
 /// The longest time for the signature of another node.
 const SIGN_TIMEOUT: Duration = Duration::from_secs(1);
 /// Attempts to get enough signatures.
-const ATTEMPTS: usize = 3;
+const MAX_ATTEMPTS: usize = 3;
 
 /// Keeps the tree up to date until the node stops.
 pub(crate) async fn run(shared: Arc<Shared>) {
     tokio::select! {
         biased;
         () = until_stop(shared.stopping.clone()) => {}
-        () = follow(&shared) => {}
+        () = follow_journal(&shared) => {}
         () = sign_regularly(&shared) => {}
     }
 }
 
-async fn follow(shared: &Arc<Shared>) {
+async fn follow_journal(shared: &Arc<Shared>) {
     let notary = &shared.notary;
     let mut applied = shared.applied.clone();
     loop {
@@ -55,24 +55,24 @@ async fn follow(shared: &Arc<Shared>) {
             }
             continue;
         };
-        let from = notary.next();
-        let followed = match notary.follow(cluster).await {
-            Ok(Some(missing)) => continue_behind(shared, missing).await,
+        let from = notary.next_index();
+        let followed = match notary.append_page(cluster).await {
+            Ok(Some(missing)) => bridge_gap(shared, missing).await,
             followed => followed.map(|_| true),
         };
-        notary.set_trouble(followed.as_ref().err());
+        notary.set_error(followed.as_ref().err());
         if followed.is_err() {
             notary.close().await;
         }
         match followed {
             // A pause after each page would limit the speed, however many cores are idle.
-            Ok(true) if (from + 1..=reached).contains(&notary.next()) => {}
-            Ok(true) => sleep(GATHER).await,
-            Ok(false) | Err(_) => sleep(RETRY).await,
+            Ok(true) if (from + 1..=reached).contains(&notary.next_index()) => {}
+            Ok(true) => sleep(BATCH_DELAY).await,
+            Ok(false) | Err(_) => sleep(RETRY_INTERVAL).await,
         }
         // A damaged tree is built again without a new entry, too.
-        while notary.next() > *applied.borrow() {
-            if let Ok(Err(_)) = timeout(RETRY, applied.changed()).await {
+        while notary.next_index() > *applied.borrow() {
+            if let Ok(Err(_)) = timeout(RETRY_INTERVAL, applied.changed()).await {
                 return;
             }
         }
@@ -95,22 +95,25 @@ async fn sign_regularly(shared: &Arc<Shared>) {
 
 /// Gets the hashes of entries that this node lacks. A majority of the voters must agree, because this node
 /// cannot check them. Returns false if it does not.
-async fn continue_behind(shared: &Arc<Shared>, Missing { size, signed }: Missing) -> Result<bool, Fault> {
+async fn bridge_gap(
+    shared: &Arc<Shared>,
+    MissingLeaves { size, signed }: MissingLeaves,
+) -> Result<bool, Fault> {
     let status = shared.consensus.status();
     let others = status.voters.iter().filter(|voter| **voter != status.node).count();
     let needed = (status.voters.len() / 2 + 1).min(others.max(1));
-    let answers = shared.ask_members(|shared, node, member| async move {
-        timeout(SIGN_TIMEOUT, shared.ask_ends(node, &member, size, signed)).await.ok()?
+    let responses = shared.call_members(|shared, node, member| async move {
+        timeout(SIGN_TIMEOUT, shared.fetch_tree_ends(node, &member, size, signed)).await.ok()?
     });
-    let mut same: Vec<(TreeEnds, usize)> = Vec::new();
-    for (node, ends) in answers.await {
-        match same.iter_mut().find(|(known, _)| *known == ends) {
+    let mut tally: Vec<(TreeEnds, usize)> = Vec::new();
+    for (node, ends) in responses.await {
+        match tally.iter_mut().find(|(known, _)| *known == ends) {
             _ if !status.voters.contains(&node) => {}
             Some((_, count)) => *count += 1,
-            None => same.push((ends, 1)),
+            None => tally.push((ends, 1)),
         }
     }
-    let Some((ends, _)) = same.into_iter().find(|(_, count)| *count >= needed) else {
+    let Some((ends, _)) = tally.into_iter().find(|(_, count)| *count >= needed) else {
         tracing::info!(size, needed, "too few nodes know the hashes of the entries that are missing here");
         return Ok(false);
     };
@@ -123,7 +126,13 @@ async fn continue_behind(shared: &Arc<Shared>, Missing { size, signed }: Missing
 
 impl Shared {
     /// Asks a node for the hashes with which a tree of this size continues.
-    async fn ask_ends(&self, node: NodeId, member: &Member, size: u64, signed: u64) -> Option<TreeEnds> {
+    async fn fetch_tree_ends(
+        &self,
+        node: NodeId,
+        member: &Member,
+        size: u64,
+        signed: u64,
+    ) -> Option<TreeEnds> {
         let mut client = self.pool.client(node, member, TrafficClass::Control).ok()?;
         let header = Some(self.pool.header(node, member));
         let reply = client.get_tree(pb::GetTreeRequest { header, size, signed }).await.ok()?.into_inner();
@@ -134,11 +143,11 @@ impl Shared {
     }
 
     /// Asks all other members for their heads over this many leaves, and notes their keys.
-    async fn ask_heads(self: &Arc<Self>, size: u64) -> BTreeMap<NodeId, OwnHead> {
-        let heads = self.ask_members(|shared, node, member| async move {
+    async fn fetch_heads(self: &Arc<Self>, size: u64) -> BTreeMap<NodeId, OwnHead> {
+        let heads = self.call_members(|shared, node, member| async move {
             let mut client = shared.pool.client(node, &member, TrafficClass::Control).ok()?;
-            let asked = pb::SignHeadRequest { header: Some(shared.pool.header(node, &member)), size };
-            let reply = timeout(SIGN_TIMEOUT, client.sign_head(asked)).await.ok()?.ok()?.into_inner();
+            let request = pb::SignHeadRequest { header: Some(shared.pool.header(node, &member)), size };
+            let reply = timeout(SIGN_TIMEOUT, client.sign_head(request)).await.ok()?.ok()?.into_inner();
             Some(OwnHead { signed: reply.head.parse().ok()?, key: reply.key })
         });
         let heads = heads.await;
@@ -155,7 +164,7 @@ impl Shared {
         self.notary.keys.lock().insert(self.pool.node(), own);
         let members = self.consensus.status().members;
         if !members.keys().all(|node| self.notary.keys.lock().contains_key(node)) {
-            self.ask_heads(0).await;
+            self.fetch_heads(0).await;
         }
         let keys = self.notary.keys.lock();
         let keys: Option<Vec<WitnessKey>> = members.keys().map(|node| keys.get(node).cloned()).collect();
@@ -171,13 +180,13 @@ impl Shared {
         while different - same > 1 {
             let middle = same + (different - same) / 2;
             let theirs = async {
-                let ends = timeout(SIGN_TIMEOUT, self.ask_ends(node, member.as_ref()?, middle, 0));
+                let ends = timeout(SIGN_TIMEOUT, self.fetch_tree_ends(node, member.as_ref()?, middle, 0));
                 root_of_ends(middle, &ends.await.ok()??.levels)
             };
             let (Some(theirs), Some(ours)) = (theirs.await, self.notary.root(middle).await) else { break };
             if theirs == ours { same = middle } else { different = middle }
         }
-        self.notary.index(different - 1)
+        self.notary.log_index(different - 1)
     }
 
     /// A head over at least this many leaves, signed by a majority of the voters. None if too few sign it.
@@ -187,13 +196,13 @@ impl Shared {
         if let Some(head) = collected.as_ref().filter(|signed| signed.head.size >= size) {
             return Some(head.clone());
         }
-        self.notary.reach(size).await?;
+        self.notary.wait_for_size(size).await?;
         let mut size = self.notary.size();
-        for _ in 0..ATTEMPTS {
-            self.notary.reach(size).await?;
+        for _ in 0..MAX_ATTEMPTS {
+            self.notary.wait_for_size(size).await?;
             let ours = self.notary.sign(size).await.ok()??;
             size = ours.signed.head.size;
-            let heads = self.ask_heads(size).await;
+            let heads = self.fetch_heads(size).await;
             let largest = heads.values().map(|theirs| theirs.signed.head.size).max().unwrap_or(size);
             if largest > size {
                 size = largest;
@@ -208,9 +217,9 @@ impl Shared {
                         votes += usize::from(voters.contains(&node));
                         signed.signatures.extend(theirs.signed.signatures);
                     }
-                    Comparison::Different if !self.notary.evidence.found().contains_key(&node) => {
+                    Comparison::Different if !self.notary.evidence.contradictions().contains_key(&node) => {
                         let index = self.first_difference(node, size).await;
-                        self.notary.evidence.keep(node, index, &ours, &theirs);
+                        self.notary.evidence.store(node, index, &ours, &theirs);
                     }
                     Comparison::Different => {}
                     Comparison::Unsigned => {

@@ -1,7 +1,7 @@
 //! Takes the samples of this node's progress, from which [`fitness`] makes its verdict.
 
 use super::survey;
-use crate::health::fitness::{self, Facts, ROUND, Wait};
+use crate::health::fitness::{self, Facts, SAMPLE_INTERVAL, StallDetector};
 use crate::raft::consensus::Role;
 use crate::raft::{NodeId, RaftStatus, clocks};
 use crate::shared::{Shared, until_stop};
@@ -13,9 +13,9 @@ use std::time::Duration;
 use tokio::time::sleep;
 
 /// The pause after an answer of the leader.
-const ASK_PAUSE: Duration = Duration::from_secs(3);
+const PROBE_INTERVAL: Duration = Duration::from_secs(3);
 /// The pause after a question without an answer.
-const RETRY: Duration = Duration::from_millis(20);
+const RETRY_INTERVAL: Duration = Duration::from_millis(20);
 /// The time in which each voter calls all others, for their clocks.
 const CALL_INTERVAL: Duration = Duration::from_secs(3);
 
@@ -23,32 +23,32 @@ const CALL_INTERVAL: Duration = Duration::from_secs(3);
 pub(crate) async fn run(shared: Arc<Shared>) {
     let samples = async {
         loop {
-            sleep(ROUND).await;
+            sleep(SAMPLE_INTERVAL).await;
             sample(&shared);
         }
     };
     tokio::select! {
         biased;
         () = until_stop(shared.stopping.clone()) => {}
-        never = ask_the_leader(&shared) => match never {},
-        never = survey::repeat(&shared) => match never {},
+        never = probe_leader(&shared) => match never {},
+        never = survey::run(&shared) => match never {},
         () = samples => {}
     }
 }
 
 /// Asks for the committed index again and again. A node remembers a leader that it has lost, so only an answer counts.
-async fn ask_the_leader(shared: &Shared) -> Infallible {
+async fn probe_leader(shared: &Shared) -> Infallible {
     let progress = &shared.progress;
     loop {
-        progress.asks.store(true, Relaxed);
-        match shared.reads.committed().await {
+        progress.is_read_index_pending.store(true, Relaxed);
+        match shared.reads.read_index().await {
             Ok(index) => {
                 progress.committed.store(index, Relaxed);
-                progress.asks.store(false, Relaxed);
-                progress.waits.lock().answer = Wait::default();
-                sleep(ASK_PAUSE).await;
+                progress.is_read_index_pending.store(false, Relaxed);
+                progress.stalls.lock().read_index = StallDetector::default();
+                sleep(PROBE_INTERVAL).await;
             }
-            Err(_) => sleep(RETRY).await,
+            Err(_) => sleep(RETRY_INTERVAL).await,
         }
     }
 }
@@ -60,24 +60,24 @@ fn sample(shared: &Shared) {
     let applied = *shared.applied.borrow();
     let committed = status.committed.max(progress.committed.load(Relaxed));
     let leads = status.role == Role::Leader;
-    let leader = status.leader.filter(|_| !leads).map(|leader| progress.told.fitness(leader));
+    let leader = status.leader.filter(|_| !leads).map(|leader| progress.peer_verdicts.fitness(leader));
     let calls = |voter: &&NodeId| {
         **voter == status.node || consensus.last_call(**voter).is_some_and(|at| at.elapsed() < CALL_INTERVAL)
     };
     let is_called = status.voters.iter().filter(calls).count() * 2 > status.voters.len();
-    let is_undecided = status.last_log > committed || clocks::is_off(consensus.clock_ahead_ms());
-    let (syncs_wait, synced) = consensus.syncs();
+    let is_undecided = status.last_log > committed || clocks::is_skewed(consensus.clock_skew_ms());
+    let (syncs_wait, synced) = consensus.sync_progress();
     let (survey_waits, surveyed) = shared.surveys.progress();
 
-    let mut waits = progress.waits.lock();
-    waits.answer.note(progress.asks.load(Relaxed) && !status.members.is_empty(), 0);
-    waits.leader.note(matches!(leader, Some(Fitness::NotApplying | Fitness::NotDeciding)), status.term);
-    waits.calls.note(status.voters.contains(&status.node) && !is_called, 0);
-    waits.apply.note(applied < committed, applied);
-    waits.commit.note(leads && is_undecided, committed);
-    waits.sync.note(syncs_wait, synced);
-    waits.survey.note(survey_waits, surveyed);
-    waits.office.note(leads, status.term);
+    let mut stalls = progress.stalls.lock();
+    stalls.read_index.sample(progress.is_read_index_pending.load(Relaxed) && !status.members.is_empty(), 0);
+    stalls.leader.sample(matches!(leader, Some(Fitness::NotApplying | Fitness::NotDeciding)), status.term);
+    stalls.inbound_calls.sample(status.voters.contains(&status.node) && !is_called, 0);
+    stalls.apply.sample(applied < committed, applied);
+    stalls.commit.sample(leads && is_undecided, committed);
+    stalls.sync.sample(syncs_wait, synced);
+    stalls.survey.sample(survey_waits, surveyed);
+    stalls.tenure.sample(leads, status.term);
 }
 
 impl Shared {
@@ -87,40 +87,41 @@ impl Shared {
             return Fitness::Unspecified;
         }
         let facts = Facts {
-            election: self.consensus.election(),
+            election_timeout: self.consensus.election_timeout(),
             is_removed: *self.consensus.removed.borrow(),
-            is_barred: !*self.promises_checked.borrow() || self.consensus.is_below_floor(),
-            is_installing: self.arrival.is_read(),
-            is_receiving: self.arrival.describe().is_some(),
-            is_unheard: self.consensus.has_lost_its_quorum(),
+            is_barred: !*self.promises_checked.borrow() || self.consensus.is_below_vote_floor(),
+            is_installing: self.snapshot_progress.is_installing(),
+            is_receiving: self.snapshot_progress.describe().is_some(),
+            has_lost_quorum: self.consensus.has_lost_quorum(),
         };
-        fitness::verdict(facts, &self.progress.waits.lock())
+        fitness::verdict(facts, &self.progress.stalls.lock())
     }
 
     /// True if no leader has answered this node for long.
     pub(crate) fn is_cut_off(&self) -> bool {
-        self.progress.waits.lock().is_cut_off(self.consensus.election())
+        self.progress.stalls.lock().is_cut_off(self.consensus.election_timeout())
     }
 
     /// On the leader: the voters that do not answer it, or lack much of its log.
-    pub(crate) fn left_behind(&self, status: &RaftStatus) -> Vec<NodeId> {
-        let is_settled = status.role == Role::Leader && self.progress.waits.lock().is_settled();
-        status.voters.iter().copied().filter(|voter| is_settled && !status.keeps_up(*voter)).collect()
+    pub(crate) fn lagging_voters(&self, status: &RaftStatus) -> Vec<NodeId> {
+        let is_settled = status.role == Role::Leader && self.progress.stalls.lock().is_settled();
+        status.voters.iter().copied().filter(|voter| is_settled && !status.is_caught_up(*voter)).collect()
     }
 
     /// On the leader: the count of the voters that may fail, by the verdicts that they have told lately.
     pub(crate) fn margin(&self, status: &RaftStatus) -> Margin {
-        let behind = self.left_behind(status);
-        let told =
-            |node: &NodeId| fitness::with_leaders(self.progress.told.fitness(*node), behind.contains(node));
-        let others = status.heard.iter().map(|node| (*node, told(node)));
-        let answers = others.chain([(status.node, self.fitness())]).collect();
-        fitness::margin(&status.voters, &answers, Some(status.node))
+        let lagging = self.lagging_voters(status);
+        let verdict_of = |node: &NodeId| {
+            fitness::with_leader_view(self.progress.peer_verdicts.fitness(*node), lagging.contains(node))
+        };
+        let others = status.responsive.iter().map(|node| (*node, verdict_of(node)));
+        let verdicts = others.chain([(status.node, self.fitness())]).collect();
+        fitness::margin(&status.voters, &verdicts, Some(status.node))
     }
 
     /// True if a node runs, although calls to it fail: it has called this one since they do.
-    pub(crate) fn cannot_call(&self, node: NodeId) -> bool {
-        let times = self.consensus.last_call(node).zip(self.progress.told.silent_since(node));
+    pub(crate) fn is_link_one_way(&self, node: NodeId) -> bool {
+        let times = self.consensus.last_call(node).zip(self.progress.peer_verdicts.failing_since(node));
         times.is_some_and(|(call, silence)| call > silence && call.elapsed() < CALL_INTERVAL)
     }
 }

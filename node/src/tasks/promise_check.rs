@@ -6,7 +6,7 @@
 //! have answered or the time is up, the node does not vote, stand for election or follow a leader.
 //! It asks again when a message names a promise that it does not know.
 
-use crate::offline::data_dir::{DataDir, replacement};
+use crate::offline::data_dir::{DataDir, replacement_hint};
 use crate::shared::Shared;
 use platform::cause;
 use platform::fault::Fault;
@@ -24,44 +24,44 @@ use tonic::Status;
 ///
 /// Any node with a certificate can raise a suspicion. It cannot stop another node that way, but it
 /// can keep the node out of consensus for as long as it repeats the claim.
-const SUSPICION: Duration = Duration::from_secs(10);
+const SUSPICION_PERIOD: Duration = Duration::from_secs(10);
 
 /// The pause between two attempts to ask the other voters, and between two checks if this node has caught up.
-const POLL: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The interval at which `VERSION` is written again, so that older backups of the directory are recognized.
-const RENEWAL: Duration = Duration::from_secs(3600);
+const RENEWAL_INTERVAL: Duration = Duration::from_secs(3600);
 
-/// Asks the members at the start and after each suspicion. `checked` tells if this node may take
+/// Asks the members at the start and after each suspicion. `wait_until_checked` tells if this node may take
 /// part in consensus. Returns a fault if the node has forgotten a promise.
 pub(crate) async fn run(shared: Arc<Shared>, checked: watch::Sender<bool>) -> Fault {
-    let mut pause = Duration::ZERO;
+    let mut quiet_period = Duration::ZERO;
     loop {
         if let Some(fault) = forgotten_promise(&shared).await {
             return fault;
         }
-        if shared.consensus.lacks_floor() && !shared.consensus.find_floor().await {
-            tokio::time::sleep(POLL).await;
+        if shared.consensus.is_vote_floor_unknown() && !shared.consensus.find_vote_floor().await {
+            tokio::time::sleep(POLL_INTERVAL).await;
             continue;
         }
-        if timeout(pause, shared.recheck_promises.notified()).await.is_err() {
+        if timeout(quiet_period, shared.recheck_promises.notified()).await.is_err() {
             checked.send_replace(true);
             catch_up(&shared).await;
             shared.consensus.allow_elections(true);
-            while timeout(RENEWAL, shared.recheck_promises.notified()).await.is_err() {
-                with_data_dir(&shared, DataDir::renew).await;
+            while timeout(RENEWAL_INTERVAL, shared.recheck_promises.notified()).await.is_err() {
+                with_data_dir(&shared, DataDir::rewrite_version).await;
             }
             shared.consensus.allow_elections(false);
             checked.send_replace(false);
         }
-        pause = SUSPICION;
+        quiet_period = SUSPICION_PERIOD;
     }
 }
 
 /// Returns when the node may take part in consensus. Fails if it has forgotten a promise, because
 /// then it never may.
-pub(crate) async fn checked(mut checked: watch::Receiver<bool>) -> Result<(), Status> {
-    let may = checked.wait_for(|checked| *checked).await;
+pub(crate) async fn wait_until_checked(mut wait_until_checked: watch::Receiver<bool>) -> Result<(), Status> {
+    let may = wait_until_checked.wait_for(|checked| *checked).await;
     may.map(drop).map_err(|_| status::status(Reason::NodeStopping, ""))
 }
 
@@ -70,8 +70,8 @@ async fn catch_up(shared: &Arc<Shared>) {
     if !shared.is_copy() {
         return;
     }
-    while shared.consensus.is_below_floor() {
-        tokio::time::sleep(POLL).await;
+    while shared.consensus.is_below_vote_floor() {
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
     tracing::info!("this node's disk came back from a copy, and the node has caught up: it votes again");
     with_data_dir(shared, DataDir::set_caught_up).await;
@@ -80,29 +80,29 @@ async fn catch_up(shared: &Arc<Shared>) {
 /// Changes a file of the data directory. If that fails, a copy of the directory may be taken for the directory, or the
 /// other way round, until it succeeds.
 async fn with_data_dir(shared: &Arc<Shared>, change: fn(&DataDir) -> Result<(), Fault>) {
-    let ours = shared.clone();
-    let change = move || ours.data_dir.lock().as_ref().map_or(Ok(()), change);
-    if let Err(fault) = platform::blocking(change).await.unwrap_or_else(|ended| Err(ended.into())) {
+    let cloned = shared.clone();
+    let change = move || cloned.data_dir.lock().as_ref().map_or(Ok(()), change);
+    if let Err(fault) = platform::blocking(change).await.unwrap_or_else(|error| Err(error.into())) {
         tracing::warn!(%fault, "the data directory is not marked");
     }
 }
 
 /// Remembers that this node was removed from its cluster, once the others have said so.
-pub(crate) async fn note_removal(shared: Arc<Shared>) -> Infallible {
+pub(crate) async fn record_removal(shared: Arc<Shared>) -> Infallible {
     let mut removed = shared.consensus.removed.subscribe();
     // The sender is in `shared`, so the channel stays open.
     removed.wait_for(|removed| *removed).await.ok();
-    tracing::warn!("this node was removed from the cluster: {}", cause::REMOVED.next);
+    tracing::warn!("this node was removed from the cluster: {}", cause::REMOVED.hint);
     with_data_dir(&shared, DataDir::set_removed).await;
     std::future::pending().await
 }
 
 /// Returns a fault if a member knows a promise that this node has forgotten.
 async fn forgotten_promise(shared: &Arc<Shared>) -> Option<Fault> {
-    let promises = shared.ask_members(|shared, node, member| async move {
-        shared.ask_status(node, &member, 0, true).await.ok()?.header?.promise
+    let promises = shared.call_members(|shared, node, member| async move {
+        shared.fetch_status(node, &member, 0, true).await.ok()?.header?.promise
     });
-    let forgotten = promises.await.into_values().find(|promise| !shared.consensus.remembers(promise))?;
+    let forgotten = promises.await.into_values().find(|promise| !shared.consensus.keeps_promise(promise))?;
     let lost = match forgotten.last {
         Some(last) => format!("entry {} of term {}, which it acknowledged", last.index, last.term),
         None => format!("its vote in term {}", forgotten.term),
@@ -118,7 +118,7 @@ pub(crate) fn other_directory(shared: &Shared) -> Fault {
 
 fn wrong_directory(shared: &Shared, what: String) -> Fault {
     let path = shared.data_dir.lock().as_ref().map(|dir| dir.path.clone()).unwrap_or_default();
-    let replacement = replacement(shared.pool.node());
+    let replacement = replacement_hint(shared.pool.node());
     let hint = format!("mount the newest data directory of this node; if it is lost: {replacement}");
     Fault::WrongDirectory { path, what, hint }
 }
@@ -130,7 +130,7 @@ mod tests {
     #[tokio::test]
     async fn who_waits_for_a_node_that_has_forgotten_is_refused() {
         let (sender, receiver) = watch::channel(false);
-        let (refused, ()) = tokio::join!(checked(receiver), async { drop(sender) });
+        let (refused, ()) = tokio::join!(wait_until_checked(receiver), async { drop(sender) });
         let status = refused.expect_err("it never remembers");
         assert_eq!(status::reason_of(&status), Some(Reason::NodeStopping));
     }

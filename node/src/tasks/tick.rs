@@ -6,25 +6,25 @@
 use crate::shared::Shared;
 use ledger::rules::Tick;
 use ledger::{Call, Caller, Outcome};
-use platform::clock::unsigned;
+use platform::clock::unsigned_transaction;
 use std::sync::Arc;
 use std::time::Duration;
 
 /// The pause before the next tick if one was not enough.
-const BUSY: Duration = Duration::from_millis(50);
+const BACKLOG_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Runs until the node stops.
 pub(crate) async fn run(shared: Arc<Shared>) {
     let mut stopping = shared.stopping.clone();
     let tick_interval = shared.tick_interval;
-    let mut pause = tick_interval;
+    let mut delay = tick_interval;
     loop {
         tokio::select! {
             biased;
             _ = stopping.wait_for(|stop| *stop) => return,
-            () = tokio::time::sleep(pause) => {}
+            () = tokio::time::sleep(delay) => {}
         }
-        pause = if shared.consensus.leads() { tick_if_due(&shared).await } else { tick_interval };
+        delay = if shared.consensus.leads() { tick_if_due(&shared).await } else { tick_interval };
     }
 }
 
@@ -36,10 +36,10 @@ async fn tick_if_due(shared: &Shared) -> Duration {
     if !shared.state.reader().is_ok_and(|reader| ledger::tick_due(&reader, now)) {
         return shared.tick_interval;
     }
-    let tick = unsigned(now, Caller::Node, Call::Tick(Tick));
+    let tick = unsigned_transaction(now, Caller::Node, Call::Tick(Tick));
     match shared.proposer.submit(vec![tick]).await {
         Ok(answers) if answers.iter().any(|answer| matches!(answer.outcome, Outcome::Done(_))) => {
-            BUSY.min(shared.tick_interval)
+            BACKLOG_INTERVAL.min(shared.tick_interval)
         }
         Ok(_) | Err(_) => shared.tick_interval,
     }

@@ -23,10 +23,10 @@ use x509_parser::oid_registry::OID_X509_EXT_ISSUER_DISTRIBUTION_POINT;
 use x509_parser::prelude::{CertificateRevocationList, FromDer, X509Certificate};
 
 /// The last part of a certificate's life, in which the node warns that it must be renewed.
-const EXPIRES_SOON: Duration = Duration::from_secs(30 * 86_400);
+const EXPIRY_WARNING_PERIOD: Duration = Duration::from_secs(30 * 86_400);
 
 /// The most revocation lists that are accepted from another node at a time.
-const LISTS_MAX: usize = 256;
+const MAX_RECEIVED_LISTS: usize = 256;
 
 /// The certificate of this node.
 #[derive(Debug)]
@@ -34,17 +34,17 @@ pub(crate) struct Certificate {
     node: NodeId,
     keyring: Keyring,
     /// The folder of the revocation lists from other nodes.
-    taken: PathBuf,
-    lists: Mutex<Option<(Arc<Keys>, Arc<Lists>)>>,
+    received_dir: PathBuf,
+    lists: Mutex<Option<(Arc<Keys>, Arc<RevocationLists>)>>,
     /// The hash of the last lists that were requested from each node.
-    asked: Mutex<HashMap<NodeId, Bytes>>,
+    requested: Mutex<HashMap<NodeId, Bytes>>,
     /// Held while revocation lists are written.
-    writing: Mutex<()>,
+    write_lock: Mutex<()>,
 }
 
 /// The newest revocation lists.
 #[derive(Debug, Default)]
-struct Lists {
+struct RevocationLists {
     newest: BTreeMap<Series, (Issue, Bytes)>,
     hash: Bytes,
 }
@@ -59,8 +59,8 @@ impl Certificate {
     /// Checks that a certificate names this node, and that others will accept it. Fails if the certificate is
     /// not for this node, or no trusted authority has issued it.
     pub(crate) fn open(keyring: &Keyring, node: NodeId, data_dir: &Path) -> Result<Certificate, Fault> {
-        let taken = data_dir.join("revoked");
-        let keyring = keyring.with_lists(taken.clone());
+        let received_dir = data_dir.join("revoked");
+        let keyring = keyring.with_lists(received_dir.clone());
         let keys = keyring.keys();
         let pair = keys.pair(&Purpose::Node(node));
         let names: Vec<String> = pair.names.iter().map(Name::to_string).collect();
@@ -80,9 +80,9 @@ impl Certificate {
             checked => _ = checked.map_err(|refused| bad(refused.to_string()))?,
         }
         let lists = Mutex::default();
-        let asked = Mutex::default();
-        let writing = Mutex::default();
-        Ok(Certificate { node, keyring, taken, lists, asked, writing })
+        let requested = Mutex::default();
+        let write_lock = Mutex::default();
+        Ok(Certificate { node, keyring, received_dir, lists, requested, write_lock })
     }
 
     /// The folder of certificates that this one comes from.
@@ -98,20 +98,20 @@ impl Certificate {
     }
 
     /// The certificate as others see it, or the reason why they refuse it.
-    fn own(&self) -> Result<Holder, CertificateRefused> {
+    fn verify_own(&self) -> Result<Holder, CertificateRefused> {
         let keys = self.keyring.keys();
         keys.authorities().own(keys.pair(&Purpose::Node(self.node)))
     }
 
     /// The time at which this certificate expires. None if it is refused already.
     pub(crate) fn expires_at(&self) -> Option<SystemTime> {
-        self.own().ok().map(|holder| holder.until)
+        self.verify_own().ok().map(|holder| holder.until)
     }
 
     /// Describes the problems of this certificate.
-    pub(crate) fn trouble(&self) -> Vec<String> {
-        let expiry = match self.own().map(|holder| holder.left()) {
-            Ok(left) if left < EXPIRES_SOON => Some(format!(
+    pub(crate) fn warnings(&self) -> Vec<String> {
+        let expiry = match self.verify_own().map(|holder| holder.left()) {
+            Ok(left) if left < EXPIRY_WARNING_PERIOD => Some(format!(
                 "certificate is valid for {} more days: renew it (gongji cert sign)",
                 left.as_secs() / 86_400
             )),
@@ -123,14 +123,14 @@ impl Certificate {
         expiry.into_iter().chain(unused).collect()
     }
 
-    fn lists(&self) -> Arc<Lists> {
+    fn lists(&self) -> Arc<RevocationLists> {
         let keys = self.keyring.keys();
-        let mut known = self.lists.lock();
-        match &*known {
+        let mut cached = self.lists.lock();
+        match &*cached {
             Some((of, lists)) if Arc::ptr_eq(of, &keys) => lists.clone(),
             _ => {
-                let lists = Arc::new(Lists::of(&keys));
-                *known = Some((keys, lists.clone()));
+                let lists = Arc::new(RevocationLists::of(&keys));
+                *cached = Some((keys, lists.clone()));
                 lists
             }
         }
@@ -149,60 +149,60 @@ impl Certificate {
 
     /// True if another node should be asked for its revocation lists, which have this hash. It is
     /// asked once for each hash.
-    pub(crate) fn wants(&self, node: NodeId, hash: &Bytes) -> bool {
+    pub(crate) fn should_fetch(&self, node: NodeId, hash: &Bytes) -> bool {
         let differ = !hash.is_empty() && *hash != self.lists_hash();
-        differ && self.asked.lock().insert(node, hash.clone()).as_ref() != Some(hash)
+        differ && self.requested.lock().insert(node, hash.clone()).as_ref() != Some(hash)
     }
 
     /// Allows another request to a node that did not answer.
-    pub(crate) fn forget(&self, node: NodeId) {
-        self.asked.lock().remove(&node);
+    pub(crate) fn allow_refetch(&self, node: NodeId) {
+        self.requested.lock().remove(&node);
     }
 
     /// Stores the revocation lists of another node that are newer than this node's. Returns their number.
     /// Fails if the data directory cannot be written.
-    pub(crate) fn take(&self, mut lists: &[u8]) -> Result<usize, Fault> {
-        let _writing = self.writing.lock();
+    pub(crate) fn store_newer_lists(&self, mut lists: &[u8]) -> Result<usize, Fault> {
+        let _guard = self.write_lock.lock();
         let keys = self.keyring.keys();
         let ours = self.lists();
-        let mut took = 0;
-        for _ in 0..LISTS_MAX {
+        let mut stored = 0;
+        for _ in 0..MAX_RECEIVED_LISTS {
             let Ok((rest, _)) = CertificateRevocationList::from_der(lists) else { break };
             let list = &lists[..lists.len() - rest.len()];
             lists = rest;
-            let Some((series, issue)) = signed(&keys, list) else { continue };
+            let Some((series, issue)) = verify_list(&keys, list) else { continue };
             let name = sha256(&[&series.0[..], &series.1].concat());
-            let path = self.taken.join(format!("{}.crl", hex(&name[..8])));
+            let path = self.received_dir.join(format!("{}.crl", hex(&name[..8])));
             let in_force = ours.newest.get(&series).map(|(issue, _)| issue.clone());
             // A list that was accepted a moment ago may not be in force yet.
-            let written = fs::read(&path).ok().and_then(|list| Some(signed(&keys, &list)?.1));
+            let written = fs::read(&path).ok().and_then(|list| Some(verify_list(&keys, &list)?.1));
             if Some(issue) > in_force.max(written) {
-                files::make_dir(&self.taken)?;
+                files::make_dir(&self.received_dir)?;
                 files::replace(&path, list)?;
-                took += 1;
+                stored += 1;
             }
         }
-        Ok(took)
+        Ok(stored)
     }
 }
 
-impl Lists {
-    fn of(keys: &Keys) -> Lists {
+impl RevocationLists {
+    fn of(keys: &Keys) -> RevocationLists {
         let mut newest: BTreeMap<Series, (Issue, Bytes)> = BTreeMap::new();
         for list in keys.authorities().lists() {
-            let Some((series, issue)) = signed(keys, list) else { continue };
-            if newest.get(&series).is_none_or(|(held, _)| *held < issue) {
+            let Some((series, issue)) = verify_list(keys, list) else { continue };
+            if newest.get(&series).is_none_or(|(newest_issue, _)| *newest_issue < issue) {
                 newest.insert(series, (issue, Bytes::copy_from_slice(list)));
             }
         }
         let lists: Vec<&[u8]> = newest.values().map(|(_, list)| &list[..]).collect();
         let hash = Bytes::copy_from_slice(&sha256(&lists.concat()));
-        Lists { newest, hash }
+        RevocationLists { newest, hash }
     }
 }
 
 /// Returns the series and the age of a list, or none if no trusted authority has signed it.
-fn signed(keys: &Keys, list: &[u8]) -> Option<(Series, Issue)> {
+fn verify_list(keys: &Keys, list: &[u8]) -> Option<(Series, Issue)> {
     // The keyring must be able to read the list, too.
     if !client::trust::is_revocation_list(list) {
         return None;
@@ -223,7 +223,7 @@ fn signed(keys: &Keys, list: &[u8]) -> Option<(Series, Issue)> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::trust::issue::{Authority, DAY, for_this_machine, from_now, request, requested};
+    use crate::trust::issue::{Authority, DAY, for_this_machine, from_now, read_request_key, request};
     use x509_parser::pem::parse_x509_pem;
 
     /// Revokes a name. Returns the new list.
@@ -253,7 +253,7 @@ mod tests {
         let keyring = Keyring::open(&folder).expect("a keyring");
         let certificate = Certificate::open(&keyring, 32_000_001, &path("data")).expect("a certificate");
         fs::create_dir(path("data")).expect("a folder");
-        let take = |list: &[u8]| certificate.take(list).expect("written");
+        let take = |list: &[u8]| certificate.store_newer_lists(list).expect("written");
 
         let older = revoke(&trusted, &path("trusted"));
         let newer = revoke(&trusted, &path("trusted"));
@@ -280,14 +280,14 @@ mod tests {
         let name = Name::Node(32_000_001);
         request(&path("certs"), "node", &name).expect("a key");
         fs::copy(path("ca/ca.crt"), path("certs/ca.crt")).expect("copied");
-        let key = requested(&path("certs/node.csr")).expect("its request");
+        let key = read_request_key(&path("certs/node.csr")).expect("its request");
         let trouble = |valid| {
             let certificate =
                 authority.issue(std::slice::from_ref(&name), &[], &key, valid).expect("a certificate");
             fs::write(path("certs/node.crt"), certificate).expect("written");
             let keyring = Keyring::open(path("certs")).expect("a keyring");
             // A node also starts with an expired certificate, so that a new one takes effect at once.
-            Certificate::open(&keyring, 32_000_001, &path("data")).expect("a certificate").trouble().concat()
+            Certificate::open(&keyring, 32_000_001, &path("data")).expect("a certificate").warnings().concat()
         };
         assert_eq!(trouble(from_now(31 * DAY)), "");
         let soon = "certificate is valid for 6 more days: renew it (gongji cert sign)";

@@ -1,6 +1,6 @@
 //! The identity of a client or node at the other end of a connection, and the methods that it may call.
 //!
-//! An identity comes from a certificate, which names its holder. The table `RIGHTS` lists the names that may
+//! An identity comes from a certificate, which names its holder. The table `PERMISSIONS` lists the names that may
 //! call each method. Further checks follow later: for whom somebody may send transactions
 //! (`Identity::speaks_for`), and which records somebody may read (`service::visibility`).
 
@@ -28,49 +28,50 @@ pub enum Identity {
 }
 
 /// True for the names that may call a method.
-type Holders = fn(&Name) -> bool;
+type NamePredicate = fn(&Name) -> bool;
 
 /// The names that may send transactions.
-const ACTING: Holders = |name| matches!(name, National | Province(_) | Agency(_) | Institution(_) | Platform);
-const READING: Holders = |name| ACTING(name) || *name == Auditor;
+const MAY_SUBMIT: NamePredicate =
+    |name| matches!(name, National | Province(_) | Agency(_) | Institution(_) | Platform);
+const MAY_READ: NamePredicate = |name| MAY_SUBMIT(name) || *name == Auditor;
 /// The names that may see how the nodes are.
-const WATCHING: Holders = |name| matches!(name, National | Province(_) | Auditor | Operator { .. });
-const AUDITING: Holders = |name| matches!(name, National | Auditor | Operator { .. });
-const OPERATING: Holders = |name| matches!(name, Operator { .. });
+const MAY_MONITOR: NamePredicate = |name| matches!(name, National | Province(_) | Auditor | Operator { .. });
+const MAY_AUDIT: NamePredicate = |name| matches!(name, National | Auditor | Operator { .. });
+const MAY_OPERATE: NamePredicate = |name| matches!(name, Operator { .. });
 /// Operators of all nodes.
-const CHANGING: Holders = |name| matches!(name, Operator { province: None, .. });
+const MAY_CHANGE_MEMBERS: NamePredicate = |name| matches!(name, Operator { province: None, .. });
 
 /// The names that may call each method. The first row that fits counts. Nobody may call a method that is not
-/// listed here or in `OPEN`. Operators of a province may only call its own nodes.
-const RIGHTS: &[(&str, Holders)] = &[
-    ("/gongji.v1.Ledger/Submit", ACTING),
-    ("/gongji.v1.Ledger/SubmitBatch", ACTING),
-    ("/gongji.v1.Ledger/SubmitStream", ACTING),
-    ("/gongji.v1.Ledger/GetReceipt", ACTING),
-    ("/gongji.v1.Ledger/Watch", READING),
-    ("/gongji.v1.Ledger/Feed", READING),
-    ("/gongji.v1.Ledger/Prove", READING),
-    ("/gongji.v1.Ledger/GetHead", READING),
-    ("/gongji.v1.Query/GetActivity", |name| READING(name) || WATCHING(name)),
-    ("/gongji.v1.Query/", READING),
-    ("/gongji.v1.Cluster/Status", WATCHING),
-    ("/gongji.v1.Cluster/Audit", AUDITING),
-    ("/gongji.v1.Cluster/Snapshot", OPERATING),
-    ("/gongji.v1.Cluster/HandOver", OPERATING),
-    ("/gongji.v1.Cluster/Backup", OPERATING),
-    ("/gongji.v1.Cluster/BackupChanges", OPERATING),
-    ("/gongji.v1.Cluster/ReadLog", OPERATING),
-    ("/gongji.v1.Cluster/Diagnose", OPERATING),
-    ("/gongji.v1.Cluster/Init", CHANGING),
-    ("/gongji.v1.Cluster/AddLearner", CHANGING),
-    ("/gongji.v1.Cluster/Move", CHANGING),
-    ("/gongji.v1.Cluster/Promote", CHANGING),
-    ("/gongji.v1.Cluster/Demote", CHANGING),
-    ("/gongji.v1.Cluster/Remove", CHANGING),
+/// listed here or in `PUBLIC_METHODS`. Operators of a province may only call its own nodes.
+const PERMISSIONS: &[(&str, NamePredicate)] = &[
+    ("/gongji.v1.Ledger/Submit", MAY_SUBMIT),
+    ("/gongji.v1.Ledger/SubmitBatch", MAY_SUBMIT),
+    ("/gongji.v1.Ledger/SubmitStream", MAY_SUBMIT),
+    ("/gongji.v1.Ledger/GetReceipt", MAY_SUBMIT),
+    ("/gongji.v1.Ledger/Watch", MAY_READ),
+    ("/gongji.v1.Ledger/Feed", MAY_READ),
+    ("/gongji.v1.Ledger/Prove", MAY_READ),
+    ("/gongji.v1.Ledger/GetHead", MAY_READ),
+    ("/gongji.v1.Query/GetActivity", |name| MAY_READ(name) || MAY_MONITOR(name)),
+    ("/gongji.v1.Query/", MAY_READ),
+    ("/gongji.v1.Cluster/Status", MAY_MONITOR),
+    ("/gongji.v1.Cluster/Audit", MAY_AUDIT),
+    ("/gongji.v1.Cluster/Snapshot", MAY_OPERATE),
+    ("/gongji.v1.Cluster/HandOver", MAY_OPERATE),
+    ("/gongji.v1.Cluster/Backup", MAY_OPERATE),
+    ("/gongji.v1.Cluster/BackupChanges", MAY_OPERATE),
+    ("/gongji.v1.Cluster/ReadLog", MAY_OPERATE),
+    ("/gongji.v1.Cluster/Diagnose", MAY_OPERATE),
+    ("/gongji.v1.Cluster/Init", MAY_CHANGE_MEMBERS),
+    ("/gongji.v1.Cluster/AddLearner", MAY_CHANGE_MEMBERS),
+    ("/gongji.v1.Cluster/Move", MAY_CHANGE_MEMBERS),
+    ("/gongji.v1.Cluster/Promote", MAY_CHANGE_MEMBERS),
+    ("/gongji.v1.Cluster/Demote", MAY_CHANGE_MEMBERS),
+    ("/gongji.v1.Cluster/Remove", MAY_CHANGE_MEMBERS),
 ];
 
 /// The methods that every name may call, at every node.
-const OPEN: &[&str] = &[
+const PUBLIC_METHODS: &[&str] = &[
     "/gongji.v1.Cluster/ServerInfo",
     "/gongji.v1.Cluster/OpenConsole",
     "/grpc.health.v1.Health/",
@@ -79,13 +80,13 @@ const OPEN: &[&str] = &[
 ];
 
 /// True if a row of a table has this path.
-fn fits(row: &str, path: &str) -> bool {
-    path == row || (row.ends_with('/') && path.starts_with(row))
+fn matches_method(pattern: &str, path: &str) -> bool {
+    path == pattern || (pattern.ends_with('/') && path.starts_with(pattern))
 }
 
 /// True for methods that change the cluster or export the ledger.
 pub(crate) fn is_administration(path: &str) -> bool {
-    let is_known = RIGHTS.iter().any(|(method, _)| *method == path && !path.ends_with("/Status"));
+    let is_known = PERMISSIONS.iter().any(|(method, _)| *method == path && !path.ends_with("/Status"));
     is_known && path.starts_with("/gongji.v1.Cluster/") || path.ends_with(".Cluster/OpenConsole")
 }
 
@@ -115,8 +116,8 @@ impl Identity {
     }
 
     /// True for those who may see how the nodes are.
-    pub(crate) fn is_watching(&self) -> bool {
-        self.has(WATCHING)
+    pub(crate) fn may_monitor(&self) -> bool {
+        self.has_name(MAY_MONITOR)
     }
 
     /// The name, and the serial number of the certificate. Several clerks may have the same name.
@@ -137,30 +138,35 @@ impl Identity {
     }
 
     /// True if one of the names is allowed to do something. Without certificates, everything is allowed.
-    fn has(&self, may: impl Fn(&Name) -> bool) -> bool {
-        self.names().is_none_or(|names| names.iter().any(may))
+    fn has_name(&self, predicate: impl Fn(&Name) -> bool) -> bool {
+        self.names().is_none_or(|names| names.iter().any(predicate))
     }
 
     /// Checks that this identity may call a method of a node.
-    pub(crate) fn check_method(&self, path: &str, node: NodeId) -> Result<(), Status> {
+    pub(crate) fn authorize_method(&self, path: &str, node: NodeId) -> Result<(), Status> {
         if matches!(self, Identity::Nobody) {
             return Err(Status::unauthenticated("use a client certificate, or the link of `gongji console`"));
         }
-        let may = RIGHTS.iter().find(|(method, _)| fits(method, path)).map(|(_, may)| may);
-        let own = |name: &Name| match name {
+        let permitted = PERMISSIONS
+            .iter()
+            .find(|(method, _)| matches_method(method, path))
+            .map(|(_, permitted)| permitted);
+        let is_own_node = |name: &Name| match name {
             Operator { province: Some(province), .. } => u64::from(*province) == node / 1_000_000,
             _ => true,
         };
-        let is_open = OPEN.iter().any(|method| fits(method, path));
-        if is_open || self.has(|name| may.is_some_and(|may| may(name)) && own(name)) {
+        let is_public = PUBLIC_METHODS.iter().any(|method| matches_method(method, path));
+        if is_public
+            || self.has_name(|name| permitted.is_some_and(|permitted| permitted(name)) && is_own_node(name))
+        {
             return Ok(());
         }
         Err(status::status(Reason::MethodNotYours, &format!("{self} may not call {path} here")))
     }
 
     /// Checks that a message comes from the node that it names.
-    pub(crate) fn check_node(&self, from: NodeId) -> Result<(), Status> {
-        if self.has(|name| *name == Name::Node(from)) {
+    pub(crate) fn authenticate_node(&self, from: NodeId) -> Result<(), Status> {
+        if self.has_name(|name| *name == Name::Node(from)) {
             return Ok(());
         }
         Err(Status::unauthenticated(format!("{self} is not node/{from}")))
@@ -173,12 +179,12 @@ impl Identity {
 
     /// True for the agency of a province.
     pub(crate) fn is_province(&self) -> bool {
-        self.has(|name| matches!(name, Name::Province(_)))
+        self.has_name(|name| matches!(name, Name::Province(_)))
     }
 
     /// True if all records may be read.
     pub(crate) fn reads_everything(&self) -> bool {
-        self.has(|name| matches!(name, Name::National | Name::Auditor))
+        self.has_name(|name| matches!(name, Name::National | Name::Auditor))
     }
 
     /// True if this identity may send transactions for a caller. `area` returns an institution's
@@ -190,7 +196,7 @@ impl Identity {
             Caller::Institution(code) => code.province(),
             _ => None,
         };
-        self.has(|name| match (name, caller) {
+        self.has_name(|name| match (name, caller) {
             (Name::National, Caller::National) | (Name::Platform, Caller::Person(_)) => true,
             // The ledger itself refuses transactions of auditors.
             (Name::Auditor, Caller::Auditor) => true,

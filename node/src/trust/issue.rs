@@ -28,29 +28,29 @@ use uuid::Uuid;
 pub const DAY: Duration = Duration::from_secs(86_400);
 /// The validity of certificates for tests, demos and benchmarks. It is very long, because those
 /// simulate other times.
-fn always() -> Range<SystemTime> {
-    at(946_684_800)..at(4_102_444_800)
+fn unlimited_validity() -> Range<SystemTime> {
+    from_unix_seconds(946_684_800)..from_unix_seconds(4_102_444_800)
 }
 
-fn at(seconds: u64) -> SystemTime {
+fn from_unix_seconds(seconds: u64) -> SystemTime {
     SystemTime::UNIX_EPOCH + Duration::from_secs(seconds)
 }
 
 /// Six random hexadecimal digits.
-fn mark() -> String {
+fn random_suffix() -> String {
     hex(&Uuid::now_v7().into_bytes()[13..])
 }
 
 /// An error with the step that failed.
 #[derive(Clone, Debug, thiserror::Error)]
 #[error("{step}: {why}")]
-pub struct Failed {
+pub struct IssueError {
     step: String,
     why: String,
 }
 
-fn failed<E: Display>(step: impl Display) -> impl FnOnce(E) -> Failed {
-    move |why| Failed { step: step.to_string(), why: why.to_string() }
+fn failed_at<E: Display>(step: impl Display) -> impl FnOnce(E) -> IssueError {
+    move |why| IssueError { step: step.to_string(), why: why.to_string() }
 }
 
 /// A validity that began an hour ago, for clocks that are a little behind.
@@ -74,11 +74,11 @@ pub struct Authority {
 
 impl Authority {
     /// Creates an authority in a folder. Fails if the folder already has an authority, or cannot be written.
-    pub fn create(folder: &Path, ledger: &str, valid: Range<SystemTime>) -> Result<Authority, Failed> {
+    pub fn create(folder: &Path, ledger: &str, valid: Range<SystemTime>) -> Result<Authority, IssueError> {
         let key = new_key()?;
         let mut params = CertificateParams::default();
         // The random digits tell two authorities of the same name apart in errors.
-        let name = format!("{ledger} authority {}", mark());
+        let name = format!("{ledger} authority {}", random_suffix());
         params.distinguished_name.push(DnType::CommonName, name);
         params.subject_alt_names = vec![uri(&Name::National, ledger)?];
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
@@ -86,19 +86,20 @@ impl Authority {
         params.not_before = date(valid.start).into();
         params.not_after = date(valid.end).into();
         params.serial_number = Some(serial());
-        let certificate = params.self_signed(&key).map_err(failed("make the authority's certificate"))?.pem();
-        fs::create_dir_all(folder).map_err(failed(format!("make {}", folder.display())))?;
+        let certificate =
+            params.self_signed(&key).map_err(failed_at("make the authority's certificate"))?.pem();
+        fs::create_dir_all(folder).map_err(failed_at(format!("make {}", folder.display())))?;
         write_new(&folder.join("ca.crt"), 0o666, &certificate)?;
         write_new(&folder.join("ca.key"), 0o600, &key.serialize_pem())?;
         Authority::open(folder)
     }
 
     /// Opens an authority. Fails if a file is missing or damaged.
-    pub fn open(folder: &Path) -> Result<Authority, Failed> {
+    pub fn open(folder: &Path) -> Result<Authority, IssueError> {
         let certificate = read(&folder.join("ca.crt"))?;
-        let key = KeyPair::from_pem(&read(&folder.join("ca.key"))?).map_err(failed("read ca.key"))?;
-        let ledger = client::trust::ledger_of(&certificate).map_err(failed("read ca.crt"))?;
-        let issuer = Issuer::from_ca_cert_pem(&certificate, key).map_err(failed("read ca.crt"))?;
+        let key = KeyPair::from_pem(&read(&folder.join("ca.key"))?).map_err(failed_at("read ca.key"))?;
+        let ledger = client::trust::ledger_of(&certificate).map_err(failed_at("read ca.crt"))?;
+        let issuer = Issuer::from_ca_cert_pem(&certificate, key).map_err(failed_at("read ca.crt"))?;
         Ok(Authority { folder: folder.to_owned(), ledger, certificate, issuer })
     }
 
@@ -116,19 +117,19 @@ impl Authority {
         hosts: &[String],
         key: &impl PublicKeyData,
         valid: Range<SystemTime>,
-    ) -> Result<String, Failed> {
+    ) -> Result<String, IssueError> {
         let step = "make the certificate";
         if let Some(serial) = self.revoked_serial(&fingerprint(key))? {
             let why = format!(
                 "the certificate {serial} of the same key was revoked, so the holder needs a new key"
             );
-            return Err(failed(step)(why));
+            return Err(failed_at(step)(why));
         }
         let first = names.first().map(Name::to_string).unwrap_or_default();
         let local = ["localhost", "127.0.0.1"].map(str::to_owned);
         let is_node = names.iter().any(|name| matches!(name, Name::Node(_)));
         let hosts: Vec<String> = local.into_iter().filter(|_| is_node).chain(hosts.iter().cloned()).collect();
-        let mut params = CertificateParams::new(hosts).map_err(failed(step))?;
+        let mut params = CertificateParams::new(hosts).map_err(failed_at(step))?;
         for name in names {
             params.subject_alt_names.push(uri(name, &self.ledger)?);
         }
@@ -141,26 +142,26 @@ impl Authority {
         let serial = serial();
         params.serial_number = Some(serial.clone());
         params.use_authority_key_identifier_extension = true;
-        let certificate = params.signed_by(key, &self.issuer).map_err(failed(step))?;
+        let certificate = params.signed_by(key, &self.issuer).map_err(failed_at(step))?;
         let names: Vec<String> = names.iter().map(Name::to_string).collect();
         let until = valid.end.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_secs();
         let number = hex(&serial.to_bytes());
-        self.note("keys", &format!("{number} {}\n", fingerprint(key)))?;
-        self.note("issued", &format!("{number} {until} {}\n", names.join(",")))?;
+        self.append_line("keys", &format!("{number} {}\n", fingerprint(key)))?;
+        self.append_line("issued", &format!("{number} {until} {}\n", names.join(",")))?;
         Ok(certificate.pem())
     }
 
     /// Adds a line to a file of the authority.
-    fn note(&self, file: &str, line: &str) -> Result<(), Failed> {
+    fn append_line(&self, file: &str, line: &str) -> Result<(), IssueError> {
         let path = self.folder.join(file);
         let file = OpenOptions::new().append(true).create(true).open(&path);
         let written = file.and_then(|mut file| file.write_all(line.as_bytes()));
-        written.map_err(failed(format!("write {}", path.display())))
+        written.map_err(failed_at(format!("write {}", path.display())))
     }
 
     /// The serial number of a revoked certificate with this key, if there is one. Certificates of the first release
     /// are not found, because it did not note their keys.
-    fn revoked_serial(&self, fingerprint: &str) -> Result<Option<String>, Failed> {
+    fn revoked_serial(&self, fingerprint: &str) -> Result<Option<String>, IssueError> {
         let path = self.folder.join("keys");
         if !path.exists() {
             return Ok(None);
@@ -177,14 +178,15 @@ impl Authority {
     /// Revokes all certificates with a name, or only the one with a certain serial number, and writes a new
     /// revocation list. Returns the number of revoked certificates. Fails if the lists cannot be read or
     /// written.
-    pub fn revoke(&self, name: &Name, serial: Option<&str>) -> Result<usize, Failed> {
+    pub fn revoke(&self, name: &Name, serial: Option<&str>) -> Result<usize, IssueError> {
         let issued = read(&self.folder.join("issued"))?;
         let mut lines: Vec<String> = issued.lines().map(str::to_owned).collect();
         // Nodes keep the newest list. So the new one must be newer than the last one, even if the
         // clock has gone back.
-        let before = lines.iter().filter_map(|line| line.split(' ').nth(3)?.parse().ok()).max().map(at);
-        let now =
-            clock::time_of_day().max(before.map_or(SystemTime::UNIX_EPOCH, |at| at + Duration::from_secs(1)));
+        let last_revocation =
+            lines.iter().filter_map(|line| line.split(' ').nth(3)?.parse().ok()).max().map(from_unix_seconds);
+        let now = clock::time_of_day()
+            .max(last_revocation.map_or(SystemTime::UNIX_EPOCH, |at| at + Duration::from_secs(1)));
         let mut revoked = Vec::new();
         let mut count = 0;
         for line in &mut lines {
@@ -193,7 +195,7 @@ impl Authority {
             let named = wanted && names.split(',').any(|found| found == name.to_string());
             let Ok(number) = u128::from_str_radix(number, 16) else { continue };
             let since = match rest.first().and_then(|seconds| seconds.parse().ok()) {
-                Some(seconds) => at(seconds),
+                Some(seconds) => from_unix_seconds(seconds),
                 None if named => {
                     count += 1;
                     now
@@ -221,19 +223,19 @@ impl Authority {
             key_identifier_method: KeyIdMethod::Sha256,
         };
         let list =
-            list.signed_by(&self.issuer).and_then(|list| list.pem()).map_err(failed("make the list"))?;
+            list.signed_by(&self.issuer).and_then(|list| list.pem()).map_err(failed_at("make the list"))?;
         write(&self.folder.join("issued"), &(lines.join("\n") + "\n"))?;
         write(&self.folder.join("ca.crl"), &list)?;
         Ok(count)
     }
 }
 
-fn uri(name: &Name, ledger: &str) -> Result<SanType, Failed> {
-    Ok(SanType::URI(name.uri(ledger).try_into().map_err(failed("write the name"))?))
+fn uri(name: &Name, ledger: &str) -> Result<SanType, IssueError> {
+    Ok(SanType::URI(name.uri(ledger).try_into().map_err(failed_at("write the name"))?))
 }
 
-fn new_key() -> Result<KeyPair, Failed> {
-    KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256).map_err(failed("make a key"))
+fn new_key() -> Result<KeyPair, IssueError> {
+    KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256).map_err(failed_at("make a key"))
 }
 
 fn serial() -> SerialNumber {
@@ -243,20 +245,20 @@ fn serial() -> SerialNumber {
     SerialNumber::from_slice(&bytes)
 }
 
-fn read(path: &Path) -> Result<String, Failed> {
-    fs::read_to_string(path).map_err(failed(format!("read {}", path.display())))
+fn read(path: &Path) -> Result<String, IssueError> {
+    fs::read_to_string(path).map_err(failed_at(format!("read {}", path.display())))
 }
 
 /// Replaces a file as a whole, or not at all.
-fn write(path: &Path, text: &str) -> Result<(), Failed> {
-    files::replace(path, text.as_bytes()).map_err(failed(format!("write {}", path.display())))
+fn write(path: &Path, text: &str) -> Result<(), IssueError> {
+    files::replace(path, text.as_bytes()).map_err(failed_at(format!("write {}", path.display())))
 }
 
 /// Creates a file with these access rights.
-fn write_new(path: &Path, mode: u32, text: &str) -> Result<(), Failed> {
+fn write_new(path: &Path, mode: u32, text: &str) -> Result<(), IssueError> {
     let file = OpenOptions::new().write(true).create_new(true).mode(mode).open(path);
     let written = file.and_then(|mut file| file.write_all(text.as_bytes()));
-    written.map_err(failed(format!("write {}", path.display())))
+    written.map_err(failed_at(format!("write {}", path.display())))
 }
 
 /// The fingerprint of a public key, in eight groups that two people can compare by telephone.
@@ -268,13 +270,13 @@ pub fn fingerprint(key: &impl PublicKeyData) -> String {
 /// Creates a key in a folder, and a request for its certificate. Returns the key's fingerprint. `file` is the
 /// name of both files without their extensions. Fails if a key with this name exists, or the folder cannot be
 /// written.
-pub fn request(folder: &Path, file: &str, name: &Name) -> Result<String, Failed> {
-    fs::create_dir_all(folder).map_err(failed(format!("make {}", folder.display())))?;
+pub fn request(folder: &Path, file: &str, name: &Name) -> Result<String, IssueError> {
+    fs::create_dir_all(folder).map_err(failed_at(format!("make {}", folder.display())))?;
     let key = new_key()?;
     let mut params = CertificateParams::default();
     params.distinguished_name.push(DnType::CommonName, name.to_string());
     let request = params.serialize_request(&key).and_then(|request| request.pem());
-    let request = request.map_err(failed("make the request"))?;
+    let request = request.map_err(failed_at("make the request"))?;
     write_new(&folder.join(format!("{file}.key")), 0o600, &key.serialize_pem())?;
     write(&folder.join(format!("{file}.csr")), &request)?;
     Ok(fingerprint(&key))
@@ -282,37 +284,38 @@ pub fn request(folder: &Path, file: &str, name: &Name) -> Result<String, Failed>
 
 /// Reads the public key of a request. The rest of the request is ignored, because its sender can write
 /// anything there. Fails if the file is not a request.
-pub fn requested(path: &Path) -> Result<rcgen::PublicKey, Failed> {
+pub fn read_request_key(path: &Path) -> Result<rcgen::PublicKey, IssueError> {
     let request = CertificateSigningRequestParams::from_pem(&read(path)?);
-    Ok(request.map_err(failed(format!("read {}", path.display())))?.public_key)
+    Ok(request.map_err(failed_at(format!("read {}", path.display())))?.public_key)
 }
 
 /// Creates all certificates for a cluster on this machine, unless they exist: one for each node, in a folder
 /// with its id, and one for clients that may do everything. The key of the authority is deleted at the end.
 /// `hosts` are more addresses of the nodes. Fails if the folder cannot be written.
-pub fn for_this_machine(folder: &Path, nodes: &[u64], hosts: &[String]) -> Result<(), Failed> {
+pub fn for_this_machine(folder: &Path, nodes: &[u64], hosts: &[String]) -> Result<(), IssueError> {
     if folder.join("ca.crt").exists() {
         return Ok(());
     }
-    let making = folder.join("authority");
-    let authority = Authority::create(&making, &format!("local-{}", mark()), always())?;
-    let give = |folder: &Path, file: &str, names: &[Name], hosts: &[String]| {
+    let authority_dir = folder.join("authority");
+    let authority =
+        Authority::create(&authority_dir, &format!("local-{}", random_suffix()), unlimited_validity())?;
+    let issue_into = |folder: &Path, file: &str, names: &[Name], hosts: &[String]| {
         let key = new_key()?;
-        let certificate = authority.issue(names, hosts, &key, always())?;
-        fs::create_dir_all(folder).map_err(failed(format!("make {}", folder.display())))?;
+        let certificate = authority.issue(names, hosts, &key, unlimited_validity())?;
+        fs::create_dir_all(folder).map_err(failed_at(format!("make {}", folder.display())))?;
         write_new(&folder.join(format!("{file}.key")), 0o600, &key.serialize_pem())?;
         write(&folder.join(format!("{file}.crt")), &certificate)?;
         write(&folder.join("ca.crt"), &authority.certificate)
     };
     for node in nodes {
-        give(&folder.join(node.to_string()), "node", &[Name::Node(*node)], hosts)?;
+        issue_into(&folder.join(node.to_string()), "node", &[Name::Node(*node)], hosts)?;
     }
     let provinces = ledger::Province::ALL.into_iter().map(Name::Province);
     let operator = Name::Operator { province: None, person: None };
     let others = [Name::National, Name::Platform, Name::Auditor, operator];
     let everybody: Vec<Name> = others.into_iter().chain(provinces).collect();
-    give(folder, "client", &everybody, &[])?;
-    fs::remove_dir_all(&making).map_err(failed("forget the authority"))
+    issue_into(folder, "client", &everybody, &[])?;
+    fs::remove_dir_all(&authority_dir).map_err(failed_at("forget the authority"))
 }
 
 #[cfg(test)]
@@ -327,7 +330,7 @@ mod tests {
         let name: Name = "operator/32/li.na".parse().expect("a name");
         let ask = |file: &str| {
             request(dir.path(), file, &name).expect("a key");
-            requested(&dir.path().join(format!("{file}.csr"))).expect("its request")
+            read_request_key(&dir.path().join(format!("{file}.csr"))).expect("its request")
         };
         let sign =
             |key: &rcgen::PublicKey| authority.issue(std::slice::from_ref(&name), &[], key, from_now(DAY));

@@ -21,11 +21,11 @@ use std::time::{Duration, SystemTime};
 use wire::BadField;
 
 /// The most bytes of a signature with its certificates.
-const SEAL_BYTES_MAX: usize = 16 << 10;
+const MAX_SEAL_BYTES: usize = 16 << 10;
 
 /// The hashes of all transactions in a sealed message, in its order. None if the seal covers transactions that
 /// are not there.
-fn hashes(seal: &Seal, entry: &[Transaction]) -> Option<Vec<TreeHash>> {
+fn message_hashes(seal: &Seal, entry: &[Transaction]) -> Option<Vec<TreeHash>> {
     let mut own = seal.covered(entry)?.iter();
     let mut malformed = seal.malformed.iter().peekable();
     let count = seal.count as usize + seal.malformed.len();
@@ -36,16 +36,19 @@ fn hashes(seal: &Seal, entry: &[Transaction]) -> Option<Vec<TreeHash>> {
     hashes.collect()
 }
 
-/// A seal with all hashes, for clients. None if `is_shown` is false for all of its transactions.
+/// A seal with all hashes, for clients. None if `is_visible` is false for all of its transactions.
 pub(crate) fn seal_to_proto(
     seal: &Seal,
     entry: &[Transaction],
-    is_shown: impl Fn(&Caller) -> bool,
+    is_visible: impl Fn(&Caller) -> bool,
 ) -> Option<pb::Seal> {
-    if !seal.covered(entry)?.iter().any(|transaction| is_shown(&transaction.caller)) {
+    if !seal.covered(entry)?.iter().any(|transaction| is_visible(&transaction.caller)) {
         return None;
     }
-    Some(pb::Seal { hashes: hashes(seal, entry)?.concat().into(), ..pb::Seal::decode(&*seal.seal).ok()? })
+    Some(pb::Seal {
+        hashes: message_hashes(seal, entry)?.concat().into(),
+        ..pb::Seal::decode(&*seal.seal).ok()?
+    })
 }
 
 /// The seal of a message that a client has sent. It was checked.
@@ -56,7 +59,7 @@ pub(crate) struct MessageSeal {
 
 impl MessageSeal {
     /// Adds the seal to the transactions that the message has brought. `malformed` has the places of all others.
-    pub(crate) fn with(self, transactions: Vec<Transaction>, malformed: &[usize]) -> SealedTransactions {
+    pub(crate) fn attach_to(self, transactions: Vec<Transaction>, malformed: &[usize]) -> SealedTransactions {
         let malformed = malformed.iter().map(|place| (*place as u32, self.hashes[*place])).collect();
         let count = transactions.len() as u32;
         SealedTransactions { transactions, seals: vec![Seal { first: 0, count, malformed, seal: self.seal }] }
@@ -65,12 +68,15 @@ impl MessageSeal {
 
 /// Checks that a transaction was sent in the form in which the log keeps it. Otherwise, nobody could check its
 /// seal later.
-pub(crate) fn check_form(message: &pb::Transaction, transaction: &Transaction) -> Result<(), BadField> {
+pub(crate) fn check_canonical_form(
+    message: &pb::Transaction,
+    transaction: &Transaction,
+) -> Result<(), BadField> {
     if wire::transaction_to_proto(transaction) == *message {
         return Ok(());
     }
-    let problem = "is not in the form for signing: all defaults filled in, ids in small letters, times in whole milliseconds";
-    Err(BadField::new("call", problem))
+    let message = "is not in the form for signing: all defaults filled in, ids in small letters, times in whole milliseconds";
+    Err(BadField::new("call", message))
 }
 
 /// Checks seals with the authorities that this node trusts.
@@ -80,24 +86,23 @@ pub(crate) struct SealCheck {
     /// The name of the ledger in all certificates.
     ledger: String,
     /// The log index from which on every transaction needs a seal.
-    needed_from: Option<u64>,
+    required_from: Option<u64>,
 }
 
 impl SealCheck {
-    pub(crate) fn new(keyring: &Keyring, node: u64, needed_from: Option<u64>) -> SealCheck {
+    pub(crate) fn new(keyring: &Keyring, node: u64, required_from: Option<u64>) -> SealCheck {
         let ledger = keyring.keys().pair(&Purpose::Node(node)).ledger.clone();
-        SealCheck { keyring: keyring.clone(), ledger, needed_from }
+        SealCheck { keyring: keyring.clone(), ledger, required_from }
     }
 
     /// True if every transaction of a log entry needs a seal.
-    pub(crate) fn is_needed(&self, index: u64) -> bool {
-        self.needed_from.is_some_and(|from| index >= from)
+    pub(crate) fn is_required(&self, index: u64) -> bool {
+        self.required_from.is_some_and(|from| index >= from)
     }
 
     fn signer(&self, seal: &pb::Seal, hashes: &[TreeHash], time: SystemTime) -> Result<Holder, String> {
         let keys = self.keyring.keys();
-        check_seal(seal, hashes, keys.authorities(), &self.ledger, time)
-            .map_err(|refused| refused.to_string())
+        check_seal(seal, hashes, keys.authorities(), &self.ledger, time).map_err(|error| error.to_string())
     }
 
     /// Checks the seal of a client's message. Fails with the reason why the seal is refused.
@@ -107,15 +112,15 @@ impl SealCheck {
         seal: &pb::Seal,
         time: SystemTime,
     ) -> Result<MessageSeal, BadField> {
-        let bad = |problem: String| BadField::new("seal", problem);
+        let bad = |message: String| BadField::new("seal", message);
         let seal = pb::Seal { hashes: Vec::new().into(), ..seal.clone() };
         let bytes = seal.encode_to_vec();
-        if bytes.len() > SEAL_BYTES_MAX {
-            return Err(bad(format!("is longer than {SEAL_BYTES_MAX} bytes")));
+        if bytes.len() > MAX_SEAL_BYTES {
+            return Err(bad(format!("is longer than {MAX_SEAL_BYTES} bytes")));
         }
         let hashes: Vec<TreeHash> = transactions.iter().map(transaction_hash).collect();
         let signer =
-            self.signer(&seal, &hashes, time).map_err(|refused| bad(format!("is refused: {refused}")))?;
+            self.signer(&seal, &hashes, time).map_err(|error| bad(format!("is refused: {error}")))?;
         let callers = transactions.iter().filter_map(|transaction| transaction.caller.clone());
         let mut callers = callers.filter_map(|caller| client::Caller::from_proto(Some(caller)));
         if callers.any(|caller| !may_sign(&signer.names, &caller)) {
@@ -132,7 +137,7 @@ impl SealCheck {
         (stamp, entry): &(Stamp, SealedTransactions),
         answers: &[Answer],
     ) -> Result<(), String> {
-        if !self.is_needed(index) {
+        if !self.is_required(index) {
             return Ok(());
         }
         // The nodes themselves begin the ledger. Nobody can do that a second time.
@@ -148,13 +153,13 @@ impl SealCheck {
         let time = SystemTime::UNIX_EPOCH + Duration::from_millis(time.0);
         let mut sealed = vec![false; entry.transactions.len()];
         for seal in &entry.seals {
-            let Some(hashes) = hashes(seal, &entry.transactions) else {
+            let Some(hashes) = message_hashes(seal, &entry.transactions) else {
                 return Err("a seal covers transactions that are not there".into());
             };
             let message = pb::Seal::decode(&*seal.seal).map_err(|error| error.to_string())?;
             let signer = self.signer(&message, &hashes, time);
             let signer = signer
-                .map_err(|refused| format!("the seal of transaction {} is refused: {refused}", seal.first))?;
+                .map_err(|error| format!("the seal of transaction {} is refused: {error}", seal.first))?;
             let covered = seal.covered(&entry.transactions).unwrap_or_default();
             let mut last = None;
             for (place, caller) in (seal.first as usize..).zip(covered.iter().map(|covered| covered.caller)) {

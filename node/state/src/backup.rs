@@ -10,14 +10,14 @@
 //! archive  "GJLOGS01" | head | index, 8 bytes big-endian -> entry's bytes   log entries from one index to another
 //! ```
 
-use crate::blocks::{BlockReader, BlockWriter, FOOT, foot, front};
-use crate::parts::END;
-use crate::recover::{generation, make_current};
+use crate::blocks::{BlockReader, BlockWriter, FOOTER_BYTES, encode_footer, encode_header};
+use crate::parts::END_NAME;
+use crate::recover::{build_generation, make_current};
 use crate::source::PartSource;
 use crate::{Applied, LogId, Snapshot, StateSettings, files, snapshot};
 use ledger::Stamp;
 use ledger::digest::Digest;
-use ledger::state::OWN;
+use ledger::state::LEDGER_TABLE;
 use platform::fault::{Fault, hex};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -26,13 +26,13 @@ use std::io::{Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-const BACKUP: &[u8; 8] = b"GJBACK02";
+const BACKUP_MAGIC: &[u8; 8] = b"GJBACK02";
 /// The first version of backups. Its records were different.
-const BACKUP_1: &[u8; 8] = b"GJBACK01";
-const CHANGES: &[u8; 8] = b"GJCHNG01";
-const ARCHIVE: &[u8; 8] = b"GJLOGS01";
+const BACKUP_V1_MAGIC: &[u8; 8] = b"GJBACK01";
+const CHANGES_MAGIC: &[u8; 8] = b"GJCHNG01";
+const ARCHIVE_MAGIC: &[u8; 8] = b"GJLOGS01";
 /// Bytes that are read from a snapshot at a time.
-const PIECE: u64 = 1 << 20;
+const READ_BYTES: u64 = 1 << 20;
 
 /// The head of a backup.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -75,8 +75,8 @@ impl BackupHead {
     }
 
     /// Reads the head from the first bytes of a file. They are not verified.
-    pub fn of_file(beginning: &[u8]) -> Option<BackupHead> {
-        let rest = beginning.strip_prefix(BACKUP).or_else(|| beginning.strip_prefix(CHANGES))?;
+    pub fn from_file_start(beginning: &[u8]) -> Option<BackupHead> {
+        let rest = beginning.strip_prefix(BACKUP_MAGIC).or_else(|| beginning.strip_prefix(CHANGES_MAGIC))?;
         let length = u32::from_le_bytes(rest.first_chunk().copied()?);
         serde_json::from_slice(beginning.get(16..)?.get(..length as usize)?).ok()
     }
@@ -98,18 +98,18 @@ pub struct ArchiveHead {
 }
 
 /// A backup that is being sent. It has the blocks of a snapshot and a head of its own.
-pub struct Outgoing {
+pub struct BackupStream {
     path: PathBuf,
     file: File,
-    front: Option<Vec<u8>>,
-    blocks: u64,
+    header: Option<Vec<u8>>,
+    remaining_bytes: u64,
     records: u64,
     hasher: blake3::Hasher,
     bytes: u64,
-    ended: bool,
+    is_finished: bool,
 }
 
-impl Outgoing {
+impl BackupStream {
     /// Opens a snapshot as a backup, after writing it into one file. With the index of an earlier backup, it has only the
     /// parts that have changed since, if the snapshot knows them. `cluster` is a UUID. Fails if the snapshot cannot be read, or
     /// the file cannot be written.
@@ -119,7 +119,7 @@ impl Outgoing {
         cluster: String,
         node: u64,
         now: Stamp,
-    ) -> Result<Outgoing, Fault> {
+    ) -> Result<BackupStream, Fault> {
         let mut head = BackupHead {
             cluster,
             index: snapshot.applied.index(),
@@ -132,24 +132,24 @@ impl Outgoing {
             base: None,
         };
         if !snapshot.path.is_dir() {
-            return Outgoing::of(&snapshot.path, front(BACKUP, &json(&head)));
+            return BackupStream::with_header(&snapshot.path, encode_header(BACKUP_MAGIC, &to_json(&head)));
         }
         let path = snapshot.path.with_extension(format!("{:x}.tmp", platform::random()));
         let mut write = || {
-            let Some(index) = base_of(snapshot, since) else {
-                snapshot.write_whole(&path)?;
-                return Outgoing::of(&path, front(BACKUP, &json(&head)));
+            let Some(index) = base_index(snapshot, since) else {
+                snapshot.write_single_file(&path)?;
+                return BackupStream::with_header(&path, encode_header(BACKUP_MAGIC, &to_json(&head)));
             };
-            let (_, parts) = snapshot.by_parts()?;
+            let (_, parts) = snapshot.open_parts()?;
             head.base = Some(Base { index, parts: hex(&parts.digest().bytes()) });
             let mut writer = BlockWriter::create(&path, snapshot::MAGIC, &[], true)?;
-            parts.rows(&[], END, |name, row| {
+            parts.scan(&[], END_NAME, |name, row| {
                 let bytes =
-                    parts.has_changed(&row, index).then(|| parts.read(name, row.place)).transpose()?;
-                writer.record(name, bytes.as_deref())
+                    parts.has_changed(&row, index).then(|| parts.read(name, row.location)).transpose()?;
+                writer.append(name, bytes.as_deref())
             })?;
             writer.finish()?;
-            Outgoing::of(&path, front(CHANGES, &json(&head)))
+            BackupStream::with_header(&path, encode_header(CHANGES_MAGIC, &to_json(&head)))
         };
         let opened = write();
         // Without a name, the file takes space only until the backup has been sent.
@@ -157,13 +157,13 @@ impl Outgoing {
         opened
     }
 
-    /// About the size of the file that [`Outgoing::open`] writes. Fails if the snapshot cannot be read.
-    pub fn room_needed(snapshot: &Snapshot, since: Option<u64>) -> Result<u64, Fault> {
-        let Some(index) = base_of(snapshot, since) else { return Ok(snapshot.bytes) };
-        let (_, parts) = snapshot.by_parts()?;
+    /// About the size of the file that [`BackupStream::open`] writes. Fails if the snapshot cannot be read.
+    pub fn disk_bytes_needed(snapshot: &Snapshot, since: Option<u64>) -> Result<u64, Fault> {
+        let Some(index) = base_index(snapshot, since) else { return Ok(snapshot.bytes) };
+        let (_, parts) = snapshot.open_parts()?;
         let mut bytes = 0;
-        parts.rows(&[], END, |name, row| {
-            let changed = if parts.has_changed(&row, index) { row.place.length } else { 0 };
+        parts.scan(&[], END_NAME, |name, row| {
+            let changed = if parts.has_changed(&row, index) { row.location.length } else { 0 };
             bytes += name.len() as u64 + u64::from(changed);
             Ok(())
         })?;
@@ -171,26 +171,28 @@ impl Outgoing {
     }
 
     /// Opens the blocks of a file, to send them behind another head.
-    fn of(path: &Path, front: Vec<u8>) -> Result<Outgoing, Fault> {
-        let begin = open(path, snapshot::MAGIC)?.at;
+    fn with_header(path: &Path, header: Vec<u8>) -> Result<BackupStream, Fault> {
+        let blocks_start = open(path, snapshot::MAGIC)?.offset;
         let mut hasher = blake3::Hasher::new();
-        hasher.update(&front);
-        let read = |e| Fault::io("read file", path, e);
-        let mut file = File::open(path).map_err(read)?;
+        hasher.update(&header);
+        let io_fault = |e| Fault::io("read file", path, e);
+        let mut file = File::open(path).map_err(io_fault)?;
         let mut records = [0; 8];
-        let bytes = file.metadata().map_err(read)?.len();
-        let end = bytes - FOOT;
-        file.seek(SeekFrom::Start(end + 1)).and_then(|_| file.read_exact(&mut records)).map_err(read)?;
-        file.seek(SeekFrom::Start(begin)).map_err(read)?;
-        Ok(Outgoing {
+        let bytes = file.metadata().map_err(io_fault)?.len();
+        let blocks_end = bytes - FOOTER_BYTES;
+        file.seek(SeekFrom::Start(blocks_end + 1))
+            .and_then(|_| file.read_exact(&mut records))
+            .map_err(io_fault)?;
+        file.seek(SeekFrom::Start(blocks_start)).map_err(io_fault)?;
+        Ok(BackupStream {
             path: path.to_path_buf(),
             file,
-            bytes: front.len() as u64 + bytes - begin,
-            front: Some(front),
-            blocks: end - begin,
+            bytes: header.len() as u64 + bytes - blocks_start,
+            header: Some(header),
+            remaining_bytes: blocks_end - blocks_start,
             records: u64::from_le_bytes(records),
             hasher,
-            ended: false,
+            is_finished: false,
         })
     }
 
@@ -201,24 +203,25 @@ impl Outgoing {
 
     /// The next bytes of the file, or none at its end. The first piece is the whole head. Fails if the
     /// snapshot cannot be read.
-    pub fn piece(&mut self) -> Result<Option<Vec<u8>>, Fault> {
-        if let Some(front) = self.front.take() {
-            return Ok(Some(front));
+    pub fn next_chunk(&mut self) -> Result<Option<Vec<u8>>, Fault> {
+        if let Some(header) = self.header.take() {
+            return Ok(Some(header));
         }
-        if self.blocks == 0 {
-            let last = foot(self.records, *self.hasher.finalize().as_bytes());
-            return Ok((!std::mem::replace(&mut self.ended, true)).then_some(last));
+        if self.remaining_bytes == 0 {
+            let footer = encode_footer(self.records, *self.hasher.finalize().as_bytes());
+            return Ok((!std::mem::replace(&mut self.is_finished, true)).then_some(footer));
         }
-        let mut piece = vec![0; usize::try_from(self.blocks.min(PIECE)).expect("a piece fits into memory")];
-        self.file.read_exact(&mut piece).map_err(|e| Fault::io("read file", &self.path, e))?;
-        self.blocks -= piece.len() as u64;
-        self.hasher.update(&piece);
-        Ok(Some(piece))
+        let mut chunk =
+            vec![0; usize::try_from(self.remaining_bytes.min(READ_BYTES)).expect("a piece fits into memory")];
+        self.file.read_exact(&mut chunk).map_err(|e| Fault::io("read file", &self.path, e))?;
+        self.remaining_bytes -= chunk.len() as u64;
+        self.hasher.update(&chunk);
+        Ok(Some(chunk))
     }
 }
 
 /// The index of an earlier backup, if the snapshot knows the changes since.
-fn base_of(snapshot: &Snapshot, since: Option<u64>) -> Option<u64> {
+fn base_index(snapshot: &Snapshot, since: Option<u64>) -> Option<u64> {
     since.filter(|index| *index <= snapshot.applied.index() && snapshot.has_pages())
 }
 
@@ -228,12 +231,12 @@ pub struct ArchiveWriter(BlockWriter);
 impl ArchiveWriter {
     /// Creates a file, or overwrites it. Fails if it cannot be written.
     pub fn create(path: &Path, head: &ArchiveHead) -> Result<ArchiveWriter, Fault> {
-        BlockWriter::create(path, ARCHIVE, &json(head), true).map(ArchiveWriter)
+        BlockWriter::create(path, ARCHIVE_MAGIC, &to_json(head), true).map(ArchiveWriter)
     }
 
     /// Appends an entry. Indexes must ascend. Fails if it cannot be written.
-    pub fn entry(&mut self, index: u64, bytes: &[u8]) -> Result<(), Fault> {
-        self.0.record(&index.to_be_bytes(), Some(bytes))
+    pub fn append(&mut self, index: u64, bytes: &[u8]) -> Result<(), Fault> {
+        self.0.append(&index.to_be_bytes(), Some(bytes))
     }
 
     /// Makes the file durable. Fails if it cannot be written.
@@ -244,43 +247,43 @@ impl ArchiveWriter {
 
 /// Reads the head of a backup. Fails if the file cannot be read, or is not a backup.
 pub fn backup_head(path: &Path) -> Result<BackupHead, Fault> {
-    head(&open_backup(path)?)
+    read_head(&open_backup(path)?)
 }
 
 /// Reads the head of an archive. Fails if the file cannot be read, or is not an archive.
 pub fn archive_head(path: &Path) -> Result<ArchiveHead, Fault> {
-    head(&open(path, ARCHIVE)?)
+    read_head(&open(path, ARCHIVE_MAGIC)?)
 }
 
 fn open_backup(path: &Path) -> Result<BlockReader, Fault> {
-    open(path, CHANGES).or_else(|_| open(path, BACKUP))
+    open(path, CHANGES_MAGIC).or_else(|_| open(path, BACKUP_MAGIC))
 }
 
 /// The digest with these hexadecimal digits.
-fn digest_of(digits: &str, reader: &BlockReader) -> Result<[u8; 32], Fault> {
+fn parse_digest(digits: &str, reader: &BlockReader) -> Result<[u8; 32], Fault> {
     let digest =
         blake3::Hash::from_hex(digits).map_err(|_| reader.damaged(16, "its head names no digest"))?;
     Ok(*digest.as_bytes())
 }
 
 /// The head of a backup, the digest of its state, and its parts. Changes need their backup in the same folder.
-fn parts_of(path: &Path) -> Result<(BackupHead, [u8; 32], PartSource), Fault> {
+fn open_parts(path: &Path) -> Result<(BackupHead, [u8; 32], PartSource), Fault> {
     let reader = open_backup(path)?;
-    let head: BackupHead = head(&reader)?;
-    let root = digest_of(&head.digest, &reader)?;
+    let head: BackupHead = read_head(&reader)?;
+    let root = parse_digest(&head.digest, &reader)?;
     let Some(Base { parts, .. }) = &head.base else { return Ok((head, root, PartSource::File(reader))) };
-    let digest = Digest::from_bytes(&digest_of(parts, &reader)?);
+    let digest = Digest::from_bytes(&parse_digest(parts, &reader)?);
     let folder = path.parent().filter(|folder| folder.is_dir()).unwrap_or(Path::new("."));
     let is_base = |path: &PathBuf| backup_head(path).is_ok_and(|other| other.is_base_of(&head));
     let mut backups =
         files::list(folder)?.into_iter().filter(|(name, _)| name.ends_with(".backup")).map(|(_, path)| path);
-    let base = backups.find(is_base).ok_or_else(|| without_base(path, &head))?;
-    let base = Box::new(PartSource::File(open(&base, BACKUP)?));
+    let base = backups.find(is_base).ok_or_else(|| missing_base_fault(path, &head))?;
+    let base = Box::new(PartSource::File(open(&base, BACKUP_MAGIC)?));
     Ok((head, root, PartSource::Changes { changes: reader, base, digest }))
 }
 
 /// The fault for changes whose backup is not there.
-pub fn without_base(path: &Path, head: &BackupHead) -> Fault {
+pub fn missing_base_fault(path: &Path, head: &BackupHead) -> Fault {
     let index = head.base.as_ref().map_or(0, |base| base.index);
     let what =
         format!("it has the changes since the backup of log index {index}, which is not in its folder");
@@ -289,23 +292,23 @@ pub fn without_base(path: &Path, head: &BackupHead) -> Fault {
 
 /// Reads a whole backup, and verifies its checksums, its parts and its digest. Keeps none of them in memory. Fails if it is
 /// damaged, or cannot be read.
-pub fn check(path: &Path) -> Result<BackupHead, Fault> {
-    let (head, root, mut source) = parts_of(path)?;
+pub fn verify_backup(path: &Path) -> Result<BackupHead, Fault> {
+    let (head, root, mut source) = open_parts(path)?;
     let mut ledger = ledger::State::new();
     let mut damage = None;
-    source.each(&mut |name, bytes| {
-        let read = if name == [OWN] {
-            ledger.load(name, bytes).map(drop)
+    source.for_each(&mut |name, bytes| {
+        let checked = if name == [LEDGER_TABLE] {
+            ledger.load_part(name, bytes).map(drop)
         } else {
-            ledger::State::check(name, bytes)
+            ledger::State::check_part(name, bytes)
         };
-        damage = damage.take().or(read.err());
+        damage = damage.take().or(checked.err());
         Ok(())
     })?;
-    let damaged = |what: String| Err(Fault::corrupt(path.display(), what, another(path)));
+    let damaged = |what: String| Err(Fault::corrupt(path.display(), what, other_backup_hint(path)));
     match damage {
         Some(what) => damaged(format!("a part of its state: {what}")),
-        None if ledger.root != root => {
+        None if ledger.digest != root => {
             damaged("its state does not have the digest that its head names".into())
         }
         None => Ok(head),
@@ -314,8 +317,8 @@ pub fn check(path: &Path) -> Result<BackupHead, Fault> {
 
 /// Creates a state from a backup in a new data directory. It has no membership yet. Fails if the backup is
 /// damaged, or a file cannot be read or written.
-pub fn load(path: &Path, dir: &Path) -> Result<BackupHead, Fault> {
-    let (head, digest, source) = parts_of(path)?;
+pub fn restore_backup(path: &Path, dir: &Path) -> Result<BackupHead, Fault> {
+    let (head, digest, source) = open_parts(path)?;
     let log = Some(LogId { term: head.term, node: head.node, index: head.index });
     let time = Stamp(head.ledger_time);
     create_state(dir, Applied { log, membership: Vec::new(), digest, time }, source)?;
@@ -324,23 +327,26 @@ pub fn load(path: &Path, dir: &Path) -> Result<BackupHead, Fault> {
 
 /// Passes the index and the bytes of each entry in an archive to `take`, in order. Fails if the archive is
 /// damaged or cannot be read, or `take` fails.
-pub fn entries(path: &Path, mut take: impl FnMut(u64, &[u8]) -> Result<(), Fault>) -> Result<(), Fault> {
-    let mut reader = open(path, ARCHIVE)?;
-    let head: ArchiveHead = head(&reader)?;
+pub fn read_archive(
+    path: &Path,
+    mut visit: impl FnMut(u64, &[u8]) -> Result<(), Fault>,
+) -> Result<(), Fault> {
+    let mut reader = open(path, ARCHIVE_MAGIC)?;
+    let head: ArchiveHead = read_head(&reader)?;
     let mut last = head.from.saturating_sub(1);
-    let mut at = reader.at;
-    while let Some(block) = reader.block()? {
-        for (key, value) in block.changes() {
+    let mut at = reader.offset;
+    while let Some(block) = reader.next_block()? {
+        for (key, value) in block.records() {
             let index = <[u8; 8]>::try_from(key).map(u64::from_be_bytes);
             match (index, value) {
                 (Ok(index), Some(value)) if index > last && index <= head.until => {
-                    take(index, value)?;
+                    visit(index, value)?;
                     last = index;
                 }
                 _ => return Err(reader.damaged(at, "an entry that does not belong there")),
             }
         }
-        at = reader.at;
+        at = reader.offset;
     }
     Ok(())
 }
@@ -350,21 +356,22 @@ pub(crate) fn create_state(dir: &Path, applied: Applied, source: PartSource) -> 
     for folder in ["snap", "sm", "quarantine"] {
         files::make_dir(&dir.join(folder))?;
     }
-    let stored = generation(dir, Some((applied, source)), None, &StateSettings::offline(), &Arc::default())?;
+    let stored =
+        build_generation(dir, Some((applied, source)), None, &StateSettings::offline(), &Arc::default())?;
     make_current(dir, stored.store.number)
 }
 
 /// The next step if a file is damaged.
-fn another(path: &Path) -> String {
+fn other_backup_hint(path: &Path) -> String {
     format!("ls -l {}; use another backup", path.parent().unwrap_or(Path::new(".")).display())
 }
 
 fn open(path: &Path, magic: &[u8; 8]) -> Result<BlockReader, Fault> {
-    let hint = another(path);
-    if magic == BACKUP
-        && let Ok(reader) = BlockReader::open(path, BACKUP_1, true, hint.clone())
+    let hint = other_backup_hint(path);
+    if magic == BACKUP_MAGIC
+        && let Ok(reader) = BlockReader::open(path, BACKUP_V1_MAGIC, true, hint.clone())
     {
-        let head: BackupHead = head(&reader)?;
+        let head: BackupHead = read_head(&reader)?;
         let what = format!("{} is in the layout of gongji {}", path.display(), head.program);
         let hint = "restore it with that version, and take another backup with this one";
         return Err(Fault::config(what, hint));
@@ -372,10 +379,10 @@ fn open(path: &Path, magic: &[u8; 8]) -> Result<BlockReader, Fault> {
     BlockReader::open(path, magic, true, hint)
 }
 
-fn head<T: DeserializeOwned>(reader: &BlockReader) -> Result<T, Fault> {
+fn read_head<T: DeserializeOwned>(reader: &BlockReader) -> Result<T, Fault> {
     serde_json::from_slice(&reader.head).map_err(|e| reader.damaged(16, &format!("its head: {e}")))
 }
 
-fn json(head: &impl Serialize) -> Vec<u8> {
+fn to_json(head: &impl Serialize) -> Vec<u8> {
     serde_json::to_vec(head).expect("a head is plain data")
 }

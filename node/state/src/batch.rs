@@ -46,14 +46,14 @@ impl Batch {
 
     /// A copy for the log's cache. It does not keep the decoded transactions, which are several times as large as the
     /// bytes.
-    pub fn lean(&self) -> Batch {
+    pub fn without_decoded(&self) -> Batch {
         let bytes = self.0.bytes.clone();
         let original = Arc::downgrade(&self.0);
         Batch(Arc::new(BatchInner { bytes, decoded: OnceLock::new(), original }))
     }
 
     /// The original of a lean copy if somebody still has it, or else a batch with the same bytes.
-    pub fn for_use(&self) -> Batch {
+    pub fn upgrade(&self) -> Batch {
         self.0.original.upgrade().map_or_else(|| Batch::from_bytes(self.0.bytes.clone()), Batch)
     }
 
@@ -172,10 +172,10 @@ mod tests {
     #[test]
     fn a_lean_copy_shares_the_transactions_and_does_not_keep_them() {
         let batch = Batch::new(Stamp(7), Vec::new());
-        let lean = batch.lean();
-        assert!(Arc::ptr_eq(&lean.for_use().0, &batch.0));
+        let lean = batch.without_decoded();
+        assert!(Arc::ptr_eq(&lean.upgrade().0, &batch.0));
         drop(batch);
-        assert_eq!(lean.for_use().content(), Ok((Stamp(7), &[][..])));
+        assert_eq!(lean.upgrade().content(), Ok((Stamp(7), &[][..])));
         assert!(lean.0.decoded.get().is_none() && lean.0.original.upgrade().is_none());
     }
 

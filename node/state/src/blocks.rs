@@ -8,40 +8,40 @@
 //! record  key length u16 | key | 0, or 1 and value length u32 and value        0 = removed
 //! ```
 
-use crate::files::{crc_of, sealed};
+use crate::files::{crc_of, with_checksum};
 use platform::fault::Fault;
 use std::fs::File;
 use std::io::{BufReader, BufWriter, Read, Write};
 use std::path::{Path, PathBuf};
 
 /// The size at which a block is closed.
-const BLOCK: usize = 256 << 10;
+const BLOCK_BYTES: usize = 256 << 10;
 /// The largest block. It has one value of 16 MiB after other records.
-const BLOCK_MAX: usize = (17 << 20) + BLOCK;
+const MAX_BLOCK_BYTES: usize = (17 << 20) + BLOCK_BYTES;
 /// The bytes of a block before its records.
-const BLOCK_HEAD: usize = 13;
-const HEAD_MAX: usize = 1 << 20;
+const BLOCK_HEADER_BYTES: usize = 13;
+const MAX_HEAD_BYTES: usize = 1 << 20;
 const BLOCK_TAG: u8 = 1;
-const FOOT_TAG: u8 = 2;
+const FOOTER_TAG: u8 = 2;
 
 /// The bytes before the first block.
-pub(crate) fn front(magic: &[u8; 8], head: &[u8]) -> Vec<u8> {
-    let mut front = magic.to_vec();
-    front.extend_from_slice(&length(head.len()));
-    front.extend_from_slice(&crc32fast::hash(head).to_le_bytes());
-    front.extend_from_slice(head);
-    front
+pub(crate) fn encode_header(magic: &[u8; 8], head: &[u8]) -> Vec<u8> {
+    let mut header = magic.to_vec();
+    header.extend_from_slice(&encode_length(head.len()));
+    header.extend_from_slice(&crc32fast::hash(head).to_le_bytes());
+    header.extend_from_slice(head);
+    header
 }
 
 /// The length of the foot.
-pub(crate) const FOOT: u64 = 45;
+pub(crate) const FOOTER_BYTES: u64 = 45;
 
 /// The bytes after the last block.
-pub(crate) fn foot(records: u64, hash: [u8; 32]) -> Vec<u8> {
-    let mut foot = vec![FOOT_TAG];
-    foot.extend_from_slice(&records.to_le_bytes());
-    foot.extend_from_slice(&hash);
-    sealed(foot)
+pub(crate) fn encode_footer(records: u64, hash: [u8; 32]) -> Vec<u8> {
+    let mut footer = vec![FOOTER_TAG];
+    footer.extend_from_slice(&records.to_le_bytes());
+    footer.extend_from_slice(&hash);
+    with_checksum(footer)
 }
 
 /// Writes a container.
@@ -50,7 +50,7 @@ pub(crate) struct BlockWriter {
     file: BufWriter<File>,
     hasher: Option<blake3::Hasher>,
     block: Vec<u8>,
-    compress: Option<zstd::bulk::Compressor<'static>>,
+    compressor: Option<zstd::bulk::Compressor<'static>>,
     records: u64,
     bytes: u64,
 }
@@ -62,39 +62,39 @@ impl BlockWriter {
         path: &Path,
         magic: &[u8; 8],
         head: &[u8],
-        kept: bool,
+        is_archival: bool,
     ) -> Result<BlockWriter, Fault> {
-        let fail = |e| Fault::io("create file", path, e);
-        let file = File::create(path).map_err(fail)?;
-        let compress = match kept {
-            true => Some(zstd::bulk::Compressor::new(1).map_err(fail)?),
+        let io_fault = |e| Fault::io("create file", path, e);
+        let file = File::create(path).map_err(io_fault)?;
+        let compressor = match is_archival {
+            true => Some(zstd::bulk::Compressor::new(1).map_err(io_fault)?),
             false => None,
         };
         let mut writer = BlockWriter {
             path: path.to_path_buf(),
             file: BufWriter::with_capacity(1 << 20, file),
-            hasher: kept.then(blake3::Hasher::new),
-            block: Vec::with_capacity(BLOCK + (8 << 10)),
-            compress,
+            hasher: is_archival.then(blake3::Hasher::new),
+            block: Vec::with_capacity(BLOCK_BYTES + (8 << 10)),
+            compressor,
             records: 0,
             bytes: 0,
         };
-        writer.put(&front(magic, head))?;
+        writer.put(&encode_header(magic, head))?;
         Ok(writer)
     }
 
     /// The size of the file so far, if it is not compressed.
     pub(crate) fn position(&self) -> u64 {
-        self.bytes + (BLOCK_HEAD + self.block.len()) as u64
+        self.bytes + (BLOCK_HEADER_BYTES + self.block.len()) as u64
     }
 
     /// The position of the next record's value in a file that is not compressed, if it has this key.
-    pub(crate) fn place_of_next(&self, key: &[u8]) -> u64 {
+    pub(crate) fn next_value_offset(&self, key: &[u8]) -> u64 {
         self.position() + (2 + key.len() + 1 + 4) as u64
     }
 
     /// Appends a record. Without a value, it marks the key as removed.
-    pub(crate) fn record(&mut self, key: &[u8], value: Option<&[u8]>) -> Result<(), Fault> {
+    pub(crate) fn append(&mut self, key: &[u8], value: Option<&[u8]>) -> Result<(), Fault> {
         let key_length = u16::try_from(key.len()).expect("a key has at most 41 bytes");
         self.block.extend_from_slice(&key_length.to_le_bytes());
         self.block.extend_from_slice(key);
@@ -102,19 +102,19 @@ impl BlockWriter {
             None => self.block.push(0),
             Some(value) => {
                 self.block.push(1);
-                self.block.extend_from_slice(&length(value.len()));
+                self.block.extend_from_slice(&encode_length(value.len()));
                 self.block.extend_from_slice(value);
             }
         }
         self.records += 1;
-        if self.block.len() >= BLOCK { self.close_block() } else { Ok(()) }
+        if self.block.len() >= BLOCK_BYTES { self.close_block() } else { Ok(()) }
     }
 
     /// Writes the foot, and makes the file durable. Returns the number of records and the file's length.
     pub(crate) fn finish(mut self) -> Result<(u64, u64), Fault> {
         self.close_block()?;
-        let foot = foot(self.records, hash_of(self.hasher.as_ref()));
-        self.put(&foot)?;
+        let footer = encode_footer(self.records, hash_of(self.hasher.as_ref()));
+        self.put(&footer)?;
         let path = self.path;
         let file = self.file.into_inner().map_err(|e| Fault::io("write file", &path, e.into_error()))?;
         platform::sync_all(&file, &path).map_err(|e| Fault::io("sync file", &path, e))?;
@@ -126,16 +126,17 @@ impl BlockWriter {
             return Ok(());
         }
         let raw = std::mem::take(&mut self.block);
-        let packed = match &mut self.compress {
+        let compressed = match &mut self.compressor {
             None => None,
-            Some(packer) => {
-                let packed = packer.compress(&raw).map_err(|e| Fault::io("compress block", &self.path, e))?;
-                (packed.len() < raw.len()).then_some(packed)
+            Some(compressor) => {
+                let compressed =
+                    compressor.compress(&raw).map_err(|e| Fault::io("compress block", &self.path, e))?;
+                (compressed.len() < raw.len()).then_some(compressed)
             }
         };
-        let stored = packed.as_deref().unwrap_or(&raw);
-        let stored_length = length(stored.len());
-        let raw_length = length(raw.len());
+        let stored = compressed.as_deref().unwrap_or(&raw);
+        let stored_length = encode_length(stored.len());
+        let raw_length = encode_length(raw.len());
         let crc = crc_of(&[&stored_length, &raw_length, stored]);
         self.put(&[BLOCK_TAG])?;
         self.put(&stored_length)?;
@@ -164,58 +165,63 @@ pub(crate) struct BlockReader {
     pub(crate) head: Vec<u8>,
     records: u64,
     /// The number of bytes that were read so far.
-    pub(crate) at: u64,
+    pub(crate) offset: u64,
     hint: String,
-    whole: bool,
+    is_finished: bool,
 }
 
 /// A record: the key, and the value unless the key was removed.
-pub(crate) type Change<'a> = (&'a [u8], Option<&'a [u8]>);
+pub(crate) type BlockRecord<'a> = (&'a [u8], Option<&'a [u8]>);
 
 /// A block that was read and verified.
 pub(crate) struct Block {
     bytes: Vec<u8>,
     /// The position of the first byte in the file. Only used if the block is not compressed.
-    at: u64,
+    offset: u64,
 }
 
 impl Block {
     /// Its records.
-    pub(crate) fn changes(&self) -> Vec<Change<'_>> {
-        split(&self.bytes).expect("a block is split once when it is read")
+    pub(crate) fn records(&self) -> Vec<BlockRecord<'_>> {
+        split_records(&self.bytes).expect("a block is split once when it is read")
     }
 
     /// The position of a value in the file. The block must not be compressed.
-    pub(crate) fn place_of(&self, value: &[u8]) -> u64 {
-        self.at + (value.as_ptr().addr() - self.bytes.as_ptr().addr()) as u64
+    pub(crate) fn offset_of(&self, value: &[u8]) -> u64 {
+        self.offset + (value.as_ptr().addr() - self.bytes.as_ptr().addr()) as u64
     }
 }
 
 impl BlockReader {
     /// Opens a file and reads its head. `hint` is the next step for the operator if the file is damaged.
-    pub(crate) fn open(path: &Path, magic: &[u8; 8], kept: bool, hint: String) -> Result<BlockReader, Fault> {
+    pub(crate) fn open(
+        path: &Path,
+        magic: &[u8; 8],
+        is_archival: bool,
+        hint: String,
+    ) -> Result<BlockReader, Fault> {
         let file = File::open(path).map_err(|e| Fault::io("open file", path, e))?;
         let mut reader = BlockReader {
             path: path.to_path_buf(),
             // The buffer is small, because often only the heads of thousands of archives are read.
             file: BufReader::with_capacity(64 << 10, file),
-            hasher: kept.then(blake3::Hasher::new),
+            hasher: is_archival.then(blake3::Hasher::new),
             head: Vec::new(),
             records: 0,
-            at: 0,
+            offset: 0,
             hint,
-            whole: false,
+            is_finished: false,
         };
-        let found: [u8; 8] = reader.take()?;
+        let found: [u8; 8] = reader.read_array()?;
         if found != *magic {
             return Err(reader.damaged(0, "it does not start as such a file does"));
         }
-        let head_length = u32::from_le_bytes(reader.take()?) as usize;
-        let crc = u32::from_le_bytes(reader.take()?);
-        if head_length > HEAD_MAX {
+        let head_length = u32::from_le_bytes(reader.read_array()?) as usize;
+        let crc = u32::from_le_bytes(reader.read_array()?);
+        if head_length > MAX_HEAD_BYTES {
             return Err(reader.damaged(8, "its head has an impossible length"));
         }
-        let head = reader.take_many(head_length)?;
+        let head = reader.read_bytes(head_length)?;
         if crc32fast::hash(&head) != crc {
             return Err(reader.damaged(16, "the head's checksum does not match"));
         }
@@ -225,134 +231,136 @@ impl BlockReader {
 
     /// The next block, or none after the last one. Then the foot, the hash and the end of the
     /// file were verified too.
-    pub(crate) fn block(&mut self) -> Result<Option<Block>, Fault> {
-        if self.whole {
+    pub(crate) fn next_block(&mut self) -> Result<Option<Block>, Fault> {
+        if self.is_finished {
             return Ok(None);
         }
-        let start = self.at;
+        let start = self.offset;
         // The hash does not include the foot.
-        let before = self.hasher.clone();
-        let [tag] = self.take()?;
+        let hasher_before = self.hasher.clone();
+        let [tag] = self.read_array()?;
         match tag {
             BLOCK_TAG => self.read_block(start).map(Some),
-            FOOT_TAG => self.read_foot(start, before.as_ref()).map(|()| None),
+            FOOTER_TAG => self.read_footer(start, hasher_before.as_ref()).map(|()| None),
             _ => Err(self.damaged(start, "neither a block nor the end")),
         }
     }
 
     /// The fault for damage at this position.
-    pub(crate) fn damaged(&self, at: u64, what: &str) -> Fault {
-        Fault::corrupt(format!("{} at byte {at}", self.path.display()), what, &*self.hint)
+    pub(crate) fn damaged(&self, offset: u64, what: &str) -> Fault {
+        Fault::corrupt(format!("{} at byte {offset}", self.path.display()), what, &*self.hint)
     }
 
     fn read_block(&mut self, start: u64) -> Result<Block, Fault> {
-        let stored_length: [u8; 4] = self.take()?;
-        let raw_length: [u8; 4] = self.take()?;
-        let crc: [u8; 4] = self.take()?;
+        let stored_length: [u8; 4] = self.read_array()?;
+        let raw_length: [u8; 4] = self.read_array()?;
+        let crc: [u8; 4] = self.read_array()?;
         let stored = u32::from_le_bytes(stored_length) as usize;
         let raw = u32::from_le_bytes(raw_length) as usize;
-        if stored > raw || raw > BLOCK_MAX {
+        if stored > raw || raw > MAX_BLOCK_BYTES {
             return Err(self.damaged(start, "a block of an impossible length"));
         }
-        let at = self.at;
-        let bytes = self.take_many(stored)?;
+        let offset = self.offset;
+        let bytes = self.read_bytes(stored)?;
         if crc_of(&[&stored_length, &raw_length, &bytes]) != crc {
             return Err(self.damaged(start, "a block's checksum does not match"));
         }
-        let bytes =
-            unpacked(bytes, raw).ok_or_else(|| self.damaged(start, "a block that does not decompress"))?;
-        let changes = split(&bytes).ok_or_else(|| self.damaged(start, "a block whose records do not fit"))?;
-        self.records += changes.len() as u64;
-        Ok(Block { bytes, at })
+        let bytes = decompress_block(bytes, raw)
+            .ok_or_else(|| self.damaged(start, "a block that does not decompress"))?;
+        let block_records =
+            split_records(&bytes).ok_or_else(|| self.damaged(start, "a block whose records do not fit"))?;
+        self.records += block_records.len() as u64;
+        Ok(Block { bytes, offset })
     }
 
-    fn read_foot(&mut self, start: u64, before: Option<&blake3::Hasher>) -> Result<(), Fault> {
-        let records: [u8; 8] = self.take()?;
-        let hash: [u8; 32] = self.take()?;
-        let crc: [u8; 4] = self.take()?;
+    fn read_footer(&mut self, start: u64, hasher_before: Option<&blake3::Hasher>) -> Result<(), Fault> {
+        let records: [u8; 8] = self.read_array()?;
+        let hash: [u8; 32] = self.read_array()?;
+        let crc: [u8; 4] = self.read_array()?;
         let records = u64::from_le_bytes(records);
-        if !foot(records, hash).ends_with(&crc) {
+        if !encode_footer(records, hash).ends_with(&crc) {
             return Err(self.damaged(start, "the end's checksum does not match"));
         }
         if records != self.records {
             return Err(self.damaged(start, "the number of records does not match"));
         }
-        if hash_of(before) != hash {
+        if hash_of(hasher_before) != hash {
             return Err(self.damaged(start, "the hash of the whole does not match"));
         }
         match self.file.read(&mut [0]) {
             Ok(0) => {}
-            Ok(_) => return Err(self.damaged(self.at, "bytes behind the end")),
+            Ok(_) => return Err(self.damaged(self.offset, "bytes behind the end")),
             Err(e) => return Err(Fault::io("read file", &self.path, e)),
         }
-        self.whole = true;
+        self.is_finished = true;
         Ok(())
     }
 
-    fn take<const N: usize>(&mut self) -> Result<[u8; N], Fault> {
-        self.take_many(N).map(|bytes| bytes.try_into().expect("as many bytes as were asked for"))
+    fn read_array<const N: usize>(&mut self) -> Result<[u8; N], Fault> {
+        self.read_bytes(N).map(|bytes| bytes.try_into().expect("as many bytes as were asked for"))
     }
 
-    fn take_many(&mut self, count: usize) -> Result<Vec<u8>, Fault> {
+    fn read_bytes(&mut self, count: usize) -> Result<Vec<u8>, Fault> {
         // The length may be wrong, so memory is allocated only for bytes that are there.
-        let mut bytes = Vec::with_capacity(count.min(BLOCK));
+        let mut bytes = Vec::with_capacity(count.min(BLOCK_BYTES));
         let read = self.file.by_ref().take(count as u64).read_to_end(&mut bytes);
         if read.map_err(|e| Fault::io("read file", &self.path, e))? < count {
-            return Err(self.damaged(self.at, "it ends too early"));
+            return Err(self.damaged(self.offset, "it ends too early"));
         }
         if let Some(hasher) = &mut self.hasher {
             hasher.update(&bytes);
         }
-        self.at += bytes.len() as u64;
+        self.offset += bytes.len() as u64;
         Ok(bytes)
     }
 }
 
 /// Decompresses what is shorter than its content. Memory is allocated only for a length that the compressed
 /// data itself claims, and can have.
-pub(crate) fn unpacked(stored: Vec<u8>, length: usize) -> Option<Vec<u8>> {
+pub(crate) fn decompress_block(stored: Vec<u8>, length: usize) -> Option<Vec<u8>> {
     /// The smallest block of a zstd frame: three bytes of header, and one of content.
-    const SMALLEST_BLOCK: usize = 4;
+    const MIN_ZSTD_BLOCK_BYTES: usize = 4;
     /// The most bytes that a block stands for.
-    const LARGEST_CONTENT: usize = 128 << 10;
+    const MAX_ZSTD_BLOCK_CONTENT: usize = 128 << 10;
     if stored.len() == length {
         return Some(stored);
     }
-    let is_claimed = length.div_ceil(LARGEST_CONTENT) <= stored.len() / SMALLEST_BLOCK
-        && zstd::zstd_safe::get_frame_content_size(&stored).is_ok_and(|says| says == Some(length as u64));
+    let is_claimed = length.div_ceil(MAX_ZSTD_BLOCK_CONTENT) <= stored.len() / MIN_ZSTD_BLOCK_BYTES
+        && zstd::zstd_safe::get_frame_content_size(&stored)
+            .is_ok_and(|claimed| claimed == Some(length as u64));
     if !is_claimed {
         return None;
     }
     zstd::bulk::decompress(&stored, length).ok().filter(|raw| raw.len() == length)
 }
 
-fn split(mut bytes: &[u8]) -> Option<Vec<Change<'_>>> {
-    let mut changes = Vec::new();
+fn split_records(mut bytes: &[u8]) -> Option<Vec<BlockRecord<'_>>> {
+    let mut records = Vec::new();
     while !bytes.is_empty() {
         let (key_length, rest) = bytes.split_first_chunk::<2>()?;
         let (key, rest) = rest.split_at_checked(usize::from(u16::from_le_bytes(*key_length)))?;
         let (kind, rest) = rest.split_first()?;
         bytes = match kind {
             0 => {
-                changes.push((key, None));
+                records.push((key, None));
                 rest
             }
             1 => {
                 let (value_length, rest) = rest.split_first_chunk::<4>()?;
                 let (value, rest) = rest.split_at_checked(u32::from_le_bytes(*value_length) as usize)?;
-                changes.push((key, Some(value)));
+                records.push((key, Some(value)));
                 rest
             }
             _ => return None,
         };
     }
-    Some(changes)
+    Some(records)
 }
 
 fn hash_of(hasher: Option<&blake3::Hasher>) -> [u8; 32] {
     hasher.map_or([0; 32], |hasher| *hasher.finalize().as_bytes())
 }
 
-fn length(bytes: usize) -> [u8; 4] {
+fn encode_length(bytes: usize) -> [u8; 4] {
     u32::try_from(bytes).expect("blocks and values are below 32 MiB").to_le_bytes()
 }

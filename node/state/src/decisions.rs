@@ -4,7 +4,7 @@ use ledger::{Answer, Outcome, Refusal, Stamp};
 use std::collections::BTreeMap;
 
 /// The number of seconds for which refusals are kept.
-const SECONDS_KEPT: usize = 128;
+const REFUSAL_HISTORY_SECONDS: usize = 128;
 
 /// The decisions in all entries that were applied since the state was opened. After a crash, they
 /// include those behind the last checkpoint, which are applied again.
@@ -36,7 +36,7 @@ impl Decisions {
         }
         if refused > 0 {
             *self.refused_by_second.entry(time.0 / 1_000).or_default() += refused;
-            while self.refused_by_second.len() > SECONDS_KEPT {
+            while self.refused_by_second.len() > REFUSAL_HISTORY_SECONDS {
                 self.refused_by_second.pop_first();
             }
         }

@@ -44,8 +44,8 @@ pub fn replace_with<T: AsRef<[u8]>>(
 }
 
 /// Writes bytes over damaged ones, durably.
-pub fn overwrite(path: &Path, at: u64, bytes: &[u8]) -> Result<(), Fault> {
-    let write = |file: File| file.write_all_at(bytes, at).and_then(|()| platform::sync_data(&file, path));
+pub fn overwrite(path: &Path, offset: u64, bytes: &[u8]) -> Result<(), Fault> {
+    let write = |file: File| file.write_all_at(bytes, offset).and_then(|()| platform::sync_data(&file, path));
     File::options().write(true).open(path).and_then(write).map_err(|e| Fault::io("write file", path, e))
 }
 
@@ -63,13 +63,13 @@ pub fn rename(from: &Path, to: &Path) -> Result<(), Fault> {
 }
 
 /// Gives a file that never changes a second name. Fails if that name exists.
-pub fn link(file: &Path, link: &Path) -> Result<(), Fault> {
-    let made = match fs::hard_link(file, link) {
+pub fn hard_link(file: &Path, hard_link: &Path) -> Result<(), Fault> {
+    let result = match fs::hard_link(file, hard_link) {
         // Some file systems have no links. But a copy onto another name of the same file would empty it.
-        Err(e) if e.kind() != io::ErrorKind::AlreadyExists => fs::copy(file, link).map(drop),
-        made => made,
+        Err(e) if e.kind() != io::ErrorKind::AlreadyExists => fs::copy(file, hard_link).map(drop),
+        result => result,
     };
-    made.map_err(|e| Fault::io("link file", link, e))
+    result.map_err(|e| Fault::io("link file", hard_link, e))
 }
 
 /// The content of a file, or none if it does not exist.
@@ -135,32 +135,35 @@ pub fn tree_bytes(dir: &Path) -> u64 {
 }
 
 /// The CRC-32 of some bytes, as files have it.
-pub fn crc_of(pieces: &[&[u8]]) -> [u8; 4] {
+pub fn crc_of(slices: &[&[u8]]) -> [u8; 4] {
     let mut hasher = crc32fast::Hasher::new();
-    pieces.iter().for_each(|piece| hasher.update(piece));
+    slices.iter().for_each(|slice| hasher.update(slice));
     hasher.finalize().to_le_bytes()
 }
 
 /// Appends the checksum of these bytes.
-pub fn sealed(mut bytes: Vec<u8>) -> Vec<u8> {
+pub fn with_checksum(mut bytes: Vec<u8>) -> Vec<u8> {
     bytes.extend_from_slice(&crc_of(&[&bytes]));
     bytes
 }
 
 /// Checks and removes the checksum at the end.
-pub fn unsealed(bytes: &[u8]) -> Result<&[u8], &'static str> {
+pub fn strip_checksum(bytes: &[u8]) -> Result<&[u8], &'static str> {
     let (body, crc) = bytes.split_last_chunk::<4>().ok_or("it is cut short")?;
     if crc_of(&[body]) == *crc { Ok(body) } else { Err("its checksum does not match") }
 }
 
 /// Passes on a result. If it is damage, `note` tells the next start.
-pub(crate) fn noted<T>(read: Result<T, Fault>, note: impl FnOnce() -> Result<(), Fault>) -> Result<T, Fault> {
-    if matches!(read, Err(Fault::Corrupt { .. }))
-        && let Err(error) = note()
+pub(crate) fn on_corruption<T>(
+    result: Result<T, Fault>,
+    record: impl FnOnce() -> Result<(), Fault>,
+) -> Result<T, Fault> {
+    if matches!(result, Err(Fault::Corrupt { .. }))
+        && let Err(error) = record()
     {
         tracing::error!(%error, "the damage cannot be noted for the next start");
     }
-    read
+    result
 }
 
 #[cfg(test)]
@@ -172,8 +175,8 @@ mod tests {
         let folder = tempfile::tempdir().expect("a folder");
         let [file, name] = ["file", "name"].map(|name| folder.path().join(name));
         fs::write(&file, "records").expect("written");
-        link(&file, &name).expect("linked");
-        assert!(link(&file, &name).is_err());
+        hard_link(&file, &name).expect("linked");
+        assert!(hard_link(&file, &name).is_err());
         assert_eq!(fs::read_to_string(&file).expect("read"), "records");
     }
 }

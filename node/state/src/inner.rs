@@ -5,16 +5,16 @@ use crate::decisions::Decisions;
 use crate::files;
 use crate::journal::Journal;
 use crate::manifest::Manifest;
-use crate::mending::Mending;
-use crate::parts::EachPart;
+use crate::mending::Repairs;
+use crate::parts::PartVisitor;
 use crate::poison::{Poison, Progress, StallDetector};
-use crate::recover::{self, Stored};
-use crate::settings::{Room, StateSettings};
+use crate::recover::{self, Generation};
+use crate::settings::{MemoryPressure, StateSettings};
 use crate::snapshot::{self, Snapshot};
 use crate::store::Store;
 use crate::{Applied, Entry, JournalRecord, State};
 use ledger::rules::ActivateRules;
-use ledger::state::EVICTIONS;
+use ledger::state::EVICTION_STEPS;
 use ledger::{At, Call, Stamp};
 use parking_lot::{Mutex, RwLock, RwLockWriteGuard};
 use platform::Worker;
@@ -27,19 +27,19 @@ use std::sync::{Arc, OnceLock, Weak};
 use std::time::{Duration, Instant};
 
 /// The number of recent entries whose digests are kept.
-pub const DIGESTS_KEPT: usize = 4096;
+pub const DIGEST_HISTORY_LEN: usize = 4096;
 
 /// Parts that a checkpoint takes at once. Entries are applied between two such steps.
-const PARTS_TAKEN: usize = 1_000;
+const PARTS_PER_STEP: usize = 1_000;
 
 /// Checkpoints in the time of one, while records fill the memory.
-const CHECKPOINTS_WHEN_FULL: u64 = 8;
+const CHECKPOINT_SPEEDUP_WHEN_FULL: u64 = 8;
 
 /// The pause for each transaction while records take too much memory, and only a checkpoint can free it.
-const OVERFULL_PAUSE: Duration = Duration::from_micros(200);
+const BACKPRESSURE_PER_TRANSACTION: Duration = Duration::from_micros(200);
 
 /// Keys that a checkpoint takes at once.
-const KEYS_TAKEN: usize = 10_000;
+const KEYS_PER_STEP: usize = 10_000;
 
 /// The data that all clones of a state share. Locks are taken in the order `writing`, `applying`, `memory`.
 pub(crate) struct Inner {
@@ -48,7 +48,7 @@ pub(crate) struct Inner {
     /// The cluster, once it is known. Snapshots of another one are refused.
     pub(crate) cluster: OnceLock<[u8; 16]>,
     /// Locked while the store is written or must not change.
-    pub(crate) writing: Mutex<Writing>,
+    pub(crate) writing: Mutex<CheckpointState>,
     /// The same store, for those who must not wait for a checkpoint.
     pub(crate) store: RwLock<Arc<Store>>,
     /// True while the parts of a snapshot are being collected.
@@ -62,8 +62,8 @@ pub(crate) struct Inner {
     pub(crate) poison: Arc<Poison>,
     /// The progress of the thread that holds `writing`.
     pub(crate) progress: Arc<Progress>,
-    pub(crate) mending: Arc<Mending>,
-    pub(crate) notes: Vec<String>,
+    pub(crate) repairs: Arc<Repairs>,
+    pub(crate) recovery_notes: Vec<String>,
     pub(crate) digests: Mutex<VecDeque<(u64, [u8; 32])>>,
     pub(crate) decisions: Mutex<Decisions>,
     /// The times that entries took to be applied.
@@ -72,7 +72,7 @@ pub(crate) struct Inner {
     /// Transactions that are not in a checkpoint yet.
     pub(crate) pending: AtomicU64,
     /// The room that the records have left after the last entry.
-    pub(crate) room: Mutex<Room>,
+    pub(crate) room: Mutex<MemoryPressure>,
     /// The index of the last checkpoint.
     pub(crate) checkpoint: AtomicU64,
     /// Writes checkpoints when they are due.
@@ -88,10 +88,10 @@ pub(crate) struct Memory {
 }
 
 /// The state on disk.
-pub(crate) struct Writing {
+pub(crate) struct CheckpointState {
     pub(crate) store: Arc<Store>,
     pub(crate) manifest: Manifest,
-    pub(crate) closed: bool,
+    pub(crate) is_closed: bool,
 }
 
 impl State {
@@ -101,17 +101,20 @@ impl State {
     pub fn apply(&self, entry: Entry) -> Result<Answers, Fault> {
         let inner = &self.inner;
         let answers = {
-            let _one = inner.applying.lock();
+            let _applying = inner.applying.lock();
             inner.poison.check()?;
-            let begun = Instant::now();
-            let answers = inner.poison.attempt("apply entry", &inner.dir, || inner.apply_one(entry))?;
-            inner.apply_times.observe(begun.elapsed().as_secs_f64());
+            let started = Instant::now();
+            let answers = inner.poison.run("apply entry", &inner.dir, || inner.apply_one(entry))?;
+            inner.apply_times.observe(started.elapsed().as_secs_f64());
             answers
         };
         inner.pending.fetch_add(answers.len() as u64, Ordering::Relaxed);
         inner.request_checkpoint()?;
-        if *inner.room.lock() == Room::Overfull && inner.writing.is_locked() && !platform::is_simulated() {
-            std::thread::sleep(OVERFULL_PAUSE * answers.len() as u32); // an entry has 65,536 at most
+        if *inner.room.lock() == MemoryPressure::Critical
+            && inner.writing.is_locked()
+            && !platform::is_simulated()
+        {
+            std::thread::sleep(BACKPRESSURE_PER_TRANSACTION * answers.len() as u32); // an entry has 65,536 at most
         }
         Ok(answers)
     }
@@ -126,9 +129,9 @@ impl State {
         }
         let built = inner
             .poison
-            .attempt("write snapshot", &inner.dir, || inner.take_snapshot(&writing.store, &applied))?;
-        inner.keep_snapshot(built.clone())?;
-        inner.poison.guard(self.drop_incoming(applied.index()))?;
+            .run("write snapshot", &inner.dir, || inner.take_snapshot(&writing.store, &applied))?;
+        inner.register_snapshot(built.clone())?;
+        inner.poison.set_on_error(self.remove_obsolete_incoming(applied.index()))?;
         Ok(built)
     }
 
@@ -139,13 +142,13 @@ impl State {
         if inner.snapshots.lock().first().is_some_and(|newest| newest.id == damaged.id) {
             let applied = inner.checkpoint(&mut writing, None)?;
             let take = || inner.take_snapshot(&writing.store, &applied);
-            inner.keep_snapshot(inner.poison.attempt("write snapshot", &inner.dir, take)?)?;
+            inner.register_snapshot(inner.poison.run("write snapshot", &inner.dir, take)?)?;
         }
         let mut snapshots = inner.snapshots.lock();
         match snapshots.iter().position(|snapshot| snapshot.id == damaged.id) {
             // The new one has taken its name.
             Some(0) | None => Ok(()),
-            Some(place) => inner.poison.guard(snapshots.remove(place).remove()),
+            Some(position) => inner.poison.set_on_error(snapshots.remove(position).remove()),
         }
     }
 
@@ -154,11 +157,11 @@ impl State {
     pub fn install_snapshot(&self, path: &Path) -> Result<Snapshot, Fault> {
         let inner = &self.inner;
         let mut writing = inner.writing.lock();
-        let _one = inner.applying.lock();
+        let _applying = inner.applying.lock();
         inner.poison.check()?;
-        let look = if path.is_dir() { snapshot::describe } else { snapshot::verify };
-        inner.check_newer(&look(path, inner.cluster.get().copied())?)?;
-        inner.poison.attempt("install snapshot", &inner.dir, || inner.install_verified(path, &mut writing))
+        let inspect = if path.is_dir() { snapshot::describe } else { snapshot::verify };
+        inner.check_newer(&inspect(path, inner.cluster.get().copied())?)?;
+        inner.poison.run("install snapshot", &inner.dir, || inner.install_verified(path, &mut writing))
     }
 }
 
@@ -173,7 +176,8 @@ impl Inner {
             let hint = "report this: entries must be applied in order";
             return Err(Fault::corrupt(format!("log entry {index}"), what, hint));
         }
-        let mut calls = content.iter().flat_map(|(_, transactions)| *transactions).map(|asked| &asked.call);
+        let mut calls =
+            content.iter().flat_map(|(_, transactions)| *transactions).map(|transaction| &transaction.call);
         let unknown = calls.find_map(|call| match call {
             Call::ActivateRules(ActivateRules { level }) if *level > ActivateRules::KNOWN => Some(*level),
             _ => None,
@@ -183,14 +187,14 @@ impl Inner {
         }
         // Nobody sees half an entry: after a panic, the fault is set before the lock is
         // released, and readers check it.
-        let answers = self.poison.attempt("apply entry", &self.dir, || {
+        let answers = self.poison.run("apply entry", &self.dir, || {
             let apply =
                 |(stamp, transactions)| ledger::apply(&mut memory.ledger, At { index, stamp }, transactions);
             Ok(content.map(apply))
         })?;
         *self.room.lock() = self.settings.evict(&mut memory.ledger);
         memory.applied.log = Some(entry.log);
-        memory.applied.digest = memory.ledger.root;
+        memory.applied.digest = memory.ledger.digest;
         memory.applied.time = memory.ledger.time();
         if let Some(membership) = entry.membership {
             memory.applied.membership = membership;
@@ -199,7 +203,7 @@ impl Inner {
         let digest = memory.applied.digest;
         let time = memory.ledger.now.0;
         drop(memory);
-        self.remember(index, digest);
+        self.remember_digest(index, digest);
         let answers = Answers::from(answers.unwrap_or_default());
         self.decisions.lock().count(Stamp(time), &answers);
         let record = |batch| JournalRecord { index, stamp: time, batch, answers: answers.clone() };
@@ -207,9 +211,9 @@ impl Inner {
         Ok(answers)
     }
 
-    pub(crate) fn remember(&self, index: u64, digest: [u8; 32]) {
+    pub(crate) fn remember_digest(&self, index: u64, digest: [u8; 32]) {
         let mut digests = self.digests.lock();
-        if digests.len() == DIGESTS_KEPT {
+        if digests.len() == DIGEST_HISTORY_LEN {
             digests.pop_front();
         }
         digests.push_back((index, digest));
@@ -218,9 +222,13 @@ impl Inner {
     /// True after enough transactions. If records fill the memory, only a checkpoint lets the new ones leave it, so fewer
     /// are enough.
     fn is_checkpoint_due(&self) -> bool {
-        let most = self.settings.checkpoint_transactions;
-        let most = if *self.room.lock() >= Room::Full { most / CHECKPOINTS_WHEN_FULL } else { most };
-        self.pending.load(Ordering::Relaxed) >= most.max(1)
+        let threshold = self.settings.checkpoint_transactions;
+        let threshold = if *self.room.lock() >= MemoryPressure::High {
+            threshold / CHECKPOINT_SPEEDUP_WHEN_FULL
+        } else {
+            threshold
+        };
+        self.pending.load(Ordering::Relaxed) >= threshold.max(1)
     }
 
     /// Requests a checkpoint if one is due. Fails if the last one does not make progress.
@@ -229,7 +237,7 @@ impl Inner {
             return Ok(());
         }
         // If the worker has a request already, it needs no other.
-        if !self.checkpoints.offer(Arc::downgrade(self)) {
+        if !self.checkpoints.try_send(Arc::downgrade(self)) {
             let ended = std::io::Error::other("its thread has ended");
             return Err(Fault::io("write checkpoint", &self.dir, ended));
         }
@@ -240,44 +248,44 @@ impl Inner {
             return Ok(());
         }
         let now = Instant::now();
-        let most = self.settings.write_stall;
-        let stall = stall.get_or_insert_with(|| StallDetector::new(&self.progress, most, now));
-        self.poison.guard(stall.check(&self.progress, &self.dir, now))
+        let timeout = self.settings.checkpoint_timeout;
+        let stall = stall.get_or_insert_with(|| StallDetector::new(&self.progress, timeout, now));
+        self.poison.set_on_error(stall.check(&self.progress, &self.dir, now))
     }
 
     /// Writes a checkpoint, and returns its position. Passes all parts with records in memory to `look`, if it is given.
     pub(crate) fn checkpoint(
         &self,
-        writing: &mut Writing,
-        look: Option<EachPart<'_>>,
+        writing: &mut CheckpointState,
+        inspector: Option<PartVisitor<'_>>,
     ) -> Result<Applied, Fault> {
         self.poison.check()?;
         let written =
-            self.poison.attempt("write checkpoint", &self.dir, || self.write_checkpoint(writing, look));
+            self.poison.run("write checkpoint", &self.dir, || self.write_checkpoint(writing, inspector));
         *self.stall.lock() = None;
         written
     }
 
     fn write_checkpoint(
         &self,
-        writing: &mut Writing,
-        mut look: Option<EachPart<'_>>,
+        writing: &mut CheckpointState,
+        mut inspector: Option<PartVisitor<'_>>,
     ) -> Result<Applied, Fault> {
         let applied = {
             // The journal must contain everything up to the checkpoint.
-            let _one = self.applying.lock();
+            let _applying = self.applying.lock();
             let mut memory = self.memory.write();
             self.poison.check()?;
             let is_new = writing.manifest.applied != memory.applied;
-            if !is_new && look.is_none() {
+            if !is_new && inspector.is_none() {
                 return Ok(memory.applied.clone());
             }
-            if is_new && writing.closed {
+            if is_new && writing.is_closed {
                 let closed = std::io::Error::other("the state has been closed");
                 return Err(Fault::io("write checkpoint", &self.dir, closed));
             }
             self.pending.store(0, Ordering::Relaxed);
-            memory.ledger.begin_image(look.is_some());
+            memory.ledger.begin_image(inspector.is_some());
             memory.applied.clone()
         };
         let steps = &self.settings.steps;
@@ -285,41 +293,45 @@ impl Inner {
         // The journal comes first, because a restart does not apply entries before the checkpoint again.
         self.journal.sync(applied.index())?;
         steps.at("journal synced");
-        let mut checkpoint = writing.store.begin(&writing.manifest, &applied)?;
+        let mut checkpoint = writing.store.begin_checkpoint(&writing.manifest, &applied)?;
         loop {
             let mut memory = self.memory.write();
-            let parts = memory.ledger.take_image(PARTS_TAKEN);
+            let parts = memory.ledger.take_image(PARTS_PER_STEP);
             // An entry that waits for the lock is applied before the next parts are taken.
             RwLockWriteGuard::unlock_fair(memory);
             if parts.is_empty() {
                 break;
             }
-            checkpoint.parts(parts, look.as_mut().map(|look| &mut **look as EachPart<'_>), steps)?;
+            checkpoint.write_parts(
+                parts,
+                inspector.as_mut().map(|inspector| &mut **inspector as PartVisitor<'_>),
+                steps,
+            )?;
         }
         let mut keys = Vec::new();
         loop {
             let mut memory = self.memory.write();
-            let taken = memory.ledger.take_keys(KEYS_TAKEN);
+            let taken = memory.ledger.take_keys(KEYS_PER_STEP);
             RwLockWriteGuard::unlock_fair(memory);
             if taken.is_empty() {
                 break;
             }
             keys.extend(taken);
         }
-        writing.store.keys.change(keys, steps)?;
-        writing.manifest = writing.store.noting_damage(checkpoint.end(steps))?;
+        writing.store.keys.write_changes(keys, steps)?;
+        writing.manifest = writing.store.mark_on_corruption(checkpoint.finish(steps))?;
         self.memory.write().ledger.image_stored();
         self.checkpoint.store(applied.index(), Ordering::Relaxed);
         // The first visit only notes that a record is unused. The second one removes it.
-        for _ in 0..2 * EVICTIONS {
+        for _ in 0..2 * EVICTION_STEPS {
             let mut memory = self.memory.write();
-            if self.settings.evict(&mut memory.ledger) == Room::Enough {
+            if self.settings.evict(&mut memory.ledger) == MemoryPressure::Low {
                 break;
             }
             RwLockWriteGuard::unlock_fair(memory);
         }
         let compacted = writing.store.compact(writing.manifest.clone(), steps);
-        writing.manifest = writing.store.noting_damage(compacted)?;
+        writing.manifest = writing.store.mark_on_corruption(compacted)?;
         Ok(applied)
     }
 
@@ -330,22 +342,22 @@ impl Inner {
     }
 
     /// Adds the newest snapshot, and removes old ones.
-    fn keep_snapshot(&self, newest: Snapshot) -> Result<(), Fault> {
+    fn register_snapshot(&self, newest: Snapshot) -> Result<(), Fault> {
         let mut snapshots = self.snapshots.lock();
         snapshots.retain(|snapshot| snapshot.id != newest.id);
         snapshots.insert(0, newest);
         while snapshots.len() > self.settings.snapshots_kept.max(1) {
             if let Some(oldest) = snapshots.pop() {
-                self.poison.guard(oldest.remove())?;
+                self.poison.set_on_error(oldest.remove())?;
             }
         }
         // A snapshot may have been removed while it was written into one file.
-        for (name, path) in self.poison.guard(files::list(&self.dir.join("snap")))? {
+        for (name, path) in self.poison.set_on_error(files::list(&self.dir.join("snap")))? {
             if name
                 .strip_suffix(".snap")
-                .is_some_and(|id| snapshots.iter().all(|kept| kept.id != id && kept.path != path))
+                .is_some_and(|id| snapshots.iter().all(|known| known.id != id && known.path != path))
             {
-                self.poison.guard(files::remove(&path))?;
+                self.poison.set_on_error(files::remove(&path))?;
             }
         }
         Ok(())
@@ -367,15 +379,15 @@ impl Inner {
         Ok(())
     }
 
-    fn install_verified(&self, path: &Path, writing: &mut Writing) -> Result<Snapshot, Fault> {
+    fn install_verified(&self, path: &Path, writing: &mut CheckpointState) -> Result<Snapshot, Fault> {
         let steps = &self.settings.steps;
         let (head, source, _) = snapshot::open(path, self.cluster.get().copied())?;
         let from = Some((head.applied, source));
         let older = Some(&writing.store);
-        let Stored { store, manifest, ledger } =
-            recover::generation(&self.dir, from, older, &self.settings, &self.poison)?;
+        let Generation { store, manifest, ledger } =
+            recover::build_generation(&self.dir, from, older, &self.settings, &self.poison)?;
         let applied = manifest.applied.clone();
-        store.mend_with(&self.mending);
+        store.enable_peer_repair(&self.repairs);
         steps.at("install loaded");
         let snap = self.dir.join("snap");
         let same = self.snapshots.lock().iter().find(|known| known.applied == applied).cloned();
@@ -383,7 +395,7 @@ impl Inner {
         steps.at("install snapshot kept");
         recover::make_current(&self.dir, store.number)?;
         steps.at("install current");
-        self.journal.gap(applied.index())?;
+        self.journal.mark_missing(applied.index())?;
         let mut memory = self.memory.write();
         *memory = Memory { ledger, applied: applied.clone() };
         self.applied.lock().clone_from(&applied);
@@ -399,8 +411,8 @@ impl Inner {
         }
         self.pending.store(0, Ordering::Relaxed);
         self.checkpoint.store(applied.index(), Ordering::Relaxed);
-        self.remember(applied.index(), applied.digest);
-        self.keep_snapshot(installed.clone())?;
+        self.remember_digest(applied.index(), applied.digest);
+        self.register_snapshot(installed.clone())?;
         for (name, part) in files::list(&snap)? {
             if name.ends_with(".part") {
                 files::remove(&part)?;
@@ -417,12 +429,12 @@ impl Inner {
 pub(crate) fn checkpoint_on_request(state: Weak<Inner>) -> bool {
     let Some(inner) = state.upgrade() else { return false };
     let mut writing = inner.writing.lock();
-    if !writing.closed && inner.is_checkpoint_due() {
+    if !writing.is_closed && inner.is_checkpoint_due() {
         // The fault is stored and logged. The next entry returns it to its caller.
         let _ = inner.checkpoint(&mut writing, None);
     } else {
         // Memory has room again. Nothing is written, so the time until the next request is no stall.
         *inner.stall.lock() = None;
     }
-    !writing.closed
+    !writing.is_closed
 }

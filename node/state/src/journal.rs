@@ -15,9 +15,9 @@
 
 use crate::batch::{Answers, Batch};
 use crate::files;
-use crate::mending::{Mending, Piece};
-use crate::poison::{Poison, caught};
-use crate::segment::{self, Blob, JournalFiles};
+use crate::mending::{Repairs, ScrubTarget};
+use crate::poison::{Poison, catch_panic};
+use crate::segment::{self, JournalFiles, RawRecord};
 use crate::segment_writer::SegmentWriter;
 use crate::{StateSettings, Steps};
 use bytes::Bytes;
@@ -32,7 +32,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{Sender, channel};
 
 /// Entries that may wait for the writer. If there are more, `append` waits.
-const QUEUE: usize = 64;
+const QUEUE_CAPACITY: usize = 64;
 
 /// The size of an encoded answer, roughly.
 const ANSWER_BYTES: usize = 100;
@@ -84,16 +84,16 @@ enum Command {
 type Reply = Option<Sender<Result<(), Fault>>>;
 
 #[derive(Default)]
-struct Recent {
+struct RecentCache {
     records: VecDeque<JournalRecord>,
     bytes: usize,
 }
 
 /// The open journal.
 pub(crate) struct Journal {
-    shared: Arc<JournalFiles>,
+    files: Arc<JournalFiles>,
     recent_bytes: usize,
-    recent: Mutex<Recent>,
+    recent: Mutex<RecentCache>,
     writer: Worker<(Command, Reply)>,
     poison: Arc<Poison>,
 }
@@ -116,45 +116,46 @@ impl Journal {
         notes: &mut Vec<String>,
     ) -> Result<Journal, Fault> {
         files::make_dir(dir)?;
-        let mut torn = Vec::new();
-        let opened = segment::open_all(dir, &mut torn, notes)?;
+        let mut torn_ends = Vec::new();
+        let opened = segment::open_all(dir, &mut torn_ends, notes)?;
         // This is normal after a process was killed.
-        torn.iter().for_each(|end| tracing::info!("{end}"));
+        torn_ends.iter().for_each(|end| tracing::info!("{end}"));
         let mut gaps = opened.mark.gaps;
         let mut covered = opened.covered;
-        let behind = applied > covered;
-        if behind {
+        let lags_state = applied > covered;
+        if lags_state {
             if covered > 0 || !opened.segments.is_empty() {
-                let place = dir.display();
-                notes.push(format!("journal: entries {} to {applied} are missing in {place}", covered + 1));
+                let folder = dir.display();
+                notes.push(format!("journal: entries {} to {applied} are missing in {folder}", covered + 1));
             }
             segment::add_gap(&mut gaps, covered + 1, applied);
             covered = applied;
         }
-        let shared = Arc::new(JournalFiles {
+        let files = Arc::new(JournalFiles {
             dir: dir.to_path_buf(),
             segments: RwLock::new(opened.segments.into_iter().map(Arc::new).collect()),
             gaps: RwLock::new(gaps),
             keep_bytes: settings.journal_keep_bytes,
             covered: AtomicU64::new(covered),
         });
-        let mut writer = SegmentWriter::new(shared.clone(), settings.journal_segment_bytes)?;
-        if behind {
+        let mut writer = SegmentWriter::new(files.clone(), settings.journal_segment_bytes)?;
+        if lags_state {
             // MARK must have the gap before entries behind it are written. Otherwise a crash would hide it.
             writer.sync(covered)?;
         }
         let steps = settings.steps.clone();
-        let place = dir.to_path_buf();
-        let mut journal_writer = JournalWriter { writer, poison: poison.clone(), steps, dir: place };
-        let writer =
-            Worker::start("journal", QUEUE, move |(command, reply)| journal_writer.execute(command, reply))
-                .map_err(|e| Fault::io("start thread", dir, e))?;
+        let folder = dir.to_path_buf();
+        let mut journal_writer = JournalWriter { writer, poison: poison.clone(), steps, dir: folder };
+        let writer = Worker::start("journal", QUEUE_CAPACITY, move |(command, reply)| {
+            journal_writer.execute(command, reply)
+        })
+        .map_err(|e| Fault::io("start thread", dir, e))?;
         let recent_bytes = settings.journal_recent_bytes;
-        Ok(Journal { shared, recent_bytes, recent: Mutex::default(), writer, poison })
+        Ok(Journal { files, recent_bytes, recent: Mutex::default(), writer, poison })
     }
 
     pub(crate) fn files(&self) -> &JournalFiles {
-        &self.shared
+        &self.files
     }
 
     /// Writes all waiting entries, so that they can be read from the files.
@@ -164,7 +165,7 @@ impl Journal {
 
     /// The last index that was appended or is known to be missing.
     pub(crate) fn covered(&self) -> u64 {
-        self.shared.covered()
+        self.files.covered()
     }
 
     /// Appends an entry. An entry that the journal has already is skipped, as in a replay after a crash.
@@ -176,7 +177,7 @@ impl Journal {
             self.recent.lock().push(record.clone(), self.recent_bytes);
             self.send(Command::Append(record), None)?;
         }
-        self.shared.covered.store(index, Ordering::Release);
+        self.files.covered.store(index, Ordering::Release);
         Ok(())
     }
 
@@ -186,41 +187,41 @@ impl Journal {
     }
 
     /// Marks all entries between the covered ones and `upto` as missing.
-    pub(crate) fn gap(&self, upto: u64) -> Result<(), Fault> {
-        if upto <= self.covered() {
+    pub(crate) fn mark_missing(&self, last: u64) -> Result<(), Fault> {
+        if last <= self.covered() {
             return Ok(());
         }
-        self.request(Command::Gap(upto))?;
-        *self.recent.lock() = Recent::default();
-        self.shared.covered.store(upto, Ordering::Release);
+        self.request(Command::Gap(last))?;
+        *self.recent.lock() = RecentCache::default();
+        self.files.covered.store(last, Ordering::Release);
         Ok(())
     }
 
     /// Returns entries from an index on, up to this many uncompressed bytes, but at least one.
-    pub(crate) fn read(&self, from: u64, most_bytes: usize, mending: &Mending) -> Result<JournalPage, Fault> {
+    pub(crate) fn read(&self, from: u64, max_bytes: usize, repairs: &Repairs) -> Result<JournalPage, Fault> {
         let covered = self.covered();
         let from = from.max(1);
-        let gaps = self.shared.gaps.read().clone();
+        let gaps = self.files.gaps.read().clone();
         let missing = gaps.iter().find(|(gap_from, gap_to)| (*gap_from..=*gap_to).contains(&from));
         let missing = missing.map(|(_, gap_to)| (from, *gap_to));
         let start = missing.map_or(from, |(_, gap_to)| gap_to + 1);
         // A page ends before the next gap, because it can describe only one.
         let next_gap = gaps.iter().find(|(gap_from, _)| *gap_from >= start);
         let stop = next_gap.map_or(covered, |(gap_from, _)| covered.min(gap_from - 1));
-        let recent = self.recent.lock().from(start, stop, most_bytes);
+        let recent = self.recent.lock().read(start, stop, max_bytes);
         let (entries, bytes) = match recent {
             Some(found) => found,
             None => {
                 self.flush()?;
-                let doubt = |first| _ = mending.doubts.lock().insert(Piece::Journal(first));
-                let blobs = segment::read(&self.shared, (start, stop), most_bytes, &doubt)?;
-                let bytes = blobs.iter().map(|blob| blob.raw.len()).sum();
-                let records = blobs.into_iter().map(|blob| unpack(&self.shared.dir, blob));
+                let suspect = |first| _ = repairs.suspects.lock().insert(ScrubTarget::Journal(first));
+                let raw_records = segment::read(&self.files, (start, stop), max_bytes, &suspect)?;
+                let bytes = raw_records.iter().map(|record| record.raw.len()).sum();
+                let records = raw_records.into_iter().map(|record| decode_record(&self.files.dir, record));
                 (records.collect::<Result<_, _>>()?, bytes)
             }
         };
         let next = match entries.last() {
-            Some(last) if bytes >= most_bytes => last.index + 1,
+            Some(last) if bytes >= max_bytes => last.index + 1,
             _ => stop.saturating_add(1).max(start),
         };
         Ok(JournalPage { entries, missing, next, covered })
@@ -228,24 +229,24 @@ impl Journal {
 
     /// The size on disk.
     pub(crate) fn bytes(&self) -> u64 {
-        self.shared.segments.read().iter().map(|segment| segment.length()).sum()
+        self.files.segments.read().iter().map(|segment| segment.length()).sum()
     }
 
     fn request(&self, command: Command) -> Result<(), Fault> {
-        let (reply, answer) = channel();
+        let (reply, result) = channel();
         self.send(command, Some(reply))?;
-        answer.recv().unwrap_or_else(|_| Err(self.gone()))
+        result.recv().unwrap_or_else(|_| Err(self.writer_fault()))
     }
 
     fn send(&self, command: Command, reply: Reply) -> Result<(), Fault> {
-        if self.writer.send((command, reply)) { Ok(()) } else { Err(self.gone()) }
+        if self.writer.send((command, reply)) { Ok(()) } else { Err(self.writer_fault()) }
     }
 
     /// The fault after the writer has ended. It stores the reason before it ends.
-    fn gone(&self) -> Fault {
+    fn writer_fault(&self) -> Fault {
         self.poison.check().err().unwrap_or_else(|| {
             let ended = std::io::Error::other("the journal's thread has ended");
-            Fault::io("write journal", &self.shared.dir, ended)
+            Fault::io("write journal", &self.files.dir, ended)
         })
     }
 }
@@ -258,28 +259,28 @@ impl Drop for Journal {
     }
 }
 
-impl Recent {
-    fn push(&mut self, record: JournalRecord, most: usize) {
+impl RecentCache {
+    fn push(&mut self, record: JournalRecord, max_bytes: usize) {
         self.bytes += record.bytes();
         self.records.push_back(record);
-        while self.bytes > most {
+        while self.bytes > max_bytes {
             let Some(oldest) = self.records.pop_front() else { break };
             self.bytes -= oldest.bytes();
         }
     }
 
     /// Copies entries from memory, and counts their bytes. None if the first ones are no longer there.
-    fn from(&self, start: u64, stop: u64, most: usize) -> Option<(Vec<JournalRecord>, usize)> {
+    fn read(&self, start: u64, stop: u64, max_bytes: usize) -> Option<(Vec<JournalRecord>, usize)> {
         if self.records.front().is_none_or(|first| first.index > start) {
             return (start > stop).then(Default::default);
         }
         let mut found = Vec::new();
         let mut bytes = 0;
-        let place = self.records.partition_point(|record| record.index < start);
-        for record in self.records.range(place..).take_while(|record| record.index <= stop) {
+        let position = self.records.partition_point(|record| record.index < start);
+        for record in self.records.range(position..).take_while(|record| record.index <= stop) {
             found.push(record.clone());
             bytes += record.bytes();
-            if bytes >= most {
+            if bytes >= max_bytes {
                 break;
             }
         }
@@ -291,29 +292,29 @@ impl JournalWriter {
     /// Carries out an order. Returns false if it failed, and then nothing more is written.
     fn execute(&mut self, command: Command, reply: Reply) -> bool {
         let JournalWriter { writer, poison, steps, dir } = self;
-        let done = caught("write journal", dir, || {
+        let result = catch_panic("write journal", dir, || {
             steps.at("journal order");
             match command {
                 Command::Append(JournalRecord { index, stamp, batch, answers }) => {
-                    writer.append(&Blob { index, stamp, raw: pack(batch.bytes(), &answers) })
+                    writer.append(&RawRecord { index, stamp, raw: encode_body(batch.bytes(), &answers) })
                 }
                 Command::Flush => writer.flush(),
                 Command::Sync(covered) => writer.sync(covered),
-                Command::Gap(upto) => writer.gap(upto),
+                Command::Gap(last) => writer.mark_missing(last),
             }
         });
         // The fault must be stored first, because callers look for it when they get no reply.
-        let done = poison.guard(done);
-        let well = done.is_ok();
+        let result = poison.set_on_error(result);
+        let is_ok = result.is_ok();
         if let Some(reply) = reply {
             // The caller may have given up. A fault is stored anyway.
-            let _ = reply.send(done);
+            let _ = reply.send(result);
         }
-        well
+        is_ok
     }
 }
 
-pub(crate) fn pack(batch: &[u8], answers: &[Answer]) -> Vec<u8> {
+pub(crate) fn encode_body(batch: &[u8], answers: &[Answer]) -> Vec<u8> {
     let mut raw = Vec::with_capacity(4 + batch.len() + answers.len() * ANSWER_BYTES);
     raw.extend_from_slice(&u32::try_from(batch.len()).expect("a log entry is far below 4 GiB").to_le_bytes());
     codec::copy_into(batch, &mut raw);
@@ -321,14 +322,14 @@ pub(crate) fn pack(batch: &[u8], answers: &[Answer]) -> Vec<u8> {
     raw
 }
 
-pub(crate) fn unpack(dir: &Path, blob: Blob) -> Result<JournalRecord, Fault> {
+pub(crate) fn decode_record(dir: &Path, record: RawRecord) -> Result<JournalRecord, Fault> {
     let corrupt =
-        |what: String| segment::corrupt(format!("{}, entry {}", dir.display(), blob.index), what, dir);
+        |what: String| segment::corrupt(format!("{}, entry {}", dir.display(), record.index), what, dir);
     let cut_short = || corrupt("a record cut short".into());
-    let (length, rest) = blob.raw.split_first_chunk::<4>().ok_or_else(cut_short)?;
+    let (length, rest) = record.raw.split_first_chunk::<4>().ok_or_else(cut_short)?;
     let length = u32::from_le_bytes(*length) as usize;
     let (_, answers) = rest.split_at_checked(length).ok_or_else(cut_short)?;
     let answers: Vec<Answer> = codec::decode(answers).map_err(|e| corrupt(e.to_string()))?;
-    let batch = Batch::from_bytes(Bytes::from(blob.raw).slice(4..4 + length));
-    Ok(JournalRecord { index: blob.index, stamp: blob.stamp, batch, answers: answers.into() })
+    let batch = Batch::from_bytes(Bytes::from(record.raw).slice(4..4 + length));
+    Ok(JournalRecord { index: record.index, stamp: record.stamp, batch, answers: answers.into() })
 }

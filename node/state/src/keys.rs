@@ -12,7 +12,7 @@
 //!
 //! A list is written before its checkpoint, so after a crash another checkpoint can get the same number. The list counts
 //! only if its owner is the checkpoint that is opened. Version 0.2.0 reads the same lists, but removes the owners and
-//! writes none. See [`KeyFiles::discard_unowned`] for its lists.
+//! writes none. See [`KeyStore::discard_unowned`] for its lists.
 //!
 //! A key that was removed is in a run, too, until it is merged with the oldest one. Readers take the newest run that
 //! has a key. Most hashes that they look for are in no run, or in one, and a filter for each small run tells which.
@@ -25,19 +25,19 @@ mod run;
 mod tests;
 
 use crate::Steps;
-use crate::files::{self, noted, sealed, unsealed};
+use crate::files::{self, on_corruption, strip_checksum, with_checksum};
 use crate::manifest::Manifest;
 use ledger::codec;
-use ledger::state::{ALIKE, HASHED, KeyChange, StoredKey};
+use ledger::state::{HASH_PREFIX_LEN, HASHED_SET_BIT, KeyChange, StoredKey};
 use parking_lot::{Mutex, RwLock};
 use platform::fault::Fault;
-use run::{Cursor, Run, RunWriter, rank};
+use run::{Cursor, Run, RunWriter, sort_key};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 /// A run is merged with the newer ones if it has fewer times as many bytes.
-const MUCH_LARGER: u64 = 4;
+const MERGE_SIZE_RATIO: u64 = 4;
 
 /// The keys that each merge takes in one checkpoint: at least so many, and so many times as many as the checkpoint has.
 const PACE: (usize, usize) = (1 << 20, 32);
@@ -47,25 +47,25 @@ const PACE: (usize, usize) = (1 << 20, 32);
 pub(crate) struct Runs(Arc<Vec<Arc<Run>>>);
 
 /// The place of a run among others, and the number of an index in it.
-pub(crate) type RunIndex = (usize, usize);
+pub(crate) type RunPosition = (usize, usize);
 
 /// Runs that are being merged into one.
 struct Merge {
     /// The numbers of the first and the last one.
     runs: (u64, u64),
-    keys: Merged,
+    keys: MergeIterator,
     /// Removed keys are needed as long as an older run may have them.
-    keeps_removed: bool,
+    keeps_tombstones: bool,
     number: u64,
     writer: RunWriter,
 }
 
 impl Merge {
     /// Merges up to so many keys. Returns true at the end.
-    fn advance(&mut self, most: usize, steps: &Steps) -> Result<bool, Fault> {
-        for done in 0..most {
-            let Some((key, is_added)) = self.keys.step()? else { return Ok(true) };
-            if is_added || self.keeps_removed {
+    fn advance(&mut self, limit: usize, steps: &Steps) -> Result<bool, Fault> {
+        for done in 0..limit {
+            let Some((key, is_added)) = self.keys.next_change()? else { return Ok(true) };
+            if is_added || self.keeps_tombstones {
                 self.writer.add(&key, is_added)?;
             }
             if done.is_multiple_of(4_096) {
@@ -77,27 +77,34 @@ impl Merge {
 }
 
 /// The keys of a generation of checkpoints.
-pub(crate) struct KeyFiles {
+pub(crate) struct KeyStore {
     dir: PathBuf,
     runs: RwLock<Runs>,
     /// From those of the oldest runs to those of the newest. After a restart, they begin again.
     merges: Mutex<Vec<Merge>>,
     pace: (usize, usize),
     /// The number of the next run.
-    next: AtomicU64,
+    next_run: AtomicU64,
     /// True if the runs have all keys of the ledger. Only then do checkpoints get a list.
-    is_whole: AtomicBool,
+    is_complete: AtomicBool,
 }
 
-impl KeyFiles {
-    /// Opens or creates the folder. There are no keys until [`KeyFiles::load`] finds them.
-    pub(crate) fn open(dir: &Path) -> Result<KeyFiles, Fault> {
+impl KeyStore {
+    /// Opens or creates the folder. There are no keys until [`KeyStore::load`] finds them.
+    pub(crate) fn open(dir: &Path) -> Result<KeyStore, Fault> {
         files::make_dir(dir)?;
         let numbers = files::list(dir)?.into_iter().filter_map(|(name, _)| number_of(&name, ".keys"));
-        let next = AtomicU64::new(numbers.max().unwrap_or(0) + 1);
+        let next_run = AtomicU64::new(numbers.max().unwrap_or(0) + 1);
         let runs = RwLock::default();
-        let is_whole = AtomicBool::new(false);
-        Ok(KeyFiles { dir: dir.to_path_buf(), runs, merges: Mutex::default(), pace: PACE, next, is_whole })
+        let is_complete = AtomicBool::new(false);
+        Ok(KeyStore {
+            dir: dir.to_path_buf(),
+            runs,
+            merges: Mutex::default(),
+            pace: PACE,
+            next_run,
+            is_complete,
+        })
     }
 
     /// Opens the runs of this checkpoint. Returns false if they are not all there, or belong to another one. Then
@@ -107,15 +114,15 @@ impl KeyFiles {
         match self.runs_of(manifest) {
             Ok(runs) => {
                 *self.runs.write() = runs;
-                self.is_whole.store(true, Ordering::Release);
+                self.is_complete.store(true, Ordering::Release);
                 Ok(true)
             }
-            Err(why) => {
+            Err(reason) => {
                 *self.runs.write() = Runs::default();
                 self.merges.lock().clear();
                 // A new node has no list yet, nor one that was upgraded.
-                let why = self.list_path(checkpoint).exists().then(|| why.to_string());
-                tracing::info!(checkpoint, why, "the indexes are built from the records");
+                let reason = self.list_path(checkpoint).exists().then(|| reason.to_string());
+                tracing::info!(checkpoint, why = reason, "the indexes are built from the records");
                 self.discard()?;
                 Ok(false)
             }
@@ -124,10 +131,10 @@ impl KeyFiles {
 
     fn runs_of(&self, manifest: &Manifest) -> Result<Runs, Fault> {
         let open = |number: u64| Run::open(&self.run_path(number), number).map(Arc::new);
-        let runs: Result<Vec<_>, Fault> = self.listed(manifest.file)?.into_iter().map(open).collect();
+        let runs: Result<Vec<_>, Fault> = self.read_list(manifest.file)?.into_iter().map(open).collect();
         let runs = Runs(Arc::new(runs?));
         match files::read(&self.owner_path(manifest.file))? {
-            Some(owner) if owner != runs.owner(manifest) => Err(run::corrupt(
+            Some(owner) if owner != runs.encode_owner(manifest) => Err(run::corrupt(
                 &self.list_path(manifest.file),
                 0,
                 "these are not the keys of the checkpoint",
@@ -138,10 +145,10 @@ impl KeyFiles {
 
     /// Checks the list of the last checkpoint, and its owner.
     pub(crate) fn check_list(&self, manifest: &Manifest) -> Result<(), Fault> {
-        let listed = self.listed(manifest.file)?;
+        let listed = self.read_list(manifest.file)?;
         let runs = self.runs();
         let path = self.owner_path(manifest.file);
-        let is_owned = files::read(&path)?.is_none_or(|owner| owner == runs.owner(manifest));
+        let is_owned = files::read(&path)?.is_none_or(|owner| owner == runs.encode_owner(manifest));
         match is_owned && runs.0.iter().map(|run| run.number).eq(listed) {
             true => Ok(()),
             false => Err(run::corrupt(&path, 0, "these are not the keys of the checkpoint")),
@@ -160,13 +167,13 @@ impl KeyFiles {
     }
 
     /// Begins with links to the runs of another generation. Returns false if that does not have all its keys.
-    pub(crate) fn link(&self, older: &KeyFiles) -> Result<bool, Fault> {
-        if !older.is_whole.load(Ordering::Acquire) {
+    pub(crate) fn link_from(&self, older: &KeyStore) -> Result<bool, Fault> {
+        if !older.is_complete.load(Ordering::Acquire) {
             return Ok(false);
         }
         let link = |run: &Arc<Run>| {
-            let number = self.next.fetch_add(1, Ordering::Relaxed);
-            files::link(&older.run_path(run.number), &self.run_path(number))?;
+            let number = self.next_run.fetch_add(1, Ordering::Relaxed);
+            files::hard_link(&older.run_path(run.number), &self.run_path(number))?;
             Run::open(&self.run_path(number), number).map(Arc::new)
         };
         *self.runs.write() = Runs(Arc::new(older.runs().0.iter().map(link).collect::<Result<_, _>>()?));
@@ -175,7 +182,7 @@ impl KeyFiles {
 
     /// Removes all lists, so that the next start builds the keys again.
     pub(crate) fn discard(&self) -> Result<(), Fault> {
-        self.is_whole.store(false, Ordering::Release);
+        self.is_complete.store(false, Ordering::Release);
         for (name, path) in files::list(&self.dir)? {
             if number_of(&name, ".runs").is_some() {
                 files::remove(&path)?;
@@ -186,47 +193,48 @@ impl KeyFiles {
 
     /// Adds and removes keys. They are durable, but belong to no checkpoint yet. If a merge meets damage, the next start
     /// builds the keys again.
-    pub(crate) fn change(&self, changes: Vec<KeyChange>, steps: &Steps) -> Result<(), Fault> {
-        noted(self.write_and_merge(changes, steps), || self.discard())
+    pub(crate) fn write_changes(&self, changes: Vec<KeyChange>, steps: &Steps) -> Result<(), Fault> {
+        on_corruption(self.write_and_merge(changes, steps), || self.discard())
     }
 
     fn write_and_merge(&self, mut changes: Vec<KeyChange>, steps: &Steps) -> Result<(), Fault> {
         if changes.is_empty() {
             return Ok(());
         }
-        changes.sort_unstable_by_key(|(key, _)| rank(key));
+        changes.sort_unstable_by_key(|(key, _)| sort_key(key));
         let (number, mut writer) =
-            self.begin(changes.iter().filter(|(key, _)| key[0] & HASHED != 0).count())?;
+            self.begin_run(changes.iter().filter(|(key, _)| key[0] & HASHED_SET_BIT != 0).count())?;
         changes.iter().try_for_each(|(key, is_added)| writer.add(key, *is_added))?;
         let mut runs = Vec::clone(&self.runs().0);
-        runs.push(self.end(number, writer)?);
+        runs.push(self.finish_run(number, writer)?);
         steps.at("keys written");
-        let place =
+        let position_of =
             |runs: &[Arc<Run>], number| runs.iter().position(|run| run.number == number).expect("a run");
         let mut merges = self.merges.lock();
-        let free = merges.last().map_or(0, |merge| place(&runs, merge.runs.1) + 1);
+        let first_unmerged = merges.last().map_or(0, |merge| position_of(&runs, merge.runs.1) + 1);
         let mut first = runs.len() - 1;
-        let mut newer = runs[runs.len() - 1].bytes;
-        while first > free && runs[first - 1].bytes < newer.saturating_mul(MUCH_LARGER) {
+        let mut newer_bytes = runs[runs.len() - 1].bytes;
+        while first > first_unmerged && runs[first - 1].bytes < newer_bytes.saturating_mul(MERGE_SIZE_RATIO) {
             first -= 1;
-            newer += runs[first].bytes;
+            newer_bytes += runs[first].bytes;
         }
         if first + 1 < runs.len() {
-            let keys = Merged::new(&runs[first..], &[0; 20], &[u8::MAX; 20])?;
-            let (merged, writer) = self.begin(runs[first..].iter().map(|run| run.hashes as usize).sum())?;
+            let keys = MergeIterator::new(&runs[first..], &[0; 20], &[u8::MAX; 20])?;
+            let (merged, writer) =
+                self.begin_run(runs[first..].iter().map(|run| run.hashes as usize).sum())?;
             merges.push(Merge {
                 runs: (runs[first].number, number),
                 keys,
-                keeps_removed: first > 0,
+                keeps_tombstones: first > 0,
                 number: merged,
                 writer,
             });
         }
-        for turn in (0..merges.len()).rev() {
-            if merges[turn].advance(self.pace.0.max(self.pace.1 * changes.len()), steps)? {
-                let Merge { runs: (first, last), number, writer, .. } = merges.remove(turn);
-                let replaced = place(&runs, first)..=place(&runs, last);
-                runs.splice(replaced, [self.end(number, writer)?]);
+        for position in (0..merges.len()).rev() {
+            if merges[position].advance(self.pace.0.max(self.pace.1 * changes.len()), steps)? {
+                let Merge { runs: (first, last), number, writer, .. } = merges.remove(position);
+                let replaced = position_of(&runs, first)..=position_of(&runs, last);
+                runs.splice(replaced, [self.finish_run(number, writer)?]);
             }
         }
         *self.runs.write() = Runs(Arc::new(runs));
@@ -234,12 +242,12 @@ impl KeyFiles {
     }
 
     /// Begins a run with so many hashes at most.
-    fn begin(&self, hashes: usize) -> Result<(u64, RunWriter), Fault> {
-        let number = self.next.fetch_add(1, Ordering::Relaxed);
+    fn begin_run(&self, hashes: usize) -> Result<(u64, RunWriter), Fault> {
+        let number = self.next_run.fetch_add(1, Ordering::Relaxed);
         Ok((number, RunWriter::create(&self.run_path(number), hashes)?))
     }
 
-    fn end(&self, number: u64, writer: RunWriter) -> Result<Arc<Run>, Fault> {
+    fn finish_run(&self, number: u64, writer: RunWriter) -> Result<Arc<Run>, Fault> {
         writer.finish()?;
         Run::open(&self.run_path(number), number).map(Arc::new)
     }
@@ -250,32 +258,32 @@ impl KeyFiles {
     }
 
     /// Says that the keys are all there.
-    pub(crate) fn is_built(&self) {
-        self.is_whole.store(true, Ordering::Release);
+    pub(crate) fn mark_complete(&self) {
+        self.is_complete.store(true, Ordering::Release);
     }
 
     /// Writes the list of a checkpoint, before the checkpoint is current. Removes what belongs neither to it nor to the
     /// one before.
     pub(crate) fn commit(&self, manifest: &Manifest) -> Result<(), Fault> {
-        if !self.is_whole.load(Ordering::Acquire) {
+        if !self.is_complete.load(Ordering::Acquire) {
             return Ok(());
         }
         let checkpoint = manifest.file;
         let runs = self.runs();
-        let mut kept: Vec<u64> = runs.0.iter().map(|run| run.number).collect();
+        let mut live_runs: Vec<u64> = runs.0.iter().map(|run| run.number).collect();
         // This also makes the names of the runs durable.
-        files::replace(&self.owner_path(checkpoint), &runs.owner(manifest))?;
-        files::replace(&self.list_path(checkpoint), &sealed(codec::encode(&kept)))?;
-        kept.extend(self.merges.lock().iter().map(|merge| merge.number));
+        files::replace(&self.owner_path(checkpoint), &runs.encode_owner(manifest))?;
+        files::replace(&self.list_path(checkpoint), &with_checksum(codec::encode(&live_runs)))?;
+        live_runs.extend(self.merges.lock().iter().map(|merge| merge.number));
         let found = files::list(&self.dir)?;
         let lists = found.iter().filter_map(|(name, _)| number_of(name, ".runs"));
-        let before = lists.filter(|number| *number < checkpoint).max();
-        kept.extend(before.into_iter().filter_map(|before| self.listed(before).ok()).flatten());
+        let previous = lists.filter(|number| *number < checkpoint).max();
+        live_runs.extend(previous.into_iter().filter_map(|previous| self.read_list(previous).ok()).flatten());
         for (name, path) in &found {
             let list = number_of(name, ".runs").or_else(|| number_of(name, ".owner"));
             let is_old = match (list, number_of(name, ".keys")) {
-                (Some(list), _) => list != checkpoint && Some(list) != before,
-                (_, Some(run)) => !kept.contains(&run),
+                (Some(list), _) => list != checkpoint && Some(list) != previous,
+                (_, Some(run)) => !live_runs.contains(&run),
                 _ => true,
             };
             if is_old {
@@ -285,11 +293,11 @@ impl KeyFiles {
         Ok(())
     }
 
-    fn listed(&self, checkpoint: u64) -> Result<Vec<u64>, Fault> {
+    fn read_list(&self, checkpoint: u64) -> Result<Vec<u64>, Fault> {
         let path = self.list_path(checkpoint);
         let damaged = |what: &str| run::corrupt(&path, 0, what);
         let bytes = files::read(&path)?.ok_or_else(|| damaged("it does not exist"))?;
-        codec::decode(unsealed(&bytes).map_err(damaged)?).map_err(|error| damaged(&error.to_string()))
+        codec::decode(strip_checksum(&bytes).map_err(damaged)?).map_err(|error| damaged(&error.to_string()))
     }
 
     fn run_path(&self, number: u64) -> PathBuf {
@@ -307,9 +315,9 @@ impl KeyFiles {
 
 impl Runs {
     /// The bytes that tie these runs to a checkpoint.
-    fn owner(&self, manifest: &Manifest) -> Vec<u8> {
+    fn encode_owner(&self, manifest: &Manifest) -> Vec<u8> {
         let runs: Vec<_> = self.0.iter().map(|run| (run.number, run.bytes, run.checksum)).collect();
-        sealed(codec::encode(&(manifest.applied.index(), manifest.digest, runs)))
+        with_checksum(codec::encode(&(manifest.applied.index(), manifest.digest, runs)))
     }
 
     pub(crate) fn bytes(&self) -> u64 {
@@ -317,14 +325,17 @@ impl Runs {
     }
 
     /// True if a run of older ones is still among these.
-    pub(crate) fn has(&self, older: &Runs, run: usize) -> bool {
+    pub(crate) fn contains_run(&self, older: &Runs, run: usize) -> bool {
         self.0.iter().any(|ours| ours.number == older.0[run].number)
     }
 
     /// Reads an index of a run, with its blocks. Returns their size and the next run and index, or none at the end.
-    pub(crate) fn check(&self, (run, index): RunIndex) -> Result<Option<(u64, RunIndex)>, Fault> {
+    pub(crate) fn verify_index(
+        &self,
+        (run, index): RunPosition,
+    ) -> Result<Option<(u64, RunPosition)>, Fault> {
         let Some(found) = self.0.get(run) else { return Ok(None) };
-        Ok(Some(found.check(index)?.map_or((0, (run + 1, 0)), |bytes| (bytes, (run, index + 1)))))
+        Ok(Some(found.verify_index(index)?.map_or((0, (run + 1, 0)), |bytes| (bytes, (run, index + 1)))))
     }
 
     /// The first keys of a range, up to this number.
@@ -332,51 +343,51 @@ impl Runs {
         &self,
         from: &StoredKey,
         until: &StoredKey,
-        most: usize,
+        limit: usize,
     ) -> Result<Vec<StoredKey>, Fault> {
-        let there = Merged::new(&self.0, from, until)?.filter_map(|change| match change {
+        let present = MergeIterator::new(&self.0, from, until)?.filter_map(|change| match change {
             Ok((key, is_added)) => is_added.then_some(Ok(key)),
             Err(fault) => Some(Err(fault)),
         });
-        there.take(most).collect()
+        present.take(limit).collect()
     }
 
     /// The keys that begin with the same bytes as this hash.
-    pub(crate) fn alike(&self, hash: &StoredKey) -> Result<Vec<StoredKey>, Fault> {
-        let found: Vec<Arc<Run>> = self.0.iter().filter(|run| run.may_have(hash)).cloned().collect();
+    pub(crate) fn keys_with_same_hash(&self, hash: &StoredKey) -> Result<Vec<StoredKey>, Fault> {
+        let found: Vec<Arc<Run>> = self.0.iter().filter(|run| run.may_contain(hash)).cloned().collect();
         if found.is_empty() {
             return Ok(Vec::new());
         }
         let mut until = *hash;
-        until[ALIKE..].fill(u8::MAX);
+        until[HASH_PREFIX_LEN..].fill(u8::MAX);
         // Hashes are never removed.
-        Merged::new(&found, hash, &until)?.map(|change| change.map(|(key, _)| key)).collect()
+        MergeIterator::new(&found, hash, &until)?.map(|change| change.map(|(key, _)| key)).collect()
     }
 }
 
-fn number_of(name: &str, end: &str) -> Option<u64> {
-    name.strip_suffix(end)?.parse().ok()
+fn number_of(name: &str, suffix: &str) -> Option<u64> {
+    name.strip_suffix(suffix)?.parse().ok()
 }
 
 /// The newest changes of several runs in a range, in the order of their keys.
-struct Merged {
+struct MergeIterator {
     /// From the oldest to the newest.
     cursors: Vec<Cursor>,
     until: StoredKey,
 }
 
-impl Merged {
-    fn new(runs: &[Arc<Run>], from: &StoredKey, until: &StoredKey) -> Result<Merged, Fault> {
+impl MergeIterator {
+    fn new(runs: &[Arc<Run>], from: &StoredKey, until: &StoredKey) -> Result<MergeIterator, Fault> {
         let cursors = runs.iter().map(|run| Cursor::new(run, from)).collect::<Result<_, _>>()?;
-        Ok(Merged { cursors, until: *until })
+        Ok(MergeIterator { cursors, until: *until })
     }
 
-    fn step(&mut self) -> Result<Option<KeyChange>, Fault> {
-        let first = self.cursors.iter().filter_map(|cursor| Some(rank(&cursor.next.as_ref()?.0))).min();
-        let Some(key) = first.filter(|key| *key < rank(&self.until)) else { return Ok(None) };
+    fn next_change(&mut self) -> Result<Option<KeyChange>, Fault> {
+        let first = self.cursors.iter().filter_map(|cursor| Some(sort_key(&cursor.next.as_ref()?.0))).min();
+        let Some(key) = first.filter(|key| *key < sort_key(&self.until)) else { return Ok(None) };
         let mut newest = None;
         for cursor in &mut self.cursors {
-            if let Some(change) = cursor.next.filter(|(found, _)| rank(found) == key) {
+            if let Some(change) = cursor.next.filter(|(found, _)| sort_key(found) == key) {
                 newest = Some(change);
                 cursor.advance()?;
             }
@@ -385,10 +396,10 @@ impl Merged {
     }
 }
 
-impl Iterator for Merged {
+impl Iterator for MergeIterator {
     type Item = Result<KeyChange, Fault>;
 
     fn next(&mut self) -> Option<Result<KeyChange, Fault>> {
-        self.step().transpose()
+        self.next_change().transpose()
     }
 }

@@ -48,8 +48,8 @@ mod mending;
 mod parts;
 mod poison;
 mod recover;
-pub mod renewal;
 mod reread;
+pub mod salvage;
 mod scrub;
 mod segment;
 mod segment_writer;
@@ -63,29 +63,29 @@ mod store;
 mod tests;
 
 pub use decisions::Decisions;
-pub use incoming::Incoming;
+pub use incoming::IncomingSnapshot;
 pub use journal::{JournalPage, JournalRecord};
-pub use mending::{Named, Piece, Scrubbed, Want};
-pub use parts::{Parts, is_part};
-pub use reread::Reread;
-pub use scrub::Scrub;
+pub use mending::{PartId, RepairRequest, ScrubStep, ScrubTarget};
+pub use parts::{Parts, verify_part};
+pub use reread::DiskCheck;
+pub use scrub::StateScrub;
 pub use settings::{StateSettings, Steps};
 pub use snapshot::Snapshot;
-pub use still::Still;
+pub use still::ReadView;
 
-pub use inner::DIGESTS_KEPT;
+pub use inner::DIGEST_HISTORY_LEN;
 
 use crate::batch::Batch;
-use inner::{Inner, Memory, Writing, checkpoint_on_request};
+use inner::{CheckpointState, Inner, Memory, checkpoint_on_request};
 use journal::Journal;
 use ledger::{At, Outcome, Stamp, Transaction};
 use parking_lot::{Mutex, RwLock, RwLockReadGuard, RwLockWriteGuard};
-use platform::clock::histogram;
+use platform::clock::duration_histogram;
 use platform::fault::Fault;
 use platform::{Opaque, Worker};
 use poison::{Poison, Progress};
 use prometheus_client::metrics::histogram::Histogram;
-use recover::Stored;
+use recover::Generation;
 use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
 use std::ops::Deref;
@@ -96,7 +96,7 @@ use std::time::{Duration, Instant};
 use tokio::sync::watch;
 
 /// The last index that the journal in a folder covers. The folder is not changed.
-pub fn covered(journal: &Path) -> Result<u64, Fault> {
+pub fn journal_covered_index(journal: &Path) -> Result<u64, Fault> {
     Ok(segment::read_mark(journal)?.covered)
 }
 
@@ -190,19 +190,19 @@ impl State {
     pub fn open(dir: &Path, mut settings: StateSettings) -> Result<State, Fault> {
         let mut notes = Vec::new();
         let poison = Arc::new(Poison::default());
-        let (Stored { store, manifest, ledger }, snapshots) =
+        let (Generation { store, manifest, ledger }, snapshots) =
             recover::open(dir, &settings, &poison, &mut notes)?;
         let applied = manifest.applied.clone();
-        let known = notes.len();
-        let mending = Arc::<mending::Mending>::default();
-        store.mend_with(&mending);
+        let logged_notes = notes.len();
+        let repairs = Arc::<mending::Repairs>::default();
+        store.enable_peer_repair(&repairs);
         let journal =
             Journal::open(&dir.join("journal"), applied.index(), &settings, poison.clone(), &mut notes)?;
-        for note in &notes[known..] {
+        for note in &notes[logged_notes..] {
             tracing::warn!(dir = %dir.display(), "{note}");
         }
         let progress = Arc::new(Progress::default());
-        settings.steps = settings.steps.noted_in(progress.clone());
+        settings.steps = settings.steps.recorded_in(progress.clone());
         let checkpoints = Worker::start("checkpoint", 1, checkpoint_on_request)
             .map_err(|e| Fault::io("start thread", dir, e))?;
         let mut digests = VecDeque::with_capacity(64);
@@ -215,7 +215,7 @@ impl State {
             settings,
             store: RwLock::new(store.clone()),
             is_receiving: AtomicBool::new(false),
-            writing: Mutex::new(Writing { store, manifest, closed: false }),
+            writing: Mutex::new(CheckpointState { store, manifest, is_closed: false }),
             applying: Mutex::default(),
             checkpoint: AtomicU64::new(applied.index()),
             applied: Mutex::new(applied.clone()),
@@ -223,14 +223,14 @@ impl State {
             journal,
             poison,
             progress,
-            mending,
-            notes,
+            repairs,
+            recovery_notes: notes,
             digests: Mutex::new(digests),
             decisions: Mutex::default(),
-            apply_times: histogram(),
+            apply_times: duration_histogram(),
             snapshots: Mutex::new(snapshots),
             pending: AtomicU64::new(0),
-            room: Mutex::new(settings::Room::Enough),
+            room: Mutex::new(settings::MemoryPressure::Low),
             checkpoints,
             stall: Mutex::default(),
         });
@@ -245,7 +245,7 @@ impl State {
     /// The repairs that were made when the state was opened, and the last one of the past day. There are none after a
     /// clean stop or an ordinary crash.
     pub fn recovery_notes(&self) -> Vec<String> {
-        self.inner.notes.iter().cloned().chain(self.inner.mending.last_repair()).collect()
+        self.inner.recovery_notes.iter().cloned().chain(self.inner.repairs.last_repair()).collect()
     }
 
     /// The present position and digest. This never waits for an entry that is being applied.
@@ -257,13 +257,13 @@ impl State {
     pub fn reader(&self) -> Result<Reader<'_>, Fault> {
         let mut memory = self.inner.memory.read();
         // An entry drops the records that readers have fetched, but there may be none for long.
-        if memory.ledger.is_unsettled() {
+        if memory.ledger.needs_trim() {
             drop(memory);
-            let mut alone = self.inner.memory.write();
+            let mut exclusive = self.inner.memory.write();
             self.inner.poison.check()?;
-            self.inner.settings.evict(&mut alone.ledger);
-            alone.ledger.settle();
-            memory = RwLockWriteGuard::downgrade(alone);
+            self.inner.settings.evict(&mut exclusive.ledger);
+            exclusive.ledger.trim_fetched();
+            memory = RwLockWriteGuard::downgrade(exclusive);
         }
         // The check needs the lock, because a panic may have left half an entry.
         self.inner.poison.check().map(|()| Reader(memory))
@@ -276,37 +276,35 @@ impl State {
         let mut memory = inner.memory.write();
         inner.poison.check()?;
         let at = At { index: memory.applied.index() + 1, stamp };
-        inner
-            .poison
-            .attempt("forecast", &inner.dir, || Ok(ledger::forecast(&mut memory.ledger, at, transaction)))
+        inner.poison.run("forecast", &inner.dir, || Ok(ledger::forecast(&mut memory.ledger, at, transaction)))
     }
 
     /// Answers a question as the ledger would at this time. Returns the last applied index, too. Fails like a forecast.
     pub fn preview<T>(
         &self,
         stamp: Stamp,
-        question: impl FnOnce(&ledger::State) -> T,
+        query: impl FnOnce(&ledger::State) -> T,
     ) -> Result<(u64, T), Fault> {
         let inner = &*self.inner;
         let mut memory = inner.memory.write();
         inner.poison.check()?;
         let index = memory.applied.index();
         let at = At { index: index + 1, stamp };
-        let answer = || Ok((index, ledger::preview(&mut memory.ledger, at, question)));
-        inner.poison.attempt("forecast", &inner.dir, answer)
+        let answer = || Ok((index, ledger::preview(&mut memory.ledger, at, query)));
+        inner.poison.run("forecast", &inner.dir, answer)
     }
 
     /// Changes the ledger without a transaction, to make a large one quickly for a measurement. The next entry must follow,
     /// and its indexes must be built again.
-    pub fn invent<T>(&self, change: impl FnOnce(&mut ledger::State) -> T) -> T {
+    pub fn modify_unlogged<T>(&self, change: impl FnOnce(&mut ledger::State) -> T) -> T {
         change(&mut self.inner.memory.write().ledger)
     }
 
-    /// The digest at an index, if it is one of the last [`DIGESTS_KEPT`].
+    /// The digest at an index, if it is one of the last [`DIGEST_HISTORY_LEN`].
     pub fn digest_at(&self, index: u64) -> Option<[u8; 32]> {
         let digests = self.inner.digests.lock();
-        let place = digests.binary_search_by_key(&index, |(index, _)| *index).ok()?;
-        Some(digests[place].1)
+        let position = digests.binary_search_by_key(&index, |(index, _)| *index).ok()?;
+        Some(digests[position].1)
     }
 
     /// Writes a checkpoint. Returns when it is durable. Entries are applied meanwhile.
@@ -323,8 +321,8 @@ impl State {
     /// The file for a snapshot that is being received. It is always inside the snapshot folder,
     /// whatever the id.
     pub fn receive_path(&self, id: &str) -> PathBuf {
-        let plain = |c: char| c.is_ascii_alphanumeric() || c == '-';
-        let name = match !id.is_empty() && id.len() <= 100 && id.chars().all(plain) {
+        let is_safe = |c: char| c.is_ascii_alphanumeric() || c == '-';
+        let name = match !id.is_empty() && id.len() <= 100 && id.chars().all(is_safe) {
             true => id.to_string(),
             false => blake3::hash(id.as_bytes()).to_hex().to_string(),
         };
@@ -332,7 +330,7 @@ impl State {
     }
 
     /// Verifies a received snapshot, and returns its description. Nothing changes.
-    pub fn received(&self, path: &Path) -> Result<Snapshot, Fault> {
+    pub fn verify_received(&self, path: &Path) -> Result<Snapshot, Fault> {
         snapshot::verify(path, self.inner.cluster.get().copied())
     }
 
@@ -340,19 +338,19 @@ impl State {
     /// the start. Only files of [`State::receive_path`] are removed.
     pub fn discard_received(&self, path: &Path) {
         let snap = self.inner.dir.join("snap");
-        if path.parent() != Some(&*snap) || path.extension().is_none_or(|end| end != "part") {
+        if path.parent() != Some(&*snap) || path.extension().is_none_or(|extension| extension != "part") {
             tracing::error!(path = %path.display(), "not a received snapshot: it is left alone");
             return;
         }
         // A file that stays would be continued again and again.
-        let _ = self.inner.poison.guard(files::remove(path));
+        let _ = self.inner.poison.set_on_error(files::remove(path));
     }
 
     /// Removes all partly received snapshots except these.
-    pub fn keep_received(&self, kept: &[PathBuf]) {
+    pub fn discard_received_except(&self, kept: &[PathBuf]) {
         let entries = std::fs::read_dir(self.inner.dir.join("snap"));
         let paths = entries.into_iter().flatten().flatten().map(|entry| entry.path());
-        let parts = paths.filter(|path| path.extension().is_some_and(|end| end == "part"));
+        let parts = paths.filter(|path| path.extension().is_some_and(|extension| extension == "part"));
         parts.filter(|path| !kept.contains(path)).for_each(|path| self.discard_received(&path));
     }
 
@@ -368,15 +366,15 @@ impl State {
     }
 
     /// Returns the journal from an index on, up to this many uncompressed bytes, but at least one entry.
-    pub fn journal_read(&self, from_index: u64, most_bytes: usize) -> Result<JournalPage, Fault> {
-        self.inner.journal.read(from_index, most_bytes, &self.inner.mending)
+    pub fn journal_read(&self, from_index: u64, max_bytes: usize) -> Result<JournalPage, Fault> {
+        self.inner.journal.read(from_index, max_bytes, &self.inner.repairs)
     }
 
     /// The journal from an index on as it is stored, for a node whose records are damaged. It has about so many bytes,
     /// and is empty if this node lacks that entry.
-    pub fn journal_records(&self, from_index: u64, most_bytes: usize) -> Result<Vec<u8>, Fault> {
+    pub fn journal_bytes_for_peer(&self, from_index: u64, max_bytes: usize) -> Result<Vec<u8>, Fault> {
         self.inner.journal.flush()?;
-        self.inner.journal.files().stored(from_index, most_bytes)
+        self.inner.journal.files().read_for_peer(from_index, max_bytes)
     }
 
     /// The data directory.
@@ -415,13 +413,13 @@ impl State {
     /// Waits for a running checkpoint, and prevents further ones. Call this before the process stops. After a
     /// fault, it waits for two seconds at most, because the writer may hang forever.
     pub fn close(&self) {
-        let begun = Instant::now();
+        let started = Instant::now();
         loop {
             if let Some(mut writing) = self.inner.writing.try_lock_for(Duration::from_millis(100)) {
-                writing.closed = true;
+                writing.is_closed = true;
                 return;
             }
-            if self.inner.poison.check().is_err() && begun.elapsed() > Duration::from_secs(2) {
+            if self.inner.poison.check().is_err() && started.elapsed() > Duration::from_secs(2) {
                 tracing::error!(dir = %self.inner.dir.display(), "closed while something is still being written");
                 return;
             }

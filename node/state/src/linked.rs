@@ -1,7 +1,7 @@
 //! Reads the snapshots of earlier programs that are links to files of parts, with a list of the place of every part.
 
 use crate::files;
-use crate::parts::{Place, file_name};
+use crate::parts::{PartLocation, file_name};
 use ledger::codec;
 use ledger::digest::Digest;
 use platform::fault::Fault;
@@ -30,9 +30,9 @@ impl Linked {
 
     /// Names the place of a part.
     pub(crate) fn place(&self, recorded: &[u8]) -> String {
-        match codec::decode::<Place>(recorded) {
+        match codec::decode::<PartLocation>(recorded) {
             Ok(place) => {
-                format!("{} at byte {}", self.folder.join(file_name(place.file)).display(), place.at)
+                format!("{} at byte {}", self.folder.join(file_name(place.file)).display(), place.offset)
             }
             Err(_) => self.folder.display().to_string(),
         }
@@ -40,10 +40,10 @@ impl Linked {
 
     /// Reads the part whose place was recorded. Returns none if it is damaged.
     pub(crate) fn read(&self, name: &[u8], recorded: &[u8]) -> Result<Option<Vec<u8>>, Fault> {
-        let Ok(place) = codec::decode::<Place>(recorded) else { return Ok(None) };
+        let Ok(place) = codec::decode::<PartLocation>(recorded) else { return Ok(None) };
         let Some(file) = self.files.get(&file_name(place.file)) else { return Ok(None) };
         let mut bytes = vec![0; place.length as usize];
-        match file.read_exact_at(&mut bytes, place.at) {
+        match file.read_exact_at(&mut bytes, place.offset) {
             Ok(()) => Ok(Some(bytes).filter(|bytes| Digest::of(name, bytes) == place.digest)),
             Err(e) if e.kind() == io::ErrorKind::UnexpectedEof => Ok(None),
             Err(e) => Err(Fault::io("read file", &self.folder.join(file_name(place.file)), e)),

@@ -12,17 +12,17 @@ use std::collections::BTreeSet;
 use std::sync::OnceLock;
 
 /// The time for which a repair is reported.
-const REPORTED_MS: u64 = 24 * 3_600_000;
+const REPORT_PERIOD_MS: u64 = 24 * 3_600_000;
 
 /// The name and the digest of a part.
-pub type Named = (Vec<u8>, Digest);
+pub type PartId = (Vec<u8>, Digest);
 
 /// Waits for the stored bytes of a part from another node.
-type Fetch = Box<dyn Fn(&Named) -> Option<Vec<u8>> + Send + Sync>;
+type FetchPart = Box<dyn Fn(&PartId) -> Option<Vec<u8>> + Send + Sync>;
 
 /// Some files of a state that are scrubbed together.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Piece {
+pub enum ScrubTarget {
     /// The pages and parts of the last checkpoint.
     Checkpoint,
     /// The snapshot with this id.
@@ -37,50 +37,50 @@ pub enum Piece {
 
 /// The result of a step of the scrubber.
 #[derive(Debug)]
-pub enum Scrubbed {
+pub enum ScrubStep {
     /// So many bytes were read. More may follow.
     Read(u64),
     /// The piece has been read, or is gone.
     Done,
-    /// There is damage that another node can mend: see `Scrub::supply`.
-    Wanted(Want, Fault),
-    /// There is damage that only a new start mends: see `State::start_anew`.
-    Lost(Fault),
+    /// There is damage that another node can mend: see `StateScrub::supply`.
+    NeedsPeer(RepairRequest, Fault),
+    /// There is damage that only a new start mends: see `State::stop_for_rebuild`.
+    NeedsRestart(Fault),
 }
 
 /// The bytes that are needed from another node.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Want {
+pub enum RepairRequest {
     /// A part, as it is stored.
-    Part(Named),
+    Part(PartId),
     /// The records of the journal from this index on, as they are stored.
-    Records(u64),
+    JournalRecords(u64),
 }
 
 #[derive(Default)]
-pub(crate) struct Mending {
-    pub(crate) fetch: OnceLock<Fetch>,
+pub(crate) struct Repairs {
+    pub(crate) fetch_part: OnceLock<FetchPart>,
     /// The number of repairs, and the last one with its time.
-    repairs: Mutex<(u64, Option<(Stamp, String)>)>,
-    pub(crate) doubts: Mutex<BTreeSet<Piece>>,
+    history: Mutex<(u64, Option<(Stamp, String)>)>,
+    pub(crate) suspects: Mutex<BTreeSet<ScrubTarget>>,
 }
 
-impl Mending {
+impl Repairs {
     /// Notes that some damage is gone, and how.
-    pub(crate) fn repaired(&self, damage: &Fault, how: &str) {
+    pub(crate) fn record(&self, damage: &Fault, how: &str) {
         let text = format!("{}: {how}", damage.without_hint());
         tracing::warn!("{text}");
-        let mut repairs = self.repairs.lock();
-        *repairs = (repairs.0 + 1, Some((clock::now(), text)));
+        let mut history = self.history.lock();
+        *history = (history.0 + 1, Some((clock::now(), text)));
     }
 
-    pub(crate) fn repairs(&self) -> u64 {
-        self.repairs.lock().0
+    pub(crate) fn count(&self) -> u64 {
+        self.history.lock().0
     }
 
     /// The last repair, unless it is long ago.
     pub(crate) fn last_repair(&self) -> Option<String> {
-        let (at, text) = self.repairs.lock().1.clone()?;
-        (clock::now().0.saturating_sub(at.0) < REPORTED_MS).then_some(text)
+        let (at, text) = self.history.lock().1.clone()?;
+        (clock::now().0.saturating_sub(at.0) < REPORT_PERIOD_MS).then_some(text)
     }
 }

@@ -11,20 +11,20 @@
 //!
 //! A page is checked against the checksum in the list, and a part against the digest in its page.
 
-mod damage;
 mod files;
 mod page;
+mod repair;
 mod writer;
 
 #[cfg(test)]
-pub(crate) use files::FILES_MAX;
+pub(crate) use files::MAX_SMALL_FILES;
 pub(crate) use files::file_name;
-pub(crate) use page::{Page, Place, Row};
-pub(crate) use writer::{PartWriter, RowChange, unpacked};
+pub(crate) use page::{Page, PartLocation, Row};
+pub(crate) use writer::{PartWriter, RowChange, decompress_part};
 
 use crate::files::sync_tree;
-use crate::mending::Mending;
-use files::Files;
+use crate::mending::Repairs;
+use files::FileSet;
 use ledger::digest::Digest;
 use platform::fault::{Fault, hex};
 use serde::{Deserialize, Serialize};
@@ -34,15 +34,15 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 /// The first bytes of a file of parts, and of a file of pages.
-pub(crate) const MAGIC: &[u8; 8] = b"GJPART01";
+pub(crate) const PARTS_MAGIC: &[u8; 8] = b"GJPART01";
 pub(crate) const PAGES_MAGIC: &[u8; 8] = b"GJPAGE01";
 /// The name of the last record in both. It sorts after the names of all parts.
-pub(crate) const END: &[u8] = &[0xff];
+pub(crate) const END_NAME: &[u8] = &[0xff];
 
 /// Receives the name and the bytes of a part.
-pub(crate) type EachPart<'a> = &'a mut dyn FnMut(&[u8], &[u8]) -> Result<(), Fault>;
+pub(crate) type PartVisitor<'a> = &'a mut dyn FnMut(&[u8], &[u8]) -> Result<(), Fault>;
 /// Receives the name and the row of a part, and says if more are wanted.
-type EachRow<'a> = &'a mut dyn FnMut(&[u8], Row) -> Result<ControlFlow<()>, Fault>;
+type RowVisitor<'a> = &'a mut dyn FnMut(&[u8], Row) -> Result<ControlFlow<()>, Fault>;
 
 /// The facts that are stored beside the list of pages.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -50,7 +50,7 @@ pub(crate) struct Summary {
     /// The sum of the digests of all parts.
     pub(crate) digest: Digest,
     /// The log index from which on the rows know when their parts have changed.
-    pub(crate) born: u64,
+    pub(crate) tracked_since: u64,
     /// The files with current parts, and the size of those.
     pub(crate) live: Vec<(u64, u64)>,
 }
@@ -67,13 +67,13 @@ impl Summary {
 pub struct Parts {
     dir: PathBuf,
     pages: Vec<Page>,
-    born: u64,
-    files: Files,
-    page_files: Files,
+    tracked_since: u64,
+    files: FileSet,
+    page_files: FileSet,
     /// The next step for an operator if something is damaged.
     hint: &'static str,
     /// The way to whole copies of damaged parts.
-    mending: Option<Arc<Mending>>,
+    repairs: Option<Arc<Repairs>>,
 }
 
 impl std::fmt::Debug for Parts {
@@ -84,10 +84,18 @@ impl std::fmt::Debug for Parts {
 
 impl Parts {
     /// No parts at all, in this folder.
-    pub(crate) fn none(dir: &Path, hint: &'static str) -> Parts {
-        let files = Files::new(dir.join("parts"));
-        let page_files = Files::new(dir.join("pages"));
-        Parts { dir: dir.to_path_buf(), pages: Vec::new(), born: 0, files, page_files, hint, mending: None }
+    pub(crate) fn empty(dir: &Path, hint: &'static str) -> Parts {
+        let files = FileSet::new(dir.join("parts"));
+        let page_files = FileSet::new(dir.join("pages"));
+        Parts {
+            dir: dir.to_path_buf(),
+            pages: Vec::new(),
+            tracked_since: 0,
+            files,
+            page_files,
+            hint,
+            repairs: None,
+        }
     }
 
     /// Opens the files of these pages. The digests of the pages must add up to that of the summary.
@@ -97,17 +105,17 @@ impl Parts {
         summary: &Summary,
         hint: &'static str,
     ) -> Result<Parts, Fault> {
-        let mut parts = Parts { pages, born: summary.born, ..Parts::none(dir, hint) };
-        let are_sorted = parts.pages.first().is_none_or(|page| page.first.is_empty())
-            && parts.pages.is_sorted_by(|one, next| one.first < next.first);
+        let mut parts = Parts { pages, tracked_since: summary.tracked_since, ..Parts::empty(dir, hint) };
+        let are_sorted = parts.pages.first().is_none_or(|page| page.first_name.is_empty())
+            && parts.pages.is_sorted_by(|one, next| one.first_name < next.first_name);
         if !are_sorted || parts.digest() != summary.digest {
             return Err(Fault::corrupt(dir.display(), "its parts do not have its digest", hint));
         }
         for (file, live) in &summary.live {
-            parts.files.add(*file, *live);
+            parts.files.add_live(*file, *live);
         }
         for page in &parts.pages {
-            parts.page_files.add(page.file, page.length.into());
+            parts.page_files.add_live(page.file, page.length.into());
         }
         parts.files.open(hint)?;
         parts.page_files.open(hint)?;
@@ -124,7 +132,11 @@ impl Parts {
     }
 
     pub(crate) fn summary(&self) -> Summary {
-        Summary { digest: self.digest(), born: self.born, live: self.files.live().collect() }
+        Summary {
+            digest: self.digest(),
+            tracked_since: self.tracked_since,
+            live: self.files.live().collect(),
+        }
     }
 
     /// The size of all parts on disk.
@@ -138,46 +150,49 @@ impl Parts {
     }
 
     /// Forgets when the parts have changed before this log index.
-    pub(crate) fn born_at(self, born: u64) -> Parts {
-        Parts { born, ..self }
+    pub(crate) fn with_tracked_since(self, tracked_since: u64) -> Parts {
+        Parts { tracked_since, ..self }
     }
 
-    pub(crate) fn mended_by(self, mending: &Arc<Mending>) -> Parts {
-        Parts { mending: Some(mending.clone()), ..self }
+    pub(crate) fn with_repairs(self, repairs: &Arc<Repairs>) -> Parts {
+        Parts { repairs: Some(repairs.clone()), ..self }
     }
 
     /// True if a part may have changed after this log index.
     pub(crate) fn has_changed(&self, row: &Row, index: u64) -> bool {
-        row.changed.max(self.born) > index
+        row.changed_at.max(self.tracked_since) > index
     }
 
     /// The files of parts that are mostly outdated, or small among many.
-    pub(crate) fn worth_compacting(&self) -> BTreeSet<u64> {
-        self.files.worth_compacting()
+    pub(crate) fn compaction_candidates(&self) -> BTreeSet<u64> {
+        self.files.compaction_candidates()
     }
 
     /// The number of the page to which a name belongs.
     fn page_of(&self, name: &[u8]) -> usize {
-        self.pages.partition_point(|page| &page.first[..] <= name).saturating_sub(1)
+        self.pages.partition_point(|page| &page.first_name[..] <= name).saturating_sub(1)
     }
 
-    fn page(&self, page: &Page) -> Result<Vec<u8>, Fault> {
-        let bytes = self.page_files.read(page.file, page.at, page.length, self.hint)?;
-        match page.has(&bytes) {
+    fn read_page(&self, read_page: &Page) -> Result<Vec<u8>, Fault> {
+        let bytes = self.page_files.read(read_page.file, read_page.offset, read_page.length, self.hint)?;
+        match read_page.matches(&bytes) {
             true => Ok(bytes),
-            false => {
-                Err(self.page_files.damaged(page.file, page.at, "not the page that was written", self.hint))
-            }
+            false => Err(self.page_files.damaged(
+                read_page.file,
+                read_page.offset,
+                "not the page that was written",
+                self.hint,
+            )),
         }
     }
 
     /// Passes on the rows with `from <= name < until` in order, for as long as `take` wants.
-    pub(crate) fn rows_while(&self, from: &[u8], until: &[u8], take: EachRow<'_>) -> Result<(), Fault> {
+    pub(crate) fn scan_while(&self, from: &[u8], until: &[u8], visit: RowVisitor<'_>) -> Result<(), Fault> {
         let pages = self.pages.iter().skip(self.page_of(from));
-        for page in pages.take_while(|page| &page.first[..] < until) {
-            let bytes = self.page(page)?;
+        for page in pages.take_while(|page| &page.first_name[..] < until) {
+            let bytes = self.read_page(page)?;
             for (name, row) in page::rows(&bytes).skip_while(|(name, _)| *name < from) {
-                if name >= until || take(name, Row::from(row))?.is_break() {
+                if name >= until || visit(name, Row::from(row))?.is_break() {
                     return Ok(());
                 }
             }
@@ -186,112 +201,113 @@ impl Parts {
     }
 
     /// Passes on all rows with `from <= name < until`, in order.
-    pub(crate) fn rows(
+    pub(crate) fn scan(
         &self,
         from: &[u8],
         until: &[u8],
-        mut take: impl FnMut(&[u8], Row) -> Result<(), Fault>,
+        mut visit: impl FnMut(&[u8], Row) -> Result<(), Fault>,
     ) -> Result<(), Fault> {
-        self.rows_while(from, until, &mut |name, row| take(name, row).map(ControlFlow::Continue))
+        self.scan_while(from, until, &mut |name, row| visit(name, row).map(ControlFlow::Continue))
     }
 
     /// The first names and digests of a range, up to this number.
-    pub fn names(&self, from: &[u8], until: &[u8], most: usize) -> Result<Vec<(Vec<u8>, Digest)>, Fault> {
+    pub fn names(&self, from: &[u8], until: &[u8], limit: usize) -> Result<Vec<(Vec<u8>, Digest)>, Fault> {
         let mut names = Vec::new();
-        self.rows_while(from, until, &mut |name, row| {
-            names.push((name.to_vec(), row.place.digest));
-            Ok(if names.len() < most { ControlFlow::Continue(()) } else { ControlFlow::Break(()) })
+        self.scan_while(from, until, &mut |name, row| {
+            names.push((name.to_vec(), row.location.digest));
+            Ok(if names.len() < limit { ControlFlow::Continue(()) } else { ControlFlow::Break(()) })
         })?;
         Ok(names)
     }
 
     /// Passes on the names of the parts that older ones lack, or have with other bytes.
-    pub(crate) fn each_newer(
+    pub(crate) fn for_each_changed(
         &self,
         older: &Parts,
-        mut take: impl FnMut(&[u8]) -> Result<(), Fault>,
+        mut visit: impl FnMut(&[u8]) -> Result<(), Fault>,
     ) -> Result<(), Fault> {
-        for (place, page) in self.pages.iter().enumerate() {
-            let until = self.pages.get(place + 1).map_or(END, |next| &next.first);
-            if older.sum_of_page(&page.first, until) == Some(page.digest) {
+        for (number, page) in self.pages.iter().enumerate() {
+            let until = self.pages.get(number + 1).map_or(END_NAME, |next| &next.first_name);
+            if older.page_digest(&page.first_name, until) == Some(page.digest) {
                 continue;
             }
-            let old: BTreeMap<_, _> = older.names(&page.first, until, usize::MAX)?.into_iter().collect();
-            self.rows(&page.first, until, |name, row| match old.get(name) == Some(&row.place.digest) {
-                true => Ok(()),
-                false => take(name),
+            let old: BTreeMap<_, _> = older.names(&page.first_name, until, usize::MAX)?.into_iter().collect();
+            self.scan(&page.first_name, until, |name, row| {
+                match old.get(name) == Some(&row.location.digest) {
+                    true => Ok(()),
+                    false => visit(name),
+                }
             })?;
         }
         Ok(())
     }
 
     /// The sum of the digests in a range of names, if a page has just this range. Nothing is read.
-    pub(crate) fn sum_of_page(&self, from: &[u8], until: &[u8]) -> Option<Digest> {
+    pub(crate) fn page_digest(&self, from: &[u8], until: &[u8]) -> Option<Digest> {
         let number = self.page_of(from);
         let page = self.pages.get(number)?;
-        let next = self.pages.get(number + 1).map_or(END, |next| &next.first);
-        (page.first == from && next == until).then_some(page.digest)
+        let next = self.pages.get(number + 1).map_or(END_NAME, |next| &next.first_name);
+        (page.first_name == from && next == until).then_some(page.digest)
     }
 
     /// The place of a part.
-    pub(crate) fn place(&self, name: &[u8]) -> Result<Option<Place>, Fault> {
+    pub(crate) fn locate(&self, name: &[u8]) -> Result<Option<PartLocation>, Fault> {
         let Some(page) = self.pages.get(self.page_of(name)) else { return Ok(None) };
-        let bytes = self.page(page)?;
+        let bytes = self.read_page(page)?;
         let found = page::rows(&bytes).find(|(other, _)| *other == name);
-        Ok(found.map(|(_, row)| Row::from(row).place))
+        Ok(found.map(|(_, row)| Row::from(row).location))
     }
 
     /// The name and the place of the last part of a table.
-    pub(crate) fn last_of(&self, table: u8) -> Result<Option<(Vec<u8>, Place)>, Fault> {
-        let behind = self.pages.partition_point(|page| page.first.first() <= Some(&table));
-        for page in self.pages[..behind].iter().rev() {
-            let bytes = self.page(page)?;
+    pub(crate) fn last_part_of(&self, table: u8) -> Result<Option<(Vec<u8>, PartLocation)>, Fault> {
+        let end = self.pages.partition_point(|page| page.first_name.first() <= Some(&table));
+        for page in self.pages[..end].iter().rev() {
+            let bytes = self.read_page(page)?;
             let last = page::rows(&bytes).filter(|(name, _)| name.first() == Some(&table)).last();
-            if last.is_some() || page.first.first() < Some(&table) {
-                return Ok(last.map(|(name, row)| (name.to_vec(), Row::from(row).place)));
+            if last.is_some() || page.first_name.first() < Some(&table) {
+                return Ok(last.map(|(name, row)| (name.to_vec(), Row::from(row).location)));
             }
         }
         Ok(None)
     }
 
-    fn stored_bytes(&self, place: Place) -> Result<Vec<u8>, Fault> {
-        self.files.read(place.file, place.at, place.length, self.hint)
+    fn stored_bytes(&self, location: PartLocation) -> Result<Vec<u8>, Fault> {
+        self.files.read(location.file, location.offset, location.length, self.hint)
     }
 
-    fn damaged(&self, place: Place) -> Fault {
-        self.files.damaged(place.file, place.at, "not the part that was written", self.hint)
+    fn damaged(&self, location: PartLocation) -> Fault {
+        self.files.damaged(location.file, location.offset, "not the part that was written", self.hint)
     }
 
     /// The bytes of a part.
-    pub(crate) fn read(&self, name: &[u8], place: Place) -> Result<Vec<u8>, Fault> {
-        let bytes = unpacked(self.stored_bytes(place)?);
-        match bytes.filter(|bytes| Digest::of(name, bytes) == place.digest) {
+    pub(crate) fn read(&self, name: &[u8], location: PartLocation) -> Result<Vec<u8>, Fault> {
+        let bytes = decompress_part(self.stored_bytes(location)?);
+        match bytes.filter(|bytes| Digest::of(name, bytes) == location.digest) {
             Some(bytes) => Ok(bytes),
-            None => {
-                unpacked(self.fetch(name, place, self.damaged(place))?).ok_or_else(|| self.damaged(place))
-            }
+            None => decompress_part(self.repair_from_peer(name, location, self.damaged(location))?)
+                .ok_or_else(|| self.damaged(location)),
         }
     }
 
     /// A part as it is stored, perhaps compressed. It is verified.
-    pub(crate) fn read_stored(&self, name: &[u8], place: Place) -> Result<Vec<u8>, Fault> {
-        self.read_own(name, place).or_else(|damage| self.fetch(name, place, damage))
+    pub(crate) fn read_stored(&self, name: &[u8], location: PartLocation) -> Result<Vec<u8>, Fault> {
+        self.read_local(name, location).or_else(|damage| self.repair_from_peer(name, location, damage))
     }
 
     /// The stored bytes of the part with this name and digest, if there is one. No other node is asked.
-    pub(crate) fn spare(&self, name: &[u8], digest: Digest) -> Result<Option<Vec<u8>>, Fault> {
-        let place = self.place(name)?.filter(|place| place.digest == digest);
-        place.map(|place| self.read_own(name, place)).transpose()
+    pub(crate) fn read_for_peer(&self, name: &[u8], digest: Digest) -> Result<Option<Vec<u8>>, Fault> {
+        let location = self.locate(name)?.filter(|location| location.digest == digest);
+        location.map(|location| self.read_local(name, location)).transpose()
     }
 
-    fn read_own(&self, name: &[u8], place: Place) -> Result<Vec<u8>, Fault> {
-        let stored = self.stored_bytes(place)?;
-        if is_part(name, &stored, place.digest) { Ok(stored) } else { Err(self.damaged(place)) }
+    fn read_local(&self, name: &[u8], location: PartLocation) -> Result<Vec<u8>, Fault> {
+        let stored = self.stored_bytes(location)?;
+        if verify_part(name, &stored, location.digest) { Ok(stored) } else { Err(self.damaged(location)) }
     }
 
     /// The bytes of the part with this name, if there is one.
     pub(crate) fn find(&self, name: &[u8]) -> Result<Option<Vec<u8>>, Fault> {
-        self.place(name)?.map(|place| self.read(name, place)).transpose()
+        self.locate(name)?.map(|location| self.read(name, location)).transpose()
     }
 
     /// The bytes of a part that must be there.
@@ -301,35 +317,35 @@ impl Parts {
     }
 
     /// Passes all parts to `take`, in the order of their names.
-    pub(crate) fn each(&self, take: EachPart<'_>) -> Result<(), Fault> {
-        self.rows(&[], END, |name, row| take(name, &self.read(name, row.place)?))
+    pub(crate) fn for_each(&self, visit: PartVisitor<'_>) -> Result<(), Fault> {
+        self.scan(&[], END_NAME, |name, row| visit(name, &self.read(name, row.location)?))
     }
 
     /// Links all files into another folder, and makes this durable. Returns the parts as they are there.
-    pub(crate) fn link(&self, dir: &Path, hint: &'static str) -> Result<Parts, Fault> {
-        let files = self.files.link(dir.join("parts"))?;
-        let page_files = self.page_files.link(dir.join("pages"))?;
+    pub(crate) fn link_into(&self, dir: &Path, hint: &'static str) -> Result<Parts, Fault> {
+        let files = self.files.link_into(dir.join("parts"))?;
+        let page_files = self.page_files.link_into(dir.join("pages"))?;
         sync_tree(&dir.join("parts"))?;
         sync_tree(&dir.join("pages"))?;
         Ok(Parts {
             dir: dir.to_path_buf(),
             pages: self.pages.clone(),
-            born: self.born,
+            tracked_since: self.tracked_since,
             files,
             page_files,
             hint,
-            mending: None,
+            repairs: None,
         })
     }
 
     /// Removes the files in the folder that these parts do not need.
-    pub(crate) fn sweep(&self) -> Result<(), Fault> {
-        self.files.sweep()?;
-        self.page_files.sweep()
+    pub(crate) fn remove_unused_files(&self) -> Result<(), Fault> {
+        self.files.remove_unused()?;
+        self.page_files.remove_unused()
     }
 }
 
 /// True if stored bytes are the part with this name and digest.
-pub fn is_part(name: &[u8], stored: &[u8], digest: Digest) -> bool {
-    unpacked(stored.to_vec()).is_some_and(|bytes| Digest::of(name, &bytes) == digest)
+pub fn verify_part(name: &[u8], stored: &[u8], digest: Digest) -> bool {
+    decompress_part(stored.to_vec()).is_some_and(|bytes| Digest::of(name, &bytes) == digest)
 }

@@ -14,7 +14,7 @@ use tokio::sync::watch;
 #[derive(Default)]
 pub(crate) struct Poison {
     first: OnceLock<Fault>,
-    told: watch::Sender<Option<Fault>>,
+    watchers: watch::Sender<Option<Fault>>,
 }
 
 impl Poison {
@@ -26,13 +26,13 @@ impl Poison {
     /// Stores the fault if it is the first, and notifies the watchers.
     pub(crate) fn set(&self, fault: Fault) {
         if self.first.set(fault.clone()).is_ok() {
-            self.told.send_replace(Some(fault.clone()));
+            self.watchers.send_replace(Some(fault.clone()));
             tracing::error!(%fault, "the state accepts no more changes");
         }
     }
 
     /// Stores the fault of a failed result.
-    pub(crate) fn guard<T>(&self, result: Result<T, Fault>) -> Result<T, Fault> {
+    pub(crate) fn set_on_error<T>(&self, result: Result<T, Fault>) -> Result<T, Fault> {
         if let Err(fault) = &result {
             self.set(fault.clone());
         }
@@ -41,28 +41,29 @@ impl Poison {
 
     /// Does some work, and stores its fault. A panic is a fault, too. If there was a fault before, that one is
     /// returned.
-    pub(crate) fn attempt<T>(
+    pub(crate) fn run<T>(
         &self,
         step: &'static str,
         path: &Path,
         work: impl FnOnce() -> Result<T, Fault>,
     ) -> Result<T, Fault> {
-        self.guard(caught(step, path, work)).map_err(|fault| self.first.get().cloned().unwrap_or(fault))
+        self.set_on_error(catch_panic(step, path, work))
+            .map_err(|fault| self.first.get().cloned().unwrap_or(fault))
     }
 
     /// Watches for the fault. The watch reports an existing one at once.
     pub(crate) fn watch(&self) -> watch::Receiver<Option<Fault>> {
-        let mut told = self.told.subscribe();
-        if told.borrow().is_some() {
-            told.mark_changed();
+        let mut watchers = self.watchers.subscribe();
+        if watchers.borrow().is_some() {
+            watchers.mark_changed();
         }
-        told
+        watchers
     }
 }
 
 /// Does some work, and turns a panic into a fault. The data that the work has changed must not be
 /// used afterwards.
-pub(crate) fn caught<T>(
+pub(crate) fn catch_panic<T>(
     step: &'static str,
     path: &Path,
     work: impl FnOnce() -> Result<T, Fault>,
@@ -76,7 +77,7 @@ pub(crate) fn caught<T>(
 pub(crate) struct Progress(Mutex<(u64, &'static str)>);
 
 impl Progress {
-    pub(crate) fn note(&self, step: &'static str) {
+    pub(crate) fn record(&self, step: &'static str) {
         let mut last = self.0.lock();
         *last = (last.0 + 1, step);
     }
@@ -84,28 +85,28 @@ impl Progress {
 
 /// Detects that a write makes no progress.
 pub(crate) struct StallDetector {
-    seen: u64,
+    seen_steps: u64,
     since: Instant,
-    most: Duration,
+    timeout: Duration,
 }
 
 impl StallDetector {
-    pub(crate) fn new(progress: &Progress, most: Duration, now: Instant) -> StallDetector {
-        StallDetector { seen: progress.0.lock().0, since: now, most }
+    pub(crate) fn new(progress: &Progress, timeout: Duration, now: Instant) -> StallDetector {
+        StallDetector { seen_steps: progress.0.lock().0, since: now, timeout }
     }
 
     /// Fails if there was no progress for too long.
     pub(crate) fn check(&mut self, progress: &Progress, dir: &Path, now: Instant) -> Result<(), Fault> {
         let (count, step) = *progress.0.lock();
-        if count != self.seen {
-            self.seen = count;
+        if count != self.seen_steps {
+            self.seen_steps = count;
             self.since = now;
         }
-        if now - self.since <= self.most {
+        if now - self.since <= self.timeout {
             return Ok(());
         }
         let step = if step.is_empty() { "before the first step" } else { step };
-        let what = format!("no progress for {} s, last step: {step}", self.most.as_secs_f32());
+        let what = format!("no progress for {} s, last step: {step}", self.timeout.as_secs_f32());
         Err(Fault::io("write checkpoint", dir, io::Error::new(io::ErrorKind::TimedOut, what)))
     }
 }
@@ -117,13 +118,13 @@ mod tests {
     #[test]
     fn a_slow_write_is_not_taken_for_one_that_hangs() {
         let progress = Progress::default();
-        let begun = Instant::now();
-        let most = Duration::from_secs(10);
-        let mut stall = StallDetector::new(&progress, most, begun);
+        let started = Instant::now();
+        let timeout = Duration::from_secs(10);
+        let mut stall = StallDetector::new(&progress, timeout, started);
         let mut check =
-            |seconds| stall.check(&progress, Path::new("/d"), begun + Duration::from_secs(seconds));
+            |seconds| stall.check(&progress, Path::new("/d"), started + Duration::from_secs(seconds));
         for seconds in (0..100).step_by(9) {
-            progress.note("part written");
+            progress.record("part written");
             check(seconds).expect("it moves");
         }
         check(109).expect("the last step was ten seconds ago");

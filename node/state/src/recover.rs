@@ -5,7 +5,7 @@
 //! manifest. Otherwise it is moved to `quarantine/`, and a new one is built from the newest snapshot.
 //! The log then provides the rest.
 
-use crate::disk::Disk;
+use crate::disk::CheckpointReader;
 use crate::manifest::Manifest;
 use crate::poison::Poison;
 use crate::snapshot::{self, Snapshot};
@@ -20,39 +20,39 @@ use std::sync::mpsc::RecvTimeoutError;
 use std::time::{Duration, Instant};
 
 /// The number of quarantined generations that are kept.
-const QUARANTINE_MOST: usize = 4;
+const MAX_QUARANTINED: usize = 4;
 /// Time to wait for another process that is closing the database.
-const BUSY_WAIT: Duration = Duration::from_secs(10);
+const BUSY_TIMEOUT: Duration = Duration::from_secs(10);
 /// sled reads its whole file before it shows progress. The time limit grows with this size.
-const BYTES_PER_STALL: u64 = 1 << 30;
+const BYTES_PER_OPEN_TIMEOUT: u64 = 1 << 30;
 const REBUILT: &str = "rebuilt from the newest snapshot and the log";
 
 /// A state on disk, and the same state in memory.
-pub(crate) struct Stored {
+pub(crate) struct Generation {
     pub(crate) store: Arc<Store>,
     pub(crate) manifest: Manifest,
     pub(crate) ledger: Box<ledger::State>,
 }
 
-impl Stored {
+impl Generation {
     /// Loads the state from a store, and verifies it.
     fn load(
         store: Arc<Store>,
         manifest: Manifest,
         settings: &StateSettings,
         poison: &Arc<Poison>,
-        step: &mut dyn FnMut(),
-    ) -> Result<Stored, Fault> {
-        let disk = Arc::new(Disk::new(store.clone(), poison.clone()));
+        on_progress: &mut dyn FnMut(),
+    ) -> Result<Generation, Fault> {
+        let disk = Arc::new(CheckpointReader::latest(store.clone(), poison.clone()));
         let ledger = match store.keys.load(&manifest)? {
-            true => load::lazily(&disk, settings, step)?,
-            false => load::with_keys(&disk, &manifest, settings, step)?,
+            true => load::lazily(&disk, settings, on_progress)?,
+            false => load::with_keys(&disk, &manifest, settings, on_progress)?,
         };
-        if ledger.root != manifest.applied.digest {
+        if ledger.digest != manifest.applied.digest {
             let index = manifest.applied.index();
             return Err(store.corrupt(format!("its ledger does not have the digest of index {index}")));
         }
-        Ok(Stored { store, manifest, ledger })
+        Ok(Generation { store, manifest, ledger })
     }
 }
 
@@ -62,15 +62,15 @@ pub(crate) fn open(
     settings: &StateSettings,
     poison: &Arc<Poison>,
     notes: &mut Vec<String>,
-) -> Result<(Stored, Vec<Snapshot>), Fault> {
+) -> Result<(Generation, Vec<Snapshot>), Fault> {
     for folder in ["snap", "sm", "quarantine"] {
         files::make_dir(&dir.join(folder))?;
     }
     let snapshots = snapshot::list(&dir.join("snap"), settings.cluster, notes)?;
-    let current = current(dir)?;
+    let current = read_current(dir)?;
     // Without CURRENT, a generation is either unfinished, or the file was lost.
     let is_suspect = matches!(current, Current::None);
-    let kept = match current {
+    let verified = match current {
         Current::None => {
             if !snapshots.is_empty() {
                 let sm = dir.join("sm");
@@ -82,38 +82,38 @@ pub(crate) fn open(
             notes.push(format!("{} {what}: {REBUILT}", dir.join("sm").join("CURRENT").display()));
             None
         }
-        Current::Generation(number) => match verify(dir, number, settings, poison) {
-            Ok(kept) => Some(kept),
+        Current::Generation(number) => match open_with_watchdog(dir, number, settings, poison) {
+            Ok(verified) => Some(verified),
             Err(RecoveryError::Fault(fault)) => return Err(fault),
-            Err(RecoveryError::Rebuild(why)) => {
-                let place = generation_dir(dir, number);
-                notes.push(format!("{} is damaged ({why}): {REBUILT}", place.display()));
+            Err(RecoveryError::Rebuild(reason)) => {
+                let folder = generation_dir(dir, number);
+                notes.push(format!("{} is damaged ({reason}): {REBUILT}", folder.display()));
                 None
             }
         },
     };
     let newest = snapshots.first();
-    let stored = match (kept, newest) {
+    let stored = match (verified, newest) {
         (Some(older), Some(newest)) if older.manifest.applied.index() < newest.applied.index() => {
             // Either an install was interrupted, or sled returned old data. The log may
             // have been purged up to the snapshot.
             let index = older.manifest.applied.index();
             let newer = newest.applied.index();
-            let place = older.store.dir.display();
+            let folder = older.store.dir.display();
             let snapshot = newest.path.display();
             notes.push(format!(
-                "{place} stands at {index} and {snapshot} at {newer}: rebuilt from the snapshot"
+                "{folder} stands at {index} and {snapshot} at {newer}: rebuilt from the snapshot"
             ));
             drop(older);
-            build(dir, Some(newest), settings, poison)?
+            rebuild(dir, Some(newest), settings, poison)?
         }
-        (Some(kept), _) => kept,
-        (None, newest) => build(dir, newest, settings, poison)?,
+        (Some(verified), _) => verified,
+        (None, newest) => rebuild(dir, newest, settings, poison)?,
     };
     for note in notes.iter() {
         tracing::error!(dir = %dir.display(), "{note}");
     }
-    tidy(dir, stored.store.number, is_suspect || !notes.is_empty())?;
+    remove_old_generations(dir, stored.store.number, is_suspect || !notes.is_empty())?;
     Ok((stored, snapshots))
 }
 
@@ -124,11 +124,11 @@ pub(crate) fn generation_dir(dir: &Path, number: u64) -> PathBuf {
 
 /// A number that no generation has ever had, including quarantined ones. sled must not see the same
 /// path twice.
-pub(crate) fn next_number(dir: &Path) -> Result<u64, Fault> {
+pub(crate) fn next_generation_number(dir: &Path) -> Result<u64, Fault> {
     let mut highest = 0;
     for folder in ["sm", "quarantine"] {
         for (name, _) in files::list(&dir.join(folder))? {
-            highest = highest.max(number_of(&name).unwrap_or(0));
+            highest = highest.max(generation_number(&name).unwrap_or(0));
         }
     }
     Ok(highest + 1)
@@ -136,33 +136,33 @@ pub(crate) fn next_number(dir: &Path) -> Result<u64, Fault> {
 
 /// Builds a new generation from the parts of a state, or an empty one. It is durable, but not current yet.
 /// `older` is the store that it replaces.
-pub(crate) fn generation(
+pub(crate) fn build_generation(
     dir: &Path,
     from: Option<(Applied, PartSource)>,
     older: Option<&Arc<Store>>,
     settings: &StateSettings,
     poison: &Arc<Poison>,
-) -> Result<Stored, Fault> {
-    let number = next_number(dir)?;
-    let place = generation_dir(dir, number);
-    files::make_dir(&place)?;
-    let store = Arc::new(Store::open(&place, number, settings.store_cache_bytes)?);
+) -> Result<Generation, Fault> {
+    let number = next_generation_number(dir)?;
+    let folder = generation_dir(dir, number);
+    files::make_dir(&folder)?;
+    let store = Arc::new(Store::open(&folder, number, settings.store_cache_bytes)?);
     let steps = &settings.steps;
     let manifest = match from {
         Some((applied, mut source)) => {
             let adopted = source.parts().map(|parts| store.adopt(parts, &applied, steps)).transpose()?;
-            adopted.flatten().map_or_else(|| store.fill(&applied, |take| source.each(take), steps), Ok)?
+            adopted.flatten().map_or_else(|| store.fill(&applied, |take| source.for_each(take), steps), Ok)?
         }
         None => {
-            let mut checkpoint = store.begin(&Manifest::default(), &Applied::default())?;
-            checkpoint.parts(ledger::State::new().parts(), None, steps)?;
-            checkpoint.end(steps)?
+            let mut checkpoint = store.begin_checkpoint(&Manifest::default(), &Applied::default())?;
+            checkpoint.write_parts(ledger::State::new().parts(), None, steps)?;
+            checkpoint.finish(steps)?
         }
     };
     if let Some(older) = older {
-        indexes::take_over(older, &store, &manifest, steps);
+        indexes::reuse_keys(older, &store, &manifest, steps);
     }
-    Stored::load(store, manifest, settings, poison, &mut || {})
+    Generation::load(store, manifest, settings, poison, &mut || {})
 }
 
 /// Makes a generation the current one. This is the moment at which a rebuild or an install takes effect.
@@ -172,19 +172,19 @@ pub(crate) fn make_current(dir: &Path, number: u64) -> Result<(), Fault> {
     files::replace(&dir.join("sm").join("CURRENT"), text.as_bytes())
 }
 
-fn build(
+fn rebuild(
     dir: &Path,
     from: Option<&Snapshot>,
     settings: &StateSettings,
     poison: &Arc<Poison>,
-) -> Result<Stored, Fault> {
+) -> Result<Generation, Fault> {
     // A snapshot may share the damaged file. Linked into a new generation, it would only ask for the next rebuild.
     if let Some(snapshot) = from.filter(|snapshot| snapshot.has_pages()) {
         snapshot::verify(&snapshot.path, settings.cluster)?;
     }
     let from = from.map(|snapshot| snapshot::open(&snapshot.path, settings.cluster)).transpose()?;
     let from = from.map(|(head, source, _)| (head.applied, source));
-    let stored = generation(dir, from, None, settings, poison)?;
+    let stored = build_generation(dir, from, None, settings, poison)?;
     settings.steps.at("generation built");
     make_current(dir, stored.store.number)?;
     settings.steps.at("generation current");
@@ -197,7 +197,7 @@ pub(crate) enum Current {
     Generation(u64),
 }
 
-pub(crate) fn current(dir: &Path) -> Result<Current, Fault> {
+pub(crate) fn read_current(dir: &Path) -> Result<Current, Fault> {
     let Some(bytes) = files::read(&dir.join("sm").join("CURRENT"))? else {
         return Ok(Current::None);
     };
@@ -205,7 +205,8 @@ pub(crate) fn current(dir: &Path) -> Result<Current, Fault> {
     let Some((name, crc)) = text.strip_suffix('\n').and_then(|line| line.split_once(' ')) else {
         return Ok(Current::Damaged("is not one line"));
     };
-    let Some(number) = number_of(name).filter(|_| format!("{:08x}", crc32fast::hash(name.as_bytes())) == crc)
+    let Some(number) =
+        generation_number(name).filter(|_| format!("{:08x}", crc32fast::hash(name.as_bytes())) == crc)
     else {
         return Ok(Current::Damaged("has a wrong checksum"));
     };
@@ -215,7 +216,7 @@ pub(crate) fn current(dir: &Path) -> Result<Current, Fault> {
     Ok(Current::Generation(number))
 }
 
-fn number_of(name: &str) -> Option<u64> {
+fn generation_number(name: &str) -> Option<u64> {
     name.strip_prefix("gen-")?.split('.').next()?.parse().ok()
 }
 
@@ -228,28 +229,28 @@ enum RecoveryError {
 
 /// Opens a generation in a thread of its own, and verifies its digests. Gives up if the thread
 /// makes no progress.
-fn verify(
+fn open_with_watchdog(
     dir: &Path,
     number: u64,
     settings: &StateSettings,
     poison: &Arc<Poison>,
-) -> Result<Stored, RecoveryError> {
-    let place = generation_dir(dir, number);
+) -> Result<Generation, RecoveryError> {
+    let folder = generation_dir(dir, number);
     let progress = Arc::new(AtomicU64::new(0));
     let opened = {
-        let place = place.clone();
+        let folder = folder.clone();
         let progress = progress.clone();
         let settings = settings.clone();
         let poison = poison.clone();
         platform::start_thread("open-state", move || {
-            open_generation(&place, number, &settings, &poison, &progress)
+            open_generation(&folder, number, &settings, &poison, &progress)
         })
     };
-    let opened = opened.map_err(|e| RecoveryError::Fault(Fault::io("start thread", &place, e)))?;
-    let limit =
-        settings.open_stall * (1 + (files::tree_bytes(&place.join("index")) / BYTES_PER_STALL) as u32);
+    let opened = opened.map_err(|e| RecoveryError::Fault(Fault::io("start thread", &folder, e)))?;
+    let timeout = settings.open_timeout
+        * (1 + (files::tree_bytes(&folder.join("index")) / BYTES_PER_OPEN_TIMEOUT) as u32);
     let mut seen = 0;
-    let mut moved = Instant::now();
+    let mut last_progress = Instant::now();
     loop {
         match opened.recv_timeout(Duration::from_millis(200)) {
             Ok(result) => return result,
@@ -260,9 +261,9 @@ fn verify(
                 let now = progress.load(Ordering::Relaxed);
                 if now != seen {
                     seen = now;
-                    moved = Instant::now();
-                } else if moved.elapsed() > limit {
-                    return Err(RecoveryError::Rebuild(format!("no progress for {} s", limit.as_secs())));
+                    last_progress = Instant::now();
+                } else if last_progress.elapsed() > timeout {
+                    return Err(RecoveryError::Rebuild(format!("no progress for {} s", timeout.as_secs())));
                 }
             }
         }
@@ -270,54 +271,60 @@ fn verify(
 }
 
 fn open_generation(
-    place: &Path,
+    folder: &Path,
     number: u64,
     settings: &StateSettings,
     poison: &Arc<Poison>,
     progress: &Arc<AtomicU64>,
-) -> Result<Stored, RecoveryError> {
-    let rebuild = |fault: Fault| match fault {
+) -> Result<Generation, RecoveryError> {
+    let classify = |fault: Fault| match fault {
         Fault::Outdated { .. } => RecoveryError::Fault(fault),
         damage => RecoveryError::Rebuild(damage.to_string()),
     };
-    let mut step = || {
+    let mut on_progress = || {
         progress.fetch_add(1, Ordering::Relaxed);
     };
     let started = Instant::now();
     let store = loop {
-        match Store::open(place, number, settings.store_cache_bytes) {
+        match Store::open(folder, number, settings.store_cache_bytes) {
             Ok(store) => break store,
-            Err(fault) if Store::is_busy(&fault) && started.elapsed() < BUSY_WAIT => {
-                step();
+            Err(fault) if Store::is_busy(&fault) && started.elapsed() < BUSY_TIMEOUT => {
+                on_progress();
                 std::thread::sleep(Duration::from_millis(50));
             }
             Err(fault) if Store::is_busy(&fault) => return Err(RecoveryError::Fault(fault)),
-            Err(fault) => return Err(rebuild(fault)),
+            Err(fault) => return Err(classify(fault)),
         }
     };
-    if store.is_condemned() {
+    if store.is_marked_damaged() {
         return Err(RecoveryError::Rebuild("a part could not be read".into()));
     }
     let progress = progress.clone();
-    let told = settings.steps.clone();
+    let outer_steps = settings.steps.clone();
     let steps = Steps::new(move |step| {
         progress.fetch_add(1, Ordering::Relaxed);
-        told.at(step);
+        outer_steps.at(step);
     });
-    let manifest = store.recover(&steps).map_err(rebuild)?;
-    Stored::load(store.into(), manifest, &StateSettings { steps, ..settings.clone() }, poison, &mut step)
-        .map_err(rebuild)
+    let manifest = store.recover(&steps).map_err(classify)?;
+    Generation::load(
+        store.into(),
+        manifest,
+        &StateSettings { steps, ..settings.clone() },
+        poison,
+        &mut on_progress,
+    )
+    .map_err(classify)
 }
 
 /// Removes all generations but the current one, and old ones from the quarantine.
-fn tidy(dir: &Path, number: u64, is_suspect: bool) -> Result<(), Fault> {
-    let keep = format!("gen-{number}");
+fn remove_old_generations(dir: &Path, number: u64, is_suspect: bool) -> Result<(), Fault> {
+    let current_name = format!("gen-{number}");
     let quarantine = dir.join("quarantine");
     for (name, path) in files::list(&dir.join("sm"))? {
-        if name == keep || name == "CURRENT" {
+        if name == current_name || name == "CURRENT" {
             continue;
         }
-        match number_of(&name) {
+        match generation_number(&name) {
             // A damaged generation is kept as evidence. Remains of an interrupted build
             // or of an install are not.
             Some(_) if is_suspect => files::rename(&path, &quarantine.join(&name))?,
@@ -327,11 +334,13 @@ fn tidy(dir: &Path, number: u64, is_suspect: bool) -> Result<(), Fault> {
             _ => files::remove(&path)?,
         }
     }
-    let folder = |(name, path): (String, PathBuf)| Some((number_of(&name).filter(|_| path.is_dir())?, path));
-    let mut kept: Vec<(u64, PathBuf)> = files::list(&quarantine)?.into_iter().filter_map(folder).collect();
-    kept.sort();
-    let surplus = kept.len().saturating_sub(QUARANTINE_MOST);
-    for (_, path) in kept.drain(..surplus) {
+    let folder =
+        |(name, path): (String, PathBuf)| Some((generation_number(&name).filter(|_| path.is_dir())?, path));
+    let mut quarantined: Vec<(u64, PathBuf)> =
+        files::list(&quarantine)?.into_iter().filter_map(folder).collect();
+    quarantined.sort();
+    let surplus = quarantined.len().saturating_sub(MAX_QUARANTINED);
+    for (_, path) in quarantined.drain(..surplus) {
         tracing::warn!(path = %path.display(), "removing the oldest quarantined generation");
         std::fs::remove_dir_all(&path).map_err(|e| Fault::io("remove folder", &path, e))?;
     }

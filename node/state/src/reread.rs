@@ -1,9 +1,9 @@
 //! Reads the state from the disk once more, for an audit. The node goes on meanwhile.
 
-use crate::disk::Disk;
+use crate::disk::CheckpointReader;
 use crate::sheet::ScratchSheet;
 use crate::{Applied, State, StateSettings, load};
-use ledger::audit::{Audit, Desk};
+use ledger::audit::{Audit, StateSource};
 use ledger::digest::Digest;
 use platform::fault::Fault;
 use std::collections::HashMap;
@@ -11,7 +11,7 @@ use std::sync::Arc;
 use xxhash_rust::xxh3::xxh3_64;
 
 /// The state as it is on the disk, and its comparison with the one in memory.
-pub struct Reread {
+pub struct DiskCheck {
     /// Its position.
     pub applied: Applied,
     /// Its ledger. It reads its records when they are needed.
@@ -28,82 +28,92 @@ fn hashes(name: &[u8], bytes: &[u8]) -> (u64, u64) {
 }
 
 impl State {
-    /// Writes a checkpoint, verifies all its parts, and compares them with the records in memory. `goes_on` hears of each
+    /// Writes a checkpoint, verifies all its parts, and compares them with the records in memory. `should_continue` hears of each
     /// part. If it returns false, the work ends without a result. Fails if the disk cannot be read or written, or its
     /// content is damaged.
-    pub fn reread(&self, goes_on: &dyn Fn(usize) -> bool) -> Result<Option<Reread>, Fault> {
+    pub fn check_disk(&self, should_continue: &dyn Fn(usize) -> bool) -> Result<Option<DiskCheck>, Fault> {
         let inner = &self.inner;
         let mut writing = inner.writing.lock();
-        if !goes_on(0) {
+        if !should_continue(0) {
             return Ok(None);
         }
-        let mut held = HashMap::new();
-        let mut look = |name: &[u8], bytes: &[u8]| {
-            held.extend([hashes(name, bytes)]);
+        let mut in_memory = HashMap::new();
+        let mut inspect = |name: &[u8], bytes: &[u8]| {
+            in_memory.extend([hashes(name, bytes)]);
             Ok(())
         };
-        let applied = inner.checkpoint(&mut writing, Some(&mut look))?;
-        let disk = Arc::new(Disk::as_now(writing.store.clone(), inner.poison.clone()));
+        let applied = inner.checkpoint(&mut writing, Some(&mut inspect))?;
+        let disk = Arc::new(CheckpointReader::pinned(writing.store.clone(), inner.poison.clone()));
         drop(writing);
-        inner.poison.attempt("read state", &inner.dir, || {
+        inner.poison.run("read state", &inner.dir, || {
             let parts = disk.parts();
             let mut same = 0;
             let mut different = 0;
-            let mut ended = false;
-            let read = parts.rows_while(&[], super::parts::END, &mut |name, row| {
-                let (name, content) = hashes(name, &parts.read(name, row.place)?);
-                match held.remove(&name).is_none_or(|held| held == content) {
+            let mut is_cancelled = false;
+            let read = parts.scan_while(&[], super::parts::END_NAME, &mut |name, row| {
+                let (name, content) = hashes(name, &parts.read(name, row.location)?);
+                match in_memory.remove(&name).is_none_or(|in_memory| in_memory == content) {
                     true => same += 1,
                     false => different += 1,
                 }
-                ended = !goes_on(1);
-                Ok(if ended { std::ops::ControlFlow::Break(()) } else { std::ops::ControlFlow::Continue(()) })
+                is_cancelled = !should_continue(1);
+                Ok(if is_cancelled {
+                    std::ops::ControlFlow::Break(())
+                } else {
+                    std::ops::ControlFlow::Continue(())
+                })
             });
-            disk.store.noting_damage(read)?;
-            if ended {
+            disk.store.mark_on_corruption(read)?;
+            if is_cancelled {
                 return Ok(None);
             }
             let ledger = load::lazily(&disk, &inner.settings.for_audit(), &mut || {});
-            let ledger = disk.store.noting_damage(ledger)?;
-            Ok(Some(Reread { applied, ledger, same, different: different + held.len() as u64 }))
+            let ledger = disk.store.mark_on_corruption(ledger)?;
+            Ok(Some(DiskCheck { applied, ledger, same, different: different + in_memory.len() as u64 }))
         })
     }
 
     /// Audits a ledger that was read again, within an eighth of the memory for its records, and as much for its sums.
-    /// `goes_on` gets the number of records in each step. If it returns false, the audit ends without a result. Fails if
+    /// `should_continue` gets the number of records in each step. If it returns false, the audit ends without a result. Fails if
     /// the disk cannot be read or written, or its content is damaged.
     pub fn audit(
         &self,
         ledger: &mut ledger::State,
-        goes_on: &dyn Fn(usize) -> bool,
+        should_continue: &dyn Fn(usize) -> bool,
     ) -> Result<Option<Audit>, Fault> {
         let inner = &self.inner;
         let settings = self.inner.settings.for_audit();
         let memory = settings.memory_bytes.unwrap_or(usize::MAX);
-        let mut sheet = ScratchSheet::new(&inner.dir.join("snap"), ledger::audit::cells(ledger), memory)?;
-        let audit = || Ok(ledger::audit::audit_at(&mut Auditing { ledger, settings, goes_on }, &mut sheet));
+        let mut sheet =
+            ScratchSheet::new(&inner.dir.join("snap"), ledger::audit::worksheet_cells(ledger), memory)?;
+        let audit = || {
+            Ok(ledger::audit::audit_in_steps(
+                &mut AuditContext { ledger, settings, should_continue },
+                &mut sheet,
+            ))
+        };
         // Records that cannot be read have ended the state already. Anything else ends only the audit.
-        let audit = super::poison::caught("audit", &inner.dir, audit);
+        let audit = super::poison::catch_panic("audit", &inner.dir, audit);
         inner.poison.check()?;
         sheet.check()?;
         audit
     }
 }
 
-struct Auditing<'a> {
+struct AuditContext<'a> {
     ledger: &'a mut ledger::State,
     settings: StateSettings,
-    goes_on: &'a dyn Fn(usize) -> bool,
+    should_continue: &'a dyn Fn(usize) -> bool,
 }
 
-impl Desk for Auditing<'_> {
+impl StateSource for AuditContext<'_> {
     fn state(&self) -> &ledger::State {
         self.ledger
     }
 
-    fn clear(&mut self, records: usize) -> bool {
-        self.settings.make_room(self.ledger);
-        self.ledger.settle();
-        (self.goes_on)(records)
+    fn step_done(&mut self, records: usize) -> bool {
+        self.settings.evict_until_fit(self.ledger);
+        self.ledger.trim_fetched();
+        (self.should_continue)(records)
     }
 }

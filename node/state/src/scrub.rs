@@ -2,9 +2,9 @@
 //!
 //! For the rest, a step says what is wanted from other nodes. `node/src/tasks/scrub.rs` sets the pace and asks them.
 
-use crate::keys::{RunIndex, Runs};
-use crate::mending::{Named, Piece, Scrubbed, Want};
-use crate::parts::{Parts, Place};
+use crate::keys::{RunPosition, Runs};
+use crate::mending::{PartId, RepairRequest, ScrubStep, ScrubTarget};
+use crate::parts::{PartLocation, Parts};
 use crate::recover::{self, Current};
 use crate::segment::damage::SegmentScrub;
 use crate::snapshot::{self, Snapshot};
@@ -14,232 +14,251 @@ use platform::fault::Fault;
 use std::sync::Arc;
 
 /// The scrubbing of one piece.
-pub struct Scrub {
+pub struct StateScrub {
     state: State,
-    piece: Piece,
-    at: At,
+    target: ScrubTarget,
+    cursor: ScrubCursor,
     /// Damaged parts that were not reported yet.
-    damaged: Vec<(Vec<u8>, Place, Fault)>,
+    damaged: Vec<(Vec<u8>, PartLocation, Fault)>,
     /// The damaged part that was reported last.
-    wanted: Option<(Arc<Parts>, Vec<u8>, Place)>,
+    wanted: Option<(Arc<Parts>, Vec<u8>, PartLocation)>,
 }
 
-enum At {
-    Beginning,
+enum ScrubCursor {
+    Start,
     /// The parts that were read last, and the first name of the next page.
     Page(Arc<Parts>, Option<Vec<u8>>),
     /// The runs, and the next run and index in them.
-    Index(Arc<Store>, Runs, RunIndex),
+    Index(Arc<Store>, Runs, RunPosition),
     Record(SegmentScrub),
     End,
 }
 
 impl State {
     /// All pieces, with their sizes.
-    pub fn pieces(&self) -> Vec<(Piece, u64)> {
+    pub fn scrub_targets(&self) -> Vec<(ScrubTarget, u64)> {
         let store = self.inner.store.read().clone();
-        let mut pieces = vec![
-            (Piece::Marks, 0),
-            (Piece::Checkpoint, store.parts().bytes()),
-            (Piece::Keys, store.keys.runs().bytes()),
+        let mut targets = vec![
+            (ScrubTarget::Marks, 0),
+            (ScrubTarget::Checkpoint, store.parts().bytes()),
+            (ScrubTarget::Keys, store.keys.runs().bytes()),
         ];
         let snapshots = self.inner.snapshots.lock();
-        pieces
-            .extend(snapshots.iter().map(|snapshot| (Piece::Snapshot(snapshot.id.clone()), snapshot.bytes)));
+        targets.extend(
+            snapshots.iter().map(|snapshot| (ScrubTarget::Snapshot(snapshot.id.clone()), snapshot.bytes)),
+        );
         let segments = self.inner.journal.files().segments.read();
-        pieces.extend(segments.iter().map(|segment| (Piece::Journal(segment.first), segment.length())));
-        pieces
+        targets
+            .extend(segments.iter().map(|segment| (ScrubTarget::Journal(segment.first), segment.length())));
+        targets
     }
 
     /// Begins to scrub a piece.
-    pub fn scrub(&self, piece: Piece) -> Scrub {
-        Scrub { state: self.clone(), piece, at: At::Beginning, damaged: Vec::new(), wanted: None }
+    pub fn scrub(&self, target: ScrubTarget) -> StateScrub {
+        StateScrub {
+            state: self.clone(),
+            target,
+            cursor: ScrubCursor::Start,
+            damaged: Vec::new(),
+            wanted: None,
+        }
     }
 
-    /// Sets the way to the parts of other nodes. A reader that meets a damaged part waits for it. `fetch` also gets the
+    /// Sets the way to the parts of other nodes. A reader that meets a damaged part waits for it. `fetch_part` also gets the
     /// membership.
-    pub fn fetch_parts_with(&self, fetch: impl Fn(&[u8], &Named) -> Option<Vec<u8>> + Send + Sync + 'static) {
+    pub fn set_part_fetcher(
+        &self,
+        fetch: impl Fn(&[u8], &PartId) -> Option<Vec<u8>> + Send + Sync + 'static,
+    ) {
         let state = Arc::downgrade(&self.inner);
-        let fetch = move |part: &Named| {
+        let fetch = move |part: &PartId| {
             let membership = state.upgrade()?.applied.lock().membership.clone();
             fetch(&membership, part)
         };
-        self.inner.mending.fetch.get_or_init(|| Box::new(fetch));
+        self.inner.repairs.fetch_part.get_or_init(|| Box::new(fetch));
     }
 
     /// Passes on a result of reading the checkpoint or a snapshot. If it is damage, they are scrubbed next.
-    pub fn doubting<T>(&self, read: Result<T, Fault>) -> Result<T, Fault> {
-        if matches!(read, Err(Fault::Corrupt { .. })) {
-            self.doubt_parts();
+    pub fn suspect_on_corruption<T>(&self, result: Result<T, Fault>) -> Result<T, Fault> {
+        if matches!(result, Err(Fault::Corrupt { .. })) {
+            self.suspect_parts();
         }
-        read
+        result
     }
 
     /// Has the checkpoint and the snapshots scrubbed next.
-    pub fn doubt_parts(&self) {
-        let pieces = self.pieces().into_iter().map(|(piece, _)| piece);
-        let pieces = pieces.filter(|piece| matches!(piece, Piece::Checkpoint | Piece::Snapshot(_)));
-        self.inner.mending.doubts.lock().extend(pieces);
+    pub fn suspect_parts(&self) {
+        let targets = self.scrub_targets().into_iter().map(|(target, _)| target);
+        let targets =
+            targets.filter(|target| matches!(target, ScrubTarget::Checkpoint | ScrubTarget::Snapshot(_)));
+        self.inner.repairs.suspects.lock().extend(targets);
     }
 
     /// Takes the pieces in which readers have met damage.
-    pub fn take_doubts(&self) -> Vec<Piece> {
-        std::mem::take(&mut *self.inner.mending.doubts.lock()).into_iter().collect()
+    pub fn take_suspects(&self) -> Vec<ScrubTarget> {
+        std::mem::take(&mut *self.inner.repairs.suspects.lock()).into_iter().collect()
     }
 
     /// Notes that some damage is gone, and how.
-    pub fn repaired(&self, damage: &Fault, how: &str) {
-        self.inner.mending.repaired(damage, how);
+    pub fn record_repair(&self, damage: &Fault, how: &str) {
+        self.inner.repairs.record(damage, how);
     }
 
     /// The number of repairs since the state was opened.
-    pub fn repairs(&self) -> u64 {
-        self.inner.mending.repairs()
+    pub fn repair_count(&self) -> u64 {
+        self.inner.repairs.count()
     }
 
     /// Ends the state because of damage in its checkpoint or its keys. The next start builds them again.
-    pub fn start_anew(&self, piece: &Piece, damage: Fault) {
+    pub fn stop_for_rebuild(&self, target: &ScrubTarget, damage: Fault) {
         let store = self.inner.store.read().clone();
-        _ = self.inner.poison.guard(match piece {
-            Piece::Keys => crate::files::noted(Err::<(), _>(damage), || store.keys.discard()),
-            _ => store.noting_damage(Err(damage)),
+        _ = self.inner.poison.set_on_error(match target {
+            ScrubTarget::Keys => crate::files::on_corruption(Err::<(), _>(damage), || store.keys.discard()),
+            _ => store.mark_on_corruption(Err(damage)),
         });
     }
 }
 
-impl Scrub {
+impl StateScrub {
     /// Reads some more. Fails if a file cannot be read or written.
-    pub fn step(&mut self) -> Result<Scrubbed, Fault> {
-        if let (At::Page(parts, _), Some((name, place, fault))) = (&self.at, self.damaged.pop()) {
-            self.wanted = Some((parts.clone(), name.clone(), place));
-            return Ok(Scrubbed::Wanted(Want::Part((name, place.digest)), fault));
+    pub fn step(&mut self) -> Result<ScrubStep, Fault> {
+        if let (ScrubCursor::Page(parts, _), Some((name, location, fault))) =
+            (&self.cursor, self.damaged.pop())
+        {
+            self.wanted = Some((parts.clone(), name.clone(), location));
+            return Ok(ScrubStep::NeedsPeer(RepairRequest::Part((name, location.digest)), fault));
         }
-        match std::mem::replace(&mut self.at, At::End) {
-            At::Beginning => self.begin(),
-            At::Page(parts, Some(name)) => self.page(parts, &name),
-            At::Index(store, runs, at) => match runs.check(at) {
-                Ok(Some((bytes, next))) => Ok(self.go_on(At::Index(store, runs, next), bytes)),
+        match std::mem::replace(&mut self.cursor, ScrubCursor::End) {
+            ScrubCursor::Start => self.begin(),
+            ScrubCursor::Page(parts, Some(name)) => self.scrub_page(parts, &name),
+            ScrubCursor::Index(store, runs, cursor) => match runs.verify_index(cursor) {
+                Ok(Some((bytes, next))) => Ok(self.advance(ScrubCursor::Index(store, runs, next), bytes)),
                 // A merge may have replaced the run meanwhile.
-                Err(damage @ Fault::Corrupt { .. }) if store.keys.runs().has(&runs, at.0) => {
-                    Ok(Scrubbed::Lost(damage))
+                Err(damage @ Fault::Corrupt { .. }) if store.keys.runs().contains_run(&runs, cursor.0) => {
+                    Ok(ScrubStep::NeedsRestart(damage))
                 }
-                Err(Fault::Corrupt { .. }) => Ok(self.go_on(At::Beginning, 0)),
-                other => other.map(|_| Scrubbed::Done),
+                Err(Fault::Corrupt { .. }) => Ok(self.advance(ScrubCursor::Start, 0)),
+                other => other.map(|_| ScrubStep::Done),
             },
-            At::Record(mut segment) => {
+            ScrubCursor::Record(mut segment) => {
                 let inner = &self.state.inner;
-                let scrubbed = segment.step(inner.journal.files(), &inner.mending);
-                self.at = At::Record(segment);
+                let scrubbed = segment.step(inner.journal.files(), &inner.repairs);
+                self.cursor = ScrubCursor::Record(segment);
                 scrubbed
             }
-            At::Page(_, None) | At::End => Ok(Scrubbed::Done),
+            ScrubCursor::Page(_, None) | ScrubCursor::End => Ok(ScrubStep::Done),
         }
     }
 
     /// Mends the damage of the last step with the bytes of another node. Returns false if they do not fit.
-    pub fn supply(&mut self, bytes: &[u8]) -> Result<bool, Fault> {
-        match (&mut self.at, &self.wanted) {
-            (At::Record(segment), _) => segment.mend(bytes),
-            (_, Some((parts, name, place))) => parts.mend(name, *place, bytes),
+    pub fn repair_with(&mut self, bytes: &[u8]) -> Result<bool, Fault> {
+        match (&mut self.cursor, &self.wanted) {
+            (ScrubCursor::Record(segment), _) => segment.repair(bytes),
+            (_, Some((parts, name, location))) => parts.repair_part(name, *location, bytes),
             _ => Ok(false),
         }
     }
 
     /// Does without the bytes that the last step wanted. Returns true if the damage is gone all the same.
-    pub fn do_without(&mut self, damage: &Fault) -> Result<bool, Fault> {
-        match (&self.piece, &self.wanted) {
-            (Piece::Snapshot(_), _) => self.replace_snapshot(damage).map(|_| true),
+    pub fn repair_locally(&mut self, damage: &Fault) -> Result<bool, Fault> {
+        match (&self.target, &self.wanted) {
+            (ScrubTarget::Snapshot(_), _) => self.replace_snapshot(damage).map(|_| true),
             // Other nodes lack a part that has changed since.
-            (Piece::Checkpoint, Some((_, name, place))) => {
+            (ScrubTarget::Checkpoint, Some((_, name, location))) => {
                 self.state.checkpoint()?;
-                let now = self.state.inner.store.read().parts();
-                Ok(now.place(name)? != Some(*place))
+                let latest = self.state.inner.store.read().parts();
+                Ok(latest.locate(name)? != Some(*location))
             }
             _ => Ok(false),
         }
     }
 
-    fn go_on(&mut self, at: At, bytes: u64) -> Scrubbed {
-        self.at = at;
-        Scrubbed::Read(bytes)
+    fn advance(&mut self, cursor: ScrubCursor, bytes: u64) -> ScrubStep {
+        self.cursor = cursor;
+        ScrubStep::Read(bytes)
     }
 
     fn snapshot(&self) -> Option<Snapshot> {
         let snapshots = self.state.inner.snapshots.lock();
-        snapshots.iter().find(|snapshot| self.piece == Piece::Snapshot(snapshot.id.clone())).cloned()
+        snapshots.iter().find(|snapshot| self.target == ScrubTarget::Snapshot(snapshot.id.clone())).cloned()
     }
 
-    fn begin(&mut self) -> Result<Scrubbed, Fault> {
+    fn begin(&mut self) -> Result<ScrubStep, Fault> {
         let store = self.state.inner.store.read().clone();
-        let at = match (&self.piece, self.snapshot()) {
-            (Piece::Checkpoint, _) => At::Page(store.parts(), Some(Vec::new())),
-            (Piece::Keys, _) => At::Index(store.clone(), store.keys.runs(), (0, 0)),
-            (Piece::Journal(first), _) => At::Record(SegmentScrub::new(*first)),
-            (Piece::Marks, _) => return self.marks().map(|()| Scrubbed::Done),
-            (Piece::Snapshot(_), None) => At::End,
-            (Piece::Snapshot(_), Some(snapshot)) => {
+        let cursor = match (&self.target, self.snapshot()) {
+            (ScrubTarget::Checkpoint, _) => ScrubCursor::Page(store.parts(), Some(Vec::new())),
+            (ScrubTarget::Keys, _) => ScrubCursor::Index(store.clone(), store.keys.runs(), (0, 0)),
+            (ScrubTarget::Journal(first), _) => ScrubCursor::Record(SegmentScrub::new(*first)),
+            (ScrubTarget::Marks, _) => return self.repair_marks().map(|()| ScrubStep::Done),
+            (ScrubTarget::Snapshot(_), None) => ScrubCursor::End,
+            (ScrubTarget::Snapshot(_), Some(snapshot)) => {
                 let opened = match snapshot.has_pages() {
-                    true => snapshot.by_parts().map(|(_, parts)| At::Page(parts, Some(Vec::new()))),
-                    false => snapshot::verify(&snapshot.path, None).map(|_| At::End),
+                    true => {
+                        snapshot.open_parts().map(|(_, parts)| ScrubCursor::Page(parts, Some(Vec::new())))
+                    }
+                    false => snapshot::verify(&snapshot.path, None).map(|_| ScrubCursor::End),
                 };
                 match opened {
-                    Ok(at) => at,
+                    Ok(cursor) => cursor,
                     Err(damage) => return self.replace_snapshot(&damage),
                 }
             }
         };
-        Ok(self.go_on(at, 0))
+        Ok(self.advance(cursor, 0))
     }
 
     /// Reads a page. The checkpoint is always the newest one, however long it takes to read.
-    fn page(&mut self, parts: Arc<Parts>, name: &[u8]) -> Result<Scrubbed, Fault> {
-        let (now, is_snapshot) = (self.state.inner.store.read().parts(), self.piece != Piece::Checkpoint);
-        let parts = if is_snapshot { parts } else { now.clone() };
+    fn scrub_page(&mut self, parts: Arc<Parts>, name: &[u8]) -> Result<ScrubStep, Fault> {
+        let (latest, is_snapshot) =
+            (self.state.inner.store.read().parts(), self.target != ScrubTarget::Checkpoint);
+        let parts = if is_snapshot { parts } else { latest.clone() };
         if is_snapshot && self.snapshot().is_none() {
-            return Ok(Scrubbed::Done);
+            return Ok(ScrubStep::Done);
         }
-        match parts.check_page(name, is_snapshot.then_some(&*now)) {
+        match parts.check_page(name, is_snapshot.then_some(&*latest)) {
             Ok(checked) => {
                 self.damaged = checked.damaged;
-                Ok(self.go_on(At::Page(parts, checked.next), checked.bytes))
+                Ok(self.advance(ScrubCursor::Page(parts, checked.next), checked.bytes))
             }
             // The new one would share the page.
-            Err(damage) if is_snapshot && now.check_page(name, Some(&now)).is_err() => Err(damage),
+            Err(damage) if is_snapshot && latest.check_page(name, Some(&latest)).is_err() => Err(damage),
             Err(damage) if is_snapshot => self.replace_snapshot(&damage),
-            Err(damage) => Ok(Scrubbed::Lost(damage)),
+            Err(damage) => Ok(ScrubStep::NeedsRestart(damage)),
         }
     }
 
-    fn replace_snapshot(&mut self, damage: &Fault) -> Result<Scrubbed, Fault> {
-        self.at = At::End;
+    fn replace_snapshot(&mut self, damage: &Fault) -> Result<ScrubStep, Fault> {
+        self.cursor = ScrubCursor::End;
         self.damaged = Vec::new();
         if let Some(snapshot) = self.snapshot() {
             self.state.replace_snapshot(&snapshot)?;
-            self.state.repaired(damage, "the snapshot was replaced");
+            self.state.record_repair(damage, "the snapshot was replaced");
         }
-        Ok(Scrubbed::Done)
+        Ok(ScrubStep::Done)
     }
 
     /// Writes the small files again that differ from what the node knows.
-    fn marks(&self) -> Result<(), Fault> {
+    fn repair_marks(&self) -> Result<(), Fault> {
         let inner = &self.state.inner;
         let writing = inner.writing.lock();
-        if writing.closed {
+        if writing.is_closed {
             return Ok(());
         }
         inner.poison.check()?;
-        if let Current::Damaged(what) = recover::current(&inner.dir)? {
+        if let Current::Damaged(what) = recover::read_current(&inner.dir)? {
             recover::make_current(&inner.dir, writing.store.number)?;
-            self.state
-                .repaired(&Fault::corrupt(inner.dir.join("sm/CURRENT").display(), what, ""), "written again");
+            self.state.record_repair(
+                &Fault::corrupt(inner.dir.join("sm/CURRENT").display(), what, ""),
+                "written again",
+            );
         }
         if let Err(damage) = segment::read_mark(&inner.journal.files().dir) {
             inner.journal.sync(writing.manifest.applied.index())?;
-            self.state.repaired(&damage, "written again");
+            self.state.record_repair(&damage, "written again");
         }
         if let Err(damage) = writing.store.keys.check_list(&writing.manifest) {
             writing.store.keys.commit(&writing.manifest)?;
-            self.state.repaired(&damage, "written again");
+            self.state.record_repair(&damage, "written again");
         }
         Ok(())
     }

@@ -2,8 +2,8 @@
 
 pub(crate) mod damage;
 
-use crate::blocks::unpacked;
-use crate::files::{self, crc_of, sealed, unsealed};
+use crate::blocks::decompress_block;
+use crate::files::{self, crc_of, strip_checksum, with_checksum};
 use ledger::codec;
 use parking_lot::{Mutex, RwLock};
 use platform::fault::Fault;
@@ -15,14 +15,14 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-pub(crate) const MARK: &str = "MARK";
+pub(crate) const MARK_FILE: &str = "MARK";
 pub(crate) const MAGIC: &[u8; 8] = b"GJJOURN1";
-pub(crate) const HEAD: usize = 36;
-pub(crate) const RECORD_HEAD: usize = 28;
+pub(crate) const SEGMENT_HEAD_BYTES: usize = 36;
+pub(crate) const RECORD_HEAD_BYTES: usize = 28;
 /// The largest entry. Real ones are much smaller.
-pub(crate) const RAW_MAX: usize = 256 << 20;
+pub(crate) const MAX_RAW_BYTES: usize = 256 << 20;
 /// The distance between two points of the index in memory, in bytes of a segment.
-pub(crate) const POINT_EVERY: u64 = 256 << 10;
+pub(crate) const SEEK_POINT_INTERVAL: u64 = 256 << 10;
 
 /// The content of MARK: the durable part of the journal, and its gaps.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -42,7 +42,7 @@ pub(crate) struct Mark {
 impl Mark {
     /// The durable part of a segment with this length. Nothing in one that began after MARK is known to be
     /// durable.
-    pub(crate) fn durable(&self, first: u64, length: u64) -> u64 {
+    pub(crate) fn durable_length(&self, first: u64, length: u64) -> u64 {
         match first {
             _ if first < self.segment => length,
             _ if first == self.segment => self.length,
@@ -59,7 +59,7 @@ pub(crate) struct Segment {
     pub(crate) length: AtomicU64,
     /// The index and the position of some records, in order. None until a segment from before
     /// the start is read.
-    pub(crate) points: Mutex<Option<Vec<(u64, u64)>>>,
+    pub(crate) seek_points: Mutex<Option<Vec<(u64, u64)>>>,
 }
 
 impl Segment {
@@ -69,7 +69,7 @@ impl Segment {
 }
 
 /// An entry on its way to the file.
-pub(crate) struct Blob {
+pub(crate) struct RawRecord {
     pub(crate) index: u64,
     pub(crate) stamp: u64,
     pub(crate) raw: Vec<u8>,
@@ -94,11 +94,11 @@ impl JournalFiles {
 
 /// The fault for a damaged journal.
 pub(crate) fn corrupt(place: impl Display, what: impl Into<String>, dir: &Path) -> Fault {
-    let aside = dir.with_file_name("quarantine").join("journal");
+    let quarantine = dir.with_file_name("quarantine").join("journal");
     let hint = format!(
         "mv {} {}; start again: history before this is then read from another node",
         dir.display(),
-        aside.display()
+        quarantine.display()
     );
     Fault::corrupt(place, what, hint)
 }
@@ -112,7 +112,7 @@ pub(crate) fn add_gap(gaps: &mut Vec<(u64, u64)>, from: u64, to: u64) {
 }
 
 /// The journal as it was found on disk.
-pub(crate) struct Opened {
+pub(crate) struct OpenedJournal {
     pub(crate) mark: Mark,
     pub(crate) segments: Vec<Segment>,
     pub(crate) covered: u64,
@@ -124,69 +124,79 @@ pub(crate) fn open_all(
     dir: &Path,
     notes: &mut Vec<String>,
     repairs: &mut Vec<String>,
-) -> Result<Opened, Fault> {
+) -> Result<OpenedJournal, Fault> {
     let mark = match read_mark(dir) {
         Err(damage @ Fault::Corrupt { .. }) => {
             repairs.push(format!("{}: written again from the segments", damage.without_hint()));
-            damage::mend_mark(dir)?
+            damage::rebuild_mark(dir)?
         }
         mark => mark?,
     };
     let mut segments = Vec::new();
     let mut covered = mark.covered;
-    let mut before: Option<(u64, u64)> = None;
-    let mut torn = false;
+    let mut previous: Option<(u64, u64)> = None;
+    let mut is_torn = false;
     for (first, path) in segment_files(dir, &mark)? {
         let place = path.display().to_string();
         let length = std::fs::metadata(&path).map_err(|e| Fault::io("look at file", &path, e))?.len();
-        let whole = mark.durable(first, length);
-        if torn {
+        let durable = mark.durable_length(first, length);
+        if is_torn {
             // The segment before ends early, so this one was never synced. The log has all its entries.
             notes.push(format!("journal: {place} lies behind a torn end and is dropped; the log replays it"));
             files::remove(&path)?;
             continue;
         }
-        if length < whole {
-            let what = format!("{length} bytes, but {whole} were durable");
+        if length < durable {
+            let what = format!("{length} bytes, but {durable} were durable");
             return Err(corrupt(format!("{place} at byte {length}"), what, dir));
         }
-        if whole >= HEAD as u64 && read_head(&path, length)?.is_none() {
-            repairs
-                .push(format!("{}: written again", damage::mend_head(&path, first, before)?.without_hint()));
+        if durable >= SEGMENT_HEAD_BYTES as u64 && read_head(&path, length)?.is_none() {
+            repairs.push(format!(
+                "{}: written again",
+                damage::repair_head(&path, first, previous)?.without_hint()
+            ));
         }
         let head = read_head(&path, length)?;
-        let chained = head.is_some_and(|head| {
-            head.first == first && before.is_none_or(|before| before == (head.before, head.before_length))
+        let is_chained = head.is_some_and(|head| {
+            head.first == first
+                && previous.is_none_or(|previous| previous == (head.previous, head.previous_length))
         });
-        if !chained && whole == 0 {
+        if !is_chained && durable == 0 {
             notes.push(format!("journal: {place} was begun but not written; dropped, the log replays it"));
             files::remove(&path)?;
-            torn = true;
+            is_torn = true;
             continue;
         }
-        if !chained {
+        if !is_chained {
             let what = "a file before it is missing or has another length";
             return Err(corrupt(format!("{place} at byte 0"), what, dir));
         }
         if first < mark.segment {
-            before = Some((first, length));
-            segments.push(Segment { path, first, length: AtomicU64::new(length), points: Mutex::new(None) });
+            previous = Some((first, length));
+            segments.push(Segment {
+                path,
+                first,
+                length: AtomicU64::new(length),
+                seek_points: Mutex::new(None),
+            });
             continue;
         }
         // Damage before MARK is left to the readers.
-        let walked = walk(&path, (whole.max(HEAD as u64), length), &mut |_| {})?;
-        if let Some((at, what)) = walked.damage {
-            notes.push(format!("journal: {place} is cut at byte {at} ({what}); the log replays the rest"));
-            truncate(&path, at)?;
-            torn = true;
+        let scanned = scan(&path, (durable.max(SEGMENT_HEAD_BYTES as u64), length), &mut |_| {})?;
+        if let Some((offset, what)) = scanned.damage {
+            notes
+                .push(format!("journal: {place} is cut at byte {offset} ({what}); the log replays the rest"));
+            truncate(&path, offset)?;
+            is_torn = true;
         }
-        covered = covered.max(walked.last);
-        before = Some((first, walked.length));
-        let points = Mutex::new(Some(walked.points).filter(|_| whole <= HEAD as u64));
-        segments.push(Segment { path, first, length: AtomicU64::new(walked.length), points });
+        covered = covered.max(scanned.last);
+        previous = Some((first, scanned.length));
+        let seek_points =
+            Mutex::new(Some(scanned.seek_points).filter(|_| durable <= SEGMENT_HEAD_BYTES as u64));
+        segments.push(Segment { path, first, length: AtomicU64::new(scanned.length), seek_points });
     }
     files::sync_dir(dir)?;
-    Ok(Opened { mark, segments, covered })
+    Ok(OpenedJournal { mark, segments, covered })
 }
 
 /// The segment files in order. It is an error if one that MARK names is missing.
@@ -195,7 +205,7 @@ fn segment_files(dir: &Path, mark: &Mark) -> Result<Vec<(u64, PathBuf)>, Fault> 
     for (name, path) in files::list(dir)? {
         match name.strip_suffix(".seg").and_then(|digits| digits.parse().ok()) {
             Some(first) => found.push((first, path)),
-            None if name == MARK => {}
+            None if name == MARK_FILE => {}
             None if name == "MARK.tmp" => files::remove(&path)?,
             None => {
                 let what = format!("it holds {name}, which is no part of a journal");
@@ -203,9 +213,9 @@ fn segment_files(dir: &Path, mark: &Mark) -> Result<Vec<(u64, PathBuf)>, Fault> 
             }
         }
     }
-    let known = |first: u64| first == 0 || found.iter().any(|(other, _)| *other == first);
+    let exists = |first: u64| first == 0 || found.iter().any(|(other, _)| *other == first);
     for first in [mark.oldest, mark.segment] {
-        if !known(first) {
+        if !exists(first) {
             return Err(corrupt(segment_path(dir, first).display(), "the file is gone", dir));
         }
     }
@@ -218,121 +228,128 @@ fn segment_files(dir: &Path, mark: &Mark) -> Result<Vec<(u64, PathBuf)>, Fault> 
 }
 
 /// The head of a segment, after the one with this first index and length.
-pub(crate) fn head(first: u64, before: (u64, u64)) -> Vec<u8> {
-    sealed([*MAGIC, first.to_le_bytes(), before.0.to_le_bytes(), before.1.to_le_bytes()].concat())
+pub(crate) fn encode_head(first: u64, previous: (u64, u64)) -> Vec<u8> {
+    with_checksum([*MAGIC, first.to_le_bytes(), previous.0.to_le_bytes(), previous.1.to_le_bytes()].concat())
 }
 
 struct SegmentHead {
     first: u64,
-    before: u64,
-    before_length: u64,
+    previous: u64,
+    previous_length: u64,
 }
 
 fn read_head(path: &Path, length: u64) -> Result<Option<SegmentHead>, Fault> {
-    if length < HEAD as u64 {
+    if length < SEGMENT_HEAD_BYTES as u64 {
         return Ok(None);
     }
-    let mut bytes = [0; HEAD];
+    let mut bytes = [0; SEGMENT_HEAD_BYTES];
     let read = File::open(path).and_then(|mut file| file.read_exact(&mut bytes));
     read.map_err(|e| Fault::io("read journal", path, e))?;
-    let Some(body) = unsealed(&bytes).ok().filter(|body| body.starts_with(MAGIC)) else { return Ok(None) };
-    let word = |at: usize| u64::from_le_bytes(body[at..at + 8].try_into().expect("eight bytes"));
-    Ok(Some(SegmentHead { first: word(8), before: word(16), before_length: word(24) }))
+    let Some(body) = strip_checksum(&bytes).ok().filter(|body| body.starts_with(MAGIC)) else {
+        return Ok(None);
+    };
+    let word_at =
+        |offset: usize| u64::from_le_bytes(body[offset..offset + 8].try_into().expect("eight bytes"));
+    Ok(Some(SegmentHead { first: word_at(8), previous: word_at(16), previous_length: word_at(24) }))
 }
 
-struct Walked {
+struct ScanResult {
     last: u64,
     pub(crate) length: u64,
-    points: Vec<(u64, u64)>,
+    seek_points: Vec<(u64, u64)>,
     /// The position and the reason at which reading stopped.
     damage: Option<(u64, &'static str)>,
 }
 
 /// Reads and verifies the records of a segment between two positions. `each` gets their indexes.
-fn walk(path: &Path, (from, length): (u64, u64), each: &mut dyn FnMut(u64)) -> Result<Walked, Fault> {
-    let mut records = Records::open(path, from, length)?;
-    let mut walked = Walked { last: 0, length: from, points: Vec::new(), damage: None };
+fn scan(path: &Path, (from, length): (u64, u64), visit: &mut dyn FnMut(u64)) -> Result<ScanResult, Fault> {
+    let mut records = RecordReader::open(path, from, length)?;
+    let mut scanned = ScanResult { last: 0, length: from, seek_points: Vec::new(), damage: None };
     loop {
-        let at = records.at;
+        let offset = records.offset;
         match records.next()? {
-            Step::End => return Ok(walked),
-            Step::Damage(what) => {
-                walked.damage = Some((at, what));
-                return Ok(walked);
+            NextRecord::End => return Ok(scanned),
+            NextRecord::Damage(what) => {
+                scanned.damage = Some((offset, what));
+                return Ok(scanned);
             }
-            Step::Record { index, .. } if index <= walked.last => {
-                walked.damage = Some((at, "an index that does not ascend"));
-                return Ok(walked);
+            NextRecord::Record { index, .. } if index <= scanned.last => {
+                scanned.damage = Some((offset, "an index that does not ascend"));
+                return Ok(scanned);
             }
-            Step::Record { index, .. } => {
-                if walked.points.last().is_none_or(|(_, point)| at >= point + POINT_EVERY) {
-                    walked.points.push((index, at));
+            NextRecord::Record { index, .. } => {
+                if scanned.seek_points.last().is_none_or(|(_, point)| offset >= point + SEEK_POINT_INTERVAL) {
+                    scanned.seek_points.push((index, offset));
                 }
-                each(index);
-                walked.last = index;
-                walked.length = records.at;
+                visit(index);
+                scanned.last = index;
+                scanned.length = records.offset;
             }
         }
     }
 }
 
-struct Records<R = BufReader<File>> {
+struct RecordReader<R = BufReader<File>> {
     file: R,
     path: PathBuf,
-    at: u64,
+    offset: u64,
     pub(crate) length: u64,
 }
 
-enum Step {
+enum NextRecord {
     Record { index: u64, stamp: u64, raw_length: usize, body: Vec<u8> },
     End,
     Damage(&'static str),
 }
 
-impl Records {
-    fn open(path: &Path, at: u64, length: u64) -> Result<Records, Fault> {
+impl RecordReader {
+    fn open(path: &Path, offset: u64, length: u64) -> Result<RecordReader, Fault> {
         let mut file = File::open(path).map_err(|e| Fault::io("open journal", path, e))?;
-        file.seek(SeekFrom::Start(at)).map_err(|e| Fault::io("read journal", path, e))?;
-        Ok(Records::of(BufReader::with_capacity(256 << 10, file), path, at, length))
+        file.seek(SeekFrom::Start(offset)).map_err(|e| Fault::io("read journal", path, e))?;
+        Ok(RecordReader::new(BufReader::with_capacity(256 << 10, file), path, offset, length))
     }
 }
 
-impl<R: Read> Records<R> {
-    fn of(file: R, path: &Path, at: u64, length: u64) -> Records<R> {
-        Records { file, path: path.to_path_buf(), at, length }
+impl<R: Read> RecordReader<R> {
+    fn new(file: R, path: &Path, offset: u64, length: u64) -> RecordReader<R> {
+        RecordReader { file, path: path.to_path_buf(), offset, length }
     }
 
-    fn next(&mut self) -> Result<Step, Fault> {
-        let left = self.length - self.at;
-        if left == 0 {
-            return Ok(Step::End);
+    fn next(&mut self) -> Result<NextRecord, Fault> {
+        let remaining = self.length - self.offset;
+        if remaining == 0 {
+            return Ok(NextRecord::End);
         }
-        if left < RECORD_HEAD as u64 {
-            return Ok(Step::Damage("a record cut short"));
+        if remaining < RECORD_HEAD_BYTES as u64 {
+            return Ok(NextRecord::Damage("a record cut short"));
         }
-        let mut head = [0; RECORD_HEAD];
-        self.fill(&mut head)?;
-        let word = |at: usize| u32::from_le_bytes(head[at..at + 4].try_into().expect("four bytes"));
-        let length = word(0) as usize;
-        let raw_length = word(24) as usize;
-        let Some(body_length) = length.checked_sub(RECORD_HEAD - 8) else {
-            return Ok(Step::Damage("a record of an impossible length"));
+        let mut head = [0; RECORD_HEAD_BYTES];
+        self.read_exact(&mut head)?;
+        let word_at =
+            |offset: usize| u32::from_le_bytes(head[offset..offset + 4].try_into().expect("four bytes"));
+        let length = word_at(0) as usize;
+        let raw_length = word_at(24) as usize;
+        let Some(body_length) = length.checked_sub(RECORD_HEAD_BYTES - 8) else {
+            return Ok(NextRecord::Damage("a record of an impossible length"));
         };
-        if raw_length > RAW_MAX || body_length > raw_length || body_length as u64 > left - RECORD_HEAD as u64
+        if raw_length > MAX_RAW_BYTES
+            || body_length > raw_length
+            || body_length as u64 > remaining - RECORD_HEAD_BYTES as u64
         {
-            return Ok(Step::Damage("a record of an impossible length"));
+            return Ok(NextRecord::Damage("a record of an impossible length"));
         }
         let mut body = vec![0; body_length];
-        self.fill(&mut body)?;
+        self.read_exact(&mut body)?;
         if crc_of(&[&head[..4], &head[8..], &body]) != head[4..8] {
-            return Ok(Step::Damage("a record's checksum does not match"));
+            return Ok(NextRecord::Damage("a record's checksum does not match"));
         }
-        self.at += (RECORD_HEAD + body_length) as u64;
-        let long = |at: usize| u64::from_le_bytes(head[at..at + 8].try_into().expect("eight bytes"));
-        Ok(Step::Record { index: long(8), stamp: long(16), raw_length, body })
+        self.offset += (RECORD_HEAD_BYTES + body_length) as u64;
+        let u64_at =
+            |offset: usize| u64::from_le_bytes(head[offset..offset + 8].try_into().expect("eight bytes"));
+        Ok(NextRecord::Record { index: u64_at(8), stamp: u64_at(16), raw_length, body })
     }
 
-    fn fill(&mut self, bytes: &mut [u8]) -> Result<(), Fault> {
+    fn read_exact(&mut self, bytes: &mut [u8]) -> Result<(), Fault> {
         self.file.read_exact(bytes).map_err(|e| Fault::io("read journal", &self.path, e))
     }
 }
@@ -340,61 +357,65 @@ impl<R: Read> Records<R> {
 /// Reads the entries between two indexes, up to this many uncompressed bytes. `doubt` gets the first index of a damaged
 /// segment.
 pub(crate) fn read(
-    shared: &JournalFiles,
+    journal: &JournalFiles,
     (from, until): (u64, u64),
-    most: usize,
-    doubt: &dyn Fn(u64),
-) -> Result<Vec<Blob>, Fault> {
-    let mut blobs = Vec::new();
+    max_bytes: usize,
+    suspect: &dyn Fn(u64),
+) -> Result<Vec<RawRecord>, Fault> {
+    let mut found = Vec::new();
     let mut bytes = 0;
-    let segments: Vec<Arc<Segment>> = shared.segments.read().clone();
+    let segments: Vec<Arc<Segment>> = journal.segments.read().clone();
     let start = segments.partition_point(|segment| segment.first <= from).saturating_sub(1);
     for segment in segments.iter().skip(start).take_while(|segment| segment.first <= until) {
         let length = segment.length();
-        let mut records = Records::open(&segment.path, offset_of(segment, from)?, length)?;
+        let mut records = RecordReader::open(&segment.path, seek_offset(segment, from)?, length)?;
         loop {
-            let at = records.at;
+            let offset = records.offset;
             match records.next()? {
-                Step::End => break,
-                Step::Damage(what) => {
-                    doubt(segment.first);
-                    return Err(damaged(shared, segment, at, what));
+                NextRecord::End => break,
+                NextRecord::Damage(what) => {
+                    suspect(segment.first);
+                    return Err(damaged(journal, segment, offset, what));
                 }
-                Step::Record { index, .. } if index < from => {}
-                Step::Record { index, .. } if index > until => return Ok(blobs),
-                Step::Record { index, stamp, raw_length, body } => {
-                    let raw = unpacked(body, raw_length)
-                        .ok_or_else(|| damaged(shared, segment, at, "a record that does not decompress"))?;
+                NextRecord::Record { index, .. } if index < from => {}
+                NextRecord::Record { index, .. } if index > until => return Ok(found),
+                NextRecord::Record { index, stamp, raw_length, body } => {
+                    let raw = decompress_block(body, raw_length).ok_or_else(|| {
+                        damaged(journal, segment, offset, "a record that does not decompress")
+                    })?;
                     bytes += raw.len();
-                    blobs.push(Blob { index, stamp, raw });
-                    if bytes >= most {
-                        return Ok(blobs);
+                    found.push(RawRecord { index, stamp, raw });
+                    if bytes >= max_bytes {
+                        return Ok(found);
                     }
                 }
             }
         }
     }
-    Ok(blobs)
+    Ok(found)
 }
 
-fn damaged(shared: &JournalFiles, segment: &Segment, at: u64, what: &str) -> Fault {
+fn damaged(journal: &JournalFiles, segment: &Segment, offset: u64, what: &str) -> Fault {
     let hint =
-        format!("other running nodes can mend this; without them: {}", corrupt("", "", &shared.dir).hint());
-    Fault::corrupt(format!("{} at byte {at}", segment.path.display()), what, hint)
+        format!("other running nodes can mend this; without them: {}", corrupt("", "", &journal.dir).hint());
+    Fault::corrupt(format!("{} at byte {offset}", segment.path.display()), what, hint)
 }
 
 /// The position at which to begin reading for an index.
-fn offset_of(segment: &Segment, index: u64) -> Result<u64, Fault> {
-    let mut known = segment.points.lock();
+fn seek_offset(segment: &Segment, index: u64) -> Result<u64, Fault> {
+    let mut cached = segment.seek_points.lock();
     // The points before damage lead a reader to it. They are not kept, because it will be mended.
-    let walked = known.is_none().then(|| walk(&segment.path, (HEAD as u64, segment.length()), &mut |_| {}));
-    let walked = walked.transpose()?;
-    if let Some(whole) = walked.as_ref().filter(|walked| walked.damage.is_none()) {
-        *known = Some(whole.points.clone());
+    let scanned = cached
+        .is_none()
+        .then(|| scan(&segment.path, (SEGMENT_HEAD_BYTES as u64, segment.length()), &mut |_| {}));
+    let scanned = scanned.transpose()?;
+    if let Some(intact) = scanned.as_ref().filter(|scanned| scanned.damage.is_none()) {
+        *cached = Some(intact.seek_points.clone());
     }
-    let points = walked.as_ref().map(|walked| &walked.points[..]).or(known.as_deref()).unwrap_or_default();
-    let place = points.partition_point(|(first, _)| *first <= index);
-    Ok(place.checked_sub(1).map_or(HEAD as u64, |place| points[place].1))
+    let seek_points =
+        scanned.as_ref().map(|scanned| &scanned.seek_points[..]).or(cached.as_deref()).unwrap_or_default();
+    let position = seek_points.partition_point(|(first, _)| *first <= index);
+    Ok(position.checked_sub(1).map_or(SEGMENT_HEAD_BYTES as u64, |position| seek_points[position].1))
 }
 
 pub(crate) fn segment_path(dir: &Path, first: u64) -> PathBuf {
@@ -410,9 +431,9 @@ fn truncate(path: &Path, length: u64) -> Result<(), Fault> {
 }
 
 pub(crate) fn read_mark(dir: &Path) -> Result<Mark, Fault> {
-    let path = dir.join(MARK);
+    let path = dir.join(MARK_FILE);
     let Some(bytes) = files::read(&path)? else { return Ok(Mark::default()) };
     let damaged = |what: &str| corrupt(path.display(), what, dir);
-    let body = unsealed(&bytes).map_err(damaged)?;
+    let body = strip_checksum(&bytes).map_err(damaged)?;
     codec::decode(body).map_err(|e| damaged(&e.to_string()))
 }

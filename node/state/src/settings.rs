@@ -1,7 +1,7 @@
 //! The settings of a state.
 
 use crate::poison::Progress;
-use ledger::state::EVICTIONS;
+use ledger::state::EVICTION_STEPS;
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
@@ -30,11 +30,11 @@ pub struct StateSettings {
     /// The number of snapshots to keep. With two, one can be sent while the next is built.
     pub snapshots_kept: usize,
     /// Time without progress after which opening a checkpoint is given up, for each GiB of it.
-    pub open_stall: Duration,
+    pub open_timeout: Duration,
     /// Time without progress after which a checkpoint ends the state with a fault.
-    pub write_stall: Duration,
+    pub checkpoint_timeout: Duration,
     /// The time in which all files of the node are read once, to find damage.
-    pub scrub_round: Duration,
+    pub scrub_interval: Duration,
     /// A callback for every step of writing. Tests use it to simulate crashes.
     pub steps: Steps,
 }
@@ -50,60 +50,60 @@ impl Default for StateSettings {
             journal_keep_bytes: None,
             journal_recent_bytes: 4 << 20,
             snapshots_kept: 2,
-            open_stall: Duration::from_secs(30),
-            write_stall: Duration::from_secs(120),
-            scrub_round: Duration::from_secs(7 * 24 * 3_600),
+            open_timeout: Duration::from_secs(30),
+            checkpoint_timeout: Duration::from_secs(120),
+            scrub_interval: Duration::from_secs(7 * 24 * 3_600),
             steps: Steps::default(),
         }
     }
 }
 
 /// The memory of commands that work on a state without a node.
-const OFFLINE_BYTES: usize = 2 << 30;
+const OFFLINE_MEMORY_BYTES: usize = 2 << 30;
 /// The memory for the records of an audit on a node without a limit.
-const AUDIT_BYTES: usize = 1 << 30;
+const AUDIT_MEMORY_BYTES: usize = 1 << 30;
 
 /// The room that the records leave in memory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Room {
-    Enough,
+pub(crate) enum MemoryPressure {
+    Low,
     /// They take more than their share.
-    Full,
+    High,
     /// They take what everything else needs.
-    Overfull,
+    Critical,
 }
 
 impl StateSettings {
     /// The settings of a command that restores, verifies or audits a state.
     pub fn offline() -> StateSettings {
-        StateSettings { memory_bytes: Some(OFFLINE_BYTES), ..StateSettings::default() }
+        StateSettings { memory_bytes: Some(OFFLINE_MEMORY_BYTES), ..StateSettings::default() }
     }
 
     /// The settings for the records that an audit reads.
     pub(crate) fn for_audit(&self) -> StateSettings {
-        let memory_bytes = Some(self.memory_bytes.map_or(AUDIT_BYTES, |bytes| bytes / 8));
+        let memory_bytes = Some(self.memory_bytes.map_or(AUDIT_MEMORY_BYTES, |bytes| bytes / 8));
         StateSettings { memory_bytes, ..self.clone() }
     }
 
     /// Removes some unused records from memory if there are too many.
-    pub(crate) fn evict(&self, ledger: &mut ledger::State) -> Room {
-        let Some(memory) = self.memory_bytes else { return Room::Enough };
+    pub(crate) fn evict(&self, ledger: &mut ledger::State) -> MemoryPressure {
+        let Some(memory) = self.memory_bytes else { return MemoryPressure::Low };
         let bytes = ledger.resident_bytes();
-        let share = memory / 2;
-        if bytes <= share {
+        let budget = memory / 2;
+        if bytes <= budget {
             // Whole chunks would soon push out the records that are used.
-            ledger.keep_whole_chunks(bytes <= share / 2);
-            return Room::Enough;
+            ledger.keep_whole_chunks(bytes <= budget / 2);
+            return MemoryPressure::Low;
         }
         ledger.keep_whole_chunks(false);
         ledger.evict();
-        if bytes <= share + share / 8 { Room::Full } else { Room::Overfull }
+        if bytes <= budget + budget / 8 { MemoryPressure::High } else { MemoryPressure::Critical }
     }
 
     /// Removes unused records from memory until the rest fits, or all were looked at.
-    pub(crate) fn make_room(&self, ledger: &mut ledger::State) {
+    pub(crate) fn evict_until_fit(&self, ledger: &mut ledger::State) {
         // The first visit only notes that a record is unused. The second one removes it.
-        (0..2 * EVICTIONS).find(|_| self.evict(ledger) == Room::Enough);
+        (0..2 * EVICTION_STEPS).find(|_| self.evict(ledger) == MemoryPressure::Low);
     }
 }
 
@@ -113,21 +113,21 @@ pub struct Steps(Option<Arc<dyn Fn(&'static str) + Send + Sync>>);
 
 impl Steps {
     /// Tells this function.
-    pub fn new(tell: impl Fn(&'static str) + Send + Sync + 'static) -> Steps {
-        Steps(Some(Arc::new(tell)))
+    pub fn new(callback: impl Fn(&'static str) + Send + Sync + 'static) -> Steps {
+        Steps(Some(Arc::new(callback)))
     }
 
     /// Also notes each step in `progress`.
-    pub(crate) fn noted_in(self, progress: Arc<Progress>) -> Steps {
+    pub(crate) fn recorded_in(self, progress: Arc<Progress>) -> Steps {
         Steps::new(move |step| {
-            progress.note(step);
+            progress.record(step);
             self.at(step);
         })
     }
 
     pub(crate) fn at(&self, step: &'static str) {
-        if let Some(tell) = &self.0 {
-            tell(step);
+        if let Some(callback) = &self.0 {
+            callback(step);
         }
     }
 }

@@ -7,16 +7,16 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
 /// Numbers that are read and written together.
-const CELLS: usize = 32;
-const CELL: usize = size_of::<i128>();
-const BYTES: usize = CELLS * CELL;
+const CELLS_PER_SLOT: usize = 32;
+const CELL_BYTES: usize = size_of::<i128>();
+const SLOT_BYTES: usize = CELLS_PER_SLOT * CELL_BYTES;
 
 /// Some numbers in memory.
 struct Slot {
     /// Their place in the file.
     number: u64,
     has_changed: bool,
-    bytes: [u8; BYTES],
+    bytes: [u8; SLOT_BYTES],
 }
 
 /// A sheet that takes a limited amount of memory.
@@ -27,7 +27,7 @@ pub(crate) struct ScratchSheet {
     /// Each number has one slot in which it may be.
     slots: Vec<Slot>,
     /// The first error. The numbers are wrong from then on.
-    failed: Option<io::Error>,
+    error: Option<io::Error>,
 }
 
 impl ScratchSheet {
@@ -35,39 +35,40 @@ impl ScratchSheet {
     /// than half of the free space in the folder.
     pub(crate) fn new(folder: &Path, cells: u64, memory: usize) -> Result<ScratchSheet, Fault> {
         let path = folder.join("audit.tmp");
-        let needed = cells.div_ceil(CELLS as u64);
-        let slots = needed.min((memory / BYTES) as u64).max(1);
-        let file = (slots < needed).then(|| nameless(&path, needed * BYTES as u64)).transpose();
+        let needed = cells.div_ceil(CELLS_PER_SLOT as u64);
+        let slots = needed.min((memory / SLOT_BYTES) as u64).max(1);
+        let file = (slots < needed).then(|| unlinked_file(&path, needed * SLOT_BYTES as u64)).transpose();
         let file = file.map_err(|e| Fault::io("create file", &path, e))?;
-        let slots = (0..slots).map(|number| Slot { number, has_changed: false, bytes: [0; BYTES] }).collect();
-        Ok(ScratchSheet { path, file, slots, failed: None })
+        let slots =
+            (0..slots).map(|number| Slot { number, has_changed: false, bytes: [0; SLOT_BYTES] }).collect();
+        Ok(ScratchSheet { path, file, slots, error: None })
     }
 
     /// Fails if the file could not be read or written.
     pub(crate) fn check(self) -> Result<(), Fault> {
-        self.failed.map_or(Ok(()), |e| Err(Fault::io("use file", &self.path, e)))
+        self.error.map_or(Ok(()), |e| Err(Fault::io("use file", &self.path, e)))
     }
 
     /// The slot of a cell, and its position there.
     fn slot(&mut self, cell: u64) -> (&mut Slot, usize) {
-        let number = cell / CELLS as u64;
+        let number = cell / CELLS_PER_SLOT as u64;
         let count = self.slots.len() as u64;
         let slot = &mut self.slots[(number % count) as usize];
         if let Some(file) = self.file.as_ref().filter(|_| slot.number != number) {
             let written = match std::mem::take(&mut slot.has_changed) {
-                true => file.write_all_at(&slot.bytes, slot.number * BYTES as u64),
+                true => file.write_all_at(&slot.bytes, slot.number * SLOT_BYTES as u64),
                 false => Ok(()),
             };
-            let read = written.and_then(|()| file.read_exact_at(&mut slot.bytes, number * BYTES as u64));
-            self.failed = self.failed.take().or(read.err());
+            let read = written.and_then(|()| file.read_exact_at(&mut slot.bytes, number * SLOT_BYTES as u64));
+            self.error = self.error.take().or(read.err());
             slot.number = number;
         }
-        (slot, (cell % CELLS as u64) as usize * CELL)
+        (slot, (cell % CELLS_PER_SLOT as u64) as usize * CELL_BYTES)
     }
 }
 
 /// A file of zeros that disappears when it is closed.
-fn nameless(path: &Path, bytes: u64) -> io::Result<File> {
+fn unlinked_file(path: &Path, bytes: u64) -> io::Result<File> {
     let file = File::options().read(true).write(true).create(true).truncate(true).open(path)?;
     std::fs::remove_file(path)?;
     let disk = rustix::fs::fstatvfs(&file)?;
@@ -78,15 +79,15 @@ fn nameless(path: &Path, bytes: u64) -> io::Result<File> {
     Ok(file)
 }
 
-impl ledger::audit::Sheet for ScratchSheet {
+impl ledger::audit::Worksheet for ScratchSheet {
     fn get(&mut self, cell: u64) -> i128 {
-        let (slot, at) = self.slot(cell);
-        i128::from_le_bytes(slot.bytes[at..at + CELL].try_into().expect("a cell"))
+        let (slot, offset) = self.slot(cell);
+        i128::from_le_bytes(slot.bytes[offset..offset + CELL_BYTES].try_into().expect("a cell"))
     }
 
     fn set(&mut self, cell: u64, number: i128) {
-        let (slot, at) = self.slot(cell);
-        slot.bytes[at..at + CELL].copy_from_slice(&number.to_le_bytes());
+        let (slot, offset) = self.slot(cell);
+        slot.bytes[offset..offset + CELL_BYTES].copy_from_slice(&number.to_le_bytes());
         slot.has_changed = true;
     }
 }
@@ -94,7 +95,7 @@ impl ledger::audit::Sheet for ScratchSheet {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use ledger::audit::Sheet;
+    use ledger::audit::Worksheet;
     use rand::rngs::SmallRng;
     use rand::{RngExt, SeedableRng};
 
@@ -102,17 +103,17 @@ mod tests {
     fn numbers_that_left_memory_come_back() {
         let folder = tempfile::tempdir().expect("a folder");
         let mut rng = SmallRng::seed_from_u64(1);
-        for memory in [0, 3 * BYTES, 1 << 20] {
+        for memory in [0, 3 * SLOT_BYTES, 1 << 20] {
             let mut sheet = ScratchSheet::new(folder.path(), 1_001, memory).expect("a sheet");
-            let mut plain = vec![0; 1_001];
+            let mut model = vec![0; 1_001];
             for _ in 0..5_000 {
                 let cell = rng.random_range(0..1_001);
                 let number = rng.random();
-                assert_eq!(sheet.get(cell), plain[cell as usize], "cell {cell} with {memory} bytes");
+                assert_eq!(sheet.get(cell), model[cell as usize], "cell {cell} with {memory} bytes");
                 sheet.set(cell, number);
-                plain[cell as usize] = number;
+                model[cell as usize] = number;
             }
-            assert!(sheet.slots.len() * BYTES <= memory.max(BYTES));
+            assert!(sheet.slots.len() * SLOT_BYTES <= memory.max(SLOT_BYTES));
             sheet.check().expect("no error");
         }
         assert_eq!(std::fs::read_dir(folder.path()).expect("a folder").count(), 0);

@@ -32,9 +32,9 @@ use std::sync::Arc;
 pub(crate) const MAGIC: &[u8; 8] = b"GJSNAP02";
 const LIST_MAGIC: &[u8; 8] = b"GJLIST01";
 const LINKS_MAGIC: &[u8; 8] = b"GJLINK01";
-const LIST: &str = "LIST";
+const LIST_FILE: &str = "LIST";
 /// The next step if a snapshot is damaged. The state may need the same file.
-pub const REPLACE: &str =
+pub const DAMAGED_SNAPSHOT_HINT: &str =
     "other running nodes can mend this; without them: gongji recover or gongji restore (see docs/backup.md)";
 
 /// A snapshot on this node.
@@ -52,39 +52,39 @@ pub struct Snapshot {
 
 impl Snapshot {
     /// The same snapshot as one file, for a node with an older program. It is written if it does not exist yet.
-    pub fn in_one_file(&self) -> Result<Snapshot, Fault> {
-        static ONE_AT_A_TIME: Mutex<()> = Mutex::new(());
+    pub fn as_single_file(&self) -> Result<Snapshot, Fault> {
+        static EXPORT_LOCK: Mutex<()> = Mutex::new(());
         if !self.path.is_dir() {
             return Ok(self.clone());
         }
-        let _one = ONE_AT_A_TIME.lock();
+        let _exporting = EXPORT_LOCK.lock();
         let path = self.path.with_extension("snap");
         if !path.exists() {
             let temporary = self.path.with_extension("whole.tmp");
-            let written = self.write_whole(&temporary).and_then(|()| files::rename(&temporary, &path));
+            let written = self.write_single_file(&temporary).and_then(|()| files::rename(&temporary, &path));
             files::remove(&temporary)?;
             written?;
         }
-        let bytes = length_of(&path)?;
+        let bytes = file_length(&path)?;
         Ok(Snapshot { path, bytes, ..self.clone() })
     }
 
     /// Writes all parts into a file.
-    pub(crate) fn write_whole(&self, path: &Path) -> Result<(), Fault> {
+    pub(crate) fn write_single_file(&self, path: &Path) -> Result<(), Fault> {
         let (head, mut source, _) = open(&self.path, None)?;
         let mut writer = BlockWriter::create(path, MAGIC, &codec::encode(&head), true)?;
-        source.each(&mut |name, bytes| writer.record(name, Some(bytes)))?;
+        source.for_each(&mut |name, bytes| writer.append(name, Some(bytes)))?;
         writer.finish().map(drop)
     }
 
     /// True if it has a list of pages.
     pub fn has_pages(&self) -> bool {
-        self.path.extension().is_some_and(|end| end == "pages")
+        self.path.extension().is_some_and(|extension| extension == "pages")
     }
 
     /// The file with its list of pages, and its parts. They can be read even after the snapshot was removed.
-    pub fn by_parts(&self) -> Result<(PathBuf, Arc<Parts>), Fault> {
-        Ok((self.path.join(LIST), Arc::new(parts(&self.path, REPLACE)?.1)))
+    pub fn open_parts(&self) -> Result<(PathBuf, Arc<Parts>), Fault> {
+        Ok((self.path.join(LIST_FILE), Arc::new(open_folder(&self.path, DAMAGED_SNAPSHOT_HINT)?.1)))
     }
 
     /// True if a file begins like a list of pages.
@@ -101,7 +101,7 @@ impl Snapshot {
 }
 
 #[derive(Serialize, Deserialize)]
-pub(crate) struct Head {
+pub(crate) struct SnapshotHead {
     /// The cluster's id, or zeros if it was not known yet.
     cluster: [u8; 16],
     pub(crate) applied: Applied,
@@ -125,58 +125,66 @@ pub(crate) fn take(
     let path = dir.join(format!("{id}.pages"));
     remove_folder(&path)?;
     files::make_dir(&path)?;
-    let linked = parts.link(&path, REPLACE)?;
-    write_list(&path, &Head { cluster, applied: applied.clone() }, &linked, steps)?;
+    let linked = parts.link_into(&path, DAMAGED_SNAPSHOT_HINT)?;
+    write_list(&path, &SnapshotHead { cluster, applied: applied.clone() }, &linked, steps)?;
     Ok(Snapshot { id, applied: applied.clone(), path, bytes: parts.bytes() })
 }
 
 /// Writes the list of the pages in a folder, or replaces it.
-pub(crate) fn write_list(folder: &Path, head: &Head, parts: &Parts, steps: &Steps) -> Result<(), Fault> {
+pub(crate) fn write_list(
+    folder: &Path,
+    head: &SnapshotHead,
+    parts: &Parts,
+    steps: &Steps,
+) -> Result<(), Fault> {
     let temporary = folder.join("LIST.tmp");
     let mut writer =
         BlockWriter::create(&temporary, LIST_MAGIC, &codec::encode(&(head, parts.summary())), true)?;
     for page in parts.pages() {
         steps.at("snapshot part");
-        writer.record(&[], Some(&codec::encode(page)))?;
+        writer.append(&[], Some(&codec::encode(page)))?;
     }
     writer.finish()?;
     steps.at("snapshot written");
-    files::rename(&temporary, &folder.join(LIST))?;
+    files::rename(&temporary, &folder.join(LIST_FILE))?;
     steps.at("snapshot renamed");
     Ok(())
 }
 
 /// Reads a list of pages of this cluster.
-pub(crate) fn read_list(path: &Path, cluster: Option<[u8; 16]>) -> Result<(Head, Summary, Vec<Page>), Fault> {
-    let snapshot = path.parent().filter(|_| path.ends_with(LIST)).unwrap_or(path);
-    let mut reader = BlockReader::open(path, LIST_MAGIC, true, REPLACE.into())?;
-    let (head, summary): (Head, Summary) = head_of(&reader)?;
+pub(crate) fn read_list(
+    path: &Path,
+    cluster: Option<[u8; 16]>,
+) -> Result<(SnapshotHead, Summary, Vec<Page>), Fault> {
+    let snapshot = path.parent().filter(|_| path.ends_with(LIST_FILE)).unwrap_or(path);
+    let mut reader = BlockReader::open(path, LIST_MAGIC, true, DAMAGED_SNAPSHOT_HINT.into())?;
+    let (head, summary): (SnapshotHead, Summary) = decode_head(&reader)?;
     let mut pages = Vec::new();
     check_cluster(snapshot, &head, cluster)?;
-    while let Some(block) = reader.block()? {
-        for (_, page) in block.changes() {
+    while let Some(block) = reader.next_block()? {
+        for (_, page) in block.records() {
             let page = codec::decode(page.unwrap_or_default());
-            pages.push(page.map_err(|e| reader.damaged(reader.at, &format!("a page: {e}")))?);
+            pages.push(page.map_err(|e| reader.damaged(reader.offset, &format!("a page: {e}")))?);
         }
     }
     Ok((head, summary, pages))
 }
 
 /// Opens the parts in a folder with a list of pages.
-pub(crate) fn parts(folder: &Path, hint: &'static str) -> Result<(Head, Parts), Fault> {
-    let (head, summary, pages) = read_list(&folder.join(LIST), None)?;
+pub(crate) fn open_folder(folder: &Path, hint: &'static str) -> Result<(SnapshotHead, Parts), Fault> {
+    let (head, summary, pages) = read_list(&folder.join(LIST_FILE), None)?;
     Ok((head, Parts::open(folder, pages, &summary, hint)?))
 }
 
 /// Reads a whole snapshot, and verifies its checksums and its cluster.
 pub(crate) fn verify(path: &Path, cluster: Option<[u8; 16]>) -> Result<Snapshot, Fault> {
     let (head, mut source, bytes) = open(path, cluster)?;
-    source.each(&mut |_, _| Ok(()))?;
+    source.for_each(&mut |_, _| Ok(()))?;
     Ok(Snapshot { id: id(&head.applied), applied: head.applied, path: path.to_path_buf(), bytes })
 }
 
-pub(crate) fn is_snapshot(name: &str) -> bool {
-    [".snap", ".links", ".pages"].iter().any(|end| name.ends_with(end))
+pub(crate) fn is_snapshot_name(name: &str) -> bool {
+    [".snap", ".links", ".pages"].iter().any(|extension| name.ends_with(extension))
 }
 
 /// Returns all snapshots, the newest first. Reads only their heads. Removes unfinished ones, because after a power
@@ -188,15 +196,15 @@ pub(crate) fn list(
 ) -> Result<Vec<Snapshot>, Fault> {
     let mut found: Vec<Snapshot> = Vec::new();
     for (name, path) in files::list(dir)? {
-        if path.is_dir() && !path.join(LIST).exists() {
+        if path.is_dir() && !path.join(LIST_FILE).exists() {
             remove_folder(&path)?;
-        } else if is_snapshot(&name) {
+        } else if is_snapshot_name(&name) {
             let snapshot = match describe(&path, cluster) {
                 Err(damage @ Fault::Corrupt { .. }) => {
-                    let aside = dir.with_file_name("quarantine").join("snap");
-                    remove_folder(&aside)?;
-                    files::make_dir(&aside)?;
-                    files::rename(&path, &aside.join(name))?;
+                    let quarantine = dir.with_file_name("quarantine").join("snap");
+                    remove_folder(&quarantine)?;
+                    files::make_dir(&quarantine)?;
+                    files::rename(&path, &quarantine.join(name))?;
                     notes.push(format!("{}: the snapshot was set aside", damage.without_hint()));
                     continue;
                 }
@@ -221,8 +229,12 @@ pub(crate) fn list(
 pub(crate) fn describe(path: &Path, cluster: Option<[u8; 16]>) -> Result<Snapshot, Fault> {
     let (head, bytes) = match has_pages(path) {
         true => {
-            let (head, summary): (Head, Summary) =
-                head_of(&BlockReader::open(&path.join(LIST), LIST_MAGIC, true, REPLACE.into())?)?;
+            let (head, summary): (SnapshotHead, Summary) = decode_head(&BlockReader::open(
+                &path.join(LIST_FILE),
+                LIST_MAGIC,
+                true,
+                DAMAGED_SNAPSHOT_HINT.into(),
+            )?)?;
             check_cluster(path, &head, cluster)?;
             (head, summary.bytes())
         }
@@ -232,32 +244,33 @@ pub(crate) fn describe(path: &Path, cluster: Option<[u8; 16]>) -> Result<Snapsho
 }
 
 fn has_pages(path: &Path) -> bool {
-    path.is_dir() && path.extension().is_none_or(|end| end != "links")
+    path.is_dir() && path.extension().is_none_or(|extension| extension != "links")
 }
 
 /// Opens a snapshot of this cluster. Also returns [`Snapshot::bytes`].
-pub(crate) fn open(path: &Path, cluster: Option<[u8; 16]>) -> Result<(Head, PartSource, u64), Fault> {
+pub(crate) fn open(path: &Path, cluster: Option<[u8; 16]>) -> Result<(SnapshotHead, PartSource, u64), Fault> {
     let (head, source, bytes) = if has_pages(path) {
-        let (head, parts) = parts(path, REPLACE)?;
+        let (head, parts) = open_folder(path, DAMAGED_SNAPSHOT_HINT)?;
         let bytes = parts.bytes();
         (head, PartSource::Pages(parts), bytes)
     } else if path.is_dir() {
-        let reader = BlockReader::open(&path.join(LIST), LINKS_MAGIC, true, REPLACE.into())?;
-        let (head, bytes) = head_of(&reader)?;
+        let reader =
+            BlockReader::open(&path.join(LIST_FILE), LINKS_MAGIC, true, DAMAGED_SNAPSHOT_HINT.into())?;
+        let (head, bytes) = decode_head(&reader)?;
         (head, PartSource::Links(reader, Linked::open(path)?), bytes)
     } else {
-        let reader = BlockReader::open(path, MAGIC, true, REPLACE.into())?;
-        (head_of(&reader)?, PartSource::File(reader), length_of(path)?)
+        let reader = BlockReader::open(path, MAGIC, true, DAMAGED_SNAPSHOT_HINT.into())?;
+        (decode_head(&reader)?, PartSource::File(reader), file_length(path)?)
     };
     check_cluster(path, &head, cluster)?;
     Ok((head, source, bytes))
 }
 
-fn head_of<T: DeserializeOwned>(reader: &BlockReader) -> Result<T, Fault> {
+fn decode_head<T: DeserializeOwned>(reader: &BlockReader) -> Result<T, Fault> {
     codec::decode(&reader.head).map_err(|e| reader.damaged(16, &format!("its head: {e}")))
 }
 
-fn check_cluster(path: &Path, head: &Head, cluster: Option<[u8; 16]>) -> Result<(), Fault> {
+fn check_cluster(path: &Path, head: &SnapshotHead, cluster: Option<[u8; 16]>) -> Result<(), Fault> {
     if let Some(ours) =
         cluster.filter(|ours| *ours != head.cluster && *ours != [0; 16] && head.cluster != [0; 16])
     {
@@ -270,7 +283,7 @@ fn check_cluster(path: &Path, head: &Head, cluster: Option<[u8; 16]>) -> Result<
     Ok(())
 }
 
-fn length_of(path: &Path) -> Result<u64, Fault> {
+fn file_length(path: &Path) -> Result<u64, Fault> {
     Ok(std::fs::metadata(path).map_err(|e| Fault::io("look at file", path, e))?.len())
 }
 

@@ -2,7 +2,7 @@
 
 use crate::blocks::BlockReader;
 use crate::linked::Linked;
-use crate::parts::{END, EachPart, Parts, unpacked};
+use crate::parts::{END_NAME, PartVisitor, Parts, decompress_part};
 use ledger::digest::Digest;
 use platform::fault::Fault;
 use std::collections::VecDeque;
@@ -35,32 +35,37 @@ impl PartSource {
         }
     }
 
-    /// Passes all parts to `take`, and verifies everything.
-    pub(crate) fn each(&mut self, take: EachPart<'_>) -> Result<(), Fault> {
+    /// Passes all parts to `visit`, and verifies everything.
+    pub(crate) fn for_each(&mut self, visit: PartVisitor<'_>) -> Result<(), Fault> {
         match self {
-            PartSource::File(reader) => records(reader, take),
-            PartSource::Pages(parts) => parts.each(take),
-            PartSource::Patched(parts, spares) => parts.rows(&[], END, |name, row| {
-                let spare = |spare: &Parts| unpacked(spare.spare(name, row.place.digest).ok()??);
-                take(
+            PartSource::File(reader) => visit_records(reader, visit),
+            PartSource::Pages(parts) => parts.for_each(visit),
+            PartSource::Patched(parts, fallbacks) => parts.scan(&[], END_NAME, |name, row| {
+                let fallback = |fallback: &Parts| {
+                    decompress_part(fallback.read_for_peer(name, row.location.digest).ok()??)
+                };
+                visit(
                     name,
                     &parts
-                        .read(name, row.place)
-                        .or_else(|damage| spares.iter().find_map(spare).ok_or(damage))?,
+                        .read(name, row.location)
+                        .or_else(|damage| fallbacks.iter().find_map(fallback).ok_or(damage))?,
                 )
             }),
-            PartSource::Links(reader, linked) => records(reader, &mut |name, place| {
+            PartSource::Links(reader, linked) => visit_records(reader, &mut |name, place| {
                 let hint = "replace this node by one with a new id (see docs/backup.md)";
                 let damaged = || Fault::corrupt(linked.place(place), "not the part that was written", hint);
-                take(name, &linked.read(name, place)?.ok_or_else(damaged)?)
+                visit(name, &linked.read(name, place)?.ok_or_else(damaged)?)
             }),
             PartSource::Changes { changes, base, digest } => {
-                let mut merged = Merged { changes, waiting: VecDeque::new(), sum: Digest::default(), take };
-                base.each(&mut |name, bytes| merged.up_to(Some((name, bytes))))?;
-                merged.up_to(None)?;
+                let mut merged =
+                    ChangeMerger { changes, buffered: VecDeque::new(), sum: Digest::default(), visit };
+                base.for_each(&mut |name, bytes| merged.visit_up_to(Some((name, bytes))))?;
+                merged.visit_up_to(None)?;
                 match merged.sum == *digest {
                     true => Ok(()),
-                    false => Err(changes.damaged(changes.at, "it does not fit the backup that it continues")),
+                    false => {
+                        Err(changes.damaged(changes.offset, "it does not fit the backup that it continues"))
+                    }
                 }
             }
         }
@@ -68,44 +73,44 @@ impl PartSource {
 }
 
 /// Passes on all records of a file.
-fn records(reader: &mut BlockReader, take: EachPart<'_>) -> Result<(), Fault> {
-    let mut at = reader.at;
-    while let Some(block) = reader.block()? {
-        for (name, bytes) in block.changes() {
-            take(name, bytes.ok_or_else(|| reader.damaged(at, "a removed part"))?)?;
+fn visit_records(reader: &mut BlockReader, visit: PartVisitor<'_>) -> Result<(), Fault> {
+    let mut offset = reader.offset;
+    while let Some(block) = reader.next_block()? {
+        for (name, bytes) in block.records() {
+            visit(name, bytes.ok_or_else(|| reader.damaged(offset, "a removed part"))?)?;
         }
-        at = reader.at;
+        offset = reader.offset;
     }
     Ok(())
 }
 
 /// Changes that are read beside the parts that they replace. Both are in the order of their names.
-struct Merged<'a, 'b> {
+struct ChangeMerger<'a, 'b> {
     changes: &'a mut BlockReader,
     /// Records that were read. A part without bytes is as it was.
-    waiting: VecDeque<(Vec<u8>, Option<Vec<u8>>)>,
+    buffered: VecDeque<(Vec<u8>, Option<Vec<u8>>)>,
     sum: Digest,
-    take: EachPart<'b>,
+    visit: PartVisitor<'b>,
 }
 
-impl Merged<'_, '_> {
+impl ChangeMerger<'_, '_> {
     /// Passes on the parts up to the name of an old one, or all that are left.
-    fn up_to(&mut self, old: Option<(&[u8], &[u8])>) -> Result<(), Fault> {
+    fn visit_up_to(&mut self, old: Option<(&[u8], &[u8])>) -> Result<(), Fault> {
         loop {
-            while self.waiting.is_empty() {
-                let Some(block) = self.changes.block()? else { return Ok(()) };
-                let records = block.changes().into_iter();
-                self.waiting.extend(records.map(|(name, bytes)| (name.to_vec(), bytes.map(<[u8]>::to_vec))));
+            while self.buffered.is_empty() {
+                let Some(block) = self.changes.next_block()? else { return Ok(()) };
+                let records = block.records().into_iter();
+                self.buffered.extend(records.map(|(name, bytes)| (name.to_vec(), bytes.map(<[u8]>::to_vec))));
             }
-            if old.is_some_and(|(name, _)| name < &self.waiting[0].0[..]) {
+            if old.is_some_and(|(name, _)| name < &self.buffered[0].0[..]) {
                 return Ok(());
             }
-            let (name, new) = self.waiting.pop_front().expect("one waits");
-            let kept = old.filter(|(old, _)| *old == name).map(|(_, bytes)| bytes);
+            let (name, new) = self.buffered.pop_front().expect("one waits");
+            let unchanged = old.filter(|(old, _)| *old == name).map(|(_, bytes)| bytes);
             // If the old part is missing, the digests do not add up.
-            if let Some(bytes) = new.as_deref().or(kept) {
+            if let Some(bytes) = new.as_deref().or(unchanged) {
                 self.sum = self.sum.plus(Digest::of(&name, bytes));
-                (self.take)(&name, bytes)?;
+                (self.visit)(&name, bytes)?;
             }
         }
     }

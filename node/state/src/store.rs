@@ -15,17 +15,17 @@
 //! (`recover.rs`). `flush()` of sled does not sync its files, so this module does.
 
 use crate::blocks::BlockReader;
-use crate::files::{self, noted, sealed, unsealed};
-use crate::keys::KeyFiles;
+use crate::files::{self, on_corruption, strip_checksum, with_checksum};
+use crate::keys::KeyStore;
 use crate::manifest::Manifest;
-use crate::mending::Mending;
-use crate::parts::{END, PAGES_MAGIC, Page, Parts, Summary, file_name};
+use crate::mending::Repairs;
+use crate::parts::{END_NAME, PAGES_MAGIC, Page, Parts, Summary, file_name};
 use crate::{Applied, Steps};
 use ledger::codec;
-use ledger::state::OWN;
+use ledger::state::LEDGER_TABLE;
 use parking_lot::RwLock;
 use platform::fault::Fault;
-use platform::{EachRow, Table, TableChange};
+use platform::{KvChange, KvStore, KvVisitor};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
@@ -33,58 +33,59 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 mod checkpoint;
-mod older;
+mod legacy;
 #[cfg(test)]
 mod tests;
 
 /// The keys of the pages begin with the first of these, and end before the second. Older programs look at no key behind
-/// [`END`].
+/// [`END_NAME`].
 const PAGES: ([u8; 2], [u8; 2]) = ([0xff, 1], [0xff, 2]);
 /// The key of the head.
-const HEAD: &[u8] = &[0xff, 2];
+const HEAD_KEY: &[u8] = &[0xff, 2];
 /// Rows that are written to sled at once.
-const BATCH: usize = 4_096;
+const ROWS_PER_BATCH: usize = 4_096;
 /// This file says that a part was found damaged.
-const DAMAGED: &str = "DAMAGED";
-const REBUILD: &str = "start the node again: it sets this folder aside and rebuilds it from snapshot and log";
+const DAMAGED_MARKER: &str = "DAMAGED";
+const REBUILD_HINT: &str =
+    "start the node again: it sets this folder aside and rebuilds it from snapshot and log";
 
 /// The checkpoint to which the pages in sled belong.
 #[derive(Serialize, Deserialize)]
-struct Head {
+struct StoreHead {
     manifest: Manifest,
     summary: Summary,
     /// True if no older program can open the store.
-    is_alone: bool,
+    is_pages_only: bool,
 }
 
-impl Head {
-    fn row(&self) -> TableChange {
-        (HEAD.to_vec(), Some(sealed(codec::encode(self))))
+impl StoreHead {
+    fn row(&self) -> KvChange {
+        (HEAD_KEY.to_vec(), Some(with_checksum(codec::encode(self))))
     }
 
     /// Its row, and that of the manifest for older programs.
-    fn rows(&self) -> Vec<TableChange> {
-        vec![(END.to_vec(), Some(sealed(codec::encode(&self.manifest)))), self.row()]
+    fn rows(&self) -> Vec<KvChange> {
+        vec![(END_NAME.to_vec(), Some(with_checksum(codec::encode(&self.manifest)))), self.row()]
     }
 }
 
-fn page_row(page: &Page) -> TableChange {
-    ([&PAGES.0, &page.first[..]].concat(), Some(sealed(codec::encode(page))))
+fn page_row(page: &Page) -> KvChange {
+    ([&PAGES.0, &page.first_name[..]].concat(), Some(with_checksum(codec::encode(page))))
 }
 
 /// An open generation of checkpoints.
 pub(crate) struct Store {
     /// The places of the pages, and the head.
-    index: Box<dyn Table>,
+    index: Box<dyn KvStore>,
     /// The generation's folder.
     pub(crate) dir: PathBuf,
     /// The generation's number.
     pub(crate) number: u64,
     /// The keys of the ledger's indexes.
-    pub(crate) keys: KeyFiles,
+    pub(crate) keys: KeyStore,
     parts: RwLock<Arc<Parts>>,
     /// True if no older program can open the store.
-    is_alone: AtomicBool,
+    is_pages_only: AtomicBool,
 }
 
 impl Store {
@@ -95,11 +96,18 @@ impl Store {
         for folder in ["index", "parts", "pages"] {
             files::make_dir(&dir.join(folder))?;
         }
-        let place = dir.join("index");
-        let index = platform::open_table(&place, || SledTable::open(&place, cache_bytes))?;
-        let keys = KeyFiles::open(&dir.join("keys"))?;
-        let parts = Arc::new(Parts::none(dir, REBUILD)).into();
-        Ok(Store { index, dir: dir.to_path_buf(), number, keys, parts, is_alone: AtomicBool::new(false) })
+        let index_dir = dir.join("index");
+        let index = platform::open_kv_store(&index_dir, || SledStore::open(&index_dir, cache_bytes))?;
+        let keys = KeyStore::open(&dir.join("keys"))?;
+        let parts = Arc::new(Parts::empty(dir, REBUILD_HINT)).into();
+        Ok(Store {
+            index,
+            dir: dir.to_path_buf(),
+            number,
+            keys,
+            parts,
+            is_pages_only: AtomicBool::new(false),
+        })
     }
 
     /// True if another process or thread still has the database open.
@@ -113,9 +121,9 @@ impl Store {
     }
 
     /// Lets the readers of this and all later checkpoints wait for damaged parts. None must be under way.
-    pub(crate) fn mend_with(&self, mending: &Arc<Mending>) {
+    pub(crate) fn enable_peer_repair(&self, repairs: &Arc<Repairs>) {
         let mut parts = self.parts.write();
-        *parts = Arc::new(Parts::clone(&parts).mended_by(mending));
+        *parts = Arc::new(Parts::clone(&parts).with_repairs(repairs));
     }
 
     /// Finds the last checkpoint, and verifies the sum of its digests. Complete files that a crash has prevented from being
@@ -123,22 +131,25 @@ impl Store {
     /// used again.
     pub(crate) fn recover(&self, steps: &Steps) -> Result<Manifest, Fault> {
         loop {
-            let head: Option<Head> = self.sealed_row(HEAD, "head")?;
-            let is_alone = head.as_ref().is_some_and(|head| head.is_alone);
+            let head: Option<StoreHead> = self.read_checked_row(HEAD_KEY, "head")?;
+            let is_pages_only = head.as_ref().is_some_and(|head| head.is_pages_only);
             let manifest = match &head {
-                Some(head) if is_alone => head.manifest.clone(),
-                _ => self.older_manifest()?,
+                Some(head) if is_pages_only => head.manifest.clone(),
+                _ => self.legacy_manifest()?,
             };
             let next = manifest.file + 1;
             if self.path("parts", next).exists() {
-                if is_alone { self.enter_pages(next, steps) } else { self.enter_rows(next, steps) }?;
+                if is_pages_only { self.replay_pages(next, steps) } else { self.replay_rows(next, steps) }?;
                 continue;
             }
-            let parts = match head.filter(|head| head.manifest == manifest).map(|head| self.listed(&head)) {
-                Some(listed) if is_alone || listed.is_ok() => listed?,
+            let parts = match head
+                .filter(|head| head.manifest == manifest)
+                .map(|head| self.parts_from_index(&head))
+            {
+                Some(listed) if is_pages_only || listed.is_ok() => listed?,
                 _ => self.pages_from_rows(&manifest, steps)?,
             };
-            self.use_parts(Arc::new(parts), is_alone)?;
+            self.set_current_parts(Arc::new(parts), is_pages_only)?;
             return Ok(manifest);
         }
     }
@@ -150,136 +161,141 @@ impl Store {
         applied: &Applied,
         steps: &Steps,
     ) -> Result<Option<Manifest>, Fault> {
-        if !older::is_left_behind(&parts.get(&[OWN])?) {
+        if !legacy::is_pages_only(&parts.get(&[LEDGER_TABLE])?) {
             return Ok(None);
         }
-        let parts = parts.link(&self.dir, REBUILD)?;
+        let parts = parts.link_into(&self.dir, REBUILD_HINT)?;
         let manifest =
             Manifest { applied: applied.clone(), digest: parts.digest(), file: parts.newest_file() };
-        let head = Head { manifest, summary: parts.summary(), is_alone: true };
-        let rows = parts.pages().iter().map(page_row).chain([older::row(&[OWN], parts.place(&[OWN])?)]);
+        let head = StoreHead { manifest, summary: parts.summary(), is_pages_only: true };
+        let rows = parts
+            .pages()
+            .iter()
+            .map(page_row)
+            .chain([legacy::row(&[LEDGER_TABLE], parts.locate(&[LEDGER_TABLE])?)]);
         self.commit(rows, head.rows(), steps)?;
-        self.use_parts(Arc::new(parts), true)?;
+        self.set_current_parts(Arc::new(parts), true)?;
         Ok(Some(head.manifest))
     }
 
     /// The parts whose pages are in sled.
-    fn listed(&self, head: &Head) -> Result<Parts, Fault> {
+    fn parts_from_index(&self, head: &StoreHead) -> Result<Parts, Fault> {
         let mut pages = Vec::new();
-        self.index.each(&PAGES.0, &PAGES.1, &mut |_, row| {
-            pages.push(self.unsealed(row, "a row of its index")?);
+        self.index.scan(&PAGES.0, &PAGES.1, &mut |_, row| {
+            pages.push(self.decode_checked(row, "a row of its index")?);
             Ok(())
         })?;
-        Parts::open(&self.dir, pages, &head.summary, REBUILD)
+        Parts::open(&self.dir, pages, &head.summary, REBUILD_HINT)
     }
 
     /// Enters the pages of a file, and then its head.
-    fn enter_pages(&self, number: u64, steps: &Steps) -> Result<(), Fault> {
-        let mut reader = BlockReader::open(&self.path("pages", number), PAGES_MAGIC, false, REBUILD.into())?;
+    fn replay_pages(&self, number: u64, steps: &Steps) -> Result<(), Fault> {
+        let mut reader =
+            BlockReader::open(&self.path("pages", number), PAGES_MAGIC, false, REBUILD_HINT.into())?;
         let mut rows = Vec::new();
         let mut head = None;
-        while let Some(block) = reader.block()? {
+        while let Some(block) = reader.next_block()? {
             for (first, bytes) in
-                block.changes().into_iter().filter_map(|(first, bytes)| Some((first, bytes?)))
+                block.records().into_iter().filter_map(|(first, bytes)| Some((first, bytes?)))
             {
                 match first {
-                    END => head = Some(self.unsealed::<Head>(bytes, "the end of its pages")?),
-                    _ => rows.push(page_row(&Page::of(first, bytes, number, block.place_of(bytes)))),
+                    END_NAME => head = Some(self.decode_checked::<StoreHead>(bytes, "the end of its pages")?),
+                    _ => rows.push(page_row(&Page::describe(first, bytes, number, block.offset_of(bytes)))),
                 }
             }
         }
-        let head = head.filter(|head| head.manifest.file == number && head.is_alone);
-        let head = head.ok_or_else(|| reader.damaged(reader.at, "it does not end with its head"))?;
-        self.index.change(rows)?;
-        let own = self.listed(&head)?.place(&[OWN])?;
-        self.commit([older::row(&[OWN], own)].into_iter(), head.rows(), steps)
+        let head = head.filter(|head| head.manifest.file == number && head.is_pages_only);
+        let head = head.ok_or_else(|| reader.damaged(reader.offset, "it does not end with its head"))?;
+        self.index.write_batch(rows)?;
+        let own = self.parts_from_index(&head)?.locate(&[LEDGER_TABLE])?;
+        self.commit([legacy::row(&[LEDGER_TABLE], own)].into_iter(), head.rows(), steps)
     }
 
     /// Enters rows into the index. When they are durable, enters the last ones, which make them count.
     fn commit(
         &self,
-        rows: impl Iterator<Item = TableChange>,
-        last: Vec<TableChange>,
+        rows: impl Iterator<Item = KvChange>,
+        last: Vec<KvChange>,
         steps: &Steps,
     ) -> Result<(), Fault> {
         let mut batch = Vec::new();
         for row in rows {
             batch.push(row);
-            if batch.len() >= BATCH {
-                self.index.change(std::mem::take(&mut batch))?;
+            if batch.len() >= ROWS_PER_BATCH {
+                self.index.write_batch(std::mem::take(&mut batch))?;
                 steps.at("parts entered");
             }
         }
-        self.index.change(batch)?;
+        self.index.write_batch(batch)?;
         self.index.sync()?;
         steps.at("index synced");
-        self.index.change(last)?;
+        self.index.write_batch(last)?;
         self.index.sync()?;
         steps.at("manifest synced");
         Ok(())
     }
 
     /// Makes these parts the current ones, and removes what they do not need.
-    fn use_parts(&self, parts: Arc<Parts>, is_alone: bool) -> Result<(), Fault> {
+    fn set_current_parts(&self, parts: Arc<Parts>, is_pages_only: bool) -> Result<(), Fault> {
         *self.parts.write() = parts.clone();
-        if is_alone && !self.is_alone.swap(true, Ordering::Relaxed) {
-            self.leave_behind()?;
+        if is_pages_only && !self.is_pages_only.swap(true, Ordering::Relaxed) {
+            self.remove_legacy_rows()?;
         }
-        parts.sweep()
+        parts.remove_unused_files()
     }
 
     fn path(&self, folder: &str, number: u64) -> PathBuf {
         self.dir.join(folder).join(file_name(number))
     }
 
-    fn sealed_row<T: DeserializeOwned>(&self, key: &[u8], what: &str) -> Result<Option<T>, Fault> {
-        self.index.get(key)?.map(|bytes| self.unsealed(&bytes, &format!("its {what}"))).transpose()
+    fn read_checked_row<T: DeserializeOwned>(&self, key: &[u8], what: &str) -> Result<Option<T>, Fault> {
+        self.index.get(key)?.map(|bytes| self.decode_checked(&bytes, &format!("its {what}"))).transpose()
     }
 
-    fn unsealed<T: DeserializeOwned>(&self, bytes: &[u8], what: &str) -> Result<T, Fault> {
-        self.decoded(unsealed(bytes).map_err(|why| self.corrupt(format!("{what}: {why}")))?, what)
+    fn decode_checked<T: DeserializeOwned>(&self, bytes: &[u8], what: &str) -> Result<T, Fault> {
+        self.decode(strip_checksum(bytes).map_err(|reason| self.corrupt(format!("{what}: {reason}")))?, what)
     }
 
-    fn decoded<T: DeserializeOwned>(&self, bytes: &[u8], what: &str) -> Result<T, Fault> {
+    fn decode<T: DeserializeOwned>(&self, bytes: &[u8], what: &str) -> Result<T, Fault> {
         codec::decode(bytes).map_err(|e| self.corrupt(format!("{what}: {e}")))
     }
 
     /// Passes on a result of reading parts or pages. If one is damaged, the next start sets this generation aside.
-    pub(crate) fn noting_damage<T>(&self, read: Result<T, Fault>) -> Result<T, Fault> {
-        noted(read, || files::replace(&self.dir.join(DAMAGED), b""))
+    pub(crate) fn mark_on_corruption<T>(&self, result: Result<T, Fault>) -> Result<T, Fault> {
+        on_corruption(result, || files::replace(&self.dir.join(DAMAGED_MARKER), b""))
     }
 
     /// True if a part was found damaged.
-    pub(crate) fn is_condemned(&self) -> bool {
-        self.dir.join(DAMAGED).exists()
+    pub(crate) fn is_marked_damaged(&self) -> bool {
+        self.dir.join(DAMAGED_MARKER).exists()
     }
 
     /// The fault for damaged content.
     pub(crate) fn corrupt(&self, what: String) -> Fault {
-        Fault::corrupt(self.dir.display(), what, REBUILD)
+        Fault::corrupt(self.dir.display(), what, REBUILD_HINT)
     }
 }
 
-struct SledTable {
+struct SledStore {
     db: sled::Db,
     dir: PathBuf,
 }
 
-impl SledTable {
-    fn open(dir: &Path, cache_bytes: u64) -> Result<Box<dyn Table>, Fault> {
+impl SledStore {
+    fn open(dir: &Path, cache_bytes: u64) -> Result<Box<dyn KvStore>, Fault> {
         let config = sled::Config::new().path(dir).cache_capacity(cache_bytes).flush_every_ms(None);
-        let db = config.open().map_err(|e| fault("open sled", dir, e))?;
-        Ok(Box::new(SledTable { db, dir: dir.to_path_buf() }))
+        let db = config.open().map_err(|e| sled_fault("open sled", dir, e))?;
+        Ok(Box::new(SledStore { db, dir: dir.to_path_buf() }))
     }
 }
 
-impl Table for SledTable {
+impl KvStore for SledStore {
     fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, Fault> {
-        let value = self.db.get(key).map_err(|e| fault("read sled", &self.dir, e))?;
+        let value = self.db.get(key).map_err(|e| sled_fault("read sled", &self.dir, e))?;
         Ok(value.map(|value| value.to_vec()))
     }
 
-    fn change(&self, changes: Vec<TableChange>) -> Result<(), Fault> {
+    fn write_batch(&self, changes: Vec<KvChange>) -> Result<(), Fault> {
         let mut batch = sled::Batch::default();
         for (key, value) in changes {
             match value {
@@ -287,26 +303,26 @@ impl Table for SledTable {
                 None => batch.remove(key),
             }
         }
-        self.db.apply_batch(batch).map_err(|e| fault("write sled", &self.dir, e))
+        self.db.apply_batch(batch).map_err(|e| sled_fault("write sled", &self.dir, e))
     }
 
-    fn each(&self, from: &[u8], until: &[u8], take: EachRow<'_>) -> Result<(), Fault> {
+    fn scan(&self, from: &[u8], until: &[u8], visit: KvVisitor<'_>) -> Result<(), Fault> {
         for row in self.db.range(from..until) {
-            let (key, value) = row.map_err(|e| fault("scan sled", &self.dir, e))?;
-            take(&key, &value)?;
+            let (key, value) = row.map_err(|e| sled_fault("scan sled", &self.dir, e))?;
+            visit(&key, &value)?;
         }
         Ok(())
     }
 
     fn sync(&self) -> Result<(), Fault> {
-        self.db.flush().map_err(|e| fault("flush sled", &self.dir, e))?;
+        self.db.flush().map_err(|e| sled_fault("flush sled", &self.dir, e))?;
         files::sync_tree(&self.dir)
     }
 }
 
-fn fault(step: &'static str, dir: &Path, error: sled::Error) -> Fault {
+fn sled_fault(step: &'static str, dir: &Path, error: sled::Error) -> Fault {
     match error {
         sled::Error::Io(e) => Fault::io(step, dir, e),
-        other => Fault::corrupt(dir.display(), format!("{step}: {other}"), REBUILD),
+        other => Fault::corrupt(dir.display(), format!("{step}: {other}"), REBUILD_HINT),
     }
 }

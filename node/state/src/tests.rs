@@ -9,18 +9,18 @@ mod fuzz;
 mod history;
 mod journal;
 mod log;
-mod mending;
 mod model;
+mod repair;
 
 use super::*;
 use ledger::codec;
-use log::{Author, Shape, TestLog};
+use log::{EntryBuilder, Shape, TestLog};
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
 use std::collections::BTreeMap;
 
 /// Settings that make much happen soon, and checkpoints only when they are asked for.
-fn small() -> StateSettings {
+fn small_settings() -> StateSettings {
     StateSettings {
         cluster: Some([9; 16]),
         checkpoint_transactions: u64::MAX,
@@ -28,7 +28,7 @@ fn small() -> StateSettings {
         memory_bytes: Some(20_000),
         journal_segment_bytes: 10_000,
         journal_recent_bytes: 6_000,
-        open_stall: Duration::from_secs(4),
+        open_timeout: Duration::from_secs(4),
         ..StateSettings::default()
     }
 }
@@ -47,42 +47,42 @@ pub(super) fn copy_dir(from: &Path, to: &Path) {
     }
 }
 
-fn folder() -> tempfile::TempDir {
+fn temp_dir() -> tempfile::TempDir {
     tempfile::tempdir().expect("a temporary folder")
 }
 
 /// A folder in memory, if there is such a place: for thousands of files that need not last.
-pub(super) fn memory() -> tempfile::TempDir {
-    tempfile::tempdir_in("/dev/shm").unwrap_or_else(|_| folder())
+pub(super) fn memory_dir() -> tempfile::TempDir {
+    tempfile::tempdir_in("/dev/shm").unwrap_or_else(|_| temp_dir())
 }
 
 /// Waits until something holds.
-fn until(what: &str, holds: impl Fn() -> bool) {
-    let begun = Instant::now();
-    while !holds() {
-        assert!(begun.elapsed() < Duration::from_secs(60), "not in time: {what}");
+fn wait_until(what: &str, condition: impl Fn() -> bool) {
+    let started = Instant::now();
+    while !condition() {
+        assert!(started.elapsed() < Duration::from_secs(60), "not in time: {what}");
         std::thread::sleep(Duration::from_millis(5));
     }
 }
 
 /// The files in a folder with this end of their names.
-fn files_named(dir: &Path, end: &str) -> Vec<(String, PathBuf)> {
+fn files_named(dir: &Path, suffix: &str) -> Vec<(String, PathBuf)> {
     let mut found = files::list(dir).expect("a folder");
-    found.retain(|(name, _)| name.ends_with(end));
+    found.retain(|(name, _)| name.ends_with(suffix));
     found
 }
 
 /// A new state with the first entries of a log, and its directory.
 fn replayed(log: &TestLog, upto: u64) -> (tempfile::TempDir, State) {
-    let root = folder();
-    let state = State::open(root.path(), small()).expect("open");
+    let root = temp_dir();
+    let state = State::open(root.path(), small_settings()).expect("open");
     log.replay(&state, upto).expect("apply");
     (root, state)
 }
 
 /// The next life of the process begins with a copy of the directory, and must reach the end of its log.
-fn next_life_must_reach_the_end(log: &TestLog, dir: &Path, what: &str) {
-    let next = folder();
+fn assert_recovers_after_restart(log: &TestLog, dir: &Path, what: &str) {
+    let next = temp_dir();
     copy_dir(dir, next.path());
-    log.must_lead_to_the_end(&State::open(next.path(), small()).expect("open"), what);
+    log.assert_replays_to_end(&State::open(next.path(), small_settings()).expect("open"), what);
 }

@@ -8,19 +8,19 @@
 //! record, its chunk is read from storage again. Rules do not notice this. After a start, only the last
 //! chunk is in memory.
 
+mod cache;
 mod group;
 mod image;
 mod records;
 mod set;
-mod stored;
 #[cfg(test)]
 mod tests;
 
-use group::{Chunk, GROUP, Group, Marks};
-use image::Image;
+use cache::ChunkReader;
+use group::{CHUNKS_PER_GROUP, ChangeMarks, Chunk, Group};
+use image::ChunkImage;
 use records::Records;
 use set::ChunkSet;
-use stored::Stored;
 
 use super::Part;
 use alloc::boxed::Box;
@@ -28,92 +28,92 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::ops::Index;
 
-/// Records in a chunk. `Offsets` has one bit for each.
-pub const CHUNK: usize = 64;
+/// Records in a chunk. `RecordMask` has one bit for each.
+pub const CHUNK_LEN: usize = 64;
 /// Chunks that may be fetched before their unused records leave memory.
-pub const FETCHED_MAX: usize = 1_024;
+pub const MAX_FETCHED_CHUNKS: usize = 1_024;
 
 /// A set of records in a chunk, with one bit for each.
-type Offsets = u64;
-const ALL: Offsets = Offsets::MAX;
+type RecordMask = u64;
+const ALL_RECORDS: RecordMask = RecordMask::MAX;
 
-/// A list of records without gaps: `full` chunks of [`CHUNK`] records, and a shorter one behind them.
+/// A list of records without gaps: `full_chunks` chunks of [`CHUNK_LEN`] records, and a shorter one behind them.
 ///
 /// These invariants hold between calls:
 ///
-/// 1. **Shape.** `groups` has room for exactly the full chunks. `last` has fewer than [`CHUNK`] records, and is always
-///    in memory. `heads` counts the groups that have their chunks, and `resident` the records in those chunks.
+/// 1. **Shape.** `groups` has room for exactly the full chunks. `tail` has fewer than [`CHUNK_LEN`] records, and is always
+///    in memory. `resident_groups` counts the groups that have their chunks, and `resident_records` the records in those chunks.
 /// 2. **Memory comes first.** A record in memory is the current one. Any other record has not changed since it was
 ///    stored, so storage has it as it is. A fetched chunk may be older than memory, and counts only for the records that
 ///    memory lacks.
 /// 3. **Changes are marked.** A record is marked before it changes. Then it is in `changed` once, until the next entry
-///    begins. It has an `unstored` mark until an image has collected its chunk, and a full chunk with such a mark is in
-///    `unstored` or in `awaited`.
-/// 4. **An image shows one moment.** A chunk in `awaited` has not changed since the image began, because its first change
-///    moves it to `saved`. The records of a collected chunk are shared, and are copied before they change (copy-on-write).
-/// 5. **Only stored records leave memory.** An eviction keeps the records with an `unstored` mark. It first
+///    begins. It has an `dirty` mark until an image has collected its chunk, and a full chunk with such a mark is in
+///    `dirty` or in `image_pending`.
+/// 4. **An image shows one moment.** A chunk in `image_pending` has not changed since the image began, because its first change
+///    moves it to `image_saved`. The records of a collected chunk are shared, and are copied before they change (copy-on-write).
+/// 5. **Only stored records leave memory.** An eviction keeps the records with an `dirty` mark. It first
 ///    settles the fetched chunks, which may be older than the records that leave.
 ///
-/// The caller has three duties. It calls [`Chunks::mark`] before [`Chunks::change`]. It takes an image to its end before
+/// The caller has three duties. It calls [`Chunks::mark_changed`] before [`Chunks::record_mut`]. It takes an image to its end before
 /// it begins the next one. And it does not evict from the beginning of an image until storage has that image.
 #[derive(Clone, Debug)]
 pub struct Chunks<T> {
     groups: Vec<Group<T>>,
     /// The number of full chunks.
-    full: usize,
+    full_chunks: usize,
     /// The number of groups that have their chunks in memory.
-    heads: usize,
+    resident_groups: usize,
     /// The records of the last chunk, which is not full.
-    last: Vec<T>,
-    last_marks: Marks,
+    tail: Vec<T>,
+    tail_marks: ChangeMarks,
     /// The places of the records that this entry has changed, without duplicates.
     changed: Vec<usize>,
     /// The number of chunks in the last image.
-    stored: usize,
+    imaged_chunks: usize,
     /// Full chunks that have changed since the last image.
-    unstored: ChunkSet,
+    dirty: ChunkSet,
     /// Full chunks that the current image has not reached.
-    awaited: ChunkSet,
+    image_pending: ChunkSet,
     /// The current image has reached all full chunks before this one.
-    taken: usize,
+    image_cursor: usize,
     /// Old versions of chunks that changed before the current image reached them.
-    saved: Vec<Image<T>>,
+    image_saved: Vec<ChunkImage<T>>,
     /// Parts of the current image that were encoded when it began.
-    begun: Vec<Part>,
+    image_parts: Vec<Part>,
     /// A chunk without content, which all empty chunks share.
-    empty: Option<Arc<Box<[T]>>>,
-    storage: Option<Stored<T>>,
+    shared_empty: Option<Arc<Box<[T]>>>,
+    storage: Option<ChunkReader<T>>,
     /// Full chunks that were read again.
     fetched: ChunkSet,
     /// The group that the last eviction has visited.
-    hand: usize,
+    clock_hand: usize,
     /// Records of full chunks that are in memory.
-    resident: usize,
+    resident_records: usize,
     /// True while there is room for whole chunks that were read again.
-    is_roomy: bool,
+    keeps_whole_chunks: bool,
 }
 
 impl<T> Default for Chunks<T> {
     fn default() -> Chunks<T> {
         Chunks {
             groups: Vec::new(),
-            full: 0,
-            heads: 0,
-            last: Vec::new(),
-            last_marks: Marks::default(),
+            full_chunks: 0,
+            resident_groups: 0,
+            tail: Vec::new(),
+            tail_marks: ChangeMarks::default(),
             changed: Vec::new(),
-            stored: 0,
-            unstored: ChunkSet::default(),
-            awaited: ChunkSet::default(),
-            taken: 0,
-            saved: Vec::new(),
-            begun: Vec::new(),
-            empty: None,
+            imaged_chunks: 0,
+            dirty: ChunkSet::default(),
+            image_pending: ChunkSet::default(),
+            image_cursor: 0,
+            image_saved: Vec::new(),
+            image_parts: Vec::new(),
+            shared_empty: None,
             storage: None,
             fetched: ChunkSet::default(),
-            hand: 0,
-            resident: 0,
-            is_roomy: true,
+            clock_hand: 0,
+            resident_records: 0,
+            keeps_whole_chunks: true,
         }
     }
 }
@@ -121,20 +121,20 @@ impl<T> Default for Chunks<T> {
 impl<T> Index<usize> for Chunks<T> {
     type Output = T;
 
-    fn index(&self, place: usize) -> &T {
-        let number = place / CHUNK;
-        let offset = place % CHUNK;
-        if number >= self.full {
-            return &self.last[place - self.full * CHUNK];
+    fn index(&self, row_id: usize) -> &T {
+        let number = row_id / CHUNK_LEN;
+        let offset = row_id % CHUNK_LEN;
+        if number >= self.full_chunks {
+            return &self.tail[row_id - self.full_chunks * CHUNK_LEN];
         }
         if let Some(chunk) = self.chunk(number)
             && let Some(record) = chunk.get(offset)
         {
-            chunk.used.note(offset);
+            chunk.used.mark_used(offset);
             return record;
         }
         let fetched = self.fetch(number);
-        fetched.used.note(offset);
+        fetched.used.mark_used(offset);
         &fetched.records[offset]
     }
 }
@@ -142,7 +142,7 @@ impl<T> Index<usize> for Chunks<T> {
 impl<T> Chunks<T> {
     /// The number of records.
     pub fn len(&self) -> usize {
-        self.full * CHUNK + self.last.len()
+        self.full_chunks * CHUNK_LEN + self.tail.len()
     }
 
     /// True if there are no records.
@@ -152,56 +152,59 @@ impl<T> Chunks<T> {
 
     /// All records, in order.
     pub fn iter(&self) -> impl Iterator<Item = &T> {
-        (0..self.len()).map(|place| &self[place])
+        (0..self.len()).map(|row_id| &self[row_id])
     }
 
     /// A record, if there is one in memory. This does not count as a use of it.
-    pub(super) fn peek(&self, place: usize) -> Option<&T> {
-        match place.checked_sub(self.full * CHUNK) {
-            Some(offset) => self.last.get(offset),
-            None => self.chunk(place / CHUNK)?.get(place % CHUNK),
+    pub(super) fn peek(&self, row_id: usize) -> Option<&T> {
+        match row_id.checked_sub(self.full_chunks * CHUNK_LEN) {
+            Some(offset) => self.tail.get(offset),
+            None => self.chunk(row_id / CHUNK_LEN)?.get(row_id % CHUNK_LEN),
         }
     }
 
     /// A full chunk, unless nothing of its group is in memory.
     fn chunk(&self, number: usize) -> Option<&Chunk<T>> {
-        self.groups[number / GROUP].chunks.as_ref().map(|chunks| &chunks[number % GROUP])
+        self.groups[number / CHUNKS_PER_GROUP]
+            .chunks
+            .as_ref()
+            .map(|chunks| &chunks[number % CHUNKS_PER_GROUP])
     }
 
     fn chunk_mut(&mut self, number: usize) -> &mut Chunk<T> {
-        let chunks = self.groups[number / GROUP].chunks.get_or_insert_with(|| {
-            self.heads += 1;
+        let chunks = self.groups[number / CHUNKS_PER_GROUP].chunks.get_or_insert_with(|| {
+            self.resident_groups += 1;
             Box::default()
         });
-        &mut chunks[number % GROUP]
+        &mut chunks[number % CHUNKS_PER_GROUP]
     }
 
-    fn marks(&mut self, number: usize) -> &mut Marks {
-        if number < self.full { &mut self.chunk_mut(number).marks } else { &mut self.last_marks }
+    fn marks(&mut self, number: usize) -> &mut ChangeMarks {
+        if number < self.full_chunks { &mut self.chunk_mut(number).marks } else { &mut self.tail_marks }
     }
 
     /// Saves a chunk for the current image, if the image has not reached it yet.
-    fn save(&mut self, number: usize) {
-        if !self.awaited.remove(number) {
+    fn save_for_image(&mut self, number: usize) {
+        if !self.image_pending.remove(number) {
             return;
         }
         let chunk = self.chunk_mut(number);
-        let unstored = core::mem::take(&mut chunk.marks.unstored);
-        *chunk.used.0.get_mut() |= unstored;
+        let dirty = core::mem::take(&mut chunk.marks.dirty);
+        *chunk.used.0.get_mut() |= dirty;
         let records = chunk.records.share();
-        self.saved.push(self.image(number, records, unstored != 0));
+        self.image_saved.push(self.image(number, records, dirty != 0));
     }
 
     /// Marks a record as changed. Returns true for its first change in this entry.
-    pub fn mark(&mut self, place: usize) -> bool {
-        let number = place / CHUNK;
-        self.save(number);
-        if number < self.full {
-            self.unstored.add(number);
+    pub fn mark_changed(&mut self, row_id: usize) -> bool {
+        let number = row_id / CHUNK_LEN;
+        self.save_for_image(number);
+        if number < self.full_chunks {
+            self.dirty.insert(number);
         }
-        let is_first = self.marks(number).change(place % CHUNK);
+        let is_first = self.marks(number).mark_changed(row_id % CHUNK_LEN);
         if is_first {
-            self.changed.push(place);
+            self.changed.push(row_id);
         }
         is_first
     }
@@ -213,117 +216,120 @@ impl<T> Chunks<T> {
 
     /// Adds a record at the end.
     pub fn push(&mut self, record: T) {
-        self.mark(self.len());
-        self.last.push(record);
-        self.fill();
+        self.mark_changed(self.len());
+        self.tail.push(record);
+        self.close_full_tail();
     }
 
     /// Makes room for so many full chunks.
-    fn grow(&mut self, full: usize) {
-        self.full = full;
-        self.groups.resize_with(full.div_ceil(GROUP), Group::default);
-        for set in [&mut self.unstored, &mut self.awaited, &mut self.fetched] {
-            set.reserve(full);
+    fn grow(&mut self, full_chunks: usize) {
+        self.full_chunks = full_chunks;
+        self.groups.resize_with(full_chunks.div_ceil(CHUNKS_PER_GROUP), Group::default);
+        for set in [&mut self.dirty, &mut self.image_pending, &mut self.fetched] {
+            set.reserve(full_chunks);
         }
     }
 
     /// Closes the last chunk if it is full.
-    fn fill(&mut self) {
-        if self.last.len() == CHUNK {
-            let records = Records::Own(core::mem::replace(&mut self.last, Vec::with_capacity(CHUNK)).into());
-            let number = self.full;
-            let marks = core::mem::take(&mut self.last_marks);
+    fn close_full_tail(&mut self) {
+        if self.tail.len() == CHUNK_LEN {
+            let records =
+                Records::Owned(core::mem::replace(&mut self.tail, Vec::with_capacity(CHUNK_LEN)).into());
+            let number = self.full_chunks;
+            let marks = core::mem::take(&mut self.tail_marks);
             self.grow(number + 1);
-            if marks.unstored != 0 {
-                self.unstored.add(number);
+            if marks.dirty != 0 {
+                self.dirty.insert(number);
             }
-            *self.chunk_mut(number) = Chunk { resident: ALL, records, marks, ..Chunk::default() };
-            self.resident += CHUNK;
+            *self.chunk_mut(number) = Chunk { resident: ALL_RECORDS, records, marks, ..Chunk::default() };
+            self.resident_records += CHUNK_LEN;
         }
     }
 
     /// The size in memory, in bytes, if the lists inside a record have this size.
-    pub fn resident_bytes(&self, lists: usize) -> usize {
-        let records = self.resident + self.last.len() + self.unsettled() * CHUNK;
-        let heads = self.groups.len() * size_of::<Group<T>>() + self.heads * GROUP * size_of::<Chunk<T>>();
-        records * (size_of::<T>() + lists) + heads
+    pub fn resident_bytes(&self, heap_bytes: usize) -> usize {
+        let records = self.resident_records + self.tail.len() + self.fetched_count() * CHUNK_LEN;
+        let overhead = self.groups.len() * size_of::<Group<T>>()
+            + self.resident_groups * CHUNKS_PER_GROUP * size_of::<Chunk<T>>();
+        records * (size_of::<T>() + heap_bytes) + overhead
     }
 }
 
 impl<T: Clone> Chunks<T> {
     /// Begins an entry.
-    pub fn begin(&mut self) {
+    pub fn begin_entry(&mut self) {
         let mut changed = core::mem::take(&mut self.changed);
-        for place in changed.drain(..) {
-            self.marks(place / CHUNK).changed = 0;
+        for row_id in changed.drain(..) {
+            self.marks(row_id / CHUNK_LEN).changed = 0;
         }
         self.changed = changed;
-        if self.unsettled() > FETCHED_MAX {
-            self.settle();
+        if self.fetched_count() > MAX_FETCHED_CHUNKS {
+            self.trim_fetched();
         }
     }
 
     /// The record at this place, for a change. The caller must mark it first.
-    pub fn change(&mut self, place: usize) -> &mut T {
-        let number = place / CHUNK;
-        let offset = place % CHUNK;
-        if number >= self.full {
-            return &mut self.last[offset];
+    pub fn record_mut(&mut self, row_id: usize) -> &mut T {
+        let number = row_id / CHUNK_LEN;
+        let offset = row_id % CHUNK_LEN;
+        if number >= self.full_chunks {
+            return &mut self.tail[offset];
         }
-        if !self.is_resident(place) {
-            self.keep_more(number, 1 << offset);
+        if !self.is_resident(row_id) {
+            self.make_resident(number, 1 << offset);
         }
         let chunk = self.chunk_mut(number);
-        let found = chunk.find(offset).expect("it is kept now");
-        &mut chunk.records.own()[found]
+        let position = chunk.position_of(offset).expect("it is kept now");
+        &mut chunk.records.make_mut()[position]
     }
 
     /// Removes all records from this place on.
     pub fn truncate(&mut self, len: usize) {
-        let full = len / CHUNK;
-        if full < self.full {
-            for number in full..self.full {
-                self.save(number);
-                self.unstored.remove(number);
+        let full_chunks = len / CHUNK_LEN;
+        if full_chunks < self.full_chunks {
+            for number in full_chunks..self.full_chunks {
+                self.save_for_image(number);
+                self.dirty.remove(number);
             }
-            self.keep(full, ALL);
-            self.settle();
-            for number in (full..self.full).rev() {
+            self.set_resident(full_chunks, ALL_RECORDS);
+            self.trim_fetched();
+            for number in (full_chunks..self.full_chunks).rev() {
                 let chunk = core::mem::take(self.chunk_mut(number));
-                self.resident -= chunk.resident.count_ones() as usize;
-                if number == full {
-                    self.last = chunk.records.to_vec();
-                    self.last_marks = chunk.marks;
+                self.resident_records -= chunk.resident.count_ones() as usize;
+                if number == full_chunks {
+                    self.tail = chunk.records.to_vec();
+                    self.tail_marks = chunk.marks;
                 }
             }
-            self.heads -= self.groups.len() - full.div_ceil(GROUP);
-            self.grow(full);
+            self.resident_groups -= self.groups.len() - full_chunks.div_ceil(CHUNKS_PER_GROUP);
+            self.grow(full_chunks);
         }
-        self.last.truncate(len % CHUNK);
-        self.changed.retain(|place| *place < len);
-        self.last_marks.changed &= (1 << (len % CHUNK)) - 1;
+        self.tail.truncate(len % CHUNK_LEN);
+        self.changed.retain(|row_id| *row_id < len);
+        self.tail_marks.changed &= (1 << (len % CHUNK_LEN)) - 1;
         // The last chunk is shorter now, even if no record in it has changed.
-        self.last_marks.unstored |= 1;
+        self.tail_marks.dirty |= 1;
     }
 }
 
 #[cfg(test)]
 impl<T> Chunks<T> {
     /// Pretends that there are so many full chunks. The new ones cannot be read.
-    pub(super) fn pretend(&mut self, full: usize) {
-        self.grow(full);
+    pub(super) fn pretend_full_chunks(&mut self, full_chunks: usize) {
+        self.grow(full_chunks);
     }
 }
 
 impl<T: Clone> Chunks<Option<T>> {
     /// Frees the memory of a chunk if it is empty. All empty chunks share one.
-    pub fn release(&mut self, place: usize) {
-        let number = place / CHUNK;
-        let chunk = (number < self.full).then(|| self.chunk(number)).flatten();
+    pub fn release_if_empty(&mut self, row_id: usize) {
+        let number = row_id / CHUNK_LEN;
+        let chunk = (number < self.full_chunks).then(|| self.chunk(number)).flatten();
         let Some(records) = chunk.map(|chunk| &*chunk.records) else { return };
-        let is_shared = self.empty.as_ref().is_some_and(|empty| core::ptr::eq(records, &***empty));
-        if !is_shared && records.len() == CHUNK && records.iter().all(Option::is_none) {
-            let empty = self.empty.get_or_insert_with(|| Arc::new([const { None }; CHUNK].into())).clone();
+        let is_shared = self.shared_empty.as_ref().is_some_and(|empty| core::ptr::eq(records, &***empty));
+        if !is_shared && records.len() == CHUNK_LEN && records.iter().all(Option::is_none) {
+            let empty =
+                self.shared_empty.get_or_insert_with(|| Arc::new([const { None }; CHUNK_LEN].into())).clone();
             self.chunk_mut(number).records = Records::Shared(empty);
         }
     }

@@ -1,11 +1,11 @@
 //! Encodes stored values behind a version byte, as bincode with a fixed width. No other file uses bincode.
 //!
 //! A value may get more fields after a release ([`later`]). Only values that have one of them take another
-//! form, [`GROWN`]. All others keep their bytes, and programs without these fields read them.
+//! form, [`EXTENDED_VERSION`]. All others keep their bytes, and programs without these fields read them.
 //!
 //! Every value has exactly one encoding, and decoding checks that all bytes were used.
 
-mod grown;
+mod extended;
 #[cfg(test)]
 mod tests;
 
@@ -13,7 +13,7 @@ use alloc::vec::Vec;
 use bincode::config::{Configuration, Fixint, Limit, LittleEndian};
 use core::fmt;
 use core::marker::PhantomData;
-use grown::Input;
+use extended::Input;
 use serde::de::{DeserializeOwned, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
 
@@ -21,13 +21,13 @@ use serde::{Deserialize, Deserializer, Serialize};
 pub const VERSION: u8 = 4;
 
 /// The version byte of values with later fields.
-pub const GROWN: u8 = 5;
+pub const EXTENDED_VERSION: u8 = 5;
 
 /// The largest value that is decoded, in bytes.
-pub const VALUE_MAX: usize = 16 << 20;
+pub const MAX_VALUE_BYTES: usize = 16 << 20;
 
-const CONFIG: Configuration<LittleEndian, Fixint, Limit<VALUE_MAX>> =
-    bincode::config::legacy().with_limit::<VALUE_MAX>();
+const CONFIG: Configuration<LittleEndian, Fixint, Limit<MAX_VALUE_BYTES>> =
+    bincode::config::legacy().with_limit::<MAX_VALUE_BYTES>();
 
 /// An error of bytes that are not a value of the expected kind.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -45,7 +45,10 @@ impl fmt::Display for DecodeError {
         match self {
             DecodeError::Version(None) => write!(f, "an empty value"),
             DecodeError::Version(Some(version)) => {
-                write!(f, "format version {version}, this binary reads versions {VERSION} and {GROWN}")
+                write!(
+                    f,
+                    "format version {version}, this binary reads versions {VERSION} and {EXTENDED_VERSION}"
+                )
             }
             DecodeError::Layout => write!(f, "a value that does not decode"),
             DecodeError::Trailing(bytes) => write!(f, "{bytes} bytes too many behind a value"),
@@ -58,25 +61,26 @@ impl core::error::Error for DecodeError {}
 /// Appends a value's bytes. Only those of values with later fields begin with their version.
 pub fn append<T: Serialize>(value: &T, out: &mut Vec<u8>) {
     if !append_plain(value, out) {
-        out.push(GROWN);
-        grown::append(value, out);
+        out.push(EXTENDED_VERSION);
+        extended::append(value, out);
     }
 }
 
 /// Appends a value as bincode. Returns false, and appends nothing, if it has later fields.
 fn append_plain<T: Serialize>(value: &T, out: &mut Vec<u8>) -> bool {
     let start = out.len();
-    let done = bincode::serde::encode_into_writer(value, Tail(out), bincode::config::legacy()).is_ok();
-    if !done {
+    let is_encoded =
+        bincode::serde::encode_into_writer(value, VecWriter(out), bincode::config::legacy()).is_ok();
+    if !is_encoded {
         out.truncate(start);
     }
-    done
+    is_encoded
 }
 
 /// Writes into the vector directly, which saves a second buffer.
-struct Tail<'a>(&'a mut Vec<u8>);
+struct VecWriter<'a>(&'a mut Vec<u8>);
 
-impl bincode::enc::write::Writer for Tail<'_> {
+impl bincode::enc::write::Writer for VecWriter<'_> {
     #[inline]
     fn write(&mut self, bytes: &[u8]) -> Result<(), bincode::error::EncodeError> {
         self.0.extend_from_slice(bytes);
@@ -90,13 +94,13 @@ pub mod sixteen {
     use serde::{Deserialize, Deserializer, Serializer};
 
     /// Writes the bytes.
-    pub fn serialize<S: Serializer>(bytes: &[u8; 16], to: S) -> Result<S::Ok, S::Error> {
-        to.serialize_u128(u128::from_le_bytes(*bytes))
+    pub fn serialize<S: Serializer>(bytes: &[u8; 16], serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_u128(u128::from_le_bytes(*bytes))
     }
 
     /// Reads the bytes.
-    pub fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<[u8; 16], D::Error> {
-        u128::deserialize(from).map(u128::to_le_bytes)
+    pub fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<[u8; 16], D::Error> {
+        u128::deserialize(deserializer).map(u128::to_le_bytes)
     }
 }
 
@@ -107,22 +111,22 @@ pub mod raw {
     use smallvec::SmallVec;
 
     /// Writes the bytes.
-    pub fn serialize<S: Serializer>(bytes: &[u8], to: S) -> Result<S::Ok, S::Error> {
-        to.serialize_bytes(bytes)
+    pub fn serialize<S: Serializer>(bytes: &[u8], serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_bytes(bytes)
     }
 
     /// Reads the bytes.
     pub fn deserialize<'de, D: Deserializer<'de>, const N: usize>(
-        from: D,
+        deserializer: D,
     ) -> Result<SmallVec<[u8; N]>, D::Error> {
-        Vec::deserialize(from).map(|bytes| SmallVec::from_slice(&bytes))
+        Vec::deserialize(deserializer).map(|bytes| SmallVec::from_slice(&bytes))
     }
 }
 
 /// Decodes a list that is not a `Vec`. Its own decoder would allocate memory for as many items as
 /// the bytes claim.
 pub fn list<'de, L: Default + Extend<T>, T: Deserialize<'de>, D: Deserializer<'de>>(
-    from: D,
+    deserializer: D,
 ) -> Result<L, D::Error> {
     struct Items<L, T>(L, PhantomData<T>);
 
@@ -141,7 +145,7 @@ pub fn list<'de, L: Default + Extend<T>, T: Deserialize<'de>, D: Deserializer<'d
         }
     }
 
-    from.deserialize_seq(Items(L::default(), PhantomData))
+    deserializer.deserialize_seq(Items(L::default(), PhantomData))
 }
 
 /// Stores a field that a struct got after a release, at its end:
@@ -153,7 +157,7 @@ pub fn list<'de, L: Default + Extend<T>, T: Deserialize<'de>, D: Deserializer<'d
 ///
 /// Rules set it only from a new level on. Then all nodes know the field.
 pub mod later {
-    use super::grown;
+    use super::extended;
     use serde::{Deserialize, Deserializer, Serialize, Serializer, ser::Error};
 
     // Only the form for later fields calls itself readable for humans. That tells the two apart.
@@ -167,11 +171,14 @@ pub mod later {
     ///
     /// # Errors
     /// The field is there, and the form is bincode.
-    pub fn serialize<T: Serialize, S: Serializer>(value: &Option<T>, to: S) -> Result<S::Ok, S::Error> {
+    pub fn serialize<T: Serialize, S: Serializer>(
+        value: &Option<T>,
+        serializer: S,
+    ) -> Result<S::Ok, S::Error> {
         match value {
-            _ if to.is_human_readable() => value.serialize(to),
-            None => to.serialize_unit(),
-            Some(_) => Err(S::Error::custom(grown::LATER)),
+            _ if serializer.is_human_readable() => value.serialize(serializer),
+            None => serializer.serialize_unit(),
+            Some(_) => Err(S::Error::custom(extended::LATER_TYPE_NAME)),
         }
     }
 
@@ -180,10 +187,10 @@ pub mod later {
     /// # Errors
     /// The bytes are not a value of its type.
     pub fn deserialize<'de, T: Deserialize<'de>, D: Deserializer<'de>>(
-        from: D,
+        deserializer: D,
     ) -> Result<Option<T>, D::Error> {
-        match from.is_human_readable() {
-            true => Ok(Option::deserialize(from)?.map(|Later(value)| value)),
+        match deserializer.is_human_readable() {
+            true => Ok(Option::deserialize(deserializer)?.map(|Later(value)| value)),
             false => Ok(None),
         }
     }
@@ -191,7 +198,7 @@ pub mod later {
 
 /// Decodes a value from exactly these bytes, without a version.
 pub fn from_bytes<T: DeserializeOwned>(mut bytes: &[u8]) -> Result<T, DecodeError> {
-    let value = take(&mut bytes)?;
+    let value = decode_prefix(&mut bytes)?;
     match bytes.len() {
         0 => Ok(value),
         rest => Err(DecodeError::Trailing(rest)),
@@ -199,7 +206,7 @@ pub fn from_bytes<T: DeserializeOwned>(mut bytes: &[u8]) -> Result<T, DecodeErro
 }
 
 /// Decodes the first value of these bytes, and moves on to the bytes behind it.
-pub(crate) fn take<T: DeserializeOwned>(bytes: &mut &[u8]) -> Result<T, DecodeError> {
+pub(crate) fn decode_prefix<T: DeserializeOwned>(bytes: &mut &[u8]) -> Result<T, DecodeError> {
     let (value, used) = bincode::serde::decode_from_slice(bytes, CONFIG).map_err(|_| DecodeError::Layout)?;
     *bytes = &bytes[used..];
     Ok(value)
@@ -220,30 +227,30 @@ pub fn encode_into<T: Serialize>(value: &T, out: &mut Vec<u8>) {
 /// Appends many bytes behind a few. glibc copies more than 2 KiB with an instruction that is 25 times slower on AMD's
 /// processors if source and destination lie nearly alike in their pages.
 pub fn copy_into(bytes: &[u8], out: &mut Vec<u8>) {
-    bytes.chunks(2 << 10).for_each(|piece| out.extend_from_slice(piece));
+    bytes.chunks(2 << 10).for_each(|block| out.extend_from_slice(block));
 }
 
 /// Decodes a value from exactly these bytes, with the version byte first.
 pub fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, DecodeError> {
     match bytes.split_first() {
         Some((&VERSION, rest)) => from_bytes(rest),
-        _ => decode_grown(bytes, Input::take),
+        _ => decode_extended(bytes, Input::read_value),
     }
 }
 
 /// Decodes bytes of the form for later fields.
-fn decode_grown<'a, T>(
+fn decode_extended<'a, T>(
     bytes: &'a [u8],
     read: impl FnOnce(&mut Input<'a>) -> Result<T, DecodeError>,
 ) -> Result<T, DecodeError> {
     let mut input = match bytes.split_first() {
-        Some((&GROWN, rest)) => Input { bytes: rest, has_grown: false },
+        Some((&EXTENDED_VERSION, rest)) => Input { bytes: rest, has_later_field: false },
         other => return Err(DecodeError::Version(other.map(|(version, _)| *version))),
     };
     let value = read(&mut input)?;
     match input.bytes.len() {
         // Without later fields, the value has the other form.
-        0 if input.has_grown && bytes.len() <= VALUE_MAX => Ok(value),
+        0 if input.has_later_field && bytes.len() <= MAX_VALUE_BYTES => Ok(value),
         0 => Err(DecodeError::Layout),
         rest => Err(DecodeError::Trailing(rest)),
     }
@@ -258,24 +265,27 @@ pub(crate) fn append_all<'a, T: Serialize + 'a>(
     out.push(VERSION);
     if !records.clone().all(|record| append_plain(record, out)) {
         out.truncate(start);
-        out.push(GROWN);
-        records.for_each(|record| grown::append(record, out));
+        out.push(EXTENDED_VERSION);
+        records.for_each(|record| extended::append(record, out));
     }
 }
 
 /// Decodes all records behind a version byte. It stops with an error after `most`, because a record of one byte may
 /// take hundreds in memory.
-pub(crate) fn decode_all<T: DeserializeOwned>(bytes: &[u8], most: usize) -> Result<Vec<T>, DecodeError> {
-    let mut records = Vec::with_capacity(most);
+pub(crate) fn decode_all<T: DeserializeOwned>(
+    bytes: &[u8],
+    max_records: usize,
+) -> Result<Vec<T>, DecodeError> {
+    let mut records = Vec::with_capacity(max_records);
     if let Some((&VERSION, mut rest)) = bytes.split_first() {
-        while !rest.is_empty() && records.len() < most {
-            records.push(take(&mut rest)?);
+        while !rest.is_empty() && records.len() < max_records {
+            records.push(decode_prefix(&mut rest)?);
         }
         return if rest.is_empty() { Ok(records) } else { Err(DecodeError::Trailing(rest.len())) };
     }
-    decode_grown(bytes, |input| {
-        while !input.bytes.is_empty() && records.len() < most {
-            records.push(input.take()?);
+    decode_extended(bytes, |input| {
+        while !input.bytes.is_empty() && records.len() < max_records {
+            records.push(input.read_value()?);
         }
         Ok(records)
     })

@@ -1,8 +1,8 @@
 //! Typed tables whose changes can be undone, hashed and stored: the storage engine below the ledger.
 //!
 //! A [`Table`] gives each record a number when it is added, and finds it by a hash of its key. A [`Map`] keeps its
-//! records in the order of their keys, and can remove them. A [`Shelf`] is a map whose records may leave memory.
-//! [`Keys`] is a sorted set, for secondary indexes. The traits [`Collection`], [`Kept`] and [`Derived`] have what is
+//! records in the order of their keys, and can remove them. A [`EvictableMap`] is a map whose records may leave memory.
+//! [`KeySet`] is a sorted set, for secondary indexes. The traits [`Collection`], [`Persistent`] and [`SecondaryIndex`] have what is
 //! done to all of them.
 //!
 //! ```
@@ -29,23 +29,23 @@ mod changes;
 mod chunks;
 pub mod codec;
 mod collection;
-mod index;
-mod keys;
+mod evictable_map;
+mod hash_index;
+mod key_set;
 mod map;
-mod number;
 mod part;
-mod shelf;
+mod record_no;
 mod storage;
 mod table;
 
-pub use changes::Changes;
-pub use chunks::{CHUNK, Chunks, FETCHED_MAX};
-pub use collection::{Collection, Derived, EVICTIONS, Kept};
-pub use index::{FEW, Few, Index, Sharded};
-pub use keys::{KeyBytes, Keys, Sorted, checksum, stored_key};
+pub use changes::ChangeHasher;
+pub use chunks::{CHUNK_LEN, Chunks, MAX_FETCHED_CHUNKS};
+pub use collection::{Collection, EVICTION_STEPS, Persistent, SecondaryIndex};
+pub use evictable_map::EvictableMap;
+pub use hash_index::{HashIndex, PREFETCH_WIDTH, PrefetchVec, Sharded};
+pub use key_set::{KeyBuffer, KeySet, SortableKey, checksum, stored_key};
 pub use map::Map;
-pub use number::RecordNo;
 pub use part::{Part, PartName};
-pub use shelf::Shelf;
-pub use storage::{ALIKE, HASHED, KeyChange, Storage, StoredKey};
+pub use record_no::RecordNo;
+pub use storage::{HASH_PREFIX_LEN, HASHED_SET_BIT, KeyChange, Storage, StoredKey};
 pub use table::{Key, Table};

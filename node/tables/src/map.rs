@@ -1,6 +1,6 @@
 //! Records in the order of their keys. They can be removed.
 
-use super::{Changes, Collection, Kept, Part};
+use super::{ChangeHasher, Collection, Part, Persistent};
 use crate::codec::{self, DecodeError};
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
@@ -9,7 +9,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 /// Changed keys for which memory is kept between entries. Loading a state needs far more, once.
-const CHANGED_KEPT: usize = 4_096;
+const RETAINED_CHANGE_CAPACITY: usize = 4_096;
 
 /// Records in the order of their keys.
 #[derive(Clone, Debug)]
@@ -18,14 +18,14 @@ pub struct Map<K, R> {
     /// The keys that this entry has changed, possibly with duplicates.
     changed: Vec<K>,
     /// The keys that have changed since the last image. Their values are true.
-    unstored: BTreeMap<K, bool>,
+    dirty: BTreeMap<K, bool>,
     /// The keys that the current image has not reached. True for those that have changed since
     /// the image before.
-    awaited: BTreeMap<K, bool>,
+    image_pending: BTreeMap<K, bool>,
     /// Old versions of records that changed before the current image reached them.
-    saved: Vec<(K, Option<R>, bool)>,
+    image_saved: Vec<(K, Option<R>, bool)>,
     /// Old versions of the records that a forecast has changed, in the order of the changes.
-    before: Option<Vec<(K, Option<R>)>>,
+    undo_log: Option<Vec<(K, Option<R>)>>,
 }
 
 impl<K, R> Default for Map<K, R> {
@@ -33,24 +33,24 @@ impl<K, R> Default for Map<K, R> {
         Map {
             records: BTreeMap::new(),
             changed: Vec::new(),
-            unstored: BTreeMap::new(),
-            awaited: BTreeMap::new(),
-            saved: Vec::new(),
-            before: None,
+            dirty: BTreeMap::new(),
+            image_pending: BTreeMap::new(),
+            image_saved: Vec::new(),
+            undo_log: None,
         }
     }
 }
 
 impl<K: Copy + Ord, R: Clone> Map<K, R> {
-    fn touch(&mut self, key: K) {
-        if !self.awaited.is_empty()
-            && let Some(has_changed) = self.awaited.remove(&key)
+    fn mark_changed(&mut self, key: K) {
+        if !self.image_pending.is_empty()
+            && let Some(has_changed) = self.image_pending.remove(&key)
         {
-            self.saved.push((key, self.records.get(&key).cloned(), has_changed));
+            self.image_saved.push((key, self.records.get(&key).cloned(), has_changed));
         }
         self.changed.push(key);
-        if let Some(before) = &mut self.before {
-            before.push((key, self.records.get(&key).cloned()));
+        if let Some(undo_log) = &mut self.undo_log {
+            undo_log.push((key, self.records.get(&key).cloned()));
         }
     }
 
@@ -66,41 +66,41 @@ impl<K: Copy + Ord, R: Clone> Map<K, R> {
 
     /// The record with this key, for a change.
     pub fn get_mut(&mut self, key: K) -> Option<&mut R> {
-        self.touch(key);
+        self.mark_changed(key);
         self.records.get_mut(&key)
     }
 
     /// The record with this key, for a change. If there is none, adds a default one.
-    pub fn at(&mut self, key: K) -> &mut R
+    pub fn get_or_default(&mut self, key: K) -> &mut R
     where
         R: Default,
     {
-        self.touch(key);
+        self.mark_changed(key);
         self.records.entry(key).or_default()
     }
 
     /// Adds or replaces the record with this key.
     pub fn set(&mut self, key: K, record: R) {
-        self.touch(key);
+        self.mark_changed(key);
         self.records.insert(key, record);
     }
 
     /// Removes the record with this key, if there is one.
     pub fn remove(&mut self, key: K) {
-        self.touch(key);
+        self.mark_changed(key);
         self.records.remove(&key);
     }
 
     /// Brings back a stored record. This is no change.
-    pub(super) fn hold(&mut self, key: K, record: R) {
+    pub(super) fn insert_stored(&mut self, key: K, record: R) {
         self.records.insert(key, record);
     }
 
     /// Drops the records that are stored as they are. Returns the keys that have changed since.
-    pub(super) fn drop_stored(&mut self) -> BTreeSet<K> {
-        let unstored: BTreeSet<K> = self.unstored.keys().chain(&self.changed).copied().collect();
-        self.records.retain(|key, _| unstored.contains(key));
-        unstored
+    pub(super) fn evict_clean(&mut self) -> BTreeSet<K> {
+        let dirty: BTreeSet<K> = self.dirty.keys().chain(&self.changed).copied().collect();
+        self.records.retain(|key, _| dirty.contains(key));
+        dirty
     }
 
     /// The records with keys in this range.
@@ -131,15 +131,15 @@ impl<K: PartialEq, R: PartialEq> PartialEq for Map<K, R> {
 }
 
 impl<K: Copy + Ord, R: Clone> Collection for Map<K, R> {
-    fn begin(&mut self, keeps_old: bool) {
+    fn begin_entry(&mut self, keep_undo_log: bool) {
         self.changed.clear();
-        self.changed.shrink_to(CHANGED_KEPT);
-        self.before = keeps_old.then(Vec::new);
+        self.changed.shrink_to(RETAINED_CHANGE_CAPACITY);
+        self.undo_log = keep_undo_log.then(Vec::new);
     }
 
     fn undo(&mut self) {
-        let before = self.before.take().expect("a forecast keeps what was before");
-        for (key, record) in before.into_iter().rev() {
+        let undo_log = self.undo_log.take().expect("a forecast keeps what was before");
+        for (key, record) in undo_log.into_iter().rev() {
             match record {
                 Some(record) => _ = self.records.insert(key, record),
                 None => _ = self.records.remove(&key),
@@ -148,31 +148,31 @@ impl<K: Copy + Ord, R: Clone> Collection for Map<K, R> {
     }
 }
 
-impl<K: Copy + Ord + Serialize + DeserializeOwned, R: Clone + Serialize + DeserializeOwned> Kept
+impl<K: Copy + Ord + Serialize + DeserializeOwned, R: Clone + Serialize + DeserializeOwned> Persistent
     for Map<K, R>
 {
     /// Adds the changed records in the order of their keys. A removed record is encoded as none.
-    fn write_changes(&mut self, out: &mut Changes) {
+    fn hash_changes(&mut self, hasher: &mut ChangeHasher) {
         self.changed.sort_unstable();
         self.changed.dedup();
         for key in &self.changed {
-            out.add(&(key, self.records.get(key)));
+            hasher.add(&(key, self.records.get(key)));
         }
-        self.unstored.extend(self.changed.iter().map(|key| (*key, true)));
+        self.dirty.extend(self.changed.iter().map(|key| (*key, true)));
     }
 
-    fn begin_image(&mut self, _table: u8, all: bool) {
-        self.awaited = core::mem::take(&mut self.unstored);
-        if all {
-            self.records.keys().for_each(|key| _ = self.awaited.entry(*key).or_insert(false));
+    fn begin_image(&mut self, _table: u8, include_resident: bool) {
+        self.image_pending = core::mem::take(&mut self.dirty);
+        if include_resident {
+            self.records.keys().for_each(|key| _ = self.image_pending.entry(*key).or_insert(false));
         }
     }
 
-    fn take_image(&mut self, table: u8, most: usize, parts: &mut Vec<Part>) {
-        let saved = self.saved.drain(..);
-        parts.extend(saved.map(|(key, record, changed)| Part::record(table, key, record, changed)));
-        while parts.len() < most
-            && let Some((key, has_changed)) = self.awaited.pop_first()
+    fn take_image(&mut self, table: u8, max_parts: usize, parts: &mut Vec<Part>) {
+        let image_saved = self.image_saved.drain(..);
+        parts.extend(image_saved.map(|(key, record, changed)| Part::record(table, key, record, changed)));
+        while parts.len() < max_parts
+            && let Some((key, has_changed)) = self.image_pending.pop_first()
         {
             parts.push(Part::record(table, key, self.records.get(&key), has_changed));
         }

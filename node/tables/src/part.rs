@@ -31,13 +31,13 @@ enum Name {
 #[derive(Clone)]
 enum Content {
     /// A chunk that is encoded when it is written, while entries go on.
-    Chunk(Arc<dyn Shared>),
+    Chunk(Arc<dyn SharedChunk>),
     Bytes(Vec<u8>),
     Removed,
 }
 
 /// A chunk that a part shares with the state.
-pub(super) trait Shared: Send + Sync {
+pub(super) trait SharedChunk: Send + Sync {
     fn encode(&self, out: &mut Vec<u8>);
 }
 
@@ -59,19 +59,29 @@ impl Part {
     }
 
     /// A full chunk.
-    pub(super) fn chunk(table: u8, number: usize, has_changed: bool, records: Arc<dyn Shared>) -> Part {
+    pub(super) fn full_chunk(
+        table: u8,
+        number: usize,
+        has_changed: bool,
+        records: Arc<dyn SharedChunk>,
+    ) -> Part {
         Part::of_chunk(table, number, Content::Chunk(records), has_changed)
     }
 
     /// The last chunk of a table, which is not full.
-    pub(super) fn begun<T: Serialize>(table: u8, number: usize, records: &[T], has_changed: bool) -> Part {
+    pub(super) fn tail_chunk<T: Serialize>(
+        table: u8,
+        number: usize,
+        records: &[T],
+        has_changed: bool,
+    ) -> Part {
         let mut bytes = Vec::new();
         codec::append_all(records.iter(), &mut bytes);
         Part::of_chunk(table, number, Content::Bytes(bytes), has_changed)
     }
 
     /// The removal of a chunk.
-    pub(super) fn gone(table: u8, number: usize) -> Part {
+    pub(super) fn removed_chunk(table: u8, number: usize) -> Part {
         Part::of_chunk(table, number, Content::Removed, true)
     }
 

@@ -13,19 +13,19 @@ pub type KeyChange = (StoredKey, bool);
 /// side. After a disk error, it must end the node instead of returning.
 pub trait Storage: Send + Sync {
     /// The bytes of parts as they were last stored.
-    fn read(&self, names: &[PartName]) -> Vec<Vec<u8>>;
+    fn read_parts(&self, names: &[PartName]) -> Vec<Vec<u8>>;
     /// The bytes of a part, if there is one with this name.
-    fn record(&self, name: &[u8]) -> Option<Vec<u8>>;
+    fn find_part(&self, name: &[u8]) -> Option<Vec<u8>>;
     /// The first names of parts in a range, up to this number.
-    fn names(&self, from: &[u8], until: &[u8], most: usize) -> Vec<Vec<u8>>;
+    fn part_names(&self, from: &[u8], until: &[u8], limit: usize) -> Vec<Vec<u8>>;
     /// The first stored keys of a range, up to this number.
-    fn keys(&self, from: &StoredKey, until: &StoredKey, most: usize) -> Vec<StoredKey>;
-    /// For each key, the stored ones that begin with the same [`ALIKE`] bytes.
-    fn alike(&self, keys: &[StoredKey]) -> Vec<Vec<StoredKey>>;
+    fn key_range(&self, from: &StoredKey, until: &StoredKey, limit: usize) -> Vec<StoredKey>;
+    /// For each key, the stored ones that begin with the same [`HASH_PREFIX_LEN`] bytes.
+    fn keys_with_same_hash(&self, keys: &[StoredKey]) -> Vec<Vec<StoredKey>>;
 }
 
-/// The number of a set with [`HASHED`], and a hash.
-pub const ALIKE: usize = 9;
+/// The number of a set with [`HASHED_SET_BIT`], and a hash.
+pub const HASH_PREFIX_LEN: usize = 9;
 
-/// The bit that marks the sets in which [`Storage::alike`] searches.
-pub const HASHED: u8 = 0x80;
+/// The bit that marks the sets in which [`Storage::keys_with_same_hash`] searches.
+pub const HASHED_SET_BIT: u8 = 0x80;

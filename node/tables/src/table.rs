@@ -1,17 +1,17 @@
 //! Tables: each record gets a number, and is found by its key.
 
+mod prefetch;
 #[cfg(test)]
 mod tests;
-mod warm;
 
-use super::changes::Changes;
-use super::chunks::{CHUNK, Chunks, FETCHED_MAX};
-use super::collection::{Collection, Kept};
-use super::index::{Index, Sharded};
-use super::keys::KeyBytes;
-use super::number::{ROOM, RecordNo, bytes_of, place_in};
+use super::changes::ChangeHasher;
+use super::chunks::{CHUNK_LEN, Chunks, MAX_FETCHED_CHUNKS};
+use super::collection::{Collection, Persistent};
+use super::hash_index::{HashIndex, Sharded};
+use super::key_set::KeyBuffer;
 use super::part::Part;
-use super::storage::{HASHED, KeyChange, Storage, StoredKey};
+use super::record_no::{MAX_RECORDS, RecordNo, row_id_from_bytes, row_id_to_bytes};
+use super::storage::{HASHED_SET_BIT, KeyChange, Storage, StoredKey};
 use crate::codec::{self, DecodeError};
 use alloc::collections::VecDeque;
 use alloc::sync::Arc;
@@ -25,29 +25,29 @@ use serde::{Deserialize, Serialize};
 pub trait Key: Copy + Ord + Hash + Serialize {
     /// The position of a key in the log, in bytes that sort like the key, if keys are such positions. Then they ascend in
     /// the order in which records are added, and the table needs no hash index.
-    const POSITION: Option<fn(Self) -> [u8; 10]> = None;
+    const LOG_POSITION: Option<fn(Self) -> [u8; 10]> = None;
     /// True if keys ascend.
-    const ASCENDS: bool = Self::POSITION.is_some();
+    const ASCENDS: bool = Self::LOG_POSITION.is_some();
     /// The usual size of the lists inside a record with such a key, in bytes.
-    const LISTS: usize = 0;
+    const HEAP_BYTES: usize = 0;
 }
 
 impl<A: Key, B: Key> Key for (A, B) {
-    const LISTS: usize = A::LISTS + B::LISTS;
+    const HEAP_BYTES: usize = A::HEAP_BYTES + B::HEAP_BYTES;
 }
 
 impl<A: Key, B: Key, C: Key> Key for (A, B, C) {
-    const LISTS: usize = A::LISTS + B::LISTS + C::LISTS;
+    const HEAP_BYTES: usize = A::HEAP_BYTES + B::HEAP_BYTES + C::HEAP_BYTES;
 }
 
 impl<A: Key, B: Key, C: Key, D: Key, E: Key> Key for (A, B, C, D, E) {
-    const LISTS: usize = A::LISTS + B::LISTS + C::LISTS + D::LISTS + E::LISTS;
+    const HEAP_BYTES: usize = A::HEAP_BYTES + B::HEAP_BYTES + C::HEAP_BYTES + D::HEAP_BYTES + E::HEAP_BYTES;
 }
 
 impl<K: Key> Sharded for K {}
 
 /// Last keys of chunks that stay in memory although they are stored.
-const LASTS_KEPT: usize = 1 << 16;
+const MAX_RESIDENT_FENCE_KEYS: usize = 1 << 16;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct Row<K, R> {
@@ -62,39 +62,39 @@ struct Row<K, R> {
 pub struct Table<K, R> {
     /// The places by key, of all records that are new, and of others that are in memory. Empty if the keys
     /// ascend.
-    index: Index,
+    index: HashIndex,
     /// The last key of each full chunk, if the keys ascend.
-    lasts: VecDeque<K>,
+    fence_keys: VecDeque<K>,
     /// The number of the first chunk among them. The keys of earlier ones are stored.
-    lasts_from: usize,
+    first_fenced_chunk: usize,
     rows: Chunks<Row<K, R>>,
     /// The number of records whose keys are stored.
-    indexed: usize,
+    stored_keys: usize,
     /// The first record whose key the last image has not given yet, and the number of records in it.
-    imaged: (usize, usize),
+    key_image: (usize, usize),
     /// Some ascending keys that the next transactions need, with their places.
-    expected: Vec<(K, usize)>,
+    hints: Vec<(K, usize)>,
     /// For a forecast.
-    before: Option<Before<R>>,
+    undo_log: Option<UndoLog<R>>,
 }
 
 /// The length of a table before a forecast, and old versions of the records that it has changed.
-type Before<R> = (usize, Vec<(RecordNo<R>, R)>);
+type UndoLog<R> = (usize, Vec<(RecordNo<R>, R)>);
 
 impl<K, R> Default for Table<K, R> {
     fn default() -> Table<K, R> {
-        let index = Index::default();
-        let lasts = VecDeque::new();
+        let index = HashIndex::default();
+        let fence_keys = VecDeque::new();
         let rows = Chunks::default();
         Table {
             index,
-            lasts,
-            lasts_from: 0,
+            fence_keys,
+            first_fenced_chunk: 0,
             rows,
-            indexed: 0,
-            imaged: (0, 0),
-            expected: Vec::new(),
-            before: None,
+            stored_keys: 0,
+            key_image: (0, 0),
+            hints: Vec::new(),
+            undo_log: None,
         }
     }
 }
@@ -106,8 +106,8 @@ impl<K, R> Table<K, R> {
     }
 
     /// The number of the next new record.
-    pub fn next(&self) -> RecordNo<R> {
-        assert!(self.len() < ROOM, "a table has room for 274 billion records");
+    pub fn next_number(&self) -> RecordNo<R> {
+        assert!(self.len() < MAX_RECORDS, "a table has room for 274 billion records");
         RecordNo::new(self.len())
     }
 
@@ -134,28 +134,28 @@ impl<K, R> Table<K, R> {
     }
 
     /// Reads the records with these numbers side by side, if they are not in memory.
-    pub fn read_numbers(&self, numbers: &[RecordNo<R>]) {
-        self.rows.read_ahead(numbers.iter().map(|number| number.place()));
+    pub fn prefetch_numbers(&self, numbers: &[RecordNo<R>]) {
+        self.rows.prefetch(numbers.iter().map(|number| number.row_id()));
     }
 
     /// The records in these places, with their numbers and keys. They are read side by side.
-    pub fn within(&self, places: ops::Range<usize>) -> impl Iterator<Item = (RecordNo<R>, &K, &R)> + Clone {
-        self.rows.read_ahead(places.clone());
-        places.map(|place| {
-            let row = &self.rows[place];
-            (RecordNo::new(place), &row.key, &row.record)
+    pub fn within(&self, row_ids: ops::Range<usize>) -> impl Iterator<Item = (RecordNo<R>, &K, &R)> + Clone {
+        self.rows.prefetch(row_ids.clone());
+        row_ids.map(|row_id| {
+            let row = &self.rows[row_id];
+            (RecordNo::new(row_id), &row.key, &row.record)
         })
     }
 
     /// The records behind the first `known` ones, in order.
-    pub fn behind(&self, known: usize) -> impl Iterator<Item = &R> {
-        (known..self.len()).map(|place| &self.rows[place].record)
+    pub fn records_from(&self, start: usize) -> impl Iterator<Item = &R> {
+        (start..self.len()).map(|row_id| &self.rows[row_id].record)
     }
 
     /// All records with their keys, in the order of their numbers.
     pub fn iter(&self) -> impl DoubleEndedIterator<Item = (&K, &R)> {
-        (0..self.len()).map(|place| {
-            let row = &self.rows[place];
+        (0..self.len()).map(|row_id| {
+            let row = &self.rows[row_id];
             (&row.key, &row.record)
         })
     }
@@ -164,19 +164,19 @@ impl<K, R> Table<K, R> {
 impl<K: Key, R> Table<K, R> {
     /// The number of the first chunk that ends with this key or a later one. The keys must ascend.
     fn chunk_of(&self, key: K) -> usize {
-        let before = self.lasts.partition_point(|last| *last < key);
-        let storage = self.rows.storage().filter(|_| before == 0 && self.lasts_from > 0);
-        let Some((storage, table)) = storage else { return self.lasts_from + before };
-        let found = storage.keys(&last_key(table, key, 0), &KeyBytes::new(table + 1).done(), 1);
-        found.first().map_or(self.lasts_from, chunk_in)
+        let earlier = self.fence_keys.partition_point(|last| *last < key);
+        let storage = self.rows.storage().filter(|_| earlier == 0 && self.first_fenced_chunk > 0);
+        let Some((storage, table)) = storage else { return self.first_fenced_chunk + earlier };
+        let found = storage.key_range(&fence_key(table, key, 0), &KeyBuffer::new(table + 1).finish(), 1);
+        found.first().map_or(self.first_fenced_chunk, chunk_of_fence_key)
     }
 
     /// The place of the first record whose key is not smaller than this one. The keys must ascend.
-    fn first_from(&self, key: K) -> usize {
+    fn lower_bound(&self, key: K) -> usize {
         // The search looks into one chunk only.
         let chunk = self.chunk_of(key);
-        let mut low = chunk * CHUNK;
-        let mut high = self.len().min((chunk + 1) * CHUNK);
+        let mut low = chunk * CHUNK_LEN;
+        let mut high = self.len().min((chunk + 1) * CHUNK_LEN);
         while low < high {
             let middle = low + (high - low) / 2;
             if self.rows[middle].key < key { low = middle + 1 } else { high = middle }
@@ -187,79 +187,84 @@ impl<K: Key, R> Table<K, R> {
     /// The records with `from <= key < until`. The keys must ascend.
     pub fn range(&self, from: K, until: K) -> impl Iterator<Item = (&K, &R)> {
         debug_assert!(K::ASCENDS);
-        let rows = (self.first_from(from)..self.len()).map(|place| &self.rows[place]);
+        let rows = (self.lower_bound(from)..self.len()).map(|row_id| &self.rows[row_id]);
         rows.take_while(move |row| row.key < until).map(|row| (&row.key, &row.record))
     }
 
     /// The numbers of the records with `key < until`, in order. The keys must ascend.
-    pub fn before(&self, until: K) -> impl DoubleEndedIterator<Item = RecordNo<R>> + use<K, R> {
+    pub fn numbers_before(&self, until: K) -> impl DoubleEndedIterator<Item = RecordNo<R>> + use<K, R> {
         debug_assert!(K::ASCENDS);
-        (0..self.first_from(until)).map(RecordNo::new)
+        (0..self.lower_bound(until)).map(RecordNo::new)
     }
 
     /// The keys of the records that the last entry has changed.
     pub fn changed(&self) -> impl Iterator<Item = K> {
-        self.rows.changed().iter().map(|place| self.rows[*place].key)
+        self.rows.changed().iter().map(|row_id| self.rows[*row_id].key)
     }
 
     /// The number of the record with this key.
     pub fn find(&self, key: K) -> Option<RecordNo<R>> {
-        let is_it = |place: usize| self.rows[place].key == key;
+        let has_key = |row_id: usize| self.rows[row_id].key == key;
         if K::ASCENDS {
-            let expected = self.expected.iter().find(|(known, _)| *known == key);
-            let place = expected.map_or_else(|| self.first_from(key), |(_, place)| *place);
-            return (place < self.len() && is_it(place)).then(|| RecordNo::new(place));
+            let hint = self.hints.iter().find(|(known, _)| *known == key);
+            let row_id = hint.map_or_else(|| self.lower_bound(key), |(_, row_id)| *row_id);
+            return (row_id < self.len() && has_key(row_id)).then(|| RecordNo::new(row_id));
         }
-        self.index.find(key, is_it).or_else(|| self.find_stored(key, is_it)).map(RecordNo::new)
+        self.index.find(key, has_key).or_else(|| self.find_stored(key, has_key)).map(RecordNo::new)
     }
 
-    fn find_stored(&self, key: K, is_it: impl Fn(usize) -> bool) -> Option<usize> {
+    fn find_stored(&self, key: K, has_key: impl Fn(usize) -> bool) -> Option<usize> {
         // The index may know all records, and so that there is none with this key.
         let (storage, table) = self.rows.storage().filter(|_| self.index.len() < self.len())?;
-        storage.alike(&[hashed(table, key, 0)])[0].iter().map(place_of).find(|place| is_it(*place))
+        storage.keys_with_same_hash(&[hashed_key(table, key, 0)])[0]
+            .iter()
+            .map(row_id_of)
+            .find(|row_id| has_key(*row_id))
     }
 
     /// Reads the records with these keys side by side, and the index knows them from then on. Their numbers are
     /// only for reading further ahead: rarely, one is that of another record with the same hash.
-    pub fn read_ahead(&mut self, keys: impl Iterator<Item = K>) -> Vec<Option<RecordNo<R>>> {
+    pub fn prefetch(&mut self, keys: impl Iterator<Item = K>) -> Vec<Option<RecordNo<R>>> {
         if K::ASCENDS {
-            if self.rows.is_whole() {
+            if self.rows.is_fully_resident() {
                 return keys.map(|_| None).collect();
             }
             let keys: Vec<K> = keys.collect();
             // The search in a chunk begins in its middle.
-            self.rows.read_ahead(keys.iter().map(|key| self.chunk_of(*key) * CHUNK + CHUNK / 2));
+            self.rows.prefetch(keys.iter().map(|key| self.chunk_of(*key) * CHUNK_LEN + CHUNK_LEN / 2));
             return keys.into_iter().map(|key| self.find(key)).collect();
         }
         let mut found = Vec::new();
         let mut absent = Vec::new();
         for key in keys {
             // A record leaves memory before it leaves the index.
-            let may_be_it = |place: usize| !self.rows.is_resident(place) || self.rows[place].key == key;
-            let place = self.index.find(key, may_be_it);
-            absent.extend(place.is_none().then_some((found.len(), key)));
-            found.push(place.map(RecordNo::new));
+            let may_have_key = |row_id: usize| !self.rows.is_resident(row_id) || self.rows[row_id].key == key;
+            let row_id = self.index.find(key, may_have_key);
+            absent.extend(row_id.is_none().then_some((found.len(), key)));
+            found.push(row_id.map(RecordNo::new));
         }
-        self.rows.read_ahead(found.iter().flatten().map(|number| number.place()));
+        self.rows.prefetch(found.iter().flatten().map(|number| number.row_id()));
         let is_needed = !absent.is_empty() && self.index.len() < self.len();
         let Some((storage, table)) = self.rows.storage().filter(|_| is_needed) else { return found };
-        let hashes: Vec<StoredKey> = absent.iter().map(|(_, key)| hashed(table, *key, 0)).collect();
-        let alike = storage.alike(&hashes);
-        self.rows.read_ahead(alike.iter().flatten().map(place_of));
-        for ((nth, key), alike) in absent.into_iter().zip(alike) {
-            let is_it = |place: usize| self.rows[place].key == key;
-            let Some(place) = alike.iter().map(place_of).find(|place| is_it(*place)) else { continue };
-            if self.index.find(key, is_it).is_none() {
-                self.index.insert(key, place);
+        let hashes: Vec<StoredKey> = absent.iter().map(|(_, key)| hashed_key(table, *key, 0)).collect();
+        let candidates = storage.keys_with_same_hash(&hashes);
+        self.rows.prefetch(candidates.iter().flatten().map(row_id_of));
+        for ((position, key), candidates) in absent.into_iter().zip(candidates) {
+            let has_key = |row_id: usize| self.rows[row_id].key == key;
+            let Some(row_id) = candidates.iter().map(row_id_of).find(|row_id| has_key(*row_id)) else {
+                continue;
+            };
+            if self.index.find(key, has_key).is_none() {
+                self.index.insert(key, row_id);
             }
-            found[nth] = Some(RecordNo::new(place));
+            found[position] = Some(RecordNo::new(row_id));
         }
         found
     }
 
     /// True if some records are not in memory.
-    pub fn is_partly_stored(&self) -> bool {
-        !self.rows.is_whole()
+    pub fn is_partly_evicted(&self) -> bool {
+        !self.rows.is_fully_resident()
     }
 
     /// The record with this key.
@@ -268,204 +273,219 @@ impl<K: Key, R> Table<K, R> {
     }
 
     /// The key of a record.
-    pub fn key(&self, no: RecordNo<R>) -> K {
-        self.rows[no.place()].key
+    pub fn key(&self, number: RecordNo<R>) -> K {
+        self.rows[number.row_id()].key
     }
 
-    fn enter(&mut self, no: RecordNo<R>, key: K) {
+    fn index_key(&mut self, number: RecordNo<R>, key: K) {
         if !K::ASCENDS {
-            self.index.insert(key, no.place());
-        } else if (no.place() + 1).is_multiple_of(CHUNK) {
-            self.lasts.push_back(key);
+            self.index.insert(key, number.row_id());
+        } else if (number.row_id() + 1).is_multiple_of(CHUNK_LEN) {
+            self.fence_keys.push_back(key);
         }
     }
 
     /// Adds a record. Its key must be new.
     pub fn add(&mut self, key: K, record: R) -> RecordNo<R> {
-        let no = self.next();
+        let number = self.next_number();
         self.rows.push(Row { key, record });
-        self.enter(no, key);
-        no
+        self.index_key(number, key);
+        number
     }
 }
 
 impl<K: Key, R> Table<K, R> {
     /// The number of the record with this key. The index knows it from then on.
-    pub fn seek(&mut self, key: K) -> Option<RecordNo<R>> {
-        let is_it = |place: usize| self.rows[place].key == key;
-        if let Some(place) = self.index.find(key, is_it) {
-            return Some(RecordNo::new(place));
+    pub fn find_and_index(&mut self, key: K) -> Option<RecordNo<R>> {
+        let has_key = |row_id: usize| self.rows[row_id].key == key;
+        if let Some(row_id) = self.index.find(key, has_key) {
+            return Some(RecordNo::new(row_id));
         }
-        let place = self.find_stored(key, is_it)?;
-        self.index.insert(key, place);
-        Some(RecordNo::new(place))
+        let row_id = self.find_stored(key, has_key)?;
+        self.index.insert(key, row_id);
+        Some(RecordNo::new(row_id))
     }
 }
 
 impl<K: Key, R: Clone + Default> Table<K, R> {
     /// The record with this key, for a change. If there is none, adds a default one.
-    pub fn at(&mut self, key: K) -> &mut R {
-        let no = self.seek(key).unwrap_or_else(|| self.add(key, R::default()));
-        &mut self[no]
+    pub fn get_or_default(&mut self, key: K) -> &mut R {
+        let number = self.find_and_index(key).unwrap_or_else(|| self.add(key, R::default()));
+        &mut self[number]
     }
 }
 
 impl<K, R> ops::Index<RecordNo<R>> for Table<K, R> {
     type Output = R;
 
-    fn index(&self, no: RecordNo<R>) -> &R {
-        &self.rows[no.place()].record
+    fn index(&self, number: RecordNo<R>) -> &R {
+        &self.rows[number.row_id()].record
     }
 }
 
 impl<K: Clone, R: Clone> ops::IndexMut<RecordNo<R>> for Table<K, R> {
-    fn index_mut(&mut self, no: RecordNo<R>) -> &mut R {
-        let is_first = self.rows.mark(no.place());
-        let record = &mut self.rows.change(no.place()).record;
-        if let Some((_, before)) = self.before.as_mut().filter(|_| is_first) {
-            before.push((no, record.clone()));
+    fn index_mut(&mut self, number: RecordNo<R>) -> &mut R {
+        let is_first = self.rows.mark_changed(number.row_id());
+        let record = &mut self.rows.record_mut(number.row_id()).record;
+        if let Some((_, old_records)) = self.undo_log.as_mut().filter(|_| is_first) {
+            old_records.push((number, record.clone()));
         }
         record
     }
 }
 
 /// The stored key of a record that is found by a hash.
-fn hashed(table: u8, key: impl Serialize, place: usize) -> StoredKey {
+fn hashed_key(table: u8, key: impl Serialize, row_id: usize) -> StoredKey {
     let mut bytes = Vec::with_capacity(64);
     codec::append(&key, &mut bytes);
     let hash = blake3::hash(&bytes);
-    KeyBytes::new(HASHED | table).with(&hash.as_bytes()[..8]).with(&bytes_of(place)).done()
+    KeyBuffer::new(HASHED_SET_BIT | table)
+        .append(&hash.as_bytes()[..8])
+        .append(&row_id_to_bytes(row_id))
+        .finish()
 }
 
-fn place_of(hashed: &StoredKey) -> usize {
-    place_in([hashed[9], hashed[10], hashed[11], hashed[12], hashed[13]])
+fn row_id_of(hashed: &StoredKey) -> usize {
+    row_id_from_bytes([hashed[9], hashed[10], hashed[11], hashed[12], hashed[13]])
 }
 
 /// The stored key of a full chunk that ends with this key.
-fn last_key<K: Key>(table: u8, key: K, chunk: usize) -> StoredKey {
-    let position = K::POSITION.expect("the keys ascend")(key);
-    KeyBytes::new(table).with(&position).with(&Part::chunk_name(table, chunk)[1..]).done()
+fn fence_key<K: Key>(table: u8, key: K, chunk: usize) -> StoredKey {
+    let position = K::LOG_POSITION.expect("the keys ascend")(key);
+    KeyBuffer::new(table).append(&position).append(&Part::chunk_name(table, chunk)[1..]).finish()
 }
 
-fn chunk_in(last: &StoredKey) -> usize {
-    u32::from_be_bytes([last[11], last[12], last[13], last[14]]) as usize
+fn chunk_of_fence_key(fence: &StoredKey) -> usize {
+    u32::from_be_bytes([fence[11], fence[12], fence[13], fence[14]]) as usize
 }
 
 impl<K: Key + DeserializeOwned, R: Clone + DeserializeOwned> Collection for Table<K, R> {
-    fn begin(&mut self, keeps_old: bool) {
-        self.rows.begin();
-        self.before = keeps_old.then(|| (self.len(), Vec::new()));
+    fn begin_entry(&mut self, keep_undo_log: bool) {
+        self.rows.begin_entry();
+        self.undo_log = keep_undo_log.then(|| (self.len(), Vec::new()));
     }
 
     fn undo(&mut self) {
-        let (len, before) = self.before.take().expect("a forecast keeps what was before");
-        for no in self.numbers().skip(len).filter(|_| !K::ASCENDS) {
-            self.index.remove(self.key(no), no.place());
+        let (len, old_records) = self.undo_log.take().expect("a forecast keeps what was before");
+        for number in self.numbers().skip(len).filter(|_| !K::ASCENDS) {
+            self.index.remove(self.key(number), number.row_id());
         }
         if len < self.len() {
             self.rows.truncate(len);
-            self.lasts.truncate(len / CHUNK - self.lasts_from);
+            self.fence_keys.truncate(len / CHUNK_LEN - self.first_fenced_chunk);
         }
-        for (no, record) in before {
-            self.rows.change(no.place()).record = record;
+        for (number, record) in old_records {
+            self.rows.record_mut(number.row_id()).record = record;
         }
     }
 
-    fn opens() -> bool {
+    fn loads_lazily() -> bool {
         true
     }
 
-    fn open(&mut self, last: &[u8], records: &[u8]) -> Result<(), DecodeError> {
-        self.rows.open(last, records)?;
-        (self.indexed, self.lasts_from) = (self.len(), self.len() / CHUNK);
+    fn open_lazily(&mut self, last_name: &[u8], records: &[u8]) -> Result<(), DecodeError> {
+        self.rows.open(last_name, records)?;
+        (self.stored_keys, self.first_fenced_chunk) = (self.len(), self.len() / CHUNK_LEN);
         Ok(())
     }
 
-    fn store_in(&mut self, storage: &Arc<dyn Storage>, table: u8) {
-        self.rows.store_in(storage.clone(), table);
+    fn attach_storage(&mut self, storage: &Arc<dyn Storage>, table: u8) {
+        self.rows.attach_storage(storage.clone(), table);
     }
 
     fn evict(&mut self) {
         self.rows.evict();
         let rows = &self.rows;
-        let indexed = self.indexed;
-        self.index.retain(|place| place >= indexed || rows.is_resident(place));
-        let surplus = self.lasts.len().saturating_sub(LASTS_KEPT).min(indexed / CHUNK - self.lasts_from);
-        self.lasts.drain(..surplus);
-        self.lasts_from += surplus;
+        let stored_keys = self.stored_keys;
+        self.index.retain(|row_id| row_id >= stored_keys || rows.is_resident(row_id));
+        let surplus = self
+            .fence_keys
+            .len()
+            .saturating_sub(MAX_RESIDENT_FENCE_KEYS)
+            .min(stored_keys / CHUNK_LEN - self.first_fenced_chunk);
+        self.fence_keys.drain(..surplus);
+        self.first_fenced_chunk += surplus;
     }
 
-    fn is_unsettled(&self) -> bool {
-        self.rows.unsettled() > FETCHED_MAX
+    fn needs_trim(&self) -> bool {
+        self.rows.fetched_count() > MAX_FETCHED_CHUNKS
     }
 
-    fn settle(&mut self) {
-        self.rows.settle();
+    fn trim_fetched(&mut self) {
+        self.rows.trim_fetched();
     }
 
-    fn keep_whole_chunks(&mut self, is_roomy: bool) {
-        self.rows.keep_whole_chunks(is_roomy);
+    fn keep_whole_chunks(&mut self, enabled: bool) {
+        self.rows.keep_whole_chunks(enabled);
     }
 
     fn resident_bytes(&self) -> usize {
-        self.rows.resident_bytes(K::LISTS) + self.index.bytes() + self.lasts.capacity() * size_of::<K>()
+        self.rows.resident_bytes(K::HEAP_BYTES)
+            + self.index.bytes()
+            + self.fence_keys.capacity() * size_of::<K>()
     }
 
-    fn begin_keys(&mut self) {
-        self.imaged = (self.indexed, self.len());
+    fn begin_key_image(&mut self) {
+        self.key_image = (self.stored_keys, self.len());
     }
 
-    fn take_keys(&mut self, table: u8, most: usize, out: &mut Vec<KeyChange>) {
-        let (mut place, end) = self.imaged;
-        while place < end && out.len() < most {
+    fn take_key_changes(&mut self, table: u8, limit: usize, out: &mut Vec<KeyChange>) {
+        let (mut row_id, end) = self.key_image;
+        while row_id < end && out.len() < limit {
             if !K::ASCENDS {
-                out.push((hashed(table, self.rows[place].key, place), true));
-            } else if (place + 1).is_multiple_of(CHUNK) {
-                let chunk = place / CHUNK;
-                out.push((last_key(table, self.lasts[chunk - self.lasts_from], chunk), true));
+                out.push((hashed_key(table, self.rows[row_id].key, row_id), true));
+            } else if (row_id + 1).is_multiple_of(CHUNK_LEN) {
+                let chunk = row_id / CHUNK_LEN;
+                out.push((fence_key(table, self.fence_keys[chunk - self.first_fenced_chunk], chunk), true));
             }
-            place += 1;
+            row_id += 1;
         }
-        self.imaged.0 = place;
+        self.key_image.0 = row_id;
     }
 
-    fn keys_behind(&self, older: &Self, table: u8, chunk: usize, out: &mut Vec<KeyChange>) -> Option<()> {
-        for place in chunk * CHUNK..self.len().max(older.len()).min((chunk + 1) * CHUNK) {
-            let key = (place < self.len()).then(|| self.rows[place].key)?;
-            if place < older.len() {
-                (older.rows[place].key == key).then_some(())?;
+    fn keys_added_since(
+        &self,
+        older: &Self,
+        table: u8,
+        chunk: usize,
+        out: &mut Vec<KeyChange>,
+    ) -> Option<()> {
+        for row_id in chunk * CHUNK_LEN..self.len().max(older.len()).min((chunk + 1) * CHUNK_LEN) {
+            let key = (row_id < self.len()).then(|| self.rows[row_id].key)?;
+            if row_id < older.len() {
+                (older.rows[row_id].key == key).then_some(())?;
             } else if !K::ASCENDS {
-                out.push((hashed(table, key, place), true));
-            } else if (place + 1).is_multiple_of(CHUNK) {
-                out.push((last_key(table, key, chunk), true));
+                out.push((hashed_key(table, key, row_id), true));
+            } else if (row_id + 1).is_multiple_of(CHUNK_LEN) {
+                out.push((fence_key(table, key, chunk), true));
             }
         }
         (older.len() <= self.len()).then_some(())
     }
 
-    fn keys_stored(&mut self) {
-        self.indexed = self.imaged.1;
+    fn mark_image_stored(&mut self) {
+        self.stored_keys = self.key_image.1;
     }
 }
 
-impl<K, R> Kept for Table<K, R>
+impl<K, R> Persistent for Table<K, R>
 where
     K: Key + DeserializeOwned + Send + Sync + 'static,
     R: Clone + Serialize + DeserializeOwned + Send + Sync + 'static,
 {
     /// Adds the changed records in the order of their first changes.
-    fn write_changes(&mut self, out: &mut Changes) {
-        for place in self.rows.changed() {
-            out.add(&(RecordNo::<R>::new(*place), &self.rows[*place]));
+    fn hash_changes(&mut self, hasher: &mut ChangeHasher) {
+        for row_id in self.rows.changed() {
+            hasher.add(&(RecordNo::<R>::new(*row_id), &self.rows[*row_id]));
         }
     }
 
-    fn begin_image(&mut self, table: u8, all: bool) {
-        self.rows.begin_image(table, all);
+    fn begin_image(&mut self, table: u8, include_resident: bool) {
+        self.rows.begin_image(table, include_resident);
     }
 
-    fn take_image(&mut self, table: u8, most: usize, parts: &mut Vec<Part>) {
-        self.rows.take_image(table, most, parts);
+    fn take_image(&mut self, table: u8, max_parts: usize, parts: &mut Vec<Part>) {
+        self.rows.take_image(table, max_parts, parts);
     }
 
     fn parts(&self, table: u8, parts: &mut Vec<Part>) {
@@ -473,10 +493,10 @@ where
     }
 
     fn load(&mut self, name: &[u8], value: &[u8]) -> Result<usize, DecodeError> {
-        let known = self.len();
+        let old_len = self.len();
         let loaded = self.rows.load(name, value)?;
-        for no in self.numbers().skip(known) {
-            self.enter(no, self.key(no));
+        for number in self.numbers().skip(old_len) {
+            self.index_key(number, self.key(number));
         }
         Ok(loaded)
     }

@@ -59,18 +59,18 @@ pub fn is_repeated(outcome: &Outcome) -> bool {
 }
 
 /// Returns true for a refusal that the ledger does not remember under the id.
-fn is_forgotten(outcome: &Outcome) -> bool {
+fn is_unrecorded_refusal(outcome: &Outcome) -> bool {
     matches!(outcome, Outcome::Refused(refused) if refused.reason == Reason::RequestReused || !refused.is_final())
 }
 
 /// Returns true for the refusal of a transaction that was reversed before it arrived. It has the
 /// position of the reversal.
-fn is_kept_out(outcome: &Outcome) -> bool {
+fn is_reversed_before_arrival(outcome: &Outcome) -> bool {
     matches!(outcome, Outcome::Refused(refused) if refused.reason == Reason::ReversedBeforeArrival)
 }
 
 /// The request that a reversal blocks because it had not arrived.
-fn keeps_out(outcome: &Outcome) -> Option<RequestId> {
+fn blocked_request(outcome: &Outcome) -> Option<RequestId> {
     let Outcome::Done(receipt) = outcome else { return None };
     let reversed = receipt.reversed().filter(|reversed| reversed.found() == Original::NotArrived)?;
     reversed.original.parse().ok()
@@ -92,14 +92,16 @@ pub fn stream_in_order(name: &str, entries: &[Entry]) -> Violations {
         }
         last = entry.index;
         time = entry.time;
-        let mut next_place = 0;
+        let mut next_offset = 0;
         for Decision { outcome, .. } in &entry.decisions {
             let request = outcome.request_id();
             if is_repeated(outcome) {
                 violations.push(format!("{name}: {request} is repeated in entry {}", entry.index));
             }
             match position(outcome) {
-                Some((index, place)) if index == entry.index && place >= next_place => next_place = place + 1,
+                Some((index, offset)) if index == entry.index && offset >= next_offset => {
+                    next_offset = offset + 1
+                }
                 found => violations
                     .push(format!("{name}: {request} in entry {} has the position {found:?}", entry.index)),
             }
@@ -116,9 +118,9 @@ pub fn no_person_in_log(node: &str, log: &str, persons: &[&str]) -> Violations {
 
 /// Checks that two nodes stream the same entries, from an index on that both have.
 pub fn streams_equal(first: (&str, &[Entry]), second: (&str, &[Entry]), from: u64) -> Violations {
-    let behind = |entries: &[Entry]| entries.partition_point(|entry| entry.index < from);
-    let ours = &first.1[behind(first.1)..];
-    let theirs = &second.1[behind(second.1)..];
+    let start = |entries: &[Entry]| entries.partition_point(|entry| entry.index < from);
+    let ours = &first.1[start(first.1)..];
+    let theirs = &second.1[start(second.1)..];
     if let Some((ours, theirs)) = ours.iter().zip(theirs).find(|(ours, theirs)| ours != theirs) {
         return vec![format!("{} streams {ours:?}, {} streams {theirs:?}", first.0, second.0)];
     }
@@ -139,9 +141,12 @@ pub fn streams_equal(first: (&str, &[Entry]), second: (&str, &[Entry]), from: u6
 
 /// Returns true unless a decision shows that it is about another transaction. The journal has
 /// transactions in their shortest form: without fractions of a millisecond, for example.
-fn is_about(decision: &Decision, sent: &Transaction) -> bool {
-    let shortest = |sent| wire::transaction_from_proto(sent).map(|sent| wire::transaction_to_proto(&sent));
-    decision.transaction.as_ref().is_none_or(|held| held == sent || shortest(sent).as_ref() == Ok(held))
+fn matches_transaction(decision: &Decision, sent: &Transaction) -> bool {
+    let canonical = |sent| wire::transaction_from_proto(sent).map(|sent| wire::transaction_to_proto(&sent));
+    decision
+        .transaction
+        .as_ref()
+        .is_none_or(|stored| stored == sent || canonical(sent).as_ref() == Ok(stored))
 }
 
 /// For each index that an answer names, the first time at which a client knew this index or a later
@@ -167,21 +172,21 @@ fn first_known(ops: &[Op]) -> BTreeMap<u64, Duration> {
 pub fn acknowledged_once(ops: &[Op], entries: &[Entry]) -> Violations {
     let mut violations = Violations::new();
     let mut remembered: HashMap<Identity, &Decision> = HashMap::new();
-    let mut forgotten: HashMap<Position, &Outcome> = HashMap::new();
-    let mut kept_out: HashMap<Identity, Position> = HashMap::new();
+    let mut unrecorded: HashMap<Position, &Outcome> = HashMap::new();
+    let mut blocked: HashMap<Identity, Position> = HashMap::new();
     for decision in entries.iter().flat_map(|entry| &entry.decisions) {
         let caller = &decision.caller;
         let outcome = &decision.outcome;
         let Some(position) = position(outcome) else { continue };
-        if is_forgotten(outcome) {
-            forgotten.insert(position, outcome);
+        if is_unrecorded_refusal(outcome) {
+            unrecorded.insert(position, outcome);
             continue;
         }
-        if let Some(original) = keeps_out(outcome) {
-            kept_out.insert((caller.clone(), original), position);
+        if let Some(original) = blocked_request(outcome) {
+            blocked.insert((caller.clone(), original), position);
         }
         let identity = (caller.clone(), outcome.request_id());
-        if kept_out.contains_key(&identity) {
+        if blocked.contains_key(&identity) {
             violations
                 .push(format!("{identity:?} was reversed before it arrived, and is decided: {outcome:?}"));
         }
@@ -192,20 +197,25 @@ pub fn acknowledged_once(ops: &[Op], entries: &[Entry]) -> Violations {
     let known = first_known(ops);
     for op in ops {
         let identity = (op.caller.clone(), op.request);
-        let held = remembered.get(&identity).filter(|held| is_about(held, &op.transaction));
+        let decision =
+            remembered.get(&identity).filter(|decision| matches_transaction(decision, &op.transaction));
         for answer in op.answers().map(first_answer) {
-            let place = position(&answer);
-            let is_held = match place.and_then(|place| forgotten.get(&place)) {
-                _ if is_kept_out(&answer) => kept_out.get(&identity).copied() == place,
-                Some(told) if is_forgotten(&answer) => first_answer(told) == answer,
-                _ => held.is_some_and(|held| first_answer(&held.outcome) == answer),
-            };
-            if !is_held {
-                let held = held.map(|held| &held.outcome);
-                violations.push(format!("{} was answered {answer:?}, the ledger has {held:?}", op.request));
+            let answer_position = position(&answer);
+            let is_in_ledger =
+                match answer_position.and_then(|answer_position| unrecorded.get(&answer_position)) {
+                    _ if is_reversed_before_arrival(&answer) => {
+                        blocked.get(&identity).copied() == answer_position
+                    }
+                    Some(recorded) if is_unrecorded_refusal(&answer) => first_answer(recorded) == answer,
+                    _ => decision.is_some_and(|decision| first_answer(&decision.outcome) == answer),
+                };
+            if !is_in_ledger {
+                let decision = decision.map(|decision| &decision.outcome);
+                violations
+                    .push(format!("{} was answered {answer:?}, the ledger has {decision:?}", op.request));
             }
         }
-        let Some((index, _)) = held.and_then(|held| position(&held.outcome)) else { continue };
+        let Some((index, _)) = decision.and_then(|decision| position(&decision.outcome)) else { continue };
         let was_not_done = op.attempts.iter().any(|attempt| attempt.reply.is_err());
         let others = op.attempts.iter().filter(|attempt| attempt.reply.is_ok());
         // An attempt that was sent after somebody knew the entry did not cause it.
@@ -222,13 +232,13 @@ pub fn acknowledged_once(ops: &[Op], entries: &[Entry]) -> Violations {
 
 /// Checks that every decision was requested by a client, except those of the cluster itself.
 pub fn only_client_requests(ops: &[Op], entries: &[Entry]) -> Violations {
-    let mut asked: HashMap<Identity, Vec<&Transaction>> = HashMap::new();
+    let mut candidates: HashMap<Identity, Vec<&Transaction>> = HashMap::new();
     for op in ops {
-        asked.entry((op.caller.clone(), op.request)).or_default().push(&op.transaction);
+        candidates.entry((op.caller.clone(), op.request)).or_default().push(&op.transaction);
     }
-    let own = |Decision { caller, outcome, transaction }: &Decision| match (caller, outcome) {
+    let is_internal = |Decision { caller, outcome, transaction }: &Decision| match (caller, outcome) {
         (Caller::Node, _) => {
-            transaction.as_ref().is_none_or(|asked| matches!(asked.call, Some(Call::Tick(_))))
+            transaction.as_ref().is_none_or(|transaction| matches!(transaction.call, Some(Call::Tick(_))))
         }
         (Caller::National, Outcome::Done(receipt)) => receipt.events.iter().all(|event| {
             use Kind::{LedgerBegun, ProvinceRegistered, RulesActivated};
@@ -237,11 +247,12 @@ pub fn only_client_requests(ops: &[Op], entries: &[Entry]) -> Violations {
         _ => false,
     };
     let decisions = entries.iter().flat_map(|entry| &entry.decisions);
-    let strange = decisions.filter(|decision| {
-        let asked = asked.get(&(decision.caller.clone(), decision.outcome.request_id()));
-        !own(decision) && !asked.is_some_and(|asked| asked.iter().any(|asked| is_about(decision, asked)))
+    let unrequested = decisions.filter(|decision| {
+        let candidates = candidates.get(&(decision.caller.clone(), decision.outcome.request_id()));
+        !is_internal(decision)
+            && !candidates.is_some_and(|asked| asked.iter().any(|asked| matches_transaction(decision, asked)))
     });
-    strange.map(|decision| format!("no client sent {decision:?}")).collect()
+    unrequested.map(|decision| format!("no client sent {decision:?}")).collect()
 }
 
 /// Checks that every outcome is known.
@@ -264,19 +275,19 @@ pub fn as_expected(ops: &[Op]) -> Violations {
                     continue;
                 }
             };
-            let fits = match (op.expect, reason) {
+            let is_expected = match (op.expect, reason) {
                 (Expect::Done | Expect::Either(_), None) => true,
                 (Expect::Refused(wanted), Some(reason)) => reason == wanted,
                 (Expect::Either(reasons), Some(reason)) => reasons.contains(&reason),
                 (Expect::Reused, Some(reason)) => reason == Reason::RequestReused,
                 (Expect::Done, Some(_)) | (Expect::Refused(_) | Expect::Reused, None) => false,
             };
-            if !fits {
+            if !is_expected {
                 let request = op.request;
                 let expect = op.expect;
-                let what = &op.transaction.call;
+                let call = &op.transaction.call;
                 violations
-                    .push(format!("{request}: expected {expect:?}, got {:?} for {what:?}", attempt.reply));
+                    .push(format!("{request}: expected {expect:?}, got {:?} for {call:?}", attempt.reply));
             }
         }
     }
@@ -286,13 +297,13 @@ pub fn as_expected(ops: &[Op]) -> Violations {
 /// Checks that the nodes are at one index and hold the same state.
 pub fn digests_equal(nodes: &[NodeStatus]) -> Violations {
     let mut violations = Violations::new();
-    let mut held: BTreeMap<u64, &NodeStatus> = BTreeMap::new();
+    let mut first_at_index: BTreeMap<u64, &NodeStatus> = BTreeMap::new();
     for node in nodes {
         if node.digest_index == 0 || node.digest.is_empty() {
             violations.push(format!("node {} reports no digest", node.node));
             continue;
         }
-        let first = held.entry(node.digest_index).or_insert(node);
+        let first = first_at_index.entry(node.digest_index).or_insert(node);
         if first.digest != node.digest {
             violations.push(format!(
                 "at index {} node {} holds {} and node {} holds {}",
@@ -300,8 +311,11 @@ pub fn digests_equal(nodes: &[NodeStatus]) -> Violations {
             ));
         }
     }
-    if held.len() > 1 {
-        violations.push(format!("the nodes are at different indexes: {:?}", held.keys().collect::<Vec<_>>()));
+    if first_at_index.len() > 1 {
+        violations.push(format!(
+            "the nodes are at different indexes: {:?}",
+            first_at_index.keys().collect::<Vec<_>>()
+        ));
     }
     violations
 }
@@ -309,43 +323,49 @@ pub fn digests_equal(nodes: &[NodeStatus]) -> Violations {
 /// Checks that the load did something after log index `behind`: clients had at least so many
 /// transactions decided, and each kind of event happened. The setup of the test and the nodes' own
 /// transactions do not count.
-pub fn not_vacuous(entries: &[Entry], behind: u64, transactions: usize, kinds: &[&str]) -> Violations {
+pub fn not_vacuous(
+    entries: &[Entry],
+    after_index: u64,
+    min_transactions: usize,
+    kinds: &[&str],
+) -> Violations {
     let mut violations = Violations::new();
-    let asked: Vec<&Decision> = entries
+    let decisions: Vec<&Decision> = entries
         .iter()
-        .filter(|entry| entry.index > behind)
+        .filter(|entry| entry.index > after_index)
         .flat_map(|entry| &entry.decisions)
         .filter(|decision| decision.caller != Caller::Node)
         .collect();
-    let decided = asked.len();
-    if decided < transactions {
+    let decided = decisions.len();
+    if decided < min_transactions {
         violations.push(format!(
-            "only {decided} transactions were decided after index {behind}, expected {transactions}"
+            "only {decided} transactions were decided after index {after_index}, expected {min_transactions}"
         ));
     }
-    let happened = happened(&asked);
-    for kind in kinds.iter().filter(|kind| !happened.contains_key(**kind)) {
-        violations
-            .push(format!("{kind} never happened after index {behind}; these events did: {happened:?}"));
+    let event_counts = count_events(&decisions);
+    for kind in kinds.iter().filter(|kind| !event_counts.contains_key(**kind)) {
+        violations.push(format!(
+            "{kind} never happened after index {after_index}; these events did: {event_counts:?}"
+        ));
     }
     violations
 }
 
 /// Counts the events of each kind. Refusals count as one kind.
-fn happened(decisions: &[&Decision]) -> BTreeMap<String, u64> {
-    let mut happened = BTreeMap::new();
+fn count_events(decisions: &[&Decision]) -> BTreeMap<String, u64> {
+    let mut event_counts = BTreeMap::new();
     for decision in decisions {
         match &decision.outcome {
             Outcome::Done(receipt) | Outcome::Reversed { receipt, .. } => {
                 for event in receipt.events.iter().filter_map(|event| event.kind.as_ref()) {
                     let text = format!("{event:?}");
                     let name = text.split('(').next().unwrap_or_default().to_owned();
-                    *happened.entry(name).or_default() += 1;
+                    *event_counts.entry(name).or_default() += 1;
                 }
             }
-            Outcome::Refused(_) => *happened.entry("Refused".into()).or_default() += 1,
+            Outcome::Refused(_) => *event_counts.entry("Refused".into()).or_default() += 1,
             Outcome::Unknown(_) => {}
         }
     }
-    happened
+    event_counts
 }

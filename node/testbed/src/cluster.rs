@@ -21,13 +21,13 @@ use std::time::{Duration, Instant};
 use tonic::transport::Channel;
 
 /// The most time a node with a small ledger may take to start, including a rebuild of its state.
-pub const READY_MAX: Duration = Duration::from_secs(60);
+pub const READY_TIMEOUT: Duration = Duration::from_secs(60);
 /// The most time a cluster may take to elect a leader, and its nodes to catch up.
-pub const CONVERGE_MAX: Duration = Duration::from_secs(60);
+pub const CONVERGE_TIMEOUT: Duration = Duration::from_secs(60);
 /// The most time a node may take to stop in good order.
-pub const DRAIN_MAX: Duration = Duration::from_secs(60);
+pub const DRAIN_TIMEOUT: Duration = Duration::from_secs(60);
 /// The timeout of one status request.
-const ASK_MAX: Duration = Duration::from_secs(2);
+const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Settings of a cluster.
 #[derive(Clone, Debug)]
@@ -44,8 +44,8 @@ pub struct Settings {
     pub flags: Vec<String>,
     /// True for nodes without certificates.
     pub insecure: bool,
-    /// The longest time until a node is ready. A large ledger takes longer than [`READY_MAX`].
-    pub ready_max: Duration,
+    /// The longest time until a node is ready. A large ledger takes longer than [`READY_TIMEOUT`].
+    pub ready_timeout: Duration,
 }
 
 /// A node, and its process while it runs.
@@ -61,7 +61,7 @@ pub struct Node {
     /// Its address for browsers.
     pub console: String,
     /// The addresses that others use (peer, client), if they are not the node's own.
-    pub via: Option<(String, String)>,
+    pub proxy_addresses: Option<(String, String)>,
     /// Flags of this node only.
     pub flags: Vec<String>,
     /// A command that runs the program with its arguments, such as `strace`. Usually empty.
@@ -123,50 +123,50 @@ impl Cluster {
     /// # Errors
     /// A node does not start.
     pub async fn start_all(&mut self) -> Result<(), Error> {
-        let places = 0..self.nodes.len();
-        for place in places.clone() {
-            self.spawn(place).map_err(|exit| self.not_started(place, exit))?;
+        let node_indexes = 0..self.nodes.len();
+        for node_index in node_indexes.clone() {
+            self.spawn(node_index).map_err(|exit| self.not_started(node_index, exit))?;
         }
-        for place in places {
-            self.ready(place).await.map_err(|exit| self.not_started(place, exit))?;
+        for node_index in node_indexes {
+            self.ready(node_index).await.map_err(|exit| self.not_started(node_index, exit))?;
         }
         Ok(())
     }
 
-    fn not_started(&self, place: usize, exit: Exit) -> Error {
-        Error::NotStarted { node: self.nodes[place].id, exit }
+    fn not_started(&self, node_index: usize, exit: Exit) -> Error {
+        Error::NotStarted { node: self.nodes[node_index].id, exit }
     }
 
     /// Creates one more node, and returns its index in `nodes`.
     pub fn add_node(&mut self, id: u64) -> usize {
-        static CLUSTERS: AtomicU8 = AtomicU8::new(0);
-        let place = self.nodes.len();
-        let process = std::process::id().to_le_bytes();
-        let mine = CLUSTERS.fetch_add(1, Ordering::Relaxed);
+        static NEXT_SERIAL: AtomicU8 = AtomicU8::new(0);
+        let node_index = self.nodes.len();
+        let pid_bytes = std::process::id().to_le_bytes();
+        let serial = NEXT_SERIAL.fetch_add(1, Ordering::Relaxed);
         // Any free address will do, because the system chooses the port.
-        let host = format!("127.{}.{}.{}:0", 16 + process[0] % 200, process[1] ^ mine, 1 + place);
+        let host = format!("127.{}.{}.{}:0", 16 + pid_bytes[0] % 200, pid_bytes[1] ^ serial, 1 + node_index);
         self.nodes.push(Node {
             id,
-            data: self.settings.folder.join(format!("node-{place}")),
+            data: self.settings.folder.join(format!("node-{node_index}")),
             peers: host.clone(),
             clients: host.clone(),
             console: host,
-            via: None,
+            proxy_addresses: None,
             flags: Vec::new(),
             runner: Vec::new(),
             log: None,
             server: None,
         });
-        place
+        node_index
     }
 
     /// The file with a node's stderr.
-    pub fn stderr_path(&self, place: usize) -> PathBuf {
-        self.settings.folder.join(format!("node-{place}.stderr"))
+    pub fn stderr_path(&self, node_index: usize) -> PathBuf {
+        self.settings.folder.join(format!("node-{node_index}.stderr"))
     }
 
-    fn start_command(&self, place: usize) -> Command {
-        let node = &self.nodes[place];
+    fn start_command(&self, node_index: usize) -> Command {
+        let node = &self.nodes[node_index];
         let program = self.settings.program.as_os_str();
         let mut command = match node.runner.split_first() {
             None => server::command(program),
@@ -195,10 +195,10 @@ impl Cluster {
     ///
     /// # Errors
     /// The program cannot be started.
-    pub fn spawn(&mut self, place: usize) -> Result<(), Exit> {
-        let command = self.start_command(place);
-        let stderr = self.stderr_path(place);
-        let node = &mut self.nodes[place];
+    pub fn spawn(&mut self, node_index: usize) -> Result<(), Exit> {
+        let command = self.start_command(node_index);
+        let stderr = self.stderr_path(node_index);
+        let node = &mut self.nodes[node_index];
         let server = Server::start(command, &stderr, node.log.as_ref());
         node.server = Some(server.map_err(|error| Exit { code: None, stderr: error.to_string() })?);
         Ok(())
@@ -208,16 +208,16 @@ impl Cluster {
     ///
     /// # Errors
     /// The node has ended, or was killed because it was not ready in time.
-    pub async fn ready(&mut self, place: usize) -> Result<(), Exit> {
-        let limit = self.settings.ready_max;
-        let line = match self.server(place).ready(limit).await {
+    pub async fn ready(&mut self, node_index: usize) -> Result<(), Exit> {
+        let timeout = self.settings.ready_timeout;
+        let line = match self.server(node_index).ready(timeout).await {
             Ok(line) => line,
             Err(exit) => {
-                self.nodes[place].server = None;
+                self.nodes[node_index].server = None;
                 return Err(exit);
             }
         };
-        let node = &mut self.nodes[place];
+        let node = &mut self.nodes[node_index];
         for (name, value) in line.split(' ').filter_map(|word| word.split_once('=')) {
             match name {
                 "peers" => node.peers = value.into(),
@@ -233,16 +233,16 @@ impl Cluster {
     ///
     /// # Errors
     /// The node has ended, or was killed because it was not ready in time.
-    pub async fn restart(&mut self, place: usize) -> Result<(), Exit> {
-        self.spawn(place)?;
-        self.ready(place).await
+    pub async fn restart(&mut self, node_index: usize) -> Result<(), Exit> {
+        self.spawn(node_index)?;
+        self.ready(node_index).await
     }
 
     /// A node's entry in the membership.
-    pub fn member(&self, place: usize) -> Member {
-        let node = &self.nodes[place];
+    pub fn member(&self, node_index: usize) -> Member {
+        let node = &self.nodes[node_index];
         let (peer_address, api_address) =
-            node.via.clone().unwrap_or_else(|| (node.peers.clone(), node.clients.clone()));
+            node.proxy_addresses.clone().unwrap_or_else(|| (node.peers.clone(), node.clients.clone()));
         Member { node: node.id, peer_address, api_address }
     }
 
@@ -251,44 +251,45 @@ impl Cluster {
     /// # Errors
     /// A node refuses, or does not catch up in time.
     pub async fn form(&mut self) -> Result<(), Error> {
-        let members: Vec<Member> = (0..self.nodes.len()).map(|place| self.member(place)).collect();
+        let members: Vec<Member> = (0..self.nodes.len()).map(|node_index| self.member(node_index)).collect();
         let (voters, learners) = members.split_at(self.settings.voters);
         let request = InitRequest { voters: voters.to_vec(), ..InitRequest::default() };
-        let begun = Instant::now();
-        let mut tried = false;
+        let started = Instant::now();
+        let mut is_retry = false;
         self.id = loop {
-            let late = Error::TooLate { what: "the cluster to be formed", limit: CONVERGE_MAX };
+            let timed_out = Error::Timeout { what: "the cluster to be formed", limit: CONVERGE_TIMEOUT };
             let mut stub = self.stub(0);
-            let asked = tokio::time::timeout(CONVERGE_MAX, stub.init(request.clone()));
-            match asked.await.map_err(|_| late)? {
+            let call = tokio::time::timeout(CONVERGE_TIMEOUT, stub.init(request.clone()));
+            match call.await.map_err(|_| timed_out)? {
                 Ok(formed) => break formed.into_inner().cluster,
                 // An election came in between. The request may still be running, or be done.
                 Err(status) => match proto::status::reason_of(&status) {
-                    Some(Reason::NoLeader | Reason::OutcomeUnknown) if begun.elapsed() < CONVERGE_MAX => {}
-                    Some(Reason::AlreadyFormed) if tried => {
-                        break self.overview(0).await.map(|known| known.cluster).unwrap_or_default();
+                    Some(Reason::NoLeader | Reason::OutcomeUnknown)
+                        if started.elapsed() < CONVERGE_TIMEOUT => {}
+                    Some(Reason::AlreadyFormed) if is_retry => {
+                        break self.overview(0).await.map(|overview| overview.cluster).unwrap_or_default();
                     }
                     _ => return Err(Error::NotFormed(status)),
                 },
             }
-            tried = true;
+            is_retry = true;
             tokio::time::sleep(Duration::from_millis(100)).await;
         };
         for learner in learners {
             let request = AddLearnerRequest { member: Some(learner.clone()), wait: false };
             let client = self.client(0);
-            let added = poll(CONVERGE_MAX, async || {
-                let ask = |mut stub: ClusterClient<Channel>| {
+            let added = poll(CONVERGE_TIMEOUT, async || {
+                let add_learner = |mut stub: ClusterClient<Channel>| {
                     let asked = request.clone();
                     async move { stub.add_learner(asked).await }
                 };
-                client.operate(ask).await.ok()
+                client.operate(add_learner).await.ok()
             });
-            let late = Error::TooLate { what: "a learner to be added", limit: CONVERGE_MAX };
-            added.await.ok_or(late)?;
+            let timed_out = Error::Timeout { what: "a learner to be added", limit: CONVERGE_TIMEOUT };
+            added.await.ok_or(timed_out)?;
         }
-        let late = Error::TooLate { what: "all nodes at one index", limit: CONVERGE_MAX };
-        self.converged().await.ok_or(late).map(drop)
+        let timed_out = Error::Timeout { what: "all nodes at one index", limit: CONVERGE_TIMEOUT };
+        self.converged().await.ok_or(timed_out).map(drop)
     }
 
     fn connect(&self, addresses: impl Iterator<Item = String>) -> Client {
@@ -300,29 +301,29 @@ impl Cluster {
     }
 
     /// An address as clients and the command line take it.
-    fn full(&self, address: &str) -> String {
+    fn client_address(&self, address: &str) -> String {
         if self.keyring.is_none() { format!("http://{address}") } else { address.to_owned() }
     }
 
     /// A client of all nodes that tries this one first.
     pub fn client(&self, first: usize) -> Client {
-        let places = (0..self.nodes.len()).cycle().skip(first).take(self.nodes.len());
-        self.connect(places.map(|place| self.full(&self.member(place).api_address)))
+        let node_indexes = (0..self.nodes.len()).cycle().skip(first).take(self.nodes.len());
+        self.connect(node_indexes.map(|node_index| self.client_address(&self.member(node_index).api_address)))
     }
 
     /// A client of one node only.
-    pub fn client_of(&self, place: usize) -> Client {
-        self.connect([self.address(place)].into_iter())
+    pub fn client_of(&self, node_index: usize) -> Client {
+        self.connect([self.address(node_index)].into_iter())
     }
 
     /// A client of the `Cluster` service at one node.
-    pub fn stub(&self, place: usize) -> ClusterClient<Channel> {
-        ClusterClient::new(self.client_of(place).operating().channel())
+    pub fn stub(&self, node_index: usize) -> ClusterClient<Channel> {
+        ClusterClient::new(self.client_of(node_index).operating().channel())
     }
 
     /// A node's API address, as the command line takes it.
-    pub fn address(&self, place: usize) -> String {
-        self.full(&self.nodes[place].clients)
+    pub fn address(&self, node_index: usize) -> String {
+        self.client_address(&self.nodes[node_index].clients)
     }
 
     /// The certificates of clients, if the nodes use certificates.
@@ -330,96 +331,101 @@ impl Cluster {
         self.keyring.as_ref()
     }
 
-    pub fn runs(&self, place: usize) -> bool {
-        self.nodes[place].server.is_some()
+    pub fn is_running(&self, node_index: usize) -> bool {
+        self.nodes[node_index].server.is_some()
     }
 
     pub fn running(&self) -> Vec<usize> {
-        (0..self.nodes.len()).filter(|place| self.runs(*place)).collect()
+        (0..self.nodes.len()).filter(|node_index| self.is_running(*node_index)).collect()
     }
 
     /// The process of a running node.
     ///
     /// # Panics
     /// The node does not run.
-    pub fn server(&mut self, place: usize) -> &mut Server {
-        self.nodes[place].server.as_mut().unwrap_or_else(|| panic!("node {place} does not run"))
+    pub fn server(&mut self, node_index: usize) -> &mut Server {
+        self.nodes[node_index].server.as_mut().unwrap_or_else(|| panic!("node {node_index} does not run"))
     }
 
     /// The process id of a running node.
     ///
     /// # Panics
     /// The node does not run.
-    pub fn process(&self, place: usize) -> u32 {
-        self.nodes[place].server.as_ref().unwrap_or_else(|| panic!("node {place} does not run")).id()
+    pub fn pid(&self, node_index: usize) -> u32 {
+        self.nodes[node_index]
+            .server
+            .as_ref()
+            .unwrap_or_else(|| panic!("node {node_index} does not run"))
+            .id()
     }
 
     /// Sends a signal to a node, if it runs.
-    pub fn signal(&self, place: usize, signal: Signal) {
-        if let Some(server) = &self.nodes[place].server {
+    pub fn signal(&self, node_index: usize, signal: Signal) {
+        if let Some(server) = &self.nodes[node_index].server {
             server.signal(signal);
         }
     }
 
     /// Kills a node (SIGKILL).
-    pub fn kill(&mut self, place: usize) {
-        self.nodes[place].server = None;
+    pub fn kill(&mut self, node_index: usize) {
+        self.nodes[node_index].server = None;
     }
 
     /// Kills all nodes at once. Every signal is sent before the first exit is awaited.
     pub fn kill_all(&mut self) {
-        self.running().into_iter().for_each(|place| self.signal(place, Signal::KILL));
-        self.running().into_iter().for_each(|place| self.kill(place));
+        self.running().into_iter().for_each(|node_index| self.signal(node_index, Signal::KILL));
+        self.running().into_iter().for_each(|node_index| self.kill(node_index));
     }
 
     /// Waits until a node ends by itself.
-    pub async fn ended(&mut self, place: usize) -> Exit {
-        let ended = self.server(place).wait(DRAIN_MAX).await;
-        self.nodes[place].server = None;
-        ended
+    pub async fn wait_for_exit(&mut self, node_index: usize) -> Exit {
+        let exit = self.server(node_index).wait(DRAIN_TIMEOUT).await;
+        self.nodes[node_index].server = None;
+        exit
     }
 
     /// Sends SIGTERM and waits for the exit.
-    pub async fn terminate(&mut self, place: usize) -> Exit {
-        self.signal(place, Signal::TERM);
-        self.ended(place).await
+    pub async fn terminate(&mut self, node_index: usize) -> Exit {
+        self.signal(node_index, Signal::TERM);
+        self.wait_for_exit(node_index).await
     }
 
     /// A node's own status, or none if it does not answer.
-    pub async fn status(&self, place: usize) -> Option<NodeStatus> {
-        let reply = self.request_status(place, true).await?;
-        reply.nodes.into_iter().find(|status| status.node == self.nodes[place].id)
+    pub async fn status(&self, node_index: usize) -> Option<NodeStatus> {
+        let reply = self.request_status(node_index, true).await?;
+        reply.nodes.into_iter().find(|status| status.node == self.nodes[node_index].id)
     }
 
     /// The status of all nodes as one of them sees it, or none if it does not answer.
-    pub async fn overview(&self, place: usize) -> Option<StatusResponse> {
-        self.request_status(place, false).await
+    pub async fn overview(&self, node_index: usize) -> Option<StatusResponse> {
+        self.request_status(node_index, false).await
     }
 
-    async fn request_status(&self, place: usize, local: bool) -> Option<StatusResponse> {
-        let mut stub = self.stub(place);
-        let asked = tokio::time::timeout(ASK_MAX, stub.status(StatusRequest { local, ..Default::default() }));
-        Some(asked.await.ok()?.ok()?.into_inner())
+    async fn request_status(&self, node_index: usize, local: bool) -> Option<StatusResponse> {
+        let mut stub = self.stub(node_index);
+        let call =
+            tokio::time::timeout(STATUS_TIMEOUT, stub.status(StatusRequest { local, ..Default::default() }));
+        Some(call.await.ok()?.ok()?.into_inner())
     }
 
     /// Waits for a leader that knows of its role and is followed by a majority of the voters.
     pub async fn leader(&self) -> Option<usize> {
-        let needed = self.settings.voters / 2 + 1;
-        poll(CONVERGE_MAX, async || {
+        let quorum = self.settings.voters / 2 + 1;
+        poll(CONVERGE_TIMEOUT, async || {
             let mut followers: BTreeMap<u64, usize> = BTreeMap::new();
             let mut leading = None;
-            for place in self.running() {
-                let Some(status) = self.status(place).await else { continue };
+            for node_index in self.running() {
+                let Some(status) = self.status(node_index).await else { continue };
                 if status.voter {
                     *followers.entry(status.leader).or_default() += 1;
                 }
                 if status.role() == Role::Leader && status.leader == status.node {
-                    leading = Some((place, status.node));
+                    leading = Some((node_index, status.node));
                 }
             }
             leading
-                .filter(|(_, id)| followers.get(id).is_some_and(|count| *count >= needed))
-                .map(|(place, _)| place)
+                .filter(|(_, id)| followers.get(id).is_some_and(|count| *count >= quorum))
+                .map(|(node_index, _)| node_index)
         })
         .await
     }
@@ -428,15 +434,15 @@ impl Cluster {
     /// status. Call it only while nothing is being submitted.
     pub async fn converged(&self) -> Option<Vec<NodeStatus>> {
         self.leader().await?;
-        poll(CONVERGE_MAX, async || {
-            let mut found: Vec<NodeStatus> = Vec::new();
-            for place in self.running() {
-                found.push(self.status(place).await?);
+        poll(CONVERGE_TIMEOUT, async || {
+            let mut statuses: Vec<NodeStatus> = Vec::new();
+            for node_index in self.running() {
+                statuses.push(self.status(node_index).await?);
             }
-            let last = found.iter().map(|status| status.last_log_index).max()?;
-            let level =
-                found.iter().all(|status| status.digest_index == last && status.applied_index == last);
-            level.then_some(found)
+            let last = statuses.iter().map(|status| status.last_log_index).max()?;
+            let is_converged =
+                statuses.iter().all(|status| status.digest_index == last && status.applied_index == last);
+            is_converged.then_some(statuses)
         })
         .await
     }

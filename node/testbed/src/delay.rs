@@ -14,9 +14,9 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 
 /// The most bytes that are read at once.
-const PIECE: usize = 256 << 10;
+const MAX_CHUNK_BYTES: usize = 256 << 10;
 /// The most pieces on their way in one direction.
-const UNDER_WAY: usize = 1_024;
+const MAX_CHUNKS_IN_FLIGHT: usize = 1_024;
 
 /// Relays. They end when this is dropped.
 #[derive(Debug, Default)]
@@ -27,13 +27,13 @@ impl Relays {
     ///
     /// # Errors
     /// There is no free port.
-    pub async fn before(&mut self, target: SocketAddr, delay: Duration) -> io::Result<SocketAddr> {
+    pub async fn listen_for(&mut self, target: SocketAddr, delay: Duration) -> io::Result<SocketAddr> {
         let listener = TcpListener::bind((target.ip(), 0)).await?;
         let address = listener.local_addr()?;
         self.0.spawn(async move {
             let mut connections = JoinSet::new();
-            while let Ok((near, _)) = listener.accept().await {
-                connections.spawn(relay(near, target, delay));
+            while let Ok((inbound, _)) = listener.accept().await {
+                connections.spawn(relay(inbound, target, delay));
                 while connections.try_join_next().is_some() {}
             }
         });
@@ -41,30 +41,31 @@ impl Relays {
     }
 }
 
-async fn relay(near: TcpStream, target: SocketAddr, delay: Duration) -> io::Result<()> {
-    let far = TcpStream::connect(target).await?;
-    near.set_nodelay(true).and(far.set_nodelay(true))?;
-    let near = near.into_split();
-    let far = far.into_split();
-    tokio::try_join!(one_way(near.0, far.1, delay), one_way(far.0, near.1, delay)).map(drop)
+async fn relay(inbound: TcpStream, target: SocketAddr, delay: Duration) -> io::Result<()> {
+    let outbound = TcpStream::connect(target).await?;
+    inbound.set_nodelay(true).and(outbound.set_nodelay(true))?;
+    let inbound = inbound.into_split();
+    let outbound = outbound.into_split();
+    tokio::try_join!(forward(inbound.0, outbound.1, delay), forward(outbound.0, inbound.1, delay)).map(drop)
 }
 
 /// Passes on each piece at its own time, so that the delays of several do not add up.
-async fn one_way(mut from: OwnedReadHalf, mut to: OwnedWriteHalf, delay: Duration) -> io::Result<()> {
-    let (line, mut pieces) = mpsc::channel(UNDER_WAY);
+async fn forward(mut from: OwnedReadHalf, mut to: OwnedWriteHalf, delay: Duration) -> io::Result<()> {
+    let (sender, mut chunks) = mpsc::channel(MAX_CHUNKS_IN_FLIGHT);
     let read = async move {
-        let mut buffer = vec![0; PIECE];
+        let mut buffer = vec![0; MAX_CHUNK_BYTES];
         loop {
             let length = from.read(&mut buffer).await?;
-            if length == 0 || line.send((Instant::now() + delay, buffer[..length].to_vec())).await.is_err() {
+            if length == 0 || sender.send((Instant::now() + delay, buffer[..length].to_vec())).await.is_err()
+            {
                 return Ok(());
             }
         }
     };
     let write = async move {
-        while let Some((due, piece)) = pieces.recv().await {
+        while let Some((due, chunk)) = chunks.recv().await {
             tokio::time::sleep_until(due).await;
-            to.write_all(&piece).await?;
+            to.write_all(&chunk).await?;
         }
         to.shutdown().await
     };

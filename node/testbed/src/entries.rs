@@ -5,7 +5,7 @@ use client::{Client, Entry};
 use std::time::Duration;
 
 /// The most time for reading a whole stream of entries.
-pub const STREAM_MAX: Duration = Duration::from_secs(120);
+pub const STREAM_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Entries from an index on.
 #[derive(Clone, Debug, Default)]
@@ -20,12 +20,12 @@ impl EntryStream {
     ///
     /// # Errors
     /// The node does not stream that far.
-    pub async fn read(client: &Client, last: u64) -> Result<EntryStream, Error> {
+    pub async fn read(client: &Client, last_index: u64) -> Result<EntryStream, Error> {
         let read = async {
             let mut stream = EntryStream { from: 1, entries: Vec::new() };
             let mut watch = client.watch(stream.from).with_transactions();
             loop {
-                match watch.next_until(last).await {
+                match watch.next_until(last_index).await {
                     Ok(Some(entry)) => stream.entries.push(entry),
                     Ok(None) => return Ok(stream),
                     Err(client::Error::Compacted { oldest, .. }) if oldest > stream.from => {
@@ -36,7 +36,7 @@ impl EntryStream {
                 }
             }
         };
-        let late = Error::TooLate { what: "the last entry of a stream", limit: STREAM_MAX };
-        tokio::time::timeout(STREAM_MAX, read).await.map_err(|_| late)?
+        let timed_out = Error::Timeout { what: "the last entry of a stream", limit: STREAM_TIMEOUT };
+        tokio::time::timeout(STREAM_TIMEOUT, read).await.map_err(|_| timed_out)?
     }
 }

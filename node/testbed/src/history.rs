@@ -69,7 +69,7 @@ impl Op {
 }
 
 /// The most time until the outcome of a transaction is known.
-const KNOWN_MAX: Duration = Duration::from_secs(60);
+const RESOLVE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The calls of all clients. Clones share them.
 #[derive(Clone, Debug)]
@@ -78,7 +78,7 @@ pub struct History {
     ops: Arc<Mutex<Vec<Op>>>,
     answered: Arc<AtomicUsize>,
     /// The time by which the clocks of the cluster are set back.
-    behind: Duration,
+    clock_lag: Duration,
 }
 
 /// The index of an operation in its history.
@@ -98,25 +98,25 @@ impl History {
             started: Instant::now(),
             ops: Arc::default(),
             answered: Arc::default(),
-            behind: Duration::ZERO,
+            clock_lag: Duration::ZERO,
         }
     }
 
     /// The same history, for a cluster whose clocks are set back.
-    pub fn earlier(&self, behind: Duration) -> History {
-        History { behind, ..self.clone() }
+    pub fn with_clock_lag(&self, clock_lag: Duration) -> History {
+        History { clock_lag, ..self.clone() }
     }
 
     /// The time that the clocks of the cluster show.
     pub fn now(&self) -> SystemTime {
-        SystemTime::now() - self.behind
+        SystemTime::now() - self.clock_lag
     }
 
     /// The transaction of a request, with an id of the cluster's time.
-    pub(crate) fn with_id(&self, ask: country::Ask) -> v1::Transaction {
-        match self.behind.is_zero() {
-            true => country::transaction(ask),
-            false => country::numbered(ask, self.now(), self.ops.lock().len() as u64),
+    pub(crate) fn with_id(&self, request: country::Request) -> v1::Transaction {
+        match self.clock_lag.is_zero() {
+            true => country::transaction(request),
+            false => country::numbered_transaction(request, self.now(), self.ops.lock().len() as u64),
         }
     }
 
@@ -133,7 +133,7 @@ impl History {
     }
 
     /// Records the reply to an attempt that was sent at `invoked`.
-    fn returned(&self, op: OpId, invoked: Duration, reply: &Result<Outcome, Error>) {
+    fn record_reply(&self, op: OpId, invoked: Duration, reply: &Result<Outcome, Error>) {
         if matches!(reply, Ok(Outcome::Done(_) | Outcome::Reversed { .. } | Outcome::Refused(_))) {
             self.answered.fetch_add(1, Ordering::Relaxed);
         }
@@ -150,7 +150,7 @@ impl History {
         let prepared = self.prepared(op);
         let invoked = self.started.elapsed();
         let reply = send(prepared).await;
-        self.returned(op, invoked, &reply);
+        self.record_reply(op, invoked, &reply);
         reply
     }
 
@@ -159,22 +159,23 @@ impl History {
     ///
     /// # Errors
     /// A transaction is rejected, or its outcome stays unknown.
-    pub async fn settle(&self, client: &Client, ops: &[OpId]) -> Result<Vec<Outcome>, StepError> {
-        let deadline = Instant::now() + KNOWN_MAX;
+    pub async fn resolve(&self, client: &Client, ops: &[OpId]) -> Result<Vec<Outcome>, StepError> {
+        let deadline = Instant::now() + RESOLVE_TIMEOUT;
         let mut outcomes: Vec<Option<Outcome>> = vec![None; ops.len()];
         loop {
-            let open: Vec<usize> = (0..ops.len()).filter(|number| outcomes[*number].is_none()).collect();
-            if open.is_empty() {
+            let unresolved: Vec<usize> =
+                (0..ops.len()).filter(|number| outcomes[*number].is_none()).collect();
+            if unresolved.is_empty() {
                 return Ok(outcomes.into_iter().flatten().collect());
             }
             if Instant::now() > deadline {
-                return Err(StepError::TooLate { what: "an outcome to be known", limit: KNOWN_MAX });
+                return Err(StepError::Timeout { what: "an outcome to be known", limit: RESOLVE_TIMEOUT });
             }
-            for part in open.chunks(BATCH_MAX) {
-                let batch: Vec<Prepared> = part.iter().map(|number| self.prepared(ops[*number])).collect();
+            for chunk in unresolved.chunks(BATCH_MAX) {
+                let batch: Vec<Prepared> = chunk.iter().map(|number| self.prepared(ops[*number])).collect();
                 let invoked = self.started.elapsed();
-                for (number, reply) in part.iter().zip(client.submit_batch(&batch).await) {
-                    self.returned(ops[*number], invoked, &reply);
+                for (number, reply) in chunk.iter().zip(client.submit_batch(&batch).await) {
+                    self.record_reply(ops[*number], invoked, &reply);
                     outcomes[*number] = match reply {
                         Ok(Outcome::Unknown(_)) | Err(Error::NotSent { .. }) => None,
                         reply => Some(reply?),
@@ -197,7 +198,7 @@ impl History {
     /// The operations whose outcome is unknown.
     pub fn unknown(&self) -> Vec<OpId> {
         let ops = self.ops.lock();
-        ops.iter().enumerate().filter(|(_, op)| op.is_unknown()).map(|(place, _)| OpId(place)).collect()
+        ops.iter().enumerate().filter(|(_, op)| op.is_unknown()).map(|(index, _)| OpId(index)).collect()
     }
 
     /// A copy of all operations.
@@ -236,8 +237,8 @@ impl History {
     pub fn save(&self, path: &Path) -> std::io::Result<()> {
         let mut text = String::new();
         for op in self.ops.lock().iter() {
-            let what = op.transaction.call.as_ref();
-            writeln!(text, "{} {:?} expects {:?}: {what:?}", op.request, op.caller, op.expect).ok();
+            let call = op.transaction.call.as_ref();
+            writeln!(text, "{} {:?} expects {:?}: {call:?}", op.request, op.caller, op.expect).ok();
             for attempt in &op.attempts {
                 let from = attempt.invoked.as_secs_f64();
                 let to = attempt.returned.as_secs_f64();

@@ -45,7 +45,7 @@ pub enum Error {
     NotFormed(tonic::Status),
     /// The certificates could not be created.
     #[error("no certificates: {0}")]
-    Certificates(#[from] node::trust::issue::Failed),
+    Certificates(#[from] node::trust::issue::IssueError),
     /// A call has no outcome.
     #[error(transparent)]
     Client(#[from] client::Error),
@@ -54,7 +54,7 @@ pub enum Error {
     NotDone(Outcome),
     /// Something did not happen in time.
     #[error("waited {} s for {what}", limit.as_secs())]
-    TooLate {
+    Timeout {
         /// The thing that was waited for.
         what: &'static str,
         /// The time limit.
@@ -63,16 +63,16 @@ pub enum Error {
 }
 
 /// Calls `look` until it returns something. Returns none when the limit has passed.
-pub async fn poll<T, F, Fut>(limit: Duration, mut look: F) -> Option<T>
+pub async fn poll<T, F, Fut>(limit: Duration, mut probe: F) -> Option<T>
 where
     F: FnMut() -> Fut,
     Fut: Future<Output = Option<T>>,
 {
     let deadline = Instant::now() + limit;
     loop {
-        let seen = look().await;
-        if seen.is_some() || Instant::now() >= deadline {
-            return seen;
+        let result = probe().await;
+        if result.is_some() || Instant::now() >= deadline {
+            return result;
         }
         tokio::time::sleep(POLL_INTERVAL).await;
     }

@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use tokio::sync::oneshot;
 
 /// The number of lines of stderr that an [`Exit`] shows to people.
-const LINES_SHOWN: usize = 5;
+const MAX_SHOWN_LINES: usize = 5;
 
 /// The end of a process.
 #[derive(Clone, Debug)]
@@ -29,7 +29,7 @@ impl fmt::Display for Exit {
             None => write!(f, "killed")?,
         }
         let lines: Vec<&str> = self.stderr.lines().collect();
-        lines[lines.len().saturating_sub(LINES_SHOWN)..].iter().try_for_each(|line| write!(f, "\n{line}"))
+        lines[lines.len().saturating_sub(MAX_SHOWN_LINES)..].iter().try_for_each(|line| write!(f, "\n{line}"))
     }
 }
 
@@ -44,10 +44,10 @@ pub fn command(program: impl AsRef<OsStr>) -> Command {
 }
 
 /// Sends a signal to a child process.
-pub fn send(id: u32, signal: Signal) {
-    if let Some(id) = i32::try_from(id).ok().and_then(Pid::from_raw) {
+pub fn send_signal(pid: u32, signal: Signal) {
+    if let Some(pid) = i32::try_from(pid).ok().and_then(Pid::from_raw) {
         // Fails if the process has ended by itself, which is fine.
-        kill_process(id, signal).ok();
+        kill_process(pid, signal).ok();
     }
 }
 
@@ -59,7 +59,7 @@ pub fn send(id: u32, signal: Signal) {
 pub struct Server {
     child: Child,
     stderr: PathBuf,
-    stderr_from: u64,
+    stderr_offset: u64,
     /// Receives the first line of stdout.
     first_line: Option<oneshot::Receiver<String>>,
 }
@@ -71,7 +71,7 @@ impl Server {
     /// The file cannot be written, or the program cannot be started.
     pub fn start(mut command: Command, stderr: &Path, pipe: Option<&PipeWriter>) -> std::io::Result<Server> {
         let log = File::options().create(true).append(true).open(stderr)?;
-        let stderr_from = log.metadata()?.len();
+        let stderr_offset = log.metadata()?.len();
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(log);
         if let Some(pipe) = pipe {
             command.stderr(pipe.try_clone()?);
@@ -90,17 +90,17 @@ impl Server {
                 }
             });
         }
-        Ok(Server { child, stderr: stderr.to_path_buf(), stderr_from, first_line: Some(first_line) })
+        Ok(Server { child, stderr: stderr.to_path_buf(), stderr_offset, first_line: Some(first_line) })
     }
 
     /// Waits for the first line on stdout, which says that the program is ready.
     ///
     /// # Errors
     /// The process has ended, or was killed because it was not ready in time.
-    pub async fn ready(&mut self, limit: Duration) -> Result<String, Exit> {
-        let deadline = Instant::now() + limit;
+    pub async fn ready(&mut self, timeout: Duration) -> Result<String, Exit> {
+        let deadline = Instant::now() + timeout;
         if let Some(first_line) = self.first_line.take()
-            && let Ok(Ok(line)) = tokio::time::timeout(limit, first_line).await
+            && let Ok(Ok(line)) = tokio::time::timeout(timeout, first_line).await
         {
             return Ok(line);
         }
@@ -115,20 +115,20 @@ impl Server {
     /// The stderr of this process so far.
     pub fn stderr(&self) -> String {
         let bytes = std::fs::read(&self.stderr).unwrap_or_default();
-        let from = usize::try_from(self.stderr_from).unwrap_or(0).min(bytes.len());
+        let from = usize::try_from(self.stderr_offset).unwrap_or(0).min(bytes.len());
         String::from_utf8_lossy(&bytes[from..]).into_owned()
     }
 
     /// Returns the exit if the process has ended.
-    pub fn ended(&mut self) -> Option<Exit> {
+    pub fn try_wait(&mut self) -> Option<Exit> {
         let status = self.child.try_wait().ok()??;
         Some(Exit { code: status.code(), stderr: self.stderr() })
     }
 
     /// Waits until the process has ended. Kills it when the limit has passed.
-    pub async fn wait(&mut self, limit: Duration) -> Exit {
-        let ended = crate::poll(limit, || std::future::ready(self.ended())).await;
-        ended.unwrap_or_else(|| {
+    pub async fn wait(&mut self, timeout: Duration) -> Exit {
+        let exit = crate::poll(timeout, || std::future::ready(self.try_wait())).await;
+        exit.unwrap_or_else(|| {
             self.kill();
             Exit { code: None, stderr: self.stderr() }
         })
@@ -143,7 +143,7 @@ impl Server {
 
     /// Sends a signal.
     pub fn signal(&self, signal: Signal) {
-        send(self.id(), signal);
+        send_signal(self.id(), signal);
     }
 }
 

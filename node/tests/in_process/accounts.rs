@@ -1,7 +1,7 @@
 //! Lists of accounts, and the entries that have used references.
 
 use crate::family::{DAUGHTER, FATHER, SUZHOU, ZHENGZHOU, bind, yuan};
-use crate::feed::Scene;
+use crate::feed::Fixture;
 use crate::http::Http;
 use crate::one::{NODE, One, settings};
 use client::v1 as pb;
@@ -9,13 +9,13 @@ use client::{Caller, CreditKind, DebitReason, Error, Insurance, Keeper, Prepared
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn accounts_and_references_are_shown_to_their_keepers_only() {
-    let scene = Scene::new().await;
-    let one = &scene.one;
-    let suzhou = scene.one.acting_as(Caller::agency(SUZHOU));
-    bind(one, yuan("400.00")).await;
+    let scene = Fixture::new().await;
+    let cluster = &scene.cluster;
+    let suzhou = scene.cluster.acting_as(Caller::agency(SUZHOU));
+    bind(cluster, yuan("400.00")).await;
     let credit = suzhou.book_credit(DAUGHTER, yuan("1.50"), CreditKind::Interest, "I/1").period("2026-10");
-    let booked = one.done(credit).await;
-    one.done(suzhou.debit_account(DAUGHTER, yuan("0.50"), DebitReason::Correction, "D/1")).await;
+    let booked = cluster.done(credit).await;
+    cluster.done(suzhou.debit_account(DAUGHTER, yuan("0.50"), DebitReason::Correction, "D/1")).await;
     let hers = format!("platform:{DAUGHTER}");
     let his = format!("platform:{FATHER}");
     for (reader, area, province, booking) in [
@@ -31,31 +31,32 @@ async fn accounts_and_references_are_shown_to_their_keepers_only() {
         (&his, false, false, false),
     ] {
         let client = scene.reader(reader);
-        for (keeper, may) in [(Keeper::Area(SUZHOU.into()), area), (Keeper::Province("32".into()), province)]
+        for (keeper, is_allowed) in
+            [(Keeper::Area(SUZHOU.into()), area), (Keeper::Province("32".into()), province)]
         {
             match client.account_totals(keeper).await.map(|read| read.value) {
                 Ok(pb::AccountTotals { count, available, reserved, held, credited, debited }) => {
-                    assert!(may && count == 1, "{reader}");
+                    assert!(is_allowed && count == 1, "{reader}");
                     let expected = ["601.00", "400.00", "0.00", "1001.50", "0.50"];
                     assert_eq!([available, reserved, held, credited, debited], expected);
                 }
                 Err(Error::Rejected { reason: Some(Reason::CallerNotYours), .. }) => {
-                    assert!(!may, "{reader}")
+                    assert!(!is_allowed, "{reader}")
                 }
                 Err(error) => panic!("{reader}: {error}"),
             }
         }
-        let nowhere = client.booking(SUZHOU, "I/2").await.expect_err("it was not used").to_string();
+        let not_found = client.booking(SUZHOU, "I/2").await.expect_err("it was not used").to_string();
         let found = client.booking(SUZHOU, "I/1").await.map_err(|error| error.to_string());
         let found = found.map(|pb| (pb.value.credit_kind(), pb.value.amount, pb.value.position));
         let expected = (CreditKind::Interest, "1.50".to_owned(), format!("{}-0", booked.index));
-        assert_eq!(found, if booking { Ok(expected) } else { Err(nowhere) }, "{reader}");
+        assert_eq!(found, if booking { Ok(expected) } else { Err(not_found) }, "{reader}");
     }
 
     // The account moves, and the reference stays.
-    one.done(suzhou.move_within_province(DAUGHTER, "320100")).await;
+    cluster.done(suzhou.move_within_province(DAUGHTER, "320100")).await;
     for (area, count) in [(SUZHOU, 0), ("320100", 1), (ZHENGZHOU, 0)] {
-        let totals = one.client.account_totals(Keeper::Area(area.into())).await.expect("answered");
+        let totals = cluster.client.account_totals(Keeper::Area(area.into())).await.expect("answered");
         assert_eq!(totals.value.count, count, "{area}");
     }
     for reader in ["agency/320500", "agency/320100"] {
@@ -63,10 +64,13 @@ async fn accounts_and_references_are_shown_to_their_keepers_only() {
         let found = (debit.kind(), debit.debit_reason(), debit.person.as_str());
         assert_eq!(found, (pb::BookingKind::Debit, DebitReason::Correction, DAUGHTER));
     }
-    assert!(matches!(one.client.accounts(Keeper::Area("320900".into())).await, Err(Error::Absent { .. })));
-    let wrong = one.client.accounts(Keeper::Province("320".into())).await;
+    assert!(matches!(
+        cluster.client.accounts(Keeper::Area("320900".into())).await,
+        Err(Error::Absent { .. })
+    ));
+    let wrong = cluster.client.accounts(Keeper::Province("320".into())).await;
     assert!(matches!(wrong, Err(Error::Malformed { field, .. }) if field == "province"));
-    scene.one.node.shutdown().await;
+    scene.cluster.node.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -75,9 +79,9 @@ async fn a_list_stays_at_its_index_while_the_ledger_and_its_files_change() {
     let dir = tempfile::tempdir().expect("a folder");
     let mut settings = settings(NODE, dir.path());
     settings.state.memory_bytes = Some(1 << 20);
-    let one = One::with(settings).await;
-    one.register_areas(2).await;
-    let jiangsu = one.acting_as(Caller::province("32")).within(crate::cluster::PATIENCE);
+    let cluster = One::with(settings).await;
+    cluster.register_areas(2).await;
+    let jiangsu = cluster.acting_as(Caller::province("32")).within(crate::support::TIMEOUT);
     let person = |number: usize| format!("6f9619ff-8b86-4011-b42d-{number:012}");
     let area = |number: usize| (320_100 + number % 2).to_string();
     let submit = async |batch: Vec<Prepared>| {
@@ -90,11 +94,11 @@ async fn a_list_stays_at_its_index_while_the_ledger_and_its_files_change() {
     let enrol = |number| jiangsu.enrol_person(person(number), Insurance::Employee, area(number)).prepare();
     submit((0..PERSONS).map(enrol).chain([0, 2, PERSONS - 2].map(credit)).collect()).await;
 
-    let before = one.index();
+    let before = cluster.index();
     let mut accounts = jiangsu.accounts(Keeper::Area(area(0))).await.expect("a list");
-    assert!((before..=one.index()).contains(&accounts.index()));
+    assert!((before..=cluster.index()).contains(&accounts.index()));
     submit(vec![credit(0), credit(PERSONS - 2), enrol(PERSONS)]).await;
-    one.node.state().checkpoint().expect("a later checkpoint");
+    cluster.node.state().checkpoint().expect("a later checkpoint");
     let mut rows = Vec::new();
     while let Some(more) = accounts.next().await.expect("rows") {
         rows.extend(more.into_iter().map(|row| (row.person, row.available)));
@@ -105,11 +109,11 @@ async fn a_list_stays_at_its_index_while_the_ledger_and_its_files_change() {
     let totals = accounts.totals().expect("the end");
     assert_eq!((totals.count, totals.available.as_str()), (PERSONS as u64 / 2, "0.03"));
 
-    let mut http = Http::of(&one.node).await;
+    let mut http = Http::of(&cluster.node).await;
     let (code, list) = http.get("/v1/areas/320101/accounts").await;
     assert_eq!((code, list["rows"].as_array().map(Vec::len)), (200, Some(PERSONS / 2)));
     let (_, sums) = http.get("/v1/provinces/32/accounts?totals_only=true").await;
     assert_eq!((&sums["totals"]["count"], &sums["totals"]["credited"]), (&"4501".into(), &"0.05".into()));
     assert_eq!(sums["rows"], serde_json::json!([]));
-    one.node.shutdown().await;
+    cluster.node.shutdown().await;
 }

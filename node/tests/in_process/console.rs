@@ -1,9 +1,9 @@
 //! The port for browsers and monitoring.
 
-use crate::cluster::{PATIENCE, alone, until};
 use crate::family::{FATHER, HOSPITAL, bind, furnish, month, yuan};
 use crate::nation::{Nation, connect};
 use crate::one::settings;
+use crate::support::{TIMEOUT, single_node, wait_for};
 use client::{Caller, Outcome};
 use node::console::ConsoleSettings;
 use node::{Node, Settings};
@@ -18,20 +18,20 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::TcpStream;
 
 /// The response to an HTTP request.
-pub struct Answer {
+pub struct HttpResponse {
     pub code: u16,
     head: String,
     pub body: String,
 }
 
-impl Answer {
+impl HttpResponse {
     fn json(&self) -> Value {
         serde_json::from_str(&self.body).unwrap_or_else(|error| panic!("{error}: {}", self.body))
     }
 }
 
 /// Sends a request with these headers.
-async fn send(mut stream: impl AsyncRead + AsyncWrite + Unpin, path: &str, headers: &str) -> Answer {
+async fn send(mut stream: impl AsyncRead + AsyncWrite + Unpin, path: &str, headers: &str) -> HttpResponse {
     let host = if headers.starts_with("host:") { "" } else { "host: localhost:7703\r\n" };
     let request = format!("GET {path} HTTP/1.1\r\nconnection: close\r\n{host}{headers}\r\n");
     let exchanged = async {
@@ -41,34 +41,35 @@ async fn send(mut stream: impl AsyncRead + AsyncWrite + Unpin, path: &str, heade
         stream.read_to_end(&mut bytes).await.ok();
         Ok::<_, std::io::Error>(String::from_utf8(bytes).expect("UTF-8"))
     };
-    let text = tokio::time::timeout(PATIENCE, exchanged).await.expect("in time").expect("it is sent");
+    let text = tokio::time::timeout(TIMEOUT, exchanged).await.expect("in time").expect("it is sent");
     let (head, body) = text.split_once("\r\n\r\n").unwrap_or_else(|| panic!("not HTTP: {text}"));
     let code = head.split(' ').nth(1).and_then(|code| code.parse().ok()).expect("a status");
-    Answer { code, head: head.to_lowercase(), body: body.to_owned() }
+    HttpResponse { code, head: head.to_lowercase(), body: body.to_owned() }
 }
 
 /// Asks a node that wants no certificates.
-pub async fn get(node: &Node, path: &str) -> Answer {
+pub async fn get(node: &Node, path: &str) -> HttpResponse {
     send(TcpStream::connect(node.console_address()).await.expect("it listens"), path, "").await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_ledger_can_be_read_as_json() {
-    let (_dir, one) = alone().await;
-    furnish(&one, yuan("500.00")).await;
-    bind(&one, yuan("200.00")).await;
-    let hospital = one.acting_as(Caller::institution(HOSPITAL));
-    let paid = one.done(hospital.settle(FATHER, HOSPITAL, yuan("98.60")).reference("a/b:c")).await;
+    let (_dir, cluster) = single_node().await;
+    furnish(&cluster, yuan("500.00")).await;
+    bind(&cluster, yuan("200.00")).await;
+    let hospital = cluster.acting_as(Caller::institution(HOSPITAL));
+    let paid = cluster.done(hospital.settle(FATHER, HOSPITAL, yuan("98.60")).reference("a/b:c")).await;
     let payment = &paid.settled().expect("a settlement").payment;
-    assert!(matches!(one.send(hospital.refund("1-0")).await, Outcome::Refused(_)));
+    assert!(matches!(cluster.send(hospital.refund("1-0")).await, Outcome::Refused(_)));
 
-    let found = get(&one.node, &format!("/v1/payments/{payment}")).await.json();
+    let found = get(&cluster.node, &format!("/v1/payments/{payment}")).await.json();
     assert_eq!(found["payment"]["legs"][0]["amount"], "98.60");
-    let found = get(&one.node, &format!("/v1/institutions/{HOSPITAL}/payments/a%2Fb%3Ac")).await.json();
+    let found = get(&cluster.node, &format!("/v1/institutions/{HOSPITAL}/payments/a%2Fb%3Ac")).await.json();
     assert_eq!(found["payments"][0]["payment"], *payment);
-    let found = get(&one.node, &format!("/v1/persons/{FATHER}/relations?side=SIDE_BENEFICIARY")).await.json();
+    let found =
+        get(&cluster.node, &format!("/v1/persons/{FATHER}/relations?side=SIDE_BENEFICIARY")).await.json();
     assert_eq!(found["relations"][0]["used"], "98.60");
-    let found = get(&one.node, &format!("/v1/months/{}/provinces", month(&one))).await.json();
+    let found = get(&cluster.node, &format!("/v1/months/{}/provinces", month(&cluster))).await.json();
     let line = json!({
         "payer": "32", "payee": "41", "amount": "98.60", "paid": "0.00", "outstanding": "98.60", "lines": 1,
         "payer_confirmed": 0, "payee_confirmed": 0, "disputed": 0,
@@ -77,10 +78,10 @@ async fn the_ledger_can_be_read_as_json() {
 
     // The payment is shown once its second is complete.
     let shown = async || {
-        let found = get(&one.node, "/v1/activity").await.json();
+        let found = get(&cluster.node, "/v1/activity").await.json();
         Some(found).filter(|found| found["flows"] != json!([]))
     };
-    let found = until("it is shown", shown).await;
+    let found = wait_for("it is shown", shown).await;
     let sum =
         |name: &str| found[name].as_array().expect("a list").iter().filter_map(Value::as_u64).sum::<u64>();
     assert_eq!((sum("payments"), sum("refusals")), (1, 1));
@@ -88,18 +89,18 @@ async fn the_ledger_can_be_read_as_json() {
     assert_eq!(found["provinces"], json!([{"province": "41", "payments": 1}]));
     assert_eq!(found["flows"], json!([{"payer": "32", "payee": "41", "amount": "98.60", "payments": 1}]));
     assert_eq!(found["latest"], json!([]), "payments are only listed on demand");
-    let found = get(&one.node, "/v1/activity?latest=9").await.json();
+    let found = get(&cluster.node, "/v1/activity?latest=9").await.json();
     assert_eq!(found["latest"][0]["legs"][0]["amount"], "98.60");
     assert!(found["commit_ms"].as_f64().is_some_and(|ms| ms > 0.0));
 
-    let wrong = get(&one.node, "/v1/persons/x").await;
+    let wrong = get(&cluster.node, "/v1/persons/x").await;
     let error = &wrong.json()["error"];
     assert!(wrong.code == 400 && error["code"] == 400 && error["status"] == "INVALID_ARGUMENT", "{error}");
     assert_eq!(error["message"], "person: is not a UUID of 36 characters");
     assert_eq!(error["details"][0]["reason"], "REASON_INVALID_ARGUMENT");
-    assert_eq!(get(&one.node, "/v1/payments/1-0").await.json()["error"]["code"], 404);
-    assert_eq!(get(&one.node, "/v1/payment/1-0").await.json()["error"]["code"], 404);
-    one.node.shutdown().await;
+    assert_eq!(get(&cluster.node, "/v1/payments/1-0").await.json()["error"]["code"], 404);
+    assert_eq!(get(&cluster.node, "/v1/payment/1-0").await.json()["error"]["code"], 404);
+    cluster.node.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -179,7 +180,7 @@ fn labelled(line: &str) -> String {
 }
 
 /// Asks a node with certificates, as a browser without one.
-async fn get_secure(nation: &Nation, node: &Node, path: &str, headers: &str) -> Answer {
+async fn get_secure(nation: &Nation, node: &Node, path: &str, headers: &str) -> HttpResponse {
     let stream = connect(nation, node.console_address(), &TLS13, None).await;
     send(stream.expect("no certificate is needed"), path, headers).await
 }
@@ -233,6 +234,6 @@ async fn a_link_signs_a_browser_in_once() {
     // New revocation lists or certificates end the session.
     nation.certificate("node", &[&format!("node/{}", node.id())]);
     let ended = async || (get("/v1/cluster", &cookie).await.code == 401).then_some(());
-    until("the session ends", ended).await;
+    wait_for("the session ends", ended).await;
     node.shutdown().await;
 }

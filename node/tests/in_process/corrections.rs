@@ -1,7 +1,7 @@
 //! After a correction, queries show records to those who have taken them over, and to no stranger.
 
 use crate::family::{DAUGHTER, FATHER, HOSPITAL, SUZHOU, ZHENGZHOU, bind, yuan};
-use crate::feed::Scene;
+use crate::feed::Fixture;
 use crate::one::One;
 use client::v1::{self as pb, transaction::Call};
 use client::{Caller, InstitutionKind, Insurance, Prepared};
@@ -10,49 +10,49 @@ const NEW_ID: &str = "6f9619ff-8b86-4011-b42d-00c04fc96477";
 const SUCCESSOR: &str = "H41010000002";
 
 /// Sends a call for which the SDK has no method. It must be done.
-async fn correct(one: &One, caller: Caller, call: Call) {
-    let client = one.acting_as(caller);
-    let head = client.register_area(SUZHOU).with_request_id(one.id()).transaction();
+async fn correct(cluster: &One, caller: Caller, call: Call) {
+    let client = cluster.acting_as(caller);
+    let head = client.register_area(SUZHOU).with_request_id(cluster.id()).transaction();
     let prepared = Prepared::new(&pb::Transaction { call: Some(call), ..head }).expect("a request id");
     client.submit(&prepared).await.expect("an outcome").done().expect("done");
 }
 
 /// The father pays with his daughter's quota. Returns the payment.
-async fn pay(one: &One) -> String {
-    bind(one, yuan("400.00")).await;
-    let hospital = one.acting_as(Caller::institution(HOSPITAL));
-    let paid = one.done(hospital.settle(FATHER, HOSPITAL, yuan("98.60"))).await;
+async fn pay(cluster: &One) -> String {
+    bind(cluster, yuan("400.00")).await;
+    let hospital = cluster.acting_as(Caller::institution(HOSPITAL));
+    let paid = cluster.done(hospital.settle(FATHER, HOSPITAL, yuan("98.60"))).await;
     paid.settled().expect("a payment").payment.clone()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_person_is_read_by_both_ids() {
-    let scene = Scene::new().await;
-    let one = &scene.one;
-    let payment = pay(&scene.one).await;
+    let scene = Fixture::new().await;
+    let cluster = &scene.cluster;
+    let payment = pay(&scene.cluster).await;
     let replace = pb::ReplaceId { person: FATHER.into(), new_id: NEW_ID.into(), file: "K-1".into() };
-    correct(one, Caller::agency(ZHENGZHOU), Call::ReplaceId(replace)).await;
+    correct(cluster, Caller::agency(ZHENGZHOU), Call::ReplaceId(replace)).await;
 
-    for (reader, asked) in [(FATHER, FATHER), (FATHER, NEW_ID), (NEW_ID, FATHER), (NEW_ID, NEW_ID)] {
+    for (reader, id) in [(FATHER, FATHER), (FATHER, NEW_ID), (NEW_ID, FATHER), (NEW_ID, NEW_ID)] {
         let app = scene.reader(&format!("platform:{reader}"));
-        let person = app.person(asked).await.expect("his own record").value;
+        let person = app.person(id).await.expect("his own record").value;
         assert_eq!((person.person.as_str(), person.former_ids), (NEW_ID, vec![FATHER.to_owned()]));
         assert_eq!(app.payment(&payment).await.expect("his own payment").value.beneficiary, NEW_ID);
     }
     for stranger in ["province/34".to_owned(), format!("platform:{DAUGHTER}")] {
         assert!(scene.reader(&stranger).balances(NEW_ID).await.is_err(), "{stranger}");
     }
-    let again = one.acting_as(Caller::agency(SUZHOU)).enrol_person(NEW_ID, Insurance::Employee, SUZHOU);
-    assert!(one.send(again).await.done().is_err());
+    let again = cluster.acting_as(Caller::agency(SUZHOU)).enrol_person(NEW_ID, Insurance::Employee, SUZHOU);
+    assert!(cluster.send(again).await.done().is_err());
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_successor_reads_the_payments_of_the_old_code() {
-    let scene = Scene::new().await;
-    let one = &scene.one;
-    let payment = pay(&scene.one).await;
-    let henan = one.acting_as(Caller::province("41"));
-    one.done(henan.register_institution(SUCCESSOR, InstitutionKind::Hospital, ZHENGZHOU, true)).await;
+    let scene = Fixture::new().await;
+    let cluster = &scene.cluster;
+    let payment = pay(&scene.cluster).await;
+    let henan = cluster.acting_as(Caller::province("41"));
+    cluster.done(henan.register_institution(SUCCESSOR, InstitutionKind::Hospital, ZHENGZHOU, true)).await;
     let successor = scene.reader(&format!("institution/{SUCCESSOR}"));
     assert!(successor.payment(&payment).await.is_err());
 
@@ -61,7 +61,7 @@ async fn a_successor_reads_the_payments_of_the_old_code() {
         successor: SUCCESSOR.into(),
         file: "K-2".into(),
     };
-    correct(one, Caller::province("41"), Call::ReplaceInstitution(replace)).await;
+    correct(cluster, Caller::province("41"), Call::ReplaceInstitution(replace)).await;
     assert_eq!(successor.payment(&payment).await.expect("it is shown").value.beneficiary, FATHER);
     assert_eq!(
         henan.institution(HOSPITAL).await.expect("it stays").value.successor.as_deref(),

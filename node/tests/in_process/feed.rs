@@ -1,10 +1,10 @@
 //! The feed: everybody hears of their own persons and money, whoever caused it, and of nothing else.
 
-use crate::cluster::{PATIENCE, alone, client_of};
 use crate::family::{DAUGHTER, FATHER, HOSPITAL, SUZHOU, ZHENGZHOU, bind, furnish, month, propose, yuan};
 use crate::http::Http;
 use crate::nation::Nation;
 use crate::one::{One, address, form, settings};
+use crate::support::{TIMEOUT, client_of, single_node};
 use client::v1::event::Kind;
 use client::v1::{self as pb, FeedEvent};
 use client::{
@@ -21,46 +21,48 @@ const NANJING: &str = "320100";
 const HEFEI: &str = "340100";
 
 /// A node with certificates, and the family in it. Its own client speaks for everybody.
-pub struct Scene {
+pub struct Fixture {
     pub nation: Nation,
-    pub one: One,
+    pub cluster: One,
 }
 
-impl Scene {
-    pub async fn new() -> Scene {
+impl Fixture {
+    pub async fn new() -> Fixture {
         let nation = Nation::new();
         let settings = node::Settings { tick_interval: Duration::from_millis(50), ..nation.settings() };
         let clock = settings.clock.clone();
         let node = nation.formed_of(vec![settings]).await.remove(0);
         let names = ["province/11", "national", "province/32", "province/34", "province/41", "platform"];
-        let one = One { client: nation.client(&node, &names), node, clock };
-        furnish(&one, yuan("1000.00")).await;
+        let cluster = One { client: nation.client(&node, &names), node, clock };
+        furnish(&cluster, yuan("1000.00")).await;
         for area in [NANJING, HEFEI] {
-            one.done(one.national().register_area(area)).await;
-            one.done(one.national().set_area_open(area, one.now() + Duration::from_secs(1))).await;
+            cluster.done(cluster.national().register_area(area)).await;
+            cluster
+                .done(cluster.national().set_area_open(area, cluster.now() + Duration::from_secs(1)))
+                .await;
         }
-        one.later(Duration::from_secs(2));
-        Scene { nation, one }
+        cluster.later(Duration::from_secs(2));
+        Fixture { nation, cluster }
     }
 
     /// A client with the certificate of one name. The app asks for a person as `platform:PERSON`.
     pub fn reader(&self, name: &str) -> Client {
         let (name, person) = name.split_once(':').map_or((name, None), |(name, person)| (name, Some(person)));
-        let client = self.nation.client(&self.one.node, &[name]);
+        let client = self.nation.client(&self.cluster.node, &[name]);
         person.map_or(client.clone(), |person| client.acting_as(Caller::person(person)))
     }
 
     /// The feed of a name from an index up to now.
     async fn feed(&self, name: &str, from: u64) -> Vec<FeedEvent> {
-        events(&self.reader(name), from, self.one.index()).await
+        events(&self.reader(name), from, self.cluster.index()).await
     }
 
     /// Jiangsu keeps its accounts in its own book from now on.
     pub async fn keep_outside(&self) {
-        let one = &self.one;
-        let soon = self.one.now() + Duration::from_secs(60);
-        one.done(one.acting_as(Caller::province("32")).set_account_keeping("32", soon, true)).await;
-        one.later(Duration::from_secs(61));
+        let cluster = &self.cluster;
+        let soon = self.cluster.now() + Duration::from_secs(60);
+        cluster.done(cluster.acting_as(Caller::province("32")).set_account_keeping("32", soon, true)).await;
+        cluster.later(Duration::from_secs(61));
     }
 }
 
@@ -69,7 +71,7 @@ pub async fn events(client: &Client, from: u64, last: u64) -> Vec<FeedEvent> {
     let mut feed = client.feed(Some(from));
     let mut events = Vec::new();
     while feed.next_index().is_some_and(|next| next <= last) {
-        events.extend(timeout(PATIENCE, feed.next()).await.expect("in time").expect("a page").events);
+        events.extend(timeout(TIMEOUT, feed.next()).await.expect("in time").expect("a page").events);
     }
     events.retain(|event| event.index <= last && !matches!(kind(event), Kind::Ticked(_)));
     events
@@ -84,15 +86,15 @@ fn name(kind: &Kind) -> String {
 }
 
 /// The names of the events, each with its postings.
-fn story(events: &[FeedEvent]) -> String {
-    let told = events.iter().map(|event| {
+fn summary(events: &[FeedEvent]) -> String {
+    let lines = events.iter().map(|event| {
         let postings = event.postings.iter().map(|posting| {
             let outside = if posting.outside { " outside" } else { "" };
             format!(" [{:?} {} {}{outside}]", posting.kind(), posting.amount, posting.area)
         });
         name(kind(event)) + &postings.collect::<String>()
     });
-    told.collect::<Vec<_>>().join(", ")
+    lines.collect::<Vec<_>>().join(", ")
 }
 
 fn app(person: &str) -> String {
@@ -100,32 +102,36 @@ fn app(person: &str) -> String {
 }
 
 /// The daughter's quota pays in Henan, gets a refund, and ends. Returns the first index of this.
-async fn pay_and_release(one: &One) -> u64 {
-    let hers = one.acting_as(Caller::person(DAUGHTER));
-    let his = one.acting_as(Caller::person(FATHER));
-    let hospital = one.acting_as(Caller::institution(HOSPITAL));
-    let relation = propose(one).await;
-    one.done(his.accept_relation(&relation)).await;
-    let from = one.done(hers.set_quota(&relation, yuan("400.00"))).await.index;
-    let pay = hospital.settle(FATHER, HOSPITAL, yuan("98.60")).with_request_id(one.id());
+async fn pay_and_release(cluster: &One) -> u64 {
+    let hers = cluster.acting_as(Caller::person(DAUGHTER));
+    let his = cluster.acting_as(Caller::person(FATHER));
+    let hospital = cluster.acting_as(Caller::institution(HOSPITAL));
+    let relation = propose(cluster).await;
+    cluster.done(his.accept_relation(&relation)).await;
+    let from = cluster.done(hers.set_quota(&relation, yuan("400.00"))).await.index;
+    let pay = hospital.settle(FATHER, HOSPITAL, yuan("98.60")).with_request_id(cluster.id());
     let paid = pay.send().await.expect("an outcome").done().expect("paid");
     assert!(pay.send().await.expect("an outcome").done().expect("paid").repeated);
     assert!(
-        one.send(hospital.settle(FATHER, HOSPITAL, yuan("999.00")).all_or_nothing()).await.done().is_err()
+        cluster
+            .send(hospital.settle(FATHER, HOSPITAL, yuan("999.00")).all_or_nothing())
+            .await
+            .done()
+            .is_err()
     );
-    one.done(hospital.refund(&paid.settled().expect("a payment").payment).only(yuan("8.60"))).await;
-    one.done(his.release_relation(&relation)).await;
+    cluster.done(hospital.refund(&paid.settled().expect("a payment").payment).only(yuan("8.60"))).await;
+    cluster.done(his.release_relation(&relation)).await;
     from
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_province_and_a_donor_hear_what_happens_to_their_money() {
-    let scene = Scene::new().await;
-    let from = pay_and_release(&scene.one).await;
+    let fixture = Fixture::new().await;
+    let from = pay_and_release(&fixture.cluster).await;
     let hers = "QuotaSet, Settled [Spent 98.60 320500], Refunded [GivenBack 8.60 320500], \
                 RelationReleased [Freed 310.00 320500]";
     let his = "QuotaSet, Settled, Refunded, RelationReleased";
-    let all = scene.feed("national", from).await;
+    let all = fixture.feed("national", from).await;
     for (reader, expected) in [
         ("auditor", hers),
         ("province/32", hers),
@@ -141,10 +147,11 @@ async fn a_province_and_a_donor_hear_what_happens_to_their_money() {
         ("institution/H41010000002", ""),
         (&app(SON), ""),
     ] {
-        let events = scene.feed(reader, from).await;
-        assert_eq!(story(&events), expected, "{reader}");
-        let is_known =
-            |event: &FeedEvent| all.iter().any(|it| (&it.id, &it.caller) == (&event.id, &event.caller));
+        let events = fixture.feed(reader, from).await;
+        assert_eq!(summary(&events), expected, "{reader}");
+        let is_known = |event: &FeedEvent| {
+            all.iter().any(|other| (&other.id, &other.caller) == (&event.id, &event.caller))
+        };
         assert!(events.iter().all(is_known), "{reader}");
         if let Some(Kind::QuotaSet(set)) = events.first().map(kind) {
             assert_eq!(set.available, if expected == hers { "600.00" } else { "" }, "{reader}");
@@ -152,8 +159,9 @@ async fn a_province_and_a_donor_hear_what_happens_to_their_money() {
     }
 
     // The payment tells Jiangsu who paid for whom, and where. The father's areas are not Jiangsu's business.
-    let paid = scene.feed("province/32", from).await.remove(1);
-    let parties = paid.parties.iter().map(|it| (it.person.as_str(), it.role(), it.account_area.as_str()));
+    let paid = fixture.feed("province/32", from).await.remove(1);
+    let parties =
+        paid.parties.iter().map(|other| (other.person.as_str(), other.role(), other.account_area.as_str()));
     let expected = [(FATHER, pb::PartyRole::Beneficiary, ""), (DAUGHTER, pb::PartyRole::Donor, SUZHOU)];
     assert_eq!(parties.collect::<Vec<_>>(), expected);
     assert_eq!((paid.institution.as_str(), paid.id), (HOSPITAL, format!("{}-0-0", paid.index)));
@@ -163,10 +171,10 @@ async fn a_province_and_a_donor_hear_what_happens_to_their_money() {
     );
 
     // Settings go to provinces and areas, and funds only to their province.
-    let one = &scene.one;
-    let from = scene.one.index() + 1;
-    one.done(one.national().set_calendar(2030, ["2030-01-01"], ["2030-01-05"])).await;
-    one.done(one.national().adjust_prepayment("32", yuan("200.00"))).await;
+    let cluster = &fixture.cluster;
+    let from = fixture.cluster.index() + 1;
+    cluster.done(cluster.national().set_calendar(2030, ["2030-01-01"], ["2030-01-05"])).await;
+    cluster.done(cluster.national().adjust_prepayment("32", yuan("200.00"))).await;
     for (reader, expected) in [
         ("province/32", "CalendarSet, PrepaymentAdjusted"),
         ("province/41", "CalendarSet"),
@@ -174,65 +182,65 @@ async fn a_province_and_a_donor_hear_what_happens_to_their_money() {
         ("institution/H41010000001", ""),
         ("platform", ""),
     ] {
-        assert_eq!(story(&scene.feed(reader, from).await), expected, "{reader}");
+        assert_eq!(summary(&fixture.feed(reader, from).await), expected, "{reader}");
     }
     for wrong in ["110101199003077777", "two\nlines"] {
-        let refused = scene.reader(&app(wrong)).feed(None).next().await;
+        let refused = fixture.reader(&app(wrong)).feed(None).next().await;
         assert!(matches!(refused, Err(Error::Malformed { .. })), "{refused:?}");
     }
-    scene.one.node.shutdown().await;
+    fixture.cluster.node.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_watch_by_party_has_the_transactions_of_others_but_not_their_secrets() {
-    let scene = Scene::new().await;
-    let one = &scene.one;
-    let from = pay_and_release(&scene.one).await;
-    bind(one, yuan("50.00")).await;
-    one.done(one.acting_as(Caller::agency(ZHENGZHOU)).register_death(FATHER)).await;
+    let fixture = Fixture::new().await;
+    let cluster = &fixture.cluster;
+    let from = pay_and_release(&fixture.cluster).await;
+    bind(cluster, yuan("50.00")).await;
+    cluster.done(cluster.acting_as(Caller::agency(ZHENGZHOU)).register_death(FATHER)).await;
     let decisions = async |watch: client::Watch| {
         let mut watch = watch.with_transactions();
         let mut found = Vec::new();
-        while let Some(entry) = watch.next_until(one.index()).await.expect("entries") {
+        while let Some(entry) = watch.next_until(cluster.index()).await.expect("entries") {
             found.extend(entry.decisions);
         }
         found
     };
-    let jiangsu = scene.reader("province/32");
+    let jiangsu = fixture.reader("province/32");
     assert_eq!(decisions(jiangsu.watch(from)).await, [], "the default stays");
     let mut found = decisions(jiangsu.watch(from).by_party()).await;
     let events =
         |decision: &client::Decision| decision.outcome.clone().done().expect("no refusal of others").events;
     let fed: Vec<_> =
-        scene.feed("province/32", from).await.into_iter().filter_map(|event| event.event).collect();
+        fixture.feed("province/32", from).await.into_iter().filter_map(|event| event.event).collect();
     assert_eq!(found.iter().flat_map(events).collect::<Vec<_>>(), fed);
 
     // Jiangsu hears that the relation has ended, but not who has registered whose death.
     let death = found.pop().expect("decisions");
     assert_eq!((&death.caller, &death.transaction, events(&death).len()), (&Caller::Node, &None, 1));
-    assert_eq!(scene.feed("province/32", from).await.pop().expect("events").caller, None);
+    assert_eq!(fixture.feed("province/32", from).await.pop().expect("events").caller, None);
     assert!(found.iter().all(|decision| decision.transaction.is_some()));
     assert_eq!(found[1].caller, Caller::institution(HOSPITAL));
 
     // Henan keeps the refusal of its hospital, and does not learn the daughter's balance.
-    let found = decisions(scene.reader("province/41").watch(from).by_party()).await;
+    let found = decisions(fixture.reader("province/41").watch(from).by_party()).await;
     assert!(matches!(&events(&found[0])[0].kind, Some(Kind::QuotaSet(set)) if set.available.is_empty()));
     assert!(found[2].outcome.clone().done().is_err());
-    scene.one.node.shutdown().await;
+    fixture.cluster.node.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn donors_do_not_learn_of_each_others_quotas_and_hospitals_not_of_their_moves() {
-    let scene = Scene::new().await;
-    let one = &scene.one;
-    let hefei = scene.one.acting_as(Caller::agency(HEFEI));
-    bind(one, yuan("50.00")).await;
-    one.done(hefei.enrol_person(SON, Insurance::Employee, HEFEI)).await;
-    one.done(hefei.credit_account(SON, yuan("300.00"), month(one))).await;
-    let imported = one.done(hefei.import_relation(SON, FATHER, Kinship::Parent, "2025-03-01")).await;
-    one.done(hefei.set_quota(imported.relation().expect("a relation"), yuan("200.00"))).await;
-    let hospital = one.acting_as(Caller::institution(HOSPITAL));
-    let from = one.done(hospital.settle(FATHER, HOSPITAL, yuan("80.00"))).await.index;
+    let fixture = Fixture::new().await;
+    let cluster = &fixture.cluster;
+    let hefei = fixture.cluster.acting_as(Caller::agency(HEFEI));
+    bind(cluster, yuan("50.00")).await;
+    cluster.done(hefei.enrol_person(SON, Insurance::Employee, HEFEI)).await;
+    cluster.done(hefei.credit_account(SON, yuan("300.00"), month(cluster))).await;
+    let imported = cluster.done(hefei.import_relation(SON, FATHER, Kinship::Parent, "2025-03-01")).await;
+    cluster.done(hefei.set_quota(imported.relation().expect("a relation"), yuan("200.00"))).await;
+    let hospital = cluster.acting_as(Caller::institution(HOSPITAL));
+    let from = cluster.done(hospital.settle(FATHER, HOSPITAL, yuan("80.00"))).await.index;
     for (reader, postings, unused) in [
         ("province/32", " [Spent 50.00 320500]", ["0.00", ""]),
         (&app(DAUGHTER), " [Spent 50.00 320500]", ["0.00", ""]),
@@ -240,50 +248,51 @@ async fn donors_do_not_learn_of_each_others_quotas_and_hospitals_not_of_their_mo
         (&app(FATHER), "", ["0.00", "170.00"]),
         ("institution/H41010000001", "", ["0.00", "170.00"]),
     ] {
-        let events = scene.feed(reader, from).await;
-        assert_eq!(story(&events), format!("Settled{postings}"), "{reader}");
+        let events = fixture.feed(reader, from).await;
+        assert_eq!(summary(&events), format!("Settled{postings}"), "{reader}");
         let Kind::Settled(paid) = kind(&events[0]) else { unreachable!("it was compared") };
         assert_eq!(paid.legs.iter().map(|leg| &leg.unused).collect::<Vec<_>>(), unused, "{reader}");
     }
 
     // A hold is past its time when the son applies for a transfer. The hospital does not hear who has released it.
-    one.done(hefei.set_insurance_status(SON, InsuranceStatus::Stopped)).await;
-    let from = one.done(hospital.authorise_spend(FATHER, HOSPITAL, yuan("10.00"))).await.index + 1;
-    one.later(Duration::from_secs(3_600));
-    one.done(one.acting_as(Caller::person(SON)).apply_transfer(SON, NANJING)).await;
-    let events = scene.feed("institution/H41010000001", from).await;
-    assert_eq!(story(&events), "HoldReleased");
+    cluster.done(hefei.set_insurance_status(SON, InsuranceStatus::Stopped)).await;
+    let from = cluster.done(hospital.authorise_spend(FATHER, HOSPITAL, yuan("10.00"))).await.index + 1;
+    cluster.later(Duration::from_secs(3_600));
+    cluster.done(cluster.acting_as(Caller::person(SON)).apply_transfer(SON, NANJING)).await;
+    let events = fixture.feed("institution/H41010000001", from).await;
+    assert_eq!(summary(&events), "HoldReleased");
     // A tick may have been quicker.
     assert!(events[0].caller.is_none() || events[0].caller == Some((&Caller::Node).into()), "{events:?}");
-    let ended = scene.feed("province/41", from).await.pop().expect("events");
+    let ended = fixture.feed("province/41", from).await.pop().expect("events");
     assert_eq!((name(kind(&ended)).as_str(), ended.caller), ("RelationReleased", None));
-    scene.one.node.shutdown().await;
+    fixture.cluster.node.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn events_stay_with_the_areas_of_their_moment() {
-    let scene = Scene::new().await;
-    let one = &scene.one;
-    let [suzhou, nanjing, hefei] = [SUZHOU, NANJING, HEFEI].map(|area| one.acting_as(Caller::agency(area)));
-    bind(one, yuan("400.00")).await;
-    let hospital = one.acting_as(Caller::institution(HOSPITAL));
-    let paid = one.done(hospital.settle(FATHER, HOSPITAL, yuan("100.00"))).await;
+    let fixture = Fixture::new().await;
+    let cluster = &fixture.cluster;
+    let [suzhou, nanjing, hefei] =
+        [SUZHOU, NANJING, HEFEI].map(|area| cluster.acting_as(Caller::agency(area)));
+    bind(cluster, yuan("400.00")).await;
+    let hospital = cluster.acting_as(Caller::institution(HOSPITAL));
+    let paid = cluster.done(hospital.settle(FATHER, HOSPITAL, yuan("100.00"))).await;
     let refund = |amount| hospital.refund(&paid.settled().expect("a payment").payment).only(yuan(amount));
-    let early = scene.feed("national", 1).await;
+    let early = fixture.feed("national", 1).await;
 
-    one.done(suzhou.move_within_province(DAUGHTER, NANJING)).await;
-    one.done(refund("1.00")).await;
-    one.done(nanjing.set_insurance_status(DAUGHTER, InsuranceStatus::Stopped)).await;
-    let applied = one.done(nanjing.apply_transfer(DAUGHTER, HEFEI)).await;
+    cluster.done(suzhou.move_within_province(DAUGHTER, NANJING)).await;
+    cluster.done(refund("1.00")).await;
+    cluster.done(nanjing.set_insurance_status(DAUGHTER, InsuranceStatus::Stopped)).await;
+    let applied = cluster.done(nanjing.apply_transfer(DAUGHTER, HEFEI)).await;
     let case = applied.case().expect("a case");
-    one.done(hefei.accept_transfer(case)).await;
-    one.done(nanjing.send_transfer(case)).await;
+    cluster.done(hefei.accept_transfer(case)).await;
+    cluster.done(nanjing.send_transfer(case)).await;
     // Money that comes meanwhile travels with the balance.
-    one.done(refund("2.00")).await;
-    one.done(nanjing.credit_account(DAUGHTER, yuan("7.00"), month(one))).await;
-    one.done(hefei.receive_transfer(case)).await;
-    one.done(hefei.complete_transfer(case)).await;
-    one.done(refund("3.00")).await;
+    cluster.done(refund("2.00")).await;
+    cluster.done(nanjing.credit_account(DAUGHTER, yuan("7.00"), month(cluster))).await;
+    cluster.done(hefei.receive_transfer(case)).await;
+    cluster.done(hefei.complete_transfer(case)).await;
+    cluster.done(refund("3.00")).await;
 
     for (reader, expected) in [
         // Suzhou has paid, so it clears the refunds. The account is no longer its business.
@@ -301,42 +310,42 @@ async fn events_stay_with_the_areas_of_their_moment() {
              Refunded [GivenBack 3.00 340100] [Freed 3.00 340100]",
         ),
     ] {
-        assert_eq!(story(&scene.feed(reader, paid.index).await), expected, "{reader}");
+        assert_eq!(summary(&fixture.feed(reader, paid.index).await), expected, "{reader}");
     }
-    assert_eq!(scene.feed("national", 1).await[..early.len()], early, "the past does not change");
-    scene.one.node.shutdown().await;
+    assert_eq!(fixture.feed("national", 1).await[..early.len()], early, "the past does not change");
+    fixture.cluster.node.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn applications_are_between_the_donor_and_her_province() {
-    let scene = Scene::new().await;
-    let one = &scene.one;
-    let jiangsu = scene.one.acting_as(Caller::province("32"));
-    let hers = one.acting_as(Caller::person(DAUGHTER));
-    let his = one.acting_as(Caller::person(FATHER));
-    let relation = propose(one).await;
-    one.done(his.accept_relation(&relation)).await;
-    scene.keep_outside().await;
+    let fixture = Fixture::new().await;
+    let cluster = &fixture.cluster;
+    let jiangsu = fixture.cluster.acting_as(Caller::province("32"));
+    let hers = cluster.acting_as(Caller::person(DAUGHTER));
+    let his = cluster.acting_as(Caller::person(FATHER));
+    let relation = propose(cluster).await;
+    cluster.done(his.accept_relation(&relation)).await;
+    fixture.keep_outside().await;
     let apply = async |amount| {
-        let receipt = one.done(hers.set_quota(&relation, yuan(amount))).await;
+        let receipt = cluster.done(hers.set_quota(&relation, yuan(amount))).await;
         assert!(matches!(receipt.raise(), Some(Raise::Applied(made)) if made.amount == amount));
         receipt.application().expect("an application").to_owned()
     };
-    let debited = one.done(jiangsu.debit_available(DAUGHTER, DebitReason::Returned, "R-1")).await;
+    let debited = cluster.done(jiangsu.debit_available(DAUGHTER, DebitReason::Returned, "R-1")).await;
     assert_eq!(debited.debited().expect("a debit").amount, "1000.00");
     let application = apply("400.00").await;
-    let funded = one.done(jiangsu.fund_application(&application, "F/1")).await;
+    let funded = cluster.done(jiangsu.fund_application(&application, "F/1")).await;
     assert!(matches!(funded.raise(), Some(Raise::InForce(set)) if set.unused == "400.00"));
-    one.done(jiangsu.decline_application(apply("900.00").await, DeclineReason::BalanceExceeded)).await;
-    let soon = one.now() + Duration::from_secs(60);
-    let last = one.done(jiangsu.fund_quota(&relation, yuan("5.00"), "F/2").expires_at(soon)).await.index;
+    cluster.done(jiangsu.decline_application(apply("900.00").await, DeclineReason::BalanceExceeded)).await;
+    let soon = cluster.now() + Duration::from_secs(60);
+    let last = cluster.done(jiangsu.fund_quota(&relation, yuan("5.00"), "F/2").expires_at(soon)).await.index;
     apply("1.00").await;
 
     // Ticks end the quota and the application. A feed that is open hears of it.
-    let mut feed = scene.reader("agency/320500").feed(Some(last));
-    one.later(Duration::from_secs(700));
-    let has_lapsed = |page: client::FeedPage| story(&page.events).contains("ApplicationLapsed");
-    while !has_lapsed(timeout(PATIENCE, feed.next()).await.expect("in time").expect("a page")) {}
+    let mut feed = fixture.reader("agency/320500").feed(Some(last));
+    cluster.later(Duration::from_secs(700));
+    let has_lapsed = |page: client::FeedPage| summary(&page.events).contains("ApplicationLapsed");
+    while !has_lapsed(timeout(TIMEOUT, feed.next()).await.expect("in time").expect("a page")) {}
 
     let whole = "AccountDebited [Debited 1000.00 320500 outside], ApplicationMade, \
                  QuotaFunded [Funded 400.00 320500 outside], QuotaSet, ApplicationMade, ApplicationDeclined, \
@@ -351,31 +360,38 @@ async fn applications_are_between_the_donor_and_her_province() {
         (&app(FATHER), false),
     ] {
         let expected = if is_hers { whole } else { "QuotaSet, QuotaSet, QuotaExpired" };
-        assert_eq!(story(&scene.feed(reader, debited.index).await), expected, "{reader}");
-        let client = scene.reader(reader);
-        let there = client.application(&application).await;
-        let nowhere = client.application("1-0").await;
-        let nowhere = nowhere.expect_err("there is none").to_string();
-        let expected = if is_hers { Ok(pb::ApplicationState::Funded) } else { Err(nowhere) };
-        assert_eq!(there.map(|it| it.value.state()).map_err(|error| error.to_string()), expected, "{reader}");
+        assert_eq!(summary(&fixture.feed(reader, debited.index).await), expected, "{reader}");
+        let client = fixture.reader(reader);
+        let found = client.application(&application).await;
+        let not_found = client.application("1-0").await;
+        let not_found = not_found.expect_err("there is none").to_string();
+        let expected = if is_hers { Ok(pb::ApplicationState::Funded) } else { Err(not_found) };
+        assert_eq!(
+            found.map(|other| other.value.state()).map_err(|error| error.to_string()),
+            expected,
+            "{reader}"
+        );
     }
-    let before = scene.feed("province/32", 1).await;
-    assert!(story(&before).contains("AccountCredited [Credited 1000.00 320500],"), "the ledger kept it then");
-    scene.one.node.shutdown().await;
+    let before = fixture.feed("province/32", 1).await;
+    assert!(
+        summary(&before).contains("AccountCredited [Credited 1000.00 320500],"),
+        "the ledger kept it then"
+    );
+    fixture.cluster.node.shutdown().await;
 }
 
 /// The server-sent events of a feed, up to the id of this entry.
 async fn sent_events(
-    one: &One,
+    cluster: &One,
     headers: &[(&str, &str)],
     last: u64,
 ) -> Vec<(String, Option<serde_json::Value>)> {
-    let response = Http::of(&one.node).await.ask("GET", "/v1/feed?from_index=1", headers, "").await;
+    let response = Http::of(&cluster.node).await.request("GET", "/v1/feed?from_index=1", headers, "").await;
     assert_eq!(response.headers()["content-type"], "text/event-stream");
     let mut body = response.into_body();
     let mut bytes = Vec::new();
     while !bytes.ends_with(format!("id: {last}\n\n").as_bytes()) {
-        let frame = timeout(PATIENCE, body.frame()).await.expect("in time").expect("it goes on");
+        let frame = timeout(TIMEOUT, body.frame()).await.expect("in time").expect("it goes on");
         bytes.extend_from_slice(frame.expect("a frame").data_ref().expect("data"));
     }
     let text = String::from_utf8(bytes).expect("UTF-8");
@@ -389,16 +405,16 @@ async fn sent_events(
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn over_http_a_feed_goes_on_behind_any_event() {
-    let (_dir, one) = alone().await;
-    furnish(&one, yuan("500.00")).await;
-    let suzhou = one.acting_as(Caller::agency(SUZHOU));
+    let (_dir, cluster) = single_node().await;
+    furnish(&cluster, yuan("500.00")).await;
+    let suzhou = cluster.acting_as(Caller::agency(SUZHOU));
     let credit = |reference| {
         let credit = suzhou.book_credit(DAUGHTER, yuan("1.50"), pb::CreditKind::Interest, reference);
-        credit.with_request_id(one.id()).prepare()
+        credit.with_request_id(cluster.id()).prepare()
     };
-    let booked = one.client.submit_batch(&[credit("A"), credit("B")]).await.remove(1);
+    let booked = cluster.client.submit_batch(&[credit("A"), credit("B")]).await.remove(1);
     let last = booked.expect("an outcome").done().expect("done").index;
-    let all = sent_events(&one, &[], last).await;
+    let all = sent_events(&cluster, &[], last).await;
     let data: Vec<_> = all.iter().filter(|(_, data)| data.is_some()).cloned().collect();
     let (id, booked) = data.last().expect("events");
     let booked = booked.as_ref().expect("data");
@@ -410,14 +426,15 @@ async fn over_http_a_feed_goes_on_behind_any_event() {
 
     // Within the last entry, no id leads back to events that the client has.
     for known in data.len() - 4..data.len() {
-        let rest = sent_events(&one, &[("last-event-id", &data[known].0)], last).await;
+        let rest = sent_events(&cluster, &[("last-event-id", &data[known].0)], last).await;
         assert_eq!(rest, [&data[known + 1..], &[(last.to_string(), None)]].concat());
     }
-    let rest = sent_events(&one, &[("last-event-id", &(last - 1).to_string())], last).await;
+    let rest = sent_events(&cluster, &[("last-event-id", &(last - 1).to_string())], last).await;
     assert_eq!(rest.iter().filter(|(_, data)| data.is_some()).count(), 4);
-    let refused = Http::of(&one.node).await.ask("GET", "/v1/feed", &[("last-event-id", "7-0")], "").await;
+    let refused =
+        Http::of(&cluster.node).await.request("GET", "/v1/feed", &[("last-event-id", "7-0")], "").await;
     assert_eq!(refused.status(), 400);
-    one.node.shutdown().await;
+    cluster.node.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -429,7 +446,7 @@ async fn a_node_that_is_cut_off_sends_what_it_has_and_says_so() {
         settings.raft.election = Duration::from_secs(1);
         nodes.push(Node::start(settings).await.expect("it starts"));
     }
-    let national = form(&nodes).await.acting_as(Caller::National).within(PATIENCE);
+    let national = form(&nodes).await.acting_as(Caller::National).within(TIMEOUT);
     let last = national.register_area(SUZHOU).send().await.expect("an outcome").done().expect("done").index;
     // The follower stays. It never forgets who has led.
     let leader = nodes.iter().position(|node| node.consensus().leads()).unwrap_or(0);
@@ -438,9 +455,9 @@ async fn a_node_that_is_cut_off_sends_what_it_has_and_says_so() {
     client_of(&follower).reading(client::Consistency::AtLeast(last)).area(SUZHOU).await.expect("it is there");
     leader.kill().await;
 
-    let mut door = LedgerClient::connect(address(&follower)).await.expect("it listens");
-    let mut feed = door.feed(pb::FeedRequest { from_index: Some(1) }).await.expect("a feed").into_inner();
-    let mut watch = door.watch(pb::WatchRequest::default()).await.expect("a watch").into_inner();
+    let mut stub = LedgerClient::connect(address(&follower)).await.expect("it listens");
+    let mut feed = stub.feed(pb::FeedRequest { from_index: Some(1) }).await.expect("a feed").into_inner();
+    let mut watch = stub.watch(pb::WatchRequest::default()).await.expect("a watch").into_inner();
     let mut next = 0;
     let ends = async {
         let feed = loop {
@@ -456,7 +473,7 @@ async fn a_node_that_is_cut_off_sends_what_it_has_and_says_so() {
             }
         }
     };
-    let ends = timeout(PATIENCE, ends).await.expect("both end");
+    let ends = timeout(TIMEOUT, ends).await.expect("both end");
     assert_eq!(ends.map(|status| proto::status::reason_of(&status)), [Some(Reason::NoLeader); 2]);
     assert!(next > last);
     follower.kill().await;

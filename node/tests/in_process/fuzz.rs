@@ -1,7 +1,7 @@
 //! Mutated requests at every door of a node: answered or turned away, and the connection lives on.
 
 use crate::one::One;
-use ::fuzz::{Format, Read};
+use ::fuzz::{Decoded, Format};
 use bytes::{Buf, BufMut, Bytes};
 use client::v1::{self as pb, Reason};
 use prost::Message;
@@ -11,32 +11,33 @@ use std::time::Duration;
 use tonic::codec::{Codec, DecodeBuf, Decoder, EncodeBuf, Encoder};
 use tonic::{Code, Request, Status};
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 /// Calls that change who the members are, or write much: not to be made by chance.
-const LEFT_OUT: [&str; 7] = ["AddLearner", "Promote", "Demote", "Remove", "HandOver", "Snapshot", "Audit"];
+const EXCLUDED_METHODS: [&str; 7] =
+    ["AddLearner", "Promote", "Demote", "Remove", "HandOver", "Snapshot", "Audit"];
 const REQUEST: &str = "0193f5a0-0000-7000-8000-000000000001";
 const PERSON: &str = "0193f5a0-0000-7000-8000-000000000002";
 
 /// Bytes as they are.
 #[derive(Clone, Copy, Default)]
-struct Raw;
+struct RawCodec;
 
-impl Codec for Raw {
+impl Codec for RawCodec {
     type Encode = Bytes;
     type Decode = Bytes;
-    type Encoder = Raw;
-    type Decoder = Raw;
+    type Encoder = RawCodec;
+    type Decoder = RawCodec;
 
-    fn encoder(&mut self) -> Raw {
-        Raw
+    fn encoder(&mut self) -> RawCodec {
+        RawCodec
     }
 
-    fn decoder(&mut self) -> Raw {
-        Raw
+    fn decoder(&mut self) -> RawCodec {
+        RawCodec
     }
 }
 
-impl Encoder for Raw {
+impl Encoder for RawCodec {
     type Item = Bytes;
     type Error = Status;
 
@@ -46,7 +47,7 @@ impl Encoder for Raw {
     }
 }
 
-impl Decoder for Raw {
+impl Decoder for RawCodec {
     type Item = Bytes;
     type Error = Status;
 
@@ -56,7 +57,7 @@ impl Decoder for Raw {
 }
 
 /// A call of a door.
-pub struct Door {
+pub struct Method {
     pub path: String,
     /// Answers come as a stream, which may never end.
     streams: bool,
@@ -64,19 +65,20 @@ pub struct Door {
 }
 
 /// The calls that may be made by chance.
-fn doors() -> Vec<Door> {
-    let left_out = |door: &Door| LEFT_OUT.iter().any(|call| door.path.ends_with(&format!("/{call}")));
-    all_doors().into_iter().filter(|door| !left_out(door)).collect()
+fn methods() -> Vec<Method> {
+    let left_out =
+        |method: &Method| EXCLUDED_METHODS.iter().any(|call| method.path.ends_with(&format!("/{call}")));
+    all_methods().into_iter().filter(|method| !left_out(method)).collect()
 }
 
 /// Every call of the API.
-pub fn all_doors() -> Vec<Door> {
+pub fn all_methods() -> Vec<Method> {
     let pool = DescriptorPool::decode(proto::DESCRIPTORS).expect("our own descriptors");
     let services = ["Ledger", "Query", "Cluster"]
         .map(|name| pool.get_service_by_name(&format!("gongji.v1.{name}")).expect("a service"));
     let calls = services.iter().flat_map(|service| service.methods());
     calls
-        .map(|call| Door {
+        .map(|call| Method {
             path: format!("/{}/{}", call.parent_service().full_name(), call.name()),
             streams: call.is_server_streaming(),
             request: call.input(),
@@ -140,59 +142,74 @@ fn transaction() -> pb::Transaction {
 }
 
 /// Asks, and gives the answer's bytes; of a stream that it has begun.
-pub async fn ask(channel: &tonic::transport::Channel, door: &Door, body: Bytes) -> Result<Bytes, Status> {
+pub async fn call_method(
+    channel: &tonic::transport::Channel,
+    method: &Method,
+    body: Bytes,
+) -> Result<Bytes, Status> {
     let mut calls = tonic::client::Grpc::new(channel.clone());
-    calls.ready().await.map_err(|lost| Status::from_error(lost.into()))?;
-    let path = door.path.parse().expect("a path");
-    if door.streams {
+    calls.ready().await.map_err(|error| Status::from_error(error.into()))?;
+    let path = method.path.parse().expect("a path");
+    if method.streams {
         let once = futures::stream::once(futures::future::ready(body));
-        return calls.streaming(Request::new(once), path, Raw).await.map(|_| Bytes::new());
+        return calls.streaming(Request::new(once), path, RawCodec).await.map(|_| Bytes::new());
     }
-    calls.unary(Request::new(body), path, Raw).await.map(tonic::Response::into_inner)
+    calls.unary(Request::new(body), path, RawCodec).await.map(tonic::Response::into_inner)
 }
 
 /// The first byte says which door. Everything runs on this thread, so that what a door allocates is counted.
 #[test]
-fn fuzz_doors() {
+fn fuzz_methods() {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
     let dir = tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir()).expect("a folder");
-    let one = runtime.block_on(One::formed(dir.path()));
-    let doors = doors();
-    let channel = one.client.channel();
-    assert!(doors.len() > 30, "{} doors", doors.len());
-    let sample =
-        |(place, door): (usize, &Door)| [vec![place as u8], filled(&door.request).encode_to_vec()].concat();
+    let cluster = runtime.block_on(One::formed(dir.path()));
+    let methods = methods();
+    let channel = cluster.client.channel();
+    assert!(methods.len() > 30, "{} doors", methods.len());
+    let sample = |(place, method): (usize, &Method)| {
+        [vec![place as u8], filled(&method.request).encode_to_vec()].concat()
+    };
     let decode = |bytes: &[u8]| {
-        let Some((which, body)) = bytes.split_first() else { return Read::Refused("nothing".into()) };
-        let Some(door) = doors.get(usize::from(*which)) else { return Read::Refused("no such door".into()) };
-        let asked = ask(&channel, door, Bytes::copy_from_slice(body));
-        let answer = runtime.block_on(async { tokio::time::timeout(PATIENCE, asked).await });
-        match answer.unwrap_or_else(|_| panic!("{} does not answer", door.path)) {
-            Ok(_) => Read::Same(bytes.to_vec()),
+        let Some((which, body)) = bytes.split_first() else { return Decoded::Refused("nothing".into()) };
+        let Some(method) = methods.get(usize::from(*which)) else {
+            return Decoded::Refused("no such door".into());
+        };
+        let call = call_method(&channel, method, Bytes::copy_from_slice(body));
+        let response = runtime.block_on(async { tokio::time::timeout(TIMEOUT, call).await });
+        match response.unwrap_or_else(|_| panic!("{} does not answer", method.path)) {
+            Ok(_) => Decoded::Canonical(bytes.to_vec()),
             Err(status) => {
                 // A panic in a door ends the connection that it came by.
-                assert!(status.source().is_none(), "{}: the connection is lost: {status}", door.path);
+                assert!(status.source().is_none(), "{}: the connection is lost: {status}", method.path);
                 let field = proto::status::field_of(&status).map(|(field, _)| field);
                 let reason = proto::status::reason_of(&status);
                 match (status.code(), reason) {
                     // The request is good, but the record is missing, the work is done already, or the backup
                     // before it still ends.
                     (Code::NotFound, _) | (_, Some(Reason::AlreadyFormed | Reason::Overloaded)) => {
-                        Read::Same(bytes.to_vec())
+                        Decoded::Canonical(bytes.to_vec())
                     }
-                    (code, _) => Read::Refused(format!("{} {code:?} {reason:?} {field:?}", door.path)),
+                    (code, _) => Decoded::Refused(format!("{} {code:?} {reason:?} {field:?}", method.path)),
                 }
             }
         }
     };
     // Other fields are left to chance, because a plausible value is not enough for them.
-    let samples = doors.iter().enumerate().map(sample);
-    let samples: Vec<_> = samples.filter(|sample| !matches!(decode(sample), Read::Refused(_))).collect();
+    let samples = methods.iter().enumerate().map(sample);
+    let samples: Vec<_> = samples.filter(|sample| !matches!(decode(sample), Decoded::Refused(_))).collect();
     assert!(samples.len() > 25, "{} good requests", samples.len());
     let words: &[&[u8]] =
         &[b"2026-10", b"3-0", b"98.60", PERSON.as_bytes(), b"00000000", b"ffffffffffffffff", &[0xff; 10]];
     let test = "--test in_process fuzz_doors";
-    let format = Format { name: "door", test, samples, words, seal: None, inputs: 4_000, per_byte: 0 };
+    let format = Format {
+        name: "door",
+        test,
+        samples,
+        dictionary: words,
+        fix_checksums: None,
+        inputs: 4_000,
+        memory_per_byte: 0,
+    };
     ::fuzz::run(&format, decode);
-    runtime.block_on(one.node.shutdown());
+    runtime.block_on(cluster.node.shutdown());
 }

@@ -1,8 +1,8 @@
 //! Transactions and queries by HTTP and JSON at the port for clients.
 
-use crate::cluster::{PATIENCE, alone, formed};
 use crate::family::{FATHER, HOSPITAL, bind, furnish, today, yuan};
 use crate::nation::{Nation, connect};
+use crate::support::{TIMEOUT, form_cluster, single_node};
 use bytes::Bytes;
 use http_body_util::{BodyExt, Full};
 use hyper::body::Incoming;
@@ -29,7 +29,7 @@ impl Http {
         Http(sender)
     }
 
-    pub async fn ask(
+    pub async fn request(
         &mut self,
         method: &str,
         path: &str,
@@ -39,19 +39,19 @@ impl Http {
         let request = Request::builder().method(method).uri(path).header("host", "localhost");
         let request = headers.iter().fold(request, |request, (name, value)| request.header(*name, *value));
         let request = request.body(Full::new(body.into())).expect("a request");
-        let asked = async {
+        let exchange = async {
             self.0.ready().await?;
             self.0.send_request(request).await
         };
-        tokio::time::timeout(PATIENCE, asked).await.expect("in time").expect("an answer")
+        tokio::time::timeout(TIMEOUT, exchange).await.expect("in time").expect("an answer")
     }
 
     pub async fn get(&mut self, path: &str) -> (u16, Value) {
-        read(self.ask("GET", path, &[], "").await).await
+        read(self.request("GET", path, &[], "").await).await
     }
 
     async fn post(&mut self, path: &str, headers: &[(&str, &str)], body: &Value) -> (u16, Value) {
-        read(self.ask("POST", path, headers, body.to_string()).await).await
+        read(self.request("POST", path, headers, body.to_string()).await).await
     }
 }
 
@@ -69,10 +69,10 @@ fn payment(amount: &str) -> Value {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_payment_is_done_once_however_often_it_is_posted() {
-    let (_dir, one) = alone().await;
-    furnish(&one, yuan("500.00")).await;
-    bind(&one, yuan("200.00")).await;
-    let mut http = Http::of(&one.node).await;
+    let (_dir, cluster) = single_node().await;
+    furnish(&cluster, yuan("500.00")).await;
+    bind(&cluster, yuan("200.00")).await;
+    let mut http = Http::of(&cluster.node).await;
 
     let (code, found) = http.post("/v1/transactions", &[], &payment("98.60")).await;
     assert_eq!(code, 400);
@@ -108,11 +108,11 @@ async fn a_payment_is_done_once_however_often_it_is_posted() {
         format!("/v1/payments/{}", paid["events"][0]["settled"]["payment"].as_str().expect("an id"));
     assert_eq!(http.get(&paid_at).await.1["payment"].get("request_id"), None);
     let everything = [("accept", "application/vnd.gongji+json")];
-    let response = http.ask("GET", &paid_at, &everything, "").await;
+    let response = http.request("GET", &paid_at, &everything, "").await;
     assert_eq!(response.headers()["content-type"], everything[0].1);
     assert!(read(response).await.1["payment"]["request_id"].is_string());
 
-    let refund = json!({"request_id": one.id().to_string(), "caller": {"institution": HOSPITAL}, "refund": {"payment": "1-0"}});
+    let refund = json!({"request_id": cluster.id().to_string(), "caller": {"institution": HOSPITAL}, "refund": {"payment": "1-0"}});
     let (code, refused) = http.post("/v1/transactions", &[], &refund).await;
     assert_eq!((code, &refused["result"]["outcome"]), (200, &json!("OUTCOME_REFUSED")));
     assert!(refused["result"]["reason_text"]["zh"].as_str().is_some_and(|text| !text.is_ascii()));
@@ -123,18 +123,18 @@ async fn a_payment_is_done_once_however_often_it_is_posted() {
         assert_eq!(found["results"][place]["outcome"], *outcome);
     }
 
-    let (code, found) = http.get(&format!("/v1/institutions/{HOSPITAL}/days/{}", today(&one))).await;
+    let (code, found) = http.get(&format!("/v1/institutions/{HOSPITAL}/days/{}", today(&cluster))).await;
     assert_eq!((code, &found["rows"][0]["parts"]["aid"]), (200, &json!("98.60")));
     assert_eq!(found["totals"][0]["count"], "1");
     let (_, found) = http.get(&format!("/v1/institutions/{HOSPITAL}/days/2020-01-01")).await;
     assert_eq!((&found["rows"], &found["last"]), (&json!([]), &json!(true)));
-    one.node.shutdown().await;
+    cluster.node.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn without_a_majority_no_answer_looks_like_a_refusal() {
     let dir = tempfile::tempdir().expect("a folder");
-    let (mut nodes, _) = formed(dir.path(), &[32_000_001, 41_000_001]).await;
+    let (mut nodes, _) = form_cluster(dir.path(), &[32_000_001, 41_000_001]).await;
     nodes.pop().expect("the second node").kill().await;
     let mut http = Http::of(&nodes[0]).await;
     let mut area = json!({"caller": {"national": {}}, "register_area": {"area": "320100"}});
@@ -150,10 +150,10 @@ async fn without_a_majority_no_answer_looks_like_a_refusal() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_watch_goes_on_behind_the_last_event() {
-    let (_dir, one) = alone().await;
-    one.register_areas(3).await;
+    let (_dir, cluster) = single_node().await;
+    cluster.register_areas(3).await;
     let watch = async |path: &str, headers: &[(&str, &str)], until: &str| {
-        let response = Http::of(&one.node).await.ask("GET", path, headers, "").await;
+        let response = Http::of(&cluster.node).await.request("GET", path, headers, "").await;
         assert_eq!(response.headers()["content-type"], "text/event-stream");
         let mut body = response.into_body();
         let mut text = String::new();
@@ -163,10 +163,10 @@ async fn a_watch_goes_on_behind_the_last_event() {
                 text += std::str::from_utf8(frame.data_ref().expect("data")).expect("UTF-8");
             }
         };
-        tokio::time::timeout(PATIENCE, heard).await.expect("in time");
+        tokio::time::timeout(TIMEOUT, heard).await.expect("in time");
         text
     };
-    let last = one.index();
+    let last = cluster.index();
     let text = watch("/v1/watch?from_index=1", &[], &format!("id: {last}\ndata: {{")).await;
     assert!(text.contains("\"area\":\"320100\"") && text.contains("\"area\":\"320102\""), "{text}");
     let before = (last - 1).to_string();
@@ -174,19 +174,19 @@ async fn a_watch_goes_on_behind_the_last_event() {
     assert!(text.starts_with(&format!("id: {before}\n\nid: {last}\ndata: {{")), "{text}");
     let text = watch(&format!("/v1/watch?from_index={}", last + 1_000), &[], "event: error").await;
     assert!(text.contains("REASON_INDEX_IN_FUTURE"), "{text}");
-    one.node.shutdown().await;
+    cluster.node.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn old_programs_and_strange_requests_get_an_answer() {
-    let (_dir, one) = alone().await;
-    let mut http = Http::of(&one.node).await;
-    let area = |area: &str| json!({"request_id": one.id().to_string(), "caller": {"national": {}}, "register_area": {"area": area}});
+    let (_dir, cluster) = single_node().await;
+    let mut http = Http::of(&cluster.node).await;
+    let area = |area: &str| json!({"request_id": cluster.id().to_string(), "caller": {"national": {}}, "register_area": {"area": area}});
     for (place, kind) in ["text/plain", "application/x-www-form-urlencoded", ""].into_iter().enumerate() {
         let body = format!("\u{feff}{}", area(&format!("3201{place:02}")));
         let headers = [("content-type", kind)];
         let headers = &headers[usize::from(kind.is_empty())..];
-        let found = read(http.ask("POST", "/v1/transactions", headers, body).await).await;
+        let found = read(http.request("POST", "/v1/transactions", headers, body).await).await;
         assert_eq!(found.1["result"]["outcome"], "OUTCOME_DONE", "{found:?}");
     }
     let mut wrong = area("320109");
@@ -213,32 +213,32 @@ async fn old_programs_and_strange_requests_get_an_answer() {
         ("POST", "/v1/payment", String::new(), 404, "POST /v1/payment"),
         ("GET", "/", String::new(), 404, "/openapi.json"),
     ] {
-        let found = read(http.ask(method, path, &[], body).await).await;
+        let found = read(http.request(method, path, &[], body).await).await;
         let message = found.1["error"]["message"].as_str().expect("a message");
         assert!(found.0 == code && message.contains(text), "{method} {path}: {found:?}");
     }
     for header in [("origin", "https://page.example"), ("host", "page.example")] {
-        let mut http = Http::of(&one.node).await;
+        let mut http = Http::of(&cluster.node).await;
         let request = Request::builder().uri("/v1/server").header(header.0, header.1).body(Full::default());
         let found = http.0.send_request(request.expect("a request")).await.expect("an answer");
         assert_eq!(found.status(), 403, "{header:?}");
     }
 
     // .NET asks before it sends a body.
-    let mut stream = TcpStream::connect(one.node.api_address()).await.expect("it listens");
+    let mut stream = TcpStream::connect(cluster.node.api_address()).await.expect("it listens");
     let body = area("320110").to_string();
     let head = format!(
         "POST /v1/transactions HTTP/1.1\r\nHost: localhost\r\nExpect: 100-continue\r\nContent-Length: {}\r\n\r\n",
         body.len()
     );
     stream.write_all(head.as_bytes()).await.expect("written");
-    let mut answer = [0; 25];
-    stream.read_exact(&mut answer).await.expect("an answer");
-    assert_eq!(&answer, b"HTTP/1.1 100 Continue\r\n\r\n");
+    let mut response = [0; 25];
+    stream.read_exact(&mut response).await.expect("an answer");
+    assert_eq!(&response, b"HTTP/1.1 100 Continue\r\n\r\n");
     stream.write_all(body.as_bytes()).await.expect("written");
-    stream.read_exact(&mut answer[..15]).await.expect("an answer");
-    assert_eq!(&answer[..15], b"HTTP/1.1 200 OK");
-    one.node.shutdown().await;
+    stream.read_exact(&mut response[..15]).await.expect("an answer");
+    assert_eq!(&response[..15], b"HTTP/1.1 200 OK");
+    cluster.node.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -48,8 +48,8 @@ impl Api {
             ];
             return wrong.choose(&mut self.rng).expect("one of them").clone();
         }
-        if let Some(words) = schema["enum"].as_array() {
-            return words.choose(&mut self.rng).expect("an enum has values").clone();
+        if let Some(variants) = schema["enum"].as_array() {
+            return variants.choose(&mut self.rng).expect("an enum has values").clone();
         }
         match schema["type"].as_str() {
             Some("boolean") => self.rng.random_bool(0.5).into(),
@@ -77,8 +77,8 @@ impl Api {
         let mut object = Map::new();
         for (name, schema) in schema["properties"].as_object().into_iter().flatten() {
             let name = name.as_str();
-            let is_chosen = match choices.iter().any(|names| names.iter().any(|it| it == name)) {
-                true => chosen.iter().any(|it| it == name),
+            let is_chosen = match choices.iter().any(|names| names.iter().any(|other| other == name)) {
+                true => chosen.iter().any(|other| other == name),
                 false => name != "signature" && name != "seal" && self.rng.random_bool(0.9),
             };
             if is_chosen && depth < 8 {
@@ -126,13 +126,13 @@ impl Api {
             Some("number") => value.is_number(),
             other => return Err(format!("a schema of type {other:?}")),
         };
-        let words = schema["enum"].as_array();
-        if !fits || words.is_some_and(|words| !words.contains(value)) {
+        let variants = schema["enum"].as_array();
+        if !fits || variants.is_some_and(|variants| !variants.contains(value)) {
             return Err(format!("{value} is no {}", schema["type"]));
         }
         for (name, value) in value.as_object().into_iter().flatten() {
             match schema["properties"].get(name) {
-                Some(schema) => self.check(schema, value).map_err(|problem| format!("{name}: {problem}"))?,
+                Some(schema) => self.check(schema, value).map_err(|error| format!("{name}: {error}"))?,
                 // The details of errors have the forms of others.
                 None if schema.get("properties").is_none() => {}
                 None => return Err(format!("{name} is not described")),
@@ -153,20 +153,20 @@ fn escaped(text: &str) -> String {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn fuzz_http() {
-    let seed =
-        std::env::var("FUZZ_SEED").map_or_else(|_| fuzz::fresh(), |seed| seed.parse().expect("a number"));
+    let seed = std::env::var("FUZZ_SEED")
+        .map_or_else(|_| fuzz::fresh_seed(), |seed| seed.parse().expect("a number"));
     println!("replay: FUZZ_SEED={seed} cargo test --workspace --test in_process fuzz_http");
     let dir = tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir()).expect("a folder");
-    let one = One::formed(dir.path()).await;
-    furnish(&one, yuan("500.00")).await;
-    propose(&one).await;
-    let hospital = one.acting_as(Caller::institution(HOSPITAL));
-    let paid = one.done(hospital.settle(FATHER, HOSPITAL, yuan("98.60"))).await;
+    let cluster = One::formed(dir.path()).await;
+    furnish(&cluster, yuan("500.00")).await;
+    propose(&cluster).await;
+    let hospital = cluster.acting_as(Caller::institution(HOSPITAL));
+    let paid = cluster.done(hospital.settle(FATHER, HOSPITAL, yuan("98.60"))).await;
     let payment = paid.settled().expect("a settlement").payment.clone();
-    let refund = one.done(hospital.refund(&payment)).await;
-    let hold = one.done(hospital.authorise_spend(FATHER, HOSPITAL, yuan("1.00"))).await;
+    let refund = cluster.done(hospital.refund(&payment)).await;
+    let hold = cluster.done(hospital.authorise_spend(FATHER, HOSPITAL, yuan("1.00"))).await;
     let hold = hold.authorised().expect("a hold").hold.clone();
-    let mut http = Http::of(&one.node).await;
+    let mut http = Http::of(&cluster.node).await;
     let document = http.get("/openapi.json").await.1;
     let mut api =
         Api { document: document.clone(), rng: StdRng::seed_from_u64(seed), known: BTreeMap::new() };
@@ -210,32 +210,32 @@ async fn fuzz_http() {
         }
         let address = format!("{address}?{}", query.trim_start_matches('&'));
         let request = format!("{method} {address} {body}");
-        let response = http.ask(&method.to_uppercase(), &address, &[("accept", DESCRIBED)], body).await;
+        let response = http.request(&method.to_uppercase(), &address, &[("accept", DESCRIBED)], body).await;
         let code = response.status().as_u16();
         tried.insert(path);
         if response.headers()["content-type"] == "text/event-stream" {
             // It would never end.
-            http = Http::of(&one.node).await;
+            http = Http::of(&cluster.node).await;
             answered.insert(path);
             continue;
         }
         let code = code;
-        let answer = read(response).await.1;
-        assert!(code < 500 || BUSY.contains(&code), "request {number}: {request}\n{code} {answer}");
+        let body_json = read(response).await.1;
+        assert!(code < 500 || BUSY.contains(&code), "request {number}: {request}\n{code} {body_json}");
         let described = match code {
             200 => &operation["responses"]["200"],
             _ => api.schema(&operation["responses"]["default"]),
         };
-        let fits = api.check(&described["content"][DESCRIBED]["schema"], &answer);
-        assert_eq!(fits, Ok(()), "request {number}: {request}\n{code} {answer}");
+        let fits = api.check(&described["content"][DESCRIBED]["schema"], &body_json);
+        assert_eq!(fits, Ok(()), "request {number}: {request}\n{code} {body_json}");
         if code == 200 {
             answered.insert(path);
-            api.learn("", &answer);
+            api.learn("", &body_json);
         }
     }
     assert_eq!(tried.len(), paths.len(), "all paths");
     let silent: Vec<_> = tried.difference(&answered).collect();
     println!("only errors from {silent:?}");
     assert!(silent.len() < paths.len() / 3, "{silent:?}");
-    one.node.shutdown().await;
+    cluster.node.shutdown().await;
 }

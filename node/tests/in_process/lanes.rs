@@ -1,8 +1,8 @@
 //! A patient comes before a bulk load, and a node says when to come back.
 
-use crate::cluster::{alone, client_of, formed, stop, until};
 use crate::family::{DAUGHTER, FATHER, HOSPITAL, SUZHOU, bind, furnish, month, yuan};
 use crate::http::{Http, read};
+use crate::support::{client_of, form_cluster, single_node, stop, wait_for};
 use client::{Caller, Insurance, Prepared};
 use futures::FutureExt;
 use futures::future::{BoxFuture, join_all};
@@ -17,12 +17,16 @@ use serde_json::json;
 /// Fills the lane of messages of this length. They keep their places until they are dropped, because nobody takes their
 /// answers.
 fn fill(node: &Node, length: usize) -> Vec<BoxFuture<'_, Option<ProposeError>>> {
-    let tick = clock::unsigned(clock::Clock::default().now(), ledger::Caller::Node, ledger::Call::Tick(Tick));
+    let tick = clock::unsigned_transaction(
+        clock::Clock::default().now(),
+        ledger::Caller::Node,
+        ledger::Call::Tick(Tick),
+    );
     let mut held = Vec::new();
     loop {
         let mut message = node.proposer().submit(vec![tick.clone(); length]).map(Result::err).boxed();
         match (&mut message).now_or_never() {
-            Some(Some(ProposeError::Busy)) => return held,
+            Some(Some(ProposeError::Overloaded)) => return held,
             Some(other) => assert_eq!(other, None),
             None => held.push(message),
         }
@@ -30,19 +34,22 @@ fn fill(node: &Node, length: usize) -> Vec<BoxFuture<'_, Option<ProposeError>>> 
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_patient_pays_while_all_other_work_is_told_when_to_come_back() {
-    let (_dir, one) = alone().await;
-    furnish(&one, yuan("500.00")).await;
-    bind(&one, yuan("200.00")).await;
-    let held = (fill(&one.node, 1_000), fill(&one.node, 64));
-    one.done(one.acting_as(Caller::institution(HOSPITAL)).settle(FATHER, HOSPITAL, yuan("98.60"))).await;
+async fn a_payment_is_decided_while_overloaded_lanes_send_retry_after() {
+    let (_dir, cluster) = single_node().await;
+    furnish(&cluster, yuan("500.00")).await;
+    bind(&cluster, yuan("200.00")).await;
+    let held = (fill(&cluster.node, 1_000), fill(&cluster.node, 64));
+    cluster
+        .done(cluster.acting_as(Caller::institution(HOSPITAL)).settle(FATHER, HOSPITAL, yuan("98.60")))
+        .await;
 
-    let suzhou = one.acting_as(Caller::agency(SUZHOU));
-    let credit = || suzhou.credit_account(DAUGHTER, yuan("1.00"), month(&one)).with_request_id(one.id());
+    let suzhou = cluster.acting_as(Caller::agency(SUZHOU));
+    let credit =
+        || suzhou.credit_account(DAUGHTER, yuan("1.00"), month(&cluster)).with_request_id(cluster.id());
     let credits: Vec<pb::Transaction> = (0..100).map(|_| credit().transaction()).collect();
-    let mut door = LedgerClient::new(one.client.channel());
+    let mut stub = LedgerClient::new(cluster.client.channel());
     let batch = pb::SubmitBatchRequest { transactions: credits.clone(), seal: None };
-    let results = door.submit_batch(batch.clone()).await.expect("each has a result").into_inner().results;
+    let results = stub.submit_batch(batch.clone()).await.expect("each has a result").into_inner().results;
     let refused = |credit: &pb::Transaction| pb::Result {
         request_id: credit.request_id.clone(),
         outcome: Outcome::Unknown.into(),
@@ -52,35 +59,36 @@ async fn a_patient_pays_while_all_other_work_is_told_when_to_come_back() {
     };
     assert_eq!(results, credits.iter().map(refused).collect::<Vec<_>>());
     let single = pb::SubmitRequest { transaction: Some(credits[0].clone()), seal: None };
-    let status = door.submit(single).await.expect_err("its lane is full");
-    assert_eq!(proto::status::pause_of(&status), Some(node::propose::PAUSE));
+    let status = stub.submit(single).await.expect_err("its lane is full");
+    assert_eq!(proto::status::pause_of(&status), Some(node::propose::RETRY_AFTER));
     assert_eq!(status.metadata().get("grpc-retry-pushback-ms").expect("for gRPC's retries"), "250");
 
     let wallet = json!({"person": DAUGHTER});
-    let one_more = json!({"request_id": one.id().to_string(), "caller": wallet, "activate_wallet": wallet});
+    let one_more =
+        json!({"request_id": cluster.id().to_string(), "caller": wallet, "activate_wallet": wallet});
     let several = json!({"transactions": vec![&one_more; 100]});
     for (path, body, code) in
         [("/v1/transactions", &one_more, 429), ("/v1/transactions:batch", &several, 504)]
     {
-        let response = Http::of(&one.node).await.ask("POST", path, &[], body.to_string()).await;
+        let response = Http::of(&cluster.node).await.request("POST", path, &[], body.to_string()).await;
         assert_eq!(response.headers()["retry-after"], "1", "{path}");
         assert_eq!(read(response).await.0, code, "{path}");
     }
 
     drop(held);
-    let results = door.submit_batch(batch).await.expect("each has a result").into_inner().results;
+    let results = stub.submit_batch(batch).await.expect("each has a result").into_inner().results;
     assert!(
         results.iter().all(|result| result.outcome() == Outcome::Done && !result.repeated),
         "{results:?}"
     );
-    one.node.shutdown().await;
+    cluster.node.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_follower_keeps_the_lane_of_the_payments_that_it_gathers() {
     let dir = tempfile::tempdir().expect("a folder");
-    let (nodes, _) = formed(dir.path(), &[32_000_001, 41_000_001]).await;
-    let leader = until("a leader", async || nodes.iter().position(|node| node.consensus().leads())).await;
+    let (nodes, _) = form_cluster(dir.path(), &[32_000_001, 41_000_001]).await;
+    let leader = wait_for("a leader", async || nodes.iter().position(|node| node.consensus().leads())).await;
     let held = fill(&nodes[leader], 1_000);
     let hospital = client_of(&nodes[1 - leader]).acting_as(Caller::institution(HOSPITAL));
     let payment = || hospital.settle(FATHER, HOSPITAL, yuan("1.00"));
@@ -106,20 +114,22 @@ async fn a_follower_keeps_the_lane_of_the_payments_that_it_gathers() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_long_message_keeps_its_order_over_several_entries() {
-    let (_dir, one) = alone().await;
-    furnish(&one, yuan("500.00")).await;
-    let suzhou = one.acting_as(Caller::agency(SUZHOU));
+    let (_dir, cluster) = single_node().await;
+    furnish(&cluster, yuan("500.00")).await;
+    let suzhou = cluster.acting_as(Caller::agency(SUZHOU));
     let persons: Vec<String> =
         (0..1_100).map(|number| uuid::Uuid::from_u128(number + 1).to_string()).collect();
-    let enrol =
-        |person| suzhou.enrol_person(person, Insurance::Employee, SUZHOU).with_request_id(one.id()).into();
-    let credit =
-        |person| suzhou.credit_account(person, yuan("1.00"), month(&one)).with_request_id(one.id()).into();
+    let enrol = |person| {
+        suzhou.enrol_person(person, Insurance::Employee, SUZHOU).with_request_id(cluster.id()).into()
+    };
+    let credit = |person| {
+        suzhou.credit_account(person, yuan("1.00"), month(&cluster)).with_request_id(cluster.id()).into()
+    };
     let batch: Vec<Prepared> = persons.iter().map(enrol).chain(persons.iter().map(credit)).collect();
     let receipts = suzhou.submit_batch(&batch).await.into_iter();
     let receipts = receipts.map(|answer| answer.expect("answered").done().expect("done"));
     let places: Vec<_> = receipts.map(|receipt| (receipt.index, receipt.place)).collect();
     assert!(places.is_sorted_by(|earlier, later| earlier < later), "{places:?}");
     assert!(places[0].0 < places[2_199].0, "one entry has all");
-    one.node.shutdown().await;
+    cluster.node.shutdown().await;
 }

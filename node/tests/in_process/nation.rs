@@ -1,7 +1,7 @@
 //! A nation with its authority, and nodes with certificates.
 
-use crate::cluster::PATIENCE;
 use crate::one::{member, settings};
+use crate::support::TIMEOUT;
 use client::Client;
 use client::trust::{Keyring, Name, NodeConnector, Purpose};
 use node::trust::issue::{Authority, DAY, from_now};
@@ -127,7 +127,7 @@ impl Nation {
 
     pub fn client(&self, node: &Node, names: &[&str]) -> Client {
         let client = Client::connect_lazy_with(&self.keyring(names), [node.api_address().to_string()]);
-        client.expect("an address").within(PATIENCE)
+        client.expect("an address").within(TIMEOUT)
     }
 }
 
@@ -160,9 +160,9 @@ pub async fn connect(
 }
 
 /// The end of a handshake and of the first bytes behind it.
-pub async fn met(folder: &Path, address: SocketAddr) -> Result<(), String> {
+pub async fn try_handshake(folder: &Path, address: SocketAddr) -> Result<(), String> {
     let keyring = Keyring::open(folder).map_err(|error| error.to_string())?;
     let connector = NodeConnector::new(&keyring, &Purpose::Read, &address.to_string(), None);
-    let met = tokio::time::timeout(PATIENCE, connector.connect()).await.expect("in time");
-    met.map(drop).map_err(|why| why.to_string())
+    let connected = tokio::time::timeout(TIMEOUT, connector.connect()).await.expect("in time");
+    connected.map(drop).map_err(|error| error.to_string())
 }

@@ -134,7 +134,7 @@ impl One {
 
 /// Sets a clock to a time of day, in milliseconds since 1970.
 pub fn set(clock: &Clock, ms: u64) {
-    clock.set_ahead_ms(ms as i64 - node::platform::clock::now().0 as i64);
+    clock.set_offset_ms(ms as i64 - node::platform::clock::now().0 as i64);
 }
 
 /// The outcome of a call.

@@ -1,8 +1,8 @@
 //! Certificates decide which methods, callers and records are open to their holder.
 
-use crate::cluster::PATIENCE;
-use crate::fuzz::{all_doors, ask};
+use crate::fuzz::{all_methods, call_method};
 use crate::nation::{HOSPITAL, Nation, PERSON};
+use crate::support::TIMEOUT;
 use bytes::Bytes;
 use client::{Caller, Error, InstitutionKind, Insurance, Outcome, Receipt};
 use proto::status::reason_of;
@@ -27,13 +27,13 @@ async fn every_method_is_open_to_the_names_of_the_table_only() {
     };
     let channels: Vec<Channel> =
         kinds.iter().map(|kind| nation.client(&node, &[&names(kind)]).channel()).collect();
-    for door in all_doors() {
-        let short = door.path.trim_start_matches("/gongji.v1.");
+    for method in all_methods() {
+        let short = method.path.trim_start_matches("/gongji.v1.");
         let row = table.iter().find(|row| row[0] == short);
         let row = row.unwrap_or_else(|| panic!("{short} has no row in rights.txt"));
         for ((kind, channel), cell) in kinds.iter().zip(&channels).zip(&row[1..]) {
-            let asked = tokio::time::timeout(PATIENCE, ask(channel, &door, Bytes::new())).await;
-            let refused = match asked.expect("in time") {
+            let result = tokio::time::timeout(TIMEOUT, call_method(channel, &method, Bytes::new())).await;
+            let refused = match result.expect("in time") {
                 Ok(_) => None,
                 Err(status) => reason_of(&status),
             };
@@ -45,13 +45,13 @@ async fn every_method_is_open_to_the_names_of_the_table_only() {
 }
 
 /// The receipt of a call that is allowed.
-fn done(ended: Result<Outcome, Error>) -> Receipt {
-    ended.expect("it is allowed").done().expect("it is done")
+fn done(result: Result<Outcome, Error>) -> Receipt {
+    result.expect("it is allowed").done().expect("it is done")
 }
 
 /// The error of a call that the certificate does not allow.
-fn is_not_theirs(ended: Result<Outcome, Error>) -> bool {
-    matches!(ended, Err(Error::Rejected { reason: Some(Reason::CallerNotYours), .. }))
+fn is_not_theirs(result: Result<Outcome, Error>) -> bool {
+    matches!(result, Err(Error::Rejected { reason: Some(Reason::CallerNotYours), .. }))
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -81,18 +81,18 @@ async fn a_message_carries_only_callers_that_its_sender_speaks_for() {
         ("platform", [false, false, false, false, false, false, false, true]),
     ] {
         for (caller, speaks) in callers.iter().zip(speaks) {
-            let ended = client(text).acting_as(caller.clone()).activate_wallet(PERSON).send().await;
-            assert_eq!(!is_not_theirs(ended), speaks, "{text} as {caller:?}");
+            let result = client(text).acting_as(caller.clone()).activate_wallet(PERSON).send().await;
+            assert_eq!(!is_not_theirs(result), speaks, "{text} as {caller:?}");
         }
         // In a batch each transaction stands for itself.
         let batch: Vec<_> = callers
             .iter()
             .map(|caller| client(text).acting_as(caller.clone()).activate_wallet(PERSON).prepare())
             .collect();
-        let ended = client(text).submit_batch(&batch).await;
-        for ((caller, speaks), ended) in callers.iter().zip(speaks).zip(ended) {
-            let refused = matches!(&ended, Err(Error::Malformed { field, .. }) if field == "caller");
-            assert_eq!(!refused, speaks, "{text} as {caller:?} in a batch: {ended:?}");
+        let result = client(text).submit_batch(&batch).await;
+        for ((caller, speaks), result) in callers.iter().zip(speaks).zip(result) {
+            let refused = matches!(&result, Err(Error::Malformed { field, .. }) if field == "caller");
+            assert_eq!(!refused, speaks, "{text} as {caller:?} in a batch: {result:?}");
         }
     }
     node.shutdown().await;
@@ -120,12 +120,12 @@ async fn what_is_anothers_and_what_is_not_there_get_the_same_answer() {
         (client("agency/320100"), false),
         (client("institution/H32050000001"), false),
     ] {
-        let there = who.person(PERSON).await;
-        let nowhere = who.person("0193f5a0-0000-7000-8000-00000000000a").await;
-        let nowhere = nowhere.expect_err("nobody").to_string();
-        match there {
+        let found = who.person(PERSON).await;
+        let not_found = who.person("0193f5a0-0000-7000-8000-00000000000a").await;
+        let not_found = not_found.expect_err("nobody").to_string();
+        match found {
             Ok(_) => assert!(sees, "{who:?}"),
-            Err(error) => assert!(!sees && error.to_string() == nowhere, "{who:?}: {error}"),
+            Err(error) => assert!(!sees && error.to_string() == not_found, "{who:?}: {error}"),
         }
         let balances = who.balances(PERSON).await;
         assert_eq!(balances.is_ok(), sees, "{who:?}: {balances:?}");

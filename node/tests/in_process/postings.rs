@@ -9,7 +9,7 @@ use client::{
     Caller, CreditKind, DebitReason, DeclineReason, Insurance, InsuranceStatus, Kinship, Outcome,
     PayoutReason, Premium, Prepared, RequestId, Yuan,
 };
-use ledger::query::feed::{self, Occasion};
+use ledger::query::feed::{self, EventContext};
 use ledger::{At, Policy, State};
 use node::{Settings, wire};
 use rand::rngs::StdRng;
@@ -29,8 +29,8 @@ fn person(number: usize) -> String {
 
 /// A random history, and the ids that it has brought forth.
 struct History<'a> {
-    one: &'a One,
-    random: StdRng,
+    cluster: &'a One,
+    rng: StdRng,
     /// Each relation with its donor and its beneficiary.
     relations: Vec<[String; 3]>,
     /// Offers and applications, with their relations.
@@ -41,41 +41,41 @@ struct History<'a> {
 }
 
 /// One of the last few items.
-fn recent<T: Clone>(random: &mut StdRng, items: &[T], few: usize) -> Option<T> {
-    items[items.len().saturating_sub(few)..].choose(random).cloned()
+fn recent<T: Clone>(rng: &mut StdRng, items: &[T], few: usize) -> Option<T> {
+    items[items.len().saturating_sub(few)..].choose(rng).cloned()
 }
 
 impl History<'_> {
     /// The record of a person as it is now.
     fn record(&self, person: &str) -> pb::Person {
-        let state = self.one.node.state().reader().expect("the state");
+        let state = self.cluster.node.state().reader().expect("the state");
         let person = state.persons.find(wire::person_from_proto("person", person).expect("an id"));
         wire::person_to_proto(&state, person.expect("enrolled"))
     }
 
     /// A request that has a fair chance to be done.
-    fn ask(&mut self) -> Option<Prepared> {
-        let one = self.one;
-        let random = &mut self.random;
-        let choice = random.random_range(0..100);
-        let coin = random.random_bool(0.5);
-        let id = one.id();
-        let amount = Yuan::from_fen(random.random_range(1..3_000))?;
-        let [someone, other] = [(); 2].map(|()| person(random.random_range(0..PERSONS)));
-        let to = *AREAS.choose(random)?;
-        let reference = random.random::<u64>().to_string();
+    fn random_transaction(&mut self) -> Option<Prepared> {
+        let cluster = self.cluster;
+        let rng = &mut self.rng;
+        let choice = rng.random_range(0..100);
+        let coin = rng.random_bool(0.5);
+        let id = cluster.id();
+        let amount = Yuan::from_fen(rng.random_range(1..3_000))?;
+        let [someone, other] = [(); 2].map(|()| person(rng.random_range(0..PERSONS)));
+        let to = *AREAS.choose(rng)?;
+        let reference = rng.random::<u64>().to_string();
         let unbound = || ["1-0".to_owned(), someone.clone(), other.clone()];
-        let [relation, donor, beneficiary] = recent(random, &self.relations, 6).unwrap_or_else(unbound);
-        let waiting = recent(random, &self.waiting, 2);
-        let hold = recent(random, &self.holds, 2);
-        let payment = recent(random, &self.payments, 12);
-        let request = recent(random, &self.requests, 4);
+        let [relation, donor, beneficiary] = recent(rng, &self.relations, 6).unwrap_or_else(unbound);
+        let waiting = recent(rng, &self.waiting, 2);
+        let hold = recent(rng, &self.holds, 2);
+        let payment = recent(rng, &self.payments, 12);
+        let request = recent(rng, &self.requests, 4);
         let parties = waiting.as_ref().and_then(|(_, of)| self.relations.iter().find(|it| it[0] == *of));
-        let acting = |person: &str| one.acting_as(Caller::person(person));
-        let keeping = |person: &str| one.acting_as(Caller::agency(self.record(person).area));
+        let acting = |person: &str| cluster.acting_as(Caller::person(person));
+        let keeping = |person: &str| cluster.acting_as(Caller::agency(self.record(person).area));
         let agency = keeping(&someone);
-        let hospital = one.acting_as(Caller::institution(HOSPITAL));
-        let soon = one.now() + Duration::from_secs(600);
+        let hospital = cluster.acting_as(Caller::institution(HOSPITAL));
+        let soon = cluster.now() + Duration::from_secs(600);
         macro_rules! ask {
             ($call:expr) => {
                 $call.with_request_id(id).prepare()
@@ -111,8 +111,12 @@ impl History<'_> {
             78..80 => ask!(agency.move_within_province(someone, to)),
             80..82 => ask!(agency.payout(someone, PayoutReason::Resettled).only(yuan("0.30"))),
             82 => ask!(keeping(&person(0)).payout(person(0), PayoutReason::Resettled).only(yuan("0.30"))),
-            83 => ask!(one.national().enrol_person(someone, Insurance::Employee, to)),
-            84 => ask!(one.national().set_account_keeping("41", one.now() + Duration::from_secs(30), coin)),
+            83 => ask!(cluster.national().enrol_person(someone, Insurance::Employee, to)),
+            84 => ask!(cluster.national().set_account_keeping(
+                "41",
+                cluster.now() + Duration::from_secs(30),
+                coin
+            )),
             // Two persons move from province to province.
             _ => {
                 let mover = self.record(&person(PERSONS - 1 - usize::from(coin)));
@@ -123,8 +127,8 @@ impl History<'_> {
                         _ => ask!(agency.set_insurance_status(mover.person, InsuranceStatus::Stopped)),
                     });
                 };
-                let record = one.node.state().reader().expect("the state").cases.get(case)?.clone();
-                let new = one.acting_as(Caller::agency(record.to.to_string()));
+                let record = cluster.node.state().reader().expect("the state").cases.get(case)?.clone();
+                let new = cluster.acting_as(Caller::agency(record.to.to_string()));
                 let case = mover.transfer;
                 match record.state {
                     ledger::state::CaseState::Applied => ask!(new.accept_transfer(case)),
@@ -139,8 +143,8 @@ impl History<'_> {
 
     /// Sends an entry, and notes the ids in its events.
     async fn step(&mut self) {
-        let batch: Vec<Prepared> = (0..4).filter_map(|_| self.ask()).collect();
-        for outcome in self.one.client.submit_batch(&batch).await {
+        let batch: Vec<Prepared> = (0..4).filter_map(|_| self.random_transaction()).collect();
+        for outcome in self.cluster.client.submit_batch(&batch).await {
             let Outcome::Done(receipt) = outcome.expect("an outcome") else { continue };
             for kind in receipt.events.into_iter().filter_map(|event| event.kind) {
                 if matches!(kind, Kind::Settled(_) | Kind::Refunded(_) | Kind::SpendAuthorised(_)) {
@@ -158,9 +162,9 @@ impl History<'_> {
                 }
             }
         }
-        let minutes = *[0, 0, 0, 1, 1, 1, 5, 5, 40].choose(&mut self.random).expect("a time");
-        let days = if self.random.random_bool(0.02) { 35 } else { 0 };
-        self.one.later(Duration::from_secs(60 * minutes + 86_400 * days));
+        let minutes = *[0, 0, 0, 1, 1, 1, 5, 5, 40].choose(&mut self.rng).expect("a time");
+        let days = if self.rng.random_bool(0.02) { 35 } else { 0 };
+        self.cluster.later(Duration::from_secs(60 * minutes + 86_400 * days));
     }
 }
 
@@ -218,43 +222,44 @@ async fn the_postings_of_a_random_history_add_up_to_every_account() {
     let seed = std::env::var("GONGJI_TEST_SEED").map_or(SEED, |seed| seed.parse().expect("a number"));
     println!("replay: GONGJI_TEST_SEED={seed} cargo test --workspace --test in_process postings::");
     let dir = tempfile::tempdir().expect("a folder");
-    let one =
+    let cluster =
         One::with(Settings { tick_interval: Duration::from_millis(20), ..settings(NODE, dir.path()) }).await;
-    furnish(&one, yuan("1.00")).await;
-    let national = one.national();
-    let soon = one.now() + Duration::from_secs(60);
-    one.done(national.register_area(AREAS[1])).await;
-    one.done(national.set_area_open(AREAS[1], soon)).await;
-    one.done(national.set_account_keeping("41", soon, true)).await;
-    one.done(national.set_province_terms(
-        "32",
-        soon,
-        pb::ProvinceTerms { direct_aid: true, ..Default::default() },
-    ))
-    .await;
+    furnish(&cluster, yuan("1.00")).await;
+    let national = cluster.national();
+    let soon = cluster.now() + Duration::from_secs(60);
+    cluster.done(national.register_area(AREAS[1])).await;
+    cluster.done(national.set_area_open(AREAS[1], soon)).await;
+    cluster.done(national.set_account_keeping("41", soon, true)).await;
+    cluster
+        .done(national.set_province_terms(
+            "32",
+            soon,
+            pb::ProvinceTerms { direct_aid: true, ..Default::default() },
+        ))
+        .await;
     let late = pb::AreaTerms { floor: "0.00".into(), returns_late: true, ..Default::default() };
-    one.done(national.set_area_terms(AREAS[1], soon, late)).await;
+    cluster.done(national.set_area_terms(AREAS[1], soon, late)).await;
     for number in 0..PERSONS {
         let insurance = if number == 1 { Insurance::Resident } else { Insurance::Employee };
         let enrol = national.enrol_person(person(number), insurance, AREAS[number % 3]);
-        one.done(enrol.with(|it| it.retired = number < 4)).await;
+        cluster.done(enrol.with(|it| it.retired = number < 4)).await;
     }
-    one.later(Duration::from_secs(61));
+    cluster.later(Duration::from_secs(61));
     let (relations, waiting, holds, payments, requests) = Default::default();
-    let random = StdRng::seed_from_u64(seed);
-    let mut history = History { one: &one, random, relations, waiting, holds, payments, requests };
+    let rng = StdRng::seed_from_u64(seed);
+    let mut history = History { cluster: &cluster, rng, relations, waiting, holds, payments, requests };
     for entry in 0..ENTRIES {
         if entry == ENTRIES * 2 / 3 {
             let offers = wire::policy_to_proto(&Policy { offers: true, ..Policy::NATIONAL_2026 });
-            one.done(national.set_policy(one.now() + Duration::from_secs(60), offers)).await;
+            cluster.done(national.set_policy(cluster.now() + Duration::from_secs(60), offers)).await;
         }
         history.step().await;
     }
 
     // The log is applied once more, and each entry is compared with what the node says of it now.
-    let last = one.index();
-    let fed = events(&one.client, 1, last).await;
-    let journal = one.node.state().journal_read(1, usize::MAX).expect("the journal");
+    let last = cluster.index();
+    let fed = events(&cluster.client, 1, last).await;
+    let journal = cluster.node.state().journal_read(1, usize::MAX).expect("the journal");
     let mut state = State::new();
     for record in journal.entries.iter().filter(|record| record.index <= last) {
         let (stamp, transactions) = record.batch.content().expect("an entry");
@@ -262,10 +267,11 @@ async fn the_postings_of_a_random_history_add_up_to_every_account() {
         let answers = ledger::apply(&mut state, At { index: record.index, stamp }, transactions);
         let events: Vec<_> = fed.iter().filter(|event| event.index == record.index).collect();
         check(&events, &before, &balances(&state));
-        let now = one.node.state().reader().expect("the state");
+        let now = cluster.node.state().reader().expect("the state");
         for (transaction, answer) in transactions.iter().zip(&answers) {
             let ledger::Outcome::Done(events) = &answer.outcome else { continue };
-            let occasion = Occasion { position: answer.position, at: state.now, caller: transaction.caller };
+            let occasion =
+                EventContext { position: answer.position, at: state.now, caller: transaction.caller };
             let then = feed::concerned(&state, occasion, events).expect("all records are there");
             assert_eq!(feed::concerned(&now, occasion, events), Some(then));
         }
@@ -273,7 +279,7 @@ async fn the_postings_of_a_random_history_add_up_to_every_account() {
     let kinds: BTreeSet<_> =
         fed.iter().flat_map(|event| &event.postings).map(|posting| posting.kind()).collect();
     assert!(kinds.len() == 9 || seed != SEED, "the history has only {kinds:?}");
-    one.node.shutdown().await;
+    cluster.node.shutdown().await;
 }
 
 fn next_year() -> u16 {

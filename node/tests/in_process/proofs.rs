@@ -1,8 +1,8 @@
 //! Decisions that are proved with the signatures of the nodes, and checked without them.
 
-use crate::cluster::{PATIENCE, client_of, damage, formed, header, status_of, stop, until};
 use crate::nation::{HOSPITAL, Nation};
 use crate::one::{NODE, One, member, settings};
+use crate::support::{TIMEOUT, client_of, damage, form_cluster, peer_header, status_of, stop, wait_for};
 use client::proof::{Proof, Proved, WitnessPolicy};
 use client::{Caller, Client, Error, InstitutionKind};
 use ledger::codec;
@@ -21,26 +21,26 @@ const NODES: [u64; 3] = [11_000_001, 32_000_001, 41_000_001];
 async fn policy(nodes: &[Node]) -> WitnessPolicy {
     let mut keys = Vec::new();
     for node in nodes {
-        let mut door = ClusterClient::new(client_of(node).channel());
+        let mut stub = ClusterClient::new(client_of(node).channel());
         let key = async || {
-            let told = door.server_info(pb::ServerInfoRequest {}).await.expect("an answer").into_inner();
-            told.witness_key.parse().ok()
+            let info = stub.server_info(pb::ServerInfoRequest {}).await.expect("an answer").into_inner();
+            info.witness_key.parse().ok()
         };
-        keys.push(until("it has a key", key).await);
+        keys.push(wait_for("it has a key", key).await);
     }
     WitnessPolicy::of_nodes(&keys).parse().expect("a policy")
 }
 
 /// Proves a decision, and checks the text of the proof.
 async fn proved(client: &Client, witnesses: &WitnessPolicy, index: u64, place: u32) -> Proved {
-    let proof = client.clone().within(PATIENCE).prove(index, place).await.expect("it is proved").to_string();
+    let proof = client.clone().within(TIMEOUT).prove(index, place).await.expect("it is proved").to_string();
     proof.parse::<Proof>().expect("a proof").verify(witnesses).expect("it holds")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn every_node_proves_exactly_the_decisions_that_clients_get() {
     let dir = tempfile::tempdir().expect("a folder");
-    let (nodes, client) = formed(dir.path(), &NODES).await;
+    let (nodes, client) = form_cluster(dir.path(), &NODES).await;
     let national = client.acting_as(Caller::National);
     let calls = [320_100, 320_200, 320_300].map(|area| national.register_area(area.to_string()).prepare());
     client.submit_batch(&calls[..1]).await.remove(0).expect("decided").done().expect("done");
@@ -55,8 +55,8 @@ async fn every_node_proves_exactly_the_decisions_that_clients_get() {
     while let Some(entry) = watch.next_until(last).await.expect("entries") {
         for decision in entry.decisions {
             let receipt = decision.outcome.clone().done().expect("done");
-            let asked = client_of(&nodes[count % 3]);
-            let proved = proved(&asked, &witnesses, receipt.index, receipt.place).await;
+            let prover = client_of(&nodes[count % 3]);
+            let proved = proved(&prover, &witnesses, receipt.index, receipt.place).await;
             let theirs = client::Decision::from_proto(proved.decision).expect("a decision");
             assert_eq!(format!("{theirs:?}"), format!("{decision:?}"));
             assert!(proved.quorum.signed.len() >= 2, "{:?}", proved.quorum);
@@ -70,7 +70,7 @@ async fn every_node_proves_exactly_the_decisions_that_clients_get() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_restarted_node_continues_what_it_has_signed_and_mends_its_tree() {
+async fn a_restarted_node_continues_what_it_has_signed_and_repairs_its_tree() {
     let dir = tempfile::tempdir().expect("a folder");
     let One { node, client, .. } = One::formed(dir.path()).await;
     let witnesses = policy(std::slice::from_ref(&node)).await;
@@ -85,7 +85,7 @@ async fn a_restarted_node_continues_what_it_has_signed_and_mends_its_tree() {
 
     let settings = Settings { expected: Default::default(), ..settings(NODE, dir.path()) };
     let node = Node::start(settings).await.expect("it starts");
-    let client = client_of(&node).within(PATIENCE);
+    let client = client_of(&node).within(TIMEOUT);
     let second = register(&client, 320_200).await;
     let after = proved(&client, &witnesses, second.index, second.place).await;
     assert!(after.head.size > before.head.size);
@@ -99,17 +99,17 @@ async fn a_node_that_joined_by_a_snapshot_proves_what_came_since() {
     let dirs = [(); 2].map(|()| tempfile::tempdir().expect("a folder"));
     let mut first = settings(NODE, dirs[0].path());
     first.raft.keep_entries = 5;
-    let one = One::with(first).await;
-    one.register_areas(40).await;
-    let mut door = ClusterClient::new(one.client.channel());
-    door.snapshot(pb::SnapshotRequest {}).await.expect("a snapshot");
-    let purged = async || (status_of(&one.client).await.log_entries < 20).then_some(());
-    until("the log is purged", purged).await;
+    let cluster = One::with(first).await;
+    cluster.register_areas(40).await;
+    let mut stub = ClusterClient::new(cluster.client.channel());
+    stub.snapshot(pb::SnapshotRequest {}).await.expect("a snapshot");
+    let purged = async || (status_of(&cluster.client).await.log_entries < 20).then_some(());
+    wait_for("the log is purged", purged).await;
     let joined = Node::start(settings(41_000_001, dirs[1].path())).await.expect("it starts");
-    let asked = pb::AddLearnerRequest { member: Some(member(&joined)), wait: true };
-    door.add_learner(asked).await.expect("it joins");
-    let done = one.done(one.national().register_area("330100")).await;
-    let nodes = [one.node, joined];
+    let request = pb::AddLearnerRequest { member: Some(member(&joined)), wait: true };
+    stub.add_learner(request).await.expect("it joins");
+    let done = cluster.done(cluster.national().register_area("330100")).await;
+    let nodes = [cluster.node, joined];
     let witnesses = policy(&nodes).await;
     let client = client_of(&nodes[1]);
     let proved = proved(&client, &witnesses, done.index, done.place).await;
@@ -154,15 +154,15 @@ enum EntryKind {
 }
 
 /// A former member that claims to be the leader of a later term.
-struct Traitor {
+struct ByzantineLeader {
     term: u64,
     id: u64,
 }
 
-impl Traitor {
+impl ByzantineLeader {
     /// Tells a node that an area was registered in the next entry. Returns the index of that entry.
-    async fn tell(&self, node: &Node, area: &str) -> u64 {
-        let Traitor { term, id } = *self;
+    async fn append(&self, node: &Node, area: &str) -> u64 {
+        let ByzantineLeader { term, id } = *self;
         let client = client_of(node).acting_as(Caller::National);
         let call = client.register_area(area).transaction();
         let transaction = node::wire::transaction_from_proto(&call).expect("well-formed");
@@ -185,8 +185,9 @@ impl Traitor {
             batch.bytes(),
         ];
         let peer = PeerClient::connect(format!("http://{}", node.peer_address())).await;
-        let asked = pb::AppendRequest { header: Some(header(&client, id).await), body: body.concat().into() };
-        peer.expect("the door is open").append(asked).await.expect("it believes the leader");
+        let request =
+            pb::AppendRequest { header: Some(peer_header(&client, id).await), body: body.concat().into() };
+        peer.expect("the door is open").append(request).await.expect("it believes the leader");
         applied_by(std::slice::from_ref(node), log.index).await;
         log.index
     }
@@ -195,18 +196,18 @@ impl Traitor {
 /// Waits until all of these nodes have applied an entry.
 async fn applied_by(nodes: &[Node], index: u64) {
     let applied = async || nodes.iter().all(|node| node.state().applied().index() >= index).then_some(());
-    until("the entry is applied", applied).await;
+    wait_for("the entry is applied", applied).await;
 }
 
 /// Three nodes that have applied the same entries. The last one is stopped, and a traitor has its place.
-async fn betrayed(dir: &Path) -> (Vec<Node>, Traitor) {
-    let (mut nodes, client) = formed(dir, &NODES).await;
+async fn with_byzantine_leader(dir: &Path) -> (Vec<Node>, ByzantineLeader) {
+    let (mut nodes, client) = form_cluster(dir, &NODES).await;
     let done = client.acting_as(Caller::National).register_area("320100").send().await;
     applied_by(&nodes, done.expect("decided").done().expect("done").index).await;
     policy(&nodes).await;
-    let traitor = Traitor { term: nodes[0].consensus().term() + 10, id: NODES[2] };
+    let byzantine = ByzantineLeader { term: nodes[0].consensus().term() + 10, id: NODES[2] };
     nodes.pop().expect("three nodes").shutdown().await;
-    (nodes, traitor)
+    (nodes, byzantine)
 }
 
 /// Asks a node for the proof of a decision that it believes in. It cannot get one.
@@ -219,17 +220,17 @@ async fn not_proved(node: &Node, index: u64) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_leader_that_keeps_two_histories_is_found_out() {
     let dir = tempfile::tempdir().expect("a folder");
-    let (nodes, traitor) = betrayed(dir.path()).await;
-    let index = traitor.tell(&nodes[0], "320200").await;
-    assert_eq!(traitor.tell(&nodes[1], "320300").await, index);
+    let (nodes, byzantine) = with_byzantine_leader(dir.path()).await;
+    let index = byzantine.append(&nodes[0], "320200").await;
+    assert_eq!(byzantine.append(&nodes[1], "320300").await, index);
     let warned = async || {
         // Neither entry can be proved, because each node only signs its own history.
         not_proved(&nodes[0], index).await;
         let status = status_of(&client_of(&nodes[0])).await;
         status.warnings.contains(&pb::Warning::History.into()).then_some(status.trouble)
     };
-    let trouble = until("it warns", warned).await;
-    assert!(trouble.contains(&format!("node 32000001 has signed, from log index {index} on")), "{trouble}");
+    let notes = wait_for("it warns", warned).await;
+    assert!(notes.contains(&format!("node 32000001 has signed, from log index {index} on")), "{notes}");
     not_proved(&nodes[1], index).await;
     stop(nodes).await;
 }
@@ -237,9 +238,9 @@ async fn a_leader_that_keeps_two_histories_is_found_out() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_invented_decision_is_signed_by_nobody_else() {
     let dir = tempfile::tempdir().expect("a folder");
-    let (nodes, traitor) = betrayed(dir.path()).await;
+    let (nodes, byzantine) = with_byzantine_leader(dir.path()).await;
     // Only one node believes in it.
-    let index = traitor.tell(&nodes[1], "320200").await;
+    let index = byzantine.append(&nodes[1], "320200").await;
     not_proved(&nodes[1], index).await;
     stop(nodes).await;
 }

@@ -41,7 +41,7 @@ async fn append_ten(log: &mut LogStore, from: u64) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn the_stores_pass_openrafts_suite() {
-    Suite::test_all(Builder).await.unwrap_or_else(|problem| panic!("{problem}"));
+    Suite::test_all(Builder).await.unwrap_or_else(|error| panic!("{error}"));
 }
 
 /// Found by the simulation, seed 1060: a stream of replication that had been given up read on while the log was
@@ -79,5 +79,5 @@ async fn a_committed_entry_is_never_cut_off() {
     log.truncate_after(Some(id(5))).await.expect("what is not committed may go");
     let refused = log.truncate_after(Some(id(4))).await.expect_err("entry 5 is committed");
     assert!(refused.to_string().contains("log entry 5 was committed"), "{refused}");
-    assert_eq!(log.last(), 5);
+    assert_eq!(log.last_index(), 5);
 }

@@ -1,7 +1,7 @@
 //! A node that comes back to damaged files.
 
-use crate::cluster::{status_of, until};
 use crate::one::{NODE, One, settings};
+use crate::support::{status_of, wait_for};
 use node::{Node, Settings};
 use proto::v1 as pb;
 use proto::v1::cluster_client::ClusterClient;
@@ -18,20 +18,20 @@ fn short_log(dir: &Path) -> Settings {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_snapshot_that_the_log_was_purged_behind_is_written_again() {
     let dir = tempfile::tempdir().expect("a folder");
-    let one = One::with(short_log(dir.path())).await;
-    let mut door = ClusterClient::new(one.client.channel());
-    one.register_areas(20).await;
-    let older = door.snapshot(pb::SnapshotRequest {}).await.expect("a snapshot").into_inner().index;
+    let cluster = One::with(short_log(dir.path())).await;
+    let mut stub = ClusterClient::new(cluster.client.channel());
+    cluster.register_areas(20).await;
+    let older = stub.snapshot(pb::SnapshotRequest {}).await.expect("a snapshot").into_inner().index;
     for area in 330_100..330_120 {
-        one.done(one.national().register_area(area.to_string())).await;
+        cluster.done(cluster.national().register_area(area.to_string())).await;
     }
-    door.snapshot(pb::SnapshotRequest {}).await.expect("a snapshot");
+    stub.snapshot(pb::SnapshotRequest {}).await.expect("a snapshot");
     let purged = async || {
-        let status = status_of(&one.client).await;
+        let status = status_of(&cluster.client).await;
         Some(status.last_log_index - status.log_entries).filter(|purged| *purged > older)
     };
-    let purged = until("the log is purged", purged).await;
-    one.node.shutdown().await;
+    let purged = wait_for("the log is purged", purged).await;
+    cluster.node.shutdown().await;
 
     let newest = std::fs::read_dir(dir.path().join("snap")).expect("snapshots");
     let newest = newest.map(|entry| entry.expect("a file").path()).max().expect("one at least");

@@ -1,7 +1,7 @@
 //! Certificates that are renewed or revoked while they are in use.
 
-use crate::cluster::{PATIENCE, stop, until};
-use crate::nation::{NODE, Nation, PERSON, met, name};
+use crate::nation::{NODE, Nation, PERSON, name, try_handshake};
+use crate::support::{TIMEOUT, stop, wait_for};
 use client::trust::{Keyring, NodeConnector, Purpose};
 use client::{Caller, Client, Outcome};
 use node::trust::issue::DAY;
@@ -18,8 +18,8 @@ async fn a_revoked_certificate_ends_its_connection_and_nobody_elses() {
     let gone = nation.client(&node, &["province/41"]);
     let stays = nation.client(&node, &["province/32"]);
     let status = async |client: &Client| {
-        let mut door = pb::cluster_client::ClusterClient::new(client.channel());
-        door.server_info(pb::ServerInfoRequest {}).await
+        let mut stub = pb::cluster_client::ClusterClient::new(client.channel());
+        stub.server_info(pb::ServerInfoRequest {}).await
     };
     status(&gone).await.expect("it is served");
     status(&stays).await.expect("it is served");
@@ -29,15 +29,15 @@ async fn a_revoked_certificate_ends_its_connection_and_nobody_elses() {
         status(&stays).await.expect("others are served");
         status(&gone).await.err()
     };
-    until("it is cut off", cut).await;
+    wait_for("it is cut off", cut).await;
     let gone = nation.path("province-41");
-    let refused = met(&gone, node.api_address()).await.expect_err("for good");
+    let refused = try_handshake(&gone, node.api_address()).await.expect_err("for good");
     assert!(refused.contains("Revoked"), "{refused}");
     // Another certificate behind it, by a false authority of the same name and out of date, hides nothing.
     let own = fs::read_to_string(gone.join("own.crt")).expect("its certificate");
     let false_one = nation.false_authority(SystemTime::now() - 9 * DAY..SystemTime::now() - DAY);
     fs::write(gone.join("own.crt"), own + &false_one).expect("written");
-    let refused = met(&gone, node.api_address()).await.expect_err("for good");
+    let refused = try_handshake(&gone, node.api_address()).await.expect_err("for good");
     assert!(refused.contains("Revoked"), "{refused}");
     status(&stays).await.expect("others are served");
     node.shutdown().await;
@@ -58,14 +58,14 @@ async fn certificates_are_renewed_and_revoked_under_load_without_a_failed_call()
             "platform" => Caller::person(PERSON),
             _ => Caller::province("32"),
         };
-        let client = client.within(PATIENCE).acting_as(caller);
+        let client = client.within(TIMEOUT).acting_as(caller);
         let done = done.clone();
         tokio::spawn(async move {
             let mut calls = 0;
             while !done.load(Ordering::Relaxed) {
                 // The ledger's answer is a refusal, which is an answer.
-                let ended = client.activate_wallet(PERSON).send().await.expect("a call does not fail");
-                assert!(!matches!(ended, Outcome::Unknown { .. }), "{ended:?}");
+                let outcome = client.activate_wallet(PERSON).send().await.expect("a call does not fail");
+                assert!(!matches!(outcome, Outcome::Unknown { .. }), "{outcome:?}");
                 calls += 1;
             }
             calls
@@ -84,7 +84,7 @@ async fn certificates_are_renewed_and_revoked_under_load_without_a_failed_call()
     for ((node, folder), address) in folders.iter().zip(&addresses) {
         let before = shown(address).await;
         nation.certificate(folder, &[&format!("node/{node}")]);
-        until("the new one is shown", async || (shown(address).await != before).then_some(())).await;
+        wait_for("the new one is shown", async || (shown(address).await != before).then_some(())).await;
     }
     // The old ones are revoked, and that of a client. One node is told; the others hear it from that one.
     for ((node, _), serial) in folders.iter().zip(&old) {
@@ -94,15 +94,16 @@ async fn certificates_are_renewed_and_revoked_under_load_without_a_failed_call()
     assert_eq!(nation.authority.revoke(&name("province/41"), None).expect("revoked"), 1);
     fs::copy(nation.path("ca/ca.crl"), nation.path("node-11/ca.crl")).expect("copied");
     for node in &nodes {
-        let refused =
-            async || met(&stolen, node.api_address()).await.err().filter(|why| why.contains("Revoked"));
-        until("every node refuses it", refused).await;
+        let refused = async || {
+            try_handshake(&stolen, node.api_address()).await.err().filter(|error| error.contains("Revoked"))
+        };
+        wait_for("every node refuses it", refused).await;
     }
     // Every node has come together with the others again, and decides.
     let last = nodes[0].consensus().status().last_log;
     for node in &nodes {
         let caught_up = async || (node.state().applied().index() > last).then_some(());
-        until("it applies what is decided", caught_up).await;
+        wait_for("it applies what is decided", caught_up).await;
     }
     done.store(true, Ordering::Relaxed);
     for load in load {
@@ -136,10 +137,10 @@ async fn a_new_certificate_counts_without_a_restart_and_a_wrong_one_does_not() {
         keyring.keys();
         keyring.trouble().filter(|trouble| trouble.contains("other names"))
     };
-    until("the mistake is noticed", noticed).await;
+    wait_for("the mistake is noticed", noticed).await;
     assert!(shown().await == first, "the old one stays");
     nation.certificate("node", &[&format!("node/{NODE}")]);
-    until("the new one is shown", async || (shown().await != first).then_some(())).await;
+    wait_for("the new one is shown", async || (shown().await != first).then_some(())).await;
     held.policy().await.expect("its connection goes on");
     node.shutdown().await;
 }

@@ -1,8 +1,8 @@
 //! Messages that their senders have signed, and transactions that a node has invented.
 
-use crate::cluster::{PATIENCE, damage, header, status_of, stop, until};
 use crate::nation::{HOSPITAL, NODE, Nation, name};
 use crate::one;
+use crate::support::{TIMEOUT, damage, peer_header, status_of, stop, wait_for};
 use client::proof::{check_seal, may_sign, transaction_hash};
 use client::trust::{Authorities, Keyring, NodeConnector, Purpose};
 use client::{Caller, Client, Error, InstitutionKind};
@@ -25,7 +25,7 @@ async fn formed(nation: &Nation, from: u64, needs: [bool; 3]) -> Vec<Node> {
 
 /// The leader's place among the nodes.
 async fn leader(nodes: &[Node]) -> usize {
-    until("somebody leads", async || nodes.iter().position(|node| node.consensus().leads())).await
+    wait_for("somebody leads", async || nodes.iter().position(|node| node.consensus().leads())).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -104,10 +104,10 @@ async fn a_stolen_node_cannot_forward_what_it_has_invented() {
     let channel = Endpoint::from_shared(format!("http://{address}")).expect("an address");
     let channel = channel.connect_with_connector(connector).await.expect("a member may connect");
     let transactions = codec::encode(&SealedTransactions::from(vec![invented])).into();
-    let header = Some(header(&client, thief.id()).await);
-    let asked = pb::ProposeRequest { header, hops: 1, transactions, were_short: false };
+    let header = Some(peer_header(&client, thief.id()).await);
+    let request = pb::ProposeRequest { header, hops: 1, transactions, were_short: false };
     let refused =
-        pb::peer_client::PeerClient::new(channel).propose(asked).await.expect_err("nobody has signed it");
+        pb::peer_client::PeerClient::new(channel).propose(request).await.expect_err("nobody has signed it");
     assert_eq!(proto::status::reason_of(&refused), Some(pb::Reason::SealMissing), "{refused:?}");
     stop(nodes).await;
 }
@@ -120,10 +120,10 @@ async fn honest_nodes_sign_no_history_with_an_invented_transaction_and_name_it()
     let hand_over = async || {
         let place = leader(&nodes).await;
         // Another election may come first.
-        nodes[place].consensus().hand_over(Some(nodes[0].id()), PATIENCE).await.ok();
+        nodes[place].consensus().transfer_leadership(Some(nodes[0].id()), TIMEOUT).await.ok();
         nodes[0].consensus().leads().then_some(())
     };
-    until("it leads", hand_over).await;
+    wait_for("it leads", hand_over).await;
     let client = nation.client(&nodes[0], &["national"]).acting_as(Caller::National);
     let invented = client.register_area("320500").send().await.expect("accepted").done().expect("done");
     let refused = client.clone().within(Duration::from_secs(3)).prove(invented.index, invented.place).await;
@@ -133,13 +133,13 @@ async fn honest_nodes_sign_no_history_with_an_invented_transaction_and_name_it()
         let status = status_of(&honest).await;
         status.warnings.contains(&pb::Warning::History.into()).then_some(status.trouble)
     };
-    let trouble = until("it warns", warned).await;
-    assert!(trouble.contains(&format!("log entry {} may be invented", invented.index)), "{trouble}");
+    let notes = wait_for("it warns", warned).await;
+    assert!(notes.contains(&format!("log entry {} may be invented", invented.index)), "{notes}");
     stop(nodes).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_tree_is_mended_although_its_senders_certificates_have_a_new_authority() {
+async fn a_tree_is_repaired_although_its_senders_certificates_have_a_new_authority() {
     let nation = Nation::new();
     let settings = Settings { seals_from: Some(1), ..nation.settings() };
     let node = nation.formed_of(vec![settings]).await.remove(0);
@@ -165,7 +165,7 @@ async fn a_tree_is_mended_although_its_senders_certificates_have_a_new_authority
     let node = Node::start(settings).await.expect("it starts");
     let keyring = keyring("new-national", "national");
     let client = Client::connect_lazy_with(&keyring, [node.api_address().to_string()]);
-    let national = client.expect("an address").within(PATIENCE).acting_as(Caller::National);
+    let national = client.expect("an address").within(TIMEOUT).acting_as(Caller::National);
     let done = national.register_area("320600").send().await.expect("signed").done().expect("done");
     national.prove(done.index, done.place).await.expect("the older signatures were checked before");
     node.shutdown().await;

@@ -50,23 +50,23 @@ const FATES: [Fate; 13] = [
 ];
 
 /// The kind of an obstacle, its rule, and the cause of an end.
-type Why = (ObstacleKind, Reason, ReleaseCause);
+type Cause = (ObstacleKind, Reason, ReleaseCause);
 
-fn why(obstacle: &pb::Obstacle) -> Why {
+fn cause(obstacle: &pb::Obstacle) -> Cause {
     (obstacle.kind(), obstacle.reason(), obstacle.release_cause())
 }
 
-fn rule(reason: Reason) -> Why {
+fn rule(reason: Reason) -> Cause {
     (ObstacleKind::Rule, reason, ReleaseCause::Unspecified)
 }
 
-fn plain(kind: ObstacleKind) -> Why {
+fn plain(kind: ObstacleKind) -> Cause {
     (kind, Reason::Unspecified, ReleaseCause::Unspecified)
 }
 
 impl Fate {
     /// The reason for which such a relative does not pay all of a large bill.
-    fn why(self) -> Why {
+    fn cause(self) -> Cause {
         let ended = |cause| (ObstacleKind::Ended, Reason::Unspecified, cause);
         match self {
             Quota => rule(Reason::QuotaUsedUp),
@@ -95,28 +95,28 @@ struct Family {
 }
 
 struct Country<'a> {
-    one: &'a One,
-    random: StdRng,
+    cluster: &'a One,
+    rng: StdRng,
     persons: usize,
 }
 
 impl Country<'_> {
     fn amount(&mut self) -> Yuan {
-        Yuan::from_fen(self.random.random_range(200..90_000)).expect("an amount")
+        Yuan::from_fen(self.rng.random_range(200..90_000)).expect("an amount")
     }
 
     /// A person with an open wallet. An employee has more than 1,000 yuan.
     async fn person(&mut self, insurance: Insurance, area: &str) -> String {
         self.persons += 1;
-        let one = self.one;
+        let cluster = self.cluster;
         let id = format!("6f9619ff-8b86-4011-b42d-{:012}", self.persons);
-        let agency = one.acting_as(Caller::agency(area));
-        one.done(agency.enrol_person(&id, insurance, area)).await;
+        let agency = cluster.acting_as(Caller::agency(area));
+        cluster.done(agency.enrol_person(&id, insurance, area)).await;
         if insurance == Insurance::Employee {
             let balance = Yuan::from_fen(100_000 + self.amount().fen()).expect("an amount");
-            one.done(agency.credit_account(&id, balance, month(one))).await;
+            cluster.done(agency.credit_account(&id, balance, month(cluster))).await;
         }
-        one.done(agency.activate_wallet(&id)).await;
+        cluster.done(agency.activate_wallet(&id)).await;
         id
     }
 
@@ -126,60 +126,66 @@ impl Country<'_> {
             Direct | Limited => home,
             Closed => HEFEI,
             Unfunded => SHENZHEN,
-            _ => HOMES.choose(&mut self.random).expect("an area").0,
+            _ => HOMES.choose(&mut self.rng).expect("an area").0,
         };
-        let one = self.one;
+        let cluster = self.cluster;
         let donor = self.person(Insurance::Employee, area).await;
         let amount = self.amount();
-        let hers = one.acting_as(Caller::person(&donor));
-        let agency = one.acting_as(Caller::agency(area));
+        let hers = cluster.acting_as(Caller::person(&donor));
+        let agency = cluster.acting_as(Caller::agency(area));
         let import = agency.import_relation(&donor, patient, Kinship::Parent, "2025-03-01");
         let receipt = match fate {
-            Proposed => one.done(hers.propose_relation(&donor, patient, Kinship::Parent)).await,
-            Direct => one.done(import.direct(None, None)).await,
-            Limited => one.done(import.direct(Some(amount), None)).await,
-            _ => one.done(import).await,
+            Proposed => cluster.done(hers.propose_relation(&donor, patient, Kinship::Parent)).await,
+            Direct => cluster.done(import.direct(None, None)).await,
+            Limited => cluster.done(import.direct(Some(amount), None)).await,
+            _ => cluster.done(import).await,
         };
         let relation = receipt.relation().expect("a relation").to_owned();
         match fate {
             Direct | Limited | Unset | Proposed => {}
-            Expired => drop(one.done(hers.set_quota(&relation, amount).expires_at(one.now() + SOON)).await),
-            _ => drop(one.done(hers.set_quota(&relation, amount)).await),
+            Expired => {
+                drop(cluster.done(hers.set_quota(&relation, amount).expires_at(cluster.now() + SOON)).await)
+            }
+            _ => drop(cluster.done(hers.set_quota(&relation, amount)).await),
         }
         match fate {
-            Frozen => drop(one.done(agency.set_insurance_status(donor, InsuranceStatus::Frozen)).await),
-            Suspended => {
-                drop(one.done(one.national().suspend_person(donor, SuspensionReason::Other, "K-1")).await)
+            Frozen => drop(cluster.done(agency.set_insurance_status(donor, InsuranceStatus::Frozen)).await),
+            Suspended => drop(
+                cluster.done(cluster.national().suspend_person(donor, SuspensionReason::Other, "K-1")).await,
+            ),
+            Released => drop(cluster.done(hers.release_relation(&relation)).await),
+            Terminated => {
+                drop(cluster.done(agency.terminate_insurance(donor, Termination::Emigration)).await)
             }
-            Released => drop(one.done(hers.release_relation(&relation)).await),
-            Terminated => drop(one.done(agency.terminate_insurance(donor, Termination::Emigration)).await),
-            Dead => drop(one.done(agency.register_death(donor)).await),
+            Dead => drop(cluster.done(agency.register_death(donor)).await),
             _ => {}
         }
         relation
     }
 
     async fn family(&mut self) -> Family {
-        let one = self.one;
-        let home = *HOMES.choose(&mut self.random).expect("an area");
-        let insurance = *[Insurance::Resident, Insurance::Employee].choose(&mut self.random).expect("a kind");
+        let cluster = self.cluster;
+        let home = *HOMES.choose(&mut self.rng).expect("an area");
+        let insurance = *[Insurance::Resident, Insurance::Employee].choose(&mut self.rng).expect("a kind");
         let patient = self.person(insurance, home.0).await;
         let mut relatives = BTreeMap::new();
-        for _ in 0..self.random.random_range(0..5) {
-            let fate = *FATES.choose(&mut self.random).expect("a fate");
+        for _ in 0..self.rng.random_range(0..5) {
+            let fate = *FATES.choose(&mut self.rng).expect("a fate");
             relatives.insert(self.relative(&patient, home.0, fate).await, fate);
         }
-        let is_frozen = insurance == Insurance::Employee && self.random.random_bool(0.3);
-        let agency = one.acting_as(Caller::agency(home.0));
+        let is_frozen = insurance == Insurance::Employee && self.rng.random_bool(0.3);
+        let agency = cluster.acting_as(Caller::agency(home.0));
         if is_frozen {
-            one.done(agency.set_insurance_status(&patient, InsuranceStatus::Frozen)).await;
+            cluster.done(agency.set_insurance_status(&patient, InsuranceStatus::Frozen)).await;
         }
-        match self.random.random_range(0..12) {
+        match self.rng.random_range(0..12) {
             // It is refused while the wallet has money.
-            0 => drop(one.send(agency.deactivate_wallet(&patient)).await),
-            1 => {
-                drop(one.done(one.national().suspend_person(&patient, SuspensionReason::Other, "K-2")).await)
-            }
+            0 => drop(cluster.send(agency.deactivate_wallet(&patient)).await),
+            1 => drop(
+                cluster
+                    .done(cluster.national().suspend_person(&patient, SuspensionReason::Other, "K-2"))
+                    .await,
+            ),
             _ => {}
         }
         Family { patient, home, is_frozen, relatives }
@@ -187,31 +193,31 @@ impl Country<'_> {
 }
 
 /// Areas, hospitals, direct aid, and a hard stop at a fund that is too small.
-async fn furnish_more(one: &One, own_account_first: bool) {
-    furnish(one, yuan("1.00")).await;
-    let national = one.national();
-    let soon = one.now() + Duration::from_secs(60);
+async fn populate_more(cluster: &One, own_account_first: bool) {
+    furnish(cluster, yuan("1.00")).await;
+    let national = cluster.national();
+    let soon = cluster.now() + Duration::from_secs(60);
     for area in [HEFEI, SHENZHEN] {
-        one.done(national.register_area(area)).await;
+        cluster.done(national.register_area(area)).await;
     }
-    one.done(national.set_area_open(HEFEI, soon).until(soon + SOON)).await;
-    one.done(national.set_area_open(SHENZHEN, soon)).await;
-    one.done(national.adjust_prepayment("44", yuan("1.00"))).await;
+    cluster.done(national.set_area_open(HEFEI, soon).until(soon + SOON)).await;
+    cluster.done(national.set_area_open(SHENZHEN, soon)).await;
+    cluster.done(national.adjust_prepayment("44", yuan("1.00"))).await;
     let policy = Policy { hard_stop: true, own_account_first, ..Policy::NATIONAL_2026 };
-    one.done(national.set_policy(soon, wire::policy_to_proto(&policy))).await;
+    cluster.done(national.set_policy(soon, wire::policy_to_proto(&policy))).await;
     for province in ["32", "41"] {
         let terms = pb::ProvinceTerms { direct_aid: true, ..Default::default() };
-        one.done(national.set_province_terms(province, soon, terms)).await;
+        cluster.done(national.set_province_terms(province, soon, terms)).await;
     }
-    let jiangsu = one.acting_as(Caller::province("32"));
-    one.done(jiangsu.register_institution(HOMES[1].1, InstitutionKind::Hospital, SUZHOU, true)).await;
-    one.later(Duration::from_secs(61));
+    let jiangsu = cluster.acting_as(Caller::province("32"));
+    cluster.done(jiangsu.register_institution(HOMES[1].1, InstitutionKind::Hospital, SUZHOU, true)).await;
+    cluster.later(Duration::from_secs(61));
 }
 
 /// The answer that a hospital would get for a bill now.
-async fn forecast(one: &One, patient: &str, hospital: &str, amount: Yuan) -> Result<pb::Settled, Reason> {
-    let call = one.acting_as(Caller::institution(hospital)).settle(patient, hospital, amount);
-    match call.with_request_id(one.id()).forecast().await.expect("a forecast").value {
+async fn forecast(cluster: &One, patient: &str, hospital: &str, amount: Yuan) -> Result<pb::Settled, Reason> {
+    let call = cluster.acting_as(Caller::institution(hospital)).settle(patient, hospital, amount);
+    match call.with_request_id(cluster.id()).forecast().await.expect("a forecast").value {
         Outcome::Done(receipt) => Ok(receipt.settled().expect("a payment").clone()),
         Outcome::Refused(refused) => Err(refused.reason),
         other => panic!("{other:?}"),
@@ -219,12 +225,13 @@ async fn forecast(one: &One, patient: &str, hospital: &str, amount: Yuan) -> Res
 }
 
 /// Compares the page of a patient with the forecasts of each hospital.
-async fn compare(one: &One, family: &Family) {
+async fn compare(cluster: &One, family: &Family) {
     let Family { patient, home, relatives, .. } = family;
-    for (asked, hospital) in [(None, home.1), (Some(HOMES[0].1), HOMES[0].1), (Some(HOMES[1].1), HOMES[1].1)]
+    for (institution, hospital) in
+        [(None, home.1), (Some(HOMES[0].1), HOMES[0].1), (Some(HOMES[1].1), HOMES[1].1)]
     {
-        let page = one.client.spendable(patient, asked).await.expect("a page").value;
-        let large = match forecast(one, patient, hospital, yuan(LARGE)).await {
+        let page = cluster.client.spendable(patient, institution).await.expect("a page").value;
+        let large = match forecast(cluster, patient, hospital, yuan(LARGE)).await {
             Ok(settled) => settled,
             Err(reason) => {
                 assert_eq!((page.refusal(), page.amount.as_str()), (reason, "0.00"), "{page:#?}");
@@ -238,7 +245,7 @@ async fn compare(one: &One, family: &Family) {
             "{page:#?}"
         );
         if amount.fen() > 0 {
-            assert_eq!(forecast(one, patient, hospital, amount).await.expect("it is paid").cash, "0.00");
+            assert_eq!(forecast(cluster, patient, hospital, amount).await.expect("it is paid").cash, "0.00");
         }
         let mut paying = Vec::new();
         for source in &page.sources {
@@ -246,7 +253,7 @@ async fn compare(one: &One, family: &Family) {
             match (&source.relation, &source.obstacle) {
                 (None, _) => assert_eq!(source.amount, large.own),
                 (Some(of), None) => paying.push((&of.relation, &source.amount)),
-                (Some(of), Some(obstacle)) => assert_eq!(why(obstacle), relatives[&of.relation].why()),
+                (Some(of), Some(obstacle)) => assert_eq!(cause(obstacle), relatives[&of.relation].cause()),
             }
         }
         assert_eq!(paying, large.legs.iter().map(|leg| (&leg.relation, &leg.amount)).collect::<Vec<_>>());
@@ -254,24 +261,24 @@ async fn compare(one: &One, family: &Family) {
 }
 
 /// Pays a large bill, and checks the reasons for its cash. They stay when the relations end later.
-async fn pay(one: &One, family: &Family) -> bool {
+async fn pay(cluster: &One, family: &Family) -> bool {
     let Family { patient, home: (_, hospital), is_frozen, relatives } = family;
-    let call = one.acting_as(Caller::institution(*hospital)).settle(patient, *hospital, yuan(LARGE));
-    let Outcome::Done(receipt) = one.send(call).await else { return false };
+    let call = cluster.acting_as(Caller::institution(*hospital)).settle(patient, *hospital, yuan(LARGE));
+    let Outcome::Done(receipt) = cluster.send(call).await else { return false };
     let read = async || {
-        let payment = one.client.payment(&receipt.settled().expect("a payment").payment).await;
+        let payment = cluster.client.payment(&receipt.settled().expect("a payment").payment).await;
         payment.expect("it is there").value.obstacles
     };
     let own = if *is_frozen { rule(Reason::AccountFrozen) } else { plain(ObstacleKind::NoOwnMoney) };
-    let mut should = vec![(String::new(), own)];
-    should.extend(relatives.iter().map(|(relation, fate)| (relation.clone(), fate.why())));
-    should.extend(relatives.is_empty().then(|| (String::new(), plain(ObstacleKind::NoRelation))));
+    let mut expected = vec![(String::new(), own)];
+    expected.extend(relatives.iter().map(|(relation, fate)| (relation.clone(), fate.cause())));
+    expected.extend(relatives.is_empty().then(|| (String::new(), plain(ObstacleKind::NoRelation))));
     let obstacles = read().await;
-    let mut are: Vec<_> = obstacles.iter().map(|one| (one.relation.clone(), why(one))).collect();
-    are.sort_by(|one, other| one.0.cmp(&other.0));
-    assert_eq!(are, should, "{relatives:?}");
+    let mut actual: Vec<_> = obstacles.iter().map(|one| (one.relation.clone(), cause(one))).collect();
+    actual.sort_by(|one, other| one.0.cmp(&other.0));
+    assert_eq!(actual, expected, "{relatives:?}");
     for (relation, _) in relatives.iter().filter(|(_, fate)| [Unset, Quota].contains(fate)) {
-        one.done(one.acting_as(Caller::person(patient)).release_relation(relation)).await;
+        cluster.done(cluster.acting_as(Caller::person(patient)).release_relation(relation)).await;
     }
     assert_eq!(read().await, obstacles);
     true
@@ -282,24 +289,24 @@ async fn the_page_has_what_a_forecast_would_pay_and_all_cash_has_its_reasons() {
     let seed = std::env::var("GONGJI_TEST_SEED").map_or(SEED, |seed| seed.parse().expect("a number"));
     println!("replay: GONGJI_TEST_SEED={seed} cargo test --workspace --test in_process spendable::");
     let dir = tempfile::tempdir().expect("a folder");
-    let one = One::formed(dir.path()).await;
-    let mut country = Country { one: &one, random: StdRng::seed_from_u64(seed), persons: 0 };
-    furnish_more(&one, country.random.random_bool(0.5)).await;
+    let cluster = One::formed(dir.path()).await;
+    let mut country = Country { cluster: &cluster, rng: StdRng::seed_from_u64(seed), persons: 0 };
+    populate_more(&cluster, country.rng.random_bool(0.5)).await;
     let mut families = Vec::new();
     for _ in 0..FAMILIES {
         families.push(country.family().await);
     }
     // No entry tells the ledger of this time before the first pages are read.
-    one.later(SOON + Duration::from_secs(1));
+    cluster.later(SOON + Duration::from_secs(1));
     let mut met = BTreeSet::new();
     for family in &families {
-        compare(&one, family).await;
+        compare(&cluster, family).await;
     }
     for family in &families {
-        if pay(&one, family).await {
+        if pay(&cluster, family).await {
             met.extend(family.relatives.values().copied());
         }
     }
     assert!(met.len() == FATES.len() || seed != SEED, "the families have only {met:?}");
-    one.node.shutdown().await;
+    cluster.node.shutdown().await;
 }

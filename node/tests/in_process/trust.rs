@@ -1,7 +1,7 @@
 //! Certificates at both ends of every connection.
 
-use crate::cluster::header;
-use crate::nation::{NODE, Nation, met};
+use crate::nation::{NODE, Nation, try_handshake};
+use crate::support::peer_header;
 use client::trust::{Keyring, NodeConnector, Purpose};
 use node::trust::issue::{Authority, DAY, from_now};
 use node::{Node, Settings};
@@ -32,20 +32,21 @@ async fn who_has_no_good_certificate_gets_no_answer() {
         ("not valid yet", by(&nation.authority, "future", future), Some("Expired")),
         ("a node's with a second name", own("two", &["node/41000001", "national"]), Some("")),
     ];
-    for door in [node.api_address(), node.peer_address()] {
+    for address in [node.api_address(), node.peer_address()] {
         for (what, folder, refused) in &cases {
             // Other nodes have a port of their own, and nobody else speaks there.
-            let refused = refused.or((door == node.peer_address()).then_some(""));
-            match (met(folder, door).await, refused) {
+            let refused = refused.or((address == node.peer_address()).then_some(""));
+            match (try_handshake(folder, address).await, refused) {
                 (Ok(()), None) => {}
-                (Err(said), Some(word)) => assert!(said.contains(word), "{what}: {said}"),
-                (met, _) => panic!("{what}: {met:?}"),
+                (Err(error), Some(word)) => assert!(error.contains(word), "{what}: {error}"),
+                (connected, _) => panic!("{what}: {connected:?}"),
             }
         }
         // Without TLS there is nobody to speak with.
-        let plain = Endpoint::from_shared(format!("http://{door}")).expect("an address").connect_lazy();
-        let asked = pb::cluster_client::ClusterClient::new(plain).server_info(pb::ServerInfoRequest {}).await;
-        assert!(asked.is_err_and(|status| reason_of(&status).is_none()));
+        let plain = Endpoint::from_shared(format!("http://{address}")).expect("an address").connect_lazy();
+        let response =
+            pb::cluster_client::ClusterClient::new(plain).server_info(pb::ServerInfoRequest {}).await;
+        assert!(response.is_err_and(|status| reason_of(&status).is_none()));
     }
     node.shutdown().await;
 }
@@ -70,8 +71,8 @@ async fn a_provinces_authority_vouches_for_its_own_province_only() {
         (&["node/41000001"], false),
     ] {
         let folder = nation.certificate_of(&henan, &names[0].replace('/', "-"), names, from_now(DAY));
-        let met = met(&folder, node.api_address()).await;
-        assert_eq!(met.is_ok(), good, "{names:?}: {met:?}");
+        let connected = try_handshake(&folder, node.api_address()).await;
+        assert_eq!(connected.is_ok(), good, "{names:?}: {connected:?}");
     }
     node.shutdown().await;
 }
@@ -91,13 +92,13 @@ async fn a_node_speaks_as_itself_only() {
     };
     for (names, from) in [(["node/41000001"], 11_000_001), (["province/41"], 41_000_001)] {
         let mut peer = pb::peer_client::PeerClient::new(channel(&names));
-        let header = Some(header(&operator, from).await);
-        let asked = peer.vote(pb::VoteRequest { header: header.clone(), ..Default::default() }).await;
-        let refused = asked.expect_err("it is another one").code();
+        let header = Some(peer_header(&operator, from).await);
+        let response = peer.vote(pb::VoteRequest { header: header.clone(), ..Default::default() }).await;
+        let refused = response.expect_err("it is another one").code();
         // A client does not even get a connection.
         assert!(refused == Code::Unauthenticated || names == ["province/41"], "{names:?}: {refused:?}");
-        let asked = peer.append(pb::AppendRequest { header, ..Default::default() }).await;
-        asked.expect_err("it is another one");
+        let response = peer.append(pb::AppendRequest { header, ..Default::default() }).await;
+        response.expect_err("it is another one");
     }
     assert_eq!(node.consensus().term(), term);
     // Nor does another node answer in the place of the one that was dialled.
@@ -113,10 +114,10 @@ async fn a_node_speaks_as_itself_only() {
 async fn the_trail_tells_who_administered_the_node() {
     let nation = Nation::new();
     let node = nation.formed().await;
-    let asked = pb::RemoveRequest { node: 11_000_001 };
+    let request = pb::RemoveRequest { node: 11_000_001 };
     for name in ["operator/41/li.na", "operator"] {
         let operator = nation.client(&node, &[name]);
-        let removed = operator.operate(|mut door| async move { door.remove(asked).await }).await;
+        let removed = operator.operate(|mut stub| async move { stub.remove(request).await }).await;
         removed.expect_err("there is no such node");
     }
     node.shutdown().await;
@@ -124,18 +125,21 @@ async fn the_trail_tells_who_administered_the_node() {
     assert_eq!(broken, None);
     let lines: Vec<serde_json::Value> =
         lines.iter().map(|line| serde_json::from_str(line).expect("an object")).collect();
-    let is_told = |who: &str, what: &str, outcome: &str| {
-        let told = |line: &serde_json::Value| {
+    let is_recorded = |who: &str, what: &str, outcome: &str| {
+        let fits = |line: &serde_json::Value| {
             let [by, did, ended] =
                 ["who", "what", "outcome"].map(|field| line[field].as_str().expect("text"));
             by.starts_with(who) && did.ends_with(what) && ended.contains(outcome)
         };
-        lines.iter().any(told)
+        lines.iter().any(fits)
     };
-    assert!(is_told("node/32000001", "start", "") && is_told("node/32000001", "stop", ""), "{lines:?}");
-    assert!(is_told("operator at 127.0.0.1", "Init", "done"), "{lines:?}");
-    assert!(is_told("operator/41/li.na at 127.0.0.1", "Remove", "refused"), "{lines:?}");
-    assert!(is_told("operator at 127.0.0.1", "Remove", "11000001 is not a member"), "{lines:?}");
+    assert!(
+        is_recorded("node/32000001", "start", "") && is_recorded("node/32000001", "stop", ""),
+        "{lines:?}"
+    );
+    assert!(is_recorded("operator at 127.0.0.1", "Init", "done"), "{lines:?}");
+    assert!(is_recorded("operator/41/li.na at 127.0.0.1", "Remove", "refused"), "{lines:?}");
+    assert!(is_recorded("operator at 127.0.0.1", "Remove", "11000001 is not a member"), "{lines:?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

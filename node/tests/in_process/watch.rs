@@ -1,7 +1,7 @@
 //! Watching with transactions: what was asked, as the journal has it.
 
-use crate::cluster::alone;
 use crate::one::sent;
+use crate::support::single_node;
 use client::v1::transaction::Call;
 use client::{Outcome, Reason, Watch};
 use node::wire::transaction_from_proto;
@@ -22,19 +22,19 @@ async fn decisions(mut watch: Watch, last: u64) -> Vec<client::Decision> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_watch_tells_what_was_asked_when_it_is_wanted() {
-    let (_dir, one) = alone().await;
-    let call = one.national().register_area("320500");
-    let asked = call.transaction();
+    let (_dir, cluster) = single_node().await;
+    let call = cluster.national().register_area("320500");
+    let submitted = call.transaction();
     assert!(matches!(sent(call.clone()).await, Outcome::Done(_)));
     // The same request again is no decision; the same wish under another id is a refusal.
     assert!(matches!(sent(call).await, Outcome::Done(receipt) if receipt.repeated));
-    let refused = sent(one.national().register_area("320500")).await;
+    let refused = sent(cluster.national().register_area("320500")).await;
     assert!(matches!(&refused, Outcome::Refused(refused) if refused.reason == Reason::AreaExists));
 
-    let last = one.index();
-    let plain = decisions(one.client.watch(1), last).await;
+    let last = cluster.index();
+    let plain = decisions(cluster.client.watch(1), last).await;
     assert!(plain.iter().all(|decision| decision.transaction.is_none()), "off unless asked for");
-    let whole = decisions(one.client.watch(1).with_transactions(), last).await;
+    let whole = decisions(cluster.client.watch(1).with_transactions(), last).await;
     assert_eq!(whole.len(), plain.len());
     for (with, without) in whole.iter().zip(&plain) {
         assert_eq!((&with.caller, &with.outcome), (&without.caller, &without.outcome));
@@ -45,8 +45,8 @@ async fn a_watch_tells_what_was_asked_when_it_is_wanted() {
     assert!(matches!(whole[0].transaction.as_ref().and_then(|it| it.call.as_ref()), Some(Call::Genesis(_))));
     let of =
         |id: &str| whole.iter().filter(|decision| decision.outcome.request_id().to_string() == id).count();
-    assert_eq!(of(&asked.request_id), 1, "decided once");
-    assert!(whole.iter().any(|decision| decision.transaction.as_ref() == Some(&asked)));
+    assert_eq!(of(&submitted.request_id), 1, "decided once");
+    assert!(whole.iter().any(|decision| decision.transaction.as_ref() == Some(&submitted)));
     assert_eq!(of(&refused.request_id().to_string()), 1, "a refusal is told, too");
-    one.node.shutdown().await;
+    cluster.node.shutdown().await;
 }

@@ -60,13 +60,13 @@ fn hint_to_proto(hint: &Hint) -> pb::Hint {
 }
 
 /// The result of a malformed transaction in a batch.
-pub fn malformed_to_proto(request_id: String, bad: BadField) -> pb::Result {
+pub fn malformed_to_proto(request_id: String, error: BadField) -> pb::Result {
     pb::Result {
         request_id,
         outcome: pb::Outcome::Malformed as i32,
         reason: pb::Reason::InvalidArgument as i32,
-        field: bad.field,
-        problem: bad.problem,
+        field: error.field,
+        problem: error.problem,
         ..pb::Result::default()
     }
 }

@@ -29,7 +29,7 @@ pub const CALENDAR_DAYS_MAX: usize = 366;
 // `verbs` converts the verbs whose messages have the same fields. These are the other ones.
 twins! {
     SetCalendar { year by year, holidays, workdays }
-    SetInsuranceStatus { person, status by settable }
+    SetInsuranceStatus { person, status by settable_status }
     ActivateRules { level by level }
     SetDirectLimits { relation, limits by limits_or_none }
     BookCredit { person, amount, kind by or_contribution, reference, period }
@@ -47,7 +47,7 @@ fn level(number: &u32) -> Result<u16, BadField> {
 }
 
 /// Reads a status that an agency may set. The other ones have verbs of their own.
-fn settable(number: &i32) -> Result<InsuranceStatus, BadField> {
+fn settable_status(number: &i32) -> Result<InsuranceStatus, BadField> {
     match insurance_status("", *number)? {
         InsuranceStatus::Terminated => Err("is set by terminate_insurance")?,
         InsuranceStatus::Deceased => Err("is set by register_death")?,
@@ -78,9 +78,9 @@ impl Read<Vec<String>> for Vec<Day> {
 impl Read<Option<pb::Party>> for Party {
     fn read(party: &Option<pb::Party>) -> Result<Party, BadField> {
         match given("", &given("", party)?.who)? {
-            Who::Person(id) => Person::read(id).map(Party::Person).map_err(|bad| bad.within("person")),
+            Who::Person(id) => Person::read(id).map(Party::Person).map_err(|error| error.within("person")),
             Who::Institution(code) => {
-                Institution::read(code).map(Party::Institution).map_err(|bad| bad.within("institution"))
+                Institution::read(code).map(Party::Institution).map_err(|error| error.within("institution"))
             }
         }
     }
@@ -97,11 +97,11 @@ impl Write<Option<pb::Party>> for Party {
 }
 
 impl Read<pb::SetQuota> for SetQuota {
-    fn read(it: &pb::SetQuota) -> Result<SetQuota, BadField> {
+    fn read(message: &pb::SetQuota) -> Result<SetQuota, BadField> {
         Ok(SetQuota {
-            relation: field("relation", &it.relation)?,
-            amount: field("amount", &it.amount)?,
-            expiry: match &it.expiry {
+            relation: field("relation", &message.relation)?,
+            amount: field("amount", &message.amount)?,
+            expiry: match &message.expiry {
                 None => Expiry::Keep,
                 Some(set_quota::Expiry::Never(_)) => Expiry::Never,
                 Some(set_quota::Expiry::ExpiresAt(moment)) => Expiry::At(field("expires_at", moment)?),
@@ -122,20 +122,20 @@ impl Write<pb::SetQuota> for SetQuota {
 }
 
 impl Read<pb::FundQuota> for FundQuota {
-    fn read(it: &pb::FundQuota) -> Result<FundQuota, BadField> {
-        if it.imported && it.expiry.is_some() {
+    fn read(message: &pb::FundQuota) -> Result<FundQuota, BadField> {
+        if message.imported && message.expiry.is_some() {
             return Err(BadField::new("imported", "changes no expiry"));
         }
         Ok(FundQuota {
-            relation: field("relation", &it.relation)?,
-            amount: field("amount", &it.amount)?,
-            reference: field("reference", &it.reference)?,
-            expiry: match &it.expiry {
+            relation: field("relation", &message.relation)?,
+            amount: field("amount", &message.amount)?,
+            reference: field("reference", &message.reference)?,
+            expiry: match &message.expiry {
                 None => Expiry::Keep,
                 Some(fund_quota::Expiry::Never(_)) => Expiry::Never,
                 Some(fund_quota::Expiry::ExpiresAt(moment)) => Expiry::At(field("expires_at", moment)?),
             },
-            imported: it.imported,
+            imported: message.imported,
         })
     }
 }
@@ -157,13 +157,13 @@ impl Write<pb::FundQuota> for FundQuota {
 }
 
 impl Read<pb::SetTariff> for SetTariff {
-    fn read(it: &pb::SetTariff) -> Result<SetTariff, BadField> {
+    fn read(message: &pb::SetTariff) -> Result<SetTariff, BadField> {
         Ok(SetTariff {
-            area: field("area", &it.area)?,
-            premium: field("premium", &it.premium)?,
-            year: year(&it.year).map_err(|bad| bad.within("year"))?,
-            effective: field("effective", &it.effective)?,
-            tariff: match given("tariff", &it.tariff)? {
+            area: field("area", &message.area)?,
+            premium: field("premium", &message.premium)?,
+            year: year(&message.year).map_err(|error| error.within("year"))?,
+            effective: field("effective", &message.effective)?,
+            tariff: match given("tariff", &message.tariff)? {
                 set_tariff::Tariff::NotOffered(_) => Tariff::NotOffered,
                 set_tariff::Tariff::AnyAmount(_) => Tariff::AnyAmount,
                 set_tariff::Tariff::Exactly(amount) => Tariff::Exactly(field("exactly", amount)?),
@@ -191,11 +191,11 @@ impl Write<pb::SetTariff> for SetTariff {
 
 /// Reads a field, and names it in errors.
 fn field<T: Read<M>, M>(name: &str, message: &M) -> Result<T, BadField> {
-    T::read(message).map_err(|bad| bad.within(name))
+    T::read(message).map_err(|error| error.within(name))
 }
 
 /// Reads the kind of treatment. The default is the most common one for the institution.
-fn treatment(kind: &String, institution: Institution) -> Result<MedType, BadField> {
+fn med_type_or_default(kind: &String, institution: Institution) -> Result<MedType, BadField> {
     match (kind.as_str(), institution.bytes()[0]) {
         ("", b'P') => Ok(MedType::PHARMACY),
         ("", _) => Ok(MedType::OUTPATIENT),
@@ -216,7 +216,7 @@ macro_rules! spends {
                     beneficiary,
                     credential: field::<Option<_>, _>("credential", &it.credential)?.unwrap_or(own),
                     institution,
-                    med_type: treatment(&it.med_type, institution)?,
+                    med_type: med_type_or_default(&it.med_type, institution)?,
                     amount: field("amount", &it.amount)?,
                     use_own_account: it.use_own_account.unwrap_or(true),
                     all_or_nothing: it.all_or_nothing,
@@ -250,16 +250,16 @@ spends!(Settle);
 spends!(AuthoriseSpend);
 
 impl Read<pb::PayPremium> for PayPremium {
-    fn read(it: &pb::PayPremium) -> Result<PayPremium, BadField> {
+    fn read(message: &pb::PayPremium) -> Result<PayPremium, BadField> {
         Ok(PayPremium {
-            beneficiary: field("beneficiary", &it.beneficiary)?,
-            premium: field("premium", &it.premium)?,
-            year: year(&it.year).map_err(|bad| bad.within("year"))?,
-            amount: field("amount", &it.amount)?,
-            use_own_account: it.use_own_account.unwrap_or(true),
-            all_or_nothing: it.all_or_nothing,
-            quota_first: it.quota_first,
-            invoice: it.invoice()?,
+            beneficiary: field("beneficiary", &message.beneficiary)?,
+            premium: field("premium", &message.premium)?,
+            year: year(&message.year).map_err(|error| error.within("year"))?,
+            amount: field("amount", &message.amount)?,
+            use_own_account: message.use_own_account.unwrap_or(true),
+            all_or_nothing: message.all_or_nothing,
+            quota_first: message.quota_first,
+            invoice: message.invoice()?,
         })
     }
 }

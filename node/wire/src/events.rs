@@ -83,5 +83,7 @@ pub(super) fn skipped_from_proto(skipped: &[pb::Skipped]) -> Result<Option<Box<[
         Ok(Skipped { relation: Read::read(&one.relation)?, reason: reason.ok_or("has an unknown reason")? })
     };
     let skipped: Result<Vec<Skipped>, BadField> = skipped.iter().map(one).collect();
-    skipped.map(|skipped| (!skipped.is_empty()).then(|| skipped.into())).map_err(|bad| bad.within("skipped"))
+    skipped
+        .map(|skipped| (!skipped.is_empty()).then(|| skipped.into()))
+        .map_err(|error| error.within("skipped"))
 }

@@ -1,23 +1,23 @@
 //! Writes the parties and the postings of events, for the feed.
 
-use super::text::{of_area, of_institution, of_person, of_position, of_relation, of_yuan};
+use super::text::{format_person, of_area, of_institution, of_position, of_relation, of_yuan};
 use super::{event_to_proto, stamp_to_proto};
 use ledger::Event;
-use ledger::query::feed::{Concerned, FeedParty, Occasion, PartyRole, Posting, PostingKind};
+use ledger::query::feed::{Concerned, EventContext, FeedParty, PartyRole, Posting, PostingKind};
 use proto::v1 as pb;
 
 /// Writes the event with this number among those of its transaction. The caller, the parties and the postings depend
 /// on the reader, and are left out.
 pub fn feed_event_to_proto(
-    occasion: &Occasion,
+    context: &EventContext,
     number: usize,
     event: &Event,
     concerned: &Concerned,
 ) -> pb::FeedEvent {
     pb::FeedEvent {
-        id: format!("{}-{number}", of_position(occasion.position)),
-        index: occasion.position.index,
-        at: Some(stamp_to_proto(occasion.at)),
+        id: format!("{}-{number}", of_position(context.position)),
+        index: context.position.index,
+        at: Some(stamp_to_proto(context.at)),
         caller: None,
         event: Some(event_to_proto(event)),
         parties: Vec::new(),
@@ -35,7 +35,7 @@ pub fn party_to_proto(party: &FeedParty, with_areas: bool) -> pb::FeedParty {
     };
     let area = |area| if with_areas { of_area(area) } else { String::new() };
     pb::FeedParty {
-        person: of_person(party.person),
+        person: format_person(party.person),
         role: role as i32,
         insurance_area: area(party.areas.insurance),
         account_area: area(party.areas.account),
@@ -57,7 +57,7 @@ pub fn posting_to_proto(posting: &Posting) -> pb::Posting {
         PostingKind::Freed => pb::PostingKind::Freed,
     };
     pb::Posting {
-        person: of_person(posting.person),
+        person: format_person(posting.person),
         area: of_area(posting.area),
         kind: kind as i32,
         amount: of_yuan(posting.amount),

@@ -18,11 +18,11 @@ pub static POOL: LazyLock<DescriptorPool> = LazyLock::new(|| {
 
 /// Writes a message as a JSON value. Numbers of 64 bits become strings. `short` leaves out fields that
 /// have their default.
-pub fn write(message: &DynamicMessage, short: bool) -> Value {
+pub fn write(message: &DynamicMessage, skip_defaults: bool) -> Value {
     let options = SerializeOptions::new()
         .use_proto_field_name(true)
         .stringify_64_bit_integers(true)
-        .skip_default_fields(short);
+        .skip_default_fields(skip_defaults);
     message
         .serialize_with_options(serde_json::value::Serializer, &options)
         .expect("proto3 JSON of a well-formed message")
@@ -39,24 +39,24 @@ pub struct Malformed {
 
 /// Reads and writes messages of one type.
 #[derive(Clone, Debug)]
-pub struct Shape {
+pub struct JsonCodec {
     descriptor: MessageDescriptor,
 }
 
-impl Shape {
+impl JsonCodec {
     /// Creates the converter for a message of package `gongji.v1`.
     ///
     /// # Panics
     /// The message does not exist, because this program has misspelt it.
-    pub fn of(name: &str) -> Shape {
+    pub fn of(name: &str) -> JsonCodec {
         let full = format!("gongji.v1.{name}");
         let descriptor = POOL.get_message_by_name(&full).unwrap_or_else(|| panic!("no message {full}"));
-        Shape::new(descriptor)
+        JsonCodec::new(descriptor)
     }
 
     /// Creates the converter for a message.
-    pub fn new(descriptor: MessageDescriptor) -> Shape {
-        Shape { descriptor }
+    pub fn new(descriptor: MessageDescriptor) -> JsonCodec {
+        JsonCodec { descriptor }
     }
 
     /// Reads a message. Unknown fields, unknown enum values and repeated fields are errors.
@@ -77,8 +77,8 @@ impl Shape {
         self.read_dynamic(text, true)
     }
 
-    fn read_dynamic(&self, text: &str, limited: bool) -> Result<DynamicMessage, Malformed> {
-        if let Some(malformed) = check(text, limited) {
+    fn read_dynamic(&self, text: &str, limit_lists: bool) -> Result<DynamicMessage, Malformed> {
+        if let Some(malformed) = validate(text, limit_lists) {
             return Err(malformed);
         }
         let mut track = serde_path_to_error::Track::new();
@@ -101,10 +101,10 @@ impl Shape {
         self.value(message, true)
     }
 
-    fn value<M: Message>(&self, message: &M, short: bool) -> Value {
+    fn value<M: Message>(&self, message: &M, skip_defaults: bool) -> Value {
         let mut dynamic = DynamicMessage::new(self.descriptor.clone());
         dynamic.transcode_from(message).expect("the descriptor belongs to the message");
-        write(&dynamic, short)
+        write(&dynamic, skip_defaults)
     }
 
     fn malformed(&self, path: &str, problem: &serde_json::Error) -> Malformed {
@@ -119,20 +119,21 @@ impl Shape {
         let mut problem = text.clone();
         // A text that ends too early has a path that ends in `?`.
         let mut field = path.trim_end_matches(['?', '.']).to_owned();
-        if let Some(name) = quoted(&text).filter(|_| text.starts_with("unrecognized field name")) {
+        if let Some(name) = first_quoted(&text).filter(|_| text.starts_with("unrecognized field name")) {
             // The path ends at the object with the unknown field, or at the field itself.
             if !field.ends_with(&name) {
                 field = if field.is_empty() { name.clone() } else { format!("{field}.{name}") };
             }
             problem = "no such field".into();
-            let above = field.rsplit_once('.').map_or("", |(above, _)| above);
-            let names = self.holder(above).map(|descriptor| fields(&descriptor)).unwrap_or_default();
-            if let Some(right) = nearest(&name, names.iter().map(String::as_str)) {
-                problem = format!("no such field, did you mean {right}?");
+            let parent = field.rsplit_once('.').map_or("", |(parent, _)| parent);
+            let names =
+                self.message_at(parent).map(|descriptor| field_names(&descriptor)).unwrap_or_default();
+            if let Some(suggestion) = nearest(&name, names.iter().map(String::as_str)) {
+                problem = format!("no such field, did you mean {suggestion}?");
             }
         }
-        if let Some(better) = self.explain(&field, &text) {
-            problem = better;
+        if let Some(explanation) = self.explain(&field, &text) {
+            problem = explanation;
         }
         if field.is_empty() {
             problem = match column {
@@ -145,11 +146,11 @@ impl Shape {
 
     /// Says what a field may have, if its value is of another kind.
     fn explain(&self, path: &str, text: &str) -> Option<String> {
-        let (above, name) = path.rsplit_once('.').unwrap_or(("", path));
+        let (parent, name) = path.rsplit_once('.').unwrap_or(("", path));
         let name = name.split('[').next().unwrap_or(name);
-        let holder = self.holder(above)?;
-        let field = holder.get_field_by_name(name).or_else(|| holder.get_field_by_json_name(name))?;
-        let given = quoted(text).unwrap_or_default();
+        let message_at = self.message_at(parent)?;
+        let field = message_at.get_field_by_name(name).or_else(|| message_at.get_field_by_json_name(name))?;
+        let given = first_quoted(text).unwrap_or_default();
         Some(match field.kind() {
             Kind::Enum(kind) if text.starts_with("unrecognized enum value") => {
                 let names: Vec<String> = kind.values().map(|value| value.name().to_owned()).collect();
@@ -179,7 +180,7 @@ impl Shape {
     }
 
     /// The type of the message at a path, in which an unknown field was found.
-    fn holder(&self, path: &str) -> Option<MessageDescriptor> {
+    fn message_at(&self, path: &str) -> Option<MessageDescriptor> {
         let mut descriptor = self.descriptor.clone();
         for name in path.split('.').filter(|name| !name.is_empty()) {
             // `transactions[3]` is an element of `transactions`.
@@ -193,11 +194,11 @@ impl Shape {
 }
 
 /// Finds the first field that appears twice in its object. JSON allows this, and most readers
-/// silently use the last one. If `limited`, it also finds the first list that is too long.
-fn check(text: &str, limited: bool) -> Option<Malformed> {
+/// silently use the last one. If `limit_lists`, it also finds the first list that is too long.
+fn validate(text: &str, limit_lists: bool) -> Option<Malformed> {
     let mut path = Vec::new();
     let mut problem = None;
-    let fields = Fields { path: &mut path, problem: &mut problem, limited };
+    let fields = Validator { path: &mut path, problem: &mut problem, limit_lists };
     // This fails at a problem, or if the text is not JSON. The reader that comes next reports the
     // latter.
     fields.deserialize(&mut serde_json::Deserializer::from_str(text)).ok();
@@ -205,14 +206,14 @@ fn check(text: &str, limited: bool) -> Option<Malformed> {
 }
 
 /// Skips a JSON value, and stops at the first problem.
-struct Fields<'a> {
+struct Validator<'a> {
     /// The path of the current value.
     path: &'a mut Vec<String>,
     problem: &'a mut Option<String>,
-    limited: bool,
+    limit_lists: bool,
 }
 
-impl<'de> DeserializeSeed<'de> for Fields<'_> {
+impl<'de> DeserializeSeed<'de> for Validator<'_> {
     type Value = ();
 
     fn deserialize<D: Deserializer<'de>>(self, value: D) -> Result<(), D::Error> {
@@ -220,7 +221,7 @@ impl<'de> DeserializeSeed<'de> for Fields<'_> {
     }
 }
 
-impl<'de> Visitor<'de> for Fields<'_> {
+impl<'de> Visitor<'de> for Validator<'_> {
     type Value = ();
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -228,7 +229,7 @@ impl<'de> Visitor<'de> for Fields<'_> {
     }
 
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<(), A::Error> {
-        let Fields { path, problem, limited } = self;
+        let Validator { path, problem, limit_lists } = self;
         let mut seen = HashSet::new();
         while let Some(name) = map.next_key::<String>()? {
             // proto3 JSON accepts both names of a field: request_id and requestId.
@@ -238,21 +239,21 @@ impl<'de> Visitor<'de> for Fields<'_> {
                 *problem = Some("appears twice".into());
                 return Err(A::Error::custom("a field appears twice"));
             }
-            map.next_value_seed(Fields { path, problem, limited })?;
+            map.next_value_seed(Validator { path, problem, limit_lists })?;
             path.pop();
         }
         Ok(())
     }
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut list: A) -> Result<(), A::Error> {
-        let Fields { path, problem, limited } = self;
+        let Validator { path, problem, limit_lists } = self;
         let is_batch = path.last().is_some_and(|name| name == "transactions");
-        let most = if is_batch { BATCH_MAX } else { LIST_MAX };
+        let limit = if is_batch { BATCH_MAX } else { LIST_MAX };
         let mut count = 0;
-        while list.next_element_seed(Fields { path, problem, limited })?.is_some() {
+        while list.next_element_seed(Validator { path, problem, limit_lists })?.is_some() {
             count += 1;
-            if limited && count > most {
-                *problem = Some(format!("more than {most} in one message"));
+            if limit_lists && count > limit {
+                *problem = Some(format!("more than {limit} in one message"));
                 return Err(A::Error::custom("a list is too long"));
             }
         }
@@ -285,7 +286,7 @@ impl<'de> Visitor<'de> for Fields<'_> {
 }
 
 /// The field names of a message, for "did you mean".
-fn fields(descriptor: &MessageDescriptor) -> Vec<String> {
+fn field_names(descriptor: &MessageDescriptor) -> Vec<String> {
     descriptor.fields().map(|field| field.name().to_owned()).collect()
 }
 
@@ -306,12 +307,12 @@ pub fn nearest<'a>(given: &str, names: impl IntoIterator<Item = &'a str>) -> Opt
                 if given.contains('.') { 0.0 } else { strsim::jaro_winkler(given, &last(name)) * 0.99 };
             (whole.max(part), name)
         })
-        .filter(|(likeness, _)| *likeness > 0.8)
+        .filter(|(similarity, _)| *similarity > 0.8)
         .max_by(|a, b| a.0.total_cmp(&b.0))
         .map(|(_, name)| name)
 }
 
-fn quoted(text: &str) -> Option<String> {
+fn first_quoted(text: &str) -> Option<String> {
     let start = text.find(['\'', '"', '`'])?;
     let rest = &text[start + 1..];
     Some(rest[..rest.find(['\'', '"', '`'])?].to_owned())

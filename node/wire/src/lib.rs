@@ -65,7 +65,7 @@ pub use movements::*;
 pub use policy::{policy_from_proto, policy_to_proto};
 pub use records::*;
 pub use settlement::{append_decision, append_result};
-pub use text::{of_day, of_fen, of_hash, of_month, of_person};
+pub use text::{format_day, format_digest, format_fen, format_month, format_person};
 
 use calls::{call_from_proto, call_to_proto};
 use ledger::command::Premium;
@@ -108,8 +108,8 @@ impl BadField {
 }
 
 impl From<BadField> for tonic::Status {
-    fn from(bad: BadField) -> tonic::Status {
-        proto::status::bad_field(&bad.field, &bad.problem)
+    fn from(error: BadField) -> tonic::Status {
+        proto::status::bad_field(&error.field, &error.problem)
     }
 }
 
@@ -235,7 +235,7 @@ pub fn caller_to_proto(caller: Caller) -> pb::Caller {
         Caller::Province(province) => Who::Province(of_province(province)),
         Caller::Agency(area) => Who::Agency(of_area(area)),
         Caller::Institution(institution) => Who::Institution(of_institution(institution)),
-        Caller::Person(person) => Who::Person(of_person(person)),
+        Caller::Person(person) => Who::Person(format_person(person)),
         Caller::Auditor => Who::Auditor(pb::Auditor {}),
         Caller::Node => Who::Node(pb::Node {}),
     };

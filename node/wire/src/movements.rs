@@ -4,21 +4,21 @@
 use super::enums::{of_use, usage};
 use super::events::{skipped_from_proto, skipped_to_proto};
 use super::invoice::Books;
-use super::text::{self, of_area, of_case, of_fen, of_institution, of_payment, of_position, of_relation};
+use super::text::{self, format_fen, of_area, of_case, of_institution, of_payment, of_position, of_relation};
 use super::{BadField, at, given, stamp_from_proto, stamp_to_proto};
 use ledger::Month;
 use ledger::query::clearing::Obligation;
-use ledger::query::movements::{Kind, Movement};
+use ledger::query::movements::{Movement, MovementKind};
 use ledger::state::ObligationRecord;
 use proto::v1 as pb;
 
 /// Writes a movement.
 pub fn movement_to_proto(movement: &Movement) -> pb::Movement {
     let kind = match movement.kind {
-        Kind::Payment => pb::MovementKind::Payment,
-        Kind::Refund => pb::MovementKind::Refund,
-        Kind::Undoing => pb::MovementKind::Undoing,
-        Kind::Portability => pb::MovementKind::Portability,
+        MovementKind::Payment => pb::MovementKind::Payment,
+        MovementKind::Refund => pb::MovementKind::Refund,
+        MovementKind::Undoing => pb::MovementKind::Undoing,
+        MovementKind::Portability => pb::MovementKind::Portability,
     };
     pb::Movement {
         position: of_position(movement.position),
@@ -30,7 +30,7 @@ pub fn movement_to_proto(movement: &Movement) -> pb::Movement {
         payer: of_area(movement.payer),
         payee: of_area(movement.payee),
         usage: of_use(movement.usage),
-        amount: of_fen(movement.fen.into()),
+        amount: format_fen(movement.fen.into()),
         relation: movement.relation.map(of_relation).unwrap_or_default(),
         institution: movement.institution.map(of_institution).unwrap_or_default(),
         skipped: skipped_to_proto(&movement.skipped),
@@ -42,10 +42,10 @@ pub fn movement_to_proto(movement: &Movement) -> pb::Movement {
 /// Reads a movement.
 pub fn movement_from_proto(movement: &pb::Movement) -> Result<Movement, BadField> {
     let kind = match movement.kind() {
-        pb::MovementKind::Payment => Kind::Payment,
-        pb::MovementKind::Refund => Kind::Refund,
-        pb::MovementKind::Undoing => Kind::Undoing,
-        pb::MovementKind::Portability => Kind::Portability,
+        pb::MovementKind::Payment => MovementKind::Payment,
+        pb::MovementKind::Refund => MovementKind::Refund,
+        pb::MovementKind::Undoing => MovementKind::Undoing,
+        pb::MovementKind::Portability => MovementKind::Portability,
         pb::MovementKind::Unspecified => return Err(BadField::new("kind", "is not given")),
     };
     let line = u16::try_from(movement.line).map_err(|_| BadField::new("line", "is too large"))?;

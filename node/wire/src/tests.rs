@@ -9,7 +9,7 @@ mod settlement;
 pub(super) mod values;
 
 use super::calls::ORDER_MAX;
-use super::text::{of_day, of_difference, of_fen, of_reference, of_sum, of_yuan};
+use super::text::{format_day, format_fen, of_difference, of_reference, of_sum, of_yuan};
 use super::*;
 use ledger::command::{
     AreaTerms, Credential, CredentialKind, Expiry, InsuranceStatus, Invoice, Party, Premium, Spend, Tariff,
@@ -38,7 +38,7 @@ fn field_number(bytes: &[u8]) -> u32 {
 
 /// So many cases of a property, from a seed that is printed.
 fn cases(cases: u32) -> ProptestConfig {
-    let seed = ::fuzz::fresh();
+    let seed = ::fuzz::fresh_seed();
     println!("seed {seed}; replay: GONGJI_TEST_SEED={seed} cargo test --workspace --lib tests::");
     ProptestConfig {
         rng_seed: proptest::test_runner::RngSeed::Fixed(seed),

@@ -19,7 +19,7 @@ use ledger::{
 pub type Problem = &'static str;
 
 /// The value of each hexadecimal digit. 0xff for other bytes.
-const HEX: [u8; 256] = {
+const HEX_VALUES: [u8; 256] = {
     let mut table = [0xff_u8; 256];
     let mut digit = 0;
     while digit < 16 {
@@ -34,7 +34,7 @@ const HEX: [u8; 256] = {
 pub fn uuid(text: &str) -> Result<[u8; 16], Problem> {
     const FORM: Problem = "is not a UUID of 36 characters";
     // The positions of the two digits of each byte: 8-4-4-4-12.
-    const AT: [usize; 16] = [0, 2, 4, 6, 9, 11, 14, 16, 19, 21, 24, 26, 28, 30, 32, 34];
+    const DIGIT_OFFSETS: [usize; 16] = [0, 2, 4, 6, 9, 11, 14, 16, 19, 21, 24, 26, 28, 30, 32, 34];
     let bytes: &[u8; 36] = match text.as_bytes() {
         [] => return Err("is empty"),
         bytes => bytes.try_into().map_err(|_| FORM)?,
@@ -44,9 +44,9 @@ pub fn uuid(text: &str) -> Result<[u8; 16], Problem> {
     }
     let mut id = [0; 16];
     let mut bad = 0;
-    for (byte, at) in id.iter_mut().zip(AT) {
-        let high = HEX[usize::from(bytes[at])];
-        let low = HEX[usize::from(bytes[at + 1])];
+    for (byte, at) in id.iter_mut().zip(DIGIT_OFFSETS) {
+        let high = HEX_VALUES[usize::from(bytes[at])];
+        let low = HEX_VALUES[usize::from(bytes[at + 1])];
         bad |= high | low;
         *byte = high << 4 | low & 0x0f;
     }
@@ -110,7 +110,7 @@ pub fn person(text: &str) -> Result<Person, Problem> {
 }
 
 /// Writes a person.
-pub fn of_person(person: Person) -> String {
+pub fn format_person(person: Person) -> String {
     of_uuid(person.0)
 }
 
@@ -126,7 +126,7 @@ fn looks_like_identity_number(text: &str) -> bool {
 }
 
 /// Writes a hash in hexadecimal digits.
-pub fn of_hash(hash: Digest) -> String {
+pub fn format_digest(hash: Digest) -> String {
     platform::fault::hex(&hash.bytes())
 }
 
@@ -279,7 +279,7 @@ pub fn reference(text: &str) -> Result<Option<Reference>, Problem> {
     if text.is_empty() {
         return Ok(None);
     }
-    if holds_identity_number(text) {
+    if contains_identity_number(text) {
         return Err("looks like an identity number; put a letter in front if it is a bill number");
     }
     let reference = Reference::new(text);
@@ -296,7 +296,7 @@ pub fn of_reference(reference: Option<Reference>) -> String {
 ///
 /// The check digit is ignored. Otherwise, a system whose bill numbers look like this would have
 /// only some of them refused, seemingly at random.
-fn holds_identity_number(text: &str) -> bool {
+fn contains_identity_number(text: &str) -> bool {
     let numbers = text.split(|letter: char| !letter.is_ascii_digit() && !matches!(letter, 'X' | 'x'));
     numbers.filter(|number| number.len() == 18 && looks_like_identity_number(number)).any(|number| {
         let part = |from: usize, until: usize| number[from..until].parse::<u16>().unwrap_or_default();

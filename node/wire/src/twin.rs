@@ -53,7 +53,7 @@ macro_rules! texts {
 texts! {
     [u8; 16]: uuid, of_uuid;
     RequestId: request_id, of_request_id;
-    Person: person, of_person;
+    Person: person, format_person;
     Province: province, of_province;
     Area: area, of_area;
     Institution: institution, of_institution;
@@ -69,8 +69,8 @@ texts! {
     Option<Reference>: reference, of_reference;
     Fen: yuan, of_yuan;
     Sum: sum, of_sum;
-    Month: month, of_month;
-    Day: day, of_day;
+    Month: month, format_month;
+    Day: day, format_day;
 }
 
 impl Read<String> for Reference {
@@ -87,7 +87,7 @@ impl Write<String> for Reference {
 
 impl Write<String> for Digest {
     fn write(&self) -> String {
-        of_hash(*self)
+        format_digest(*self)
     }
 }
 

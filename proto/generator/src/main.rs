@@ -14,7 +14,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::{env, fs};
 
-const HEAD: &str = "// Generated from the API by proto/generator. `scripts/golden.sh` writes it again.\n\n";
+const HEADER: &str = "// Generated from the API by proto/generator. `scripts/golden.sh` writes it again.\n\n";
 
 /// The main files of the API. Their imports are compiled, too.
 const FILES: &[&str] =
@@ -28,14 +28,14 @@ fn the_generated_files_follow_from_the_api() -> Result<(), Box<dyn Error>> {
     let descriptors = compiler.encode_file_descriptor_set();
     let api = DescriptorPool::decode(descriptors.as_slice())?;
     let (v1, encoded) = messages::code(compiler.file_descriptor_set())?;
-    let headed = |code: String| format!("{HEAD}{}\n", code.trim_end()).into_bytes();
+    let with_header = |code: String| format!("{HEADER}{}\n", code.trim_end()).into_bytes();
     let included = [
         ("proto/generated/descriptors.bin", descriptors),
-        ("proto/generated/v1.rs", headed(v1)),
-        ("proto/generated/encoded.rs", headed(encoded)),
-        ("proto/generated/catalogue.rs", headed(tables::catalogue(&api)?)),
-        ("proto/generated/lists.rs", headed(tables::lists(&api)?)),
-        ("proto/generated/chinese.rs", headed(tables::chinese(&api)?)),
+        ("proto/generated/v1.rs", with_header(v1)),
+        ("proto/generated/encoded.rs", with_header(encoded)),
+        ("proto/generated/catalogue.rs", with_header(tables::catalogue(&api)?)),
+        ("proto/generated/lists.rs", with_header(tables::lists(&api)?)),
+        ("proto/generated/chinese.rs", with_header(tables::chinese(&api)?)),
     ];
     for (name, bytes) in included {
         if fs::read(path(name)).unwrap_or_default() != bytes {
@@ -53,7 +53,7 @@ fn the_generated_files_follow_from_the_api() -> Result<(), Box<dyn Error>> {
         ("node/wire/src/invoice/books.rs", verbs::books(&api)),
     ];
     for (name, code) in modules {
-        let code = format!("{HEAD}{code}");
+        let code = format!("{HEADER}{code}");
         if unformatted(&fs::read_to_string(path(name)).unwrap_or_default()) != unformatted(&code) {
             update(name, code.as_bytes());
             let formatted = Command::new("rustfmt").args(["--edition", "2024"]).arg(path(name)).status();
@@ -77,11 +77,11 @@ fn update(name: &str, bytes: &[u8]) {
 
 /// Code without the signs that rustfmt adds and removes. So the check needs no rustfmt.
 fn unformatted(code: &str) -> String {
-    code.chars().filter(|sign| !sign.is_whitespace() && !",{}".contains(*sign)).collect()
+    code.chars().filter(|character| !character.is_whitespace() && !",{}".contains(*character)).collect()
 }
 
 /// The code for each item, one behind the other.
-fn each<T>(items: impl IntoIterator<Item = T>, code: impl Fn(T) -> String) -> String {
+fn concat_map<T>(items: impl IntoIterator<Item = T>, code: impl Fn(T) -> String) -> String {
     items.into_iter().map(code).collect()
 }
 

@@ -27,7 +27,7 @@ struct Services {
 
 impl ServiceGenerator for Services {
     fn generate(&mut self, service: Service, code: &mut String) {
-        let by = |builder: tonic_prost_build::Builder| {
+        let generate_with = |builder: tonic_prost_build::Builder| {
             let mut code = String::new();
             builder.service_generator().generate(service.clone(), &mut code);
             code
@@ -36,13 +36,16 @@ impl ServiceGenerator for Services {
         *code += &match service.proto_name.as_str() {
             // Payments take this way, so their messages are not boxed.
             "Ledger" => {
-                fs::write(&self.encoded, by(counted().build_client(false))).expect("the folder exists");
-                by(counted())
+                fs::write(&self.encoded, generate_with(counted().build_client(false)))
+                    .expect("the folder exists");
+                generate_with(counted())
             }
-            "Peer" => erased(&by(tonic_prost_build::configure().codec_path("crate::checked::Checked"))),
+            "Peer" => {
+                erased(&generate_with(tonic_prost_build::configure().codec_path("crate::checked::Checked")))
+            }
             // Servers of tests answer a few queries only. The node has an answer for each method in `queries`.
-            "Query" => erased(&by(counted().generate_default_stubs(true))),
-            _ => erased(&by(counted())),
+            "Query" => erased(&generate_with(counted().generate_default_stubs(true))),
+            _ => erased(&generate_with(counted())),
         };
     }
 }

@@ -1,6 +1,6 @@
 //! The code for each query.
 
-use super::{each, snake_case};
+use super::{concat_map, snake_case};
 use prost_reflect::{DescriptorPool, Kind, MethodDescriptor};
 
 /// A query that takes an id, and returns a record or a list of them.
@@ -37,8 +37,9 @@ impl Lookup {
     fn comment(&self) -> String {
         let file = self.method.parent_service().parent_file();
         let info = file.file_descriptor_proto().source_code_info.as_ref();
-        let place = info.and_then(|info| info.location.iter().find(|place| place.path == self.method.path()));
-        let text = place.and_then(|place| place.leading_comments.as_deref()).unwrap_or_default();
+        let location =
+            info.and_then(|info| info.location.iter().find(|location| location.path == self.method.path()));
+        let text = location.and_then(|location| location.leading_comments.as_deref()).unwrap_or_default();
         text.split_whitespace().collect::<Vec<_>>().join(" ")
     }
 
@@ -76,7 +77,7 @@ fn lists(api: &DescriptorPool) -> impl Iterator<Item = Lookup> {
 
 /// The SDK's method for each record.
 pub fn sdk_records(api: &DescriptorPool) -> String {
-    let methods = each(records(api), |lookup| {
+    let methods = concat_map(records(api), |lookup| {
         let (help, argument) = lookup.texts();
         let Lookup { call, question, id, part, record, .. } = lookup;
         format!(
@@ -96,12 +97,12 @@ pub fn sdk_records(api: &DescriptorPool) -> String {
 
 /// The SDK's method for each list, and the reading of its pages.
 pub fn sdk_lists(api: &DescriptorPool) -> String {
-    let methods = each(lists(api), |lookup| {
+    let methods = concat_map(lists(api), |lookup| {
         let Lookup { method, call, question, id, .. } = &lookup;
         let input = method.input();
         let words = || input.fields().filter_map(|field| Some((field.kind().as_enum()?.clone(), field)));
-        let taken = each(words(), |(kind, field)| format!("{}: pb::{},", field.name(), kind.name()));
-        let given = each(words(), |(_, field)| format!("{0}: {0}.into(),", field.name()));
+        let taken = concat_map(words(), |(kind, field)| format!("{}: pb::{},", field.name(), kind.name()));
+        let given = concat_map(words(), |(_, field)| format!("{0}: {0}.into(),", field.name()));
         format!(
             "
             /// {}
@@ -115,7 +116,7 @@ pub fn sdk_lists(api: &DescriptorPool) -> String {
             call.trim_start_matches("list_"),
         )
     });
-    let pages = each(lists(api), |Lookup { call, question, part, record, .. }| {
+    let pages = concat_map(lists(api), |Lookup { call, question, part, record, .. }| {
         format!(
             "
             impl PagedQuestion for pb::{question} {{
@@ -139,7 +140,7 @@ pub fn sdk_lists(api: &DescriptorPool) -> String {
 /// The command of `gongji query` for each record.
 pub fn commands(api: &DescriptorPool) -> String {
     let command = |lookup: &Lookup| lookup.method.name().trim_start_matches("Get").to_owned();
-    let variants = each(records(api), |lookup| {
+    let variants = concat_map(records(api), |lookup| {
         let (help, argument) = lookup.texts();
         let id = &lookup.id;
         format!(
@@ -147,7 +148,7 @@ pub fn commands(api: &DescriptorPool) -> String {
             command(&lookup)
         )
     });
-    let asks = each(records(api), |lookup| {
+    let asks = concat_map(records(api), |lookup| {
         let Lookup { call, question, id, part, .. } = &lookup;
         format!(
             "Record::{} {{ {id} }} => {{
@@ -176,7 +177,7 @@ pub fn commands(api: &DescriptorPool) -> String {
 
 /// The node's service, which answers each query with the method of `QueryCall` that has the same name.
 pub fn service(api: &DescriptorPool) -> String {
-    let methods = each(methods(api), |method| {
+    let methods = concat_map(methods(api), |method| {
         let call = snake_case(method.name());
         let input = method.input();
         let output = method.output();

@@ -43,33 +43,36 @@ pub fn lists(pool: &DescriptorPool) -> Result<String, Box<dyn Error>> {
     let methods = pool.services().flat_map(|service| service.methods().collect::<Vec<_>>());
     let requests: Vec<MessageDescriptor> = methods.map(|method| method.input()).collect();
     let mut found: Vec<MessageDescriptor> = Vec::new();
-    let mut open = requests.clone();
-    while let Some(message) = open.pop() {
+    let mut pending = requests.clone();
+    while let Some(message) = pending.pop() {
         if !found.contains(&message) {
-            open.extend(message.fields().filter_map(|field| field.kind().as_message().cloned()));
+            pending.extend(message.fields().filter_map(|field| field.kind().as_message().cloned()));
             found.push(message);
         }
     }
     // A message counts if it has a list or a message that counts. Each round finds one more level.
-    let mut holding: Vec<MessageDescriptor> = Vec::new();
+    let mut with_lists: Vec<MessageDescriptor> = Vec::new();
     loop {
-        let holds = |message: &MessageDescriptor| {
+        let has_list = |message: &MessageDescriptor| {
             message.fields().any(|field| {
-                field.is_list() || field.kind().as_message().is_some_and(|inner| holding.contains(inner))
+                field.is_list() || field.kind().as_message().is_some_and(|inner| with_lists.contains(inner))
             })
         };
-        let next = found.iter().find(|message| !holding.contains(message) && holds(message)).cloned();
+        let next = found.iter().find(|message| !with_lists.contains(message) && has_list(message)).cloned();
         match next {
-            Some(message) => holding.push(message),
+            Some(message) => with_lists.push(message),
             None => break,
         }
     }
     let mut code = String::from("&[\n");
-    for message in &holding {
+    for message in &with_lists {
         let is_request = requests.contains(message);
         writeln!(code, "ListMessage {{ name: {:?}, is_request: {is_request}, fields: &[", message.name())?;
         for field in message.fields() {
-            let inner = field.kind().as_message().and_then(|inner| holding.iter().position(|it| it == inner));
+            let inner = field
+                .kind()
+                .as_message()
+                .and_then(|inner| with_lists.iter().position(|other| other == inner));
             if field.is_list() && !matches!(field.kind(), Kind::Message(_) | Kind::String | Kind::Bytes) {
                 return Err(format!("{}: lists of numbers are not counted yet", field.full_name()).into());
             }

@@ -1,6 +1,6 @@
 //! The code for each verb and each event.
 
-use super::{each, message, snake_case};
+use super::{concat_map, message, snake_case};
 use prost_reflect::{DescriptorPool, MessageDescriptor};
 
 /// The verbs whose messages have another form than in the ledger. `node/wire/src/calls.rs` converts them.
@@ -39,7 +39,7 @@ fn fields(message: &MessageDescriptor) -> Vec<String> {
 
 /// Lets the SDK send each verb.
 pub fn sdk(api: &DescriptorPool) -> String {
-    let verbs = each(variants(api, "Transaction", "call"), |verb| {
+    let verbs = concat_map(variants(api, "Transaction", "call"), |verb| {
         let name = verb.name();
         format!("impl Verb for pb::{name} {{ fn into_call(self) -> PbCall {{ PbCall::{name}(self) }} }}\n\n")
     });
@@ -50,14 +50,14 @@ pub fn sdk(api: &DescriptorPool) -> String {
 pub fn calls(api: &DescriptorPool) -> String {
     let verbs = variants(api, "Transaction", "call");
     let names = || verbs.iter().map(MessageDescriptor::name);
-    let reads = each(names(), |name| {
+    let reads = concat_map(names(), |name| {
         format!("PbCall::{name}(it) => ({:?}, Read::read(it).map(Call::{name})),\n", snake_case(name))
     });
-    let writes = each(names(), |name| format!("Call::{name}(verb) => PbCall::{name}(verb.write()),\n"));
-    let twins = each(verbs.iter().filter(|verb| !BY_HAND.contains(&verb.name())), |verb| {
+    let writes = concat_map(names(), |name| format!("Call::{name}(verb) => PbCall::{name}(verb.write()),\n"));
+    let twins = concat_map(verbs.iter().filter(|verb| !BY_HAND.contains(&verb.name())), |verb| {
         format!("    {} {{ {} }}\n", verb.name(), fields(verb).join(", "))
     });
-    let random = each(names(), |name| format!("Call::{name}(Random::random(from)),\n"));
+    let random = concat_map(names(), |name| format!("Call::{name}(Random::random(from)),\n"));
     format!(
         "use super::*;
         #[cfg(test)]
@@ -86,14 +86,14 @@ pub fn events(api: &DescriptorPool) -> String {
     events.retain(|event| event.name() != "Settled");
     // The ledger has the shorter names for moments: `expires` for `expires_at`.
     let own = |field: &str| field.strip_suffix("_at").unwrap_or(field).to_owned();
-    let writes = each(&events, |event| {
+    let writes = concat_map(&events, |event| {
         let name = event.name();
-        let taken = each(fields(event), |field| own(&field) + ",");
-        let given = each(fields(event), |field| format!("{field}: {}.write(),", own(&field)));
+        let taken = concat_map(fields(event), |field| own(&field) + ",");
+        let given = concat_map(fields(event), |field| format!("{field}: {}.write(),", own(&field)));
         format!("Event::{name} {{ {taken} }} => Kind::{name}(pb::{name} {{ {given} }}),\n")
     });
-    let random = each(&events, |event| {
-        let given = each(fields(event), |field| format!("{}: Random::random(from),", own(&field)));
+    let random = concat_map(&events, |event| {
+        let given = concat_map(fields(event), |field| format!("{}: Random::random(from),", own(&field)));
         format!("Event::{} {{ {given} }},\n", event.name())
     });
     format!(
@@ -119,12 +119,14 @@ pub fn books(api: &DescriptorPool) -> String {
     let facts = settle.fields().filter(|field| field.options().has_extension(&option));
     let facts: Vec<String> = facts.map(|field| field.name().to_owned()).collect();
     let has = |message: &MessageDescriptor, name: &str| message.get_field_by_name(name).is_some();
-    let books = each(api.all_messages().filter(|it| has(it, "reference") && has(it, "bill")), |message| {
-        let own: Vec<&String> = facts.iter().filter(|fact| has(&message, fact)).collect();
-        let reads = each(&own, |fact| format!("{fact}: fact({fact:?}, &self.{fact})?,"));
-        let writes = each(&own, |fact| format!("self.{fact} = invoice.{fact}.write();"));
-        format!(
-            "impl Books for pb::{} {{
+    let books = concat_map(
+        api.all_messages().filter(|message| has(message, "reference") && has(message, "bill")),
+        |message| {
+            let own: Vec<&String> = facts.iter().filter(|fact| has(&message, fact)).collect();
+            let reads = concat_map(&own, |fact| format!("{fact}: fact({fact:?}, &self.{fact})?,"));
+            let writes = concat_map(&own, |fact| format!("self.{fact} = invoice.{fact}.write();"));
+            format!(
+                "impl Books for pb::{} {{
                 fn invoice(&self) -> Result<Option<Box<Invoice>>, BadField> {{
                     Ok(if_given(Invoice {{ {reads} ..Invoice::default() }}))
                 }}
@@ -134,9 +136,10 @@ pub fn books(api: &DescriptorPool) -> String {
                     self
                 }}
             }}\n\n",
-            message.name()
-        )
-    });
+                message.name()
+            )
+        },
+    );
     format!(
         "#![allow(clippy::needless_update, reason = \"some messages have only a part of the facts\")]
 

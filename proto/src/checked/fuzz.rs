@@ -3,13 +3,13 @@
 
 use super::*;
 use crate::v1 as pb;
-use ::fuzz::{Format, INPUTS, Read};
+use ::fuzz::{Decoded, Format, INPUTS};
 use prost::bytes::Bytes;
 
-fn read<T: Message + Default>(kind: u8, bytes: &[u8]) -> Read {
-    match checked::<T>(&mut Bytes::copy_from_slice(bytes)) {
-        Ok(message) => Read::Alike(sealed(kind, &message)),
-        Err(status) => Read::Refused(status.message().to_owned()),
+fn read<T: Message + Default>(kind: u8, bytes: &[u8]) -> Decoded {
+    match decode_checked::<T>(&mut Bytes::copy_from_slice(bytes)) {
+        Ok(message) => Decoded::Equivalent(sealed(kind, &message)),
+        Err(status) => Decoded::Refused(status.message().to_owned()),
     }
 }
 
@@ -98,10 +98,10 @@ fn fuzz_between_nodes() {
         name: "between-nodes",
         test: "--lib fuzz_between_nodes",
         samples,
-        words,
-        seal: Some(&seal),
+        dictionary: words,
+        fix_checksums: Some(&seal),
         inputs: INPUTS,
-        per_byte: 0,
+        memory_per_byte: 0,
     };
     ::fuzz::run(&format, |bytes| match bytes.split_first() {
         // The messages of Append, PreVote, TransferLeader and InstallSnapshot have the same fields.
@@ -118,6 +118,6 @@ fn fuzz_between_nodes() {
         Some((10, rest)) => read::<pb::NodeStatusResponse>(10, rest),
         Some((11, rest)) => read::<pb::RevocationListsRequest>(11, rest),
         Some((12, rest)) => read::<pb::RevocationListsResponse>(12, rest),
-        _ => Read::Refused("no such message".into()),
+        _ => Decoded::Refused("no such message".into()),
     });
 }

@@ -4,16 +4,16 @@ use std::fmt::Write;
 use std::path::{Path, PathBuf};
 
 /// The most bytes and files that a format keeps in the corpus.
-const KEPT_BYTES: usize = 9 << 10;
-const KEPT_FILES: usize = 24;
+const MAX_CORPUS_BYTES: usize = 9 << 10;
+const MAX_CORPUS_FILES: usize = 24;
 /// Longer inputs are not printed, because the replay command creates them again.
-const PRINTED_BYTES: usize = 64 << 10;
+const MAX_PRINTED_BYTES: usize = 64 << 10;
 /// The start value of a hash.
-pub const EMPTY: u64 = 0xcbf2_9ce4_8422_2325;
+pub const FNV_OFFSET_BASIS: u64 = 0xcbf2_9ce4_8422_2325;
 
 /// Continues an FNV-1a hash.
-pub fn hash(before: u64, bytes: &[u8]) -> u64 {
-    bytes.iter().fold(before, |hash, byte| (hash ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3))
+pub fn hash(start: u64, bytes: &[u8]) -> u64 {
+    bytes.iter().fold(start, |hash, byte| (hash ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3))
 }
 
 /// The corpus folder of a format.
@@ -22,7 +22,7 @@ pub fn folder(format: &str) -> PathBuf {
 }
 
 /// The inputs in a corpus, sorted by file name.
-pub fn kept(corpus: &Path) -> Vec<Vec<u8>> {
+pub fn load(corpus: &Path) -> Vec<Vec<u8>> {
     let Ok(entries) = std::fs::read_dir(corpus) else { return Vec::new() };
     let mut paths: Vec<PathBuf> = entries.map(|entry| entry.expect("a folder's entry").path()).collect();
     paths.sort();
@@ -30,11 +30,11 @@ pub fn kept(corpus: &Path) -> Vec<Vec<u8>> {
 }
 
 fn name(kind: &str, input: &[u8]) -> String {
-    format!("{kind}-{:016x}", hash(EMPTY, input))
+    format!("{kind}-{:016x}", hash(FNV_OFFSET_BASIS, input))
 }
 
 /// Writes an input to the corpus, and returns its path.
-pub fn keep(corpus: &Path, kind: &str, input: &[u8]) -> PathBuf {
+pub fn save(corpus: &Path, kind: &str, input: &[u8]) -> PathBuf {
     let path = corpus.join(name(kind, input));
     std::fs::create_dir_all(corpus).expect("a folder for the corpus");
     std::fs::write(&path, input).expect("a corpus file");
@@ -42,8 +42,8 @@ pub fn keep(corpus: &Path, kind: &str, input: &[u8]) -> PathBuf {
 }
 
 /// A command that adds an input to the corpus on another machine.
-pub fn printed(format: &str, input: &[u8]) -> String {
-    if input.len() > PRINTED_BYTES {
+pub fn save_command(format: &str, input: &[u8]) -> String {
+    if input.len() > MAX_PRINTED_BYTES {
         return format!("the input has {} bytes, which are too many to print", input.len());
     }
     let mut digits = String::with_capacity(2 * input.len());
@@ -54,15 +54,15 @@ pub fn printed(format: &str, input: &[u8]) -> String {
 }
 
 /// Keeps a few samples, and the smallest interesting inputs while there is room.
-pub fn keep_some(corpus: &Path, samples: &[Vec<u8>], interesting: impl Iterator<Item = Vec<u8>>) {
+pub fn save_some(corpus: &Path, samples: &[Vec<u8>], interesting: impl Iterator<Item = Vec<u8>>) {
     let mut found: Vec<(&str, Vec<u8>)> = interesting.map(|input| ("mutant", input)).collect();
     found.sort_by_key(|(_, input)| input.len());
     let samples = samples.iter().take(4).map(|sample| ("sample", sample.clone()));
-    let mut room = KEPT_BYTES;
-    for (kind, input) in samples.chain(found).take(KEPT_FILES) {
-        if input.len() <= room {
-            room -= input.len();
-            keep(corpus, kind, &input);
+    let mut free_bytes = MAX_CORPUS_BYTES;
+    for (kind, input) in samples.chain(found).take(MAX_CORPUS_FILES) {
+        if input.len() <= free_bytes {
+            free_bytes -= input.len();
+            save(corpus, kind, &input);
         }
     }
 }

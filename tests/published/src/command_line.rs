@@ -17,30 +17,30 @@ fn flags(argument: &Arg) -> Vec<String> {
     let short = argument.get_short_and_visible_aliases().unwrap_or_default();
     let flags = long.into_iter().map(|name| format!("--{name}"));
     let flags = flags.chain(short.into_iter().map(|letter| format!("-{letter}")));
-    flags.chain(argument.get_index().map(|place| format!("argument {place}"))).collect()
+    flags.chain(argument.get_index().map(|index| format!("argument {index}"))).collect()
 }
 
-fn commands(above: &str, command: &Command, found: &mut BTreeSet<String>) {
-    let path = format!("{above}{}", command.get_name());
-    let mut needed = Vec::new();
+fn commands(prefix: &str, command: &Command, names: &mut BTreeSet<String>) {
+    let path = format!("{prefix}{}", command.get_name());
+    let mut required = Vec::new();
     for argument in command.get_arguments().filter(|argument| !argument.is_hide_set()) {
         let value = if argument.get_action().takes_values() { " VALUE" } else { "" };
         for flag in flags(argument) {
-            found.insert(format!("{path} {flag}{value}"));
+            names.insert(format!("{path} {flag}{value}"));
             let values = argument.get_possible_values();
-            found.extend(values.iter().map(|value| format!("{path} {flag} {}", value.get_name())));
+            names.extend(values.iter().map(|value| format!("{path} {flag} {}", value.get_name())));
         }
-        found.extend(argument.get_env().map(|name| format!("variable {}", name.display())));
+        names.extend(argument.get_env().map(|name| format!("variable {}", name.display())));
         if argument.is_required_set() {
-            needed.extend(flags(argument).into_iter().next());
+            required.extend(flags(argument).into_iter().next());
         }
     }
-    found.insert(format!(
+    names.insert(format!(
         "{path} needs {}",
-        if needed.is_empty() { "nothing".into() } else { needed.join(", ") }
+        if required.is_empty() { "nothing".into() } else { required.join(", ") }
     ));
-    let below = command.get_subcommands().filter(|command| !command.is_hide_set());
-    below.filter(|command| command.get_name() != "help").for_each(|command| {
-        commands(&format!("{path} "), command, found);
+    let subcommands = command.get_subcommands().filter(|command| !command.is_hide_set());
+    subcommands.filter(|command| command.get_name() != "help").for_each(|command| {
+        commands(&format!("{path} "), command, names);
     });
 }

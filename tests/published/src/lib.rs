@@ -24,10 +24,10 @@ pub fn check(surface: &str, names: impl IntoIterator<Item = String>) {
     let names: BTreeSet<String> = names.into_iter().collect();
     let listed = lines(fs::read_to_string(&path).unwrap_or_default());
     let withdrawn = fs::read_to_string(folder.join("withdrawn.txt")).expect("the withdrawn names");
-    let gone = gone(surface, &names, &listed, &withdrawn);
+    let missing = missing_names(surface, &names, &listed, &withdrawn);
     assert!(
-        gone.is_empty(),
-        "programs of others rely on these names, which are gone or changed: {gone:#?}\n\
+        missing.is_empty(),
+        "programs of others rely on these names, which are gone or changed: {missing:#?}\n\
          Keep each beside its successor. If that is impossible, withdraw it: add the line\n  \
          {surface}: NAME # REASON\nto tests/published/withdrawn.txt. See \"Published names\" in CONTRIBUTING.md."
     );
@@ -49,8 +49,8 @@ pub fn check(surface: &str, names: impl IntoIterator<Item = String>) {
 pub fn cargo() -> Command {
     let mut cargo = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     for (name, _) in env::vars_os() {
-        let of_the_test = ["CARGO_PKG_", "CARGO_MANIFEST_", "CARGO_BIN_", "OUT_DIR"];
-        if of_the_test.iter().any(|start| name.to_string_lossy().starts_with(start)) {
+        let test_prefixes = ["CARGO_PKG_", "CARGO_MANIFEST_", "CARGO_BIN_", "OUT_DIR"];
+        if test_prefixes.iter().any(|start| name.to_string_lossy().starts_with(start)) {
             cargo.env_remove(name);
         }
     }
@@ -58,7 +58,7 @@ pub fn cargo() -> Command {
 }
 
 /// The listed names that a surface has no more, without those that were withdrawn for a reason.
-fn gone<'a>(
+fn missing_names<'a>(
     surface: &str,
     names: &'a BTreeSet<String>,
     listed: &'a BTreeSet<String>,
@@ -66,7 +66,9 @@ fn gone<'a>(
 ) -> Vec<&'a String> {
     let is_withdrawn = |name: &str| {
         withdrawn.lines().filter_map(|line| line.strip_prefix(surface)?.strip_prefix(": ")).any(|line| {
-            line.strip_prefix(name).and_then(|rest| rest.strip_prefix(" # ")).is_some_and(|why| why.len() > 9)
+            line.strip_prefix(name)
+                .and_then(|rest| rest.strip_prefix(" # "))
+                .is_some_and(|reason| reason.len() > 9)
         })
     };
     listed.difference(names).filter(|name| !is_withdrawn(name)).collect()
@@ -81,7 +83,7 @@ mod tests {
         let set = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect::<BTreeSet<String>>();
         let names = set(&["a", "new"]);
         let listed = set(&["a", "b", "b c"]);
-        let left = |withdrawn: &str| gone("http", &names, &listed, withdrawn).len();
+        let left = |withdrawn: &str| missing_names("http", &names, &listed, withdrawn).len();
         assert_eq!(left(""), 2);
         assert_eq!(left("http: b # nobody has sent it since 2027\n"), 1);
         for other in

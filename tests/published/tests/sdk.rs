@@ -35,7 +35,7 @@ fn members(item: &str, page: &str) -> Vec<String> {
                 found.push(format!("{item} impl {}", header.replace("-for-", " for ")));
             }
             // `Call<Settle>` has other methods than `Call<Refund>`.
-            let kind = header.find('<').map_or("", |place| &header[place..]);
+            let kind = header.find('<').map_or("", |offset| &header[offset..]);
             owner = format!("{item}{kind}");
         } else if let Some((kind, name)) = id.split_once('.').filter(|_| !is_trait) {
             found.push(format!("{owner} {kind} {name}"));
@@ -47,7 +47,7 @@ fn members(item: &str, page: &str) -> Vec<String> {
 #[test]
 fn the_items_of_the_sdk_are_published() {
     let target = Path::new(env!("CARGO_TARGET_TMPDIR")).parent().expect("the folder of builds");
-    let made = published::cargo()
+    let status = published::cargo()
         // With the features of the program, the libraries are those that clippy has checked.
         .args([
             "doc",
@@ -62,10 +62,10 @@ fn the_items_of_the_sdk_are_published() {
         ])
         .arg(target)
         .status();
-    assert!(made.expect("cargo").success(), "cargo doc has failed");
+    assert!(status.expect("cargo").success(), "cargo doc has failed");
     let folder = target.join("doc/client");
     let read =
-        |path: &str| fs::read_to_string(folder.join(path)).unwrap_or_else(|why| panic!("{path}: {why}"));
+        |path: &str| fs::read_to_string(folder.join(path)).unwrap_or_else(|error| panic!("{path}: {error}"));
     let all = read("all.html");
     let links = all.split("<li><a href=\"").skip(1).filter_map(|rest| rest.split('"').next());
     let links = links.filter(|link| link.ends_with(".html") && !link.starts_with("v1/"));

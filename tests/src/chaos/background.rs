@@ -2,7 +2,7 @@
 //! change. So every fault meets the cluster in all of its phases.
 
 use super::fault::Fault;
-use super::pass::Pass;
+use super::nemesis::Nemesis;
 use crate::sim::coverage::Phase;
 use client::v1::{HandOverRequest, Member, MoveRequest, MoveResponse, Role, StatusRequest};
 use std::time::Duration;
@@ -11,7 +11,7 @@ use tokio::time::{Instant, sleep, timeout};
 use tonic::Status;
 
 /// The time limit for bringing the cluster into a phase. Not every fault allows every phase.
-const PHASE_MAX: Duration = Duration::from_secs(8);
+const PHASE_TIMEOUT: Duration = Duration::from_secs(8);
 /// Pause between two checks of a condition.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
@@ -24,12 +24,12 @@ fn respell(address: &str) -> String {
 }
 
 /// A paused node. Dropping this continues it.
-struct PausedNode<'a>(&'a Pass, usize);
+struct PausedNode<'a>(&'a Nemesis, usize);
 
 impl<'a> PausedNode<'a> {
-    fn new(pass: &'a Pass, place: usize) -> PausedNode<'a> {
-        pass.scenario.cluster.pause(place);
-        PausedNode(pass, place)
+    fn new(nemesis: &'a Nemesis, node_index: usize) -> PausedNode<'a> {
+        nemesis.scenario.cluster.pause(node_index);
+        PausedNode(nemesis, node_index)
     }
 }
 
@@ -39,7 +39,7 @@ impl Drop for PausedNode<'_> {
     }
 }
 
-impl Pass {
+impl Nemesis {
     /// Makes sure that the active fault meets an election, a missing node and a membership change.
     /// Skips those that it has already met in this pass. `among` are nodes that run and reach one
     /// another.
@@ -54,37 +54,37 @@ impl Pass {
         }
         if !self.has_met(fault, Phase::Recovering) {
             let leader = self.leader_among(among).await;
-            let follower = among.iter().copied().find(|place| Some(*place) != leader);
-            let _paused = follower.map(|place| PausedNode::new(self, place));
+            let follower = among.iter().copied().find(|node_index| Some(*node_index) != leader);
+            let _paused = follower.map(|node_index| PausedNode::new(self, node_index));
             self.wait_until_met(fault, Phase::Recovering, async || sleep(POLL_INTERVAL).await).await;
         }
         if !self.has_met(fault, Phase::Changing) {
             // A node may follow no leader, or one that has lost the others.
-            for asked in among.iter().copied() {
-                self.wait_until_met(fault, Phase::Changing, async || self.change(asked).await).await;
+            for node_index in among.iter().copied() {
+                self.wait_until_met(fault, Phase::Changing, async || self.change(node_index).await).await;
             }
         }
     }
 
     fn has_met(&self, fault: Fault, phase: Phase) -> bool {
-        self.monitor.table().hit_in(fault, phase) > 0
+        self.monitor.coverage().hit_in(fault, phase) > 0
     }
 
     async fn wait_until_met(&self, fault: Fault, phase: Phase, meanwhile: impl AsyncFn()) {
-        let begun = Instant::now();
-        while !self.has_met(fault, phase) && begun.elapsed() < PHASE_MAX {
+        let started = Instant::now();
+        while !self.has_met(fault, phase) && started.elapsed() < PHASE_TIMEOUT {
             meanwhile().await;
         }
     }
 
     /// Waits until one of these nodes leads.
     async fn leader_among(&self, among: &[usize]) -> Option<usize> {
-        let begun = Instant::now();
-        while begun.elapsed() < PHASE_MAX {
-            for place in among {
-                let status = self.scenario.cluster.status(*place).await;
+        let started = Instant::now();
+        while started.elapsed() < PHASE_TIMEOUT {
+            for node_index in among {
+                let status = self.scenario.cluster.status(*node_index).await;
                 if status.is_some_and(|status| status.role() == Role::Leader) {
-                    return Some(*place);
+                    return Some(*node_index);
                 }
             }
             sleep(POLL_INTERVAL).await;
@@ -95,10 +95,10 @@ impl Pass {
     /// Has the leader hand over to another of these nodes.
     async fn hand_over(&self, among: &[usize]) {
         let Some(leader) = self.leader_among(among).await else { return };
-        for place in among.iter().copied().filter(|place| *place != leader) {
-            let node = self.scenario.cluster.nodes[place].id;
+        for node_index in among.iter().copied().filter(|node_index| *node_index != leader) {
+            let node = self.scenario.cluster.nodes[node_index].id;
             let mut stub = self.scenario.cluster.stub(leader);
-            let handed = timeout(PHASE_MAX, stub.hand_over(HandOverRequest { node })).await;
+            let handed = timeout(PHASE_TIMEOUT, stub.hand_over(HandOverRequest { node })).await;
             if matches!(handed, Ok(Ok(_))) {
                 return;
             }
@@ -116,25 +116,26 @@ impl Pass {
 
     /// Changes the API address of a member to another spelling of the same address. It counts if
     /// the leader confirms it.
-    async fn change(&self, asked: usize) {
-        timeout(PHASE_MAX, self.monitor.changing(self.move_member(asked))).await.ok();
+    async fn change(&self, node_index: usize) {
+        timeout(PHASE_TIMEOUT, self.monitor.count_change(self.move_member(node_index))).await.ok();
         sleep(POLL_INTERVAL).await;
     }
 
-    fn move_member(&self, asked: usize) -> impl Future<Output = Result<MoveResponse, Status>> + use<> {
-        let client = self.scenario.cluster.client_of(asked);
-        let node = self.scenario.cluster.nodes[asked].id;
-        let mut stub = self.scenario.cluster.stub(asked);
+    fn move_member(&self, node_index: usize) -> impl Future<Output = Result<MoveResponse, Status>> + use<> {
+        let client = self.scenario.cluster.client_of(node_index);
+        let node = self.scenario.cluster.nodes[node_index].id;
+        let mut stub = self.scenario.cluster.stub(node_index);
         async move {
-            let known = stub.status(StatusRequest { local: true, ..Default::default() }).await?.into_inner();
-            let member = known.nodes.into_iter().find(|status| status.node == node);
+            let overview =
+                stub.status(StatusRequest { local: true, ..Default::default() }).await?.into_inner();
+            let member = overview.nodes.into_iter().find(|status| status.node == node);
             let member = member.and_then(|status| status.member).unwrap_or_default();
             let api_address = respell(&member.api_address);
             let moved = MoveRequest { member: Some(Member { api_address, ..member }) };
             client
                 .operate(|mut stub| {
-                    let asked = moved.clone();
-                    async move { stub.r#move(asked).await }
+                    let request = moved.clone();
+                    async move { stub.r#move(request).await }
                 })
                 .await
         }

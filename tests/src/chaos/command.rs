@@ -1,7 +1,7 @@
 //! `tests chaos`: passes over all faults, each on a new cluster.
 
-use super::fault::{Fault, Table};
-use super::pass::Pass;
+use super::fault::{Fault, FaultCoverage};
+use super::nemesis::Nemesis;
 use crate::harness;
 use clap::Args;
 use futures::FutureExt;
@@ -12,7 +12,7 @@ use tokio::signal::unix::{SignalKind, signal};
 
 /// The number of further passes for faults that have not met all phases. That depends on chance and
 /// on the speed of the machine.
-const AGAIN: u32 = 2;
+const MAX_EXTRA_PASSES: u32 = 2;
 
 /// Test real processes under every fault
 #[derive(Args)]
@@ -33,41 +33,41 @@ pub struct Chaos {
 
 impl Chaos {
     pub fn run(self) -> ExitCode {
-        let _turn = harness::turn();
+        let _lock = harness::lock_shared();
         let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build();
         let runtime = runtime.expect("a runtime needs two threads");
-        let whole = runtime.block_on(async {
+        let passed = runtime.block_on(async {
             let mut terminate = signal(SignalKind::terminate()).expect("signals can be waited for");
             tokio::select! {
-                whole = self.passes() => whole,
+                passed = self.passes() => passed,
                 _ = tokio::signal::ctrl_c() => { eprintln!("stopped by hand"); false }
                 _ = terminate.recv() => { eprintln!("stopped by SIGTERM"); false }
             }
         });
         runtime.shutdown_timeout(Duration::from_secs(1));
-        if whole { ExitCode::SUCCESS } else { ExitCode::FAILURE }
+        if passed { ExitCode::SUCCESS } else { ExitCode::FAILURE }
     }
 
     async fn passes(&self) -> bool {
         let mut seed = self.seed.unwrap_or_else(harness::seed);
         let started = Instant::now();
-        let mut all = Table::default();
+        let mut coverage = FaultCoverage::default();
         let mut passes = 0;
         let mut transactions = 0;
         let mut reads = 0;
-        let mut took = Duration::ZERO;
+        let mut elapsed = Duration::ZERO;
         let mut leaderless = Duration::ZERO;
-        let mut these = self.only.clone();
-        let mut again = 0;
+        let mut faults = self.only.clone();
+        let mut extra_passes = 0;
         loop {
-            let names: Vec<String> = these.iter().map(|fault| format!("{fault:?}")).collect();
-            let only_these =
-                if these.is_empty() { String::new() } else { format!(" --only {}", names.join(",")) };
-            let replay = format!("seed {seed}; replay: scripts/chaos.sh {seed}{only_these}");
+            let names: Vec<String> = faults.iter().map(|fault| format!("{fault:?}")).collect();
+            let only_flag =
+                if faults.is_empty() { String::new() } else { format!(" --only {}", names.join(",")) };
+            let replay = format!("seed {seed}; replay: scripts/chaos.sh {seed}{only_flag}");
             eprintln!("{replay}");
             // A timeout ends in a panic, so that the nodes' files are kept.
-            let ended = match AssertUnwindSafe(Pass::run(seed, &these)).catch_unwind().await {
-                Ok(ended) => ended,
+            let report = match AssertUnwindSafe(Nemesis::run(seed, &faults)).catch_unwind().await {
+                Ok(report) => report,
                 // The panic has told the reason.
                 Err(_) => {
                     println!("FAILED; {replay}");
@@ -75,36 +75,40 @@ impl Chaos {
                 }
             };
             passes += 1;
-            transactions += ended.report.transactions;
-            reads += ended.reads;
-            took += ended.took;
-            leaderless = leaderless.max(ended.leaderless);
-            all.add(&ended.table);
+            transactions += report.report.transactions;
+            reads += report.reads;
+            elapsed += report.elapsed;
+            leaderless = leaderless.max(report.leaderless);
+            coverage.add(&report.coverage);
             if started.elapsed() >= Duration::from_secs(60 * self.minutes) {
-                let missed = all.missed();
-                if !self.strict || !self.only.is_empty() || missed.is_empty() || again == AGAIN {
+                let missed = coverage.missed();
+                if !self.strict
+                    || !self.only.is_empty()
+                    || missed.is_empty()
+                    || extra_passes == MAX_EXTRA_PASSES
+                {
                     break;
                 }
-                again += 1;
+                extra_passes += 1;
                 println!("not seen so far, tried once more: {missed:?}");
-                these = missed.into_iter().map(|(fault, _)| fault).collect();
-                these.dedup();
+                faults = missed.into_iter().map(|(fault, _)| fault).collect();
+                faults.dedup();
             }
             seed = seed.wrapping_mul(0x9E37_79B9_7F4A_7C15).wrapping_add(1);
         }
-        println!("{all}");
-        let minutes = took.as_secs_f64() / 60.0;
+        println!("{coverage}");
+        let minutes = elapsed.as_secs_f64() / 60.0;
         println!(
             "{passes} passes in {:.0} s: {transactions} transactions, {:.0}/s under faults; {reads} reads; {} faults, {:.1} a minute; without a leader for at most {leaderless:.1?}; no violation",
             started.elapsed().as_secs_f64(),
-            transactions as f64 / took.as_secs_f64(),
-            all.faults(),
-            all.faults() as f64 / minutes,
+            transactions as f64 / elapsed.as_secs_f64(),
+            coverage.faults(),
+            coverage.faults() as f64 / minutes,
         );
-        if !all.skipped().is_empty() {
-            println!("{} faults skipped: {:?}", all.skipped().len(), all.skipped());
+        if !coverage.skipped().is_empty() {
+            println!("{} faults skipped: {:?}", coverage.skipped().len(), coverage.skipped());
         }
-        let missed = all.missed();
+        let missed = coverage.missed();
         if self.only.is_empty() && !missed.is_empty() {
             println!("{} cells of the table are empty: {missed:?}", missed.len());
         }

@@ -25,26 +25,27 @@ pub fn find(from: SocketAddrV4, to: SocketAddrV4, processes: &Processes) -> Dial
         Some(0) => return Dialer::Gone,
         Some(inode) => format!("socket:[{inode}]"),
     };
-    let known: Vec<(u32, usize)> = processes.lock().iter().map(|(id, place)| (*id, *place)).collect();
-    let holds = |id: u32| {
-        let Ok(open) = fs::read_dir(format!("/proc/{id}/fd")) else { return false };
+    let known: Vec<(u32, usize)> =
+        processes.lock().iter().map(|(pid, node_index)| (*pid, *node_index)).collect();
+    let holds = |pid: u32| {
+        let Ok(open) = fs::read_dir(format!("/proc/{pid}/fd")) else { return false };
         open.flatten().any(|file| fs::read_link(file.path()).is_ok_and(|link| link.as_os_str() == &*socket))
     };
     known
         .into_iter()
         .rev()
-        .find(|(id, _)| holds(*id))
-        .map_or(Dialer::Unknown, |(_, place)| Dialer::Node(place))
+        .find(|(pid, _)| holds(*pid))
+        .map_or(Dialer::Unknown, |(_, node_index)| Dialer::Node(node_index))
 }
 
 /// The inode of a connection's socket in the system's table. It is 0 if no process holds the socket.
 fn inode(table: &str, from: SocketAddrV4, to: SocketAddrV4) -> Option<u64> {
-    let (_, rest) = table.split_once(&format!(": {} {} ", written(from), written(to)))?;
+    let (_, rest) = table.split_once(&format!(": {} {} ", format_address(from), format_address(to)))?;
     rest.split_whitespace().nth(6)?.parse().ok()
 }
 
 /// Formats an address as in the system's table: the bytes in memory order, then the port.
-fn written(address: SocketAddrV4) -> String {
+fn format_address(address: SocketAddrV4) -> String {
     format!("{:08X}:{:04X}", u32::from_ne_bytes(address.ip().octets()), address.port())
 }
 

@@ -78,33 +78,33 @@ pub enum Fault {
 
 /// Counts of faults and phases.
 #[derive(Clone, Debug, Default)]
-pub struct Table {
-    installed: BTreeMap<Fault, u64>,
-    seen: BTreeMap<(Fault, Phase), u64>,
+pub struct FaultCoverage {
+    injected: BTreeMap<Fault, u64>,
+    effects: BTreeMap<(Fault, Phase), u64>,
     skipped: BTreeMap<Fault, String>,
 }
 
-impl Table {
+impl FaultCoverage {
     /// Counts a fault that is injected.
-    pub fn install(&mut self, fault: Fault) {
-        *self.installed.entry(fault).or_default() += 1;
+    pub fn count_injection(&mut self, fault: Fault) {
+        *self.injected.entry(fault).or_default() += 1;
     }
 
     /// Counts effects in a phase.
     pub fn hit(&mut self, fault: Fault, phase: Phase, times: u64) {
         if times > 0 {
-            *self.seen.entry((fault, phase)).or_default() += times;
+            *self.effects.entry((fault, phase)).or_default() += times;
         }
     }
 
     /// Records a fault that is impossible here, with the reason.
-    pub fn skip(&mut self, fault: Fault, why: String) {
-        self.skipped.insert(fault, why);
+    pub fn skip(&mut self, fault: Fault, reason: String) {
+        self.skipped.insert(fault, reason);
     }
 
     /// The number of effects in a phase.
     pub fn hit_in(&self, fault: Fault, phase: Phase) -> u64 {
-        self.seen.get(&(fault, phase)).copied().unwrap_or(0)
+        self.effects.get(&(fault, phase)).copied().unwrap_or(0)
     }
 
     /// The number of effects in all phases.
@@ -114,15 +114,15 @@ impl Table {
 
     /// The number of injected faults.
     pub fn faults(&self) -> u64 {
-        self.installed.values().sum()
+        self.injected.values().sum()
     }
 
     /// Adds the counts of another pass.
-    pub fn add(&mut self, other: &Table) {
-        for (fault, times) in &other.installed {
-            *self.installed.entry(*fault).or_default() += times;
+    pub fn add(&mut self, other: &FaultCoverage) {
+        for (fault, times) in &other.injected {
+            *self.injected.entry(*fault).or_default() += times;
         }
-        for ((fault, phase), times) in &other.seen {
+        for ((fault, phase), times) in &other.effects {
             self.hit(*fault, *phase, *times);
         }
         self.skipped.extend(other.skipped.clone());
@@ -137,24 +137,24 @@ impl Table {
         let cells = Fault::value_variants().iter().flat_map(|fault| PHASES.map(|phase| (*fault, phase)));
         let empty = |(fault, phase): &(Fault, Phase)| {
             // A fault that took effect once is possible here.
-            let excused = self.skipped.contains_key(fault) && self.hits(*fault) == 0;
-            !excused && !self.seen.contains_key(&(*fault, *phase))
+            let is_excused = self.skipped.contains_key(fault) && self.hits(*fault) == 0;
+            !is_excused && !self.effects.contains_key(&(*fault, *phase))
         };
         cells.filter(empty).collect()
     }
 }
 
-impl std::fmt::Display for Table {
+impl std::fmt::Display for FaultCoverage {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let mut text = format!("{:<16}{:>10}", "fault", "injected");
         for phase in PHASES {
             write!(text, "{:>10}", format!("{phase:?}").to_lowercase())?;
         }
         for fault in Fault::value_variants() {
-            let installed = self.installed.get(fault).copied().unwrap_or(0);
-            write!(text, "\n{:<16}{installed:>10}", format!("{fault:?}"))?;
-            if let Some(why) = self.skipped.get(fault) {
-                write!(text, "  skipped: {why}")?;
+            let injected = self.injected.get(fault).copied().unwrap_or(0);
+            write!(text, "\n{:<16}{injected:>10}", format!("{fault:?}"))?;
+            if let Some(reason) = self.skipped.get(fault) {
+                write!(text, "  skipped: {reason}")?;
                 continue;
             }
             for phase in PHASES {
@@ -171,11 +171,11 @@ mod tests {
 
     #[test]
     fn a_cell_that_was_never_seen_is_missed() {
-        let mut table = Table::default();
+        let mut table = FaultCoverage::default();
         let faults = Fault::value_variants();
         assert_eq!(table.missed().len(), faults.len() * PHASES.len());
         for fault in faults.iter().copied() {
-            table.install(fault);
+            table.count_injection(fault);
             for phase in PHASES {
                 match (fault, phase) {
                     (Fault::KillAll, Phase::Electing) => table.hit(fault, phase, 0),
@@ -185,7 +185,7 @@ mod tests {
                 }
             }
         }
-        let mut sum = Table::default();
+        let mut sum = FaultCoverage::default();
         sum.add(&table);
         sum.add(&table);
         let missed = [(Fault::KillAll, Phase::Electing), (Fault::SlowSync, Phase::Recovering)];

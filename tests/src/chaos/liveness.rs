@@ -2,7 +2,7 @@
 //! because it harms nothing but the time of an answer.
 
 use super::fault::Fault;
-use super::pass::{FaultResult, Pass};
+use super::nemesis::{FaultResult, Nemesis};
 use crate::recorder::Recorder;
 use client::Client;
 use country::{Family, credit, pharmacy, settle, transaction};
@@ -14,20 +14,26 @@ use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
 /// The most time for a payment. It is several times as long as a cluster needs, because the machine may be busy.
-const BOUND: Duration = Duration::from_secs(40);
+const LIVENESS_BOUND: Duration = Duration::from_secs(40);
 /// The pause before each attempt.
-const PAUSE: Duration = Duration::from_millis(100);
+const RETRY_BACKOFF: Duration = Duration::from_millis(100);
 /// The callers of an overload, the size of their batches, and its shortest duration.
 const BULK_CALLERS: usize = 24;
-const BULK: usize = 500;
-const BURST: Duration = Duration::from_secs(2);
+const BULK_BATCH_SIZE: usize = 500;
+const MIN_OVERLOAD_DURATION: Duration = Duration::from_secs(2);
 
-impl Pass {
+impl Nemesis {
     /// Makes one payment after another at these sound nodes while `work` runs, and one more after it. Panics if one is
     /// not answered within the bound.
-    pub(super) async fn paying(&self, fault: Fault, sound: &[usize], work: impl Future<Output = ()>) {
-        let addresses =
-            sound.iter().map(|place| format!("http://{}", self.scenario.cluster.member(*place).api_address));
+    pub(super) async fn check_liveness(
+        &self,
+        fault: Fault,
+        healthy: &[usize],
+        work: impl Future<Output = ()>,
+    ) {
+        let addresses = healthy
+            .iter()
+            .map(|node_index| format!("http://{}", self.scenario.cluster.member(*node_index).api_address));
         let client = Client::connect_lazy(addresses).expect("good addresses");
         let recorder = Recorder::new(&client, &self.scenario.history);
         let is_over = AtomicBool::new(false);
@@ -41,14 +47,14 @@ impl Pass {
             let mut is_last = false;
             while !is_last {
                 is_last = is_over.load(Ordering::Relaxed);
-                let begun = Instant::now();
-                let paid = timeout(BOUND, self.pay(&recorder)).await;
+                let started = Instant::now();
+                let paid = timeout(LIVENESS_BOUND, self.pay(&recorder)).await;
                 assert!(
                     paid.is_ok(),
-                    "[liveness] a payment has no answer after {BOUND:?} under {fault:?}, although the nodes {sound:?} are sound"
+                    "[liveness] a payment has no answer after {LIVENESS_BOUND:?} under {fault:?}, although the nodes {healthy:?} are sound"
                 );
                 count = count + 1;
-                slowest = slowest.max(begun.elapsed());
+                slowest = slowest.max(started.elapsed());
             }
             eprintln!("{fault:?}: {count} payments were answered, the slowest in {slowest:.1?}");
         };
@@ -57,10 +63,10 @@ impl Pass {
 
     /// Sends a payment until it is answered.
     async fn pay(&self, recorder: &Recorder) {
-        let Family { beneficiary, area, .. } = &self.scenario.world.families[0];
+        let Family { beneficiary, area, .. } = &self.scenario.fixture.families[0];
         let op = recorder.history.begin(transaction(settle(beneficiary, &pharmacy(area), 1)), Expect::Done);
         while !recorder.history.is_answered(op) {
-            sleep(PAUSE).await;
+            sleep(RETRY_BACKOFF).await;
             recorder.resend(op).await.ok();
         }
     }
@@ -68,26 +74,27 @@ impl Pass {
     /// Lets many callers send one batch after another, through all nodes. Each batch must be decided in the end.
     pub(super) async fn overload(&mut self) -> FaultResult {
         let all = self.scenario.cluster.running();
-        let _active = self.monitor.activate(Fault::Overload, self.monitor.activity());
+        let _active = self.monitor.activate(Fault::Overload, self.monitor.phases());
         let is_over = Arc::new(AtomicBool::new(false));
         let mut callers = JoinSet::new();
-        for (place, family) in
-            all.iter().cycle().zip(self.scenario.world.families.iter().cycle()).take(BULK_CALLERS)
+        for (node_index, family) in
+            all.iter().cycle().zip(self.scenario.fixture.families.iter().cycle()).take(BULK_CALLERS)
         {
-            let client = self.scenario.cluster.client(*place);
+            let client = self.scenario.cluster.client(*node_index);
             let history = self.scenario.history.clone();
             let family = family.clone();
             let is_over = is_over.clone();
             callers.spawn(async move {
                 while !is_over.load(Ordering::Relaxed) {
-                    let ask = || credit(&family.donor, family.donor_area, 1, SystemTime::now());
-                    let ops: Vec<_> =
-                        (0..BULK).map(|_| history.begin(transaction(ask()), Expect::Done)).collect();
-                    history.settle(&client, &ops).await.unwrap_or_else(|error| panic!("a batch: {error}"));
+                    let request = || credit(&family.donor, family.donor_area, 1, SystemTime::now());
+                    let ops: Vec<_> = (0..BULK_BATCH_SIZE)
+                        .map(|_| history.begin(transaction(request()), Expect::Done))
+                        .collect();
+                    history.resolve(&client, &ops).await.unwrap_or_else(|error| panic!("a batch: {error}"));
                 }
             });
         }
-        self.paying(Fault::Overload, &all, sleep(BURST)).await;
+        self.check_liveness(Fault::Overload, &all, sleep(MIN_OVERLOAD_DURATION)).await;
         self.background_faults(Fault::Overload, &all).await;
         is_over.store(true, Ordering::Relaxed);
         callers.join_all().await;

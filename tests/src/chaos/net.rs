@@ -1,7 +1,7 @@
 //! Faults of the links between nodes.
 
 use super::fault::Fault;
-use super::pass::{FULL_JOURNAL, FaultResult, KEEP, Pass, SERVE_MAX};
+use super::nemesis::{FULL_JOURNAL_NODE, FaultResult, KEEP_ENTRIES, Nemesis, SERVE_TIMEOUT};
 use super::proxy::{LinkEnd, Rule};
 use crate::harness::wait_for;
 use client::Error;
@@ -11,22 +11,23 @@ use std::time::Duration;
 use tokio::time::sleep;
 
 /// The duration of a fault.
-pub(super) const SPAN: Duration = Duration::from_secs(3);
+pub(super) const FAULT_DURATION: Duration = Duration::from_secs(3);
 /// The number of times that a link is cut and restored.
 const FLAPS: usize = 6;
 
 /// All directions from one group of nodes to another.
-pub(super) fn from_to(these: &[usize], those: &[usize]) -> Vec<(LinkEnd, LinkEnd)> {
-    let ways =
-        these.iter().flat_map(|from| those.iter().map(move |to| (LinkEnd::Node(*from), LinkEnd::Node(*to))));
-    ways.filter(|(from, to)| from != to).collect()
+pub(super) fn from_to(senders: &[usize], receivers: &[usize]) -> Vec<(LinkEnd, LinkEnd)> {
+    let links = senders
+        .iter()
+        .flat_map(|from| receivers.iter().map(move |to| (LinkEnd::Node(*from), LinkEnd::Node(*to))));
+    links.filter(|(from, to)| from != to).collect()
 }
 
-pub(super) fn between(these: &[usize], those: &[usize]) -> Vec<(LinkEnd, LinkEnd)> {
-    [from_to(these, those), from_to(those, these)].concat()
+pub(super) fn between(senders: &[usize], receivers: &[usize]) -> Vec<(LinkEnd, LinkEnd)> {
+    [from_to(senders, receivers), from_to(receivers, senders)].concat()
 }
 
-impl Pass {
+impl Nemesis {
     /// The leader and the other running nodes.
     pub async fn leader_and_others(&self) -> (usize, Vec<usize>) {
         let leader = self.scenario.cluster.leader().await;
@@ -36,35 +37,36 @@ impl Pass {
     /// A random follower whose journal may get a gap.
     pub async fn random_follower(&mut self) -> usize {
         let (_, mut others) = self.leader_and_others().await;
-        others.retain(|place| *place != FULL_JOURNAL);
+        others.retain(|node_index| *node_index != FULL_JOURNAL_NODE);
         *others.choose(&mut self.rng).expect("five nodes or more")
     }
 
     /// The voters among these nodes.
-    async fn voters_of(&self, places: &[usize]) -> Vec<usize> {
+    async fn voters_of(&self, node_indexes: &[usize]) -> Vec<usize> {
         let mut voters = Vec::new();
-        for place in places.iter().copied() {
-            let status =
-                wait_for(SERVE_MAX, format!("node {place} to report whether it votes"), async || {
-                    self.scenario.cluster.status(place).await
-                });
+        for node_index in node_indexes.iter().copied() {
+            let status = wait_for(
+                SERVE_TIMEOUT,
+                format!("node {node_index} to report whether it votes"),
+                async || self.scenario.cluster.status(node_index).await,
+            );
             if status.await.voter {
-                voters.push(place);
+                voters.push(node_index);
             }
         }
         voters
     }
 
-    fn random_cut(&mut self) -> Rule {
+    fn random_partition_rule(&mut self) -> Rule {
         if self.rng.random_bool(0.5) { Rule::Refuse } else { Rule::Hold }
     }
 
     /// Waits until one of these nodes leads, according to the first of them.
-    pub async fn wait_for_leader_among(&self, these: &[usize]) {
+    pub async fn wait_for_leader_among(&self, candidates: &[usize]) {
         let cluster = &self.scenario.cluster;
-        let ids: Vec<u64> = these.iter().map(|place| cluster.nodes[*place].id).collect();
-        wait_for(SERVE_MAX, "another leader", async || {
-            let status = cluster.status(these[0]).await?;
+        let ids: Vec<u64> = candidates.iter().map(|node_index| cluster.nodes[*node_index].id).collect();
+        wait_for(SERVE_TIMEOUT, "another leader", async || {
+            let status = cluster.status(candidates[0]).await?;
             ids.contains(&status.leader).then_some(())
         })
         .await;
@@ -72,7 +74,7 @@ impl Pass {
 
     pub(super) async fn leader_alone(&mut self) -> FaultResult {
         let (leader, others) = self.leader_and_others().await;
-        let rule = self.random_cut();
+        let rule = self.random_partition_rule();
         self.proxy.set(&between(&[leader], &others), rule);
         self.majority_serves(Fault::LeaderAlone, &others).await
     }
@@ -80,23 +82,28 @@ impl Pass {
     pub(super) async fn split(&mut self) -> FaultResult {
         let (leader, others) = self.leader_and_others().await;
         let with_leader = self.rng.random_bool(0.5);
-        let mut few = vec![if with_leader { leader } else { others[0] }, others[1]];
+        let mut minority = vec![if with_leader { leader } else { others[0] }, others[1]];
         // In a cluster of six, neither side may be half of the nodes.
-        few.truncate((self.scenario.cluster.nodes.len() - 1) / 2);
-        let many: Vec<usize> =
-            self.scenario.cluster.running().into_iter().filter(|place| !few.contains(place)).collect();
-        let rule = self.random_cut();
-        self.proxy.set(&between(&few, &many), rule);
-        self.majority_serves(Fault::Split, &many).await
+        minority.truncate((self.scenario.cluster.nodes.len() - 1) / 2);
+        let majority: Vec<usize> = self
+            .scenario
+            .cluster
+            .running()
+            .into_iter()
+            .filter(|node_index| !minority.contains(node_index))
+            .collect();
+        let rule = self.random_partition_rule();
+        self.proxy.set(&between(&minority, &majority), rule);
+        self.majority_serves(Fault::Split, &majority).await
     }
 
     /// Waits until the majority has elected a leader and serves, and then for the background
     /// faults.
-    async fn majority_serves(&mut self, fault: Fault, many: &[usize]) -> FaultResult {
-        self.while_disturbed(fault, async {
-            self.paying(fault, many, self.wait_for_leader_among(many)).await;
+    async fn majority_serves(&mut self, fault: Fault, majority: &[usize]) -> FaultResult {
+        self.with_network_fault(fault, async {
+            self.check_liveness(fault, majority, self.wait_for_leader_among(majority)).await;
             self.wait_for_answers(50, "from the majority").await;
-            self.background_faults(fault, many).await;
+            self.background_faults(fault, majority).await;
         })
         .await;
         Ok(())
@@ -104,8 +111,8 @@ impl Pass {
 
     /// Keeps the fault active for a while, and then for the background faults.
     async fn hold_fault(&self, fault: Fault, among: &[usize]) {
-        self.while_disturbed(fault, async {
-            sleep(SPAN).await;
+        self.with_network_fault(fault, async {
+            sleep(FAULT_DURATION).await;
             self.background_faults(fault, among).await;
         })
         .await;
@@ -113,14 +120,14 @@ impl Pass {
 
     pub(super) async fn one_way(&mut self) -> FaultResult {
         let first = self.rng.random_bool(0.5);
-        for heard in [first, !first] {
+        for is_inbound in [first, !first] {
             let (leader, others) = self.leader_and_others().await;
-            let ways = if heard { from_to(&others, &[leader]) } else { from_to(&[leader], &others) };
-            self.proxy.set(&ways, Rule::Hold);
-            self.while_disturbed(Fault::OneWay, async {
-                sleep(SPAN).await;
+            let links = if is_inbound { from_to(&others, &[leader]) } else { from_to(&[leader], &others) };
+            self.proxy.set(&links, Rule::Hold);
+            self.with_network_fault(Fault::OneWay, async {
+                sleep(FAULT_DURATION).await;
                 // A leader that reaches the others but does not hear them decides nothing.
-                if !heard {
+                if !is_inbound {
                     self.background_faults(Fault::OneWay, &others).await;
                 }
             })
@@ -131,9 +138,13 @@ impl Pass {
     }
 
     pub(super) async fn barred_calls(&mut self) -> FaultResult {
-        for inward in [true, false] {
+        for is_inbound in [true, false] {
             let (leader, others) = self.leader_and_others().await;
-            self.proxy.bar(&if inward { from_to(&others, &[leader]) } else { from_to(&[leader], &others) });
+            self.proxy.block(&if is_inbound {
+                from_to(&others, &[leader])
+            } else {
+                from_to(&[leader], &others)
+            });
             self.majority_serves(Fault::BarredCalls, &others).await?;
             self.proxy.clear_rules();
             self.wait_until_caught_up(leader).await;
@@ -146,29 +157,29 @@ impl Pass {
         // If the leader kept a voter because a learner is cut off instead, it would keep its
         // majority.
         let voters = self.voters_of(&others).await;
-        for time in 1..=FLAPS {
-            let rule = self.random_cut();
-            let away: Vec<usize> = voters.sample(&mut self.rng, 3).copied().collect();
-            self.proxy.set(&between(&[leader], &away), rule);
-            let cut = self.rng.random_range(100..900);
-            let whole = self.rng.random_range(50..300);
-            self.while_disturbed(Fault::Flapping, async {
-                sleep(Duration::from_millis(cut)).await;
-                if time == FLAPS {
+        for flap in 1..=FLAPS {
+            let rule = self.random_partition_rule();
+            let cut_off: Vec<usize> = voters.sample(&mut self.rng, 3).copied().collect();
+            self.proxy.set(&between(&[leader], &cut_off), rule);
+            let cut_ms = self.rng.random_range(100..900);
+            let healed_ms = self.rng.random_range(50..300);
+            self.with_network_fault(Fault::Flapping, async {
+                sleep(Duration::from_millis(cut_ms)).await;
+                if flap == FLAPS {
                     self.background_faults(Fault::Flapping, &others).await;
                 }
             })
             .await;
             self.proxy.clear_rules();
-            sleep(Duration::from_millis(whole)).await;
+            sleep(Duration::from_millis(healed_ms)).await;
         }
         Ok(())
     }
 
     pub(super) async fn delay(&mut self) -> FaultResult {
         let all = self.scenario.cluster.running();
-        let late = Duration::from_millis(self.rng.random_range(20..120));
-        self.proxy.set(&from_to(&all, &all), Rule::Late(late));
+        let delay = Duration::from_millis(self.rng.random_range(20..120));
+        self.proxy.set(&from_to(&all, &all), Rule::Delay(delay));
         self.hold_fault(Fault::Delay, &all).await;
         Ok(())
     }
@@ -176,7 +187,7 @@ impl Pass {
     pub(super) async fn slow_link(&mut self) -> FaultResult {
         let (leader, others) = self.leader_and_others().await;
         let rate = self.rng.random_range(4_000..40_000);
-        self.proxy.set(&between(&[leader], &others), Rule::Slow(rate));
+        self.proxy.set(&between(&[leader], &others), Rule::Throttle(rate));
         self.hold_fault(Fault::SlowLink, &self.scenario.cluster.running()).await;
         Ok(())
     }
@@ -184,16 +195,16 @@ impl Pass {
     pub(super) async fn half_open(&mut self) -> FaultResult {
         let victim = self.random_follower().await;
         let others = self.scenario.cluster.others(victim);
-        let mut ways = between(&[victim], &others);
-        ways.extend([(LinkEnd::Outside, LinkEnd::Node(victim)), (LinkEnd::Node(victim), LinkEnd::Outside)]);
+        let mut links = between(&[victim], &others);
+        links.extend([(LinkEnd::Outside, LinkEnd::Node(victim)), (LinkEnd::Node(victim), LinkEnd::Outside)]);
         // Either new connections open too but transfer nothing, or the existing ones hang.
         let lose = self.rng.random_bool(0.5);
-        self.proxy.set(&ways, if lose { Rule::Lose } else { Rule::Hold });
+        self.proxy.set(&links, if lose { Rule::Drop } else { Rule::Hold });
         if !lose {
-            assert!(self.proxy.close_connections(&ways) > 0, "no connection leads to node {victim}");
+            assert!(self.proxy.close_connections(&links) > 0, "no connection leads to node {victim}");
         }
-        self.while_disturbed(Fault::HalfOpen, async {
-            sleep(SPAN).await;
+        self.with_network_fault(Fault::HalfOpen, async {
+            sleep(FAULT_DURATION).await;
             self.wait_for_answers(50, "while a node is half open").await;
             self.background_faults(Fault::HalfOpen, &others).await;
         })
@@ -203,17 +214,17 @@ impl Pass {
 
     pub(super) async fn broken_frame(&mut self) -> FaultResult {
         let all = self.scenario.cluster.running();
-        let mut ways = from_to(&all, &all);
-        ways.extend(all.iter().map(|place| (LinkEnd::Outside, LinkEnd::Node(*place))));
-        ways.extend(all.iter().map(|place| (LinkEnd::Node(*place), LinkEnd::Outside)));
-        self.proxy.set(&ways, Rule::Break(200));
+        let mut links = from_to(&all, &all);
+        links.extend(all.iter().map(|node_index| (LinkEnd::Outside, LinkEnd::Node(*node_index))));
+        links.extend(all.iter().map(|node_index| (LinkEnd::Node(*node_index), LinkEnd::Outside)));
+        self.proxy.set(&links, Rule::Truncate(200));
         self.hold_fault(Fault::BrokenFrame, &all).await;
         Ok(())
     }
 
     pub(super) async fn wire_flip(&mut self) -> FaultResult {
         let all = self.scenario.cluster.running();
-        self.proxy.set(&from_to(&all, &all), Rule::Flip(50));
+        self.proxy.set(&from_to(&all, &all), Rule::Corrupt(50));
         self.hold_fault(Fault::WireFlip, &all).await;
         Ok(())
     }
@@ -224,40 +235,43 @@ impl Pass {
         let victim = self.random_follower().await;
         let others = self.scenario.cluster.others(victim);
         self.wait_until_serving().await;
-        let activity = self.monitor.activity();
+        let phases = self.monitor.phases();
         // An open connection would keep the log entries that are being sent.
         self.proxy.set(&between(&[victim], &others), Rule::Refuse);
-        let had = wait_for(SERVE_MAX, format!("node {victim} to report its last entry"), async || {
-            self.scenario.cluster.status(victim).await.map(|status| status.last_log_index)
-        })
-        .await;
-        for place in others.iter().copied() {
-            wait_for(SERVE_MAX, "a log that is purged beyond the node's last entry", async || {
-                let status = self.scenario.cluster.status(place).await?;
-                if status.last_log_index - status.log_entries > had + KEEP {
+        let last_index =
+            wait_for(SERVE_TIMEOUT, format!("node {victim} to report its last entry"), async || {
+                self.scenario.cluster.status(victim).await.map(|status| status.last_log_index)
+            })
+            .await;
+        for node_index in others.iter().copied() {
+            wait_for(SERVE_TIMEOUT, "a log that is purged beyond the node's last entry", async || {
+                let status = self.scenario.cluster.status(node_index).await?;
+                if status.last_log_index - status.log_entries > last_index + KEEP_ENTRIES {
                     return Some(());
                 }
                 // A leader purges more only after it has failed to reach the node again.
-                if status.last_log_index > status.snapshot_index + KEEP {
-                    self.scenario.cluster.snapshot(place).await;
+                if status.last_log_index > status.snapshot_index + KEEP_ENTRIES {
+                    self.scenario.cluster.snapshot(node_index).await;
                 }
                 None
             })
             .await;
         }
-        let active = self.monitor.activate(Fault::LongAbsence, activity);
+        let active = self.monitor.activate(Fault::LongAbsence, phases);
         self.background_faults(Fault::LongAbsence, &others).await;
         drop(active);
         self.proxy.clear_rules();
         self.wait_until_caught_up(victim).await;
         // The node never received the entries in between, because it got a snapshot. Allow for a
         // few entries that arrived before it was cut off.
-        let mut watch = self.scenario.cluster.client_of(victim).watch(had + KEEP);
-        let told = tokio::time::timeout(SERVE_MAX, watch.next()).await;
-        match told {
+        let mut watch = self.scenario.cluster.client_of(victim).watch(last_index + KEEP_ENTRIES);
+        let first_entry = tokio::time::timeout(SERVE_TIMEOUT, watch.next()).await;
+        match first_entry {
             Ok(Err(Error::Compacted { .. })) => {}
             other => {
-                panic!("node {victim} was away since entry {had} and came back without a snapshot: {other:?}")
+                panic!(
+                    "node {victim} was away since entry {last_index} and came back without a snapshot: {other:?}"
+                )
             }
         }
         Ok(())

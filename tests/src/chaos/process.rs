@@ -1,10 +1,10 @@
 //! Faults of processes and their clocks.
 
 use super::fault::Fault;
-use super::member::CHANGE_DELAY;
+use super::membership::CHANGE_DELAY;
 use super::monitor::ActiveFault;
+use super::nemesis::{FaultResult, Nemesis, SERVE_TIMEOUT, clock_file};
 use super::net::from_to;
-use super::pass::{FaultResult, Pass, SERVE_MAX, clock_file};
 use super::proxy::Rule;
 use crate::attack::ConnectionFlood;
 use crate::harness::wait_for;
@@ -16,25 +16,25 @@ use std::time::Duration;
 use tokio::time::sleep;
 
 /// A small limit of open files. A node needs about 20, and three connections to each other node.
-const FEW_FILES: u64 = 256;
+const LOW_FILE_LIMIT: u64 = 256;
 const DAY_MS: i64 = 86_400_000;
 /// The most that ledger time may differ from real time, in milliseconds.
-const LEDGER_OFF_MAX_MS: i64 = 60_000;
+const MAX_LEDGER_SKEW_MS: i64 = 60_000;
 
 /// The state of a process in the system's table: R, S or T.
-fn state(id: u32) -> Option<char> {
-    let text = std::fs::read_to_string(Path::new("/proc").join(id.to_string()).join("stat")).ok()?;
+fn process_state(pid: u32) -> Option<char> {
+    let text = std::fs::read_to_string(Path::new("/proc").join(pid.to_string()).join("stat")).ok()?;
     // The process name before it may contain any character, even brackets.
     text.rsplit_once(") ")?.1.chars().next()
 }
 
-impl Pass {
+impl Nemesis {
     pub(super) async fn kill_leader(&mut self) -> FaultResult {
         for _ in 0..2 {
             let (leader, others) = self.leader_and_others().await;
-            let activity = self.monitor.activity();
+            let phases = self.monitor.phases();
             self.scenario.cluster.kill(leader);
-            let _active = self.monitor.activate(Fault::KillLeader, activity);
+            let _active = self.monitor.activate(Fault::KillLeader, phases);
             self.wait_for_leader_among(&others).await;
             self.wait_for_answers(50, "without the killed leader").await;
             self.background_faults(Fault::KillLeader, &others).await;
@@ -46,9 +46,9 @@ impl Pass {
     pub(super) async fn kill_follower(&mut self) -> FaultResult {
         let (_, others) = self.leader_and_others().await;
         let victim = others[self.rng.random_range(0..others.len())];
-        let activity = self.monitor.activity();
+        let phases = self.monitor.phases();
         self.scenario.cluster.kill(victim);
-        let _active = self.monitor.activate(Fault::KillFollower, activity);
+        let _active = self.monitor.activate(Fault::KillFollower, phases);
         self.wait_for_answers(50, "without the killed follower").await;
         self.background_faults(Fault::KillFollower, &self.scenario.cluster.running()).await;
         // Kill it again while it recovers.
@@ -61,7 +61,7 @@ impl Pass {
     pub(super) async fn kill_all(&mut self) -> FaultResult {
         // Messages are slow, so that a membership change may be running when all nodes die.
         let all = self.scenario.cluster.running();
-        self.proxy.set(&from_to(&all, &all), Rule::Late(CHANGE_DELAY));
+        self.proxy.set(&from_to(&all, &all), Rule::Delay(CHANGE_DELAY));
         let change = self.begin_change().await;
         sleep(CHANGE_DELAY.mul_f64(self.rng.random_range(0.0..3.0))).await;
         self.kill_and_start_all().await;
@@ -74,15 +74,15 @@ impl Pass {
 
     /// Kills all nodes at once, and starts them again. One starts only after the others serve.
     async fn kill_and_start_all(&mut self) {
-        let activity = self.monitor.activity();
-        let places = self.scenario.cluster.running();
+        let phases = self.monitor.phases();
+        let node_indexes = self.scenario.cluster.running();
         // The node with the complete journal is never late.
-        let late = places[self.rng.random_range(1..places.len())];
+        let late = node_indexes[self.rng.random_range(1..node_indexes.len())];
         self.scenario.cluster.kill_all();
-        let _active = self.monitor.activate(Fault::KillAll, activity);
+        let _active = self.monitor.activate(Fault::KillAll, phases);
         self.proxy.clear_rules();
-        for place in places.into_iter().filter(|place| *place != late) {
-            self.scenario.cluster.start_node(place).await;
+        for node_index in node_indexes.into_iter().filter(|node_index| *node_index != late) {
+            self.scenario.cluster.start_node(node_index).await;
         }
         self.scenario.cluster.leader().await;
         self.wait_for_answers(20, "while one of the killed nodes is still down").await;
@@ -91,24 +91,27 @@ impl Pass {
     }
 
     pub(super) async fn rolling_restart(&mut self) -> FaultResult {
-        for place in self.scenario.cluster.places() {
-            let activity = self.monitor.activity();
-            let ended = self.scenario.cluster.terminate(place).await;
-            assert_eq!(ended.code, Some(0), "the exit code after SIGTERM must be 0:\n{}", ended.stderr);
-            let _active = self.monitor.activate(Fault::RollingRestart, activity);
+        for node_index in self.scenario.cluster.node_indexes() {
+            let phases = self.monitor.phases();
+            let exit = self.scenario.cluster.terminate(node_index).await;
+            assert_eq!(exit.code, Some(0), "the exit code after SIGTERM must be 0:\n{}", exit.stderr);
+            let _active = self.monitor.activate(Fault::RollingRestart, phases);
             self.background_faults(Fault::RollingRestart, &self.scenario.cluster.running()).await;
-            self.restart_node(place).await;
+            self.restart_node(node_index).await;
         }
         Ok(())
     }
 
     /// Pauses a node with SIGSTOP. The fault is active once the process has stopped.
-    async fn pause(&self, place: usize, fault: Fault) -> ActiveFault {
-        let activity = self.monitor.activity();
-        self.scenario.cluster.pause(place);
-        let id = self.scenario.cluster.process(place);
-        wait_for(SERVE_MAX, "a process to stop", async || (state(id) == Some('T')).then_some(())).await;
-        self.monitor.activate(fault, activity)
+    async fn pause(&self, node_index: usize, fault: Fault) -> ActiveFault {
+        let phases = self.monitor.phases();
+        self.scenario.cluster.pause(node_index);
+        let pid = self.scenario.cluster.pid(node_index);
+        wait_for(SERVE_TIMEOUT, "a process to stop", async || {
+            (process_state(pid) == Some('T')).then_some(())
+        })
+        .await;
+        self.monitor.activate(fault, phases)
     }
 
     pub(super) async fn pause_leader(&mut self) -> FaultResult {
@@ -142,29 +145,30 @@ impl Pass {
 
     /// Limits a follower's open files, and opens silent connections to both of its ports.
     pub(super) async fn few_files(&mut self) -> FaultResult {
-        let place = self.random_follower().await;
-        self.restart_with_file_limit(place, Some(FEW_FILES)).await;
+        let node_index = self.random_follower().await;
+        self.restart_with_file_limit(node_index, Some(LOW_FILE_LIMIT)).await;
         self.wait_until_serving().await;
-        let activity = self.monitor.activity();
-        let node = &self.scenario.cluster.nodes[place];
-        let crowds = (ConnectionFlood::start(&node.clients).await, ConnectionFlood::start(&node.peers).await);
-        let active = self.monitor.activate(Fault::FewFiles, activity);
+        let phases = self.monitor.phases();
+        let node = &self.scenario.cluster.nodes[node_index];
+        let floods = (ConnectionFlood::start(&node.clients).await, ConnectionFlood::start(&node.peers).await);
+        let active = self.monitor.activate(Fault::FewFiles, phases);
         self.wait_for_answers(50, "while silent connections fill a follower").await;
-        self.wait_until_caught_up(place).await;
+        self.wait_until_caught_up(node_index).await;
         // A checkpoint needs files too.
-        self.scenario.cluster.snapshot(place).await;
+        self.scenario.cluster.snapshot(node_index).await;
         self.background_faults(Fault::FewFiles, &self.scenario.cluster.running()).await;
-        drop((active, crowds));
-        self.restart_with_file_limit(place, None).await;
+        drop((active, floods));
+        self.restart_with_file_limit(node_index, None).await;
         Ok(())
     }
 
     /// Restarts a node with another limit of open files.
-    async fn restart_with_file_limit(&mut self, place: usize, files: Option<u64>) {
-        let ended = self.scenario.cluster.terminate(place).await;
-        assert_eq!(ended.code, Some(0), "the exit code after SIGTERM must be 0:\n{}", ended.stderr);
-        self.scenario.cluster.nodes[place].runner = files.map_or_else(Vec::new, program::with_file_limit);
-        self.restart_node(place).await;
+    async fn restart_with_file_limit(&mut self, node_index: usize, files: Option<u64>) {
+        let exit = self.scenario.cluster.terminate(node_index).await;
+        assert_eq!(exit.code, Some(0), "the exit code after SIGTERM must be 0:\n{}", exit.stderr);
+        self.scenario.cluster.nodes[node_index].runner =
+            files.map_or_else(Vec::new, program::with_file_limit);
+        self.restart_node(node_index).await;
     }
 
     pub(super) async fn stuck_log(&mut self) -> FaultResult {
@@ -172,19 +176,19 @@ impl Pass {
         // Restarts it with a reader that never reads, and with the most verbose log.
         self.scenario.cluster.terminate(victim).await;
         let flags = self.scenario.cluster.nodes[victim].flags.clone();
-        let talkative = ["--log-level".to_owned(), "trace,openraft=trace".to_owned()];
-        self.scenario.cluster.nodes[victim].flags.extend(talkative);
+        let verbose = ["--log-level".to_owned(), "trace,openraft=trace".to_owned()];
+        self.scenario.cluster.nodes[victim].flags.extend(verbose);
         let (unread, log) = std::io::pipe().expect("a pipe");
         self.scenario.cluster.nodes[victim].log = Some(log);
         self.scenario.cluster.start_node(victim).await;
-        wait_for(SERVE_MAX, "a full pipe to the log reader", async || {
+        wait_for(SERVE_TIMEOUT, "a full pipe to the log reader", async || {
             program::is_full(&unread).then_some(())
         })
         .await;
         self.wait_until_caught_up(victim).await;
-        let active = self.monitor.activate(Fault::StuckLog, self.monitor.activity());
+        let active = self.monitor.activate(Fault::StuckLog, self.monitor.phases());
         let id = self.scenario.cluster.nodes[victim].id;
-        wait_for(SERVE_MAX, "the node with the stuck log reader to lead", async || {
+        wait_for(SERVE_TIMEOUT, "the node with the stuck log reader to lead", async || {
             let leader = self.scenario.cluster.leader().await;
             // A node that is far behind cannot become the leader yet.
             let mut stub = self.scenario.cluster.stub(leader);
@@ -195,55 +199,56 @@ impl Pass {
         self.wait_for_answers(100, "while the leader's log reader is stuck").await;
         self.background_faults(Fault::StuckLog, &self.scenario.cluster.running()).await;
         drop(active);
-        let ended = self.scenario.cluster.terminate(victim).await;
-        assert_eq!(ended.code, Some(0), "a stuck log reader prevents a clean exit");
+        let exit = self.scenario.cluster.terminate(victim).await;
+        assert_eq!(exit.code, Some(0), "a stuck log reader prevents a clean exit");
         self.scenario.cluster.nodes[victim].flags = flags;
         self.scenario.cluster.nodes[victim].log = None;
         self.restart_node(victim).await;
         Ok(())
     }
 
-    fn set_clock_ahead(&self, place: usize, ms: i64) {
-        let file = clock_file(&self.scenario.cluster, place);
+    fn set_clock_ahead(&self, node_index: usize, ms: i64) {
+        let file = clock_file(&self.scenario.cluster, node_index);
         // Renames the file, so that the node never reads half of it.
-        let whole = file.with_extension("new");
-        std::fs::write(&whole, ms.to_string()).expect("a file in the cluster's folder");
-        std::fs::rename(&whole, &file).expect("a file in the cluster's folder");
+        let temporary = file.with_extension("new");
+        std::fs::write(&temporary, ms.to_string()).expect("a file in the cluster's folder");
+        std::fs::rename(&temporary, &file).expect("a file in the cluster's folder");
     }
 
     pub(super) async fn clock_ahead(&mut self) -> FaultResult {
         let days = self.rng.random_range(2..400);
-        self.clock_off(Fault::ClockAhead, days * DAY_MS).await
+        self.skew_clock(Fault::ClockAhead, days * DAY_MS).await
     }
 
     pub(super) async fn clock_back(&mut self) -> FaultResult {
         let days = self.rng.random_range(2..400);
-        self.clock_off(Fault::ClockBack, -days * DAY_MS).await
+        self.skew_clock(Fault::ClockBack, -days * DAY_MS).await
     }
 
     /// Sets the leader's clock off by days. Another node must lead, payments must go on, and ledger
     /// time must stay right.
-    async fn clock_off(&mut self, fault: Fault, ms: i64) -> FaultResult {
+    async fn skew_clock(&mut self, fault: Fault, ms: i64) -> FaultResult {
         let victim = self.scenario.cluster.leader().await;
         self.set_clock_ahead(victim, ms);
-        wait_for(SERVE_MAX, "another leader than the node with the wrong clock", async || {
-            let said = self.scenario.cluster.status(victim).await?;
-            let off = said.clock_ahead_ms.signum() == ms.signum() && said.clock_ahead_ms.abs() > DAY_MS;
-            (off && said.leader != 0 && said.leader != said.node).then_some(())
+        wait_for(SERVE_TIMEOUT, "another leader than the node with the wrong clock", async || {
+            let status = self.scenario.cluster.status(victim).await?;
+            let is_off =
+                status.clock_ahead_ms.signum() == ms.signum() && status.clock_ahead_ms.abs() > DAY_MS;
+            (is_off && status.leader != 0 && status.leader != status.node).then_some(())
         })
         .await;
-        let active = self.monitor.activate(fault, self.monitor.activity());
+        let active = self.monitor.activate(fault, self.monitor.phases());
         self.wait_for_answers(50, "with a wrong clock").await;
         self.background_faults(fault, &self.scenario.cluster.running()).await;
         self.wait_for_answers(50, "with a wrong clock").await;
-        let ahead = self.scenario.follower.ahead_ms().unwrap_or(0);
-        assert!(ahead.abs() < LEDGER_OFF_MAX_MS, "ledger time is {ahead} ms ahead");
+        let ahead = self.scenario.watcher.ahead_ms().unwrap_or(0);
+        assert!(ahead.abs() < MAX_LEDGER_SKEW_MS, "ledger time is {ahead} ms ahead");
         drop(active);
         self.set_clock_ahead(victim, 0);
-        wait_for(SERVE_MAX, "a correct clock", async || {
-            let said = self.scenario.cluster.status(victim).await?;
-            let is_right = said.warnings().all(|warning| warning != Warning::Clock);
-            (said.clock_ahead_ms.abs() < DAY_MS && is_right).then_some(())
+        wait_for(SERVE_TIMEOUT, "a correct clock", async || {
+            let status = self.scenario.cluster.status(victim).await?;
+            let is_right = status.warnings().all(|warning| warning != Warning::Clock);
+            (status.clock_ahead_ms.abs() < DAY_MS && is_right).then_some(())
         })
         .await;
         Ok(())

@@ -21,9 +21,9 @@ use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::Instant;
 
 /// The most bytes that are forwarded at once.
-const CHUNK: usize = 16 << 10;
+const MAX_CHUNK_BYTES: usize = 16 << 10;
 /// The most chunks in flight in one direction of a connection.
-const UNDER_WAY: usize = 64;
+const MAX_CHUNKS_IN_FLIGHT: usize = 64;
 
 /// One end of a link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -38,21 +38,21 @@ pub enum LinkEnd {
 pub enum Rule {
     /// Forward them.
     #[default]
-    Pass,
+    Forward,
     /// Break the connection, and close new ones at once.
     Refuse,
     /// Hold them back while the rule applies. Connections open, but transfer nothing.
     Hold,
     /// Lose them, and all later bytes of the same connection. It hangs for ever and never breaks.
-    Lose,
+    Drop,
     /// Delay them.
-    Late(Duration),
+    Delay(Duration),
     /// Limit them to so many bytes a second.
-    Slow(u32),
+    Throttle(u32),
     /// Cut one chunk in this number in half, and break its connection.
-    Break(u32),
+    Truncate(u32),
     /// Flip a bit in one chunk in this number.
-    Flip(u32),
+    Corrupt(u32),
 }
 
 /// The proxy of a cluster. Clones share one proxy, which ends with the last of them.
@@ -66,7 +66,7 @@ struct ProxyState {
     processes: Processes,
     rules: Mutex<HashMap<(LinkEnd, LinkEnd), Rule>>,
     /// Connections that transfer nothing, as (dialer, listener).
-    barred: Mutex<Vec<(LinkEnd, LinkEnd)>>,
+    blocked: Mutex<Vec<(LinkEnd, LinkEnd)>>,
     changed: watch::Sender<()>,
     effects: AtomicU64,
     open: Mutex<Vec<(LinkEnd, LinkEnd, AbortHandle)>>,
@@ -79,7 +79,7 @@ impl Proxy {
         let shared = ProxyState {
             processes,
             rules: Mutex::default(),
-            barred: Mutex::default(),
+            blocked: Mutex::default(),
             changed: watch::Sender::new(()),
             effects: AtomicU64::new(0),
             open: Mutex::default(),
@@ -90,37 +90,43 @@ impl Proxy {
 
     /// Opens a listener in front of a node's address, and returns its address. With `peers`,
     /// accepts connections from nodes only.
-    pub async fn listen_before(&self, place: usize, address: &str, peers: bool) -> String {
+    pub async fn listen_for(&self, node_index: usize, address: &str, peers_only: bool) -> String {
         let target: SocketAddr = address.parse().expect("a node's address");
         let listener = TcpListener::bind((target.ip(), 0)).await.expect("a port of the system's choice");
-        let at = listener.local_addr().expect("a listener's address");
+        let listen_address = listener.local_addr().expect("a listener's address");
         let shared = self.shared.clone();
         self.listeners.lock().spawn(async move {
             let mut connections = JoinSet::new();
             loop {
                 // Fails if the connection has ended before it was accepted.
                 let Ok((stream, _)) = listener.accept().await else { continue };
-                connections.spawn(shared.clone().serve(stream, at, target, place, peers));
+                connections.spawn(shared.clone().serve(
+                    stream,
+                    listen_address,
+                    target,
+                    node_index,
+                    peers_only,
+                ));
                 while connections.try_join_next().is_some() {}
             }
         });
-        at.to_string()
+        listen_address.to_string()
     }
 
     /// Sets the rule of these directions.
-    pub fn set(&self, ways: &[(LinkEnd, LinkEnd)], rule: Rule) {
+    pub fn set(&self, links: &[(LinkEnd, LinkEnd)], rule: Rule) {
         let mut rules = self.shared.rules.lock();
-        rules.extend(ways.iter().map(|way| (*way, rule)));
+        rules.extend(links.iter().map(|link| (*link, rule)));
         drop(rules);
         self.shared.changed.send_replace(());
     }
 
     /// Breaks the open connections between these ends, and returns their number.
-    pub fn close_connections(&self, ways: &[(LinkEnd, LinkEnd)]) -> usize {
+    pub fn close_connections(&self, links: &[(LinkEnd, LinkEnd)]) -> usize {
         let mut closed = 0;
         self.shared.open.lock().retain(|(from, to, connection)| {
             let open = !connection.is_finished();
-            let hit = open && (ways.contains(&(*from, *to)) || ways.contains(&(*to, *from)));
+            let hit = open && (links.contains(&(*from, *to)) || links.contains(&(*to, *from)));
             if hit {
                 connection.abort();
                 closed += 1;
@@ -131,8 +137,8 @@ impl Proxy {
     }
 
     /// Breaks the connections that the first end of a pair has opened to the second. New ones transfer nothing.
-    pub fn bar(&self, calls: &[(LinkEnd, LinkEnd)]) {
-        self.shared.barred.lock().extend(calls);
+    pub fn block(&self, calls: &[(LinkEnd, LinkEnd)]) {
+        self.shared.blocked.lock().extend(calls);
         for (from, to, connection) in self.shared.open.lock().iter() {
             if calls.contains(&(*from, *to)) {
                 connection.abort();
@@ -142,7 +148,7 @@ impl Proxy {
 
     /// Removes all rules and bars.
     pub fn clear_rules(&self) {
-        self.shared.barred.lock().clear();
+        self.shared.blocked.lock().clear();
         self.shared.rules.lock().clear();
         self.shared.changed.send_replace(());
     }
@@ -170,58 +176,65 @@ impl ProxyState {
     async fn serve(
         self: Arc<ProxyState>,
         stream: TcpStream,
-        at: SocketAddr,
+        listen_address: SocketAddr,
         target: SocketAddr,
-        place: usize,
-        peers: bool,
+        node_index: usize,
+        peers_only: bool,
     ) {
-        let SocketAddr::V4(at) = at else { return };
+        let SocketAddr::V4(listen_address) = listen_address else { return };
         // Everybody dials a dead node again and again, and finding a dialer takes milliseconds of processor time.
-        let Ok(mut onward) = TcpStream::connect(target).await else { return };
-        let Some(from) = self.find_dialer(&stream, at, peers).await else { return };
-        let to = LinkEnd::Node(place);
+        let Ok(mut upstream) = TcpStream::connect(target).await else { return };
+        let Some(from) = self.find_dialer(&stream, listen_address, peers_only).await else { return };
+        let to = LinkEnd::Node(node_index);
         if [self.rule(from, to), self.rule(to, from)].contains(&Rule::Refuse) {
             self.count_effect();
             return;
         }
         let mut changed = self.changed.subscribe();
-        let is_barred = || self.barred.lock().contains(&(from, to));
-        if is_barred() {
-            drop(onward);
-            while is_barred() {
+        let is_blocked = || self.blocked.lock().contains(&(from, to));
+        if is_blocked() {
+            drop(upstream);
+            while is_blocked() {
                 self.count_effect();
                 changed.changed().await.ok();
             }
-            let Ok(again) = TcpStream::connect(target).await else { return };
-            onward = again;
+            let Ok(reconnected) = TcpStream::connect(target).await else { return };
+            upstream = reconnected;
         }
         stream.set_nodelay(true).ok();
-        onward.set_nodelay(true).ok();
-        let (near_read, near_write) = stream.into_split();
-        let (far_read, far_write) = onward.into_split();
+        upstream.set_nodelay(true).ok();
+        let (client_read, client_write) = stream.into_split();
+        let (upstream_read, upstream_write) = upstream.into_split();
         let shared = self.clone();
         let mut pumps = JoinSet::new();
         let handle = pumps.spawn(async move {
-            let there = shared.forward(from, to, near_read, far_write);
-            let back = shared.forward(to, from, far_read, near_write);
+            let outbound = shared.forward(from, to, client_read, upstream_write);
+            let inbound = shared.forward(to, from, upstream_read, client_write);
             // An error in one direction ends both.
-            tokio::try_join!(there, back).ok();
+            tokio::try_join!(outbound, inbound).ok();
         });
         self.open.lock().push((from, to, handle));
         // The connection has ended or was broken.
         pumps.join_next().await;
     }
 
-    async fn find_dialer(&self, stream: &TcpStream, at: SocketAddrV4, peers: bool) -> Option<LinkEnd> {
-        const LOOKS: usize = 100;
-        for _ in 0..LOOKS {
+    async fn find_dialer(
+        &self,
+        stream: &TcpStream,
+        listen_address: SocketAddrV4,
+        peers_only: bool,
+    ) -> Option<LinkEnd> {
+        const MAX_LOOKUPS: usize = 100;
+        for _ in 0..MAX_LOOKUPS {
             // A connection that was reset has no address.
             let Ok(SocketAddr::V4(from)) = stream.peer_addr() else { return None };
             let processes = self.processes.clone();
-            let found = tokio::task::spawn_blocking(move || dialer::find(from, at, &processes)).await.ok()?;
+            let found = tokio::task::spawn_blocking(move || dialer::find(from, listen_address, &processes))
+                .await
+                .ok()?;
             match found {
-                Dialer::Node(place) => return Some(LinkEnd::Node(place)),
-                _ if !peers => return Some(LinkEnd::Outside),
+                Dialer::Node(node_index) => return Some(LinkEnd::Node(node_index)),
+                _ if !peers_only => return Some(LinkEnd::Outside),
                 Dialer::Gone => return None,
                 // A node that has just started may not be known yet.
                 Dialer::Unknown => tokio::time::sleep(Duration::from_millis(20)).await,
@@ -238,19 +251,19 @@ impl ProxyState {
         mut read: OwnedReadHalf,
         mut write: OwnedWriteHalf,
     ) -> io::Result<()> {
-        let (sender, mut queue) = mpsc::channel::<(Instant, Vec<u8>)>(UNDER_WAY);
+        let (sender, mut queue) = mpsc::channel::<(Instant, Vec<u8>)>(MAX_CHUNKS_IN_FLIGHT);
         let reading = async move {
             loop {
-                let mut chunk = vec![0; CHUNK];
+                let mut chunk = vec![0; MAX_CHUNK_BYTES];
                 let length = read.read(&mut chunk).await?;
                 if length == 0 {
                     return Ok(());
                 }
                 chunk.truncate(length);
                 let mut due = Instant::now();
-                if let Rule::Late(by) = self.rule(from, to) {
+                if let Rule::Delay(delay) = self.rule(from, to) {
                     self.count_effect();
-                    due += by;
+                    due += delay;
                 }
                 if sender.send((due, chunk)).await.is_err() {
                     return Ok(());
@@ -273,8 +286,8 @@ impl ProxyState {
                     changed.changed().await.map_err(io::Error::other)?;
                 }
                 match self.rule(from, to) {
-                    Rule::Pass | Rule::Late(_) | Rule::Hold => {}
-                    Rule::Lose => {
+                    Rule::Forward | Rule::Delay(_) | Rule::Hold => {}
+                    Rule::Drop => {
                         self.count_effect();
                         while queue.recv().await.is_some() {}
                         return Ok(());
@@ -283,26 +296,26 @@ impl ProxyState {
                         self.count_effect();
                         return Err(io::ErrorKind::ConnectionReset.into());
                     }
-                    Rule::Slow(rate) => {
+                    Rule::Throttle(rate) => {
                         self.count_effect();
-                        let span = chunk.len() as f64 / f64::from(rate);
-                        tokio::time::sleep(Duration::from_secs_f64(span)).await;
+                        let seconds = chunk.len() as f64 / f64::from(rate);
+                        tokio::time::sleep(Duration::from_secs_f64(seconds)).await;
                     }
-                    Rule::Break(one_in) => {
+                    Rule::Truncate(one_in) => {
                         if chunk.len() > 1 && self.one_in(one_in) {
                             self.count_effect();
                             write.write_all(&chunk[..chunk.len() / 2]).await?;
                             return Err(io::ErrorKind::ConnectionReset.into());
                         }
                     }
-                    Rule::Flip(one_in) => {
+                    Rule::Corrupt(one_in) => {
                         if self.one_in(one_in) {
                             self.count_effect();
-                            let (at, bit) = {
+                            let (offset, bit) = {
                                 let mut rng = self.rng.lock();
                                 (rng.random_range(0..chunk.len()), rng.random_range(0..8))
                             };
-                            chunk[at] ^= 1 << bit;
+                            chunk[offset] ^= 1 << bit;
                         }
                     }
                 }

@@ -3,7 +3,7 @@
 use crate::cluster::Cluster;
 use crate::harness::rng;
 use crate::read_values::{ObservedRead, ReadValue};
-use crate::recorder::World;
+use crate::recorder::Fixture;
 use client::Client;
 use parking_lot::Mutex;
 use rand::RngExt;
@@ -15,40 +15,40 @@ use testbed::history::History;
 use tokio::task::AbortHandle;
 
 /// Pause between two reads at a node.
-const EVERY: Duration = Duration::from_millis(40);
+const READ_INTERVAL: Duration = Duration::from_millis(40);
 /// The timeout of a read.
-const TIMEOUT: Duration = Duration::from_secs(2);
+const READ_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// One reader for each node.
 #[derive(Debug)]
 pub struct Readers {
     seed: u64,
     history: History,
-    world: World,
+    fixture: Fixture,
     tasks: BTreeMap<usize, AbortHandle>,
-    answers: Arc<Mutex<Vec<ObservedRead>>>,
+    reads: Arc<Mutex<Vec<ObservedRead>>>,
 }
 
 impl Readers {
     /// Creates readers without nodes.
-    pub fn new(seed: u64, history: &History, world: &World) -> Readers {
+    pub fn new(seed: u64, history: &History, fixture: &Fixture) -> Readers {
         let history = history.clone();
-        let world = world.clone();
-        Readers { seed, history, world, tasks: BTreeMap::new(), answers: Arc::default() }
+        let fixture = fixture.clone();
+        Readers { seed, history, fixture, tasks: BTreeMap::new(), reads: Arc::default() }
     }
 
     /// Starts a reader that asks this node only, through the proxy.
-    pub fn add(&mut self, cluster: &Cluster, place: usize) {
-        let member = cluster.member(place);
+    pub fn add(&mut self, cluster: &Cluster, node_index: usize) {
+        let member = cluster.member(node_index);
         let client = Client::connect_lazy([format!("http://{}", member.api_address)]);
-        let client = client.expect("a good address").within(TIMEOUT);
-        let answers = self.answers.clone();
+        let client = client.expect("a good address").within(READ_TIMEOUT);
+        let reads = self.reads.clone();
         let history = self.history.clone();
-        let world = self.world.clone();
-        let mut rng = rng(self.seed, 3_000 + place as u64);
+        let fixture = self.fixture.clone();
+        let mut rng = rng(self.seed, 3_000 + node_index as u64);
         let task = tokio::spawn(async move {
             loop {
-                let family = &world.families[rng.random_range(0..world.families.len())];
+                let family = &fixture.families[rng.random_range(0..fixture.families.len())];
                 let invoked = history.elapsed();
                 let read = match rng.random() {
                     true => client
@@ -62,27 +62,27 @@ impl Readers {
                 };
                 // A read without an answer proves nothing. Another check makes sure that every node
                 // answers after each fault.
-                if let Ok((node, index, shown)) = read {
+                if let Ok((node, index, value)) = read {
                     let returned = history.elapsed();
                     let time = ReadTime { invoked, returned, index };
-                    answers.lock().push(ObservedRead { node, time, shown });
+                    reads.lock().push(ObservedRead { node, time, value });
                 }
-                tokio::time::sleep(EVERY).await;
+                tokio::time::sleep(READ_INTERVAL).await;
             }
         });
-        self.tasks.insert(place, task.abort_handle());
+        self.tasks.insert(node_index, task.abort_handle());
     }
 
     /// Stops the reader of a node.
-    pub fn forget(&mut self, place: usize) {
-        if let Some(task) = self.tasks.remove(&place) {
+    pub fn remove(&mut self, node_index: usize) {
+        if let Some(task) = self.tasks.remove(&node_index) {
             task.abort();
         }
     }
 
     /// The number of answers of a node.
     pub fn answered(&self, node: u64) -> usize {
-        self.answers.lock().iter().filter(|read| read.node == node).count()
+        self.reads.lock().iter().filter(|read| read.node == node).count()
     }
 
     /// Stops all readers, and returns their reads.
@@ -90,7 +90,7 @@ impl Readers {
         for task in std::mem::take(&mut self.tasks).into_values() {
             task.abort();
         }
-        std::mem::take(&mut self.answers.lock())
+        std::mem::take(&mut self.reads.lock())
     }
 }
 

@@ -51,5 +51,5 @@ pub enum FaultAction {
 }
 
 /// Actions that change the membership or the leader.
-pub const CHANGES: [FaultAction; 5] =
+pub const MEMBERSHIP_CHANGES: [FaultAction; 5] =
     [FaultAction::Add, FaultAction::Promote, FaultAction::Demote, FaultAction::Remove, FaultAction::HandOver];

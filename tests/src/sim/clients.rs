@@ -4,13 +4,13 @@ use crate::note;
 use crate::read_values::{ObservedRead, ReadValue, value_in};
 use crate::sim::checker::api;
 use crate::sim::config::SimConfig;
-use crate::sim::history::Trace;
 use crate::sim::net::Net;
-use crate::sim::nodes::{BEGIN, SimNodes, read_state};
-use crate::sim::workload::{Workload, of_ledger};
+use crate::sim::nodes::{START_TIME, SimNodes, read_state};
+use crate::sim::trace::Trace;
+use crate::sim::workload::{Workload, to_ledger_transaction};
 use client::v1::{self, transaction::Call};
 use client::{Error, Outcome};
-use country::Ask;
+use country::Request;
 use ledger::{Stamp, Transaction};
 use node::propose::ProposeError;
 use node::raft::NodeId;
@@ -27,53 +27,55 @@ use testbed::checker::ReadTime;
 use testbed::history::{Attempt, Expect, Op};
 
 /// The timeout of most calls.
-const TIMEOUT: Duration = Duration::from_secs(3);
+const CALL_TIMEOUT: Duration = Duration::from_secs(3);
 /// The timeout of every third call. It is longer than the nodes' own, so that the client sees their
 /// answers to it.
-const LONG_TIMEOUT: Duration = Duration::from_secs(14);
+const LONG_CALL_TIMEOUT: Duration = Duration::from_secs(14);
 /// The most attempts to learn a transaction's outcome.
-const AGAIN_MAX: usize = 6;
+const MAX_ATTEMPTS: usize = 6;
 
 /// The state that all clients share.
-pub struct SharedClientState {
+pub struct SimClients {
     pub nodes: Arc<SimNodes>,
     pub net: Arc<Net>,
     pub trace: Trace,
     pub workload: Mutex<Workload>,
     /// Set when the clients must stop.
-    pub closed: AtomicBool,
+    pub stopped: AtomicBool,
 }
 
-impl SharedClientState {
+impl SimClients {
     /// The clients' time. Their clocks are right.
     pub fn now(&self) -> Stamp {
-        BEGIN.plus_ms(self.trace.now().as_millis() as u64)
+        START_TIME.plus_ms(self.trace.now().as_millis() as u64)
     }
 
     /// Sends transactions to a node, and records the replies.
     pub async fn send(&self, node: NodeId, ops: &[usize]) -> Option<Answers> {
-        self.send_within(node, ops, if ops[0].is_multiple_of(3) { LONG_TIMEOUT } else { TIMEOUT }).await
+        self.send_within(node, ops, if ops[0].is_multiple_of(3) { LONG_CALL_TIMEOUT } else { CALL_TIMEOUT })
+            .await
     }
 
     /// The same with this timeout.
     pub async fn send_within(&self, node: NodeId, ops: &[usize], timeout: Duration) -> Option<Answers> {
-        let asked = |op: &usize| self.trace.history(|history| of_ledger(&history.ops[*op].transaction));
-        let transactions: Vec<Transaction> = ops.iter().map(asked).collect();
+        let recorded =
+            |op: &usize| self.trace.history(|history| to_ledger_transaction(&history.ops[*op].transaction));
+        let transactions: Vec<Transaction> = ops.iter().map(recorded).collect();
         let invoked = self.trace.now();
         let reply = tokio::time::timeout(timeout, self.submit(node, transactions.clone())).await;
         let reply = reply.unwrap_or(Err(ProposeError::Unknown));
         let returned = self.trace.now();
-        for (place, op) in ops.iter().enumerate() {
-            let (reply, said) = match &reply {
+        for (offset, op) in ops.iter().enumerate() {
+            let (reply, summary) = match &reply {
                 Ok(answers) => {
-                    let answer = &answers[place];
+                    let answer = &answers[offset];
                     let outcome = match &answer.outcome {
                         ledger::Outcome::Done(events) => format!("done, {} events", events.len()),
                         ledger::Outcome::Refused(refusal, _) => refusal.name().to_string(),
                     };
-                    let again = if answer.repeated { " again" } else { "" };
-                    let said = format!("{outcome}{again}, at {}", answer.position);
-                    (Ok(api::outcome(&transactions[place], answer)), said)
+                    let repeated = if answer.repeated { " again" } else { "" };
+                    let summary = format!("{outcome}{repeated}, at {}", answer.position);
+                    (Ok(api::outcome(&transactions[offset], answer)), summary)
                 }
                 Err(ProposeError::Unknown) => {
                     let request = self.trace.history(|history| history.ops[*op].request);
@@ -81,7 +83,7 @@ impl SharedClientState {
                 }
                 Err(_) => (Err(Error::NotSent { cause: String::new() }), "not done".into()),
             };
-            note!(self.trace, "op {op} by {node}: {said}");
+            note!(self.trace, "op {op} by {node}: {summary}");
             let attempt = Attempt { invoked, returned, reply };
             self.trace.history(|history| history.ops[*op].attempts.push(attempt));
         }
@@ -118,8 +120,8 @@ impl SharedClientState {
                 node.reads().wait(Freshness::Linearizable).await.ok()?;
                 let read = read_state(node.state(), |reader| {
                     // Every record exists, so a value without contents is wrong.
-                    let shown = value_in(reader, &record).expect("a valid id").unwrap_or(record);
-                    (reader.applied().index(), shown)
+                    let value = value_in(reader, &record).expect("a valid id").unwrap_or(record);
+                    (reader.applied().index(), value)
                 });
                 read.ok()
             };
@@ -127,13 +129,13 @@ impl SharedClientState {
             self.delay().await;
             Some(found)
         };
-        let Ok(Some((index, shown))) = tokio::time::timeout(TIMEOUT, read).await else {
+        let Ok(Some((index, value))) = tokio::time::timeout(CALL_TIMEOUT, read).await else {
             note!(self.trace, "read by {id}: no answer");
             return false;
         };
         let time = ReadTime { invoked, returned: self.trace.now(), index };
         note!(self.trace, "read by {id} at {index}");
-        let read = ObservedRead { node: id, time, shown };
+        let read = ObservedRead { node: id, time, value };
         self.trace.history(|history| history.reads.push(read));
         true
     }
@@ -142,7 +144,7 @@ impl SharedClientState {
     async fn forecast(&self, id: NodeId, transaction: &v1::Transaction) {
         let Some((node, machine)) = self.nodes.node(id) else { return };
         let now = self.now();
-        let transaction = of_ledger(transaction);
+        let transaction = to_ledger_transaction(transaction);
         machine.run(async move { node.state().forecast(now, &transaction).is_ok() }).await;
     }
 
@@ -155,8 +157,8 @@ impl SharedClientState {
     }
 
     /// Sends transactions to random nodes until their outcome is known, at most so many times.
-    pub async fn submit_until_known(&self, rng: &mut SmallRng, ops: &[usize], most: usize) -> bool {
-        for _ in 0..most {
+    pub async fn submit_until_known(&self, rng: &mut SmallRng, ops: &[usize], max_attempts: usize) -> bool {
+        for _ in 0..max_attempts {
             let up = self.nodes.up();
             let Some(node) = up.choose(rng).copied() else {
                 tokio::time::sleep(Duration::from_millis(50)).await;
@@ -165,7 +167,8 @@ impl SharedClientState {
             if let Some(answers) = self.send(node, ops).await {
                 let mut workload = self.workload.lock();
                 for (op, answer) in ops.iter().zip(&answers) {
-                    self.trace.history(|history| workload.learn(&history.ops[*op].transaction, answer));
+                    self.trace
+                        .history(|history| workload.record_answer(&history.ops[*op].transaction, answer));
                 }
                 return true;
             }
@@ -178,8 +181,8 @@ impl SharedClientState {
     pub async fn create_ledger(&self, rng: &mut SmallRng, config: &SimConfig, cluster: [u8; 16]) {
         let now = self.now();
         let opening = self.now().plus_ms(2_000);
-        let begun = self.workload.lock().begin(&config.policy, cluster, now, opening);
-        self.submit_all(rng, begun).await;
+        let genesis = self.workload.lock().begin(&config.policy, cluster, now, opening);
+        self.submit_all(rng, genesis).await;
         let proposed = self.workload.lock().propose();
         self.submit_all(rng, proposed).await;
         tokio::time::sleep(Duration::from_millis(2_100)).await;
@@ -187,9 +190,10 @@ impl SharedClientState {
         self.submit_all(rng, accepted).await;
     }
 
-    async fn submit_all(&self, rng: &mut SmallRng, asks: Vec<Ask>) {
-        let made = asks.into_iter().map(|ask| self.workload.lock().transaction(self.now(), ask));
-        let ops: Vec<usize> = made.map(|transaction| self.begin(transaction)).collect();
+    async fn submit_all(&self, rng: &mut SmallRng, requests: Vec<Request>) {
+        let transactions =
+            requests.into_iter().map(|request| self.workload.lock().transaction(self.now(), request));
+        let ops: Vec<usize> = transactions.map(|transaction| self.begin(transaction)).collect();
         assert!(self.submit_until_known(rng, &ops, 40).await, "the setup of the ledger got no answer");
         self.trace.history(|history| {
             for op in ops.iter().map(|op| &history.ops[*op]) {
@@ -200,13 +204,13 @@ impl SharedClientState {
     }
 
     /// Runs one client until the clients must stop.
-    pub async fn run_client(self: Arc<Self>, mut rng: SmallRng, think: (Duration, Duration)) {
-        let mut past: Vec<usize> = Vec::new();
-        while !self.closed.load(Ordering::Relaxed) {
-            tokio::time::sleep(rng.random_range(think.0..=think.1)).await;
+    pub async fn run_client(self: Arc<Self>, mut rng: SmallRng, think_time: (Duration, Duration)) {
+        let mut past_ops: Vec<usize> = Vec::new();
+        while !self.stopped.load(Ordering::Relaxed) {
+            tokio::time::sleep(rng.random_range(think_time.0..=think_time.1)).await;
             let up = self.nodes.up();
             let Some(node) = up.choose(&mut rng).copied() else { continue };
-            let earlier = past.choose(&mut rng).copied();
+            let earlier = past_ops.choose(&mut rng).copied();
             match (rng.random_range(0..100), earlier) {
                 (0..22, _) => {
                     let record = self.workload.lock().pick_record();
@@ -231,7 +235,7 @@ impl SharedClientState {
                     });
                     let transaction = self.workload.lock().transaction(self.now(), reverse);
                     let op = self.begin(transaction);
-                    self.submit_until_known(&mut rng, &[op], AGAIN_MAX).await;
+                    self.submit_until_known(&mut rng, &[op], MAX_ATTEMPTS).await;
                 }
                 // A forecast must change nothing.
                 (32..36, _) => {
@@ -242,8 +246,8 @@ impl SharedClientState {
                     let count = if rng.random_ratio(1, 5) { rng.random_range(2..8) } else { 1 };
                     let next = |_| self.begin(self.workload.lock().next(self.now()));
                     let ops: Vec<usize> = (0..count).map(next).collect();
-                    past.extend(&ops);
-                    self.submit_until_known(&mut rng, &ops, AGAIN_MAX).await;
+                    past_ops.extend(&ops);
+                    self.submit_until_known(&mut rng, &ops, MAX_ATTEMPTS).await;
                 }
             }
         }

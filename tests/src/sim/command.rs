@@ -1,10 +1,10 @@
 //! `scripts/sim.sh`.
 
-use crate::sim::coverage::table;
-use crate::sim::history::TraceMode;
+use crate::sim::coverage::format_table;
 use crate::sim::reduction::Reduction;
 use crate::sim::run::{SimReport, run_reduced};
 use crate::sim::shrink::shrink;
+use crate::sim::trace::TraceMode;
 use clap::Args;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
@@ -16,14 +16,14 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 /// The lines of a failing seed that are printed when many seeds run.
-const LINES_OF_MANY: usize = 12;
+const MAX_TRACE_LINES_SHOWN: usize = 12;
 /// From this many seeds on, a run fails if the check of liveness hardly ever applies.
-const SEEDS_FOR_LIVENESS: u64 = 50;
+const MIN_SEEDS_FOR_LIVENESS: u64 = 50;
 /// The time limit of one seed, in real time. Most seeds take a second, so a longer one never ends.
-const PLAY_MAX: Duration = Duration::from_secs(1_200);
+const SEED_TIMEOUT: Duration = Duration::from_secs(1_200);
 
 /// The cargo flag that builds this profile again. Some assertions exist in debug builds only.
-pub const AS_BUILT: &str = if cfg!(debug_assertions) { "" } else { " --release" };
+pub const PROFILE_FLAG: &str = if cfg!(debug_assertions) { "" } else { " --release" };
 
 /// Run seeds of the simulation
 #[derive(Args, Debug)]
@@ -63,9 +63,9 @@ struct Totals {
     seeds: u64,
     failed: Vec<u64>,
     /// The number of seeds in which payments were answered under a lasting fault.
-    live: u64,
+    liveness_seeds: u64,
     /// The seed with the slowest of those payments.
-    slowest: u64,
+    slowest_seed: u64,
     /// The sums of their numbers.
     sum: SimReport,
 }
@@ -76,33 +76,34 @@ impl Sim {
         std::panic::set_hook(Box::new(|panic| {
             eprintln!("{panic}\n{}", std::backtrace::Backtrace::capture())
         }));
-        let began = Instant::now();
-        let before = cpu();
-        let until = self.minutes.map(|minutes| began + Duration::from_secs(minutes * 60));
-        let keep = if self.all { TraceMode::Print } else { TraceMode::Last };
+        let started = Instant::now();
+        let cpu_before = cpu_time();
+        let deadline = self.minutes.map(|minutes| started + Duration::from_secs(minutes * 60));
+        let trace_mode = if self.all { TraceMode::Print } else { TraceMode::Last };
         let jobs = if self.all { 1 } else { self.jobs.unwrap_or_else(processors) };
-        let next = AtomicU64::new(self.seed);
+        let next_seed = AtomicU64::new(self.seed);
         let stopped = AtomicBool::new(false);
-        let most = AtomicU64::new(if self.strict { 2 * self.seeds } else { self.seeds });
+        let max_seeds = AtomicU64::new(if self.strict { 2 * self.seeds } else { self.seeds });
         let (sender, reports) = mpsc::channel();
         let mut totals = Totals::default();
-        let (played, all_played) = mpsc::channel::<()>();
-        let under_way = Mutex::new(BTreeMap::new());
+        let (done, all_done) = mpsc::channel::<()>();
+        let running = Mutex::new(BTreeMap::new());
         thread::scope(|scope| {
-            let under_way = &under_way;
-            scope.spawn(move || self.watchdog(under_way, &all_played));
+            let running = &running;
+            scope.spawn(move || self.watchdog(running, &all_done));
             for sender in vec![sender; jobs.max(1)] {
                 scope.spawn(|| {
                     let sender = sender;
-                    while !stopped.load(Ordering::Relaxed) && until.is_none_or(|until| Instant::now() < until)
+                    while !stopped.load(Ordering::Relaxed)
+                        && deadline.is_none_or(|deadline| Instant::now() < deadline)
                     {
-                        let seed = next.fetch_add(1, Ordering::Relaxed);
-                        if seed - self.seed >= most.load(Ordering::Relaxed) {
+                        let seed = next_seed.fetch_add(1, Ordering::Relaxed);
+                        if seed - self.seed >= max_seeds.load(Ordering::Relaxed) {
                             break;
                         }
-                        under_way.lock().insert(seed, Instant::now());
-                        let report = run_reduced(seed, keep, &self.reduction);
-                        under_way.lock().remove(&seed);
+                        running.lock().insert(seed, Instant::now());
+                        let report = run_reduced(seed, trace_mode, &self.reduction);
+                        running.lock().remove(&seed);
                         // This job must not begin another seed: with the same bug, that one might never end.
                         stopped.fetch_or(!self.go_on && !report.violations.is_empty(), Ordering::Relaxed);
                         if sender.send(report).is_err() {
@@ -113,8 +114,8 @@ impl Sim {
             }
             for report in reports {
                 totals.add(&report);
-                if self.strict && table(&totals.sum.faults).1 == 0 {
-                    most.store(self.seeds, Ordering::Relaxed);
+                if self.strict && format_table(&totals.sum.faults).1 == 0 {
+                    max_seeds.store(self.seeds, Ordering::Relaxed);
                 }
                 if self.seeds == 1 {
                     println!("seed {}: {} lines, hash {}", report.seed, report.lines, report.hash);
@@ -123,24 +124,27 @@ impl Sim {
                     self.print(&report);
                 }
             }
-            drop(played);
+            drop(done);
         });
-        let empty = totals.print(began.elapsed(), cpu().saturating_sub(before));
-        let is_vacuous = totals.seeds >= SEEDS_FOR_LIVENESS && totals.live * 4 < totals.seeds;
+        let empty_cells = totals.print(started.elapsed(), cpu_time().saturating_sub(cpu_before));
+        let is_vacuous = totals.seeds >= MIN_SEEDS_FOR_LIVENESS && totals.liveness_seeds * 4 < totals.seeds;
         if is_vacuous {
             println!("the check of liveness applied to less than a quarter of the seeds");
         }
-        let good = totals.failed.is_empty() && !is_vacuous && (empty == 0 || !self.strict);
-        if good { ExitCode::SUCCESS } else { ExitCode::FAILURE }
+        let passed = totals.failed.is_empty() && !is_vacuous && (empty_cells == 0 || !self.strict);
+        if passed { ExitCode::SUCCESS } else { ExitCode::FAILURE }
     }
 
     /// Ends the process if a seed never ends, for example because of a deadlock or an endless loop.
-    fn watchdog(&self, under_way: &Mutex<BTreeMap<u64, Instant>>, all_played: &mpsc::Receiver<()>) {
-        while all_played.recv_timeout(Duration::from_secs(1)) == Err(mpsc::RecvTimeoutError::Timeout) {
-            let endless =
-                under_way.lock().iter().find(|(_, began)| began.elapsed() > PLAY_MAX).map(|(seed, _)| *seed);
+    fn watchdog(&self, running: &Mutex<BTreeMap<u64, Instant>>, all_done: &mpsc::Receiver<()>) {
+        while all_done.recv_timeout(Duration::from_secs(1)) == Err(mpsc::RecvTimeoutError::Timeout) {
+            let endless = running
+                .lock()
+                .iter()
+                .find(|(_, started)| started.elapsed() > SEED_TIMEOUT)
+                .map(|(seed, _)| *seed);
             if let Some(seed) = endless {
-                println!("\nseed {seed} fails:\n- [end] no end after {} s", PLAY_MAX.as_secs());
+                println!("\nseed {seed} fails:\n- [end] no end after {} s", SEED_TIMEOUT.as_secs());
                 println!("{}{}", replay_command(seed), self.reduction);
                 std::process::exit(1);
             }
@@ -151,18 +155,18 @@ impl Sim {
     fn print(&self, report: &SimReport) {
         println!("\nseed {} fails:", report.seed);
         // A single seed is run in order to read its trace.
-        let shown = if self.seeds == 1 { report.last.len() } else { LINES_OF_MANY };
-        for line in &report.last[report.last.len().saturating_sub(shown)..] {
+        let shown = if self.seeds == 1 { report.last_lines.len() } else { MAX_TRACE_LINES_SHOWN };
+        for line in &report.last_lines[report.last_lines.len().saturating_sub(shown)..] {
             println!("  {line}");
         }
         for violation in &report.violations {
             println!("- {violation}");
         }
-        let again = replay_command(report.seed);
-        println!("{again}{}", self.reduction);
+        let replay = replay_command(report.seed);
+        println!("{replay}{}", self.reduction);
         if self.shrink {
-            let (least, played) = shrink(report, self.reduction.clone());
-            println!("reduced, after {played} more runs; {again}{least}");
+            let (smallest, runs) = shrink(report, self.reduction.clone());
+            println!("reduced, after {runs} more runs; {replay}{smallest}");
         }
         println!();
     }
@@ -178,9 +182,9 @@ fn processors() -> usize {
     thread::available_parallelism().map_or(1, NonZero::get)
 }
 
-fn cpu() -> Duration {
-    let at = rustix::time::clock_gettime(rustix::time::ClockId::ProcessCPUTime);
-    Duration::new(at.tv_sec as u64, at.tv_nsec as u32)
+fn cpu_time() -> Duration {
+    let time = rustix::time::clock_gettime(rustix::time::ClockId::ProcessCPUTime);
+    Duration::new(time.tv_sec as u64, time.tv_nsec as u32)
 }
 
 impl Totals {
@@ -190,10 +194,10 @@ impl Totals {
             self.failed.push(report.seed);
         }
         let sum = &mut self.sum;
-        self.live += u64::from(report.liveness.payments > 0);
+        self.liveness_seeds += u64::from(report.liveness.payments > 0);
         sum.liveness.payments += report.liveness.payments;
         if report.liveness.slowest > sum.liveness.slowest {
-            self.slowest = report.seed;
+            self.slowest_seed = report.seed;
             sum.liveness.slowest = report.liveness.slowest;
         }
         sum.transactions += report.transactions;
@@ -208,40 +212,40 @@ impl Totals {
         }
     }
 
-    fn print(&self, took: Duration, cpu: Duration) -> usize {
-        let (table, empty) = table(&self.sum.faults);
+    fn print(&self, elapsed: Duration, cpu: Duration) -> usize {
+        let (table, empty_cells) = format_table(&self.sum.faults);
         let faults: u64 = self.sum.faults.values().sum();
-        let per = |count: u64| count as f64 / cpu.as_secs_f64().max(0.001);
+        let per_cpu_second = |count: u64| count as f64 / cpu.as_secs_f64().max(0.001);
         println!("{table}");
         println!(
             "{} seeds, {} failed {:?}; {:.1} seeds a minute; {:.0} s simulated in {:.1} s, {:.1} s of CPU",
             self.seeds,
             self.failed.len(),
             self.failed,
-            self.seeds as f64 * 60.0 / took.as_secs_f64(),
+            self.seeds as f64 * 60.0 / elapsed.as_secs_f64(),
             self.sum.simulated.as_secs_f64(),
-            took.as_secs_f64(),
+            elapsed.as_secs_f64(),
             cpu.as_secs_f64(),
         );
         println!(
             "{} transactions ({:.0} a second of CPU), {} reads, {} unknown at first; {faults} faults took effect ({:.0} a second of CPU)",
             self.sum.transactions,
-            per(self.sum.transactions),
+            per_cpu_second(self.sum.transactions),
             self.sum.reads,
             self.sum.unknown,
-            per(faults),
+            per_cpu_second(faults),
         );
         println!(
-            "{} messages carried, {} digests compared, {} polls; {empty} cells of the table are empty",
+            "{} messages carried, {} digests compared, {} polls; {empty_cells} cells of the table are empty",
             self.sum.messages, self.sum.digests, self.sum.polls
         );
         println!(
             "liveness: {} payments in {} seeds, the slowest in {:.1} s (seed {})",
             self.sum.liveness.payments,
-            self.live,
+            self.liveness_seeds,
             self.sum.liveness.slowest.as_secs_f64(),
-            self.slowest
+            self.slowest_seed
         );
-        empty
+        empty_cells
     }
 }

@@ -25,7 +25,7 @@ pub struct SimConfig {
     pub learners: usize,
     pub clients: usize,
     /// The duration of the fault phase.
-    pub fault_time: Duration,
+    pub fault_duration: Duration,
     pub raft: RaftSettings,
     pub log: LogSettings,
     pub state: StateSettings,
@@ -34,13 +34,13 @@ pub struct SimConfig {
     /// The disks during the fault phase.
     pub disk: DiskFaults,
     /// The shortest and the longest pause between two faults.
-    pub pause: (Duration, Duration),
+    pub fault_interval: (Duration, Duration),
     /// The weights of the faults. Those with weight 0 never occur in this seed.
     pub weights: Vec<(FaultAction, u32)>,
     /// True if lasting faults occur beside those.
-    pub lasting: bool,
+    pub has_lasting_faults: bool,
     /// The shortest and the longest pause of a client between two calls.
-    pub think: (Duration, Duration),
+    pub think_time: (Duration, Duration),
     /// The parameters of the ledger's rules.
     pub policy: Policy,
 }
@@ -51,12 +51,12 @@ fn ms(ms: u64) -> Duration {
 
 impl SimConfig {
     pub fn from_seed(seed: u64) -> SimConfig {
-        let lasting = rng(seed, 4).random_ratio(1, 4);
+        let has_lasting_faults = rng(seed, 4).random_ratio(1, 4);
         let mut rng = rng(seed, 0);
         let voters = [3, 3, 3, 4, 5, 5, 5, 6, 7][rng.random_range(0..9)];
         let learners = rng.random_range(0..=2usize.min(9 - voters));
-        let delay_most = [2, 5, 10, 20, 40][rng.random_range(0..5)];
-        let heartbeat = rng.random_range(60..=150).max(delay_most * 3);
+        let max_delay = [2, 5, 10, 20, 40][rng.random_range(0..5)];
+        let heartbeat = rng.random_range(60..=150).max(max_delay * 3);
         let election = heartbeat * rng.random_range(3..=6);
         // Every third seed has the defaults. The others try other times, mostly shorter ones, which bring more elections.
         let (heartbeat, election) = if seed.is_multiple_of(3) { (250, 750) } else { (heartbeat, election) };
@@ -76,26 +76,26 @@ impl SimConfig {
             journal_segment_bytes: [4 << 10, 32 << 10, 1 << 20][rng.random_range(0..3)],
             journal_recent_bytes: [1 << 10, 64 << 10][rng.random_range(0..2)],
             // Scrubbing takes time, so only every third seed has it.
-            scrub_round: if seed.is_multiple_of(3) {
+            scrub_interval: if seed.is_multiple_of(3) {
                 SCRUB_ROUND
             } else {
-                StateSettings::default().scrub_round
+                StateSettings::default().scrub_interval
             },
             ..StateSettings::default()
         };
         let network = NetworkConfig {
             // Never zero, because simulated time would stop if nodes could talk without delay.
-            delay: (ms(rng.random_range(1..=delay_most / 2)), ms(delay_most)),
-            loss: [0, 2, 10, 40, 100][rng.random_range(0..5)],
-            twice: [0, 5, 20, 50][rng.random_range(0..4)],
-            late: [0, 2, 10, 30][rng.random_range(0..4)],
+            delay: (ms(rng.random_range(1..=max_delay / 2)), ms(max_delay)),
+            loss_per_mille: [0, 2, 10, 40, 100][rng.random_range(0..5)],
+            duplicates_per_mille: [0, 5, 20, 50][rng.random_range(0..4)],
+            late_per_mille: [0, 2, 10, 30][rng.random_range(0..4)],
         };
         let disk = DiskFaults {
-            sync: (ms(0), ms([1, 3, 8][rng.random_range(0..3)])),
+            sync_time: (ms(0), ms([1, 3, 8][rng.random_range(0..3)])),
             slow_one_in: [0, 400, 100][rng.random_range(0..3)],
-            cut_one_in: [0, 300, 60][rng.random_range(0..3)],
+            power_cut_one_in: [0, 300, 60][rng.random_range(0..3)],
         };
-        let pause = [(200, 1_500), (500, 4_000), (100, 700)][rng.random_range(0..3)];
+        let fault_interval = [(200, 1_500), (500, 4_000), (100, 700)][rng.random_range(0..3)];
         // A third of the seeds leave out a kind of fault, because a frequent fault can hide the
         // effects of others.
         let mut weight = || if rng.random_ratio(1, 3) { 0 } else { rng.random_range(1..=10) };
@@ -108,22 +108,22 @@ impl SimConfig {
             hard_stop: rng.random_ratio(1, 4),
             ..Policy::NATIONAL_2026
         };
-        let think = [(5, 40), (20, 150), (1, 10)][rng.random_range(0..3)];
+        let think_time = [(5, 40), (20, 150), (1, 10)][rng.random_range(0..3)];
         SimConfig {
             seed,
             voters,
             learners,
             clients: rng.random_range(3..=8),
-            fault_time: ms(rng.random_range(8_000..=25_000)),
+            fault_duration: ms(rng.random_range(8_000..=25_000)),
             raft,
             log,
             state,
             network,
             disk,
-            pause: (ms(pause.0), ms(pause.1)),
+            fault_interval: (ms(fault_interval.0), ms(fault_interval.1)),
             weights,
-            lasting,
-            think: (ms(think.0), ms(think.1)),
+            has_lasting_faults,
+            think_time: (ms(think_time.0), ms(think_time.1)),
             policy,
         }
     }

@@ -91,25 +91,25 @@ pub type Counts = BTreeMap<(FaultEffect, Phase), u64>;
 #[derive(Default)]
 struct CoverageState {
     phase: Phase,
-    off: bool,
+    is_paused: bool,
     counts: Counts,
 }
 
 impl Coverage {
     /// Counts an effect in the current phase.
     pub fn hit(&self, fault: FaultEffect) {
-        let mut counted = self.0.lock();
-        if !counted.off {
-            let phase = counted.phase;
-            *counted.counts.entry((fault, phase)).or_default() += 1;
+        let mut state = self.0.lock();
+        if !state.is_paused {
+            let phase = state.phase;
+            *state.counts.entry((fault, phase)).or_default() += 1;
         }
     }
 
     /// Counts an effect in the phase in which its fault began.
     pub fn hit_in(&self, fault: FaultEffect, phase: Phase) {
-        let mut counted = self.0.lock();
-        if !counted.off {
-            *counted.counts.entry((fault, phase)).or_default() += 1;
+        let mut state = self.0.lock();
+        if !state.is_paused {
+            *state.counts.entry((fault, phase)).or_default() += 1;
         }
     }
 
@@ -124,13 +124,13 @@ impl Coverage {
     }
 
     /// Stops counting, because the fault phase is over.
-    pub fn end(&self) {
-        self.0.lock().off = true;
+    pub fn pause(&self) {
+        self.0.lock().is_paused = true;
     }
 
     /// Counts again.
     pub fn resume(&self) {
-        self.0.lock().off = false;
+        self.0.lock().is_paused = false;
     }
 
     pub fn counts(&self) -> Counts {
@@ -139,23 +139,23 @@ impl Coverage {
 }
 
 /// Formats the counts as a table. Returns it with the number of its empty cells.
-pub fn table(counts: &Counts) -> (String, usize) {
+pub fn format_table(counts: &Counts) -> (String, usize) {
     let mut text = format!("{:<16}", "fault");
     for phase in PHASES {
         write!(text, "{:>12}", format!("{phase:?}").to_lowercase()).ok();
     }
     text.push('\n');
-    let mut empty = 0;
+    let mut empty_cells = 0;
     for fault in FaultEffect::value_variants() {
         write!(text, "{:<16}", format!("{fault:?}")).ok();
         for phase in PHASES {
             let count = counts.get(&(*fault, phase)).copied().unwrap_or(0);
-            empty += usize::from(count == 0);
+            empty_cells += usize::from(count == 0);
             write!(text, "{count:>12}").ok();
         }
         text.push('\n');
     }
-    (text, empty)
+    (text, empty_cells)
 }
 
 #[cfg(test)]
@@ -169,11 +169,11 @@ mod tests {
         coverage.enter(Phase::Electing);
         coverage.hit(FaultEffect::Kill);
         coverage.hit(FaultEffect::Kill);
-        coverage.end();
+        coverage.pause();
         coverage.hit(FaultEffect::Loss);
         let counts = coverage.counts();
         assert_eq!(counts.get(&(FaultEffect::Kill, Phase::Electing)), Some(&2));
-        let (text, empty) = table(&counts);
-        assert_eq!(empty, FaultEffect::value_variants().len() * PHASES.len() - 2, "{text}");
+        let (text, empty_cells) = format_table(&counts);
+        assert_eq!(empty_cells, FaultEffect::value_variants().len() * PHASES.len() - 2, "{text}");
     }
 }

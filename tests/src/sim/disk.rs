@@ -18,7 +18,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 /// The durable part of a file. The open handle keeps its data if the file is removed.
-struct Durable {
+struct DurableFile {
     file: File,
     length: u64,
 }
@@ -27,13 +27,13 @@ struct Durable {
 pub struct Disk {
     root: PathBuf,
     /// Durable files by inode.
-    files: BTreeMap<u64, Durable>,
+    files: BTreeMap<u64, DurableFile>,
     /// The durable names in each folder, with their inodes.
     names: BTreeMap<PathBuf, BTreeMap<String, u64>>,
     /// Inodes of files and folders whose last sync failed.
-    refused: BTreeSet<u64>,
+    failed_syncs: BTreeSet<u64>,
     /// The number of durable files after the last [`Disk::close_removed`].
-    needed: usize,
+    files_after_cleanup: usize,
 }
 
 /// The part of the unsynced data that is left after a crash.
@@ -61,27 +61,27 @@ pub struct Loss {
 }
 
 /// The files of a log and the lengths that were written.
-pub type LogMarks = Vec<(PathBuf, u64)>;
+pub type LogLengths = Vec<(PathBuf, u64)>;
 
 impl Disk {
     /// Creates a disk on which all existing data is durable.
-    pub fn settled(root: &Path) -> io::Result<Disk> {
+    pub fn with_durable_contents(root: &Path) -> io::Result<Disk> {
         let mut disk = Disk {
             root: root.to_path_buf(),
             files: BTreeMap::new(),
             names: BTreeMap::new(),
-            refused: BTreeSet::new(),
-            needed: 0,
+            failed_syncs: BTreeSet::new(),
+            files_after_cleanup: 0,
         };
-        disk.settle(root)?;
+        disk.sync_tree(root)?;
         Ok(disk)
     }
 
-    fn settle(&mut self, folder: &Path) -> io::Result<()> {
+    fn sync_tree(&mut self, folder: &Path) -> io::Result<()> {
         self.sync(folder)?;
         for (_, path) in list(folder)? {
             if path.is_dir() {
-                self.settle(&path)?;
+                self.sync_tree(&path)?;
             } else {
                 self.sync(&path)?;
             }
@@ -92,18 +92,18 @@ impl Disk {
     /// Makes a file, or the names in a folder, durable.
     pub fn sync(&mut self, path: &Path) -> io::Result<()> {
         let meta = fs::metadata(path)?;
-        self.refused.remove(&meta.ino());
+        self.failed_syncs.remove(&meta.ino());
         if meta.is_dir() {
             let mut names = BTreeMap::new();
             for (name, path) in list(path)? {
                 names.insert(name, fs::symlink_metadata(&path)?.ino());
             }
             self.names.insert(path.to_path_buf(), names);
-            if self.files.len() > self.needed + 32 {
+            if self.files.len() > self.files_after_cleanup + 32 {
                 self.close_removed();
             }
         } else {
-            self.files.insert(meta.ino(), Durable { file: File::open(path)?, length: meta.len() });
+            self.files.insert(meta.ino(), DurableFile { file: File::open(path)?, length: meta.len() });
         }
         Ok(())
     }
@@ -114,34 +114,34 @@ impl Disk {
         self.files.retain(|inode, durable| {
             let is_removed = durable.file.metadata().is_ok_and(|meta| meta.nlink() == 0);
             // Another file may get the inode of a closed one.
-            !is_removed || named.contains(inode) || self.refused.contains(inode)
+            !is_removed || named.contains(inode) || self.failed_syncs.contains(inode)
         });
-        self.needed = self.files.len();
+        self.files_after_cleanup = self.files.len();
     }
 
     /// Records that a sync failed because the disk is full. The path of the log's folder stands for
     /// all of its files.
-    pub fn refuse(&mut self, path: &Path) {
+    pub fn fail_sync(&mut self, path: &Path) {
         // A removed file needs no space.
-        self.refused.extend(fs::metadata(path).map(|meta| meta.ino()));
+        self.failed_syncs.extend(fs::metadata(path).map(|meta| meta.ino()));
     }
 
     /// The log's current files and lengths.
-    pub fn log_marks(folder: &Path) -> io::Result<LogMarks> {
-        let mut marks = LogMarks::new();
+    pub fn log_lengths(folder: &Path) -> io::Result<LogLengths> {
+        let mut lengths = LogLengths::new();
         for (_, path) in list(folder)? {
             let length = fs::metadata(&path)?.len();
-            marks.push((path, length));
+            lengths.push((path, length));
         }
-        Ok(marks)
+        Ok(lengths)
     }
 
     /// Makes the log durable up to these lengths, and the names of its files too, because raft-log
     /// syncs the folder itself.
-    pub fn log_synced(&mut self, folder: &Path, marks: &LogMarks) -> io::Result<()> {
-        self.refused.remove(&fs::metadata(folder)?.ino());
+    pub fn log_synced(&mut self, folder: &Path, lengths: &LogLengths) -> io::Result<()> {
+        self.failed_syncs.remove(&fs::metadata(folder)?.ino());
         let mut names = BTreeMap::new();
-        for (path, length) in marks {
+        for (path, length) in lengths {
             // The file was removed since. A later sync covers that.
             let Ok(meta) = fs::metadata(path) else { continue };
             let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
@@ -149,7 +149,7 @@ impl Disk {
             match self.files.get_mut(&meta.ino()) {
                 Some(durable) => durable.length = durable.length.max(*length),
                 None => {
-                    self.files.insert(meta.ino(), Durable { file: File::open(path)?, length: *length });
+                    self.files.insert(meta.ino(), DurableFile { file: File::open(path)?, length: *length });
                 }
             }
         }
@@ -159,14 +159,14 @@ impl Disk {
 
     /// Copies the folder after a crash. With `gentle` only the process was killed, so written data
     /// is not lost.
-    pub fn image(&self, to: &Path, gentle: bool, rng: &mut SmallRng) -> io::Result<Loss> {
-        self.image_left(to, if gentle { Unsynced::Kept } else { Unsynced::Random }, rng)
+    pub fn crash_image(&self, to: &Path, process_only: bool, rng: &mut SmallRng) -> io::Result<Loss> {
+        self.crash_image_with(to, if process_only { Unsynced::Kept } else { Unsynced::Random }, rng)
     }
 
     /// Copies the folder, with this part of the unsynced data.
-    pub fn image_left(&self, to: &Path, left: Unsynced, rng: &mut SmallRng) -> io::Result<Loss> {
+    pub fn crash_image_with(&self, to: &Path, survival: Unsynced, rng: &mut SmallRng) -> io::Result<Loss> {
         let mut loss = Loss::default();
-        self.copy_folder(&self.root.clone(), to, left, rng, &mut loss)?;
+        self.copy_folder(&self.root.clone(), to, survival, rng, &mut loss)?;
         Ok(loss)
     }
 
@@ -174,61 +174,66 @@ impl Disk {
         &self,
         from: &Path,
         to: &Path,
-        left: Unsynced,
+        survival: Unsynced,
         rng: &mut SmallRng,
         loss: &mut Loss,
     ) -> io::Result<()> {
         fs::create_dir_all(to)?;
-        let nothing = BTreeMap::new();
-        let durable = self.names.get(from).unwrap_or(&nothing);
-        let now: BTreeMap<String, PathBuf> = list(from)?.into_iter().collect();
-        let names: BTreeSet<&String> = durable.keys().chain(now.keys()).collect();
+        let no_names = BTreeMap::new();
+        let durable = self.names.get(from).unwrap_or(&no_names);
+        let current: BTreeMap<String, PathBuf> = list(from)?.into_iter().collect();
+        let names: BTreeSet<&String> = durable.keys().chain(current.keys()).collect();
         let is_log = from.file_name().is_some_and(|name| name == "log");
-        let folder_refused = self.refused.contains(&fs::metadata(from)?.ino());
+        let folder_sync_failed = self.failed_syncs.contains(&fs::metadata(from)?.ino());
         // Data whose sync failed may be lost even by kill -9.
-        let left_of = |refused: bool| if refused && left == Unsynced::Kept { Unsynced::Random } else { left };
+        let survival_of = |failed_syncs: bool| {
+            if failed_syncs && survival == Unsynced::Kept { Unsynced::Random } else { survival }
+        };
         // raft-log writes to a new file only after it has synced the previous one.
-        let mut begun = None;
-        for (name, path) in &now {
+        let mut newest_written = None;
+        for (name, path) in &current {
             if is_log && fs::metadata(path)?.len() > 0 {
-                begun = begun.max(Some(name));
+                newest_written = newest_written.max(Some(name));
             }
         }
         for name in names {
-            let place = to.join(name);
-            let new = match now.get(name) {
+            let target = to.join(name);
+            let new = match current.get(name) {
                 Some(path) => Some((fs::symlink_metadata(path)?, path)),
                 None => None,
             };
-            let same = durable.get(name).copied() == new.as_ref().map(|(meta, _)| meta.ino());
+            let is_unchanged = durable.get(name).copied() == new.as_ref().map(|(meta, _)| meta.ino());
             // raft-log syncs its folder whenever a file is created or removed.
-            let left_of_name = left_of(folder_refused);
-            let kept = left_of_name == Unsynced::Kept || (left_of_name == Unsynced::Random && rng.random());
-            let as_now = same || is_log || kept;
-            if !as_now {
+            let name_survival = survival_of(folder_sync_failed);
+            let survives =
+                name_survival == Unsynced::Kept || (name_survival == Unsynced::Random && rng.random());
+            let is_current = is_unchanged || is_log || survives;
+            if !is_current {
                 loss.names += 1;
             }
-            match (as_now, new, durable.get(name)) {
+            match (is_current, new, durable.get(name)) {
                 (true, Some((meta, path)), _) if meta.is_dir() => {
-                    self.copy_folder(path, &place, left, rng, loss)?;
+                    self.copy_folder(path, &target, survival, rng, loss)?;
                 }
                 (true, Some((meta, path)), _) => {
                     let bytes = fs::read(path)?;
-                    let kept = match begun > Some(name) {
+                    let durable_length = match newest_written > Some(name) {
                         true => meta.len(),
                         false => self.files.get(&meta.ino()).map_or(0, |durable| durable.length),
                     };
-                    let left = left_of(self.refused.contains(&meta.ino()) || (is_log && folder_refused));
-                    let bytes = if left == Unsynced::Kept {
+                    let survival = survival_of(
+                        self.failed_syncs.contains(&meta.ino()) || (is_log && folder_sync_failed),
+                    );
+                    let bytes = if survival == Unsynced::Kept {
                         bytes
                     } else {
-                        cut(bytes, kept, (left, is_log), rng, loss)
+                        tear(bytes, durable_length, (survival, is_log), rng, loss)
                     };
-                    fs::write(&place, bytes)?;
+                    fs::write(&target, bytes)?;
                 }
                 (false, _, Some(old)) => {
                     if let Some(durable) = self.files.get(old) {
-                        fs::write(&place, read_whole(durable)?)?;
+                        fs::write(&target, read_whole(durable)?)?;
                     }
                 }
                 (true, None, _) | (false, _, None) => {}
@@ -239,37 +244,37 @@ impl Disk {
 }
 
 /// Returns a file's bytes after a crash, if the first `kept` of them are durable.
-fn cut(
+fn tear(
     mut bytes: Vec<u8>,
-    kept: u64,
-    (left, is_log): (Unsynced, bool),
+    durable_length: u64,
+    (survival, is_log): (Unsynced, bool),
     rng: &mut SmallRng,
     loss: &mut Loss,
 ) -> Vec<u8> {
-    let kept = kept.min(bytes.len() as u64) as usize;
-    let unsynced = bytes.len() - kept;
+    let durable_length = durable_length.min(bytes.len() as u64) as usize;
+    let unsynced = bytes.len() - durable_length;
     if unsynced == 0 {
         return bytes;
     }
-    let left = match rng.random_range(0..4) {
-        _ if left == Unsynced::Lost => 0,
+    let surviving = match rng.random_range(0..4) {
+        _ if survival == Unsynced::Lost => 0,
         0 => 0,
         1 => unsynced,
         _ => rng.random_range(0..=unsynced),
     };
-    let lost = (unsynced - left) as u64;
+    let lost = (unsynced - surviving) as u64;
     // Some file systems keep the length and lose the bytes. The log is not on such a file system.
     if !is_log && lost > 0 && rng.random_ratio(1, 4) {
-        bytes[kept + left..].fill(0);
+        bytes[durable_length + surviving..].fill(0);
         loss.zeros += lost;
     } else {
-        bytes.truncate(kept + left);
+        bytes.truncate(durable_length + surviving);
         *(if is_log { &mut loss.log_bytes } else { &mut loss.other_bytes }) += lost;
     }
     bytes
 }
 
-fn read_whole(durable: &Durable) -> io::Result<Vec<u8>> {
+fn read_whole(durable: &DurableFile) -> io::Result<Vec<u8>> {
     let mut file = &durable.file;
     file.seek(SeekFrom::Start(0))?;
     let mut bytes = Vec::new();
@@ -279,13 +284,13 @@ fn read_whole(durable: &Durable) -> io::Result<Vec<u8>> {
 
 /// Lists a folder by name.
 pub fn list(folder: &Path) -> io::Result<Vec<(String, PathBuf)>> {
-    let mut found = Vec::new();
+    let mut entries = Vec::new();
     for entry in fs::read_dir(folder)? {
         let entry = entry?;
-        found.push((entry.file_name().to_string_lossy().into_owned(), entry.path()));
+        entries.push((entry.file_name().to_string_lossy().into_owned(), entry.path()));
     }
-    found.sort();
-    Ok(found)
+    entries.sort();
+    Ok(entries)
 }
 
 #[cfg(test)]
@@ -300,7 +305,7 @@ mod tests {
         let busy = from.join("busy");
         fs::create_dir_all(&busy).expect("made");
         fs::write(from.join("old"), b"old").expect("written");
-        let mut disk = Disk::settled(&from).expect("settled");
+        let mut disk = Disk::with_durable_contents(&from).expect("settled");
         fs::remove_file(from.join("old")).expect("removed");
         for _ in 0..300 {
             fs::write(busy.join("next"), b"new").expect("written");
@@ -309,7 +314,7 @@ mod tests {
             disk.sync(&busy).expect("synced");
         }
         assert!(disk.files.len() < 50, "{} files are open", disk.files.len());
-        disk.image_left(&to, Unsynced::Lost, &mut rng(0, 0)).expect("copied");
+        disk.crash_image_with(&to, Unsynced::Lost, &mut rng(0, 0)).expect("copied");
         assert_eq!(fs::read(to.join("old")).expect("its removal was not synced"), b"old");
     }
 
@@ -321,7 +326,7 @@ mod tests {
         fs::create_dir(&from).expect("made");
         fs::write(from.join("a"), b"synced").expect("written");
         fs::write(from.join("old"), b"old").expect("written");
-        let mut disk = Disk::settled(&from).expect("settled");
+        let mut disk = Disk::with_durable_contents(&from).expect("settled");
         fs::write(from.join("a"), b"synced and more").expect("written");
         fs::write(from.join("b"), b"new").expect("written");
         fs::remove_file(from.join("old")).expect("removed");
@@ -330,7 +335,7 @@ mod tests {
         let mut back = 0;
         let mut all = 0;
         for seed in 0..200 {
-            let loss = disk.image(&to, false, &mut rng(seed, 0)).expect("copied");
+            let loss = disk.crash_image(&to, false, &mut rng(seed, 0)).expect("copied");
             let a = fs::read(to.join("a")).expect("it was synced");
             assert!(a.starts_with(b"synced"), "{a:?}");
             cut += u32::from(a.len() < 15);
@@ -344,7 +349,7 @@ mod tests {
         disk.sync(&from.join("b")).expect("synced");
         disk.sync(&from).expect("synced");
         for seed in 0..20 {
-            assert_eq!(disk.image(&to, false, &mut rng(seed, 0)).expect("copied"), Loss::default());
+            assert_eq!(disk.crash_image(&to, false, &mut rng(seed, 0)).expect("copied"), Loss::default());
             assert_eq!(fs::read(to.join("a")).expect("there"), b"synced and more");
             assert!(to.join("b").exists() && !to.join("old").exists());
             fs::remove_dir_all(&to).expect("removed");
@@ -359,26 +364,26 @@ mod tests {
         fs::create_dir(&from).expect("made");
         fs::write(from.join("a"), b"synced").expect("written");
         fs::write(from.join("b"), b"old").expect("written");
-        let mut disk = Disk::settled(&from).expect("settled");
+        let mut disk = Disk::with_durable_contents(&from).expect("settled");
         fs::write(from.join("a"), b"synced and more").expect("written");
         fs::write(from.join("new"), b"new").expect("written");
         fs::rename(from.join("new"), from.join("b")).expect("renamed");
-        let gentle = |disk: &Disk, seed: u64| {
-            let loss = disk.image(&to, true, &mut rng(seed, 0)).expect("copied");
+        let after_kill = |disk: &Disk, seed: u64| {
+            let loss = disk.crash_image(&to, true, &mut rng(seed, 0)).expect("copied");
             let read = |name: &str| fs::read(to.join(name)).expect("there");
             let found = (read("a"), read("b"), loss);
             fs::remove_dir_all(&to).expect("removed");
             found
         };
         let whole = (b"synced and more".to_vec(), b"new".to_vec(), Loss::default());
-        assert_eq!(gentle(&disk, 1), whole);
-        disk.refuse(&from.join("a"));
-        disk.refuse(&from);
+        assert_eq!(after_kill(&disk, 1), whole);
+        disk.fail_sync(&from.join("a"));
+        disk.fail_sync(&from);
         let mut half = 0;
         let mut back = 0;
         let mut all = 0;
         for seed in 0..200 {
-            let found = gentle(&disk, seed);
+            let found = after_kill(&disk, seed);
             assert!(found.0.starts_with(b"synced"), "{found:?}");
             half += u32::from(found.0.len() < 15);
             back += u32::from(found.1 == b"old");
@@ -388,6 +393,6 @@ mod tests {
         // There is space again.
         disk.sync(&from.join("a")).expect("synced");
         disk.sync(&from).expect("synced");
-        assert_eq!(gentle(&disk, 1), whole);
+        assert_eq!(after_kill(&disk, 1), whole);
     }
 }

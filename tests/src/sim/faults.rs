@@ -10,13 +10,13 @@ mod membership;
 pub use lasting::LastingFault;
 
 use crate::note;
-use crate::sim::actions::{CHANGES, FaultAction};
+use crate::sim::actions::{FaultAction, MEMBERSHIP_CHANGES};
 use crate::sim::config::SimConfig;
 use crate::sim::coverage::{Coverage, FaultEffect, Phase};
-use crate::sim::history::Trace;
 use crate::sim::net::Net;
 use crate::sim::nodes::SimNodes;
 use crate::sim::scheduler;
+use crate::sim::trace::Trace;
 use clap::ValueEnum;
 use node::raft::NodeId;
 use parking_lot::Mutex;
@@ -30,9 +30,10 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// Clock jumps in milliseconds.
-const JUMPS: [i64; 8] = [-259_200_000, -3_600_000, -60_000, -2_000, 2_000, 60_000, 600_000, 259_200_000];
+const CLOCK_JUMPS_MS: [i64; 8] =
+    [-259_200_000, -3_600_000, -60_000, -2_000, 2_000, 60_000, 600_000, 259_200_000];
 /// The most scheduler rounds that a crash waits for. Handling a message takes fewer.
-const ROUNDS_MAX: u32 = 40;
+const MAX_CRASH_ROUNDS: u32 = 40;
 
 /// Injects faults into a running cluster.
 pub struct FaultInjector {
@@ -42,9 +43,9 @@ pub struct FaultInjector {
     pub coverage: Coverage,
     pub config: Arc<SimConfig>,
     /// The number of running membership changes.
-    pub changing: AtomicUsize,
+    pub running_changes: AtomicUsize,
     /// Set when the fault phase is over.
-    pub over: AtomicBool,
+    pub is_over: AtomicBool,
     /// Changed clocks of leaders. They take effect when the leader stamps an entry.
     pub clock_changes: Mutex<Vec<ClockChange>>,
 }
@@ -65,81 +66,82 @@ pub struct ClockChange {
 
 impl FaultInjector {
     /// Injects faults until `until`.
-    pub async fn run(self: Arc<Self>, mut rng: SmallRng, until: Instant) {
-        while Instant::now() < until {
-            tokio::time::sleep(rng.random_range(self.config.pause.0..=self.config.pause.1)).await;
+    pub async fn run(self: Arc<Self>, mut rng: SmallRng, deadline: Instant) {
+        while Instant::now() < deadline {
+            tokio::time::sleep(rng.random_range(self.config.fault_interval.0..=self.config.fault_interval.1))
+                .await;
             let Some(action) = self.pick(FaultAction::value_variants(), &mut rng) else { continue };
             self.inject(action, &mut rng).await;
         }
-        self.over.store(true, Ordering::Relaxed);
+        self.is_over.store(true, Ordering::Relaxed);
     }
 
     /// Picks one of these faults by its weight, if any has one.
-    fn pick(&self, among: &[FaultAction], rng: &mut SmallRng) -> Option<FaultAction> {
-        let among: Vec<_> = self.config.weights.iter().filter(|(fault, _)| among.contains(fault)).collect();
-        among.choose_weighted(rng, |(_, weight)| *weight).ok().map(|(fault, _)| *fault)
+    fn pick(&self, candidates: &[FaultAction], rng: &mut SmallRng) -> Option<FaultAction> {
+        let candidates: Vec<_> =
+            self.config.weights.iter().filter(|(fault, _)| candidates.contains(fault)).collect();
+        candidates.choose_weighted(rng, |(_, weight)| *weight).ok().map(|(fault, _)| *fault)
     }
 
-    fn victim(&self, rng: &mut SmallRng) -> Option<NodeId> {
+    fn random_node(&self, rng: &mut SmallRng) -> Option<NodeId> {
         self.nodes.up().choose(rng).copied()
     }
 
     /// Picks the leader four times out of five, else any node.
     fn leader_or_any(&self, rng: &mut SmallRng) -> Option<NodeId> {
         let leader = self.nodes.leader().filter(|_| rng.random_ratio(4, 5));
-        leader.or_else(|| self.victim(rng))
+        leader.or_else(|| self.random_node(rng))
     }
 
     async fn inject(self: &Arc<Self>, action: FaultAction, rng: &mut SmallRng) {
-        let ms =
-            |rng: &mut SmallRng, least: u64, most: u64| Duration::from_millis(rng.random_range(least..=most));
+        let ms = |rng: &mut SmallRng, min: u64, max: u64| Duration::from_millis(rng.random_range(min..=max));
         if matches!(action, FaultAction::Kill | FaultAction::KillLeader | FaultAction::PowerCut) {
             // Timers fire in the first round of an instant. Work that messages cause happens in
             // later rounds.
-            for _ in 0..rng.random_range(0..ROUNDS_MAX) {
-                scheduler::round().await;
+            for _ in 0..rng.random_range(0..MAX_CRASH_ROUNDS) {
+                scheduler::yield_round().await;
             }
         }
         // Membership changes are short, so rare faults would hardly ever hit one by chance.
-        if !CHANGES.contains(&action)
+        if !MEMBERSHIP_CHANGES.contains(&action)
             && rng.random_ratio(1, 10)
-            && let Some(change) = self.pick(&CHANGES, rng)
+            && let Some(change) = self.pick(&MEMBERSHIP_CHANGES, rng)
         {
             self.change_membership(change, rng);
         }
         match action {
             FaultAction::Kill => {
-                let Some(node) = self.victim(rng) else { return };
-                self.down(node, true, ms(rng, 0, 3_000)).await;
+                let Some(node) = self.random_node(rng) else { return };
+                self.take_down(node, true, ms(rng, 0, 3_000)).await;
             }
             FaultAction::KillLeader => {
                 let Some(node) = self.nodes.leader() else { return };
                 // Half of the time the leader is back before another node stands for election.
-                let away = if rng.random() { ms(rng, 0, 5) } else { ms(rng, 100, 4_000) };
-                self.down(node, true, away).await;
+                let downtime = if rng.random() { ms(rng, 0, 5) } else { ms(rng, 100, 4_000) };
+                self.take_down(node, true, downtime).await;
             }
             FaultAction::PowerCut => {
                 let Some(node) = self.leader_or_any(rng) else { return };
-                self.down(node, false, ms(rng, 0, 3_000)).await;
+                self.take_down(node, false, ms(rng, 0, 3_000)).await;
             }
             FaultAction::PowerCutAll => {
                 note!(self.trace, "all nodes lose their power");
                 for node in self.nodes.up() {
-                    self.down(node, false, ms(rng, 0, 1_000)).await;
+                    self.take_down(node, false, ms(rng, 0, 1_000)).await;
                 }
             }
-            FaultAction::Split | FaultAction::OneWay | FaultAction::Isolate => self.cut(action, rng),
+            FaultAction::Split | FaultAction::OneWay | FaultAction::Isolate => self.partition(action, rng),
             FaultAction::Mend => {
                 note!(self.trace, "all links are restored");
-                self.net.cut(BTreeSet::new());
+                self.net.set_cut_links(BTreeSet::new());
             }
             FaultAction::Absence => {
-                let Some(node) = self.victim(rng) else { return };
-                self.down(node, rng.random(), ms(rng, 4_000, 9_000)).await;
+                let Some(node) = self.random_node(rng) else { return };
+                self.take_down(node, rng.random(), ms(rng, 4_000, 9_000)).await;
             }
             FaultAction::LoseCheckpoint => {
-                let Some(node) = self.victim(rng) else { return };
-                self.down(node, true, ms(rng, 50, 500)).await;
+                let Some(node) = self.random_node(rng) else { return };
+                self.take_down(node, true, ms(rng, 50, 500)).await;
                 self.lose_checkpoint(node, rng);
             }
             FaultAction::Flip => self.flip_bit(rng).await,
@@ -152,17 +154,21 @@ impl FaultInjector {
             }
             FaultAction::Jump => {
                 let Some(node) = self.leader_or_any(rng) else { return };
-                let by = JUMPS[rng.random_range(0..JUMPS.len())];
-                note!(self.trace, "the clock of node {node} jumps to {by} ms ahead");
-                let off = node::raft::clocks::is_off(by);
-                if off {
+                let offset_ms = CLOCK_JUMPS_MS[rng.random_range(0..CLOCK_JUMPS_MS.len())];
+                note!(self.trace, "the clock of node {node} jumps to {offset_ms} ms ahead");
+                let is_off = node::raft::clocks::is_skewed(offset_ms);
+                if is_off {
                     // A cluster tolerates one wrong clock. With two, nobody can tell which clock is
                     // right.
                     for other in self.nodes.all() {
-                        self.nodes.with_node(other, |sim_node| sim_node.clock.set_ahead_ms(0));
+                        self.nodes.with_node(other, |sim_node| sim_node.clock.set_offset_ms(0));
                     }
                 }
-                self.set_clock(node, by, if off { FaultEffect::ClockOff } else { FaultEffect::ClockJump });
+                self.set_clock(
+                    node,
+                    offset_ms,
+                    if is_off { FaultEffect::ClockOff } else { FaultEffect::ClockJump },
+                );
             }
             FaultAction::Drift => {
                 let Some(node) = self.leader_or_any(rng) else { return };
@@ -172,7 +178,7 @@ impl FaultInjector {
                 let this = self.clone();
                 node::platform::spawn(async move {
                     for step in 1..=steps {
-                        if this.over.load(Ordering::Relaxed) {
+                        if this.is_over.load(Ordering::Relaxed) {
                             return;
                         }
                         this.set_clock(node, rate * step, FaultEffect::ClockDrift);
@@ -188,7 +194,7 @@ impl FaultInjector {
                 self.change_membership(action, rng);
                 // A second operator makes a change at the same time.
                 if rng.random_ratio(1, 3)
-                    && let Some(second) = self.pick(&CHANGES, rng)
+                    && let Some(second) = self.pick(&MEMBERSHIP_CHANGES, rng)
                 {
                     tokio::time::sleep(ms(rng, 0, 20)).await;
                     self.change_membership(second, rng);
@@ -198,17 +204,17 @@ impl FaultInjector {
     }
 
     /// Takes a node down, and keeps it away for so long.
-    async fn down(&self, node: NodeId, gentle: bool, away: Duration) {
-        let how = if gentle { "killed" } else { "without power" };
-        note!(self.trace, "node {node} is {how}, and stays down for {} ms", away.as_millis());
-        self.nodes.with_node(node, |sim_node| sim_node.away_until = Some(Instant::now() + away));
+    async fn take_down(&self, node: NodeId, process_only: bool, downtime: Duration) {
+        let how = if process_only { "killed" } else { "without power" };
+        note!(self.trace, "node {node} is {how}, and stays down for {} ms", downtime.as_millis());
+        self.nodes.with_node(node, |sim_node| sim_node.down_until = Some(Instant::now() + downtime));
         let phase = self.coverage.phase();
-        if self.nodes.crash(node, gentle).await.is_some() && gentle {
+        if self.nodes.crash(node, process_only).await.is_some() && process_only {
             self.coverage.hit_in(FaultEffect::Kill, phase);
         }
     }
 
-    fn cut(&self, action: FaultAction, rng: &mut SmallRng) {
+    fn partition(&self, action: FaultAction, rng: &mut SmallRng) {
         let all = self.nodes.all();
         let side: BTreeSet<NodeId> = match action {
             FaultAction::Isolate => self.nodes.leader().into_iter().collect(),
@@ -222,31 +228,31 @@ impl FaultInjector {
         let mut links = BTreeSet::new();
         for from in &all {
             for to in &all {
-                let inside = side.contains(from);
-                let outside = side.contains(to);
-                let cut = match one_way {
-                    None => inside != outside,
-                    Some(true) => inside && !outside,
-                    Some(false) => !inside && outside,
+                let from_inside = side.contains(from);
+                let to_inside = side.contains(to);
+                let is_cut = match one_way {
+                    None => from_inside != to_inside,
+                    Some(true) => from_inside && !to_inside,
+                    Some(false) => !from_inside && to_inside,
                 };
-                if cut {
+                if is_cut {
                     links.insert((*from, *to));
                 }
             }
         }
         note!(self.trace, "cut off: {side:?}, one way: {one_way:?}");
-        self.net.cut(links);
+        self.net.set_cut_links(links);
     }
 
-    fn set_clock(&self, node: NodeId, ahead: i64, fault: FaultEffect) {
-        self.nodes.with_node(node, |sim_node| sim_node.clock.set_ahead_ms(ahead));
+    fn set_clock(&self, node: NodeId, offset_ms: i64, fault: FaultEffect) {
+        self.nodes.with_node(node, |sim_node| sim_node.clock.set_offset_ms(offset_ms));
         if self.nodes.leader() == Some(node)
             && let Some((leader, _)) = self.nodes.node(node)
         {
-            let standing = leader.consensus().status();
+            let status = leader.consensus().status();
             let phase = self.coverage.phase();
-            let term = standing.term;
-            let last_log = standing.last_log;
+            let term = status.term;
+            let last_log = status.last_log;
             self.clock_changes.lock().push(ClockChange { node, term, last_log, fault, phase });
         }
     }

@@ -7,7 +7,7 @@ use crate::sim::table;
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use node::platform::fault::Fault;
-use node::platform::{SimulatedMachine, Synced, Table};
+use node::platform::{KvStore, SimulatedMachine, SyncCallback};
 use parking_lot::Mutex;
 use rand::RngExt;
 use rand::rngs::SmallRng;
@@ -23,11 +23,11 @@ use tokio::time::Instant;
 #[derive(Clone, Copy, Debug, Default)]
 pub struct DiskFaults {
     /// The shortest and the longest time of a log sync.
-    pub sync: (Duration, Duration),
+    pub sync_time: (Duration, Duration),
     /// One sync in this number takes a hundred times as long; 0 for none.
     pub slow_one_in: u32,
     /// The power is cut at one sync of state files in this number; 0 for none.
-    pub cut_one_in: u32,
+    pub power_cut_one_in: u32,
 }
 
 /// The files of a disk that hang.
@@ -48,7 +48,7 @@ pub struct Machine {
     pub number: MachineId,
     scheduler: Arc<Scheduler>,
     this: Weak<Machine>,
-    random: Mutex<SmallRng>,
+    rng: Mutex<SmallRng>,
     disk: Option<Mutex<MachineDisk>>,
 }
 
@@ -71,24 +71,24 @@ struct MachineDisk {
     /// Log syncs run one after another.
     log_free_at: Instant,
     /// A log sync ends only with this lock. It is fair, so the syncs keep their order.
-    log_turn: Arc<tokio::sync::Mutex<()>>,
-    hangs: Option<DiskPart>,
+    log_lock: Arc<tokio::sync::Mutex<()>>,
+    hung_part: Option<DiskPart>,
     /// Set once the disk has hung.
     has_hung: bool,
     space: DiskSpace,
     /// Set after a failed log sync. raft-log stops its sync thread then, so all later syncs fail
     /// too.
-    log_ended: bool,
+    log_failed: bool,
     /// Set once any sync has failed.
     was_full: bool,
     /// The time of the first failed log sync, and the number of failures.
-    refused: Option<(Instant, u32)>,
+    log_failures: Option<(Instant, u32)>,
     coverage: Coverage,
     /// The folder for the copy of the disk at a power cut.
-    cut_to: PathBuf,
-    cut: Option<Loss>,
+    power_cut_folder: PathBuf,
+    power_cut: Option<Loss>,
     /// Receives the machine's number when the power is cut during a write.
-    on_cut: mpsc::UnboundedSender<MachineId>,
+    power_cuts: mpsc::UnboundedSender<MachineId>,
 }
 
 impl Machine {
@@ -98,7 +98,7 @@ impl Machine {
             number: 0,
             scheduler: scheduler.clone(),
             this: this.clone(),
-            random: Mutex::new(rng(seed, 1)),
+            rng: Mutex::new(rng(seed, 1)),
             disk: None,
         })
     }
@@ -110,7 +110,7 @@ impl Machine {
         number: MachineId,
         seed: u64,
         disk_id: u64,
-        (root, disk_faults, on_cut, coverage): (
+        (root, disk_faults, power_cuts, coverage): (
             &Path,
             DiskFaults,
             mpsc::UnboundedSender<MachineId>,
@@ -119,28 +119,28 @@ impl Machine {
     ) -> io::Result<Arc<Machine>> {
         let machine_disk = MachineDisk {
             id: disk_id,
-            disk: Disk::settled(root)?,
+            disk: Disk::with_durable_contents(root)?,
             root: root.to_path_buf(),
             disk_faults,
             rng: rng(seed, number << 8 | 2),
             log_free_at: Instant::now(),
-            log_turn: Arc::default(),
-            hangs: None,
+            log_lock: Arc::default(),
+            hung_part: None,
             has_hung: false,
             space: DiskSpace::Enough,
-            log_ended: false,
+            log_failed: false,
             was_full: false,
-            refused: None,
+            log_failures: None,
             coverage,
-            cut_to: root.with_extension("cut"),
-            cut: None,
-            on_cut,
+            power_cut_folder: root.with_extension("cut"),
+            power_cut: None,
+            power_cuts,
         };
         Ok(Arc::new_cyclic(|this| Machine {
             number,
             scheduler: scheduler.clone(),
             this: this.clone(),
-            random: Mutex::new(rng(seed, number << 8 | 1)),
+            rng: Mutex::new(rng(seed, number << 8 | 1)),
             disk: Some(Mutex::new(machine_disk)),
         }))
     }
@@ -163,19 +163,20 @@ impl Machine {
 
     /// Cuts the power, or kills the process if `gentle`. Drops all tasks, and copies the disk to a
     /// new folder.
-    pub async fn crash(&self, to: &Path, gentle: bool) -> Loss {
+    pub async fn crash(&self, to: &Path, process_only: bool) -> Loss {
         let loss = {
             let mut machine_disk = self.machine_disk().lock();
             let machine_disk = &mut *machine_disk;
-            match machine_disk.cut.take() {
+            match machine_disk.power_cut.take() {
                 // The power was cut earlier, during a write.
                 Some(loss) => {
-                    std::fs::rename(&machine_disk.cut_to, to).expect("the copy is moved");
+                    std::fs::rename(&machine_disk.power_cut_folder, to).expect("the copy is moved");
                     loss
                 }
-                None => {
-                    machine_disk.disk.image(to, gentle, &mut machine_disk.rng).expect("the disk is copied")
-                }
+                None => machine_disk
+                    .disk
+                    .crash_image(to, process_only, &mut machine_disk.rng)
+                    .expect("the disk is copied"),
             }
         };
         self.scheduler.crash(self.number).await;
@@ -195,14 +196,14 @@ impl Machine {
     }
 
     /// Lets the disk hang while `work` runs. A restarted node has another machine, whose disk works.
-    pub async fn hanging(&self, part: DiskPart, work: impl Future<Output = ()>) {
-        let log_turn = self.machine_disk().lock().log_turn.clone();
-        let _turn = if part == DiskPart::State { None } else { Some(log_turn.lock().await) };
-        self.machine_disk().lock().hangs = Some(part);
+    pub async fn hang_during(&self, part: DiskPart, work: impl Future<Output = ()>) {
+        let log_lock = self.machine_disk().lock().log_lock.clone();
+        let _guard = if part == DiskPart::State { None } else { Some(log_lock.lock().await) };
+        self.machine_disk().lock().hung_part = Some(part);
         self.machine_disk().lock().has_hung = true;
         work.await;
-        self.machine_disk().lock().hangs = None;
-        self.scheduler.release(self.number);
+        self.machine_disk().lock().hung_part = None;
+        self.scheduler.unblock(self.number);
     }
 
     /// Returns true if any sync has failed because the disk was full.
@@ -213,11 +214,13 @@ impl Machine {
     /// Returns true if the node goes on although its log syncs have failed for a while. A few
     /// failures are allowed, because a failed purge does no harm. A disk that hangs may keep them from the node.
     pub fn ignores_sync_errors(&self) -> bool {
-        const LONG: Duration = Duration::from_secs(2);
-        const OFTEN: u32 = 4;
+        const GRACE_PERIOD: Duration = Duration::from_secs(2);
+        const MIN_FAILURES: u32 = 4;
         let machine_disk = self.machine_disk().lock();
         !machine_disk.has_hung
-            && machine_disk.refused.is_some_and(|(since, times)| times >= OFTEN && since.elapsed() > LONG)
+            && machine_disk
+                .log_failures
+                .is_some_and(|(since, times)| times >= MIN_FAILURES && since.elapsed() > GRACE_PERIOD)
     }
 
     pub fn set_disk_faults(&self, disk_faults: DiskFaults) {
@@ -231,10 +234,10 @@ impl Machine {
 
 impl MachineDisk {
     /// Records a failed sync.
-    fn refuse(&mut self, path: &Path) -> io::Error {
+    fn fail_sync(&mut self, path: &Path) -> io::Error {
         self.was_full = true;
         self.coverage.hit(FaultEffect::DiskFull);
-        self.disk.refuse(path);
+        self.disk.fail_sync(path);
         io::Error::from(io::ErrorKind::StorageFull)
     }
 }
@@ -250,7 +253,7 @@ impl SimulatedMachine for Machine {
     }
 
     fn random(&self) -> u64 {
-        self.random.lock().random()
+        self.rng.lock().random()
     }
 
     fn disk_id(&self) -> u64 {
@@ -260,75 +263,78 @@ impl SimulatedMachine for Machine {
     fn sync(&self, path: &Path) -> io::Result<()> {
         let mut machine_disk = self.machine_disk().lock();
         let machine_disk = &mut *machine_disk;
-        let refused = machine_disk.space == DiskSpace::Full
+        let fails = machine_disk.space == DiskSpace::Full
             || (machine_disk.space == DiskSpace::Scarce && machine_disk.rng.random());
-        if refused {
-            return Err(machine_disk.refuse(path));
+        if fails {
+            return Err(machine_disk.fail_sync(path));
         }
-        if matches!(machine_disk.hangs, Some(DiskPart::State | DiskPart::Whole)) {
+        if matches!(machine_disk.hung_part, Some(DiskPart::State | DiskPart::Whole)) {
             machine_disk.coverage.hit(FaultEffect::HungState);
-            self.scheduler.hold_after_poll(self.number);
+            self.scheduler.block_after_poll(self.number);
         }
-        let cut = machine_disk.disk_faults.cut_one_in;
-        if cut > 0 && machine_disk.cut.is_none() && machine_disk.rng.random_ratio(1, cut) {
-            machine_disk.cut =
-                Some(machine_disk.disk.image(&machine_disk.cut_to, false, &mut machine_disk.rng)?);
+        let one_in = machine_disk.disk_faults.power_cut_one_in;
+        if one_in > 0 && machine_disk.power_cut.is_none() && machine_disk.rng.random_ratio(1, one_in) {
+            machine_disk.power_cut = Some(machine_disk.disk.crash_image(
+                &machine_disk.power_cut_folder,
+                false,
+                &mut machine_disk.rng,
+            )?);
             // The task runs on until its poll returns, but nobody sees the results.
             self.scheduler.crash_after_poll(self.number);
-            machine_disk.on_cut.send(self.number).ok();
+            machine_disk.power_cuts.send(self.number).ok();
         }
         machine_disk.disk.sync(path)
     }
 
-    fn sync_log(&self, folder: &Path, done: Synced) {
-        let (due, slow, refused) = {
+    fn sync_log(&self, folder: &Path, done: SyncCallback) {
+        let (due, slow, fails) = {
             let mut machine_disk = self.machine_disk().lock();
             let machine_disk = &mut *machine_disk;
-            let (least, most) = machine_disk.disk_faults.sync;
-            let mut takes = machine_disk.rng.random_range(least..=most);
+            let (min, max) = machine_disk.disk_faults.sync_time;
+            let mut latency = machine_disk.rng.random_range(min..=max);
             let slow = machine_disk.disk_faults.slow_one_in > 0
                 && machine_disk.rng.random_ratio(1, machine_disk.disk_faults.slow_one_in);
             if slow {
-                takes *= 100;
+                latency *= 100;
             }
-            machine_disk.log_free_at = machine_disk.log_free_at.max(Instant::now()) + takes;
-            machine_disk.log_ended |= machine_disk.space == DiskSpace::Full;
-            if machine_disk.log_ended {
-                let (_, times) = machine_disk.refused.get_or_insert((Instant::now(), 0));
+            machine_disk.log_free_at = machine_disk.log_free_at.max(Instant::now()) + latency;
+            machine_disk.log_failed |= machine_disk.space == DiskSpace::Full;
+            if machine_disk.log_failed {
+                let (_, times) = machine_disk.log_failures.get_or_insert((Instant::now(), 0));
                 *times += 1;
             }
-            (machine_disk.log_free_at, slow, machine_disk.log_ended)
+            (machine_disk.log_free_at, slow, machine_disk.log_failed)
         };
-        let marks = Disk::log_marks(folder);
+        let lengths = Disk::log_lengths(folder);
         let this = self.this.upgrade().expect("its tasks hold it");
         let folder = folder.to_path_buf();
-        let of_task = this.clone();
+        let machine = this.clone();
         this.spawn(async move {
             tokio::time::sleep_until(due).await;
-            let log_turn = {
-                let machine_disk = of_task.machine_disk().lock();
-                if matches!(machine_disk.hangs, Some(DiskPart::Log | DiskPart::Whole)) {
+            let log_lock = {
+                let machine_disk = machine.machine_disk().lock();
+                if matches!(machine_disk.hung_part, Some(DiskPart::Log | DiskPart::Whole)) {
                     machine_disk.coverage.hit(FaultEffect::HungLog);
                 }
-                machine_disk.log_turn.clone()
+                machine_disk.log_lock.clone()
             };
-            let _turn = log_turn.lock().await;
+            let _guard = log_lock.lock().await;
             let synced = {
-                let mut machine_disk = of_task.machine_disk().lock();
+                let mut machine_disk = machine.machine_disk().lock();
                 if slow {
                     machine_disk.coverage.hit(FaultEffect::SlowDisk);
                 }
-                match (marks, refused) {
-                    (Ok(_), true) => Err(machine_disk.refuse(&folder)),
-                    (Ok(marks), false) => machine_disk.disk.log_synced(&folder, &marks),
-                    (Err(problem), _) => Err(problem),
+                match (lengths, fails) {
+                    (Ok(_), true) => Err(machine_disk.fail_sync(&folder)),
+                    (Ok(lengths), false) => machine_disk.disk.log_synced(&folder, &lengths),
+                    (Err(error), _) => Err(error),
                 }
             };
             done(synced);
         });
     }
 
-    fn open_table(&self, folder: &Path) -> Result<Box<dyn Table>, Fault> {
+    fn open_kv_store(&self, folder: &Path) -> Result<Box<dyn KvStore>, Fault> {
         table::open(folder)
     }
 }

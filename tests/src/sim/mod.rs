@@ -6,7 +6,7 @@
 //! * [`nodes`]: starts, crashes and damages nodes.
 //! * [`config`]: the settings that a seed determines.
 //! * [`faults`]: the fault injector, with its [`actions`]. [`coverage`]: the faults that took effect.
-//! * [`workload`], [`clients`]: the clients' calls. [`history`]: their replies, and the trace.
+//! * [`workload`], [`clients`]: the clients' calls. [`trace`]: their replies, and the trace.
 //! * [`checker`]: the checks.
 //! * [`run`]: a simulation from start to end. [`command`]: the command line.
 //! * [`shrink`]: reduces a failing seed by a [`reduction`].
@@ -19,7 +19,6 @@ pub mod config;
 pub mod coverage;
 pub mod disk;
 pub mod faults;
-pub mod history;
 pub mod machine;
 pub mod net;
 pub mod nodes;
@@ -28,4 +27,5 @@ pub mod run;
 pub mod scheduler;
 pub mod shrink;
 pub mod table;
+pub mod trace;
 pub mod workload;

@@ -40,18 +40,18 @@ pub struct NetworkConfig {
     /// The shortest and the longest delay in one direction.
     pub delay: (Duration, Duration),
     /// Lost messages per thousand.
-    pub loss: u32,
+    pub loss_per_mille: u32,
     /// Messages per thousand that are delivered twice.
-    pub twice: u32,
+    pub duplicates_per_mille: u32,
     /// Messages per thousand that are much later than others.
-    pub late: u32,
+    pub late_per_mille: u32,
 }
 
 /// The delay of a TCP retransmission.
-const SEND_AGAIN: Duration = Duration::from_millis(200);
+const RETRANSMISSION_DELAY: Duration = Duration::from_millis(200);
 /// The time after which a call without a response fails.
-const NOWHERE: Duration = Duration::from_secs(20);
-const SNAPSHOT: &str = "/InstallSnapshot";
+const NO_RESPONSE_TIMEOUT: Duration = Duration::from_secs(20);
+const SNAPSHOT_METHOD: &str = "/InstallSnapshot";
 
 pub struct Net {
     inner: Mutex<NetState>,
@@ -63,13 +63,13 @@ struct NetState {
     network: NetworkConfig,
     nodes: BTreeMap<NodeId, (PeerServer<PeerService>, Arc<Machine>)>,
     /// Cut links, as (sender, receiver).
-    cut: BTreeSet<(NodeId, NodeId)>,
+    cut_links: BTreeSet<(NodeId, NodeId)>,
     /// True if some links are cut in one direction only.
     one_way: bool,
     /// Calls that go nowhere, as (caller, callee). Answers to calls in the other direction pass.
-    barred: BTreeSet<(NodeId, NodeId)>,
-    carried: u64,
-    streams: u64,
+    blocked_calls: BTreeSet<(NodeId, NodeId)>,
+    message_count: u64,
+    stream_count: u64,
     /// The number of the latest single message that arrived on each link.
     latest: BTreeMap<(NodeId, NodeId), u64>,
     /// Snapshots that were sent, as (receiver, index).
@@ -87,11 +87,11 @@ enum Delivery {
 struct Transit {
     /// Messages are numbered in the order in which they are sent.
     number: u64,
-    after: Duration,
+    delay: Duration,
     /// True if the delay is much longer than usual.
-    late: bool,
+    is_late: bool,
     /// The delay of a second delivery of a single message.
-    again: Option<Duration>,
+    duplicate_delay: Option<Duration>,
 }
 
 impl Net {
@@ -101,11 +101,11 @@ impl Net {
             rng: rng(seed, 3),
             network: NetworkConfig::default(),
             nodes: BTreeMap::new(),
-            cut: BTreeSet::new(),
+            cut_links: BTreeSet::new(),
             one_way: false,
-            barred: BTreeSet::new(),
-            carried: 0,
-            streams: 0,
+            blocked_calls: BTreeSet::new(),
+            message_count: 0,
+            stream_count: 0,
             latest: BTreeMap::new(),
             snapshots: BTreeSet::new(),
         };
@@ -128,33 +128,33 @@ impl Net {
     }
 
     /// Cuts exactly these links.
-    pub fn cut(&self, links: BTreeSet<(NodeId, NodeId)>) {
+    pub fn set_cut_links(&self, links: BTreeSet<(NodeId, NodeId)>) {
         let mut inner = self.inner.lock();
         inner.one_way = links.iter().any(|(from, to)| !links.contains(&(*to, *from)));
-        inner.cut = links;
+        inner.cut_links = links;
     }
 
     /// Bars exactly these calls, as a firewall does that drops their packets.
-    pub fn bar(&self, calls: BTreeSet<(NodeId, NodeId)>) {
-        self.inner.lock().barred = calls;
+    pub fn set_blocked_calls(&self, calls: BTreeSet<(NodeId, NodeId)>) {
+        self.inner.lock().blocked_calls = calls;
     }
 
-    fn is_barred(&self, call: (NodeId, NodeId)) -> bool {
-        let barred = self.inner.lock().barred.contains(&call);
-        if barred {
+    fn is_blocked(&self, call: (NodeId, NodeId)) -> bool {
+        let is_blocked = self.inner.lock().blocked_calls.contains(&call);
+        if is_blocked {
             self.coverage.hit(FaultEffect::BarredCall);
         }
-        barred
+        is_blocked
     }
 
     /// The number of messages so far.
-    pub fn carried(&self) -> u64 {
-        self.inner.lock().carried
+    pub fn message_count(&self) -> u64 {
+        self.inner.lock().message_count
     }
 
     /// The number of streams so far.
-    pub fn streams(&self) -> u64 {
-        self.inner.lock().streams
+    pub fn stream_count(&self) -> u64 {
+        self.inner.lock().stream_count
     }
 
     /// Returns true if a snapshot at this index was sent to a node.
@@ -162,34 +162,34 @@ impl Net {
         self.inner.lock().snapshots.contains(&(to, index))
     }
 
-    /// The delay of a message between a client and a node, or none if it is lost. [`Net::cut`] does
+    /// The delay of a message between a client and a node, or none if it is lost. [`Net::set_cut_links`] does
     /// not affect clients.
     pub fn client_delay(&self) -> Option<Duration> {
         let mut inner = self.inner.lock();
         let network = inner.network;
-        if inner.rng.random_ratio(network.loss, 1_000) {
+        if inner.rng.random_ratio(network.loss_per_mille, 1_000) {
             drop(inner);
             self.coverage.hit(FaultEffect::Loss);
             return None;
         }
-        let (least, most) = network.delay;
-        Some(inner.rng.random_range(least..=most))
+        let (min, max) = network.delay;
+        Some(inner.rng.random_range(min..=max))
     }
 
     fn draw_delivery(&self, from: NodeId, to: NodeId) -> Delivery {
         let mut inner = self.inner.lock();
         let inner = &mut *inner;
-        inner.carried += 1;
+        inner.message_count += 1;
         let network = inner.network;
-        let (least, most) = network.delay;
-        let mut after = inner.rng.random_range(least..=most);
-        let late = inner.rng.random_ratio(network.late, 1_000);
-        if late {
-            after += most * inner.rng.random_range(5..40);
+        let (min, max) = network.delay;
+        let mut delay = inner.rng.random_range(min..=max);
+        let is_late = inner.rng.random_ratio(network.late_per_mille, 1_000);
+        if is_late {
+            delay += max * inner.rng.random_range(5..40);
         }
-        let lost = inner.rng.random_ratio(network.loss, 1_000);
-        let twice = inner.rng.random_ratio(network.twice, 1_000);
-        let cut = inner.cut.contains(&(from, to));
+        let lost = inner.rng.random_ratio(network.loss_per_mille, 1_000);
+        let is_duplicated = inner.rng.random_ratio(network.duplicates_per_mille, 1_000);
+        let cut = inner.cut_links.contains(&(from, to));
         if cut || lost {
             // A message to a node that is down does not count as lost.
             if inner.nodes.contains_key(&to) {
@@ -201,23 +201,23 @@ impl Net {
             }
             return Delivery::Lost;
         }
-        let again = twice.then(|| after + most * inner.rng.random_range(0..20));
-        Delivery::Arrives(Transit { number: inner.carried, after, late, again })
+        let duplicate_delay = is_duplicated.then(|| delay + max * inner.rng.random_range(0..20));
+        Delivery::Arrives(Transit { number: inner.message_count, delay, is_late, duplicate_delay })
     }
 
     /// Counts the effects on a single message that arrives.
-    fn arrives(&self, from: NodeId, to: NodeId, way: Transit) {
+    fn count_arrival(&self, from: NodeId, to: NodeId, transit: Transit) {
         let overtaken = {
             let mut inner = self.inner.lock();
             let latest = inner.latest.entry((from, to)).or_default();
-            let overtaken = way.number < *latest;
-            *latest = way.number.max(*latest);
+            let overtaken = transit.number < *latest;
+            *latest = transit.number.max(*latest);
             overtaken
         };
         if overtaken {
             self.coverage.hit(FaultEffect::Reorder);
         }
-        if way.late {
+        if transit.is_late {
             self.coverage.hit(FaultEffect::Delay);
         }
     }
@@ -228,7 +228,7 @@ impl Net {
 
     fn is_cut(&self, from: NodeId, to: NodeId) -> bool {
         let inner = self.inner.lock();
-        let cut = inner.cut.contains(&(from, to));
+        let cut = inner.cut_links.contains(&(from, to));
         let one_way = inner.one_way;
         drop(inner);
         if cut {
@@ -241,11 +241,11 @@ impl Net {
     async fn call(self: Arc<Self>, from: NodeId, to: NodeId, request: GrpcRequest) -> GrpcResult {
         let (parts, body) = request.into_parts();
         let body = body.collect().await?.to_bytes();
-        let way = match self.draw_delivery(from, to) {
-            Delivery::Arrives(way) if !self.is_barred((from, to)) => way,
+        let transit = match self.draw_delivery(from, to) {
+            Delivery::Arrives(transit) if !self.is_blocked((from, to)) => transit,
             Delivery::Arrives(_) | Delivery::Lost => {
-                tokio::time::sleep(NOWHERE).await;
-                return Err(broken("no response"));
+                tokio::time::sleep(NO_RESPONSE_TIMEOUT).await;
+                return Err(unavailable("no response"));
             }
         };
         let message = |body: Bytes| {
@@ -254,48 +254,48 @@ impl Net {
             *request.headers_mut().expect("nothing is wrong with it") = parts.headers.clone();
             request.body(Body::new(Full::new(body))).expect("nothing is wrong with it")
         };
-        let came = Arc::new(AtomicU32::new(0));
-        if let Some(again) = way.again {
+        let arrivals = Arc::new(AtomicU32::new(0));
+        if let Some(duplicate_delay) = transit.duplicate_delay {
             let net = self.clone();
-            let twin = message(body.clone());
-            let came = came.clone();
+            let duplicate = message(body.clone());
+            let arrivals = arrivals.clone();
             if let Some((_, machine)) = self.target(to) {
                 machine.spawn(async move {
-                    tokio::time::sleep(again).await;
+                    tokio::time::sleep(duplicate_delay).await;
                     if let Some((mut service, _)) = net.target(to) {
-                        net.count_duplicate(&came);
+                        net.count_duplicate(&arrivals);
                         // The response to the duplicate is dropped.
-                        service.call(twin).await.ok();
+                        service.call(duplicate).await.ok();
                     }
                 });
             }
         }
-        tokio::time::sleep(way.after).await;
+        tokio::time::sleep(transit.delay).await;
         // The message reaches the process that runs now.
         let Some((mut service, machine)) = self.target(to) else {
-            return Err(broken("connection refused"));
+            return Err(unavailable("connection refused"));
         };
-        self.arrives(from, to, way);
-        self.count_duplicate(&came);
+        self.count_arrival(from, to, transit);
+        self.count_duplicate(&arrivals);
         let request = message(body);
-        let answered = machine.run(async move {
+        let reply = machine.run(async move {
             let response = service.call(request).await.ok()?;
             let (parts, body) = response.into_parts();
             let body = body.collect().await.ok()?;
             let trailers = body.trailers().cloned();
             Some((parts, body.to_bytes(), trailers))
         });
-        let Some(Some((parts, body, trailers))) = answered.await else {
-            return Err(broken("connection reset"));
+        let Some(Some((parts, body, trailers))) = reply.await else {
+            return Err(unavailable("connection reset"));
         };
         match self.draw_delivery(to, from) {
             Delivery::Lost => {
-                tokio::time::sleep(NOWHERE).await;
-                Err(broken("no response"))
+                tokio::time::sleep(NO_RESPONSE_TIMEOUT).await;
+                Err(unavailable("no response"))
             }
-            Delivery::Arrives(way) => {
-                tokio::time::sleep(way.after).await;
-                self.arrives(to, from, way);
+            Delivery::Arrives(transit) => {
+                tokio::time::sleep(transit.delay).await;
+                self.count_arrival(to, from, transit);
                 let body = Full::new(body).with_trailers(futures::future::ready(trailers.map(Ok)));
                 Ok(http::Response::from_parts(parts, Body::new(body)))
             }
@@ -303,49 +303,49 @@ impl Net {
     }
 
     /// Counts the second arrival of a message.
-    fn count_duplicate(&self, before: &AtomicU32) {
-        if before.fetch_add(1, Ordering::Relaxed) == 1 {
+    fn count_duplicate(&self, arrivals: &AtomicU32) {
+        if arrivals.fetch_add(1, Ordering::Relaxed) == 1 {
             self.coverage.hit(FaultEffect::Duplicate);
         }
     }
 
     /// Opens a stream in each direction.
     async fn stream(self: Arc<Self>, from: NodeId, to: NodeId, request: GrpcRequest) -> GrpcResult {
-        self.inner.lock().streams += 1;
+        self.inner.lock().stream_count += 1;
         let (parts, body) = request.into_parts();
         let Some((mut service, machine)) = self.target(to) else {
-            return Err(broken("connection refused"));
+            return Err(unavailable("connection refused"));
         };
         // Establishes the connection first.
-        let way = match self.draw_delivery(from, to) {
-            Delivery::Arrives(way) if !self.is_barred((from, to)) => way,
+        let transit = match self.draw_delivery(from, to) {
+            Delivery::Arrives(transit) if !self.is_blocked((from, to)) => transit,
             Delivery::Arrives(_) | Delivery::Lost => {
-                tokio::time::sleep(SEND_AGAIN).await;
-                return Err(broken("no connection"));
+                tokio::time::sleep(RETRANSMISSION_DELAY).await;
+                return Err(unavailable("no connection"));
             }
         };
-        tokio::time::sleep(way.after).await;
-        let snapshot = parts.uri.path().ends_with(SNAPSHOT);
-        let there = self.pipe((from, to), (from, to), body, snapshot);
-        let (sender, answered) = oneshot::channel();
+        tokio::time::sleep(transit.delay).await;
+        let snapshot = parts.uri.path().ends_with(SNAPSHOT_METHOD);
+        let request_body = self.pipe((from, to), (from, to), body, snapshot);
+        let (sender, reply) = oneshot::channel();
         let net = self.clone();
         machine.spawn(async move {
             let mut request = http::Request::builder().uri(parts.uri).method(parts.method);
             request = request.extension(Identity::node(from));
             *request.headers_mut().expect("nothing is wrong with it") = parts.headers;
-            let request = request.body(there).expect("nothing is wrong with it");
+            let request = request.body(request_body).expect("nothing is wrong with it");
             let Ok(response) = service.call(request).await;
             let (parts, body) = response.into_parts();
-            let back = net.pipe((from, to), (to, from), body, false);
+            let response_body = net.pipe((from, to), (to, from), body, false);
             // The caller may have given up.
-            sender.send(http::Response::from_parts(parts, back)).ok();
+            sender.send(http::Response::from_parts(parts, response_body)).ok();
         });
-        answered.await.map_err(|_| broken("connection reset"))
+        reply.await.map_err(|_| unavailable("connection reset"))
     }
 }
 
-fn broken(how: &'static str) -> StdError {
-    Box::new(Status::unavailable(how))
+fn unavailable(message: &'static str) -> StdError {
+    Box::new(Status::unavailable(message))
 }
 
 /// The nodes' transport over the simulated network.
@@ -362,10 +362,10 @@ impl Transport for SimTransport {
     ) -> BoxFuture<'static, GrpcResult> {
         let net = self.0.clone();
         let Ok(to) = to.parse::<NodeId>() else {
-            return futures::future::ready(Err(broken("no such address"))).boxed();
+            return futures::future::ready(Err(unavailable("no such address"))).boxed();
         };
         let path = request.uri().path();
-        if path.ends_with("/AppendStream") || path.ends_with(SNAPSHOT) {
+        if path.ends_with("/AppendStream") || path.ends_with(SNAPSHOT_METHOD) {
             net.stream(from, to, request).boxed()
         } else {
             net.call(from, to, request).boxed()
@@ -378,8 +378,8 @@ mod tests {
     use super::*;
     use crate::sim::coverage::Phase;
 
-    fn way(number: u64, late: bool) -> Transit {
-        Transit { number, after: Duration::ZERO, late, again: None }
+    fn transit(number: u64, late: bool) -> Transit {
+        Transit { number, delay: Duration::ZERO, is_late: late, duplicate_delay: None }
     }
 
     fn counted(coverage: &Coverage, fault: FaultEffect) -> u64 {
@@ -391,23 +391,23 @@ mod tests {
         let coverage = Coverage::default();
         let net = Net::new(1, &coverage);
         for number in [1, 2, 4] {
-            net.arrives(1, 2, way(number, false));
+            net.count_arrival(1, 2, transit(number, false));
         }
         // The other direction has an order of its own.
-        net.arrives(2, 1, way(3, false));
+        net.count_arrival(2, 1, transit(3, false));
         assert_eq!(
             (counted(&coverage, FaultEffect::Reorder), counted(&coverage, FaultEffect::Delay)),
             (0, 0)
         );
-        net.arrives(1, 2, way(3, true));
+        net.count_arrival(1, 2, transit(3, true));
         assert_eq!(
             (counted(&coverage, FaultEffect::Reorder), counted(&coverage, FaultEffect::Delay)),
             (1, 1)
         );
-        let came = AtomicU32::new(0);
-        net.count_duplicate(&came);
+        let arrivals = AtomicU32::new(0);
+        net.count_duplicate(&arrivals);
         assert_eq!(counted(&coverage, FaultEffect::Duplicate), 0);
-        net.count_duplicate(&came);
+        net.count_duplicate(&arrivals);
         assert_eq!(counted(&coverage, FaultEffect::Duplicate), 1);
     }
 
@@ -416,8 +416,13 @@ mod tests {
         let coverage = Coverage::default();
         let net = Net::new(1, &coverage);
         let delay = (Duration::from_millis(1), Duration::from_millis(2));
-        net.set_config(NetworkConfig { delay, loss: 500, twice: 500, late: 500 });
-        net.cut(BTreeSet::from([(1, 3), (3, 1)]));
+        net.set_config(NetworkConfig {
+            delay,
+            loss_per_mille: 500,
+            duplicates_per_mille: 500,
+            late_per_mille: 500,
+        });
+        net.set_cut_links(BTreeSet::from([(1, 3), (3, 1)]));
         for _ in 0..100 {
             net.draw_delivery(1, 2);
             net.draw_delivery(1, 3);

@@ -9,10 +9,10 @@ use crate::note;
 use crate::sim::config::SimConfig;
 use crate::sim::coverage::{Coverage, FaultEffect, Phase};
 use crate::sim::disk::Loss;
-use crate::sim::history::Trace;
 use crate::sim::machine::{DiskFaults, Machine};
 use crate::sim::net::{Net, SimTransport};
 use crate::sim::scheduler::{MachineId, Scheduler};
+use crate::sim::trace::Trace;
 use ledger::Stamp;
 use node::console::ConsoleSettings;
 use node::offline::data_dir::Expected;
@@ -28,9 +28,9 @@ use std::time::Duration;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 
-pub const CLUSTER: [u8; 16] = [0x67; 16];
+pub const CLUSTER_ID: [u8; 16] = [0x67; 16];
 /// The start time of every simulation: 2026-12-01 10:00 in Beijing.
-pub const BEGIN: Stamp = Stamp(1_796_090_400_000);
+pub const START_TIME: Stamp = Stamp(1_796_090_400_000);
 const PROVINCES: [u64; 6] = [32, 41, 37, 34, 44, 51];
 
 /// An event that the fault injector did not order.
@@ -57,7 +57,7 @@ pub struct SimNode {
     /// The disk is full until then.
     full_until: Option<Instant>,
     /// The node stays down until then.
-    pub away_until: Option<Instant>,
+    pub down_until: Option<Instant>,
     /// True from a flipped bit until the node has caught up.
     pub damaged: bool,
     /// Flipped bits that may have been on the disk at the last start. The node may find them much
@@ -66,18 +66,18 @@ pub struct SimNode {
     /// The id of its first data directory.
     instance: Instance,
     /// Changes when the disk is lost or replaced by a copy.
-    disk: u64,
+    disk_id: u64,
     /// An older copy of its files.
-    copy: Option<PathBuf>,
+    old_copy: Option<PathBuf>,
     /// True if it has forgotten its promises, so that it must not vote.
     lost_data: bool,
     /// Damage to its files while it was down. It counts when the node starts.
-    pub damage: Vec<(FaultEffect, Phase)>,
+    pub pending_damage: Vec<(FaultEffect, Phase)>,
     /// The last index that its journal may lack because of a flipped bit: its end at the start that
     /// has mended the damage.
-    pub gap_end: u64,
+    pub journal_gap_end: u64,
     /// True from a start with a flipped bit until a start has ended.
-    is_mending: bool,
+    is_repairing: bool,
     /// Faults that no damage to the disk explains.
     pub unexplained: Vec<String>,
 }
@@ -90,15 +90,15 @@ pub struct SimNodes {
     config: Arc<SimConfig>,
     folder: PathBuf,
     events: mpsc::UnboundedSender<NodeEvent>,
-    cuts: mpsc::UnboundedSender<MachineId>,
+    power_cuts: mpsc::UnboundedSender<MachineId>,
     inner: Mutex<SimNodesState>,
 }
 
 struct SimNodesState {
     nodes: BTreeMap<NodeId, SimNode>,
-    machines: MachineId,
+    last_machine: MachineId,
     disk_faults: DiskFaults,
-    made: u64,
+    created: u64,
 }
 
 impl SimNodes {
@@ -112,13 +112,13 @@ impl SimNodes {
         config: &Arc<SimConfig>,
         folder: &Path,
     ) -> (Arc<SimNodes>, mpsc::UnboundedReceiver<NodeEvent>, mpsc::UnboundedReceiver<MachineId>) {
-        let (events, received) = mpsc::unbounded_channel();
-        let (cuts, cut) = mpsc::unbounded_channel();
+        let (events, event_receiver) = mpsc::unbounded_channel();
+        let (power_cuts, power_cut_receiver) = mpsc::unbounded_channel();
         let inner = SimNodesState {
             nodes: BTreeMap::new(),
-            machines: 0,
+            last_machine: 0,
             disk_faults: DiskFaults::default(),
-            made: 0,
+            created: 0,
         };
         let nodes = SimNodes {
             scheduler: scheduler.clone(),
@@ -128,40 +128,40 @@ impl SimNodes {
             config: config.clone(),
             folder: folder.to_path_buf(),
             events,
-            cuts,
+            power_cuts,
             inner: Mutex::new(inner),
         };
-        (Arc::new(nodes), received, cut)
+        (Arc::new(nodes), event_receiver, power_cut_receiver)
     }
 
     /// Creates a node with a new id and an empty disk.
     pub fn create_node(&self) -> NodeId {
         let mut inner = self.inner.lock();
-        let number = inner.made;
-        inner.made += 1;
-        let places = PROVINCES.len() as u64;
-        let id = PROVINCES[(number % places) as usize] * 1_000_000 + 1 + number / places;
+        let number = inner.created;
+        inner.created += 1;
+        let provinces = PROVINCES.len() as u64;
+        let id = PROVINCES[(number % provinces) as usize] * 1_000_000 + 1 + number / provinces;
         let folder = self.folder.join(format!("{id}-0"));
         std::fs::create_dir_all(&folder).expect("a folder");
         let sim_node = SimNode {
             folder,
-            clock: Clock::counting_from(BEGIN),
+            clock: Clock::counting_from(START_TIME),
             incarnation: 0,
             machine: None,
             node: None,
             lost: false,
             leaving: false,
             full_until: None,
-            away_until: None,
+            down_until: None,
             damaged: false,
             flips: Vec::new(),
             instance: Instance::default(),
-            disk: 0,
-            copy: None,
+            disk_id: 0,
+            old_copy: None,
             lost_data: false,
-            damage: Vec::new(),
-            gap_end: 0,
-            is_mending: false,
+            pending_damage: Vec::new(),
+            journal_gap_end: 0,
+            is_repairing: false,
             unexplained: Vec::new(),
         };
         inner.nodes.insert(id, sim_node);
@@ -195,14 +195,14 @@ impl SimNodes {
             else {
                 return false;
             };
-            inner.machines += 1;
+            inner.last_machine += 1;
             let machine_disk =
-                (&*sim_node.folder, inner.disk_faults, self.cuts.clone(), self.coverage.clone());
+                (&*sim_node.folder, inner.disk_faults, self.power_cuts.clone(), self.coverage.clone());
             let machine = Machine::with_disk(
                 &self.scheduler,
-                inner.machines,
+                inner.last_machine,
                 self.config.seed,
-                sim_node.disk,
+                sim_node.disk_id,
                 machine_disk,
             )
             .expect("a disk");
@@ -213,9 +213,9 @@ impl SimNodes {
                 // The power was cut while the directory was created, so no other node knows its id.
                 sim_node.instance = Instance::default();
             }
-            sim_node.is_mending |= !sim_node.flips.is_empty();
+            sim_node.is_repairing |= !sim_node.flips.is_empty();
             sim_node.flips.retain(|flip| flip.is_in(&sim_node.folder));
-            for (fault, phase) in sim_node.damage.drain(..) {
+            for (fault, phase) in sim_node.pending_damage.drain(..) {
                 self.coverage.hit_in(fault, phase);
             }
             (machine, self.settings(id, sim_node), sim_node.incarnation)
@@ -228,7 +228,7 @@ impl SimNodes {
                 true
             }
             Some(Err(fault)) => {
-                note!(self.trace, "node {id} does not start: {}", self.without_folder(&fault.to_string()));
+                note!(self.trace, "node {id} does not start: {}", self.strip_folder(&fault.to_string()));
                 self.check_fault(id, &machine, &fault, "did not start");
                 // It may have been taken down and started again meanwhile.
                 if self.node_on(machine.number) == Some(id) {
@@ -249,7 +249,7 @@ impl SimNodes {
         }
         let node = Arc::new(node);
         for repaired in node.state().recovery_notes() {
-            note!(self.trace, "node {id}: {}", self.without_folder(&repaired));
+            note!(self.trace, "node {id}: {}", self.strip_folder(&repaired));
         }
         self.net.connect(id, node.peer_service(), machine.clone());
         let events = self.events.clone();
@@ -260,9 +260,9 @@ impl SimNodes {
             events.send(NodeEvent::Stopped(id, number, fault)).ok();
         });
         if let Some(sim_node) = self.inner.lock().nodes.get_mut(&id) {
-            if std::mem::take(&mut sim_node.is_mending) {
+            if std::mem::take(&mut sim_node.is_repairing) {
                 let covered = node.state().journal_read(u64::MAX, 0).map_or(0, |page| page.covered);
-                sim_node.gap_end = covered.max(node.state().applied().index());
+                sim_node.journal_gap_end = covered.max(node.state().applied().index());
             }
             if sim_node.instance == Instance::default() {
                 sim_node.instance = node.member(String::new(), String::new()).instance;
@@ -286,7 +286,7 @@ impl SimNodes {
             expected: if sim_node.instance == Instance::default() || sim_node.lost_data {
                 Expected::New
             } else {
-                Expected::Kept
+                Expected::Existing
             },
             moved: Vec::new(),
             keyring: None,
@@ -296,7 +296,7 @@ impl SimNodes {
     }
 
     /// Kills a node's process if `gentle`, else cuts its power.
-    pub async fn crash(&self, id: NodeId, gentle: bool) -> Option<Loss> {
+    pub async fn crash(&self, id: NodeId, process_only: bool) -> Option<Loss> {
         let (machine, to) = {
             let mut inner = self.inner.lock();
             let sim_node = inner.nodes.get_mut(&id)?;
@@ -307,15 +307,15 @@ impl SimNodes {
             (machine, to)
         };
         self.net.disconnect(id);
-        let loss = machine.crash(&to, gentle).await;
+        let loss = machine.crash(&to, process_only).await;
         note!(self.trace, "node {id} is down, lost {loss:?}");
-        let log = loss.log_bytes > 0;
-        let others = loss.other_bytes + loss.zeros + loss.names > 0;
+        let log_torn = loss.log_bytes > 0;
+        let others_torn = loss.other_bytes + loss.zeros + loss.names > 0;
         // Without a power cut, only data that a full disk refused can be lost.
         let torn = [
-            (log && !gentle, FaultEffect::TornLog),
-            (others && !gentle, FaultEffect::TornFile),
-            ((log || others) && gentle, FaultEffect::HalfWrite),
+            (log_torn && !process_only, FaultEffect::TornLog),
+            (others_torn && !process_only, FaultEffect::TornFile),
+            ((log_torn || others_torn) && process_only, FaultEffect::HalfWrite),
         ];
         for (_, fault) in torn.into_iter().filter(|(took_effect, _)| *took_effect) {
             self.coverage.hit(fault);
@@ -334,8 +334,9 @@ impl SimNodes {
     /// The node that runs on a machine.
     pub fn node_on(&self, machine: MachineId) -> Option<NodeId> {
         let inner = self.inner.lock();
-        let has = |sim_node: &SimNode| sim_node.machine.as_ref().is_some_and(|found| found.number == machine);
-        inner.nodes.iter().find(|(_, sim_node)| has(sim_node)).map(|(id, _)| *id)
+        let runs_there =
+            |sim_node: &SimNode| sim_node.machine.as_ref().is_some_and(|current| current.number == machine);
+        inner.nodes.iter().find(|(_, sim_node)| runs_there(sim_node)).map(|(id, _)| *id)
     }
 
     /// A running node and its machine.
@@ -376,7 +377,10 @@ impl SimNodes {
             .values()
             .filter_map(|sim_node| sim_node.node.as_ref())
             .map(|node| node.consensus().status());
-        statuses.filter(|at| at.role == Role::Leader).max_by_key(|at| at.term).map(|at| at.node)
+        statuses
+            .filter(|status| status.role == Role::Leader)
+            .max_by_key(|status| status.term)
+            .map(|status| status.node)
     }
 
     /// Fills a node's disk until then.
@@ -419,9 +423,9 @@ impl SimNodes {
             return Phase::Electing;
         }
         let applied = nodes.iter().map(|node| node.state().applied().index());
-        let (least, most) = applied.fold((u64::MAX, 0), |(least, most), at| (least.min(at), most.max(at)));
+        let (min, max) = applied.fold((u64::MAX, 0), |(min, max), status| (min.min(status), max.max(status)));
         let missing = inner.nodes.values().any(|sim_node| sim_node.node.is_none() && !sim_node.lost);
-        if missing || most - least.min(most) > 30 { Phase::Recovering } else { Phase::Serving }
+        if missing || max - min.min(max) > 30 { Phase::Recovering } else { Phase::Serving }
     }
 
     /// The files that are not empty in a subfolder of a node.
@@ -432,7 +436,7 @@ impl SimNodes {
     }
 
     /// Removes the temporary folder from a message, so that the trace depends on the seed only.
-    pub fn without_folder(&self, words: &str) -> String {
-        words.replace(&self.folder.display().to_string(), "").replace('\n', " ")
+    pub fn strip_folder(&self, message: &str) -> String {
+        message.replace(&self.folder.display().to_string(), "").replace('\n', " ")
     }
 }

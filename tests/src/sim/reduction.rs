@@ -35,18 +35,18 @@ impl Reduction {
     /// Applies the reduction to the settings.
     pub fn apply(&self, config: &mut SimConfig) {
         config.weights.retain(|(fault, _)| !self.without.contains(fault));
-        if let Some(most) = self.storm_ms {
-            config.fault_time = config.fault_time.min(Duration::from_millis(most));
+        if let Some(limit) = self.storm_ms {
+            config.fault_duration = config.fault_duration.min(Duration::from_millis(limit));
         }
-        if let Some(most) = self.clients {
-            config.clients = config.clients.min(most);
+        if let Some(limit) = self.clients {
+            config.clients = config.clients.min(limit);
         }
-        config.lasting &= !self.no_lasting;
+        config.has_lasting_faults &= !self.no_lasting;
         if self.calm {
             config.network = NetworkConfig { delay: config.network.delay, ..NetworkConfig::default() };
         }
         if self.good_disk {
-            config.disk = DiskFaults { sync: config.disk.sync, ..DiskFaults::default() };
+            config.disk = DiskFaults { sync_time: config.disk.sync_time, ..DiskFaults::default() };
         }
     }
 
@@ -57,10 +57,10 @@ impl Reduction {
             let without = [&self.without[..], &[*fault]].concat();
             steps.push(Reduction { without, ..self.clone() });
         }
-        let fault_time = config.fault_time.as_millis() as u64;
-        if fault_time > 1_000 {
-            steps.push(Reduction { storm_ms: Some(fault_time / 2), ..self.clone() });
-            steps.push(Reduction { storm_ms: Some(fault_time * 3 / 4), ..self.clone() });
+        let fault_ms = config.fault_duration.as_millis() as u64;
+        if fault_ms > 1_000 {
+            steps.push(Reduction { storm_ms: Some(fault_ms / 2), ..self.clone() });
+            steps.push(Reduction { storm_ms: Some(fault_ms * 3 / 4), ..self.clone() });
         }
         if config.clients > 1 {
             steps.push(Reduction { clients: Some(1), ..self.clone() });
@@ -72,7 +72,7 @@ impl Reduction {
         if !self.good_disk {
             steps.push(Reduction { good_disk: true, ..self.clone() });
         }
-        if config.lasting {
+        if config.has_lasting_faults {
             steps.push(Reduction { no_lasting: true, ..self.clone() });
         }
         steps
@@ -86,11 +86,11 @@ impl fmt::Display for Reduction {
             let names: Vec<String> = self.without.iter().map(|fault| format!("{fault:?}")).collect();
             write!(f, " --without {}", names.join(","))?;
         }
-        if let Some(most) = self.storm_ms {
-            write!(f, " --storm-ms {most}")?;
+        if let Some(limit) = self.storm_ms {
+            write!(f, " --storm-ms {limit}")?;
         }
-        if let Some(most) = self.clients {
-            write!(f, " --clients {most}")?;
+        if let Some(limit) = self.clients {
+            write!(f, " --clients {limit}")?;
         }
         if self.calm {
             f.write_str(" --calm")?;
@@ -122,6 +122,6 @@ mod tests {
         let before = config.weights.len();
         reduction.apply(&mut config);
         assert_eq!(config.weights.len(), before - 2);
-        assert_eq!((config.fault_time, config.network.loss), (Duration::from_millis(900), 0));
+        assert_eq!((config.fault_duration, config.network.loss_per_mille), (Duration::from_millis(900), 0));
     }
 }

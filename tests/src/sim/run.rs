@@ -12,16 +12,16 @@ use crate::corruption::memory_folder;
 use crate::note;
 use crate::sim::checker::digests::Digests;
 use crate::sim::checker::{Log, Violations};
-use crate::sim::clients::SharedClientState;
+use crate::sim::clients::SimClients;
 use crate::sim::config::SimConfig;
 use crate::sim::coverage::{Counts, Coverage};
 use crate::sim::faults::FaultInjector;
-use crate::sim::history::{Trace, TraceMode};
 use crate::sim::machine::{DiskFaults, Machine};
 use crate::sim::net::{Net, NetworkConfig};
-use crate::sim::nodes::{CLUSTER, SimNodes};
+use crate::sim::nodes::{CLUSTER_ID, SimNodes};
 use crate::sim::reduction::Reduction;
 use crate::sim::scheduler::{Scheduler, rng, run};
+use crate::sim::trace::{Trace, TraceMode};
 use crate::sim::workload::Workload;
 use client::Entry;
 use node::raft::NodeId;
@@ -35,17 +35,17 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// The most time for recovery after the last fault.
-const RECOVERY_MAX: Duration = Duration::from_secs(60);
+const RECOVERY_TIMEOUT: Duration = Duration::from_secs(60);
 /// The most time until every node answers a linearizable read after recovery.
-const ANSWER_MAX: Duration = Duration::from_secs(20);
+const READ_TIMEOUT: Duration = Duration::from_secs(20);
 /// The time limit of a simulation, in simulated time.
-const SIMULATED_MAX: Duration = Duration::from_secs(420);
+const SIMULATION_TIMEOUT: Duration = Duration::from_secs(420);
 /// The most violations that are kept of one check.
-const VIOLATIONS_MAX: usize = 5;
+const MAX_VIOLATIONS_PER_CHECK: usize = 5;
 /// The time for which clients go on after recovery.
-const SERVE: Duration = Duration::from_secs(2);
+const SERVE_DURATION: Duration = Duration::from_secs(2);
 /// The size of a page when journals are read.
-const PAGE: usize = 1 << 20;
+const JOURNAL_PAGE_BYTES: usize = 1 << 20;
 
 /// The result of a simulation.
 #[derive(Clone, Debug, Default)]
@@ -57,9 +57,9 @@ pub struct SimReport {
     /// The number of lines of the trace.
     pub lines: u64,
     /// The last lines of the trace.
-    pub last: Vec<String>,
+    pub last_lines: Vec<String>,
     /// The whole trace, if it was kept.
-    pub all: Option<String>,
+    pub whole_trace: Option<String>,
     /// Transactions that the log decided.
     pub transactions: u64,
     /// Reads that were answered.
@@ -92,29 +92,32 @@ pub fn run_reduced(seed: u64, mode: TraceMode, reduction: &Reduction) -> SimRepo
     let folder = memory_folder();
     let scheduler = Arc::new(Scheduler::default());
     let external = Machine::external(&scheduler, seed);
-    let place = folder.path().to_path_buf();
-    let for_main = scheduler.clone();
+    let root = folder.path().to_path_buf();
+    let task_scheduler = scheduler.clone();
     let shared_trace: Arc<Mutex<Option<Trace>>> = Arc::default();
     let task_trace = shared_trace.clone();
     let violations: Arc<Mutex<Violations>> = Arc::default();
-    let found = violations.clone();
-    let ended = catch_unwind(AssertUnwindSafe(|| {
+    let task_violations = violations.clone();
+    let result = catch_unwind(AssertUnwindSafe(|| {
         run(&scheduler, seed, external.clone(), async move {
             let trace = Trace::begin(mode);
             *task_trace.lock() = Some(trace.clone());
-            let simulated =
-                tokio::time::timeout(SIMULATED_MAX, simulate(for_main, config, trace, found, &place)).await;
-            simulated.unwrap_or_else(|_| panic!("no end after {} s", SIMULATED_MAX.as_secs()))
+            let simulated = tokio::time::timeout(
+                SIMULATION_TIMEOUT,
+                simulate(task_scheduler, config, trace, task_violations, &root),
+            )
+            .await;
+            simulated.unwrap_or_else(|_| panic!("no end after {} s", SIMULATION_TIMEOUT.as_secs()))
         })
     }));
     let trace = shared_trace.lock().take();
-    let mut report = ended.unwrap_or_else(|panic| {
-        let said = panic.downcast_ref::<String>().cloned();
-        let said = said.or_else(|| panic.downcast_ref::<&str>().map(|said| (*said).to_string()));
-        let said = said.unwrap_or_else(|| "a panic without a message".into());
+    let mut report = result.unwrap_or_else(|panic| {
+        let message = panic.downcast_ref::<String>().cloned();
+        let message = message.or_else(|| panic.downcast_ref::<&str>().map(|message| (*message).to_string()));
+        let message = message.unwrap_or_else(|| "a panic without a message".into());
         // Earlier violations may explain the panic.
         let mut violations = std::mem::take(&mut *violations.lock());
-        violations.push(format!("[end] {said}"));
+        violations.push(format!("[end] {message}"));
         SimReport { violations, ..SimReport::default() }
     });
     report.seed = seed;
@@ -122,8 +125,8 @@ pub fn run_reduced(seed: u64, mode: TraceMode, reduction: &Reduction) -> SimRepo
     if let Some(trace) = trace {
         report.hash = trace.hash();
         report.lines = trace.lines();
-        report.last = trace.last();
-        report.all = trace.all();
+        report.last_lines = trace.last();
+        report.whole_trace = trace.all();
     }
     report
 }
@@ -137,7 +140,7 @@ struct WatchedStream {
 
 /// The state of a running simulation.
 struct Simulation {
-    client_state: Arc<SharedClientState>,
+    clients: Arc<SimClients>,
     injector: Arc<FaultInjector>,
     log: Mutex<Log>,
     cursors: Mutex<BTreeMap<NodeId, u64>>,
@@ -165,16 +168,16 @@ async fn simulate(
     let coverage = Coverage::default();
     let net = Net::new(seed, &coverage);
     net.set_config(NetworkConfig { delay: config.network.delay, ..NetworkConfig::default() });
-    let (nodes, events, cuts) = SimNodes::new(&scheduler, &net, &trace, &coverage, &config, folder);
-    nodes.set_disk_faults(DiskFaults { sync: config.disk.sync, ..DiskFaults::default() });
+    let (nodes, events, power_cuts) = SimNodes::new(&scheduler, &net, &trace, &coverage, &config, folder);
+    nodes.set_disk_faults(DiskFaults { sync_time: config.disk.sync_time, ..DiskFaults::default() });
     let workload = Mutex::new(Workload::new(seed));
-    let closed = AtomicBool::new(false);
-    let client_state = Arc::new(SharedClientState {
+    let stopped = AtomicBool::new(false);
+    let clients = Arc::new(SimClients {
         nodes: nodes.clone(),
         net: net.clone(),
         trace: trace.clone(),
         workload,
-        closed,
+        stopped,
     });
     let injector = Arc::new(FaultInjector {
         nodes: nodes.clone(),
@@ -182,12 +185,12 @@ async fn simulate(
         trace: trace.clone(),
         coverage: coverage.clone(),
         config: config.clone(),
-        changing: AtomicUsize::new(0),
-        over: AtomicBool::new(false),
+        running_changes: AtomicUsize::new(0),
+        is_over: AtomicBool::new(false),
         clock_changes: Mutex::default(),
     });
     let simulation = Arc::new(Simulation {
-        client_state,
+        clients,
         injector,
         log: Mutex::default(),
         cursors: Mutex::default(),
@@ -199,58 +202,58 @@ async fn simulate(
         ignoring_sync_errors: Mutex::default(),
         stopped: AtomicBool::new(false),
     });
-    node::platform::spawn(simulation.clone().supervise(events, cuts));
+    node::platform::spawn(simulation.clone().supervise(events, power_cuts));
     node::platform::spawn(simulation.clone().observe());
     simulation.form().await;
-    simulation.client_state.create_ledger(&mut rng(seed, 10), &config, CLUSTER).await;
+    simulation.clients.create_ledger(&mut rng(seed, 10), &config, CLUSTER_ID).await;
     for number in 0..2 {
         node::platform::spawn(simulation.clone().watch(number));
     }
-    let mut clients = Vec::new();
+    let mut client_tasks = Vec::new();
     for number in 0..config.clients as u64 {
-        clients.push(node::platform::spawn(
-            simulation.client_state.clone().run_client(rng(seed, 100 + number), config.think),
+        client_tasks.push(node::platform::spawn(
+            simulation.clients.clone().run_client(rng(seed, 100 + number), config.think_time),
         ));
     }
-    if config.lasting {
-        let lasting = simulation.injector.clone().run_lasting(simulation.client_state.clone(), rng(seed, 14));
-        clients.push(node::platform::spawn(lasting));
+    if config.has_lasting_faults {
+        let lasting = simulation.injector.clone().run_lasting(simulation.clients.clone(), rng(seed, 14));
+        client_tasks.push(node::platform::spawn(lasting));
     }
     note!(trace, "the fault phase begins");
     net.set_config(config.network);
     nodes.set_disk_faults(config.disk);
-    simulation.injector.clone().run(rng(seed, 11), Instant::now() + config.fault_time).await;
+    simulation.injector.clone().run(rng(seed, 11), Instant::now() + config.fault_duration).await;
     note!(trace, "the fault phase is over");
-    coverage.end();
-    net.cut(Default::default());
+    coverage.pause();
+    net.set_cut_links(Default::default());
     net.set_config(NetworkConfig { delay: config.network.delay, ..NetworkConfig::default() });
-    nodes.set_disk_faults(DiskFaults { sync: config.disk.sync, ..DiskFaults::default() });
+    nodes.set_disk_faults(DiskFaults { sync_time: config.disk.sync_time, ..DiskFaults::default() });
     nodes.free_disks(true);
     for node in nodes.all() {
         nodes.with_node(node, |sim_node| {
-            sim_node.away_until = None;
-            sim_node.clock.set_ahead_ms(0);
+            sim_node.down_until = None;
+            sim_node.clock.set_offset_ms(0);
         });
     }
-    note!(trace, "{} messages were carried, {} streams begun", net.carried(), net.streams());
+    note!(trace, "{} messages were carried, {} streams begun", net.message_count(), net.stream_count());
     simulation.wait_for_recovery().await;
     simulation.settle_membership().await;
-    tokio::time::sleep(SERVE).await;
-    simulation.client_state.closed.store(true, Ordering::Relaxed);
-    for client in clients {
-        client.await.unwrap_or_else(|problem| panic!("a client: {problem}"));
+    tokio::time::sleep(SERVE_DURATION).await;
+    simulation.clients.stopped.store(true, Ordering::Relaxed);
+    for client in client_tasks {
+        client.await.unwrap_or_else(|error| panic!("a client: {error}"));
     }
     simulation.check_reads().await;
-    let mut last = simulation.settle_transactions().await;
+    let mut last_index = simulation.resolve_transactions().await;
     let mut liveness = Liveness::default();
     if simulation.violations.lock().is_empty() {
         liveness = simulation.check_liveness().await;
-        last = simulation.settle_transactions().await;
+        last_index = simulation.resolve_transactions().await;
     }
-    let mut report = simulation.check(last).await;
+    let mut report = simulation.check(last_index).await;
     report.faults = coverage.counts();
     report.liveness = liveness;
-    report.messages = net.carried();
+    report.messages = net.message_count();
     report.simulated = trace.now();
     nodes.drop_all();
     report
@@ -258,11 +261,11 @@ async fn simulate(
 
 impl Simulation {
     fn nodes(&self) -> &SimNodes {
-        &self.client_state.nodes
+        &self.clients.nodes
     }
 
     fn trace(&self) -> &Trace {
-        &self.client_state.trace
+        &self.clients.trace
     }
 
     fn report_violation(&self, checker: &str, violation: &str) {
@@ -270,7 +273,8 @@ impl Simulation {
         note!(self.trace(), "VIOLATION: {violation}");
         let mut violations = self.violations.lock();
         // A node that restarts again and again repeats the same violation.
-        if violations.iter().filter(|said| said.starts_with(&format!("[{checker}]"))).count() < VIOLATIONS_MAX
+        if violations.iter().filter(|message| message.starts_with(&format!("[{checker}]"))).count()
+            < MAX_VIOLATIONS_PER_CHECK
         {
             violations.push(violation);
         }
@@ -287,7 +291,7 @@ impl Simulation {
         let (first, machine) = self.nodes().node(nodes[0]).expect("it was started");
         let voters = nodes[..config.voters].iter().map(|node| (*node, self.nodes().member(*node))).collect();
         let formed = machine.run(async move {
-            first.join(CLUSTER).map_err(|fault| fault.to_string())?;
+            first.join(CLUSTER_ID).map_err(|fault| fault.to_string())?;
             first.consensus().initialize(voters).await
         });
         let formed = formed.await;

@@ -5,7 +5,7 @@
 //! the seed shuffles the ready tasks in each round. Time is tokio's paused clock, which jumps to
 //! the next timer when no task is ready. A crash drops all tasks of a machine between two polls.
 //! Tasks may wake each other for several rounds within one instant. A fault waits for a later round
-//! with [`round`].
+//! with [`yield_round`].
 
 use futures::future::BoxFuture;
 use node::platform::{self, SimulatedMachine};
@@ -31,8 +31,8 @@ pub struct Scheduler {
 
 #[derive(Default)]
 struct SchedulerState {
-    next: u64,
-    fresh: Vec<(u64, Job)>,
+    last_task: u64,
+    spawned: Vec<(u64, Job)>,
     ready: BTreeSet<u64>,
     aborted: Vec<u64>,
     crashed: Vec<(MachineId, Option<oneshot::Sender<()>>)>,
@@ -41,7 +41,7 @@ struct SchedulerState {
     /// The task that is being polled.
     current: Option<u64>,
     /// Tasks that are not polled, as if their threads were blocked, with their machines.
-    held: BTreeMap<u64, MachineId>,
+    blocked: BTreeMap<u64, MachineId>,
 }
 
 struct Job {
@@ -81,9 +81,9 @@ impl Scheduler {
     ) -> u64 {
         let number = {
             let mut inner = self.inner.lock();
-            inner.next += 1;
-            let number = inner.next;
-            inner.fresh.push((number, Job { owner, host, task }));
+            inner.last_task += 1;
+            let number = inner.last_task;
+            inner.spawned.push((number, Job { owner, host, task }));
             number
         };
         self.wake(number);
@@ -112,21 +112,21 @@ impl Scheduler {
     }
 
     /// Polls the current task no more, until the tasks of its machine are released.
-    pub fn hold_after_poll(&self, owner: MachineId) {
+    pub fn block_after_poll(&self, owner: MachineId) {
         let mut inner = self.inner.lock();
         if let Some(task) = inner.current {
-            inner.held.insert(task, owner);
+            inner.blocked.insert(task, owner);
         }
     }
 
     /// Lets the held tasks of a machine go on.
-    pub fn release(&self, owner: MachineId) {
+    pub fn unblock(&self, owner: MachineId) {
         let mut inner = self.inner.lock();
-        let held: BTreeMap<_, _>;
-        (held, inner.held) =
-            std::mem::take(&mut inner.held).into_iter().partition(|(_, machine)| *machine == owner);
+        let blocked: BTreeMap<_, _>;
+        (blocked, inner.blocked) =
+            std::mem::take(&mut inner.blocked).into_iter().partition(|(_, machine)| *machine == owner);
         drop(inner);
-        for task in held.into_keys() {
+        for task in blocked.into_keys() {
             self.wake(task);
         }
     }
@@ -138,7 +138,7 @@ impl Scheduler {
 }
 
 /// Waits until all other ready tasks were polled once.
-pub async fn round() {
+pub async fn yield_round() {
     let mut waited = false;
     let wait = std::future::poll_fn(|cx| {
         if std::mem::replace(&mut waited, true) {
@@ -163,25 +163,25 @@ pub fn run<T: Send + 'static>(
     let entered_host = platform::enter(host.clone());
     let mut main = platform::spawn(main);
     drop(entered_host);
-    let mut running = Executor {
+    let mut executor = Executor {
         scheduler: scheduler.clone(),
         jobs: BTreeMap::new(),
         rng: SmallRng::seed_from_u64(seed),
         order: Vec::new(),
-        moment: Instant::now(),
+        instant: Instant::now(),
         rounds: 0,
     };
-    let ended = runtime.block_on(std::future::poll_fn(|cx| {
-        running.work(cx);
+    let result = runtime.block_on(std::future::poll_fn(|cx| {
+        executor.step(cx);
         std::pin::Pin::new(&mut main).poll(cx)
     }));
-    running.clear();
+    executor.clear();
     drop(entered);
-    ended.unwrap_or_else(|problem| panic!("{problem}"))
+    result.unwrap_or_else(|error| panic!("{error}"))
 }
 
 /// The most rounds within one instant.
-const ROUNDS_MAX: u64 = 20_000;
+const MAX_ROUNDS_PER_INSTANT: u64 = 20_000;
 
 struct Executor {
     scheduler: Arc<Scheduler>,
@@ -189,26 +189,29 @@ struct Executor {
     rng: SmallRng,
     /// Tasks of this round that were not polled yet.
     order: Vec<u64>,
-    moment: Instant,
+    instant: Instant,
     rounds: u64,
 }
 
 impl Executor {
     /// Polls one ready task, and asks to be called again if there are more. So each task has
     /// tokio's whole budget, and a task that wakes itself does not block others.
-    fn work(&mut self, cx: &mut Context<'_>) {
+    fn step(&mut self, cx: &mut Context<'_>) {
         self.scheduler.inner.lock().root = Some(cx.waker().clone());
         self.update_jobs();
         if self.order.is_empty() {
             let ready = std::mem::take(&mut self.scheduler.inner.lock().ready);
             self.order.extend(ready.into_iter().filter(|task| self.jobs.contains_key(task)));
             self.order.shuffle(&mut self.rng);
-            if Instant::now() > self.moment {
-                self.moment = Instant::now();
+            if Instant::now() > self.instant {
+                self.instant = Instant::now();
                 self.rounds = 0;
             }
             self.rounds += 1;
-            assert!(self.rounds < ROUNDS_MAX, "tasks wake each other for ever, and no time passes");
+            assert!(
+                self.rounds < MAX_ROUNDS_PER_INSTANT,
+                "tasks wake each other for ever, and no time passes"
+            );
         }
         if let Some(task) = self.order.pop() {
             self.poll(task);
@@ -223,37 +226,37 @@ impl Executor {
         let Some((job, waker)) = self.jobs.get_mut(&task) else { return };
         {
             let mut inner = self.scheduler.inner.lock();
-            if inner.held.contains_key(&task) {
+            if inner.blocked.contains_key(&task) {
                 return;
             }
             inner.polls += 1;
             inner.current = Some(task);
         }
-        let of_job = platform::enter(job.host.clone());
+        let entered_host = platform::enter(job.host.clone());
         let polled = job.task.as_mut().poll(&mut Context::from_waker(waker));
         self.scheduler.inner.lock().current = None;
         if polled == Poll::Ready(()) {
             // Dropped while its host is entered, because destructors may use the host.
             drop(self.jobs.remove(&task));
         }
-        drop(of_job);
+        drop(entered_host);
     }
 
     /// Adds new tasks, and drops those that were aborted or whose machine crashed.
     fn update_jobs(&mut self) {
         loop {
-            let (fresh, aborted, crashed) = {
+            let (spawned, aborted, crashed) = {
                 let mut inner = self.scheduler.inner.lock();
                 (
-                    std::mem::take(&mut inner.fresh),
+                    std::mem::take(&mut inner.spawned),
                     std::mem::take(&mut inner.aborted),
                     std::mem::take(&mut inner.crashed),
                 )
             };
-            if fresh.is_empty() && aborted.is_empty() && crashed.is_empty() {
+            if spawned.is_empty() && aborted.is_empty() && crashed.is_empty() {
                 return;
             }
-            for (number, job) in fresh {
+            for (number, job) in spawned {
                 let waker =
                     Waker::from(Arc::new(TaskWaker { task: number, scheduler: self.scheduler.clone() }));
                 self.jobs.insert(number, (job, waker));
@@ -262,13 +265,13 @@ impl Executor {
                 self.drop_job(task);
             }
             for (owner, done) in crashed {
-                let theirs: Vec<u64> = self
+                let tasks: Vec<u64> = self
                     .jobs
                     .iter()
                     .filter(|(_, (job, _))| job.owner == owner)
                     .map(|(task, _)| *task)
                     .collect();
-                for task in theirs {
+                for task in tasks {
                     self.drop_job(task);
                 }
                 if let Some(done) = done {
@@ -280,9 +283,9 @@ impl Executor {
 
     fn drop_job(&mut self, task: u64) {
         if let Some((job, _)) = self.jobs.remove(&task) {
-            let of_job = platform::enter(job.host.clone());
+            let entered_host = platform::enter(job.host.clone());
             drop(job);
-            drop(of_job);
+            drop(entered_host);
         }
     }
 
@@ -295,7 +298,7 @@ impl Executor {
 }
 
 /// Random numbers for one part of a simulation, independent of those of other parts.
-pub fn rng(seed: u64, part: u64) -> SmallRng {
-    let mut mixed = SmallRng::seed_from_u64(seed.wrapping_mul(0x9E37_79B9_7F4A_7C15) ^ part);
+pub fn rng(seed: u64, stream: u64) -> SmallRng {
+    let mut mixed = SmallRng::seed_from_u64(seed.wrapping_mul(0x9E37_79B9_7F4A_7C15) ^ stream);
     SmallRng::seed_from_u64(mixed.random())
 }

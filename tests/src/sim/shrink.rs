@@ -1,26 +1,26 @@
 //! Reduces a failing seed: leaves out everything that is not needed for the same failure.
 
 use crate::sim::config::SimConfig;
-use crate::sim::history::TraceMode;
 use crate::sim::reduction::Reduction;
 use crate::sim::run::{SimReport, run_reduced};
+use crate::sim::trace::TraceMode;
 
 /// Returns the smallest reduction with the same kind of violation, and the number of runs.
 pub fn shrink(failed: &SimReport, from: Reduction) -> (Reduction, u32) {
-    let mut least = from;
-    let mut played = 0;
+    let mut smallest = from;
+    let mut runs = 0;
     let kind = failed.violations.first().map(|violation| violation_kind(violation)).unwrap_or_default();
     loop {
         let mut config = SimConfig::from_seed(failed.seed);
-        least.apply(&mut config);
-        let smaller = least.steps(&config).into_iter().find(|step| {
-            played += 1;
+        smallest.apply(&mut config);
+        let smaller = smallest.steps(&config).into_iter().find(|step| {
+            runs += 1;
             let report = run_reduced(failed.seed, TraceMode::Last, step);
             report.violations.iter().any(|violation| self::violation_kind(violation) == kind)
         });
         match smaller {
-            Some(step) => least = step,
-            None => return (least, played),
+            Some(step) => smallest = step,
+            None => return (smallest, runs),
         }
     }
 }
@@ -37,9 +37,9 @@ mod tests {
 
     #[test]
     fn violations_of_one_kind_differ_by_numbers_only() {
-        let one = "[once] op 12 was answered by 3";
-        let two = "[once] op 7 was answered by 44";
-        assert_eq!(violation_kind(one), violation_kind(two));
-        assert_ne!(violation_kind(one), violation_kind("[present] node 3 does not hold op 1"));
+        let first = "[once] op 12 was answered by 3";
+        let second = "[once] op 7 was answered by 44";
+        assert_eq!(violation_kind(first), violation_kind(second));
+        assert_ne!(violation_kind(first), violation_kind("[present] node 3 does not hold op 1"));
     }
 }

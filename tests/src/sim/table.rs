@@ -3,7 +3,7 @@
 
 use ledger::codec;
 use node::platform::fault::Fault;
-use node::platform::{self, EachRow, Table, TableChange};
+use node::platform::{self, KvChange, KvStore, KvVisitor};
 use parking_lot::RwLock;
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -18,7 +18,7 @@ struct MemoryTable {
 }
 
 /// Opens the table in a folder. A file that does not match its checksum is a fault.
-pub fn open(folder: &Path) -> Result<Box<dyn Table>, Fault> {
+pub fn open(folder: &Path) -> Result<Box<dyn KvStore>, Fault> {
     let path = folder.join("rows");
     let rows = match fs::read(&path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Rows::new(),
@@ -37,12 +37,12 @@ fn decode(bytes: &[u8]) -> Option<Rows> {
     (crc32fast::hash(body).to_le_bytes() == *crc).then(|| codec::decode(body).ok()).flatten()
 }
 
-impl Table for MemoryTable {
+impl KvStore for MemoryTable {
     fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, Fault> {
         Ok(self.rows.read().get(key).cloned())
     }
 
-    fn change(&self, changes: Vec<TableChange>) -> Result<(), Fault> {
+    fn write_batch(&self, changes: Vec<KvChange>) -> Result<(), Fault> {
         let mut rows = self.rows.write();
         for (key, value) in changes {
             match value {
@@ -53,10 +53,10 @@ impl Table for MemoryTable {
         Ok(())
     }
 
-    fn each(&self, from: &[u8], until: &[u8], take: EachRow<'_>) -> Result<(), Fault> {
+    fn scan(&self, from: &[u8], until: &[u8], visit: KvVisitor<'_>) -> Result<(), Fault> {
         // `take` may read the table.
         let rows = self.rows.read().clone();
-        rows.range(from.to_vec()..until.to_vec()).try_for_each(|(key, value)| take(key, value))
+        rows.range(from.to_vec()..until.to_vec()).try_for_each(|(key, value)| visit(key, value))
     }
 
     fn sync(&self) -> Result<(), Fault> {

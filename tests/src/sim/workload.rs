@@ -3,7 +3,7 @@
 
 use crate::read_values::ReadValue;
 use client::v1;
-use country::{Ask, Family, Habits, Kind, Mix, Plan, Traffic};
+use country::{Family, Kind, Mix, Plan, Request, Traffic, TrafficProfile};
 use ledger::{Answer, Outcome, Policy, Stamp, Transaction};
 use node::wire;
 use rand::RngExt;
@@ -13,8 +13,8 @@ const AREAS: [&str; 4] = ["320500", "410100", "370100", "340100"];
 /// The number of families. It is small, so that their transactions conflict.
 const FAMILIES: usize = 6;
 /// The money in each account, and the quota of each relation, in fen.
-const CREDIT: u64 = 300_000;
-const QUOTA: u64 = 60_000;
+const CREDIT_FEN: u64 = 300_000;
+const QUOTA_FEN: u64 = 60_000;
 const MIX: [(Kind, u32); 13] = [
     (Kind::Settle, 34),
     (Kind::Hold, 8),
@@ -31,22 +31,22 @@ const MIX: [(Kind, u32); 13] = [
     (Kind::Credit, 5),
 ];
 /// One request in so many must be refused.
-const WRONG_ONE_IN: u32 = 20;
+const INVALID_ONE_IN: u32 = 20;
 
 /// The requests of a small country.
 #[derive(Debug)]
 pub struct Workload {
     traffic: Traffic,
-    made: u64,
+    issued: u64,
 }
 
 /// A moment of the ledger.
-fn time(stamp: Stamp) -> SystemTime {
+fn system_time(stamp: Stamp) -> SystemTime {
     UNIX_EPOCH + Duration::from_millis(stamp.0)
 }
 
 /// A transaction in the ledger's own types.
-pub fn of_ledger(transaction: &v1::Transaction) -> Transaction {
+pub fn to_ledger_transaction(transaction: &v1::Transaction) -> Transaction {
     wire::transaction_from_proto(transaction).expect("a well-formed request")
 }
 
@@ -54,65 +54,71 @@ impl Workload {
     pub fn new(seed: u64) -> Workload {
         let areas = AREAS.to_vec();
         let families = FAMILIES;
-        let plan = Plan { areas, families, credit: CREDIT, quota: QUOTA, with_account: 0.5, seed };
-        let habits = Habits { mix: Mix(MIX.to_vec()), amount_max: 80_000, all_or_nothing: 0.25, odd: 0.4 };
-        Workload { traffic: Traffic::new(plan.families().into(), habits, seed), made: 0 }
+        let plan = Plan { areas, families, credit: CREDIT_FEN, quota: QUOTA_FEN, account_ratio: 0.5, seed };
+        let profile = TrafficProfile {
+            mix: Mix(MIX.to_vec()),
+            max_amount: 80_000,
+            all_or_nothing_ratio: 0.25,
+            unusual_ratio: 0.4,
+        };
+        Workload { traffic: Traffic::new(plan.families().into(), profile, seed), issued: 0 }
     }
 
     /// The transaction of a request, with a new id.
-    pub fn transaction(&mut self, now: Stamp, ask: Ask) -> v1::Transaction {
-        self.made += 1;
-        country::numbered(ask, time(now), self.made)
+    pub fn transaction(&mut self, now: Stamp, request: Request) -> v1::Transaction {
+        self.issued += 1;
+        country::numbered_transaction(request, system_time(now), self.issued)
     }
 
     /// Creates the ledger, its areas and its people. The areas open later.
-    pub fn begin(&self, policy: &Policy, cluster: [u8; 16], now: Stamp, opening: Stamp) -> Vec<Ask> {
+    pub fn begin(&self, policy: &Policy, cluster: [u8; 16], now: Stamp, opening: Stamp) -> Vec<Request> {
         let cluster = wire::cluster_to_proto(cluster);
         let policy = Some(wire::policy_to_proto(policy));
-        let begun = country::begin(v1::Genesis { cluster, policy }, &AREAS, time(opening));
-        let people = self.traffic.families.iter().flat_map(|family| family.enrol(CREDIT, time(now)));
-        begun.into_iter().chain(people).collect()
+        let genesis = country::begin(v1::Genesis { cluster, policy }, &AREAS, system_time(opening));
+        let people =
+            self.traffic.families.iter().flat_map(|family| family.enrol(CREDIT_FEN, system_time(now)));
+        genesis.into_iter().chain(people).collect()
     }
 
     /// Proposes the relations of all families.
-    pub fn propose(&self) -> Vec<Ask> {
+    pub fn propose(&self) -> Vec<Request> {
         self.traffic.families.iter().map(Family::propose).collect()
     }
 
     /// Accepts the proposed relations, and sets their quotas.
-    pub fn accept(&self) -> Vec<Ask> {
-        self.traffic.families.iter().flat_map(|family| family.accept(QUOTA)).collect()
+    pub fn accept(&self) -> Vec<Request> {
+        self.traffic.families.iter().flat_map(|family| family.accept(QUOTA_FEN)).collect()
     }
 
     /// The next random transaction.
     pub fn next(&mut self, now: Stamp) -> v1::Transaction {
-        let ask = match self.traffic.rng.random_ratio(1, WRONG_ONE_IN) {
-            true => self.traffic.wrong(time(now)).0,
-            false => self.traffic.ask(time(now)),
+        let request = match self.traffic.rng.random_ratio(1, INVALID_ONE_IN) {
+            true => self.traffic.invalid_request(system_time(now)).0,
+            false => self.traffic.next_request(system_time(now)),
         };
-        self.transaction(now, ask)
+        self.transaction(now, request)
     }
 
     /// A small payment at a pharmacy.
     pub fn payment(&mut self, now: Stamp) -> v1::Transaction {
         let Family { beneficiary, area, .. } = &self.traffic.families[0];
-        let ask = country::settle(beneficiary, &country::pharmacy(area), 1);
-        self.transaction(now, ask)
+        let request = country::settle(beneficiary, &country::pharmacy(area), 1);
+        self.transaction(now, request)
     }
 
     /// Remembers what a transaction has created.
-    pub fn learn(&mut self, transaction: &v1::Transaction, answer: &Answer) {
+    pub fn record_answer(&mut self, transaction: &v1::Transaction, answer: &Answer) {
         if let (Outcome::Done(_), false) = (&answer.outcome, answer.repeated) {
             let index = answer.position.index;
             let place = answer.position.offset.into();
-            self.traffic.done(transaction, index, place);
+            self.traffic.record_done(transaction, index, place);
         }
     }
 
     /// Picks a record to read, by its id.
     pub fn pick_record(&mut self) -> ReadValue {
-        let place = self.traffic.rng.random_range(0..FAMILIES);
-        let Family { donor, beneficiary, relation, .. } = &self.traffic.families[place];
+        let family_index = self.traffic.rng.random_range(0..FAMILIES);
+        let Family { donor, beneficiary, relation, .. } = &self.traffic.families[family_index];
         let person = |id: &str| ReadValue::Person(v1::Person { person: id.into(), ..Default::default() });
         match self.traffic.rng.random_range(0..10) {
             0..6 => ReadValue::Relation(v1::Relation { relation: relation.clone(), ..Default::default() }),

@@ -1,7 +1,7 @@
 //! Opens the files that a crash has left, and checks that they hold everything that was promised.
 
-use crate::replay::content;
-use crate::storage::crash_host::{FaultFreeHost, Promised, VoteSaved};
+use crate::replay::content_digest;
+use crate::storage::crash_host::{FaultFreeHost, Promises, SavedVote};
 use crate::storage::driver::{self, NODE, Storage, apply, log_settings, ready, state_settings};
 use crate::storage::script::Script;
 use node::offline::data_dir::{DataDir, Expected};
@@ -34,7 +34,7 @@ pub enum CheckError {
         /// The damaged file or folder that it names, or an earlier repair.
         place: String,
         /// The whole message.
-        said: String,
+        message: String,
     },
     /// It returns wrong data without an error.
     Silent(String),
@@ -44,10 +44,10 @@ impl CheckError {
     fn fault(fault: &Fault) -> CheckError {
         match fault {
             Fault::Corrupt { place, .. } => {
-                CheckError::Reported { place: place.clone(), said: fault.to_string() }
+                CheckError::Reported { place: place.clone(), message: fault.to_string() }
             }
             Fault::WrongDirectory { path, .. } => {
-                CheckError::Reported { place: path.display().to_string(), said: fault.to_string() }
+                CheckError::Reported { place: path.display().to_string(), message: fault.to_string() }
             }
             _ => CheckError::Silent(format!("damage is reported as another fault: {fault}")),
         }
@@ -55,8 +55,8 @@ impl CheckError {
 }
 
 /// An error of a state that was repaired. Its place is the reported repair.
-fn repaired(state: &State, said: String) -> CheckError {
-    CheckError::Reported { place: state.recovery_notes().join("; "), said }
+fn repaired(state: &State, message: String) -> CheckError {
+    CheckError::Reported { place: state.recovery_notes().join("; "), message }
 }
 
 fn silent<T>(what: String) -> Result<T, CheckError> {
@@ -76,14 +76,14 @@ pub fn open(path: &Path) -> Result<Storage, Fault> {
 pub fn check(
     script: &Script,
     path: &Path,
-    promised: &Promised,
-    whole: bool,
+    promises: &Promises,
+    is_intact: bool,
 ) -> Result<CheckedStorage, CheckError> {
     let _host = platform::enter(Arc::new(FaultFreeHost::default()));
     let storage = open(path).map_err(|fault| CheckError::fault(&fault))?;
     let fault = storage.state.fault();
     // Records and keys are read when they are needed. Whoever meets damage then cannot go on.
-    let checked = catch_unwind(AssertUnwindSafe(|| check_open(script, path, promised, whole, storage)));
+    let checked = catch_unwind(AssertUnwindSafe(|| check_open(script, path, promises, is_intact, storage)));
     checked.unwrap_or_else(|panic| match &*fault.borrow() {
         Some(fault) => Err(CheckError::fault(fault)),
         None => resume_unwind(panic),
@@ -93,16 +93,16 @@ pub fn check(
 fn check_open(
     script: &Script,
     path: &Path,
-    promised: &Promised,
-    whole: bool,
+    promises: &Promises,
+    is_intact: bool,
     storage: Storage,
 ) -> Result<CheckedStorage, CheckError> {
     let Storage { dir: _dir, state, mut log } = storage;
     let notes = state.recovery_notes();
-    if let Some(doubt) = notes.iter().find(|note| whole && note.contains("is damaged (")) {
-        return silent(format!("a crash is reported as damage: {doubt}"));
+    if let Some(note) = notes.iter().find(|note| is_intact && note.contains("is damaged (")) {
+        return silent(format!("a crash is reported as damage: {note}"));
     }
-    let found = check_log(script, path, promised, &mut log)?;
+    let last_index = check_log(script, path, promises, &mut log)?;
     let applied = state.applied();
     let index = applied.index();
     // A node checks this too before it starts.
@@ -110,80 +110,80 @@ fn check_open(
         let place = path.join("log").display().to_string();
         return Err(CheckError::Reported {
             place,
-            said: "the state is ahead of a log without a vote".into(),
+            message: "the state is ahead of a log without a vote".into(),
         });
     }
-    if index < log.purged() {
-        let what = format!("the log begins after {}, the state is at {index}", log.purged());
-        return if whole { silent(what) } else { Err(repaired(&state, what)) };
+    if index < log.purged_index() {
+        let what = format!("the log begins after {}, the state is at {index}", log.purged_index());
+        return if is_intact { silent(what) } else { Err(repaired(&state, what)) };
     }
-    if index > promised.applied {
-        return silent(format!("the state is at {index}, nothing was applied after {}", promised.applied));
+    if index > promises.applied {
+        return silent(format!("the state is at {index}, nothing was applied after {}", promises.applied));
     }
-    if whole && index < promised.checkpoint {
-        return silent(format!("the state is at {index}, a checkpoint ended at {}", promised.checkpoint));
+    if is_intact && index < promises.checkpoint {
+        return silent(format!("the state is at {index}, a checkpoint ended at {}", promises.checkpoint));
     }
     check_state(script, &state)?;
     let snapshot = state.current_snapshot().map_err(|fault| CheckError::fault(&fault))?;
-    let whole_file = snapshot.map(|snapshot| snapshot.in_one_file()).transpose();
+    let whole_file = snapshot.map(|snapshot| snapshot.as_single_file()).transpose();
     whole_file.map_err(|fault| CheckError::fault(&fault))?;
-    for next in index + 1..=found {
+    for next in index + 1..=last_index {
         apply(script, &state, next).map_err(|fault| CheckError::fault(&fault))?;
     }
     check_state(script, &state)?;
-    match state.reread(&|_| true) {
-        Ok(Some(again)) if again.different == 0 => {}
+    match state.check_disk(&|_| true) {
+        Ok(Some(reread)) if reread.different == 0 => {}
         Ok(_) => return silent("the state on disk is not the one in memory".into()),
         Err(fault) => return Err(CheckError::fault(&fault)),
     }
-    check_journal(script, promised, &state, state.applied().index())?;
-    Ok(CheckedStorage { notes, last: found, applied: index })
+    check_journal(script, promises, &state, state.applied().index())?;
+    Ok(CheckedStorage { notes, last: last_index, applied: index })
 }
 
 /// Checks the vote and the entries. Returns the last index whose entry is the script's.
 fn check_log(
     script: &Script,
     path: &Path,
-    promised: &Promised,
+    promises: &Promises,
     log: &mut LogStore,
 ) -> Result<u64, CheckError> {
     let vote = ready(log.read_vote()).expect("it is in memory");
     // The promise is the term and the candidate. A crash may lose the news that this candidate has won.
     let vote = vote.map(|vote| (vote.leader_id.term, vote.leader_id.node_id));
-    let is_found = |saved: Option<VoteSaved>| saved.map(|(term, node, _)| (term, node)) == vote;
-    if !is_found(promised.vote) && (vote.is_none() || !is_found(promised.vote_coming)) {
-        return silent(format!("the vote is {vote:?}, expected {:?}", promised.vote));
+    let is_found = |saved: Option<SavedVote>| saved.map(|(term, node, _)| (term, node)) == vote;
+    if !is_found(promises.vote) && (vote.is_none() || !is_found(promises.pending_vote)) {
+        return silent(format!("the vote is {vote:?}, expected {:?}", promises.vote));
     }
     let state = ready(log.get_log_state()).expect("it is in memory");
     let purged = state.last_purged_log_id.map_or(0, |id| id.index);
     let last = state.last_log_id.map_or(0, |id| id.index);
-    if purged > promised.purged {
-        return silent(format!("the log is purged up to {purged}, requested was {}", promised.purged));
+    if purged > promises.purged {
+        return silent(format!("the log is purged up to {purged}, requested was {}", promises.purged));
     }
-    if last < promised.synced {
-        return silent(format!("the log ends at {last}, but was synced up to {}", promised.synced));
+    if last < promises.synced {
+        return silent(format!("the log ends at {last}, but was synced up to {}", promises.synced));
     }
     let entries = match ready(log.try_get_log_entries(purged + 1..=last)) {
         Ok(entries) => entries,
-        Err(problem) => {
+        Err(error) => {
             let place = path.join("log").display().to_string();
-            return Err(CheckError::Reported { place, said: problem.to_string() });
+            return Err(CheckError::Reported { place, message: error.to_string() });
         }
     };
     if entries.len() as u64 != last - purged {
         return silent(format!("{} entries between {purged} and {last}", entries.len()));
     }
     for (index, entry) in (purged + 1..).zip(entries) {
-        let ours = index <= promised.written
+        let is_expected = index <= promises.written
             && entry.log_id == driver::log_id(driver::term_of(index), index)
             && match (&entry.payload, &script.step(index).batch) {
-                (EntryPayload::Normal(batch), Some(asked)) => batch == asked,
+                (EntryPayload::Normal(batch), Some(expected)) => batch == expected,
                 (EntryPayload::Blank, None) => true,
                 _ => false,
             };
-        if !ours {
-            let taken_away = promised.conflict.is_some_and(|from| index >= from);
-            return match taken_away && matches!(entry.payload, EntryPayload::Blank) {
+        if !is_expected {
+            let was_truncated = promises.conflict.is_some_and(|from| index >= from);
+            return match was_truncated && matches!(entry.payload, EntryPayload::Blank) {
                 true => Ok(index - 1),
                 false => silent(format!("entry {index} is not what was appended")),
             };
@@ -197,35 +197,40 @@ fn check_state(script: &Script, state: &State) -> Result<(), CheckError> {
     let reader = state.reader().map_err(|fault| CheckError::fault(&fault))?;
     let applied = reader.applied();
     let step = script.step(reader.applied().index());
-    match (applied.digest, content(&reader)) == (step.root, step.content) {
+    match (applied.digest, content_digest(&reader)) == (step.root, step.content) {
         true => Ok(()),
         false => silent(format!("the state at {} differs from the reference ledger", applied.index())),
     }
 }
 
-fn check_journal(script: &Script, promised: &Promised, state: &State, end: u64) -> Result<(), CheckError> {
+fn check_journal(script: &Script, promises: &Promises, state: &State, end: u64) -> Result<(), CheckError> {
     let mut next = 1;
     while next <= end {
         let page = state.journal_read(next, 20_000).map_err(|fault| CheckError::fault(&fault))?;
         if let Some((from, to)) = page.missing
-            && to > promised.installed
+            && to > promises.installed
         {
-            let said = state.recovery_notes().iter().any(|note| note.contains("journal"));
+            let is_reported = state.recovery_notes().iter().any(|note| note.contains("journal"));
             let what = format!("journal entries {from} to {to} are missing");
-            return if said { Err(repaired(state, what)) } else { silent(what) };
+            return if is_reported { Err(repaired(state, what)) } else { silent(what) };
         }
         for record in &page.entries {
             let step = script.step(record.index);
-            let same = step.batch.as_ref() == Some(&record.batch) && step.answers[..] == record.answers[..];
-            if !same {
+            let is_same =
+                step.batch.as_ref() == Some(&record.batch) && step.answers[..] == record.answers[..];
+            if !is_same {
                 return silent(format!("the journal has another entry {}", record.index));
             }
         }
-        let told: Vec<u64> = page.entries.iter().map(|record| record.index).collect();
+        let indexes: Vec<u64> = page.entries.iter().map(|record| record.index).collect();
         let from = page.missing.map_or(next, |(_, to)| to + 1);
-        let asked: Vec<u64> = (from..page.next).filter(|index| script.step(*index).batch.is_some()).collect();
-        if told != asked {
-            return silent(format!("the journal has the entries {told:?} between {from} and {}", page.next));
+        let expected: Vec<u64> =
+            (from..page.next).filter(|index| script.step(*index).batch.is_some()).collect();
+        if indexes != expected {
+            return silent(format!(
+                "the journal has the entries {indexes:?} between {from} and {}",
+                page.next
+            ));
         }
         if page.next <= next {
             return silent(format!("reading the journal makes no progress at {next}"));

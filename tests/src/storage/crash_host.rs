@@ -5,7 +5,7 @@ use crate::sim::table;
 use crate::storage::operations::{FolderWatcher, RecordedOperations};
 use futures::future::BoxFuture;
 use node::platform::fault::Fault;
-use node::platform::{SimulatedMachine, Synced, Table};
+use node::platform::{KvStore, SimulatedMachine, SyncCallback};
 use parking_lot::Mutex;
 use rand::RngExt;
 use rand::rngs::SmallRng;
@@ -14,15 +14,15 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 /// A saved vote: term, node, committed.
-pub type VoteSaved = (u64, u64, bool);
+pub type SavedVote = (u64, u64, bool);
 
 /// The promises of a storage, and its running operations.
 #[derive(Clone, Debug, Default)]
-pub struct Promised {
+pub struct Promises {
     /// The last acknowledged vote.
-    pub vote: Option<VoteSaved>,
+    pub vote: Option<SavedVote>,
     /// A vote that is being saved. It may already be there.
-    pub vote_coming: Option<VoteSaved>,
+    pub pending_vote: Option<SavedVote>,
     /// The last synced log index.
     pub synced: u64,
     /// The last index that was handed to the log.
@@ -30,14 +30,14 @@ pub struct Promised {
     /// The first index of entries that a new leader will overrule.
     pub conflict: Option<u64>,
     /// True if these entries were removed. The next sync of the log makes that durable.
-    pub cut: bool,
+    pub is_truncated: bool,
     /// The last applied index.
     pub applied: u64,
     /// The last index that may have been purged from the log.
     pub purged: u64,
     /// True while the log is being purged. It deletes files after a sync of its own, so earlier
     /// data can no longer be lost.
-    pub purging: bool,
+    pub is_purging: bool,
     /// The applied index at the last checkpoint.
     pub checkpoint: u64,
     /// The last index that came with a snapshot.
@@ -49,7 +49,7 @@ pub struct CrashImage<'a> {
     pub path: &'a Path,
     /// A description of the moment of the crash.
     pub point: String,
-    pub promised: Promised,
+    pub promises: Promises,
     pub loss: Loss,
     /// The kind of the last file operation, if the crash was not at a sync.
     pub operation: Option<&'static str>,
@@ -71,7 +71,7 @@ struct CrashHostState {
     disk: Disk,
     image_folder: PathBuf,
     rng: SmallRng,
-    promised: Promised,
+    promises: Promises,
     on_image: Option<OnImage>,
     /// Records the file operations between syncs. None if no images of them are wanted.
     watcher: Option<FolderWatcher>,
@@ -79,7 +79,7 @@ struct CrashHostState {
     random_images: u32,
     points: u64,
     /// The source of the host's random numbers.
-    next: u64,
+    last_random: u64,
 }
 
 impl CrashHost {
@@ -93,30 +93,30 @@ impl CrashHost {
     ) -> io::Result<Arc<CrashHost>> {
         let inner = CrashHostState {
             root: root.to_path_buf(),
-            disk: Disk::settled(root)?,
+            disk: Disk::with_durable_contents(root)?,
             image_folder: image_folder.to_path_buf(),
             rng,
-            promised: Promised::default(),
+            promises: Promises::default(),
             on_image: Some(on_image),
             watcher: (random_images > 0).then(|| FolderWatcher::new(root)).transpose()?,
             random_images,
             points: 0,
-            next: 0,
+            last_random: 0,
         };
         Ok(Arc::new(CrashHost { inner: Mutex::new(inner) }))
     }
 
     /// Updates the promises.
-    pub fn promise(&self, note: impl FnOnce(&mut Promised)) {
+    pub fn promise(&self, update: impl FnOnce(&mut Promises)) {
         let mut inner = self.inner.lock();
         // Earlier operations happened under the earlier promises.
         inner.images_between();
-        note(&mut inner.promised);
+        update(&mut inner.promises);
     }
 
     /// The current promises.
-    pub fn promised(&self) -> Promised {
-        self.inner.lock().promised.clone()
+    pub fn promises(&self) -> Promises {
+        self.inner.lock().promises.clone()
     }
 
     /// The number of crash points so far.
@@ -148,11 +148,11 @@ impl CrashHostState {
         // The moment after the last operation is the next crash point, but the middle of that
         // operation is not. Purges get more images, because they are rare and have no crash points
         // within.
-        let most = if self.promised.purging { 4 * self.random_images } else { self.random_images };
-        for _ in 0..most.min(recorded.operations.len() as u32) {
+        let max_images = if self.promises.is_purging { 4 * self.random_images } else { self.random_images };
+        for _ in 0..max_images.min(recorded.operations.len() as u32) {
             let done = self.rng.random_range(1..=recorded.operations.len());
-            let in_part = self.rng.random();
-            self.image_between(&recorded, done, in_part, &mut on_image);
+            let is_partial = self.rng.random();
+            self.image_between(&recorded, done, is_partial, &mut on_image);
         }
         self.on_image = Some(on_image);
     }
@@ -161,19 +161,19 @@ impl CrashHostState {
         &mut self,
         recorded: &RecordedOperations,
         done: usize,
-        in_part: bool,
+        is_partial: bool,
         on_image: &mut OnImage,
     ) {
         let path = self.image_folder.join("image");
-        if recorded.image(done, in_part, &path, &mut self.rng).expect("an image") {
+        if recorded.image(done, is_partial, &path, &mut self.rng).expect("an image") {
             let last = &recorded.operations[done - 1];
-            let all = recorded.operations.len();
-            let cut = if in_part { ", in part" } else { "" };
-            let point = format!("after point {}, operation {done} of {all} ({last}{cut})", self.points);
-            let promised = self.promised.clone();
+            let total = recorded.operations.len();
+            let suffix = if is_partial { ", in part" } else { "" };
+            let point = format!("after point {}, operation {done} of {total} ({last}{suffix})", self.points);
+            let promises = self.promises.clone();
             let operation = Some(last.kind());
             let place = last.path();
-            on_image(&CrashImage { path: &path, point, promised, loss: Loss::default(), operation, place });
+            on_image(&CrashImage { path: &path, point, promises, loss: Loss::default(), operation, place });
             std::fs::remove_dir_all(&path).expect("an image is removed");
         }
     }
@@ -186,19 +186,21 @@ impl CrashHostState {
 
     fn images(&mut self, name: &str, place: &Path) {
         let Some(mut on_image) = self.on_image.take() else { return };
-        let random_images = if self.promised.purging { 0 } else { self.random_images };
-        let lefts =
+        let random_images = if self.promises.is_purging { 0 } else { self.random_images };
+        let survivals =
             [Unsynced::Kept, Unsynced::Lost].into_iter().chain((0..random_images).map(|_| Unsynced::Random));
-        let lefts =
-            lefts.filter(|left| !self.promised.purging || *left == Unsynced::Kept).collect::<Vec<_>>();
-        for left in lefts {
+        let survivals = survivals
+            .filter(|survival| !self.promises.is_purging || *survival == Unsynced::Kept)
+            .collect::<Vec<_>>();
+        for survival in survivals {
             let path = self.image_folder.join("image");
-            let loss = self.disk.image_left(&path, left, &mut self.rng).expect("the disk is copied");
-            let point = format!("point {} ({name}), {left:?}", self.points);
+            let loss =
+                self.disk.crash_image_with(&path, survival, &mut self.rng).expect("the disk is copied");
+            let point = format!("point {} ({name}), {survival:?}", self.points);
             on_image(&CrashImage {
                 path: &path,
                 point,
-                promised: self.promised.clone(),
+                promises: self.promises.clone(),
                 loss,
                 operation: None,
                 place,
@@ -218,8 +220,8 @@ impl SimulatedMachine for CrashHost {
 
     fn random(&self) -> u64 {
         let mut inner = self.inner.lock();
-        inner.next += 1;
-        inner.next
+        inner.last_random += 1;
+        inner.last_random
     }
 
     fn disk_id(&self) -> u64 {
@@ -237,17 +239,17 @@ impl SimulatedMachine for CrashHost {
         Ok(())
     }
 
-    fn sync_log(&self, folder: &Path, done: Synced) {
+    fn sync_log(&self, folder: &Path, done: SyncCallback) {
         let mut inner = self.inner.lock();
         inner.next_point();
         let place = inner.place(folder);
         inner.images("before the sync of the log", place);
-        let synced = Disk::log_marks(folder).and_then(|marks| inner.disk.log_synced(folder, &marks));
+        let synced = Disk::log_lengths(folder).and_then(|lengths| inner.disk.log_synced(folder, &lengths));
         if synced.is_ok() {
-            inner.promised.synced = inner.promised.written;
-            if inner.promised.cut {
-                inner.promised.conflict = None;
-                inner.promised.cut = false;
+            inner.promises.synced = inner.promises.written;
+            if inner.promises.is_truncated {
+                inner.promises.conflict = None;
+                inner.promises.is_truncated = false;
             }
         }
         inner.images("after the sync of the log", place);
@@ -255,7 +257,7 @@ impl SimulatedMachine for CrashHost {
         done(synced);
     }
 
-    fn open_table(&self, folder: &Path) -> Result<Box<dyn Table>, Fault> {
+    fn open_kv_store(&self, folder: &Path) -> Result<Box<dyn KvStore>, Fault> {
         table::open(folder)
     }
 }
@@ -284,11 +286,11 @@ impl SimulatedMachine for FaultFreeHost {
         Ok(())
     }
 
-    fn sync_log(&self, _folder: &Path, done: Synced) {
+    fn sync_log(&self, _folder: &Path, done: SyncCallback) {
         done(Ok(()));
     }
 
-    fn open_table(&self, folder: &Path) -> Result<Box<dyn Table>, Fault> {
+    fn open_kv_store(&self, folder: &Path) -> Result<Box<dyn KvStore>, Fault> {
         table::open(folder)
     }
 }
@@ -309,7 +311,7 @@ mod tests {
         fs::write(&file, b"gen-1").expect("written");
         let lacking = Arc::new(Mutex::new((0, 0)));
         let counted = lacking.clone();
-        let look = move |image: &CrashImage<'_>| {
+        let on_image = move |image: &CrashImage<'_>| {
             let lacks = u32::from(!image.path.join("CURRENT").exists());
             let mut counted = counted.lock();
             match image.operation {
@@ -317,7 +319,7 @@ mod tests {
                 Some(_) => counted.1 += lacks,
             }
         };
-        let crash_host = CrashHost::new(root.path(), image_folder.path(), 2, rng(7, 2), Box::new(look))
+        let crash_host = CrashHost::new(root.path(), image_folder.path(), 2, rng(7, 2), Box::new(on_image))
             .expect("a crash host");
         for _ in 0..20 {
             fs::write(&new, b"gen-2").expect("written");

@@ -1,6 +1,6 @@
 //! Drives a node's log and state as consensus does.
 
-use crate::storage::crash_host::{CrashHost, FaultFreeHost, VoteSaved};
+use crate::storage::crash_host::{CrashHost, FaultFreeHost, SavedVote};
 use crate::storage::script::Script;
 use futures::FutureExt;
 use node::offline::data_dir::{DataDir, Expected};
@@ -19,7 +19,7 @@ use std::sync::Arc;
 
 /// The storage's node id.
 pub const NODE: u64 = 11_000_001;
-pub const CLUSTER: [u8; 16] = [9; 16];
+pub const CLUSTER_ID: [u8; 16] = [9; 16];
 
 /// Small files, so that new ones begin often.
 pub fn log_settings() -> LogSettings {
@@ -29,7 +29,7 @@ pub fn log_settings() -> LogSettings {
 /// Small files, so that new ones begin often.
 pub fn state_settings() -> StateSettings {
     StateSettings {
-        cluster: Some(CLUSTER),
+        cluster: Some(CLUSTER_ID),
         checkpoint_transactions: u64::MAX,
         store_cache_bytes: 4 << 20,
         journal_segment_bytes: 6_000,
@@ -47,7 +47,7 @@ pub struct Storage {
 }
 
 /// The paths that are synced when a log is opened, in order.
-pub fn synced_by_opening_its_log(root: &Path) -> Vec<PathBuf> {
+pub fn paths_synced_by_log_open(root: &Path) -> Vec<PathBuf> {
     let host = Arc::new(FaultFreeHost::default());
     let _host = platform::enter(host.clone());
     LogStore::open(&root.join("log"), NODE, log_settings()).expect("the log opens");
@@ -105,7 +105,7 @@ impl<'a> StorageDriver<'a> {
     fn open(&mut self) {
         let _host = platform::enter(self.crash_host.clone());
         let dir = DataDir::open_for(&self.root, NODE, Expected::New).expect("the directory opens");
-        dir.set_cluster(CLUSTER).expect("it belongs to the cluster");
+        dir.set_cluster(CLUSTER_ID).expect("it belongs to the cluster");
         let state = State::open(&self.root, state_settings()).expect("the state opens");
         let log = LogStore::open(&self.root.join("log"), NODE, log_settings()).expect("the log opens");
         self.storage = Some(Storage { dir, state, log });
@@ -132,16 +132,16 @@ impl<'a> StorageDriver<'a> {
     }
 
     /// Saves a vote.
-    pub fn vote(&mut self, vote: VoteSaved) {
+    pub fn vote(&mut self, vote: SavedVote) {
         let _host = platform::enter(self.crash_host.clone());
-        self.crash_host.promise(|promised| promised.vote_coming = Some(vote));
+        self.crash_host.promise(|promises| promises.pending_vote = Some(vote));
         let (term, node, committed) = vote;
         let saved = match committed {
             true => VoteOf::<TypeConfig>::new_committed(term, node),
             false => VoteOf::<TypeConfig>::new(term, node),
         };
         ready(self.parts().1.save_vote(&saved)).expect("saved");
-        self.crash_host.promise(|promised| (promised.vote, promised.vote_coming) = (Some(vote), None));
+        self.crash_host.promise(|promises| (promises.vote, promises.pending_vote) = (Some(vote), None));
     }
 
     /// Appends the next entries of the script.
@@ -149,27 +149,27 @@ impl<'a> StorageDriver<'a> {
         let _host = platform::enter(self.crash_host.clone());
         let from = self.next;
         let until = (self.next + count).min(self.script.last() + 1);
-        self.crash_host.promise(|promised| promised.written = until - 1);
+        self.crash_host.promise(|promises| promises.written = until - 1);
         let entries: Vec<_> = (from..until).map(|index| entry(self.script, term_of(index), index)).collect();
         ready(self.parts().1.append(entries, IOFlushed::noop())).expect("appended");
         self.next = until;
     }
 
     /// Appends entries of a leader that is soon replaced, and truncates them again.
-    pub fn conflict(&mut self, count: u64) {
+    pub fn append_and_truncate(&mut self, count: u64) {
         let _host = platform::enter(self.crash_host.clone());
         let from = self.next;
-        self.crash_host.promise(|promised| promised.conflict = Some(from));
+        self.crash_host.promise(|promises| promises.conflict = Some(from));
         let term = term_of(from - 1);
         let entries: Vec<_> = (from..from + count)
             .map(|index| openraft::Entry { log_id: log_id(term, index), payload: EntryPayload::Blank })
             .collect();
         ready(self.parts().1.append(entries, IOFlushed::noop())).expect("appended");
-        self.crash_host.promise(|promised| promised.cut = true);
+        self.crash_host.promise(|promises| promises.is_truncated = true);
         let last = Some(log_id(term_of(from - 1), from - 1));
         ready(self.parts().1.truncate_after(last)).expect("cut");
         // From now on the state may contain the entries that replace them.
-        self.crash_host.promise(|promised| (promised.conflict, promised.cut) = (None, false));
+        self.crash_host.promise(|promises| (promises.conflict, promises.is_truncated) = (None, false));
     }
 
     /// Applies all appended entries.
@@ -177,7 +177,7 @@ impl<'a> StorageDriver<'a> {
         let _host = platform::enter(self.crash_host.clone());
         let last = self.next - 1;
         ready(self.parts().1.save_committed(Some(log_id(term_of(last), last)))).expect("noted");
-        self.crash_host.promise(|promised| promised.applied = last);
+        self.crash_host.promise(|promises| promises.applied = last);
         let script = self.script;
         for index in self.state().applied().index() + 1..self.next {
             apply(script, self.state(), index).expect("applied");
@@ -188,26 +188,26 @@ impl<'a> StorageDriver<'a> {
     pub fn checkpoint(&mut self) {
         let _host = platform::enter(self.crash_host.clone());
         self.state().checkpoint().expect("written");
-        let at = self.next - 1;
-        self.crash_host.promise(|promised| promised.checkpoint = at);
+        let index = self.next - 1;
+        self.crash_host.promise(|promises| promises.checkpoint = index);
     }
 
     /// Writes a snapshot, and purges the log except for `keep` entries.
     pub fn snapshot(&mut self, keep: u64) {
         let _host = platform::enter(self.crash_host.clone());
         let written = self.state().build_snapshot().expect("written").applied.index();
-        self.crash_host.promise(|promised| promised.checkpoint = written);
+        self.crash_host.promise(|promises| promises.checkpoint = written);
         self.purge(written.saturating_sub(keep));
     }
 
-    fn purge(&mut self, upto: u64) {
-        if upto > 0 {
-            self.crash_host.promise(|promised| {
-                promised.purged = promised.purged.max(upto);
-                promised.purging = true;
+    fn purge(&mut self, up_to: u64) {
+        if up_to > 0 {
+            self.crash_host.promise(|promises| {
+                promises.purged = promises.purged.max(up_to);
+                promises.is_purging = true;
             });
-            ready(self.parts().1.purge(log_id(term_of(upto), upto))).expect("purged");
-            self.crash_host.promise(|promised| promised.purging = false);
+            ready(self.parts().1.purge(log_id(term_of(up_to), up_to))).expect("purged");
+            self.crash_host.promise(|promises| promises.is_purging = false);
         }
     }
 
@@ -220,16 +220,16 @@ impl<'a> StorageDriver<'a> {
         std::fs::write(&part, first).expect("received");
         self.crash_host.take_images("half received");
         std::fs::write(&part, [first, rest].concat()).expect("received");
-        self.crash_host.promise(|promised| {
-            promised.installed = index;
-            promised.applied = index;
+        self.crash_host.promise(|promises| {
+            promises.installed = index;
+            promises.applied = index;
         });
         self.state().install_snapshot(&part).expect("installed");
         self.next = index + 1;
         // The snapshot contains all entries of the log.
-        self.crash_host.promise(|promised| {
-            promised.checkpoint = index;
-            promised.written = index;
+        self.crash_host.promise(|promises| {
+            promises.checkpoint = index;
+            promises.written = index;
         });
         self.purge(index);
     }
@@ -267,7 +267,7 @@ impl<'a> StorageDriver<'a> {
                 1 if self.next > 12 => self.snapshot(rng.random_range(0..8)),
                 2 => self.restart(),
                 3 if self.next > 2 && self.next <= self.script.last() => {
-                    self.conflict(rng.random_range(1..4));
+                    self.append_and_truncate(rng.random_range(1..4));
                     self.append(1);
                     self.apply();
                 }

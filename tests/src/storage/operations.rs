@@ -115,7 +115,7 @@ pub struct RecordedOperations {
 struct FileContents {
     bytes: Vec<u8>,
     /// The length before them.
-    before: usize,
+    initial_length: usize,
     /// The numbers of the operations that wrote to it.
     writes: Vec<usize>,
 }
@@ -163,14 +163,15 @@ impl FolderWatcher {
         let targets: BTreeSet<NameTarget> = names.iter().flat_map(|names| names.values().copied()).collect();
         for target in targets {
             let NameTarget::File(inode) = target else { continue };
-            let before = self.open_files.get(&inode).map_or(0, |open_files| open_files.length as usize);
+            let initial_length =
+                self.open_files.get(&inode).map_or(0, |open_files| open_files.length as usize);
             let bytes = contents.remove(&inode).expect("it had a name before or after");
             let writes = operations.iter().enumerate().filter(|(number, operation)| match operation {
                 FileOperation::Write(path) => names[*number].get(path) == Some(&target),
                 FileOperation::New(_) | FileOperation::Rename(..) | FileOperation::Remove(_) => false,
             });
             let writes = writes.map(|(number, _)| number).collect();
-            files.insert(target, FileContents { bytes, before, writes });
+            files.insert(target, FileContents { bytes, initial_length, writes });
         }
         self.names = now;
         self.open_files = open_files;
@@ -182,12 +183,12 @@ impl FolderWatcher {
     fn read_stable(&mut self) -> io::Result<(Vec<FileOperation>, FolderState)> {
         let mut operations = self.read_events()?;
         loop {
-            let there = self.watch().and_then(|()| self.read_state());
-            let meanwhile = self.read_events()?;
-            match there {
-                Ok(moment) if meanwhile.is_empty() => return Ok((operations, moment)),
-                Err(problem) if problem.kind() != io::ErrorKind::NotFound => return Err(problem),
-                _ => operations.extend(meanwhile),
+            let state = self.watch().and_then(|()| self.read_state());
+            let concurrent = self.read_events()?;
+            match state {
+                Ok(state) if concurrent.is_empty() => return Ok((operations, state)),
+                Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
+                _ => operations.extend(concurrent),
             }
         }
     }
@@ -219,30 +220,30 @@ impl FolderWatcher {
                     operations.extend(from.map(|(_, old)| FileOperation::Remove(old)));
                     return Ok(operations);
                 }
-                Err(problem) => return Err(problem.into()),
+                Err(error) => return Err(error.into()),
             };
-            let what = event.events();
+            let flags = event.events();
             // It was moved to a new folder that is not watched yet.
             if let Some((_, old)) = from.take_if(|(cookie, _)| *cookie != event.cookie()) {
                 operations.push(FileOperation::Remove(old));
             }
-            assert!(!what.contains(ReadFlags::QUEUE_OVERFLOW), "too many operations between two looks");
-            if what.contains(ReadFlags::IGNORED) {
+            assert!(!flags.contains(ReadFlags::QUEUE_OVERFLOW), "too many operations between two looks");
+            if flags.contains(ReadFlags::IGNORED) {
                 self.watched.remove(&event.wd());
                 continue;
             }
             let Some(folder) = self.watched.get(&event.wd()) else { continue };
             let name = event.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
             let path = folder.join(name);
-            if what.contains(ReadFlags::MODIFY) {
+            if flags.contains(ReadFlags::MODIFY) {
                 operations.push(FileOperation::Write(path));
-            } else if what.contains(ReadFlags::CREATE) {
+            } else if flags.contains(ReadFlags::CREATE) {
                 operations.push(FileOperation::New(path));
-            } else if what.contains(ReadFlags::DELETE) {
+            } else if flags.contains(ReadFlags::DELETE) {
                 operations.push(FileOperation::Remove(path));
-            } else if what.contains(ReadFlags::MOVED_FROM) {
+            } else if flags.contains(ReadFlags::MOVED_FROM) {
                 from = Some((event.cookie(), path));
-            } else if what.contains(ReadFlags::MOVED_TO) {
+            } else if flags.contains(ReadFlags::MOVED_TO) {
                 let Some((_, old)) = from.take() else {
                     operations.push(FileOperation::New(path));
                     continue;
@@ -262,10 +263,10 @@ impl FolderWatcher {
         let all = WatchFlags::CREATE | WatchFlags::MODIFY | WatchFlags::DELETE | WatchFlags::MOVE;
         let mut folders = vec![PathBuf::new()];
         while let Some(folder) = folders.pop() {
-            let place = self.root.join(&folder);
-            let number = inotify::add_watch(&self.inotify_fd, &place, all | WatchFlags::ONLYDIR)?;
+            let absolute = self.root.join(&folder);
+            let number = inotify::add_watch(&self.inotify_fd, &absolute, all | WatchFlags::ONLYDIR)?;
             self.watched.insert(number, folder.clone());
-            for entry in fs::read_dir(&place)? {
+            for entry in fs::read_dir(&absolute)? {
                 let entry = entry?;
                 if entry.file_type()?.is_dir() {
                     folders.push(folder.join(entry.file_name()));
@@ -322,10 +323,10 @@ fn names_after(names: &Names, operation: &FileOperation, number: usize) -> Names
 }
 
 impl RecordedOperations {
-    /// Restores the folder after the first `done` operations. With `in_part`, the last of them is a
+    /// Restores the folder after the first `done` operations. With `is_partial`, the last of them is a
     /// write that was interrupted. Returns false if a file is unknown because it was created and
     /// removed in between.
-    pub fn image(&self, done: usize, in_part: bool, to: &Path, rng: &mut SmallRng) -> io::Result<bool> {
+    pub fn image(&self, done: usize, is_partial: bool, to: &Path, rng: &mut SmallRng) -> io::Result<bool> {
         let names = &self.names[done];
         if names.values().any(|target| matches!(target, NameTarget::Fresh(_))) {
             return Ok(false);
@@ -333,22 +334,22 @@ impl RecordedOperations {
         fs::create_dir_all(to)?;
         // A folder comes before its entries.
         for (name, target) in names {
-            let place = to.join(name);
-            let Some(FileContents { bytes, before, writes }) = self.files.get(target) else {
-                fs::create_dir_all(&place)?;
+            let absolute = to.join(name);
+            let Some(FileContents { bytes, initial_length, writes }) = self.files.get(target) else {
+                fs::create_dir_all(&absolute)?;
                 continue;
             };
-            let before = (*before).min(bytes.len());
+            let initial_length = (*initial_length).min(bytes.len());
             let end = bytes.len();
             let first = writes.first().is_none_or(|first| *first >= done);
             let last = writes.last().is_none_or(|last| *last < done);
-            let cut = in_part && writes.contains(&(done.wrapping_sub(1)));
+            let is_torn = is_partial && writes.contains(&(done.wrapping_sub(1)));
             let length = match (first, last) {
-                (_, true) if !cut => end,
-                (true, _) => before,
-                _ => rng.random_range(before..=end),
+                (_, true) if !is_torn => end,
+                (true, _) => initial_length,
+                _ => rng.random_range(initial_length..=end),
             };
-            fs::write(place, &bytes[..length])?;
+            fs::write(absolute, &bytes[..length])?;
         }
         Ok(true)
     }
@@ -382,8 +383,8 @@ mod tests {
         let recorded = watcher.take().expect("operations");
         let kinds: Vec<&str> = recorded.operations.iter().map(FileOperation::kind).collect();
         assert_eq!(kinds, ["write", "new name", "write", "rename", "removal"], "{:?}", recorded.operations);
-        let seen = |done, in_part| {
-            assert!(recorded.image(done, in_part, &to, &mut rng(1, done as u64)).expect("restored"));
+        let seen = |done, is_partial| {
+            assert!(recorded.image(done, is_partial, &to, &mut rng(1, done as u64)).expect("restored"));
             let found = files(&to);
             fs::remove_dir_all(&to).expect("removed");
             found
@@ -427,7 +428,7 @@ mod tests {
     /// A state that never existed would show errors that nobody made. Here that would be a second
     /// file that is longer than the first, which is written to first.
     #[test]
-    fn writes_during_a_look_keep_their_order() {
+    fn writes_during_a_scan_keep_their_order() {
         let root = tempfile::tempdir().expect("a folder");
         let image_folder = tempfile::tempdir().expect("a folder");
         let mut watcher = FolderWatcher::new(root.path()).expect("a watcher");
@@ -443,20 +444,20 @@ mod tests {
             }
             Ok::<(), io::Error>(())
         });
-        let mut looks = 0;
+        let mut scans = 0;
         let mut ended = false;
         while !ended {
             ended = writer.is_finished();
             let recorded = watcher.take().expect("operations");
-            let to = image_folder.path().join(format!("{looks}"));
+            let to = image_folder.path().join(format!("{scans}"));
             assert!(
-                recorded.image(recorded.operations.len(), false, &to, &mut rng(1, looks)).expect("restored")
+                recorded.image(recorded.operations.len(), false, &to, &mut rng(1, scans)).expect("restored")
             );
             let length = |name| fs::read(to.join(name)).map_or(0, |bytes| bytes.len());
             let first = length("first");
             let second = length("second");
-            assert!(first == second || first == second + 1, "look {looks}: {first} and {second} bytes");
-            looks += 1;
+            assert!(first == second || first == second + 1, "look {scans}: {first} and {second} bytes");
+            scans += 1;
         }
         writer.join().expect("ended").expect("written");
     }

@@ -1,7 +1,7 @@
 //! Random log entries, and their results in a reference ledger.
 
-use crate::replay::content;
-use crate::sim::workload::{Workload, of_ledger};
+use crate::replay::content_digest;
+use crate::sim::workload::{Workload, to_ledger_transaction};
 use client::{Caller, v1};
 use ledger::digest::Digest;
 use ledger::{Answer, At, Policy, Stamp, State, Transaction};
@@ -28,27 +28,27 @@ pub struct Script {
     pub steps: Vec<Step>,
 }
 
-const CLUSTER: [u8; 16] = [9; 16];
-const BEGUN: u64 = 1_772_323_200_000;
+const CLUSTER_ID: [u8; 16] = [9; 16];
+const START_TIME_MS: u64 = 1_772_323_200_000;
 
 impl Script {
     /// Creates a log with so many entries.
     pub fn random(entries: u64, rng: &mut SmallRng) -> Script {
-        let mut second = State::new();
+        let mut reference = State::new();
         let mut workload = Workload::new(rng.random());
-        let step = |batch, answers, second: &State| {
-            let root = second.root;
-            let content = content(second);
+        let step = |batch, answers, reference: &State| {
+            let root = reference.digest;
+            let content = content_digest(reference);
             Step { batch, answers, root, content }
         };
-        let mut steps = vec![step(None, Vec::new(), &second)];
+        let mut steps = vec![step(None, Vec::new(), &reference)];
         for index in 1..=entries {
-            let stamp = Stamp(BEGUN + index * 1_000);
-            let asked: Vec<v1::Transaction> =
+            let stamp = Stamp(START_TIME_MS + index * 1_000);
+            let requests: Vec<v1::Transaction> =
                 match index {
                     1 => {
-                        let begun = workload.begin(&Policy::PILOT_2024, CLUSTER, stamp, stamp);
-                        begun.into_iter().map(|ask| workload.transaction(stamp, ask)).collect()
+                        let genesis = workload.begin(&Policy::PILOT_2024, CLUSTER_ID, stamp, stamp);
+                        genesis.into_iter().map(|request| workload.transaction(stamp, request)).collect()
                     }
                     // The store has another form from here on.
                     _ if index == entries / 2 => {
@@ -61,13 +61,16 @@ impl Script {
                     _ => (0..rng.random_range(1..12)).map(|_| workload.next(stamp)).collect(),
                 };
             if index > 1 && index != entries / 2 && rng.random_range(0..8) == 0 {
-                steps.push(step(None, Vec::new(), &second));
+                steps.push(step(None, Vec::new(), &reference));
                 continue;
             }
-            let transactions: Vec<Transaction> = asked.iter().map(of_ledger).collect();
-            let answers = ledger::apply(&mut second, At { index, stamp }, &transactions);
-            asked.iter().zip(&answers).for_each(|(asked, answer)| workload.learn(asked, answer));
-            steps.push(step(Some(Batch::new(stamp, transactions)), answers, &second));
+            let transactions: Vec<Transaction> = requests.iter().map(to_ledger_transaction).collect();
+            let answers = ledger::apply(&mut reference, At { index, stamp }, &transactions);
+            requests
+                .iter()
+                .zip(&answers)
+                .for_each(|(requests, answer)| workload.record_answer(requests, answer));
+            steps.push(step(Some(Batch::new(stamp, transactions)), answers, &reference));
         }
         Script { steps }
     }

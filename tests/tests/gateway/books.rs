@@ -1,9 +1,9 @@
 //! Sums and files go by the platform's own classes, agency, day and ids.
 
-use super::hospital::{enrol, front, message, msgid, standing};
-use super::messages::{packed, unpacked};
+use super::hospital::{enrol, gateway_for, message, msgid, outstanding_aid};
+use super::messages::{unzip_text, zip_text};
 use super::national::{National, Numbers, day, fen};
-use super::{ask, country};
+use super::{send, start_ledger};
 use axum::http::Request;
 use client::{Caller, Client};
 use gateway::Gateway;
@@ -38,7 +38,7 @@ impl Row {
     }
 
     /// The data of its cancellation.
-    pub fn named(&self) -> Value {
+    pub fn cancellation_data(&self) -> Value {
         json!({"psn_no": self.0["psn_no"], "setl_id": self.0["setl_id"], "mdtrt_id": self.0["mdtrt_id"]})
     }
 
@@ -76,7 +76,7 @@ pub fn groups(rows: &[Row]) -> Vec<Value> {
 }
 
 /// A hospital with a gateway in front of a platform. `TEST-ID-1` and `TEST-ID-2` have relatives who help.
-pub struct Desk {
+pub struct Hospital {
     pub cluster: Cluster,
     pub client: Client,
     pub platform: National,
@@ -84,18 +84,18 @@ pub struct Desk {
     number: AtomicU32,
 }
 
-impl Desk {
-    pub async fn open(seed: u64) -> Desk {
-        let (cluster, client) = country().await;
-        Desk::at(seed, cluster, client).await
+impl Hospital {
+    pub async fn open(seed: u64) -> Hospital {
+        let (cluster, client) = start_ledger().await;
+        Hospital::at(seed, cluster, client).await
     }
 
-    async fn at(seed: u64, cluster: Cluster, client: Client) -> Desk {
+    async fn at(seed: u64, cluster: Cluster, client: Client) -> Hospital {
         enrol(&client, "TEST-ID-1").await;
         enrol(&client, "TEST-ID-2").await;
         let platform = National::new(rng(seed, 1), 0.0);
-        let gateway = front(&client, &platform.serve().await);
-        Desk { cluster, client, platform, gateway, number: AtomicU32::new(0) }
+        let gateway = gateway_for(&client, &platform.serve().await);
+        Hospital { cluster, client, platform, gateway, number: AtomicU32::new(0) }
     }
 
     pub fn msgid(&self) -> String {
@@ -104,7 +104,7 @@ impl Desk {
 
     /// Sends a message. The answer is null if the outcome is unknown.
     pub async fn send_as(&self, infno: &str, msgid: &str, data: &Value) -> Value {
-        serde_json::from_str(&ask(&self.gateway, &message(infno, msgid, data)).await).unwrap_or_default()
+        serde_json::from_str(&send(&self.gateway, &message(infno, msgid, data)).await).unwrap_or_default()
     }
 
     pub async fn send(&self, infno: &str, data: &Value) -> Value {
@@ -118,7 +118,7 @@ impl Desk {
     }
 
     pub async fn cancel(&self, row: &Row) -> Row {
-        Row::of(&self.send("2208", &row.named()).await)
+        Row::of(&self.send("2208", &row.cancellation_data()).await)
     }
 
     /// Checks all sums. Returns the warnings.
@@ -133,20 +133,20 @@ impl Desk {
     }
 
     /// Sends the rows of a day. Returns those that differ.
-    async fn differing(&self, rows: &[Row], day: &str) -> String {
-        let file = packed(&rows.iter().filter(|row| row.day() == day).map(Row::line).collect::<String>());
-        let sent = ask(
+    async fn differing_rows(&self, rows: &[Row], day: &str) -> String {
+        let file = zip_text(&rows.iter().filter(|row| row.day() == day).map(Row::line).collect::<String>());
+        let sent = send(
             &self.gateway,
             &message("9101", &self.msgid(), &json!({"in": file})).replace(r#""data""#, r#""fsUploadIn""#),
         )
         .await;
         let sent: Value = serde_json::from_str(&sent).expect("a message");
-        let asked = json!({"file_qury_no": sent["output"]["file_qury_no"], "stmt_begndate": day, "stmt_enddate": day});
-        let compared = self.send("3202", &asked).await;
+        let request = json!({"file_qury_no": sent["output"]["file_qury_no"], "stmt_begndate": day, "stmt_enddate": day});
+        let compared = self.send("3202", &request).await;
         let head = Request::post("/").body(()).expect("a request").into_parts().0;
         let download = message("9102", &self.msgid(), &compared["output"]["fileinfo"]);
         let file = self.gateway.answer(&head, download.into()).await.into_body();
-        unpacked(&axum::body::to_bytes(file, 1 << 20).await.expect("a file"))
+        unzip_text(&axum::body::to_bytes(file, 1 << 20).await.expect("a file"))
     }
 }
 
@@ -154,9 +154,9 @@ impl Desk {
 #[test]
 fn each_class_agency_and_day_balances() {
     run(async |seed| {
-        let desk = Desk::open(seed).await;
+        let hospital = Hospital::open(seed).await;
         let [yesterday, today] = [day(1), day(0)];
-        desk.platform.0.lock().day.clone_from(&yesterday);
+        hospital.platform.0.lock().day.clone_from(&yesterday);
         let mut rows = Vec::new();
         for (patient, insurance, kind) in [
             ("TEST-ID-1", "390", "11"),
@@ -165,17 +165,17 @@ fn each_class_agency_and_day_balances() {
             ("TEST-ID-1", "310", "11"),
             ("TEST-ID-1", "390", "51"),
         ] {
-            rows.push(desk.settle(patient, insurance, kind).await);
+            rows.push(hospital.settle(patient, insurance, kind).await);
         }
-        desk.platform.0.lock().day.clone_from(&today);
-        rows.extend([desk.cancel(&rows[1]).await, desk.cancel(&rows[0]).await]);
+        hospital.platform.0.lock().day.clone_from(&today);
+        rows.extend([hospital.cancel(&rows[1]).await, hospital.cancel(&rows[0]).await]);
         assert_eq!(rows.iter().map(Row::aid).collect::<Vec<_>>(), [900, 0, 900, 900, 900, 0, -900]);
-        assert_eq!((groups(&rows).len(), desk.balance(&rows).await.as_str()), (5, ""));
+        assert_eq!((groups(&rows).len(), hospital.balance(&rows).await.as_str()), (5, ""));
         for day in [&yesterday, &today] {
-            assert_eq!(desk.differing(&rows, day).await, "", "{day}");
+            assert_eq!(hospital.differing_rows(&rows, day).await, "", "{day}");
         }
         // The hospital lacks a row, and sees it with its aid.
-        let lacking = desk.differing(&rows[..6], &today).await;
+        let lacking = hospital.differing_rows(&rows[..6], &today).await;
         assert!(lacking.ends_with("\t-20.00\t-10.00\t-10.00\n") && lacking.lines().count() == 1, "{lacking}");
     });
 }
@@ -183,16 +183,16 @@ fn each_class_agency_and_day_balances() {
 #[test]
 fn the_sums_name_a_cancellation_without_an_answer() {
     run(async |seed| {
-        let desk = Desk::open(seed).await;
-        let paid = desk.settle("TEST-ID-1", "390", "11").await;
-        let lost = desk.msgid();
-        desk.platform.0.lock().loses = true;
-        assert!(desk.send_as("2208", &lost, &paid.named()).await.is_null());
+        let hospital = Hospital::open(seed).await;
+        let paid = hospital.settle("TEST-ID-1", "390", "11").await;
+        let lost = hospital.msgid();
+        hospital.platform.0.lock().loses_next_answer = true;
+        assert!(hospital.send_as("2208", &lost, &paid.cancellation_data()).await.is_null());
         let rows = [paid];
-        let answer = desk.send("3201", &groups(&rows)[0]).await;
+        let answer = hospital.send("3201", &groups(&rows)[0]).await;
         assert!(answer["warn_msg"].as_str().is_some_and(|text| text.contains("撤销结果未知")), "{answer}");
-        desk.send("2601", &json!({"psn_no": "PSNTEST-ID-1", "omsgid": lost, "oinfno": "2208"})).await;
-        assert_eq!(desk.balance(&rows).await, "");
+        hospital.send("2601", &json!({"psn_no": "PSNTEST-ID-1", "omsgid": lost, "oinfno": "2208"})).await;
+        assert_eq!(hospital.balance(&rows).await, "");
     });
 }
 
@@ -215,28 +215,30 @@ fn payments_of_the_older_rules_stay_in_the_books() {
         cluster.start_node(0).await;
         cluster.converged().await;
         let client = cluster.client(0);
-        let desk = Desk::at(seed, cluster, client).await;
-        let mut rows =
-            vec![desk.settle("TEST-ID-1", "390", "11").await, desk.settle("TEST-ID-2", "390", "11").await];
+        let hospital = Hospital::at(seed, cluster, client).await;
+        let mut rows = vec![
+            hospital.settle("TEST-ID-1", "390", "11").await,
+            hospital.settle("TEST-ID-2", "390", "11").await,
+        ];
         // A cancellation is reversed, and then done.
-        let lost = desk.msgid();
-        desk.send_as("2208", &lost, &rows[1].named()).await;
-        desk.send("2601", &json!({"psn_no": "PSNTEST-ID-2", "omsgid": lost, "oinfno": "2208"})).await;
-        assert_eq!(standing(&desk.client, rows[1].text("setl_id")).await, 900);
-        rows.push(desk.cancel(&rows[1]).await);
+        let lost = hospital.msgid();
+        hospital.send_as("2208", &lost, &rows[1].cancellation_data()).await;
+        hospital.send("2601", &json!({"psn_no": "PSNTEST-ID-2", "omsgid": lost, "oinfno": "2208"})).await;
+        assert_eq!(outstanding_aid(&hospital.client, rows[1].text("setl_id")).await, 900);
+        rows.push(hospital.cancel(&rows[1]).await);
         // The ledger has neither the agency nor the day, and the hospital hears that.
         let both = json!({"stmt_begndate": day(1), "stmt_enddate": day(0), "insutype": "390"});
-        let answer = desk.send("3201", &Row::sums(&rows, both)).await;
+        let answer = hospital.send("3201", &Row::sums(&rows, both)).await;
         assert_eq!(answer["output"]["stmtinfo"]["stmt_rslt"], "0", "{answer}");
         assert!(
             answer["warn_msg"].as_str().is_some_and(|text| text.contains("按共济账本的记录计算")),
             "{answer}"
         );
 
-        let finalized = desk.client.acting_as(Caller::National).activate_rules(5).send().await;
+        let finalized = hospital.client.acting_as(Caller::National).activate_rules(5).send().await;
         finalized.expect("an answer").done().expect("the only node knows the level");
-        rows.push(desk.cancel(&rows[0]).await);
+        rows.push(hospital.cancel(&rows[0]).await);
         assert_eq!(rows.iter().map(Row::aid).collect::<Vec<_>>(), [900, 900, -900, -900]);
-        assert_eq!(desk.differing(&rows, rows[0].day()).await, "");
+        assert_eq!(hospital.differing_rows(&rows, rows[0].day()).await, "");
     });
 }

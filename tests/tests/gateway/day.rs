@@ -4,7 +4,7 @@
 
 use super::books::{Row, groups};
 use super::hospital::{aid, enrol, killed_after, settings, started};
-use super::messages::{folder, packed, unpacked};
+use super::messages::{folder, unzip_text, zip_text};
 use super::national::{National, SECRET, Settlement, day, fen, style};
 use super::{message_time, signed};
 use axum::body::to_bytes;
@@ -22,7 +22,7 @@ use std::collections::HashSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::time::Duration;
-use testbed::cluster::CONVERGE_MAX;
+use testbed::cluster::CONVERGE_TIMEOUT;
 use testbed::poll;
 use testbed::setup::register;
 use tests::cluster::{Cluster, Options};
@@ -35,7 +35,7 @@ const INSTITUTIONS: [&str; 5] =
 const WINDOWS: u32 = 2;
 const PATIENTS: u32 = 4;
 /// The most steps after which a gateway is killed.
-const STEPS: u32 = 12;
+const MAX_STEPS: u32 = 12;
 
 /// A settlement as the hospital knows it.
 #[derive(Clone, Debug)]
@@ -52,7 +52,7 @@ struct Entry {
 }
 
 /// The town that the hospitals share.
-struct Town {
+struct Deployment {
     settings: Settings,
     client: Client,
     /// The gateways, until they are killed. Each message goes to any of them.
@@ -70,7 +70,7 @@ struct Town {
 
 /// A window of an institution.
 struct Window<'a> {
-    town: &'a Town,
+    deployment: &'a Deployment,
     institution: &'static str,
     number: u32,
     messages: u32,
@@ -107,7 +107,7 @@ impl Window<'_> {
                 _ => self.messages * 100 + self.number,
             };
             let msgid = format!("{}{}{:04}", self.institution, message_time(), number % 10_000);
-            if self.town.used.lock().insert([msgid.clone(), patient.to_owned()]) {
+            if self.deployment.used.lock().insert([msgid.clone(), patient.to_owned()]) {
                 return msgid;
             }
             // The next second brings new ids. All windows wait, so that every program stays open during all faults.
@@ -130,30 +130,30 @@ impl Window<'_> {
             true => signed(&XCa, SECRET, &body),
             false => Request::post("/").body(()).expect("a request").into_parts().0,
         };
-        let place = &self.town.gateways[self.rng.random_range(0..2)];
-        let gateway = place.lock().clone();
-        self.town.platform.0.lock().day.clone_from(&self.town.days[self.rng.random_range(0..2)]);
-        let steps = self.rng.random_bool(0.1).then(|| self.rng.random_range(1..STEPS));
+        let slot = &self.deployment.gateways[self.rng.random_range(0..2)];
+        let gateway = slot.lock().clone();
+        self.deployment.platform.0.lock().day.clone_from(&self.deployment.days[self.rng.random_range(0..2)]);
+        let steps = self.rng.random_bool(0.1).then(|| self.rng.random_range(1..MAX_STEPS));
         let answer = killed_after(steps, gateway.answer(&head, body.into())).await;
         let Some(answer) = answer else {
-            *place.lock() = Arc::new(started(&self.town.client, &self.town.settings));
-            self.town.killed.fetch_add(1, Ordering::Relaxed);
+            *slot.lock() = Arc::new(started(&self.deployment.client, &self.deployment.settings));
+            self.deployment.killed.fetch_add(1, Ordering::Relaxed);
             return None;
         };
         if infno == "9102" {
             let file = to_bytes(answer.into_body(), 16 << 20).await.expect("a file");
-            return Some(json!(unpacked(&file)));
+            return Some(json!(unzip_text(&file)));
         }
         if !answer.status().is_success() {
             return None;
         }
         let body = to_bytes(answer.into_body(), 1 << 20).await.expect("a body");
         let text = if is_gbk { GB18030.decode(&body).0 } else { String::from_utf8_lossy(&body) };
-        Some(serde_json::from_str(&text).unwrap_or_else(|problem| panic!("{problem}: {text}")))
+        Some(serde_json::from_str(&text).unwrap_or_else(|error| panic!("{error}: {text}")))
     }
 
     /// Sends a message until there is an answer, with a new id each time.
-    async fn ask(&mut self, infno: &str, patient: &str, input: Value) -> Value {
+    async fn send_until_answered(&mut self, infno: &str, patient: &str, input: Value) -> Value {
         loop {
             let msgid = self.msgid(patient);
             if let Some(answer) = self.send(infno, &msgid, input.clone()).await {
@@ -165,15 +165,15 @@ impl Window<'_> {
 
     /// Reverses a message with an unknown outcome.
     async fn reverse(&mut self, infno: &str, original: &str, patient: &str) {
-        self.town.unknown.fetch_add(1, Ordering::Relaxed);
+        self.deployment.unknown.fetch_add(1, Ordering::Relaxed);
         let data = json!({"psn_no": patient, "omsgid": original, "oinfno": infno});
-        self.ask("2601", patient, json!({"data": data})).await;
+        self.send_until_answered("2601", patient, json!({"data": data})).await;
     }
 
     /// Settles the fee of a patient, and sometimes cancels it.
     async fn serve(&mut self, patient: &str) -> Option<Entry> {
         let certificate = patient.trim_start_matches("PSN");
-        self.ask("1101", patient, json!({"data": {"certno": certificate}})).await;
+        self.send_until_answered("1101", patient, json!({"data": {"certno": certificate}})).await;
         let fee = [2_000, 2_000, 6_860, 20_000][self.rng.random_range(0..4)];
         let insurance = ["310", "390", "340"][self.rng.random_range(0..3)];
         let kind = ["11", "51"][self.rng.random_range(0..2)];
@@ -182,8 +182,8 @@ impl Window<'_> {
         let name = if self.is_pharmacy() { "druginfo" } else { "data" };
         let data = json!({name: {"psn_no": patient, "mdtrt_cert_no": certificate, "mdtrt_id": visit,
             "medfee_sumamt": amount, "acct_used_flag": "1", "insutype": insurance, "med_type": kind}});
-        let foreseen = self.ask(self.infno("2206"), patient, data.clone()).await;
-        self.read(&foreseen);
+        let forecast = self.send_until_answered(self.infno("2206"), patient, data.clone()).await;
+        self.read(&forecast);
         let infno = self.infno("2207");
         let msgid = self.msgid(patient);
         let Some(answer) = self.send(infno, &msgid, data).await else {
@@ -203,7 +203,7 @@ impl Window<'_> {
             rows: vec![Row::of(&answer)],
         };
         let is_without = answer["warn_msg"].as_str().is_some_and(|text| text.contains("无法连接"));
-        self.town.without_ledger.fetch_add(is_without.into(), Ordering::Relaxed);
+        self.deployment.without_ledger.fetch_add(is_without.into(), Ordering::Relaxed);
         if self.rng.random_bool(0.3) {
             let infno = self.infno("2208");
             let msgid = self.msgid(patient);
@@ -238,60 +238,69 @@ impl Window<'_> {
     /// (3201), those of both days (3203), and the rows of each day (3202).
     async fn compare(&mut self, book: &[Entry]) {
         let rows: Vec<Row> = book.iter().flat_map(|entry| entry.rows.clone()).collect();
-        let [first, last] = self.town.days.clone();
+        let [first, last] = self.deployment.days.clone();
         let all = Row::sums(&rows, json!({"begndate": first, "enddate": last}));
         for (infno, sums) in groups(&rows).into_iter().map(|sums| ("3201", sums)).chain([("3203", all)]) {
-            let answer = self.ask(infno, "", json!({"data": sums})).await;
+            let answer = self.send_until_answered(infno, "", json!({"data": sums})).await;
             let result = &answer["output"]["stmtinfo"]["stmt_rslt"];
             let warning = &answer["warn_msg"];
             assert!(result == "0" && warning.is_null(), "{infno} {} {sums} {answer}", self.institution);
         }
         for day in [first, last] {
-            let file = packed(&rows.iter().filter(|row| row.day() == day).map(Row::line).collect::<String>());
-            let sent = self.ask("9101", "", json!({"fsUploadIn": {"in": file, "filename": "a.zip"}})).await;
-            let asked = json!({"file_qury_no": sent["output"]["file_qury_no"], "stmt_begndate": day, "stmt_enddate": day});
-            let compared = self.ask("3202", "", json!({"data": asked})).await;
+            let file =
+                zip_text(&rows.iter().filter(|row| row.day() == day).map(Row::line).collect::<String>());
+            let sent = self
+                .send_until_answered("9101", "", json!({"fsUploadIn": {"in": file, "filename": "a.zip"}}))
+                .await;
+            let request = json!({"file_qury_no": sent["output"]["file_qury_no"], "stmt_begndate": day, "stmt_enddate": day});
+            let compared = self.send_until_answered("3202", "", json!({"data": request})).await;
             let number = &compared["output"]["fileinfo"]["file_qury_no"];
-            let differing = self.ask("9102", "", json!({"fsDownloadIn": {"file_qury_no": number}})).await;
+            let differing =
+                self.send_until_answered("9102", "", json!({"fsDownloadIn": {"file_qury_no": number}})).await;
             assert_eq!(differing, "", "{}: rows that differ", self.institution);
         }
     }
 }
 
 /// Kills, pauses and restarts nodes until the hospitals close. Two of three at once leave no quorum.
-async fn harm(cluster: &mut Cluster, mut rng: StdRng, is_over: &AtomicBool, town: &Town) -> u32 {
-    let mut harmed = 1;
+async fn run_nemesis(
+    cluster: &mut Cluster,
+    mut rng: StdRng,
+    is_over: &AtomicBool,
+    deployment: &Deployment,
+) -> u32 {
+    let mut faults = 1;
     // The first outage lasts until a patient has paid without the ledger.
-    let has_begun = async || (town.platform.0.lock().settlements.len() > 20).then_some(());
-    poll(CONVERGE_MAX, has_begun).await.expect("the hospitals are open");
-    (0..2).for_each(|place| cluster.pause(place));
-    let has_paid = async || (town.without_ledger.load(Ordering::Relaxed) > 0).then_some(());
-    poll(CONVERGE_MAX, has_paid).await.expect("treatment does not wait for the ledger");
-    (0..2).for_each(|place| cluster.resume(place));
+    let has_begun = async || (deployment.platform.0.lock().settlements.len() > 20).then_some(());
+    poll(CONVERGE_TIMEOUT, has_begun).await.expect("the hospitals are open");
+    (0..2).for_each(|node_index| cluster.pause(node_index));
+    let has_paid = async || (deployment.without_ledger.load(Ordering::Relaxed) > 0).then_some(());
+    poll(CONVERGE_TIMEOUT, has_paid).await.expect("treatment does not wait for the ledger");
+    (0..2).for_each(|node_index| cluster.resume(node_index));
     while !is_over.load(Ordering::Relaxed) {
         tokio::time::sleep(Duration::from_millis(rng.random_range(500..2_500))).await;
-        let place = rng.random_range(0..3);
+        let node_index = rng.random_range(0..3);
         let other = rng.random_range(0..3);
-        let a_while = Duration::from_millis(rng.random_range(200..4_000));
+        let downtime = Duration::from_millis(rng.random_range(200..4_000));
         match rng.random_range(0..3) {
             0 => {
-                cluster.kill(place);
-                tokio::time::sleep(a_while / 4).await;
-                cluster.start_node(place).await;
+                cluster.kill(node_index);
+                tokio::time::sleep(downtime / 4).await;
+                cluster.start_node(node_index).await;
             }
             _ => {
-                [place, other].into_iter().for_each(|place| cluster.pause(place));
-                tokio::time::sleep(a_while).await;
-                [place, other].into_iter().for_each(|place| cluster.resume(place));
+                [node_index, other].into_iter().for_each(|node_index| cluster.pause(node_index));
+                tokio::time::sleep(downtime).await;
+                [node_index, other].into_iter().for_each(|node_index| cluster.resume(node_index));
             }
         }
-        harmed += 1;
+        faults += 1;
     }
-    harmed
+    faults
 }
 
 /// The aid in fen that stands in the ledger for a message about a patient.
-async fn standing(client: &Client, institution: &str, msgid: &str, patient: &str) -> i64 {
+async fn outstanding_aid(client: &Client, institution: &str, msgid: &str, patient: &str) -> i64 {
     let person = PersonKey::new("sandbox").person("01", patient.trim_start_matches("PSN"));
     let payments = client.find_payment(institution, msgid).await.expect("an answer").value;
     aid(payments.iter().filter(|payment| payment.beneficiary == person)).cast_signed()
@@ -319,7 +328,7 @@ fn all_books_agree_at_the_end_of_a_day() {
             };
         }
         let settings = settings(&upstream, &text);
-        let town = Town {
+        let deployment = Deployment {
             gateways: [(); 2].map(|()| Mutex::new(Arc::new(started(&client, &settings)))),
             platform: platform.clone(),
             days: [day(0), day(-1)],
@@ -337,17 +346,20 @@ fn all_books_agree_at_the_end_of_a_day() {
             .flat_map(|institution| (0..WINDOWS).map(move |number| (institution, number)));
         let windows: Vec<_> = windows.enumerate().collect();
         // A quarter of them has nobody who helps.
-        let patients = |place: usize| {
-            (0..PATIENTS)
-                .map(move |one| format!("TEST-{}-{place}X{one}", if one == 0 { "CASH" } else { "ID" }))
+        let patients = |window_index: usize| {
+            (0..PATIENTS).map(move |patient| {
+                format!("TEST-{}-{window_index}X{patient}", if patient == 0 { "CASH" } else { "ID" })
+            })
         };
-        for certificate in windows.iter().flat_map(|(place, _)| patients(*place)) {
+        for certificate in windows.iter().flat_map(|(window_index, _)| patients(*window_index)) {
             enrol(&client, &certificate).await;
         }
-        let open = join_all(windows.iter().map(async |(place, (institution, number))| {
-            let rng = rng(seed, 100 + *place as u64);
-            let mut window = Window { town: &town, institution, number: *number, messages: 0, rng };
-            let patients: Vec<String> = patients(*place).map(|number| format!("PSN{number}")).collect();
+        let open = join_all(windows.iter().map(async |(window_index, (institution, number))| {
+            let rng = rng(seed, 100 + *window_index as u64);
+            let mut window =
+                Window { deployment: &deployment, institution, number: *number, messages: 0, rng };
+            let patients: Vec<String> =
+                patients(*window_index).map(|number| format!("PSN{number}")).collect();
             let mut book = Vec::new();
             for bill in 0..bills {
                 book.extend(window.serve(&patients[bill as usize % patients.len()]).await);
@@ -359,7 +371,8 @@ fn all_books_agree_at_the_end_of_a_day() {
             is_over.store(true, Ordering::Relaxed);
             books
         };
-        let (books, harmed) = join(open, harm(&mut cluster, rng(seed, 2), &is_over, &town)).await;
+        let (books, faults) =
+            join(open, run_nemesis(&mut cluster, rng(seed, 2), &is_over, &deployment)).await;
         platform.0.lock().faults = 0.0;
         cluster.leader().await;
 
@@ -371,7 +384,7 @@ fn all_books_agree_at_the_end_of_a_day() {
         {
             let found = settlements
                 .iter()
-                .find(|one| one.setl_id == entry.setl_id)
+                .find(|settlement| settlement.setl_id == entry.setl_id)
                 .expect("it is in the platform's book");
             assert_eq!(
                 (found.stands(), found.is_reversed),
@@ -379,15 +392,24 @@ fn all_books_agree_at_the_end_of_a_day() {
                 "{entry:?} {found:?}"
             );
             let aid = if entry.refund.is_none() { entry.amounts[3] } else { 0 };
-            assert_eq!(standing(&client, institution, &entry.msgid, &entry.patient).await, aid, "{entry:?}");
+            assert_eq!(
+                outstanding_aid(&client, institution, &entry.msgid, &entry.patient).await,
+                aid,
+                "{entry:?}"
+            );
             aided += u32::from(aid > 0);
             stood += u32::from(entry.refund.is_none());
             assert!(aid == 0 || !entry.patient.contains("CASH"), "{entry:?}");
         }
-        let in_platform = settlements.iter().filter(|one| one.stands()).count();
+        let in_platform = settlements.iter().filter(|settlement| settlement.stands()).count();
         assert_eq!(in_platform, stood as usize, "the platform has settlements that no hospital knows");
-        for one in settlements.iter().filter(|one| !one.stands()) {
-            assert_eq!(standing(&client, &one.institution, &one.msgid, &one.patient).await, 0, "{one:?}");
+        for settlement in settlements.iter().filter(|settlement| !settlement.stands()) {
+            assert_eq!(
+                outstanding_aid(&client, &settlement.institution, &settlement.msgid, &settlement.patient)
+                    .await,
+                0,
+                "{settlement:?}"
+            );
         }
         join_all(INSTITUTIONS.map(async |institution| {
             let book: Vec<Entry> = books
@@ -395,13 +417,15 @@ fn all_books_agree_at_the_end_of_a_day() {
                 .filter(|(code, _)| *code == institution)
                 .flat_map(|(_, book)| book.clone())
                 .collect();
-            let mut window = Window { town: &town, institution, number: 9, messages: 0, rng: rng(seed, 3) };
+            let mut window =
+                Window { deployment: &deployment, institution, number: 9, messages: 0, rng: rng(seed, 3) };
             window.compare(&book).await;
         }))
         .await;
-        let [killed, unknown] = [&town.killed, &town.unknown].map(|count| count.load(Ordering::Relaxed));
+        let [killed, unknown] =
+            [&deployment.killed, &deployment.unknown].map(|count| count.load(Ordering::Relaxed));
         eprintln!(
-            "{stood} settlements stand, {aided} with aid; {killed} gateways killed, {harmed} faults of nodes, {unknown} reversed"
+            "{stood} settlements stand, {aided} with aid; {killed} gateways killed, {faults} faults of nodes, {unknown} reversed"
         );
         assert!(aided > stood / 10 && killed > 5 && unknown > 5);
     });

@@ -1,7 +1,7 @@
 //! The hospital's side: messages, and gateways in front of a platform.
 
 use super::messages::folder;
-use super::{ask, message_time, sandbox};
+use super::{message_time, sandbox, send};
 use client::{Client, Yuan, v1};
 use gateway::{Gateway, Settings};
 use serde_json::{Value, json};
@@ -20,7 +20,7 @@ pub fn settings(upstream: &str, institutions: &str) -> Settings {
 }
 
 /// A gateway that has just been started.
-pub fn front(client: &Client, upstream: &str) -> Gateway {
+pub fn gateway_for(client: &Client, upstream: &str) -> Gateway {
     started(client, &settings(upstream, ""))
 }
 
@@ -30,7 +30,7 @@ pub fn started(client: &Client, settings: &Settings) -> Gateway {
 
 /// A sandbox enrols a patient with a relative who helps.
 pub async fn enrol(client: &Client, certificate: &str) {
-    ask(&sandbox(client), &message("1101", "1", &json!({"certno": certificate}))).await;
+    send(&sandbox(client), &message("1101", "1", &json!({"certno": certificate}))).await;
 }
 
 pub fn message(infno: &str, msgid: &str, data: &Value) -> String {
@@ -56,7 +56,7 @@ pub async fn killed_after<T>(mut steps: Option<u32>, answer: impl Future<Output 
 }
 
 /// The aid in fen that stands in the ledger for a message.
-pub async fn standing(client: &Client, msgid: &str) -> u64 {
+pub async fn outstanding_aid(client: &Client, msgid: &str) -> u64 {
     aid(&client.find_payment(HOSPITAL, msgid).await.expect("an answer").value)
 }
 

@@ -1,8 +1,8 @@
 //! A hospital whose gateway is killed again and again.
 
-use super::ask;
-use super::hospital::{killed_after, message, msgid, standing, started};
+use super::hospital::{killed_after, message, msgid, outstanding_aid, started};
 use super::platform::Platform;
+use super::send;
 use client::Client;
 use gateway::Settings;
 use rand::RngExt;
@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
 
 /// The most steps after which a gateway is killed. A settlement takes about as many.
-const STEPS: u32 = 9;
+const MAX_STEPS: u32 = 9;
 
 /// A bill as the hospital knows it.
 #[derive(Clone, Debug)]
@@ -43,8 +43,8 @@ impl Clerk<'_> {
     /// Sends a message to a new gateway, which may be killed at any step. Returns none without an answer.
     async fn send(&mut self, infno: &str, msgid: &str, data: Value) -> Option<Value> {
         let gateway = started(self.client, self.settings);
-        let steps = self.rng.random_bool(0.7).then(|| self.rng.random_range(1..STEPS));
-        let answer = killed_after(steps, ask(&gateway, &message(infno, msgid, &data))).await;
+        let steps = self.rng.random_bool(0.7).then(|| self.rng.random_range(1..MAX_STEPS));
+        let answer = killed_after(steps, send(&gateway, &message(infno, msgid, &data))).await;
         serde_json::from_str(&answer?).ok()
     }
 
@@ -65,8 +65,8 @@ impl Clerk<'_> {
         let fee = self.rng.random_range(1..20) * 2;
         let data = json!({"mdtrt_cert_no": self.patient, "medfee_sumamt": fee});
         let Some(answer) = self.send("2207", &msgid, data).await else {
-            let places = [self.platform.stands(&msgid), standing(self.client, &msgid).await > 0];
-            let count = places.into_iter().filter(|paid| *paid).count();
+            let books = [self.platform.stands(&msgid), outstanding_aid(self.client, &msgid).await > 0];
+            let count = books.into_iter().filter(|paid| *paid).count();
             self.killed[count].fetch_add(1, Ordering::Relaxed);
             self.reverse("2207", &msgid).await;
             return Bill { msgid, stands: false, aid: None };

@@ -13,7 +13,7 @@ use zip::{ZipArchive, ZipWriter};
 /// The hospitals that send the messages. The first one is that of the files.
 pub const HOSPITALS: [&str; 3] = ["H41010000001", "H32050000001", "H11000000001"];
 /// The time in the files, in 14 digits, and its date.
-const THEN: [&str; 2] = ["20261123101530", "2026-11-23"];
+const RECORDED_TIME: [&str; 2] = ["20261123101530", "2026-11-23"];
 /// The settlement that the cancellation in the files names.
 const SETTLEMENT: &str = "410100G00000000013110000";
 /// Fields that differ from run to run.
@@ -49,9 +49,9 @@ impl Moment {
 fn replaced(text: &[u8], from: &str, to: &str) -> Vec<u8> {
     let mut found = Vec::with_capacity(text.len());
     let mut rest = text;
-    while let Some(at) = rest.windows(from.len()).position(|part| part == from.as_bytes()) {
-        found.extend([&rest[..at], to.as_bytes()].concat());
-        rest = &rest[at + from.len()..];
+    while let Some(offset) = rest.windows(from.len()).position(|part| part == from.as_bytes()) {
+        found.extend([&rest[..offset], to.as_bytes()].concat());
+        rest = &rest[offset + from.len()..];
     }
     [&found, rest].concat()
 }
@@ -59,8 +59,9 @@ fn replaced(text: &[u8], from: &str, to: &str) -> Vec<u8> {
 /// A message as the hospital sends it now.
 pub fn message(name: &str, now: &Moment, hospital: &str) -> Vec<u8> {
     let text = fs::read(folder().join(name).with_extension("json")).expect("a message");
-    let short = [&THEN[0][2..], &now.0[0][2..]];
-    let changes = [[THEN[0], &now.0[0]], short, [THEN[1], &now.0[1]], [HOSPITALS[0], hospital]];
+    let short = [&RECORDED_TIME[0][2..], &now.0[0][2..]];
+    let changes =
+        [[RECORDED_TIME[0], &now.0[0]], short, [RECORDED_TIME[1], &now.0[1]], [HOSPITALS[0], hospital]];
     changes.into_iter().fold(text, |text, [from, to]| replaced(&text, from, to))
 }
 
@@ -70,7 +71,7 @@ fn field<'a>(text: &'a str, name: &str) -> Option<&'a str> {
 }
 
 /// Writes an answer as it would be on the day of the files.
-fn shown(answer: &str, now: &Moment, hospital: &str) -> String {
+fn normalised(answer: &str, now: &Moment, hospital: &str) -> String {
     let mut text = answer.to_owned();
     for name in VARYING {
         if let Some(value) = field(answer, name) {
@@ -79,12 +80,12 @@ fn shown(answer: &str, now: &Moment, hospital: &str) -> String {
     }
     let number = text.split("流水号:").nth(1).and_then(|rest| rest.split('"').next()).map(str::to_owned);
     let text = number.map_or(text.clone(), |number| text.replace(&number, "…"));
-    let text = text.replace(&now.0[0], THEN[0]).replace(&now.0[0][2..], &THEN[0][2..]);
+    let text = text.replace(&now.0[0], RECORDED_TIME[0]).replace(&now.0[0][2..], &RECORDED_TIME[0][2..]);
     text.replace(hospital, HOSPITALS[0])
 }
 
 /// A ZIP archive with a text.
-pub fn packed(text: &str) -> Vec<u8> {
+pub fn zip_text(text: &str) -> Vec<u8> {
     let mut archive = ZipWriter::new(Cursor::new(Vec::new()));
     archive.start_file("rows.txt", SimpleFileOptions::default()).expect("a file");
     archive.write_all(text.as_bytes()).expect("written");
@@ -128,7 +129,7 @@ pub async fn replay(now: &Moment, hospital: &str, send: impl AsyncFn(Vec<u8>) ->
             );
             let input = format!(
                 r#""infno":"9101","input":{{"fsUploadIn":{{"in":{:?},"filename":"a"}}}}"#,
-                packed(&rows)
+                zip_text(&rows)
             );
             let (_, answer) = ask(upload(&input)).await;
             let number =
@@ -137,7 +138,7 @@ pub async fn replay(now: &Moment, hospital: &str, send: impl AsyncFn(Vec<u8>) ->
         }
         let (status, answer) = ask(replaced(&body, SETTLEMENT, &settlement)).await;
         let answer = String::from_utf8_lossy(&answer).into_owned();
-        writeln!(all, "{name} {status}\n{}\n", shown(&answer, now, hospital)).expect("written");
+        writeln!(all, "{name} {status}\n{}\n", normalised(&answer, now, hospital)).expect("written");
         match name {
             "05-settle" => settlement = field(&answer, "setl_id").expect("it was paid").to_owned(),
             "10-rows" => file = field(&answer, "file_qury_no").expect("a file").to_owned(),
@@ -146,11 +147,11 @@ pub async fn replay(now: &Moment, hospital: &str, send: impl AsyncFn(Vec<u8>) ->
     }
     let input = format!(r#""infno":"9102","input":{{"fsDownloadIn":{{"file_qury_no":"{file}"}}}}"#);
     let (_, archive) = ask(upload(&input)).await;
-    all + "The file of 10-rows\n" + &unpacked(&archive)
+    all + "The file of 10-rows\n" + &unzip_text(&archive)
 }
 
 /// The text in an archive of one file.
-pub fn unpacked(archive: &[u8]) -> String {
+pub fn unzip_text(archive: &[u8]) -> String {
     let mut text = String::new();
     let mut archive = ZipArchive::new(Cursor::new(archive)).expect("an archive");
     archive.by_index(0).expect("a file").read_to_string(&mut text).expect("a text");
@@ -158,7 +159,7 @@ pub fn unpacked(archive: &[u8]) -> String {
 }
 
 /// Compares answers with the file. `UPDATE_GOLDENFILES=1` writes it.
-pub fn golden(answers: &str) {
+pub fn assert_golden(answers: &str) {
     let path = folder().join("answers.txt");
     if std::env::var_os("UPDATE_GOLDENFILES").is_some() {
         fs::write(&path, answers).expect("written");

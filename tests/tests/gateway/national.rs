@@ -1,7 +1,7 @@
 //! A platform with books of its own, as the national interface describes it. It knows nothing of mutual aid.
 
 use super::hospital::HOSPITAL;
-use super::messages::{packed, unpacked};
+use super::messages::{unzip_text, zip_text};
 use super::platform::listen;
 use axum::extract::Request;
 use axum::http::{HeaderMap, StatusCode};
@@ -100,7 +100,7 @@ pub struct Books {
     /// A text in the next answers, and what stands there instead.
     pub spelling: Option<[&'static str; 2]>,
     /// True if the next answer is lost.
-    pub loses: bool,
+    pub loses_next_answer: bool,
     /// The number of messages that have arrived.
     pub arrived: usize,
 }
@@ -130,7 +130,7 @@ impl National {
             cash: None,
             day: day(0),
             spelling: None,
-            loses: false,
+            loses_next_answer: false,
             arrived: 0,
         };
         National(Arc::new(Mutex::new(books)))
@@ -162,7 +162,7 @@ impl National {
 
 impl Books {
     fn fault(&mut self) -> Fault {
-        if std::mem::take(&mut self.loses) {
+        if std::mem::take(&mut self.loses_next_answer) {
             return Fault::LostAnswer;
         }
         if !self.rng.random_bool(self.faults) {
@@ -209,8 +209,10 @@ impl Books {
             "2103" | "2208" | "2305" => {
                 let refund =
                     format!("4101R{:011}", self.settlements.len() + self.rng.random_range(0..1 << 30));
-                let found = self.settlements.iter_mut().find(|one| {
-                    one.setl_id == field("setl_id") && one.patient == field("psn_no") && one.stands()
+                let found = self.settlements.iter_mut().find(|settlement| {
+                    settlement.setl_id == field("setl_id")
+                        && settlement.patient == field("psn_no")
+                        && settlement.stands()
                 });
                 found.map_or(Err("该结算已撤销，不能重复撤销"), |found| {
                     found.cancelled = Some([msgid, refund.clone(), self.day.clone()]);
@@ -224,16 +226,18 @@ impl Books {
             "2601" => {
                 let original = field("omsgid");
                 let patient = field("psn_no");
-                let ours = self.settlements.iter_mut().filter(|one| {
-                    one.institution == institution && one.patient == patient && !one.is_reversed
+                let ours = self.settlements.iter_mut().filter(|settlement| {
+                    settlement.institution == institution
+                        && settlement.patient == patient
+                        && !settlement.is_reversed
                 });
                 let mut done = false;
-                for one in ours {
-                    if one.cancelled.as_ref().is_some_and(|[by, ..]| *by == original) {
-                        one.cancelled = None;
+                for settlement in ours {
+                    if settlement.cancelled.as_ref().is_some_and(|[by, ..]| *by == original) {
+                        settlement.cancelled = None;
                         done = true;
-                    } else if one.msgid == original && one.cancelled.is_none() {
-                        one.is_reversed = true;
+                    } else if settlement.msgid == original && settlement.cancelled.is_none() {
+                        settlement.is_reversed = true;
                         done = true;
                     }
                 }
@@ -263,7 +267,7 @@ impl Books {
             "3202" => {
                 let file = &self.files[field("file_qury_no").parse::<usize>().expect("a number")];
                 let result = self.compared(&institution, &data, file);
-                self.files.push(packed(&result));
+                self.files.push(zip_text(&result));
                 let info =
                     json!({"file_qury_no": (self.files.len() - 1).to_string(), "filename": "result.zip"});
                 Ok(format!(r#"{{"fileinfo":{info}}}"#))
@@ -280,28 +284,28 @@ impl Books {
         });
         let text = match answered {
             Ok(output) => format!(r#"{{"infcode":0,"err_msg":"成功","warn_msg":null,"output":{output}}}"#),
-            Err(problem) => format!(r#"{{"infcode":-1,"err_msg":"{problem}","output":null}}"#),
+            Err(error) => format!(r#"{{"infcode":-1,"err_msg":"{error}","output":null}}"#),
         };
         let text = self.spelling.map_or(text.clone(), |[usual, odd]| text.replace(usual, odd));
         if gbk { GB18030.encode(&text).0.into_owned().into_response() } else { text.into_response() }
     }
 
     /// The rows of a hospital, as a hospital must send them: id, and fee, fund and account.
-    fn rows(&self, institution: &str, asked: &Value) -> Vec<(String, [i64; 3])> {
-        let text = |name: &str| asked[name].as_str();
+    fn rows(&self, institution: &str, request: &Value) -> Vec<(String, [i64; 3])> {
+        let text = |name: &str| request[name].as_str();
         let days = text("stmt_begndate").or(text("begndate"))..=text("stmt_enddate").or(text("enddate"));
-        let fits = |one: &Settlement| {
-            let mut classes = ["insutype", "clr_type", "setl_optins"].into_iter().zip(&one.classes);
+        let fits = |settlement: &Settlement| {
+            let mut classes = ["insutype", "clr_type", "setl_optins"].into_iter().zip(&settlement.classes);
             classes.all(|(name, class)| text(name).is_none_or(|wanted| wanted == class))
         };
-        let ours = self
-            .settlements
-            .iter()
-            .filter(|one| one.institution == institution && !one.is_reversed && fits(one));
-        let rows = ours.flat_map(|one| {
-            let amounts = [one.total, one.fund, one.own];
-            let refund = one.cancelled.iter().map(move |[_, id, day]| (id, day, amounts.map(|fen| -fen)));
-            std::iter::once((&one.setl_id, &one.day, amounts)).chain(refund)
+        let ours = self.settlements.iter().filter(|settlement| {
+            settlement.institution == institution && !settlement.is_reversed && fits(settlement)
+        });
+        let rows = ours.flat_map(|settlement| {
+            let amounts = [settlement.total, settlement.fund, settlement.own];
+            let refund =
+                settlement.cancelled.iter().map(move |[_, id, day]| (id, day, amounts.map(|fen| -fen)));
+            std::iter::once((&settlement.setl_id, &settlement.day, amounts)).chain(refund)
         });
         rows.filter(|(_, day, _)| days.contains(&Some(day.as_str())))
             .map(|(id, _, amounts)| (id.clone(), amounts))
@@ -309,15 +313,15 @@ impl Books {
     }
 
     /// The rows that differ, in the form of the result file.
-    fn compared(&self, institution: &str, asked: &Value, file: &[u8]) -> String {
-        let mut ours = self.rows(institution, asked);
+    fn compared(&self, institution: &str, request: &Value, file: &[u8]) -> String {
+        let mut ours = self.rows(institution, request);
         let mut differing = String::new();
         let yuan = |fen: i64| Numbers::Plain.write(fen);
-        for line in unpacked(file).lines() {
+        for line in unzip_text(file).lines() {
             let columns: Vec<&str> = line.split('\t').collect();
             let theirs = [3, 4, 5].map(|column| fen(&json!(columns[column])));
-            let place = ours.iter().position(|(id, _)| id == columns[0]);
-            let row = place.map(|place| ours.swap_remove(place));
+            let index = ours.iter().position(|(id, _)| id == columns[0]);
+            let row = index.map(|index| ours.swap_remove(index));
             if row.as_ref().is_none_or(|(_, amounts)| *amounts != theirs) {
                 let [total, fund, account] = row.map_or([0; 3], |(_, amounts)| amounts).map(yuan);
                 differing += &format!(
@@ -368,20 +372,20 @@ fn bill(institution: &str, msgid: &str, data: &Value, setl_id: String, day: &str
 }
 
 /// `setlinfo` of a settlement, or of its cancellation with a `sign` of -1.
-fn info(numbers: Numbers, one: &Settlement, sign: i64) -> String {
+fn info(numbers: Numbers, settlement: &Settlement, sign: i64) -> String {
     let amount = |fen: i64| numbers.write(sign * fen);
-    let cash = one.total - one.fund - one.own;
-    let certificate = one.patient.trim_start_matches("PSN");
-    let [insurance, class, agency] = &one.classes;
-    let day = &one.day;
+    let cash = settlement.total - settlement.fund - settlement.own;
+    let certificate = settlement.patient.trim_start_matches("PSN");
+    let [insurance, class, agency] = &settlement.classes;
+    let day = &settlement.day;
     format!(
         r#"{{"setlinfo":{{"setl_id":"{}","psn_no":"{}","psn_cert_type":"01","certno":"{certificate}","insutype":"{insurance}","clr_type":"{class}","clr_optins":"{agency}","setl_time":"{day} 23:59:59","pool_prop_selfpay":0.5,"medfee_sumamt":{},"fund_pay_sumamt":{},"psn_part_amt":{},"acct_pay":{},"acct_mulaid_pay":{},"psn_cash_pay":{}}}}}"#,
-        one.setl_id,
-        one.patient,
-        amount(one.total),
-        amount(one.fund),
-        amount(one.total - one.fund),
-        amount(one.own),
+        settlement.setl_id,
+        settlement.patient,
+        amount(settlement.total),
+        amount(settlement.fund),
+        amount(settlement.total - settlement.fund),
+        amount(settlement.own),
         amount(0),
         amount(cash)
     )

@@ -1,9 +1,9 @@
 //! Treatment does not wait for aid: if the ledger cannot pay, the platform's answer goes through.
 
-use super::hospital::{HOSPITAL, enrol, front, message, msgid};
+use super::hospital::{HOSPITAL, enrol, gateway_for, message, msgid};
 use super::national::National;
-use super::platform::{Platform, closed};
-use super::{ask, country};
+use super::platform::{Platform, closed_port};
+use super::{send, start_ledger};
 use client::Client;
 use serde_json::{Value, json};
 use testbed::setup::register;
@@ -12,26 +12,26 @@ use tests::harness::{rng, run};
 use tokio::net::TcpListener;
 
 /// Settles and reverses a bill. The ledger cannot pay a part of it.
-async fn stays_cash(client: &Client) {
-    let gateway = front(client, &Platform::default().serve().await);
+async fn assert_stays_cash(client: &Client) {
+    let gateway = gateway_for(client, &Platform::default().serve().await);
     let paid = msgid(1);
     let fee = json!({"mdtrt_cert_no": "TEST-ID-1", "medfee_sumamt": 120});
-    let answer = ask(&gateway, &message("2207", &paid, &fee)).await;
+    let answer = send(&gateway, &message("2207", &paid, &fee)).await;
     assert!(answer.contains(r#""psn_cash_pay":60"#) && answer.contains("共济账本暂时无法连接"), "{answer}");
     let original = json!({"omsgid": paid, "oinfno": "2207"});
-    let reversed = ask(&gateway, &message("2601", &msgid(2), &original)).await;
+    let reversed = send(&gateway, &message("2601", &msgid(2), &original)).await;
     assert!(reversed.contains(r#""infcode":0"#), "{reversed}");
 }
 
 #[test]
 fn without_the_ledger_a_share_stays_cash() {
     run(async |_| {
-        let (nobody, _socket) = closed();
-        stays_cash(&Client::connect_lazy([nobody]).expect("an address")).await;
+        let (closed_address, _socket) = closed_port();
+        assert_stays_cash(&Client::connect_lazy([closed_address]).expect("an address")).await;
         // Connections are made, but nobody answers.
         let silent = TcpListener::bind("127.0.0.1:0").await.expect("a port");
         let address = format!("http://{}", silent.local_addr().expect("an address"));
-        stays_cash(&Client::connect_lazy([address]).expect("an address")).await;
+        assert_stays_cash(&Client::connect_lazy([address]).expect("an address")).await;
     });
 }
 
@@ -44,18 +44,18 @@ fn without_a_quorum_a_share_stays_cash() {
         enrol(&client, "TEST-ID-1").await;
         cluster.kill(1);
         cluster.kill(2);
-        stays_cash(&client).await;
+        assert_stays_cash(&client).await;
     });
 }
 
 #[test]
 fn a_platform_that_cannot_be_reached_has_done_nothing() {
     run(async |_| {
-        let (_cluster, client) = country().await;
-        let (nobody, _socket) = closed();
-        let gateway = front(&client, &nobody);
+        let (_cluster, client) = start_ledger().await;
+        let (closed_address, _socket) = closed_port();
+        let gateway = gateway_for(&client, &closed_address);
         let fee = json!({"mdtrt_cert_no": "TEST-ID-1", "medfee_sumamt": 120});
-        let answer = ask(&gateway, &message("2207", &msgid(1), &fee)).await;
+        let answer = send(&gateway, &message("2207", &msgid(1), &fee)).await;
         assert!(answer.contains(r#""infcode":-1"#) && answer.contains("本次未办理"), "{answer}");
     });
 }
@@ -64,20 +64,20 @@ fn a_platform_that_cannot_be_reached_has_done_nothing() {
 #[test]
 fn a_cancellation_that_failed_can_be_sent_again() {
     run(async |seed| {
-        let (_cluster, client) = country().await;
+        let (_cluster, client) = start_ledger().await;
         let platform = National::new(rng(seed, 1), 0.0);
-        let gateway = front(&client, &platform.serve().await);
+        let gateway = gateway_for(&client, &platform.serve().await);
         enrol(&client, "TEST-ID-1").await;
         let fee = json!({"psn_no": "PSNTEST-ID-1", "medfee_sumamt": 40, "mdtrt_id": "V1"});
         let paid: Value =
-            serde_json::from_str(&ask(&gateway, &message("2207", &msgid(1), &fee)).await).expect("JSON");
+            serde_json::from_str(&send(&gateway, &message("2207", &msgid(1), &fee)).await).expect("JSON");
         let cancel = json!({"psn_no": "PSNTEST-ID-1", "setl_id": paid["output"]["setlinfo"]["setl_id"]});
-        let (nobody, _socket) = closed();
-        let unreachable = front(&client, &nobody);
+        let (closed_address, _socket) = closed_port();
+        let unreachable = gateway_for(&client, &closed_address);
         let id = msgid(2);
-        let failed = ask(&unreachable, &message("2208", &id, &cancel)).await;
+        let failed = send(&unreachable, &message("2208", &id, &cancel)).await;
         assert!(failed.contains("本次未办理"), "{failed}");
-        let cancelled = ask(&gateway, &message("2208", &id, &cancel)).await;
+        let cancelled = send(&gateway, &message("2208", &id, &cancel)).await;
         assert!(cancelled.contains(r#""acct_mulaid_pay":-18.00"#), "{cancelled}");
     });
 }
@@ -86,26 +86,26 @@ fn a_cancellation_that_failed_can_be_sent_again() {
 #[test]
 fn two_patients_with_one_id_have_two_payments() {
     run(async |seed| {
-        let (_cluster, client) = country().await;
+        let (_cluster, client) = start_ledger().await;
         let platform = National::new(rng(seed, 1), 0.0);
-        let gateway = front(&client, &platform.serve().await);
+        let gateway = gateway_for(&client, &platform.serve().await);
         let patients = ["TEST-ID-1", "TEST-ID-2"];
         let bill = |patient: &str| json!({"psn_no": format!("PSN{patient}"), "medfee_sumamt": 40});
         let shared = msgid(1);
         for patient in patients {
             enrol(&client, patient).await;
-            let answer = ask(&gateway, &message("2207", &shared, &bill(patient))).await;
+            let answer = send(&gateway, &message("2207", &shared, &bill(patient))).await;
             assert!(answer.contains(r#""acct_mulaid_pay":18.00"#), "{answer}");
         }
         let reversal = json!({"psn_no": "PSNTEST-ID-2", "omsgid": shared, "oinfno": "2207"});
-        let reversed = ask(&gateway, &message("2601", &msgid(2), &reversal)).await;
+        let reversed = send(&gateway, &message("2601", &msgid(2), &reversal)).await;
         assert!(reversed.contains(r#""infcode":0"#), "{reversed}");
         let left = client.find_payment(HOSPITAL, &shared).await.expect("an answer").value;
-        let standing: Vec<&str> = left.iter().map(|payment| payment.refunded.as_str()).collect();
-        assert_eq!(standing, ["18.00", "0.00"], "the newest first: only the second patient's is reversed");
+        let refunded: Vec<&str> = left.iter().map(|payment| payment.refunded.as_str()).collect();
+        assert_eq!(refunded, ["18.00", "0.00"], "the newest first: only the second patient's is reversed");
         // A platform finds the settlement by `omsgid`, whatever `oinfno` says.
         let reversal = json!({"psn_no": "PSNTEST-ID-1", "omsgid": shared, "oinfno": "2304"});
-        ask(&gateway, &message("2601", &msgid(3), &reversal)).await;
+        send(&gateway, &message("2601", &msgid(3), &reversal)).await;
         let left = client.find_payment(HOSPITAL, &shared).await.expect("an answer").value;
         assert!(left.iter().all(|payment| payment.refunded == "18.00"), "{left:?}");
     });

@@ -23,7 +23,7 @@ pub async fn listen(routes: Router) -> String {
 }
 
 /// An address at which nobody listens, and the socket that keeps it so.
-pub fn closed() -> (String, TcpSocket) {
+pub fn closed_port() -> (String, TcpSocket) {
     let socket = TcpSocket::new_v4().expect("a socket");
     socket.bind(([127, 0, 0, 1], 0).into()).expect("a port");
     (format!("http://{}", socket.local_addr().expect("an address")), socket)

@@ -1,10 +1,10 @@
 //! The shapes of seven programs of hospitals and pharmacies get through a day, in a sandbox and in front of a platform.
 
 use super::books::{Row, groups};
-use super::hospital::{HOSPITAL, enrol, front};
-use super::messages::{packed, unpacked};
+use super::hospital::{HOSPITAL, enrol, gateway_for};
+use super::messages::{unzip_text, zip_text};
 use super::national::{National, fen};
-use super::{country, message_time, sandbox};
+use super::{message_time, sandbox, start_ledger};
 use client::Client;
 use gateway::signature::{Csb, Family, Key, Tif};
 use gateway::{Gateway, PersonKey};
@@ -129,13 +129,13 @@ impl Program<'_> {
     async fn settle(&mut self, psn_no: &Value) -> (String, Row) {
         let fee = json!({"data": {"psn_no": psn_no, "mdtrt_id": format!("V{}", self.number), "chrg_bchno": "1",
             "med_type": "11", "insutype": "390", "medfee_sumamt": "69.60", "acct_used_flag": "1"}});
-        let foreseen = Row::of(&self.done("2206", fee.clone()).await.1);
+        let forecast = Row::of(&self.done("2206", fee.clone()).await.1);
         let (msgid, answer) = self.done("2207", fee).await;
         let row = Row::of(&answer);
-        assert!(row.aid() > 0 && row.aid() == foreseen.aid(), "{}: {answer}", self.shape.name);
+        assert!(row.aid() > 0 && row.aid() == forecast.aid(), "{}: {answer}", self.shape.name);
         assert!(self.shape.reads.iter().all(|name| !row.0[name].is_null()), "{}: {answer}", self.shape.name);
         if self.shape.asks_for_fees {
-            let (_, fees) = self.done("5204", json!({"data": row.named()})).await;
+            let (_, fees) = self.done("5204", json!({"data": row.cancellation_data()})).await;
             assert!(fees["output"][0]["feedetl_sn"].is_string(), "{fees}");
         }
         (msgid, row)
@@ -150,11 +150,11 @@ impl Program<'_> {
         let reversal = |original: &str, infno: &str| json!({"data": {"psn_no": psn_no, "omsgid": original, "oinfno": infno}});
         let (_, kept) = self.settle(psn_no).await;
         let (_, cancelled) = self.settle(psn_no).await;
-        let refund = Row::of(&self.done("2208", json!({"data": cancelled.named()})).await.1);
+        let refund = Row::of(&self.done("2208", json!({"data": cancelled.cancellation_data()})).await.1);
         assert_eq!(refund.aid(), -cancelled.aid(), "{}", self.shape.name);
         let (unanswered, _) = self.settle(psn_no).await;
         self.done("2601", reversal(&unanswered, "2207")).await;
-        let (unanswered, _) = self.done("2208", json!({"data": kept.named()})).await;
+        let (unanswered, _) = self.done("2208", json!({"data": kept.cancellation_data()})).await;
         self.done("2601", reversal(&unanswered, "2208")).await;
         let aid = kept.aid();
         book.extend([kept, cancelled, refund]);
@@ -163,12 +163,12 @@ impl Program<'_> {
             let result = &answer["output"]["stmtinfo"]["stmt_rslt"];
             assert!(result == "0" || result == "000000", "{}: {sums} {answer}", self.shape.name);
         }
-        let file = packed(&book.iter().map(Row::line).collect::<String>());
+        let file = zip_text(&book.iter().map(Row::line).collect::<String>());
         let (_, sent) = self.done("9101", json!({"fsUploadIn": {"in": file, "filename": "a.zip"}})).await;
-        let asked = json!({"file_qury_no": sent["output"]["file_qury_no"], "stmt_begndate": book[0].day(), "stmt_enddate": book[book.len() - 1].day()});
-        let (_, compared) = self.done("3202", json!({"data": asked})).await;
+        let request = json!({"file_qury_no": sent["output"]["file_qury_no"], "stmt_begndate": book[0].day(), "stmt_enddate": book[book.len() - 1].day()});
+        let (_, compared) = self.done("3202", json!({"data": request})).await;
         let (_, file) = self.post("9102", json!({"fsDownloadIn": compared["output"]["fileinfo"]})).await;
-        assert_eq!(unpacked(&file), "", "{}: rows that differ", self.shape.name);
+        assert_eq!(unzip_text(&file), "", "{}: rows that differ", self.shape.name);
         aid
     }
 }
@@ -181,8 +181,8 @@ async fn all_work(seed: u64, client: &Client, gateway: Gateway) {
     let mut rng = rng(seed, 2);
     let mut number = 0;
     let mut book = Vec::new();
-    for (place, shape) in shapes().into_iter().enumerate() {
-        let patient = format!("TEST-ID-{place}");
+    for (index, shape) in shapes().into_iter().enumerate() {
+        let patient = format!("TEST-ID-{index}");
         enrol(client, &patient).await;
         let mut program = Program { shape, address: &address, rng: &mut rng, number: &mut number };
         let aid = program.work(&patient, &mut book).await;
@@ -194,7 +194,7 @@ async fn all_work(seed: u64, client: &Client, gateway: Gateway) {
 #[test]
 fn seven_programs_get_through_a_day_in_the_sandbox() {
     run(async |seed| {
-        let (_cluster, client) = country().await;
+        let (_cluster, client) = start_ledger().await;
         all_work(seed, &client, sandbox(&client)).await;
     });
 }
@@ -202,8 +202,8 @@ fn seven_programs_get_through_a_day_in_the_sandbox() {
 #[test]
 fn seven_programs_get_through_a_day_in_front_of_a_platform() {
     run(async |seed| {
-        let (_cluster, client) = country().await;
+        let (_cluster, client) = start_ledger().await;
         let upstream = National::new(rng(seed, 1), 0.0).serve().await;
-        all_work(seed, &client, front(&client, &upstream)).await;
+        all_work(seed, &client, gateway_for(&client, &upstream)).await;
     });
 }

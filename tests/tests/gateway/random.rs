@@ -1,9 +1,9 @@
 //! Random messages with few patients, few ids and odd amounts, as no hospital would send them. Whatever the gateway
 //! answers, its sums hold, nobody gets back cash, and nobody hears of another patient's aid.
 
-use super::hospital::{HOSPITAL, enrol, front, message};
+use super::hospital::{HOSPITAL, enrol, gateway_for, message};
 use super::national::{National, fen};
-use super::{ask, country, message_time};
+use super::{message_time, send, start_ledger};
 use client::Yuan;
 use gateway::PersonKey;
 use rand::RngExt;
@@ -24,12 +24,12 @@ const READABLE: usize = 4;
 #[test]
 fn no_answer_has_wrong_sums_or_the_aid_of_another_patient() {
     run(async |seed| {
-        let (_cluster, client) = country().await;
+        let (_cluster, client) = start_ledger().await;
         for certificate in PATIENTS {
             enrol(&client, certificate).await;
         }
         let platform = National::new(rng(seed, 1), 0.0);
-        let gateway = front(&client, &platform.serve().await);
+        let gateway = gateway_for(&client, &platform.serve().await);
         let mut rng = rng(seed, 2);
         let time = message_time();
         let mut settled = vec![String::new()];
@@ -41,7 +41,7 @@ fn no_answer_has_wrong_sums_or_the_aid_of_another_patient() {
             let certificate = *PATIENTS.choose(&mut rng).expect("a patient");
             let infno = *TRANSACTIONS.choose(&mut rng).expect("a transaction");
             let cash = rng.random_bool(0.3).then(|| rng.random_range(0..CASH.len()));
-            platform.0.lock().cash = cash.map(|place| CASH[place]);
+            platform.0.lock().cash = cash.map(|index| CASH[index]);
             let msgid = |number: u32| format!("{HOSPITAL}{time}{number:04}");
             let data = json!({
                 "psn_no": format!("PSN{certificate}"),
@@ -52,13 +52,13 @@ fn no_answer_has_wrong_sums_or_the_aid_of_another_patient() {
                 "oinfno": (["2207", "2304", "2208"].choose(&mut rng)),
             });
             let sent = message(infno, &msgid(rng.random_range(0..40)), &data);
-            let answer = ask(&gateway, &sent).await;
+            let answer = send(&gateway, &sent).await;
             let answer: Value = serde_json::from_str(&answer).unwrap_or_default();
             let info = &answer["output"]["setlinfo"];
             let Some(setl_id) = info["setl_id"].as_str() else { continue };
             settled.push(setl_id.to_owned());
             let aid = fen(&info["acct_mulaid_pay"]);
-            if cash.is_some_and(|place| place >= READABLE) {
+            if cash.is_some_and(|index| index >= READABLE) {
                 odd += 1;
                 assert_eq!(aid.max(0), 0, "aid for cash that cannot be read: {sent} {answer}");
                 continue;
@@ -81,7 +81,10 @@ fn no_answer_has_wrong_sums_or_the_aid_of_another_patient() {
                 aided += 1;
                 let paid = client.find_payment(HOSPITAL, setl_id).await.map(|read| read.value);
                 let paid = paid.unwrap_or_default();
-                let legs = paid.iter().filter(|one| one.beneficiary == person).flat_map(|one| &one.legs);
+                let legs = paid
+                    .iter()
+                    .filter(|payment| payment.beneficiary == person)
+                    .flat_map(|payment| &payment.legs);
                 let legs = legs.map(|leg| leg.amount.parse::<Yuan>().expect("an amount").fen());
                 assert_eq!(legs.sum::<u64>().cast_signed(), aid, "{sent} {answer} {paid:?}");
             }

@@ -1,7 +1,7 @@
 //! The sandbox shows vendors what holds at a platform, too.
 
 use super::hospital::HOSPITAL;
-use super::{ask, country, message_time, sandbox};
+use super::{message_time, sandbox, send, start_ledger};
 use client::{Caller, Client, Insurance, Side};
 use gateway::{Gateway, PersonKey};
 use serde_json::{Value, json};
@@ -21,7 +21,7 @@ struct Vendor {
 
 impl Vendor {
     async fn new() -> Vendor {
-        let (cluster, client) = country().await;
+        let (cluster, client) = start_ledger().await;
         let gateway = sandbox(&client);
         Vendor { _cluster: cluster, client, gateway, time: message_time() }
     }
@@ -33,11 +33,11 @@ impl Vendor {
     async fn send(&self, institution: &str, infno: &str, number: u32, input: Value) -> Value {
         let msgid = self.msgid(number).replace(HOSPITAL, institution);
         let message = json!({"infno": infno, "msgid": msgid, "fixmedins_code": institution, "input": input});
-        serde_json::from_str(&ask(&self.gateway, &message.to_string()).await).expect("a message")
+        serde_json::from_str(&send(&self.gateway, &message.to_string()).await).expect("a message")
     }
 
     /// The money that relatives still give to a patient.
-    async fn left(&self, patient: &str) -> String {
+    async fn unused_quota(&self, patient: &str) -> String {
         let person = PersonKey::new("sandbox").person("01", patient);
         self.client.balances(&person).await.expect("a person").value.received_unused
     }
@@ -59,7 +59,7 @@ fn a_pharmacy_hears_the_price_first_and_sells_once() {
         });
         let price = vendor.send(PHARMACY, "2101", 1, sale.clone()).await;
         assert_eq!(price["output"]["setlinfo"]["psn_cash_pay"], 0.0, "{price}");
-        assert_eq!(vendor.left("TEST-ID-1").await, "500.00", "nothing is paid yet");
+        assert_eq!(vendor.unused_quota("TEST-ID-1").await, "500.00", "nothing is paid yet");
         let sold = vendor.send(PHARMACY, "2102", 2, sale.clone()).await;
         let info = &sold["output"]["setlinfo"];
         assert_eq!((&info["acct_pay"], &info["acct_mulaid_pay"]), (&json!(34.8), &json!(34.8)), "{sold}");
@@ -69,7 +69,7 @@ fn a_pharmacy_hears_the_price_first_and_sells_once() {
             json!({"psn_no": "410100TEST-ID-1", "setl_id": info["setl_id"], "mdtrt_id": info["mdtrt_id"]});
         let cancelled = vendor.send(PHARMACY, "2103", 4, json!({"data": back})).await;
         assert_eq!(cancelled["infcode"], 0, "{cancelled}");
-        assert_eq!(vendor.left("TEST-ID-1").await, "500.00");
+        assert_eq!(vendor.unused_quota("TEST-ID-1").await, "500.00");
     });
 }
 
@@ -119,9 +119,9 @@ fn another_patient_needs_another_id() {
         let reversal =
             |patient: &str| json!({"data": {"psn_no": patient, "omsgid": vendor.msgid(1), "oinfno": "2207"}});
         vendor.send(HOSPITAL, "2601", 2, reversal("410100TEST-ID-2")).await;
-        assert_eq!(vendor.left("TEST-ID-1").await, "460.00", "it belongs to another patient");
+        assert_eq!(vendor.unused_quota("TEST-ID-1").await, "460.00", "it belongs to another patient");
         vendor.send(HOSPITAL, "2601", 3, reversal("410100TEST-ID-1")).await;
-        assert_eq!(vendor.left("TEST-ID-1").await, "500.00");
+        assert_eq!(vendor.unused_quota("TEST-ID-1").await, "500.00");
     });
 }
 

@@ -16,15 +16,15 @@ pub fn check(journal: &Path, entries: &[Entry]) -> Aid {
     let mut aid = Aid::new();
     for answer in entries.iter().flat_map(|entry| &entry.answers).filter(|answer| !answer.repeated) {
         let line = lines.next().expect("a line for each decision");
-        let place = (text(&line, "index").to_owned(), line["place"].as_u64().unwrap_or_default());
-        assert_eq!(place, (answer.position.index.to_string(), answer.position.offset.into()), "{line}");
+        let position = (text(&line, "index").to_owned(), line["place"].as_u64().unwrap_or_default());
+        assert_eq!(position, (answer.position.index.to_string(), answer.position.offset.into()), "{line}");
         let Outcome::Done(events) = &answer.outcome else {
             assert_eq!(line["outcome"], "OUTCOME_REFUSED", "{line}");
             continue;
         };
         assert_eq!(line["outcome"], "OUTCOME_DONE", "{line}");
         assert_eq!(line["events"].as_array().map_or(0, Vec::len), events.len(), "{line}");
-        for (place, event) in events.iter().enumerate() {
+        for (event_index, event) in events.iter().enumerate() {
             let (name, sign, own, legs): (_, _, _, Vec<Fen>) = match event {
                 Event::Settled { own, legs, .. } => {
                     ("settled", 1, own, legs.iter().map(|leg| leg.amount).collect())
@@ -37,7 +37,7 @@ pub fn check(journal: &Path, entries: &[Entry]) -> Aid {
                 }
                 _ => continue,
             };
-            let shown = &line["events"][place][name];
+            let shown = &line["events"][event_index][name];
             let amounts = shown["legs"].as_array().into_iter().flatten().map(|leg| fen(text(leg, "amount")));
             let legs: Vec<i128> = legs.iter().map(|amount| amount.get().into()).collect();
             assert_eq!(fen(text(shown, "own")), own.get().into(), "{line}");

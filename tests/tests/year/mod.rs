@@ -44,7 +44,7 @@ fn the_books_of_a_year_agree() {
         let end = history.entries.last().expect("a history").stamp;
         apply(&node, &history.entries).await;
         // The node goes on where the history ends.
-        clock.set_ahead_ms(end.0 as i64 - now().0 as i64);
+        clock.set_offset_ms(end.0 as i64 - now().0 as i64);
 
         let address = format!("http://{}", node.api_address());
         let journal = folder.path().join("journal.jsonl");
@@ -54,22 +54,22 @@ fn the_books_of_a_year_agree() {
         gongji(&["audit", "--addr", &address]);
 
         let client = Client::connect([address.clone()]).await.expect("the node answers");
-        let mut all = statements::Totals::default();
+        let mut totals = statements::Totals::default();
         // Some months of a random history have no debts, so there is nothing to mark in them.
         let mut last_with_debts = None;
         for month in &history.months {
             let month = format!("{:04}-{:02}", month.year, month.month);
             let balances = months::check(&client, &month, &aid).await;
             let folder = folder.path().join(&month);
-            all.add(statements::check(&address, &month, &history.provinces, &balances, &folder));
+            totals.add(statements::check(&address, &month, &history.provinces, &balances, &folder));
             if !balances.is_empty() {
                 last_with_debts = Some(month);
             }
         }
         let last = last_with_debts.expect("a month in which provinces owe one another");
         statements::mark(&address, &client, &last, folder.path()).await;
-        println!("{all:?}");
-        assert!(all.owed > 0 && all.movements > 0, "the provinces owe one another nothing");
+        println!("{totals:?}");
+        assert!(totals.owed > 0 && totals.movements > 0, "the provinces owe one another nothing");
         node.kill().await;
     });
 }
@@ -116,17 +116,17 @@ async fn apply(node: &Node, entries: &[Entry]) {
         let batch = Batch::new(*stamp, transactions.clone());
         proposed.push((node.consensus().propose(batch).await.expect("the node runs"), answers));
     }
-    for (proposal, should) in proposed {
+    for (proposal, expected) in proposed {
         let answers = proposal.await.expect("the node runs").expect("the node leads");
-        assert_eq!(answers[..], should[..]);
+        assert_eq!(answers[..], expected[..]);
     }
 }
 
 /// Runs the program, which must succeed. Returns its output.
 fn gongji(arguments: &[&str]) -> String {
-    let ran = program::run(arguments, b"");
-    assert_eq!(ran.code, Some(0), "gongji {arguments:?}: {}{}", ran.stdout, ran.stderr);
-    ran.stdout
+    let output = program::run(arguments, b"");
+    assert_eq!(output.code, Some(0), "gongji {arguments:?}: {}{}", output.stdout, output.stderr);
+    output.stdout
 }
 
 fn text(path: &Path) -> &str {

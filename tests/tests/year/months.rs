@@ -5,15 +5,15 @@ use client::Client;
 use std::collections::BTreeMap;
 
 /// The most rows of a page.
-const PAGE: u32 = 1_000;
+const PAGE_ROWS: u32 = 1_000;
 
 /// The payable and the receivable of a province, in fen.
 pub type Balance = (i128, i128);
 
 /// Checks a closed month. Returns the balances of the provinces.
 pub async fn check(client: &Client, month: &str, aid: &Aid) -> BTreeMap<String, Balance> {
-    let obligations = client.obligations(month).page_size(PAGE).all().await.expect("the obligations");
-    let lines = client.clearing(month).page_size(PAGE).all().await.expect("the lines");
+    let obligations = client.obligations(month).page_size(PAGE_ROWS).all().await.expect("the obligations");
+    let lines = client.clearing(month).page_size(PAGE_ROWS).all().await.expect("the lines");
     let period = client.period(month).await.expect("the month").value;
     let positions = client.positions(month).await.expect("the positions").value;
     let report = client.statistics(month).await.expect("the report").value;
@@ -23,24 +23,24 @@ pub async fn check(client: &Client, month: &str, aid: &Aid) -> BTreeMap<String, 
     for row in &obligations {
         *pairs.entry((&row.payer, &row.payee)).or_default() += fen(&row.owed);
     }
-    let mut due: BTreeMap<(&str, &str), i128> = BTreeMap::new();
+    let mut expected: BTreeMap<(&str, &str), i128> = BTreeMap::new();
     for ((payer, payee), amount) in pairs.into_iter().filter(|(_, amount)| *amount != 0) {
         let pair = if amount < 0 { (payee, payer) } else { (payer, payee) };
-        *due.entry(pair).or_default() += amount.abs();
+        *expected.entry(pair).or_default() += amount.abs();
     }
     let answered: BTreeMap<(&str, &str), i128> =
         lines.iter().map(|line| ((&*line.payer, &*line.payee), fen(&line.amount))).collect();
-    assert_eq!(answered, due, "the lines of {month}, and those of its obligations");
+    assert_eq!(answered, expected, "the lines of {month}, and those of its obligations");
 
     assert!(period.closed_at.is_some(), "{month} is not closed");
     assert_eq!(
         (period.obligations as usize, period.lines as usize, fen(&period.total)),
-        (obligations.len(), lines.len(), due.values().sum::<i128>()),
+        (obligations.len(), lines.len(), expected.values().sum::<i128>()),
         "the figures of {month}"
     );
 
     let mut by_province: BTreeMap<String, Balance> = BTreeMap::new();
-    for ((payer, payee), amount) in due {
+    for ((payer, payee), amount) in expected {
         let payer = &payer[..2];
         let payee = &payee[..2];
         if payer != payee {

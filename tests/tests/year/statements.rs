@@ -37,7 +37,7 @@ pub fn check(
 ) -> Totals {
     let mut totals = Totals::default();
     let codes: Vec<String> = provinces.iter().map(|province| format!("{:02}", province.code())).collect();
-    for (place, code) in codes.iter().enumerate() {
+    for (index, code) in codes.iter().enumerate() {
         let out = folder.join(code);
         let build = ["statement", "build", month, "--province", code, "--out", text(&out)];
         // The program compares the sums of a statement with one another, and fails if they differ.
@@ -46,7 +46,7 @@ pub fn check(
         let balance = balances.get(code).copied().unwrap_or_default();
         assert_eq!((payable, receivable), balance, "the statement of {code} for {month}");
         totals.owed += payable;
-        for other in &codes[..place] {
+        for other in &codes[..index] {
             let other = folder.join(other);
             let compared = gongji(&["statement", "diff", text(&out), text(&other), "-o", "json"]);
             for page in json(&compared)["pages"].as_array().expect("pages") {
@@ -67,8 +67,8 @@ pub async fn mark(address: &str, client: &Client, month: &str, folder: &Path) {
     let first = lines("").await.swap_remove(0);
     let province = &first.payer[..2];
     let mut page = "处理,异议案号或银行流水号,月份,省份,付方统筹区,收方统筹区,清算金额,未付金额\n".to_owned();
-    for (place, line) in lines(province).await.iter().enumerate() {
-        let mark = if place == 0 { "有异议：其他,T-1" } else { "确认," };
+    for (index, line) in lines(province).await.iter().enumerate() {
+        let mark = if index == 0 { "有异议：其他,T-1" } else { "确认," };
         let v1::ClearingLine { payer, payee, amount, outstanding, .. } = line;
         page += &format!("{mark},{month},{province},{payer},{payee},{amount},{outstanding}\n");
     }

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use client::v1::{self, Reason};
 use client::{Outcome, Receipt, Refused, RequestId};
 use http_body_util::{BodyExt, Full};
-use node::wire::json::Shape;
+use node::wire::json::JsonCodec;
 use serde_json::Value;
 use std::future::poll_fn;
 use tonic::body::Body;
@@ -13,7 +13,7 @@ use tonic::transport::Channel;
 
 /// Sends a transaction once. Everything but a decision is unknown.
 pub async fn submit(channel: Channel, request_id: RequestId, transaction: &v1::Transaction) -> Outcome {
-    let body = Shape::of("Transaction").write_short(transaction).to_string();
+    let body = JsonCodec::of("Transaction").write_short(transaction).to_string();
     let decided = post(channel, body).await.and_then(|answer| read(request_id, &answer["result"]));
     decided.unwrap_or(Outcome::Unknown(request_id))
 }

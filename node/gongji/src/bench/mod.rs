@@ -9,32 +9,32 @@ mod schedule;
 use crate::cli_error::{CliError, Exit};
 use crate::language::is_chinese;
 use crate::provinces::{PROVINCES, Province};
-use crate::remote::connect::{Nodes, plain, reach, refused};
+use crate::remote::connect::{Nodes, connect, host_and_port, status_error};
 use crate::show::Output;
 use crate::temp_dir::TempDir;
 use anyhow::Result;
 use client::Client;
 use client::trust::Purpose;
 use client::v1::{self, cluster_client::ClusterClient};
-use country::{Family, Habits, Mix, Plan};
-use run::{Measured, Mode, Work};
+use country::{Family, Mix, Plan, TrafficProfile};
+use run::{Measurement, Mode, Workload};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
-use testbed::cluster::{Cluster, READY_MAX, Settings};
+use testbed::cluster::{Cluster, READY_TIMEOUT, Settings};
 use testbed::delay::Relays;
-use testbed::setup::{TRANSACTIONS_PER_FAMILY, register, settle_families};
+use testbed::setup::{TRANSACTIONS_PER_FAMILY, create_families, register};
 
 /// The balance of each donor's account and of each quota, in fen. It is enough for hours of
 /// traffic.
-const CREDIT: u64 = 10_000_000 * 100;
-const QUOTA: u64 = 5_000_000 * 100;
+const CREDIT_FEN: u64 = 10_000_000 * 100;
+const QUOTA_FEN: u64 = 5_000_000 * 100;
 /// The largest single payment, in fen.
-const AMOUNT_MAX: u64 = 300 * 100;
+const MAX_PAYMENT_FEN: u64 = 300 * 100;
 /// Callers of batches, unless the user says otherwise.
-const BATCH_CLIENTS: usize = 8;
+const DEFAULT_BATCH_CLIENTS: usize = 8;
 /// The longest time in which the nodes must agree at the end.
-const AGREE: Duration = Duration::from_secs(30);
+const CONVERGE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The arguments of the command.
 #[derive(Debug, clap::Args)]
@@ -56,7 +56,7 @@ pub struct BenchArgs {
     #[arg(long, value_name = "MS", conflicts_with = "addresses", value_parser = clap::value_parser!(u16).range(1..=200))]
     delay: Option<u16>,
     /// Share of each kind of transaction
-    #[arg(long, default_value = "settle=70,refund=20,set_quota=10", value_parser = mix::read)]
+    #[arg(long, default_value = "settle=70,refund=20,set_quota=10", value_parser = mix::parse)]
     mix: Mix,
     /// Callers at once [default: 256, with batches 8]
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
@@ -104,7 +104,7 @@ pub async fn run(args: BenchArgs) -> Result<Exit> {
 /// directory are dropped with the future.
 pub async fn unless_interrupted(command: impl Future<Output = Result<Exit>>) -> Result<Exit> {
     tokio::select! {
-        ended = command => ended,
+        result = command => result,
         _ = tokio::signal::ctrl_c() => {
             eprintln!("interrupted");
             Ok(Exit::Interrupted)
@@ -124,13 +124,13 @@ pub fn settings(folder: &Path, provinces: &[Province], voters: usize) -> Result<
             .map(str::to_owned)
             .to_vec(),
         insecure: false,
-        ready_max: READY_MAX,
+        ready_timeout: READY_TIMEOUT,
     })
 }
 
 /// The running nodes of a cluster, for the functions of the command line.
 pub fn nodes_of(cluster: &Cluster) -> Nodes {
-    let addresses = cluster.running().into_iter().map(|place| cluster.address(place)).collect();
+    let addresses = cluster.running().into_iter().map(|node_index| cluster.address(node_index)).collect();
     Nodes { addresses, certs: cluster.keyring().map(|keyring| keyring.folder().to_path_buf()) }
 }
 
@@ -145,7 +145,8 @@ async fn measure(args: BenchArgs) -> Result<Exit> {
         (None, 1) => Mode::Stream,
         (None, _) => Mode::Batch,
     };
-    let clients = args.clients.map_or(if mode == Mode::Batch { BATCH_CLIENTS } else { 256 }, usize::from);
+    let clients =
+        args.clients.map_or(if mode == Mode::Batch { DEFAULT_BATCH_CLIENTS } else { 256 }, usize::from);
     let seed = args.seed.unwrap_or_else(|| uuid::Uuid::now_v7().as_u128() as u64);
 
     // Declared in this order: the children are dropped before their directory is removed.
@@ -154,13 +155,13 @@ async fn measure(args: BenchArgs) -> Result<Exit> {
     let mut local = None;
     let mut nodes = Nodes { addresses: args.addresses, certs: args.certs };
     if nodes.addresses.is_empty() {
-        let place = match args.dir {
+        let parent = match args.dir {
             Some(dir) => dir,
             None => std::env::current_dir()?,
         };
-        scratch = TempDir::new("gongji-bench", &[place])?;
-        let place = scratch.path().display();
-        eprintln!("{}", tr!("starting {} nodes in {place}", args.local, place));
+        scratch = TempDir::new("gongji-bench", &[parent])?;
+        let folder = scratch.path().display();
+        eprintln!("{}", tr!("starting {} nodes in {place}", args.local, folder));
         let count = usize::from(args.local);
         let mut settings = settings(scratch.path(), &PROVINCES[..count], count)?;
         settings.flags.extend(args.node_flags);
@@ -174,19 +175,19 @@ async fn measure(args: BenchArgs) -> Result<Exit> {
     let plan = Plan {
         areas: PROVINCES.iter().map(|province| province.area).collect(),
         families: args.couples as usize,
-        credit: CREDIT,
-        quota: QUOTA,
-        with_account: 0.0,
+        credit: CREDIT_FEN,
+        quota: QUOTA_FEN,
+        account_ratio: 0.0,
         seed,
     };
-    let began = Instant::now();
+    let started = Instant::now();
     register(&client, None, &plan.areas).await.map_err(CliError::from)?;
-    let families = settle_families(&client, None, &plan).await.map_err(CliError::from)?;
+    let families = create_families(&client, None, &plan).await.map_err(CliError::from)?;
     let text = tr!(
         "{} couples enrolled, credited and bound: {} transactions in {:.1} s",
         plan.families,
         plan.families * TRANSACTIONS_PER_FAMILY,
-        began.elapsed().as_secs_f64()
+        started.elapsed().as_secs_f64()
     );
     eprintln!("{text}");
     let seconds = args.seconds;
@@ -201,21 +202,26 @@ async fn measure(args: BenchArgs) -> Result<Exit> {
         )
     );
 
-    let mut work = Work {
+    let mut workload = Workload {
         mode: if mode == Mode::Http { Mode::Unary } else { mode },
         clients,
         batch: usize::from(args.batch),
         rate: args.rate,
-        habits: Habits { mix: args.mix, amount_max: AMOUNT_MAX, all_or_nothing: 0.0, odd: 0.0 },
+        profile: TrafficProfile {
+            mix: args.mix,
+            max_amount: MAX_PAYMENT_FEN,
+            all_or_nothing_ratio: 0.0,
+            unusual_ratio: 0.0,
+        },
         warm_up: Duration::from_secs(args.warm_up.into()),
-        length: Duration::from_secs(args.seconds.into()),
+        duration: Duration::from_secs(args.seconds.into()),
         seed,
-        servers: local.iter().flat_map(processes).collect(),
+        node_pids: local.iter().flat_map(pids).collect(),
     };
-    let measured = measure_once(&client, &families, &work, &nodes, args.output).await?;
+    let measured = measure_once(&client, &families, &workload, &nodes, args.output).await?;
     if mode == Mode::Http && measured.1 == Exit::Done {
-        work.mode = mode;
-        let (http, exit) = measure_once(&client, &families, &work, &nodes, args.output).await?;
+        workload.mode = mode;
+        let (http, exit) = measure_once(&client, &families, &workload, &nodes, args.output).await?;
         eprintln!("{}", report::ratio(&measured.0, &http));
         return Ok(exit);
     }
@@ -228,8 +234,8 @@ async fn start(settings: Settings, delay: Option<Duration>, relays: &mut Relays)
     cluster.start_all().await.map_err(CliError::from)?;
     if let Some(delay) = delay {
         for node in &mut cluster.nodes {
-            let relay = relays.before(node.peers.parse()?, delay).await?;
-            node.via = Some((relay.to_string(), node.clients.clone()));
+            let relay = relays.listen_for(node.peers.parse()?, delay).await?;
+            node.proxy_addresses = Some((relay.to_string(), node.clients.clone()));
         }
     }
     cluster.form().await.map_err(CliError::from)?;
@@ -239,26 +245,26 @@ async fn start(settings: Settings, delay: Option<Duration>, relays: &mut Relays)
 async fn measure_once(
     client: &Client,
     families: &Arc<[Family]>,
-    work: &Work,
+    workload: &Workload,
     nodes: &Nodes,
     output: Output,
-) -> Result<(Measured, Exit)> {
-    let measured = run::run(client, families, work).await?;
-    let status = agreed(nodes).await?;
+) -> Result<(Measurement, Exit)> {
+    let measured = run::run(client, families, workload).await?;
+    let status = wait_for_convergence(nodes).await?;
     match output {
-        Output::Json => println!("{}", report::json(work, &measured, &status)),
-        Output::Table => println!("{}", report::table(work, &measured, &status)),
+        Output::Json => println!("{}", report::json(workload, &measured, &status)),
+        Output::Table => println!("{}", report::table(workload, &measured, &status)),
     }
-    let exit = exit(&measured, &status);
+    let exit = exit_code(&measured, &status);
     Ok((measured, exit))
 }
 
 /// The process ids of the running nodes.
-pub fn processes(cluster: &Cluster) -> Vec<u32> {
-    cluster.running().into_iter().map(|place| cluster.process(place)).collect()
+pub fn pids(cluster: &Cluster) -> Vec<u32> {
+    cluster.running().into_iter().map(|node_index| cluster.pid(node_index)).collect()
 }
 
-fn exit(measured: &Measured, status: &v1::StatusResponse) -> Exit {
+fn exit_code(measured: &Measurement, status: &v1::StatusResponse) -> Exit {
     match () {
         () if status.compared_index == 0 || !status.digests_equal => Exit::Differs,
         () if measured.counts.unknown > 0 => Exit::Unknown,
@@ -269,14 +275,14 @@ fn exit(measured: &Measured, status: &v1::StatusResponse) -> Exit {
 
 /// The addresses with the leader's in front: what is passed on would be measured twice.
 async fn leader_first(mut nodes: Nodes) -> Result<Nodes, CliError> {
-    let reached = reach(&nodes, Purpose::Operate).await?;
-    let asked = ClusterClient::new(reached.channel).status(v1::StatusRequest::default()).await;
-    let status = asked.map_err(|status| refused(&status, &reached.address, "status"))?.into_inner();
+    let reached = connect(&nodes, Purpose::Operate).await?;
+    let response = ClusterClient::new(reached.channel).status(v1::StatusRequest::default()).await;
+    let status = response.map_err(|status| status_error(&status, &reached.address, "status"))?.into_inner();
     let leader =
         status.nodes.iter().find(|node| node.node == status.leader).and_then(|node| node.member.clone());
     if let Some(leader) = leader {
-        match nodes.addresses.iter().position(|address| plain(address) == leader.api_address) {
-            Some(place) => nodes.addresses.swap(0, place),
+        match nodes.addresses.iter().position(|address| host_and_port(address) == leader.api_address) {
+            Some(index) => nodes.addresses.swap(0, index),
             None => {
                 let address = &leader.api_address;
                 let text = tr!(
@@ -291,16 +297,16 @@ async fn leader_first(mut nodes: Nodes) -> Result<Nodes, CliError> {
 }
 
 /// The state of all nodes once they hold the same, or when they had long enough for that.
-pub async fn agreed(nodes: &Nodes) -> Result<v1::StatusResponse, CliError> {
-    let until = Instant::now() + AGREE;
-    let reached = reach(nodes, Purpose::Operate).await?;
+pub async fn wait_for_convergence(nodes: &Nodes) -> Result<v1::StatusResponse, CliError> {
+    let deadline = Instant::now() + CONVERGE_TIMEOUT;
+    let reached = connect(nodes, Purpose::Operate).await?;
     let address = reached.address.as_str();
     let mut client = ClusterClient::new(reached.channel);
     loop {
-        let asked = client.status(v1::StatusRequest::default()).await;
-        let status = asked.map_err(|status| refused(&status, address, "status"))?.into_inner();
-        let level = status.nodes.windows(2).all(|two| two[0].applied_index == two[1].applied_index);
-        if (level && status.compared_index > 0) || Instant::now() > until {
+        let response = client.status(v1::StatusRequest::default()).await;
+        let status = response.map_err(|status| status_error(&status, address, "status"))?.into_inner();
+        let is_converged = status.nodes.windows(2).all(|pair| pair[0].applied_index == pair[1].applied_index);
+        if (is_converged && status.compared_index > 0) || Instant::now() > deadline {
             return Ok(status);
         }
         tokio::time::sleep(Duration::from_millis(100)).await;

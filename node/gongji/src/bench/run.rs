@@ -5,7 +5,7 @@ use super::schedule::Schedule;
 use crate::cli_error::CliError;
 use client::v1::Transaction;
 use client::{Client, Error, Outcome, Prepared, Submitter};
-use country::{Creation, Family, Habits, Traffic};
+use country::{Creation, Family, Traffic, TrafficProfile};
 use hdrhistogram::Histogram;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -29,7 +29,7 @@ pub enum Mode {
 
 /// The settings of a measurement.
 #[derive(Clone, Debug)]
-pub struct Work {
+pub struct Workload {
     /// The way in which transactions are sent.
     pub mode: Mode,
     /// Callers at once.
@@ -39,22 +39,22 @@ pub struct Work {
     /// Transactions a second. Without it, a caller asks again as soon as it has its answer.
     pub rate: Option<u32>,
     /// The traffic.
-    pub habits: Habits,
+    pub profile: TrafficProfile,
     /// Before measuring.
     pub warm_up: Duration,
     /// Measuring.
-    pub length: Duration,
+    pub duration: Duration,
     /// Of the traffic.
     pub seed: u64,
     /// The processes of the nodes, where they are known.
-    pub servers: Vec<u32>,
+    pub node_pids: Vec<u32>,
 }
 
 /// The results of a measurement.
 #[derive(Clone, Debug)]
-pub struct Measured {
+pub struct Measurement {
     /// For how long.
-    pub time: Duration,
+    pub elapsed: Duration,
     /// The transactions.
     pub counts: Counts,
     /// Transactions that were due at the end, and that no caller was free to send.
@@ -62,7 +62,7 @@ pub struct Measured {
     /// Of calls, in microseconds.
     pub latency: Histogram<u64>,
     /// CPU of all nodes.
-    pub cpu_servers: Duration,
+    pub cpu_nodes: Duration,
     /// CPU of this process.
     pub cpu_client: Duration,
     /// The most memory of one node, and of this process, in bytes.
@@ -81,10 +81,10 @@ pub struct Counts {
     /// Those that could not be sent, or were malformed.
     pub not_sent: u64,
     /// The first of those, in words.
-    pub trouble: Option<String>,
+    pub first_error: Option<String>,
 }
 
-impl Measured {
+impl Measurement {
     /// Transactions decided.
     pub fn decided(&self) -> u64 {
         self.counts.done + self.counts.refused.values().sum::<u64>()
@@ -92,7 +92,7 @@ impl Measured {
 
     /// Transactions per second.
     pub fn per_second(&self) -> f64 {
-        self.decided() as f64 / self.time.as_secs_f64()
+        self.decided() as f64 / self.elapsed.as_secs_f64()
     }
 
     /// CPU per transaction, in microseconds.
@@ -102,7 +102,7 @@ impl Measured {
 }
 
 /// The longest latency that is told apart, in microseconds.
-const LATENCY_MAX: u64 = 600_000_000;
+const MAX_LATENCY_MICROS: u64 = 600_000_000;
 
 /// The phases that callers see: warm up, measure, stop.
 const WARM_UP: u8 = 0;
@@ -110,58 +110,65 @@ const MEASURE: u8 = 1;
 const STOP: u8 = 2;
 
 /// Lets the callers work, and counts.
-pub async fn run(client: &Client, families: &Arc<[Family]>, work: &Work) -> Result<Measured, CliError> {
+pub async fn run(
+    client: &Client,
+    families: &Arc<[Family]>,
+    workload: &Workload,
+) -> Result<Measurement, CliError> {
     let phase = Arc::new(AtomicU8::new(WARM_UP));
     let submitter = client.submitter();
-    let schedule =
-        work.rate.map(|rate| Arc::new(Schedule::new(rate, work.batch, work.warm_up + work.length)));
+    let schedule = workload
+        .rate
+        .map(|rate| Arc::new(Schedule::new(rate, workload.batch, workload.warm_up + workload.duration)));
     let mut callers = JoinSet::new();
     // Each caller draws from all families: two callers rarely meet at one account, as in life.
-    for number in 0..work.clients as u64 {
-        let traffic = Traffic::new(families.clone(), work.habits.clone(), work.seed.wrapping_add(number));
+    for number in 0..workload.clients as u64 {
+        let traffic =
+            Traffic::new(families.clone(), workload.profile.clone(), workload.seed.wrapping_add(number));
         let client = client.clone();
         let phase = phase.clone();
         let schedule = schedule.clone();
         let (counts, latencies) = Default::default();
         let caller = Caller { client, traffic, phase, schedule, counts, latencies };
-        match work.mode {
-            Mode::Batch => callers.spawn(caller.batches(work.batch)),
-            mode => callers.spawn(caller.singles(mode, submitter.clone())),
+        match workload.mode {
+            Mode::Batch => callers.spawn(caller.send_batches(workload.batch)),
+            mode => callers.spawn(caller.send_singly(mode, submitter.clone())),
         };
     }
-    tokio::time::sleep(work.warm_up).await;
-    let own = std::process::id();
-    let cpu = |processes: &[u32]| processes.iter().map(|process| process::cpu(*process)).sum::<Duration>();
-    let servers = cpu(&work.servers);
-    let this = process::cpu(own);
-    let began = Instant::now();
+    tokio::time::sleep(workload.warm_up).await;
+    let own_pid = std::process::id();
+    let cpu =
+        |processes: &[u32]| processes.iter().map(|process| process::cpu_time(*process)).sum::<Duration>();
+    let nodes_cpu_before = cpu(&workload.node_pids);
+    let client_cpu_before = process::cpu_time(own_pid);
+    let started = Instant::now();
     phase.store(MEASURE, Ordering::Relaxed);
-    tokio::time::sleep(work.length).await;
+    tokio::time::sleep(workload.duration).await;
     phase.store(STOP, Ordering::Relaxed);
-    let time = began.elapsed();
-    let cpu_servers = cpu(&work.servers).saturating_sub(servers);
-    let cpu_client = process::cpu(own).saturating_sub(this);
-    let most = work.servers.iter().map(|process| process::memory(*process).0).max().unwrap_or(0);
+    let elapsed = started.elapsed();
+    let cpu_nodes = cpu(&workload.node_pids).saturating_sub(nodes_cpu_before);
+    let cpu_client = process::cpu_time(own_pid).saturating_sub(client_cpu_before);
+    let node_peak = workload.node_pids.iter().map(|process| process::memory(*process).0).max().unwrap_or(0);
 
-    let mut measured = Measured {
-        time,
+    let mut measured = Measurement {
+        elapsed,
         counts: Counts::default(),
-        overdue: schedule.map_or(0, |schedule| schedule.left()),
-        latency: Histogram::new_with_bounds(1, LATENCY_MAX, 3).expect("the bounds are well-formed"),
-        cpu_servers,
+        overdue: schedule.map_or(0, |schedule| schedule.remaining()),
+        latency: Histogram::new_with_bounds(1, MAX_LATENCY_MICROS, 3).expect("the bounds are well-formed"),
+        cpu_nodes,
         cpu_client,
-        memory: (most, process::memory(own).0),
+        memory: (node_peak, process::memory(own_pid).0),
     };
-    while let Some(ended) = callers.join_next().await {
+    while let Some(result) = callers.join_next().await {
         let (counts, latencies) =
-            ended.map_err(|problem| CliError::usage(tr!("a caller ended early: {error}", problem)))?;
-        let all = &mut measured.counts;
-        all.done += counts.done;
-        all.unknown += counts.unknown;
-        all.not_sent += counts.not_sent;
-        all.trouble = all.trouble.take().or(counts.trouble);
+            result.map_err(|error| CliError::usage(tr!("a caller ended early: {error}", error)))?;
+        let total = &mut measured.counts;
+        total.done += counts.done;
+        total.unknown += counts.unknown;
+        total.not_sent += counts.not_sent;
+        total.first_error = total.first_error.take().or(counts.first_error);
         for (reason, number) in counts.refused {
-            *all.refused.entry(reason).or_default() += number;
+            *total.refused.entry(reason).or_default() += number;
         }
         for latency in latencies {
             measured.latency.saturating_record(u64::from(latency).max(1));
@@ -183,7 +190,7 @@ struct Caller {
 
 impl Caller {
     /// Waits until the next call is due. Returns none at the end, and else the moment that a schedule has set for it.
-    async fn turn(&self) -> Option<Option<Instant>> {
+    async fn next_turn(&self) -> Option<Option<Instant>> {
         match &self.schedule {
             _ if self.phase() == STOP => None,
             Some(schedule) => Some(Some(schedule.next().await?)),
@@ -192,41 +199,43 @@ impl Caller {
     }
 
     /// The next transaction, and its encoded form.
-    fn ask(&mut self) -> (Transaction, Prepared) {
-        let transaction = country::transaction(self.traffic.ask(node::platform::clock::time_of_day()));
+    fn next_transaction(&mut self) -> (Transaction, Prepared) {
+        let transaction =
+            country::transaction(self.traffic.next_request(node::platform::clock::time_of_day()));
         let prepared = Prepared::new(&transaction).expect("a fresh request id is well-formed");
         (transaction, prepared)
     }
 
     /// Sends one transaction after the other.
-    async fn singles(mut self, mode: Mode, submitter: Submitter) -> (Counts, Vec<u32>) {
-        while let Some(due) = self.turn().await {
-            let (transaction, prepared) = self.ask();
-            let asked = due.unwrap_or_else(Instant::now);
-            let answer = match mode {
+    async fn send_singly(mut self, mode: Mode, submitter: Submitter) -> (Counts, Vec<u32>) {
+        while let Some(due) = self.next_turn().await {
+            let (transaction, prepared) = self.next_transaction();
+            let sent_at = due.unwrap_or_else(Instant::now);
+            let result = match mode {
                 Mode::Stream => submitter.submit(prepared).await,
                 Mode::Http => {
                     Ok(http::submit(self.client.channel(), prepared.request_id(), &transaction).await)
                 }
                 Mode::Unary | Mode::Batch => self.client.submit(&prepared).await,
             };
-            self.answered(asked);
-            self.heard(Creation::of(transaction.call), answer);
+            self.record_latency(sent_at);
+            self.record_result(Creation::of(transaction.call), result);
         }
         (self.counts, self.latencies)
     }
 
-    async fn batches(mut self, size: usize) -> (Counts, Vec<u32>) {
-        while let Some(due) = self.turn().await {
+    async fn send_batches(mut self, size: usize) -> (Counts, Vec<u32>) {
+        while let Some(due) = self.next_turn().await {
             // A thousand whole transactions would not fit into the processor's cache.
-            let asks = (0..size).map(|_| self.ask());
-            let (creations, batch): (Vec<_>, Vec<_>) =
-                asks.map(|(transaction, prepared)| (Creation::of(transaction.call), prepared)).unzip();
-            let asked = due.unwrap_or_else(Instant::now);
-            let answers = self.client.submit_batch(&batch).await;
-            self.answered(asked);
-            for (creation, answer) in creations.into_iter().zip(answers) {
-                self.heard(creation, answer);
+            let transactions = (0..size).map(|_| self.next_transaction());
+            let (creations, batch): (Vec<_>, Vec<_>) = transactions
+                .map(|(transaction, prepared)| (Creation::of(transaction.call), prepared))
+                .unzip();
+            let sent_at = due.unwrap_or_else(Instant::now);
+            let results = self.client.submit_batch(&batch).await;
+            self.record_latency(sent_at);
+            for (creation, result) in creations.into_iter().zip(results) {
+                self.record_result(creation, result);
             }
         }
         (self.counts, self.latencies)
@@ -236,29 +245,29 @@ impl Caller {
         self.phase.load(Ordering::Relaxed)
     }
 
-    fn answered(&mut self, asked: Instant) {
+    fn record_latency(&mut self, sent_at: Instant) {
         // On a schedule, a pause counts even if it outlasts the measurement.
         if self.phase() == MEASURE || (self.phase() == STOP && self.schedule.is_some()) {
-            self.latencies.push(u32::try_from(asked.elapsed().as_micros()).unwrap_or(u32::MAX));
+            self.latencies.push(u32::try_from(sent_at.elapsed().as_micros()).unwrap_or(u32::MAX));
         }
     }
 
-    fn heard(&mut self, creation: Creation, answer: Result<Outcome, Error>) {
-        let measuring = self.phase() == MEASURE;
+    fn record_result(&mut self, creation: Creation, result: Result<Outcome, Error>) {
+        let is_measuring = self.phase() == MEASURE;
         let counts = &mut self.counts;
-        match answer {
+        match result {
             Ok(Outcome::Done(receipt)) => {
-                counts.done += u64::from(measuring);
-                self.traffic.created(creation, receipt.index, receipt.place);
+                counts.done += u64::from(is_measuring);
+                self.traffic.record_creation(creation, receipt.index, receipt.place);
             }
-            Ok(Outcome::Refused(refused)) if measuring => {
+            Ok(Outcome::Refused(refused)) if is_measuring => {
                 *counts.refused.entry(refused.reason.as_str_name()).or_default() += 1;
             }
             Ok(Outcome::Unknown(_)) => counts.unknown += 1,
             Ok(Outcome::Refused(_) | Outcome::Reversed { .. }) => {}
             Err(error) => {
                 counts.not_sent += 1;
-                counts.trouble.get_or_insert_with(|| error.to_string());
+                counts.first_error.get_or_insert_with(|| error.to_string());
             }
         }
     }

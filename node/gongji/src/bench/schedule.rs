@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 /// A schedule that all callers share. It never moves: calls that a pause has delayed are sent as soon as callers are free.
 #[derive(Debug)]
 pub struct Schedule {
-    began: Instant,
+    started: Instant,
     /// Transactions a second.
     rate: u32,
     /// Transactions per call.
@@ -19,15 +19,15 @@ pub struct Schedule {
 
 impl Schedule {
     /// A schedule that begins now.
-    pub fn new(rate: u32, batch: usize, length: Duration) -> Schedule {
-        let total = (length * rate).as_secs();
-        Schedule { began: Instant::now(), rate, batch: batch as u64, total, taken: AtomicU64::new(0) }
+    pub fn new(rate: u32, batch: usize, duration: Duration) -> Schedule {
+        let total = (duration * rate).as_secs();
+        Schedule { started: Instant::now(), rate, batch: batch as u64, total, taken: AtomicU64::new(0) }
     }
 
     /// Takes the next call, and returns the moment at which it is due. Returns none at the end.
     fn take(&self) -> Option<Instant> {
-        let before = self.taken.fetch_add(self.batch, Ordering::Relaxed);
-        (before < self.total).then(|| self.began + Duration::from_secs(before) / self.rate)
+        let taken = self.taken.fetch_add(self.batch, Ordering::Relaxed);
+        (taken < self.total).then(|| self.started + Duration::from_secs(taken) / self.rate)
     }
 
     /// Takes the next call, and waits until it is due. Returns that moment, or none at the end.
@@ -40,7 +40,7 @@ impl Schedule {
     }
 
     /// The transactions that no caller has taken.
-    pub fn left(&self) -> u64 {
+    pub fn remaining(&self) -> u64 {
         self.total.saturating_sub(self.taken.load(Ordering::Relaxed))
     }
 }
@@ -51,12 +51,12 @@ mod tests {
 
     #[tokio::test]
     async fn a_pause_does_not_move_the_schedule() {
-        let began = Instant::now() - Duration::from_secs(3);
-        let schedule = Schedule { began, ..Schedule::new(20, 10, Duration::from_secs(2)) };
-        for (ms, left) in [(0, 30), (500, 20), (1_000, 10), (1_500, 0)] {
-            assert_eq!(schedule.next().await, Some(began + Duration::from_millis(ms)));
-            assert_eq!(schedule.left(), left);
+        let started = Instant::now() - Duration::from_secs(3);
+        let schedule = Schedule { started, ..Schedule::new(20, 10, Duration::from_secs(2)) };
+        for (ms, remaining) in [(0, 30), (500, 20), (1_000, 10), (1_500, 0)] {
+            assert_eq!(schedule.next().await, Some(started + Duration::from_millis(ms)));
+            assert_eq!(schedule.remaining(), remaining);
         }
-        assert_eq!((schedule.next().await, schedule.left()), (None, 0));
+        assert_eq!((schedule.next().await, schedule.remaining()), (None, 0));
     }
 }

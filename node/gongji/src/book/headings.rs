@@ -1,11 +1,11 @@
 //! Finds the names of a book's columns.
 
 use crate::table::columns::BOOK;
-use crate::table::plain;
-use crate::text::{decoded, english, is_blank, narrow};
+use crate::table::strip_protection;
+use crate::text::{decode, english_part, is_blank, to_half_width};
 
 /// Other words for the two parties of a binding, with which headings begin.
-const PARTIES: [(&str, &str); 5] = [
+const PREFIX_SYNONYMS: [(&str, &str); 5] = [
     ("被授权人", "被共济人"),
     ("授权人", "共济人"),
     ("使用人", "被共济人"),
@@ -13,7 +13,7 @@ const PARTIES: [(&str, &str); 5] = [
     ("共济对象", "被共济人"),
 ];
 /// Other words for the parts of a certificate, with which headings end.
-const ENDS: [(&str, &str); 6] = [
+const SUFFIX_SYNONYMS: [(&str, &str); 6] = [
     ("公民身份号码", "证件号码"),
     ("身份证件号码", "证件号码"),
     ("身份证号码", "证件号码"),
@@ -24,29 +24,30 @@ const ENDS: [(&str, &str); 6] = [
 
 /// The name of a column, for [`crate::table::Records`].
 pub fn name(heading: &[u8], _tables: &[&[&str]]) -> String {
-    known(heading).unwrap_or_default().to_owned()
+    column_name(heading).unwrap_or_default().to_owned()
 }
 
 /// The name of the column with this heading, which is Chinese, English, or both.
-pub fn known(heading: &[u8]) -> Option<&'static str> {
-    let heading = narrow(plain(&decoded(heading))).to_lowercase();
+pub fn column_name(heading: &[u8]) -> Option<&'static str> {
+    let heading = to_half_width(strip_protection(&decode(heading))).to_lowercase();
     // Brackets have units and explanations.
     let heading: String = heading.split(['(', ')']).step_by(2).collect();
-    let chinese = heading.trim_end_matches(|letter: char| letter.is_ascii());
-    [heading.as_str(), chinese, &english(heading.as_bytes())].into_iter().find_map(|words| {
-        let mut words = bare(words);
-        for (other, usual) in PARTIES.into_iter().chain(ENDS) {
+    let chinese = heading.trim_end_matches(|character: char| character.is_ascii());
+    [heading.as_str(), chinese, &english_part(heading.as_bytes())].into_iter().find_map(|words| {
+        let mut words = without_separators(words);
+        for (synonym, usual) in PREFIX_SYNONYMS.into_iter().chain(SUFFIX_SYNONYMS) {
             // The usual word for a number begins with a short one.
-            if words.starts_with(other) && !words.starts_with(usual) || words.ends_with(other) {
-                words = words.replacen(other, usual, 1);
+            if words.starts_with(synonym) && !words.starts_with(usual) || words.ends_with(synonym) {
+                words = words.replacen(synonym, usual, 1);
             }
         }
-        let is_its =
-            |name: &str, others: &[&str]| others.iter().chain([&name]).any(|other| bare(other) == words);
-        BOOK.iter().find(|(name, others)| is_its(name, others)).map(|(name, _)| *name)
+        let matches_column = |name: &str, aliases: &[&str]| {
+            aliases.iter().chain([&name]).any(|synonym| without_separators(synonym) == words)
+        };
+        BOOK.iter().find(|(name, aliases)| matches_column(name, aliases)).map(|(name, _)| *name)
     })
 }
 
-fn bare(words: &str) -> String {
-    words.replace(|letter| is_blank(letter) || "_-*".contains(letter), "")
+fn without_separators(words: &str) -> String {
+    words.replace(|character| is_blank(character) || "_-*".contains(character), "")
 }

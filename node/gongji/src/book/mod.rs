@@ -10,9 +10,9 @@ pub mod sorter;
 
 use crate::cli_error::{CliError, Exit};
 use crate::table::workbook::is_workbook;
-use crate::table::{Records, TableInput, not_yuan, other_unit, plain, unread};
-use crate::text::{decoded, utf16_of};
-use cells::Zeros;
+use crate::table::{TableInput, TableReader, other_unit, other_unit_error, read_error, strip_protection};
+use crate::text::{decode, detect_utf16};
+use cells::TrailingZeros;
 use encoding_rs::Encoding;
 use gateway::PersonKey;
 use std::cell::Cell;
@@ -25,7 +25,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::SystemTime;
 
 /// The most bytes that are read for one row.
-const ROW_BYTES_MAX: u64 = 4 << 20;
+const MAX_ROW_BYTES: u64 = 4 << 20;
 
 /// The key from which the ids of persons follow.
 #[derive(Debug, clap::Args)]
@@ -37,7 +37,7 @@ pub struct KeyArgs {
 
 /// Reads a key for persons, and warns if it is not safe.
 pub fn read_key(path: &Path) -> Result<PersonKey, CliError> {
-    let file = crate::person_key::read(path).map_err(|why| unread(path, why))?;
+    let file = crate::person_key::read(path).map_err(|error| read_error(path, error))?;
     file.warnings.iter().for_each(|warning| eprintln!("{warning}"));
     Ok(file.key)
 }
@@ -46,9 +46,11 @@ impl KeyArgs {
     pub fn read(&self) -> Result<Option<PersonKey>, CliError> {
         let Some(path) = &self.person_key else { return Ok(None) };
         let key = read_key(path)?;
-        let print = key.fingerprint();
-        let text =
-            tr!("the key for persons has the fingerprint {print}, as it must have at the gateways", print);
+        let fingerprint = key.fingerprint();
+        let text = tr!(
+            "the key for persons has the fingerprint {print}, as it must have at the gateways",
+            fingerprint
+        );
         eprintln!("{text}");
         Ok(Some(key))
     }
@@ -56,7 +58,7 @@ impl KeyArgs {
 
 /// The way in which a file was saved.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum SavedAs {
+pub enum FileFormat {
     Workbook,
     Utf16(&'static Encoding),
     /// UTF-8 or GB18030.
@@ -67,13 +69,13 @@ pub enum SavedAs {
 #[derive(Clone)]
 pub struct Book {
     pub path: PathBuf,
-    pub saved: SavedAs,
+    pub format: FileFormat,
     file: Arc<File>,
     /// The length and the time of the last change, when it was opened.
     opened: (u64, Option<SystemTime>),
     key: Option<PersonKey>,
     /// The sets of columns of which the file must have one.
-    tables: &'static [&'static [&'static str]],
+    layouts: &'static [&'static [&'static str]],
     /// True if a spreadsheet has rounded identity numbers, so that none with zeros at its end is trusted.
     pub is_rounded: bool,
 }
@@ -82,24 +84,24 @@ impl Book {
     pub fn open(
         path: &Path,
         key: Option<PersonKey>,
-        tables: &'static [&'static [&'static str]],
+        layouts: &'static [&'static [&'static str]],
     ) -> Result<Book, CliError> {
-        let failed = |why: io::Error| unread(path, why.to_string());
+        let failed = |error: io::Error| read_error(path, error.to_string());
         // A pipe without a writer could not even be opened.
         if !path.metadata().map_err(failed)?.is_file() {
-            return Err(unread(path, tr!("it is a folder or a pipe, not a file")));
+            return Err(read_error(path, tr!("it is a folder or a pipe, not a file")));
         }
         let file = File::open(path).map_err(failed)?;
-        let found = file.metadata().map_err(failed)?;
+        let metadata = file.metadata().map_err(failed)?;
         let mut head = Vec::new();
         (&file).take(4 << 10).read_to_end(&mut head).map_err(failed)?;
-        let saved = match is_workbook(&head) {
-            true => SavedAs::Workbook,
-            false => utf16_of(&head).map_or(SavedAs::Bytes, SavedAs::Utf16),
+        let format = match is_workbook(&head) {
+            true => FileFormat::Workbook,
+            false => detect_utf16(&head).map_or(FileFormat::Bytes, FileFormat::Utf16),
         };
         let file = Arc::new(file);
-        let opened = (found.len(), found.modified().ok());
-        Ok(Book { path: path.to_owned(), saved, file, opened, key, tables, is_rounded: false })
+        let opened = (metadata.len(), metadata.modified().ok());
+        Ok(Book { path: path.to_owned(), format, file, opened, key, layouts, is_rounded: false })
     }
 
     /// Keeps other loads away from the file, until the process ends.
@@ -115,14 +117,14 @@ impl Book {
 
     /// A text that changes with the bytes of the file, and with the key for persons.
     pub fn fingerprint(&self) -> Result<String, CliError> {
-        let hash = crate::files::hash(&self.file).map_err(|why| self.unread(why.to_string()))?;
+        let hash = crate::files::hash(&self.file).map_err(|error| self.read_error(error.to_string()))?;
         Ok(format!("{hash} {}", self.key.as_ref().map(PersonKey::fingerprint).unwrap_or_default()))
     }
 
     /// Fails if somebody has written to the file since it was opened.
     pub fn check_unchanged(&self) -> Result<(), CliError> {
-        let found = self.file.metadata().map_err(|why| self.unread(why.to_string()))?;
-        if (found.len(), found.modified().ok()) == self.opened {
+        let metadata = self.file.metadata().map_err(|error| self.read_error(error.to_string()))?;
+        if (metadata.len(), metadata.modified().ok()) == self.opened {
             return Ok(());
         }
         Err(CliError::new(Exit::Differs, tr!("{} was changed while it was read", self.path.display()))
@@ -130,43 +132,44 @@ impl Book {
     }
 
     /// The error for a file that is not understood.
-    pub fn unread(&self, why: String) -> CliError {
-        unread(&self.path, why)
+    pub fn read_error(&self, cause: String) -> CliError {
+        read_error(&self.path, cause)
     }
 
     /// Begins to read at the first row.
     pub fn rows(&self) -> Result<BookRows, CliError> {
-        let left = Arc::new(AtomicU64::new(ROW_BYTES_MAX));
-        let bytes = RowBytes { file: self.file.clone(), at: 0, left: left.clone() };
-        let records =
-            Records::named(bytes, self.tables, &[headings::name]).map_err(|why| self.unread(why))?;
-        let names = records.headings().iter().map(|heading| headings::known(heading).unwrap_or_default());
+        let remaining = Arc::new(AtomicU64::new(MAX_ROW_BYTES));
+        let bytes = RowLimitedFile { file: self.file.clone(), offset: 0, remaining: remaining.clone() };
+        let reader = TableReader::open_with(bytes, self.layouts, &[headings::name])
+            .map_err(|error| self.read_error(error))?;
+        let names =
+            reader.headings().iter().map(|heading| headings::column_name(heading).unwrap_or_default());
         let names: Vec<&str> = names.collect();
-        let rows = BookRows { book: self.clone(), records, left, names, zeros: Cell::default() };
-        rows.check_head().map_err(|why| self.unread(why))?;
+        let rows = BookRows { book: self.clone(), records: reader, remaining, names, zeros: Cell::default() };
+        rows.check_header().map_err(|error| self.read_error(error))?;
         Ok(rows)
     }
 }
 
 /// The bytes of a file. A row whose quotation mark has no end would take all of them.
-struct RowBytes {
+struct RowLimitedFile {
     file: Arc<File>,
-    at: u64,
+    offset: u64,
     /// The number of bytes that may still be read for the current row.
-    left: Arc<AtomicU64>,
+    remaining: Arc<AtomicU64>,
 }
 
-impl Read for RowBytes {
+impl Read for RowLimitedFile {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        let read = self.file.read_at(buffer, self.at)?;
-        self.at += read as u64;
-        let left = self.left.load(Ordering::Relaxed).checked_sub(read as u64);
-        self.left.store(left.ok_or(io::ErrorKind::FileTooLarge)?, Ordering::Relaxed);
+        let read = self.file.read_at(buffer, self.offset)?;
+        self.offset += read as u64;
+        let remaining = self.remaining.load(Ordering::Relaxed).checked_sub(read as u64);
+        self.remaining.store(remaining.ok_or(io::ErrorKind::FileTooLarge)?, Ordering::Relaxed);
         Ok(read)
     }
 }
 
-impl TableInput for RowBytes {
+impl TableInput for RowLimitedFile {
     fn file(&self) -> Option<File> {
         self.file.try_clone().ok()
     }
@@ -175,28 +178,28 @@ impl TableInput for RowBytes {
 /// One reading of a file, at its current row.
 pub struct BookRows {
     book: Book,
-    records: Records<RowBytes>,
-    left: Arc<AtomicU64>,
+    records: TableReader<RowLimitedFile>,
+    remaining: Arc<AtomicU64>,
     /// The name of each column. Empty for one that is not known.
     names: Vec<&'static str>,
     /// The numbers with zeros at their end that were read so far.
-    pub zeros: Cell<Zeros>,
+    pub zeros: Cell<TrailingZeros>,
 }
 
 impl BookRows {
     /// Refuses a table whose amounts are not yuan, or whose columns can be read in two ways.
-    fn check_head(&self) -> Result<(), String> {
-        if let Some(unit) = self.records.headings().iter().find_map(|heading| other_unit(&decoded(heading))) {
-            return Err(not_yuan(unit));
+    fn check_header(&self) -> Result<(), String> {
+        if let Some(unit) = self.records.headings().iter().find_map(|heading| other_unit(&decode(heading))) {
+            return Err(other_unit_error(unit));
         }
-        for (place, name) in self.names.iter().enumerate() {
-            if !name.is_empty() && self.names[..place].contains(name) {
+        for (position, name) in self.names.iter().enumerate() {
+            if !name.is_empty() && self.names[..position].contains(name) {
                 let heading = self.heading(name);
                 return Err(tr!("there are two columns {heading:?}", heading));
             }
         }
-        let lacks_key = |role: &cells::Role| self.has(role.number) && !self.has(role.id);
-        if self.book.key.is_none() && cells::ROLES.iter().any(lacks_key) {
+        let lacks_key = |role: &cells::PersonColumns| self.has(role.number) && !self.has(role.id);
+        if self.book.key.is_none() && cells::PERSON_COLUMNS.iter().any(lacks_key) {
             return Err(tr!("it has identity numbers, whose ids need --person-key"));
         }
         Ok(())
@@ -205,23 +208,25 @@ impl BookRows {
     /// Moves to the next row that is neither empty nor a total. Returns false after the last one.
     pub fn advance(&mut self) -> Result<bool, CliError> {
         loop {
-            let above = self.line();
-            self.left.store(ROW_BYTES_MAX, Ordering::Relaxed);
+            let previous_line = self.line();
+            self.remaining.store(MAX_ROW_BYTES, Ordering::Relaxed);
             match self.records.advance() {
                 Ok(true) => {}
                 Ok(false) => return Ok(false),
-                Err(why) if why == io::Error::from(io::ErrorKind::FileTooLarge).to_string() => {
-                    let why =
-                        tr!("the row below line {above} has no end: is a quotation mark missing?", above);
-                    return Err(self.book.unread(why));
+                Err(error) if error == io::Error::from(io::ErrorKind::FileTooLarge).to_string() => {
+                    let cause = tr!(
+                        "the row below line {above} has no end: is a quotation mark missing?",
+                        previous_line
+                    );
+                    return Err(self.book.read_error(cause));
                 }
-                Err(why) => return Err(self.book.unread(why)),
+                Err(error) => return Err(self.book.read_error(error)),
             }
             if !self.is_total() {
                 let mut known = (0..self.names.len()).filter(|place| !self.names[*place].is_empty());
                 known
                     .try_for_each(|place| self.records.check_calculated(place))
-                    .map_err(|why| self.book.unread(why))?;
+                    .map_err(|error| self.book.read_error(error))?;
                 return Ok(true);
             }
         }
@@ -230,13 +235,14 @@ impl BookRows {
     /// True if the row has the word "total", and no person. A total may have a count in place of the person.
     fn is_total(&self) -> bool {
         let row = self.records.row();
-        let is_total = |cell: &[u8]| crate::table::is_total(&decoded(cell));
-        let is_no_person = |cell: &[u8]| match plain(&decoded(cell)).trim_end_matches(['人', '条']) {
+        let is_total = |cell: &[u8]| crate::table::is_total(&decode(cell));
+        let is_no_person = |cell: &[u8]| match strip_protection(&decode(cell)).trim_end_matches(['人', '条'])
+        {
             "" => true,
             count if count.parse::<u32>().is_ok() => row.get(0).is_some_and(is_total),
             _ => is_total(cell),
         };
-        let keys = cells::ROLES.iter().flat_map(|role| [role.id, role.number]);
+        let keys = cells::PERSON_COLUMNS.iter().flat_map(|role| [role.id, role.number]);
         keys.filter_map(|name| self.raw(name)).all(is_no_person) && row.iter().any(is_total)
     }
 
@@ -259,14 +265,15 @@ impl BookRows {
     pub fn heading(&self, name: &str) -> String {
         let place = self.names.iter().position(|known| *known == name);
         let heading = place.and_then(|place| self.records.headings().get(place));
-        heading.map_or_else(|| name.to_owned(), |heading| plain(&decoded(heading)).to_owned())
+        heading.map_or_else(|| name.to_owned(), |heading| strip_protection(&decode(heading)).to_owned())
     }
 
     /// The headings of the columns that are not known.
     pub fn unknown_headings(&self) -> Vec<String> {
         let all = self.records.headings().iter().zip(&self.names);
-        let unknown =
-            all.filter(|(_, name)| name.is_empty()).map(|(heading, _)| plain(&decoded(heading)).to_owned());
+        let unknown = all
+            .filter(|(_, name)| name.is_empty())
+            .map(|(heading, _)| strip_protection(&decode(heading)).to_owned());
         unknown.filter(|heading| !heading.is_empty()).collect()
     }
 

@@ -1,7 +1,7 @@
 //! Sorts more rows than memory holds. Sorted runs go to files without a name, which end with the process.
 
 use crate::cli_error::CliError;
-use crate::files::{failed, folder_of};
+use crate::files::{folder_of, io_error};
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 use std::fs::{self, File};
@@ -14,27 +14,27 @@ const RUN_ROWS: usize = 1 << 20;
 
 /// A row as it is sorted: by its key, then by its line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Keyed {
+pub struct SortRow {
     pub key: u128,
     pub line: u64,
     pub fen: i64,
 }
 
-impl Keyed {
+impl SortRow {
     fn write(self, out: &mut impl Write) -> io::Result<()> {
         out.write_all(&self.key.to_le_bytes())?;
         out.write_all(&self.line.to_le_bytes())?;
         out.write_all(&self.fen.to_le_bytes())
     }
 
-    fn read(run: &mut impl Read) -> io::Result<Keyed> {
+    fn read(run: &mut impl Read) -> io::Result<SortRow> {
         let mut key = [0; 16];
         let mut line = [0; 8];
         let mut fen = [0; 8];
         run.read_exact(&mut key)?;
         run.read_exact(&mut line)?;
         run.read_exact(&mut fen)?;
-        Ok(Keyed {
+        Ok(SortRow {
             key: u128::from_le_bytes(key),
             line: u64::from_le_bytes(line),
             fen: i64::from_le_bytes(fen),
@@ -42,23 +42,28 @@ impl Keyed {
     }
 }
 
-pub struct Sorter {
+pub struct ExternalSorter {
     folder: PathBuf,
     run_rows: usize,
-    rows: Vec<Keyed>,
+    rows: Vec<SortRow>,
     runs: Vec<File>,
 }
 
-impl Sorter {
+impl ExternalSorter {
     /// Sorts in the folder of a file, because the usual place for temporary files may be in memory.
-    pub fn beside(file: &Path) -> Sorter {
-        Sorter { folder: folder_of(file).to_owned(), run_rows: RUN_ROWS, rows: Vec::new(), runs: Vec::new() }
+    pub fn beside(file: &Path) -> ExternalSorter {
+        ExternalSorter {
+            folder: folder_of(file).to_owned(),
+            run_rows: RUN_ROWS,
+            rows: Vec::new(),
+            runs: Vec::new(),
+        }
     }
 
-    pub fn add(&mut self, row: Keyed) -> Result<(), CliError> {
+    pub fn add(&mut self, row: SortRow) -> Result<(), CliError> {
         self.rows.push(row);
         if self.rows.len() == self.run_rows {
-            self.spill().map_err(|why| failed("write", &self.folder, &why))?;
+            self.spill().map_err(|error| io_error("write", &self.folder, &error))?;
         }
         Ok(())
     }
@@ -79,18 +84,21 @@ impl Sorter {
     }
 
     /// Passes on all rows, in order.
-    pub fn each(mut self, mut take: impl FnMut(Keyed) -> Result<(), CliError>) -> Result<(), CliError> {
+    pub fn for_each(
+        mut self,
+        mut visit: impl FnMut(SortRow) -> Result<(), CliError>,
+    ) -> Result<(), CliError> {
         self.rows.sort_unstable();
         let run_rows = self.run_rows;
         let stored = self.runs.into_iter().map(|run| {
             let mut run = BufReader::with_capacity(1 << 16, run);
-            Box::new((0..run_rows).map(move |_| Keyed::read(&mut run))) as Box<dyn Iterator<Item = _>>
+            Box::new((0..run_rows).map(move |_| SortRow::read(&mut run))) as Box<dyn Iterator<Item = _>>
         });
-        let mut runs: Vec<Box<dyn Iterator<Item = io::Result<Keyed>>>> = stored.collect();
+        let mut runs: Vec<Box<dyn Iterator<Item = io::Result<SortRow>>>> = stored.collect();
         runs.push(Box::new(self.rows.into_iter().map(Ok)));
         let count = runs.len();
         let mut next = |run: usize| {
-            let row = runs[run].next().transpose().map_err(|why| failed("read", &self.folder, &why))?;
+            let row = runs[run].next().transpose().map_err(|error| io_error("read", &self.folder, &error))?;
             Ok::<_, CliError>(row.map(|row| Reverse((row, run))))
         };
         let mut heads = BinaryHeap::new();
@@ -98,7 +106,7 @@ impl Sorter {
             heads.extend(next(run)?);
         }
         while let Some(Reverse((row, run))) = heads.pop() {
-            take(row)?;
+            visit(row)?;
             heads.extend(next(run)?);
         }
         Ok(())
@@ -114,14 +122,15 @@ mod tests {
         let folder = tempfile::tempdir().expect("a folder");
         for count in [0, 6, 7, 100] {
             let row =
-                |line: u64| Keyed { key: u128::from(line * 37 % 11) << 100, line, fen: 5 - line as i64 };
-            let mut rows: Vec<Keyed> = (0..count).map(row).collect();
-            let mut sorter = Sorter { run_rows: 7, ..Sorter::beside(&folder.path().join("a.csv")) };
+                |line: u64| SortRow { key: u128::from(line * 37 % 11) << 100, line, fen: 5 - line as i64 };
+            let mut rows: Vec<SortRow> = (0..count).map(row).collect();
+            let mut sorter =
+                ExternalSorter { run_rows: 7, ..ExternalSorter::beside(&folder.path().join("a.csv")) };
             rows.iter().try_for_each(|row| sorter.add(*row)).expect("added");
             assert_eq!(sorter.runs.len() as u64, count / 7);
             assert_eq!(fs::read_dir(folder.path()).expect("a folder").count(), 0, "a kill leaves nothing");
             let mut sorted = Vec::new();
-            let each = sorter.each(|row| {
+            let each = sorter.for_each(|row| {
                 sorted.push(row);
                 Ok(())
             });

@@ -1,18 +1,18 @@
 use super::cells::PERSON;
-use super::rejects::Rejects;
+use super::rejects::RejectsWriter;
 use super::*;
-use crate::files::Part;
+use crate::files::PartialFile;
 use crate::saved::check_table;
 use encoding_rs::GB18030;
 use rust_xlsxwriter::Workbook;
 use std::fs;
 
-const TABLES: &[&[&str]] = &[&["certno", "balance"]];
+const LAYOUTS: &[&[&str]] = &[&["certno", "balance"]];
 /// A made-up identity number with zeros at its end, and the right check digit.
 const ZEROS: &str = "110101190001190000";
 
 fn book(file: &Path) -> Result<Book, CliError> {
-    Book::open(file, Some(PersonKey::new("made-up-key")), TABLES)
+    Book::open(file, Some(PersonKey::new("made-up-key")), LAYOUTS)
 }
 
 /// The person and the balance of a row, or its problem.
@@ -25,11 +25,13 @@ fn read(bytes: impl AsRef<[u8]>) -> Result<Vec<Row>, String> {
         let mut rows = book(file.path())?.rows()?;
         let mut found = Vec::new();
         while rows.advance()? {
-            found.push(rows.person(PERSON).and_then(|id| Ok((id.to_string(), rows.money("balance")?))));
+            found.push(
+                rows.person(PERSON).and_then(|id| Ok((id.to_string(), rows.non_negative_fen("balance")?))),
+            );
         }
         Ok(found)
     };
-    all().map_err(|problem: CliError| problem.why.join("\n"))
+    all().map_err(|error: CliError| error.why.join("\n"))
 }
 
 #[test]
@@ -86,17 +88,18 @@ fn other_units_are_never_read_as_yuan() {
 #[test]
 fn a_ruined_number_is_named_and_never_repeated() {
     for number in ["4.1E+17", "4.10102e+17", "110101190001010000", "110101190001011234.00"] {
-        let why = read(format!("certno,balance\n{number},1\n")).expect("a row").remove(0).expect_err(number);
-        assert!(why.contains("has rounded") && !why.contains(number), "{why}");
+        let cause =
+            read(format!("certno,balance\n{number},1\n")).expect("a row").remove(0).expect_err(number);
+        assert!(cause.contains("has rounded") && !cause.contains(number), "{cause}");
     }
     assert!(read(format!("certno,balance\n{ZEROS},1\n")).expect("a row")[0].is_ok());
     let mut sheets = Workbook::new();
     let sheet = sheets.add_worksheet().write_row(0, 0, ["certno", "balance"]).expect("written");
     sheet.write_row(1, 0, [ZEROS.parse::<f64>().expect("a number"), 1.0]).expect("written");
     let rows = read(sheets.save_to_buffer().expect("a workbook")).expect("a row");
-    assert!(rows[0].as_ref().is_err_and(|why| why.contains("has rounded")), "{rows:?}");
+    assert!(rows[0].as_ref().is_err_and(|error| error.contains("has rounded")), "{rows:?}");
     let masked = read("certno,balance\n110101********0000,1\n").expect("a row").remove(0);
-    assert!(masked.is_err_and(|why| why.contains("whole number") && !why.contains("110101")));
+    assert!(masked.is_err_and(|error| error.contains("whole number") && !error.contains("110101")));
 }
 
 #[test]
@@ -122,21 +125,22 @@ fn rejected_rows_keep_their_form_and_can_be_read_again() {
         fs::write(&file, bytes).expect("written");
         let mut rows = book(&file).and_then(|book| book.rows()).expect("rows");
         let mut rejects =
-            Rejects::begin(Part::begin(copy.clone()).expect("a file"), &rows, false).expect("begun");
+            RejectsWriter::new(PartialFile::create(copy.clone()).expect("a file"), &rows, false)
+                .expect("begun");
         while rows.advance().expect("a row") {
             rejects.add(&rows, "原因").expect("written");
         }
-        let mut part = rejects.end().expect("ended");
+        let mut part = rejects.finish().expect("ended");
         part.sync().expect("synced");
         fs::read(copy).expect("a copy")
     };
-    let should = format!(
+    let expected = format!(
         "\"姓名\";\"证件号码\";\"余额\";\"备注\";\"原行号 source line\";\"未导入原因 reject reason\"\r\n\
          \"测试甲\";\"{ZEROS}\t\";\"-1.50\";\"'=1+1\";\"2\";\"原因\"\r\n\"测\"\"试\";\"00123\t\";\"2\";\"\";\"3\";\"原因\"\r\n"
     );
-    let marked = format!("\u{feff}{should}");
+    let marked = format!("\u{feff}{expected}");
     assert_eq!(String::from_utf8(copied(text.as_bytes())).as_ref(), Ok(&marked));
-    assert_eq!(copied(&GB18030.encode(&text).0), GB18030.encode(&should).0.into_owned());
+    assert_eq!(copied(&GB18030.encode(&text).0), GB18030.encode(&expected).0.into_owned());
     assert_eq!(copied(&utf16), marked.encode_utf16().flat_map(u16::to_be_bytes).collect::<Vec<u8>>());
     for bytes in [text.into_bytes(), utf16, sheets.save_to_buffer().expect("a workbook")] {
         let copy = copied(&bytes);

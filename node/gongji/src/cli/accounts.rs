@@ -4,7 +4,7 @@
 mod compare;
 
 use crate::cli_error::{CliError, Exit};
-use crate::remote::connect::{Nodes, reach};
+use crate::remote::connect::{Nodes, connect};
 use crate::remote::scope::{Scope, ScopeArgs};
 use crate::show::{self, Output, RowFormat};
 use crate::table::csv_line;
@@ -26,7 +26,7 @@ pub enum AccountsCommand {
     /// Prints every account, as of one log index
     List {
         #[command(flatten)]
-        whose: Whose,
+        whose: AccountsArgs,
         /// The format: csv, or json with one object per line
         #[arg(short, long, value_enum, default_value = "csv")]
         output: RowFormat,
@@ -34,7 +34,7 @@ pub enum AccountsCommand {
     /// Prints the number and the sums of the accounts, as of one log index
     Sum {
         #[command(flatten)]
-        whose: Whose,
+        whose: AccountsArgs,
         /// The format: table for people, json for programs
         #[arg(short, long, value_enum, default_value = "table")]
         output: Output,
@@ -42,24 +42,24 @@ pub enum AccountsCommand {
     /// Compares the accounts with your own book, and names every difference
     Compare {
         #[command(flatten)]
-        whose: Whose,
+        whose: AccountsArgs,
         #[command(flatten)]
         args: compare::CompareArgs,
     },
 }
 
 #[derive(Debug, clap::Args)]
-pub struct Whose {
+pub struct AccountsArgs {
     #[command(flatten)]
     scope: ScopeArgs,
     #[command(flatten)]
     nodes: Nodes,
 }
 
-impl Whose {
+impl AccountsArgs {
     async fn connect(&self) -> Result<(Client, Scope), CliError> {
         let scope = self.scope.scope(&self.nodes)?;
-        reach(&self.nodes, Purpose::Read).await?;
+        connect(&self.nodes, Purpose::Read).await?;
         Ok((self.nodes.client()?, scope))
     }
 }
@@ -87,7 +87,7 @@ fn total(row: &v1::AccountRow) -> Result<i128, CliError> {
     Ok(fen(&row.available)? + fen(&row.reserved)? + fen(&row.held)?)
 }
 
-async fn list(whose: &Whose, format: RowFormat) -> Result<Exit> {
+async fn list(whose: &AccountsArgs, format: RowFormat) -> Result<Exit> {
     let (client, scope) = whose.connect().await?;
     let mut accounts = client.accounts(scope.keeper()).await.map_err(CliError::from)?;
     let mut out = io::BufWriter::new(io::stdout());
@@ -96,8 +96,8 @@ async fn list(whose: &Whose, format: RowFormat) -> Result<Exit> {
     if format == RowFormat::Csv {
         out.write_all(csv_line(&COLUMNS).as_bytes())?;
     }
-    let broken = |error| CliError::from(error).because(tr!("the list is not complete: do not use it"));
-    while let Some(rows) = accounts.next().await.map_err(broken)? {
+    let incomplete = |error| CliError::from(error).because(tr!("the list is not complete: do not use it"));
+    while let Some(rows) = accounts.next().await.map_err(incomplete)? {
         for row in &rows {
             let fen = total(row)?;
             count = count + 1;
@@ -117,19 +117,19 @@ async fn list(whose: &Whose, format: RowFormat) -> Result<Exit> {
         }
     }
     out.flush()?;
-    let sum = yuan::grouped(sum);
+    let sum = yuan::format_grouped(sum);
     let index = accounts.index();
     eprintln!("{}", tr!("{count} accounts with {sum} yuan, as of index {index}", count, sum, index));
     Ok(Exit::Done)
 }
 
-async fn sum(whose: &Whose, output: Output) -> Result<Exit, CliError> {
+async fn sum(whose: &AccountsArgs, output: Output) -> Result<Exit, CliError> {
     let (client, scope) = whose.connect().await?;
     let read = client.account_totals(scope.keeper()).await?;
     let v1::AccountTotals { count, available, reserved, held, credited, debited } = &read.value;
     let total = fen(available)? + fen(reserved)? + fen(held)?;
     if output == Output::Json {
-        let mut sums = json::whole(&read.value);
+        let mut sums = json::with_defaults(&read.value);
         sums["total"] = json!(yuan::text(total));
         sums["index"] = json!(read.index.to_string());
         show::line(sums);
@@ -145,8 +145,8 @@ async fn sum(whose: &Whose, output: Output) -> Result<Exit, CliError> {
         (tr!("credited"), fen(credited)?),
         (tr!("debited"), fen(debited)?),
     ] {
-        table.add_row([Cell::new(name), show::number(yuan::grouped(fen))]);
+        table.add_row([Cell::new(name), show::number(yuan::format_grouped(fen))]);
     }
-    show::line(format!("{}\n{}", show::text(&table), show::origin(read.index, read.node)));
+    show::line(format!("{}\n{}", show::render(&table), show::origin(read.index, read.node)));
     Ok(Exit::Done)
 }

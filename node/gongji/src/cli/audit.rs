@@ -3,19 +3,19 @@
 use super::block_on;
 use crate::cli_error::{CliError, Exit};
 use crate::files::other_owner;
-use crate::remote::audit::{page, running};
+use crate::remote::audit::{audit_running, render};
 use crate::remote::connect::Nodes;
 use crate::show::{self, Output};
 use anyhow::Result;
 use indicatif::ProgressBar;
-use node::offline::audit::{Ended, Run};
+use node::offline::audit::{AuditError, AuditProgress};
 use node::platform::fault::Fault;
 use proto::v1;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 /// The interval for showing the progress of an audit of a stopped node.
-const BEAT: Duration = Duration::from_millis(200);
+const PROGRESS_INTERVAL: Duration = Duration::from_millis(200);
 
 #[derive(Debug, clap::Args)]
 pub struct AuditArgs {
@@ -30,36 +30,36 @@ pub struct AuditArgs {
 }
 
 pub fn run(args: AuditArgs) -> Result<Exit> {
-    let bar = show::bar("{spinner} {pos} {msg}  {elapsed}").with_message(tr!("records read"));
+    let bar = show::progress_bar("{spinner} {pos} {msg}  {elapsed}").with_message(tr!("records read"));
     let report = match &args.data_dir {
-        Some(dir) => stopped(dir, &bar),
-        None => block_on(async { Ok::<_, CliError>(running(&args.nodes, &bar).await) })?,
+        Some(dir) => audit_stopped(dir, &bar),
+        None => block_on(async { Ok::<_, CliError>(audit_running(&args.nodes, &bar).await) })?,
     };
     bar.finish_and_clear();
     let report = report?;
-    args.output.print(&report, || show::line(page(&report)));
+    args.output.print(&report, || show::line(render(&report)));
     Ok(if report.findings.is_empty() { Exit::Done } else { Exit::Differs })
 }
 
-fn stopped(dir: &Path, bar: &ProgressBar) -> Result<v1::AuditReport, CliError> {
+fn audit_stopped(dir: &Path, bar: &ProgressBar) -> Result<v1::AuditReport, CliError> {
     check_owner(dir)?;
-    let audited = Run::default();
-    let ended = std::thread::scope(|scope| {
-        let work = scope.spawn(|| node::offline::audit::audit_stopped(dir, &audited));
+    let run = AuditProgress::default();
+    let result = std::thread::scope(|scope| {
+        let work = scope.spawn(|| node::offline::audit::audit_stopped(dir, &run));
         while !work.is_finished() {
-            bar.set_position(audited.records_read());
-            std::thread::sleep(BEAT);
+            bar.set_position(run.records_read());
+            std::thread::sleep(PROGRESS_INTERVAL);
         }
         work.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
     });
-    ended.map_err(|ended| match ended {
-        Ended::Fault(fault @ Fault::InUse { .. }) => CliError {
+    result.map_err(|result| match result {
+        AuditError::Fault(fault @ Fault::InUse { .. }) => CliError {
             next: tr!("gongji audit --addr 127.0.0.1:7701 for the node that runs there, or stop it first"),
             ..fault.into()
         },
-        Ended::Fault(fault) => fault.into(),
+        AuditError::Fault(fault) => fault.into(),
         // Nothing can stop this audit.
-        Ended::Stopped => CliError::new(Exit::Bug, ended.to_string()),
+        AuditError::Stopped => CliError::new(Exit::Bug, result.to_string()),
     })
 }
 

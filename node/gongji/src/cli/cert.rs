@@ -3,7 +3,7 @@
 use crate::cli_error::{CliError, Exit};
 use crate::files;
 use crate::language::relayed::CONNECTION;
-use crate::remote::connect::unusable;
+use crate::remote::connect::unusable_certificates;
 use crate::show;
 use client::Keyring;
 use client::trust::Name;
@@ -84,13 +84,13 @@ pub fn run(command: CertCommand) -> Result<Exit, CliError> {
         CertCommand::Request { name, out } => request(&name, &out.unwrap_or_else(Keyring::usual_folder))?,
         CertCommand::Sign { request, names, ca, days, hosts } => {
             let authority = Authority::open(&ca)?;
-            let key = issue::requested(&request)?;
+            let key = issue::read_request_key(&request)?;
             let certificate = authority.issue(&names, &hosts, &key, from_now(days * DAY))?;
             let path = request.with_extension("crt");
             files::write(&path, &certificate)?;
             show::line(path.display());
             show::line(tr!("fingerprint: {}", issue::fingerprint(&key)));
-            show::next(tr!(
+            show::next_step(tr!(
                 "compare the fingerprint with the one that the sender tells you, then send the file back"
             ));
         }
@@ -114,7 +114,7 @@ fn ca(out: &Path, ledger: &str) -> Result<(), CliError> {
 }
 
 /// The names of a certificate's files, without extension: `node`, `province-32`.
-fn file_of(name: &Name) -> String {
+fn file_stem(name: &Name) -> String {
     match name {
         Name::Node(_) => "node".into(),
         other => other.to_string().replace('/', "-"),
@@ -122,18 +122,18 @@ fn file_of(name: &Name) -> String {
 }
 
 fn request(name: &Name, folder: &Path) -> Result<(), CliError> {
-    let file = file_of(name);
+    let file = file_stem(name);
     let fingerprint = issue::request(folder, &file, name).map_err(|why| {
         let key = folder.join(format!("{file}.key"));
-        let problem = CliError::from(why);
+        let error = CliError::from(why);
         let next =
             tr!("to renew, sign {file}.csr again; for a new key, move {} away first", file, key.display());
-        if key.exists() { problem.next(next) } else { problem }
+        if key.exists() { error.next(next) } else { error }
     })?;
     show::line(folder.join(format!("{file}.csr")).display());
     show::line(tr!("fingerprint: {fingerprint}", fingerprint));
-    show::next(tr!("send the .csr file to the authority, and tell it the fingerprint by telephone"));
-    show::next(tr!("put the {file}.crt that comes back, and ca.crt, into {}", file, folder.display()));
+    show::next_step(tr!("send the .csr file to the authority, and tell it the fingerprint by telephone"));
+    show::next_step(tr!("put the {file}.crt that comes back, and ca.crt, into {}", file, folder.display()));
     Ok(())
 }
 
@@ -141,11 +141,11 @@ fn revoke(name: &Name, serial: Option<&str>, ca: &Path) -> Result<(), CliError> 
     let count = Authority::open(ca)?.revoke(name, serial)?;
     let folder = ca.display();
     if count == 0 {
-        let what = tr!("{} has issued no certificate for {} that is still valid", folder, name);
-        return Err(CliError::new(Exit::NotFound, what).next(format!("cat {folder}/issued")));
+        let message = tr!("{} has issued no certificate for {} that is still valid", folder, name);
+        return Err(CliError::new(Exit::NotFound, message).next(format!("cat {folder}/issued")));
     }
     show::line(tr!("{count} of {} revoked", count, name));
-    show::next(tr!(
+    show::next_step(tr!(
         "copy {}/ca.crl into the certificate folder of any node; the others get it from there",
         folder
     ));
@@ -156,7 +156,7 @@ fn revoke(name: &Name, serial: Option<&str>, ca: &Path) -> Result<(), CliError> 
 fn show_folder(folder: &Path) -> Result<Exit, CliError> {
     let mut exit = Exit::Done;
     let keyring = Keyring::open(folder)
-        .map_err(|error| CliError { exit: Exit::NotFound.code(), ..unusable(&error) })?;
+        .map_err(|error| CliError { exit: Exit::NotFound.code(), ..unusable_certificates(&error) })?;
     let keys = keyring.keys();
     for pair in keys.pairs() {
         let names: Vec<String> = pair.names.iter().map(Name::to_string).collect();

@@ -2,7 +2,7 @@
 
 use crate::cli_error::{CliError, Exit};
 use crate::provinces::{node_label, province};
-use crate::remote::connect::{ANSWER, Nodes, Reached, reach};
+use crate::remote::connect::{Connection, Nodes, RESPONSE_TIMEOUT, connect};
 use crate::remote::status;
 use crate::show::{self, Output};
 use client::Client;
@@ -14,9 +14,9 @@ use tonic::transport::Channel;
 use tonic::{Response, Status};
 
 /// The longest time that a command waits for a learner to catch up.
-const CATCH_UP: Duration = Duration::from_secs(600);
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(600);
 /// The pause between two checks of a learner.
-const LOOK: Duration = Duration::from_millis(200);
+const CATCH_UP_POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The commands of `gongji cluster`.
 #[derive(Debug, clap::Subcommand)]
@@ -109,11 +109,11 @@ pub struct OneNode {
 
 /// Reads `32000001=10.0.0.1:7700,10.0.0.1:7701`.
 pub fn member(text: &str) -> Result<Member, String> {
-    let shape = tr!("write it like 32000001=10.0.0.1:7700,10.0.0.1:7701");
-    let (node, addresses) = text.split_once('=').ok_or(&shape)?;
-    let (peer, api) = addresses.split_once(',').ok_or(&shape)?;
+    let example = tr!("write it like 32000001=10.0.0.1:7700,10.0.0.1:7701");
+    let (node, addresses) = text.split_once('=').ok_or(&example)?;
+    let (peer, api) = addresses.split_once(',').ok_or(&example)?;
     let node: u64 =
-        node.trim().parse().map_err(|_| tr!("{node:?} is not a node id; {shape}", node, shape))?;
+        node.trim().parse().map_err(|_| tr!("{node:?} is not a node id; {shape}", node, example))?;
     if province(node / 1_000_000).is_none() || node.is_multiple_of(1_000_000) {
         return Err(tr!("{node} is not a node id: province code x 1000000 + incarnation", node));
     }
@@ -121,7 +121,7 @@ pub fn member(text: &str) -> Result<Member, String> {
         let is_address =
             |(host, port): &(&str, &str)| !host.is_empty() && port.parse::<u16>().is_ok_and(|port| port > 0);
         let Some((host, _)) = address.rsplit_once(':').filter(is_address) else {
-            return Err(tr!("{address:?} is not an address; {shape}", address, shape));
+            return Err(tr!("{address:?} is not an address; {shape}", address, example));
         };
         if host == "0.0.0.0" || host == "[::]" {
             return Err(tr!(
@@ -136,7 +136,7 @@ pub fn member(text: &str) -> Result<Member, String> {
 pub async fn run(command: ClusterCommand) -> Result<Exit, CliError> {
     match command {
         ClusterCommand::Init { nodes, voters, learners, output } => {
-            let operator = Operator::reach(&nodes).await?;
+            let operator = Operator::connect(&nodes).await?;
             let reply = operator.init(&voters, &learners).await?;
             output.print(&reply, || {
                 let voters = voters.len();
@@ -148,19 +148,19 @@ let learners = learners.len();
                     learners,
                     reply.genesis_index
                 ));
-                show::next(format!("gongji status --addr {}", operator.node.address));
+                show::next_step(format!("gongji status --addr {}", operator.node.address));
             });
         }
         ClusterCommand::AddLearner { nodes, member, wait, output } => {
-            let operator = Operator::reach(&nodes).await?;
+            let operator = Operator::connect(&nodes).await?;
             let added = member.node;
             let reply = operator.add_learner(&member).await?;
             if wait {
-                operator.catch_up(added, reply.index).await?;
+                operator.wait_for_catch_up(added, reply.index).await?;
             }
             output.print(&reply, || {
                 show::line(tr!("{} has been a learner since index {}", node_label(added), reply.index));
-                show::next(tr!(
+                show::next_step(tr!(
                     "gongji status --addr {}, and when its lag is small: gongji cluster promote {added}",
                     operator.node.address,
                     added
@@ -171,7 +171,7 @@ let learners = learners.len();
         ClusterCommand::Move { nodes, member, output } => {
             let request = v1::MoveRequest { member: Some(member.clone()) };
             let moved = async |mut leader: ClusterClient<Channel>| leader.r#move(request.clone()).await;
-            let reply = Operator::reach(&nodes).await?.change("move", moved).await?;
+            let reply = Operator::connect(&nodes).await?.change("move", moved).await?;
             output.print(&reply, || {
                 show::line(tr!(
                     "{} is reached at {} and by clients at {} since index {}",
@@ -183,7 +183,7 @@ let learners = learners.len();
             });
         }
         ClusterCommand::Promote(OneNode { nodes, node, output }) => {
-            let reply = Operator::reach(&nodes).await?.promote(node).await?;
+            let reply = Operator::connect(&nodes).await?.promote(node).await?;
             let margin = reply.margin.as_ref().map(status::margin).unwrap_or_default();
             output.print(&reply, || {
                 show::line(tr!(
@@ -195,7 +195,7 @@ let learners = learners.len();
             });
         }
         ClusterCommand::Demote(OneNode { nodes, node, output }) => {
-            let operator = Operator::reach(&nodes).await?;
+            let operator = Operator::connect(&nodes).await?;
             let reply = operator.demote(node).await?;
             let margin = reply.margin.as_ref().map(status::margin).unwrap_or_default();
             output.print(&reply, || {
@@ -207,27 +207,27 @@ let learners = learners.len();
                     margin
                 ));
                 let address = &operator.node.address;
-                show::next(tr!("if it is to leave: gongji cluster remove {} --addr {}", node, address));
+                show::next_step(tr!("if it is to leave: gongji cluster remove {} --addr {}", node, address));
             });
         }
         ClusterCommand::Remove(OneNode { nodes, node, output }) => {
-            let reply = Operator::reach(&nodes).await?.remove(node).await?;
+            let reply = Operator::connect(&nodes).await?.remove(node).await?;
             output.print(&reply, || {
                 show::line(tr!("{} has not been a member since index {}", node_label(node), reply.index));
-                show::next(tr!("stop it, and gongji cert revoke node/{}", node));
+                show::next_step(tr!("stop it, and gongji cert revoke node/{}", node));
                 show::line(tr!("a machine that takes its place joins as {}", node + 1));
             });
         }
         ClusterCommand::HandOver { nodes, node, output } => {
             let request = v1::HandOverRequest { node: node.unwrap_or(0) };
-            let given = async |mut leader: ClusterClient<Channel>| leader.hand_over(request).await;
-            let reply = Operator::reach(&nodes).await?.change("hand-over", given).await?;
+            let hand_over = async |mut leader: ClusterClient<Channel>| leader.hand_over(request).await;
+            let reply = Operator::connect(&nodes).await?.change("hand-over", hand_over).await?;
             output.print(&reply, || show::line(tr!("{} leads", node_label(reply.leader))));
         }
         ClusterCommand::Snapshot { nodes, output } => {
-            let node = reach(&nodes, Purpose::Operate).await?;
-            let asked = node.cluster().snapshot(v1::SnapshotRequest {}).await;
-            let reply = asked.map_err(node.refused("snapshot"))?.into_inner();
+            let node = connect(&nodes, Purpose::Operate).await?;
+            let response = node.cluster().snapshot(v1::SnapshotRequest {}).await;
+            let reply = response.map_err(node.call_error("snapshot"))?.into_inner();
             output.print(&reply, || {
                 show::line(tr!(
                     "snapshot of {} up to index {}: {} bytes, digest {}",
@@ -250,22 +250,22 @@ async fn replace(nodes: &Nodes, lost: u64, member: &Member) -> Result<(), CliErr
         let next = tr!("start it with an empty data directory as node {}", lost + 1);
         return Err(CliError::usage(tr!("node {lost} cannot take its own place", lost)).next(next));
     }
-    let operator = Operator::reach(nodes).await?;
-    let known = operator.node.status().await?.nodes;
-    let voted = known.iter().find(|status| status.node == lost).map(|status| status.voter);
-    if voted.is_none() && known.iter().all(|status| status.node != new) {
+    let operator = Operator::connect(nodes).await?;
+    let members = operator.node.status().await?.nodes;
+    let was_voter = members.iter().find(|status| status.node == lost).map(|status| status.voter);
+    if was_voter.is_none() && members.iter().all(|status| status.node != new) {
         let text = tr!("node {lost} is not a member", lost);
-        return Err(operator.node.refused("replace")(proto::status::status(Reason::MemberUnknown, &text)));
+        return Err(operator.node.call_error("replace")(proto::status::status(Reason::MemberUnknown, &text)));
     }
     let added = operator.add_learner(member).await?;
     show::line(tr!("{} is a member and is catching up", node_label(new)));
-    operator.catch_up(new, added.index).await?;
-    if voted == Some(true) {
+    operator.wait_for_catch_up(new, added.index).await?;
+    if was_voter == Some(true) {
         operator.promote(new).await?;
         show::line(tr!("{} votes", node_label(new)));
         operator.demote(lost).await?;
     }
-    if voted.is_some() {
+    if was_voter.is_some() {
         operator.remove(lost).await?;
     }
     show::line(tr!("{} is no longer a member; its id is never used again", node_label(lost)));
@@ -274,15 +274,15 @@ async fn replace(nodes: &Nodes, lost: u64, member: &Member) -> Result<(), CliErr
 
 /// A node that was reached, and a client for changes of its cluster.
 struct Operator {
-    node: Reached,
+    node: Connection,
     client: Client,
 }
 
 impl Operator {
-    async fn reach(nodes: &Nodes) -> Result<Operator, CliError> {
-        let node = reach(nodes, Purpose::Operate).await?;
-        let one = Nodes { addresses: vec![node.address.clone()], certs: nodes.certs.clone() };
-        let client = one.client()?.operating();
+    async fn connect(nodes: &Nodes) -> Result<Operator, CliError> {
+        let node = connect(nodes, Purpose::Operate).await?;
+        let single = Nodes { addresses: vec![node.address.clone()], certs: nodes.certs.clone() };
+        let client = single.client()?.operating();
         Ok(Operator { node, client })
     }
 
@@ -290,14 +290,14 @@ impl Operator {
     async fn change<T, F: Future<Output = Result<Response<T>, Status>>>(
         &self,
         step: &str,
-        ask: impl Fn(ClusterClient<Channel>) -> F,
+        request: impl Fn(ClusterClient<Channel>) -> F,
     ) -> Result<T, CliError> {
-        self.client.operate(ask).await.map_err(self.node.refused(step))
+        self.client.operate(request).await.map_err(self.node.call_error(step))
     }
 
     async fn init(&self, voters: &[Member], learners: &[Member]) -> Result<v1::InitResponse, CliError> {
         let request = v1::InitRequest { voters: voters.to_vec(), ..Default::default() };
-        let reply = self.node.cluster().init(request).await.map_err(self.node.refused("init"))?;
+        let reply = self.node.cluster().init(request).await.map_err(self.node.call_error("init"))?;
         for learner in learners {
             self.add_learner(learner).await?;
         }
@@ -322,34 +322,34 @@ impl Operator {
     }
 
     /// Waits until a new member has applied a log index, even if the leader changes.
-    async fn catch_up(&self, node: u64, index: u64) -> Result<(), CliError> {
+    async fn wait_for_catch_up(&self, node: u64, index: u64) -> Result<(), CliError> {
         let mut client = self.node.cluster();
-        let refused = self.node.refused("add-learner --wait");
-        let begun = Instant::now();
-        let mut answered = Instant::now();
+        let call_error = self.node.call_error("add-learner --wait");
+        let started = Instant::now();
+        let mut last_response = Instant::now();
         let mut was_member = false;
-        while begun.elapsed() < CATCH_UP {
+        while started.elapsed() < CATCH_UP_TIMEOUT {
             match client.status(v1::StatusRequest::default()).await {
-                Ok(known) => {
-                    answered = Instant::now();
-                    let known = known.into_inner().nodes.into_iter().find(|status| status.node == node);
-                    if known.as_ref().is_some_and(|status| status.applied_index >= index) {
+                Ok(members) => {
+                    last_response = Instant::now();
+                    let members = members.into_inner().nodes.into_iter().find(|status| status.node == node);
+                    if members.as_ref().is_some_and(|status| status.applied_index >= index) {
                         return Ok(());
                     }
                     // The node that is asked may learn of the new member a little later than the leader.
-                    if was_member && known.is_none() {
+                    if was_member && members.is_none() {
                         let text = tr!("node {node} was removed meanwhile", node);
-                        return Err(refused(proto::status::status(Reason::MemberUnknown, &text)));
+                        return Err(call_error(proto::status::status(Reason::MemberUnknown, &text)));
                     }
-                    was_member |= known.is_some();
+                    was_member |= members.is_some();
                 }
-                Err(status) if answered.elapsed() >= ANSWER => return Err(refused(status)),
+                Err(status) if last_response.elapsed() >= RESPONSE_TIMEOUT => return Err(call_error(status)),
                 Err(_) => {}
             }
-            tokio::time::sleep(LOOK).await;
+            tokio::time::sleep(CATCH_UP_POLL_INTERVAL).await;
         }
         let text = "the learner was added and is still catching up";
-        Err(refused(proto::status::status(Reason::LearnerBehind, text)))
+        Err(call_error(proto::status::status(Reason::LearnerBehind, text)))
     }
 }
 

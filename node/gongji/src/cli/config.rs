@@ -2,7 +2,7 @@
 
 use super::start;
 use crate::cli_error::{CliError, Exit};
-use crate::config::{Config, shown};
+use crate::config::{Config, render};
 use anyhow::Result;
 use std::path::PathBuf;
 
@@ -28,14 +28,14 @@ pub fn run(command: ConfigCommand) -> Result<Exit> {
     match command {
         ConfigCommand::Check { file } => {
             let config = Config::gather(&[], |_| None, Some(&file))?;
-            if ["node", "province"].iter().all(|name| config.given(name).is_none()) {
+            if ["node", "province"].iter().all(|name| config.get(name).is_none()) {
                 let next = tr!("province = 32, or your own code, in {}", file.display());
                 return Err(CliError::usage(tr!("the node has no id: give its province")).next(next).into());
             }
             start::settings(&config)?;
             println!("ok");
         }
-        ConfigCommand::Show { origin, start } => print!("{}", shown(&start.gather()?, origin)),
+        ConfigCommand::Show { origin, start } => print!("{}", render(&start.gather()?, origin)),
     }
     Ok(Exit::Done)
 }

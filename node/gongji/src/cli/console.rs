@@ -1,17 +1,17 @@
 //! `gongji console`: prints a link to a node's console.
 
 use crate::cli_error::{CliError, Exit};
-use crate::remote::connect::{Nodes, plain, reach};
+use crate::remote::connect::{Nodes, connect, host_and_port};
 use client::trust::Purpose;
 use proto::v1::OpenConsoleRequest;
 use std::net::{IpAddr, SocketAddr};
 
 pub async fn run(nodes: &Nodes) -> Result<Exit, CliError> {
-    let node = reach(nodes, Purpose::Read).await?;
-    let asked = node.cluster().open_console(OpenConsoleRequest {}).await;
-    let link = asked.map_err(node.refused("open console"))?.into_inner();
-    let host = plain(&node.address).rsplit_once(':').map_or("", |(host, _)| host);
-    let address = reachable(&link.address, host);
+    let node = connect(nodes, Purpose::Read).await?;
+    let response = node.cluster().open_console(OpenConsoleRequest {}).await;
+    let link = response.map_err(node.call_error("open console"))?.into_inner();
+    let host = host_and_port(&node.address).rsplit_once(':').map_or("", |(host, _)| host);
+    let address = browser_address(&link.address, host);
     if link.secret.is_empty() {
         println!("http://{address}/");
         return Ok(Exit::Done);
@@ -35,10 +35,10 @@ pub async fn run(nodes: &Nodes) -> Result<Exit, CliError> {
 }
 
 /// The address of a console for a browser. `host` is the host at which the node was reached.
-fn reachable(listens: &str, host: &str) -> String {
-    match listens.parse::<SocketAddr>() {
+fn browser_address(listen_address: &str, host: &str) -> String {
+    match listen_address.parse::<SocketAddr>() {
         Ok(address) if address.ip().is_unspecified() => format!("{host}:{}", address.port()),
-        _ => listens.to_owned(),
+        _ => listen_address.to_owned(),
     }
 }
 
@@ -48,8 +48,8 @@ mod tests {
 
     #[test]
     fn a_console_at_every_address_is_reached_like_its_node() {
-        assert_eq!(reachable("0.0.0.0:7703", "10.0.32.1"), "10.0.32.1:7703");
-        assert_eq!(reachable("[::]:7703", "node.example"), "node.example:7703");
-        assert_eq!(reachable("127.0.0.1:7703", "10.0.32.1"), "127.0.0.1:7703");
+        assert_eq!(browser_address("0.0.0.0:7703", "10.0.32.1"), "10.0.32.1:7703");
+        assert_eq!(browser_address("[::]:7703", "node.example"), "node.example:7703");
+        assert_eq!(browser_address("127.0.0.1:7703", "10.0.32.1"), "127.0.0.1:7703");
     }
 }

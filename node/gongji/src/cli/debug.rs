@@ -3,8 +3,8 @@
 mod mask;
 
 use crate::cli_error::{CliError, Exit};
-use crate::files::{self, Part};
-use crate::remote::connect::{Nodes, Reached, plain, reach, reach_one};
+use crate::files::{self, PartialFile};
+use crate::remote::connect::{Connection, Nodes, connect, connect_one, host_and_port};
 use crate::{json, show};
 use client::trust::Purpose;
 use mask::Mask;
@@ -15,7 +15,7 @@ use std::io::{self, Cursor, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 
 /// The most bytes that are taken from the end of a log file.
-const LOG_MAX: u64 = 16 << 20;
+const MAX_LOG_BYTES: u64 = 16 << 20;
 
 /// The commands of `gongji debug`.
 #[derive(Debug, clap::Subcommand)]
@@ -44,29 +44,29 @@ struct Bundle {
 pub async fn run(command: DebugCommand) -> Result<Exit, CliError> {
     let DebugCommand::Bundle { nodes, out, logs } = command;
     if out.exists() {
-        return Err(files::exists(&out));
+        return Err(files::already_exists(&out));
     }
-    let mut file = Part::begin(files::with_ending(&out, ".part"))?;
+    let mut file = PartialFile::create(files::with_suffix(&out, ".part"))?;
     let mut bundle = Bundle::default();
     for (number, path) in (1..).zip(&logs) {
-        let end = end_of(path).map_err(|why| files::failed("read", path, &why))?;
+        let tail = tail_of(path).map_err(|error| files::io_error("read", path, &error))?;
         let name = path.file_name().unwrap_or_default().display();
-        bundle.texts.insert(format!("logs/{number}.txt"), format!("# {name}\n{end}"));
+        bundle.texts.insert(format!("logs/{number}.txt"), format!("# {name}\n{tail}"));
     }
-    let answered = match reach(&nodes, Purpose::Operate).await {
-        Ok(first) => bundle.ask_all(&first, &nodes).await,
-        Err(problem) => {
-            bundle.missing.push(problem);
+    let answered = match connect(&nodes, Purpose::Operate).await {
+        Ok(first) => bundle.collect_all(&first, &nodes).await,
+        Err(error) => {
+            bundle.missing.push(error);
             0
         }
     };
     if answered == 0 && logs.is_empty() && !bundle.missing.is_empty() {
         return Err(bundle.missing.remove(0));
     }
-    for problem in &bundle.missing {
-        show::warning(&problem.what);
+    for error in &bundle.missing {
+        show::warning(&error.what);
     }
-    file.write(&bundle.zip().map_err(|why| files::unwritten(&out, &why))?)?;
+    file.write(&bundle.zip().map_err(|error| files::write_error(&out, &error))?)?;
     file.sync()?;
     file.rename(&out)?;
     show::line(tr!("wrote {}; nodes that answered: {answered}", out.display(), answered));
@@ -75,26 +75,28 @@ pub async fn run(command: DebugCommand) -> Result<Exit, CliError> {
 
 impl Bundle {
     /// Asks the given nodes, and all members that the first one knows. Returns the number of those that answered.
-    async fn ask_all(&mut self, first: &Reached, nodes: &Nodes) -> usize {
+    async fn collect_all(&mut self, first: &Connection, nodes: &Nodes) -> usize {
         let mut addresses: BTreeSet<String> =
-            nodes.addresses.iter().map(|given| plain(given).into()).collect();
+            nodes.addresses.iter().map(|given| host_and_port(given).into()).collect();
         match first.status().await {
             Ok(status) => {
                 let members = status.nodes.iter().filter_map(|node| node.member.as_ref());
                 addresses
                     .extend(members.map(|member| member.api_address.clone()).filter(|at| !at.is_empty()));
-                self.texts.insert("status.json".into(), format!("{:#}\n", json::whole(&status)));
+                self.texts.insert("status.json".into(), format!("{:#}\n", json::with_defaults(&status)));
             }
-            Err(problem) => self.missing.push(problem),
+            Err(error) => self.missing.push(error),
         }
         let mut answered = BTreeSet::new();
-        for asked in futures::future::join_all(addresses.iter().map(|address| ask(first, address))).await {
-            match asked {
+        for result in
+            futures::future::join_all(addresses.iter().map(|address| collect_one(first, address))).await
+        {
+            match result {
                 Ok((node, texts)) => {
                     answered.insert(node);
                     self.texts.extend(texts.into_iter().map(|(name, text)| (format!("{node}/{name}"), text)));
                 }
-                Err(problem) => self.missing.push(problem),
+                Err(error) => self.missing.push(error),
             }
         }
         answered.len()
@@ -116,36 +118,40 @@ impl Bundle {
 }
 
 /// The id of the node at an address, and its texts. A node of an earlier version has only its status.
-async fn ask(first: &Reached, address: &str) -> Result<(u64, Vec<(&'static str, String)>), CliError> {
-    let node = reach_one(&first.other(address), first.keyring.as_ref(), &Purpose::Operate).await?;
+async fn collect_one(
+    first: &Connection,
+    address: &str,
+) -> Result<(u64, Vec<(&'static str, String)>), CliError> {
+    let node =
+        connect_one(&first.address_like_own(address), first.keyring.as_ref(), &Purpose::Operate).await?;
     let own = node.cluster().status(v1::StatusRequest { local: true, ..Default::default() }).await;
-    let own = own.map_err(node.refused("status"))?.into_inner();
-    let mut texts = vec![("status.json", format!("{:#}\n", json::whole(&own)))];
+    let own = own.map_err(node.call_error("status"))?.into_inner();
+    let mut texts = vec![("status.json", format!("{:#}\n", json::with_defaults(&own)))];
     match node.cluster().diagnose(v1::DiagnoseRequest {}).await.map(tonic::Response::into_inner) {
         Ok(v1::DiagnoseResponse { metrics, settings, log }) => {
             texts.extend([("metrics.txt", metrics), ("settings.txt", settings), ("log.txt", log)]);
         }
         Err(status) => {
-            let problem = node.refused("diagnose")(status);
-            if problem.exit == Exit::NotAllowed.code() {
-                return Err(problem.next(tr!("the same command with the certificate of an operator")));
+            let error = node.call_error("diagnose")(status);
+            if error.exit == Exit::NotAllowed.code() {
+                return Err(error.next(tr!("the same command with the certificate of an operator")));
             }
-            show::warning(&problem.what);
-            texts.push(("missing.txt", problem.to_string()));
+            show::warning(&error.what);
+            texts.push(("missing.txt", error.to_string()));
         }
     }
     Ok((own.nodes.first().map_or(0, |status| status.node), texts))
 }
 
 /// The last whole lines of a file. A line that is cut could begin with a part of an id, which the mask would not know.
-fn end_of(path: &Path) -> io::Result<String> {
+fn tail_of(path: &Path) -> io::Result<String> {
     let mut file = File::open(path)?;
-    let skipped = file.metadata()?.len().saturating_sub(LOG_MAX);
+    let skipped = file.metadata()?.len().saturating_sub(MAX_LOG_BYTES);
     if skipped > 0 {
         file.seek(SeekFrom::Start(skipped))?;
     }
     let mut bytes = Vec::new();
-    file.take(LOG_MAX).read_to_end(&mut bytes)?;
+    file.take(MAX_LOG_BYTES).read_to_end(&mut bytes)?;
     let text = String::from_utf8_lossy(&bytes);
     Ok(if skipped > 0 { text.split_once('\n').unwrap_or_default().1 } else { &text }.to_owned())
 }

@@ -7,16 +7,16 @@ pub mod import;
 pub mod line;
 pub mod verify;
 
-use super::restore::First;
+use super::restore::FirstNode;
 use super::{block_on, interrupted};
 use crate::cli_error::{CliError, Exit};
-use crate::remote::connect::{Nodes, Reached, plain, reach};
-use crate::remote::events::{SILENCE, silent, unreadable};
+use crate::remote::connect::{Connection, Nodes, connect, host_and_port};
+use crate::remote::events::{JOURNAL_IDLE_TIMEOUT, journal_error, journal_timeout_error};
 use crate::show;
 use anyhow::Result;
 use client::trust::Purpose;
 use client::{Keyring, Watch};
-use file::{Export, Target};
+use file::{ExportWriter, Target};
 use indicatif::ProgressBar;
 use line::{CheckLine, Selection};
 use proto::v1;
@@ -43,7 +43,7 @@ pub enum LedgerCommand {
         #[arg(required = true, value_name = "FILE")]
         files: Vec<PathBuf>,
         #[command(flatten)]
-        first: First,
+        first: FirstNode,
     },
 }
 
@@ -89,22 +89,23 @@ pub fn run(command: LedgerCommand) -> Result<Exit> {
 
 async fn export(args: ExportArgs) -> Result<Exit, CliError> {
     if let Some(until) = args.until.filter(|until| args.from > *until) {
-        let what = tr!("--from {} is after --until {until}", args.from, until);
-        return Err(CliError::usage(what).next(format!("--from 1 --until {until}")));
+        let message = tr!("--from {} is after --until {until}", args.from, until);
+        return Err(CliError::usage(message).next(format!("--from 1 --until {until}")));
     }
     let by_party = args.by == Selection::Party;
     if by_party && args.seals {
-        let what = tr!("an export by party has no signatures of other senders");
-        return Err(CliError::usage(what).next("gongji ledger export --seals --by caller"));
+        let message = tr!("an export by party has no signatures of other senders");
+        return Err(CliError::usage(message).next("gongji ledger export --seals --by caller"));
     }
     let target = Target::new(&args.out)?;
-    let (node, plan) = current(&args).await?;
+    let (node, plan) = connect_and_plan(&args).await?;
     if plan.from > plan.until {
         eprintln!("{}", tr!("nothing new: {} has decided up to index {}", node.address, plan.until));
         return Ok(Exit::Done);
     }
-    let mut export = Export::begin(&target, args.by, plan.from, plan.until)?;
-    let others = args.nodes.addresses.iter().filter(|other| plain(other) != plain(&node.address));
+    let mut export = ExportWriter::create(&target, args.by, plan.from, plan.until)?;
+    let others =
+        args.nodes.addresses.iter().filter(|other| host_and_port(other) != host_and_port(&node.address));
     let addresses = std::iter::once(&node.address).chain(others).cloned().collect();
     let mut watch =
         Nodes { addresses, certs: args.nodes.certs.clone() }.client()?.watch(plan.from).with_transactions();
@@ -114,8 +115,8 @@ async fn export(args: ExportArgs) -> Result<Exit, CliError> {
     if by_party {
         watch = watch.by_party();
     }
-    let again = format!("{}{}", target.next_out(), if by_party { " --by party" } else { "" });
-    let bar = show::bar("{wide_bar} {percent}%  {msg}  {eta}");
+    let next_arguments = format!("{}{}", target.next_out(), if by_party { " --by party" } else { "" });
+    let bar = show::progress_bar("{wide_bar} {percent}%  {msg}  {eta}");
     bar.set_length(plan.until + 1 - plan.from);
     let copied = tokio::select! {
         copied = copy(&mut watch, &plan, args.by, &mut export, &bar) => copied,
@@ -141,87 +142,92 @@ async fn export(args: ExportArgs) -> Result<Exit, CliError> {
                 plan.until,
                 path.display()
             ));
-            show::line(tr!("next time: gongji ledger export --from {next} --out {again}", next, again));
+            show::line(tr!(
+                "next time: gongji ledger export --from {next} --out {again}",
+                next,
+                next_arguments
+            ));
             Ok(Exit::Done)
         }
         // The unfinished file is deleted. There may be no space even for the check line.
-        Err(ExportError::NotWritten(problem)) => Err(problem),
-        Err(ExportError::Interrupted(problem)) => {
+        Err(ExportError::NotWritten(error)) => Err(error),
+        Err(ExportError::Interrupted(error)) => {
             // Everything before the next index has been written, so this part of the export is valid.
-            let reached = export.reached;
-            if reached < plan.from {
-                return Err(problem);
+            let last_index = export.last_index;
+            if last_index < plan.from {
+                return Err(error);
             }
-            let path = export.finish(check(reached, ""), Some(reached))?;
-            let so_far = tr!("indexes {} to {reached} are in {}", plan.from, reached, path.display());
-            let from = reached + 1;
+            let path = export.finish(check(last_index, ""), Some(last_index))?;
+            let so_far = tr!("indexes {} to {reached} are in {}", plan.from, last_index, path.display());
+            let from = last_index + 1;
             let until = plan.until;
-            let next = format!("gongji ledger export --from {from} --until {until} --out {again}");
-            Err(problem.because(so_far).next(next))
+            let next = format!("gongji ledger export --from {from} --until {until} --out {next_arguments}");
+            Err(error.because(so_far).next(next))
         }
     }
 }
 
 /// Finds the first node that can say up to which index the export goes.
-async fn current(args: &ExportArgs) -> Result<(Reached, ExportRange), CliError> {
+async fn connect_and_plan(args: &ExportArgs) -> Result<(Connection, ExportRange), CliError> {
     let mut nodes = args.nodes.clone();
     let mut cut_off = None::<CliError>;
     loop {
-        let node = match (reach(&nodes, Purpose::Read).await, &cut_off) {
+        let node = match (connect(&nodes, Purpose::Read).await, &cut_off) {
             (Err(_), Some(cut_off)) => return Err(cut_off.clone()),
             (node, _) => node?,
         };
         match plan(args, &node).await {
-            Err(problem) if problem.exit == Exit::Unreachable.code() => cut_off = cut_off.or(Some(problem)),
+            Err(error) if error.exit == Exit::Unreachable.code() => cut_off = cut_off.or(Some(error)),
             plan => return Ok((node, plan?)),
         }
-        let asked = nodes.addresses.iter().position(|address| plain(address) == plain(&node.address));
+        let asked =
+            nodes.addresses.iter().position(|address| host_and_port(address) == host_and_port(&node.address));
         nodes.addresses.drain(..asked.map_or(nodes.addresses.len(), |asked| asked + 1));
     }
 }
 
 /// Asks a node for the range of the export. Only a leader knows the last index, so a node without one may be far behind.
-async fn plan(args: &ExportArgs, node: &Reached) -> Result<ExportRange, CliError> {
+async fn plan(args: &ExportArgs, node: &Connection) -> Result<ExportRange, CliError> {
     let reply = status(args, node).await?;
     let applied = reply.nodes.first().map_or(0, |status| status.applied_index);
     if reply.cluster.is_empty() || args.until.is_some_and(|until| until <= applied) {
         return range(args, node, &reply);
     }
     // Any query waits until the node has everything that the leader has committed.
-    let asked = QueryClient::new(node.channel.clone()).get_policy(v1::GetPolicyRequest::default()).await;
-    match asked.map_err(node.refused("export")) {
-        Err(problem) if [Exit::Unreachable.code(), Exit::Unknown.code()].contains(&problem.exit) => {
-            let what = tr!("the node at {} reaches no leader, so its journal may be old", node.address);
+    let request = QueryClient::new(node.channel.clone()).get_policy(v1::GetPolicyRequest::default()).await;
+    match request.map_err(node.call_error("export")) {
+        Err(error) if [Exit::Unreachable.code(), Exit::Unknown.code()].contains(&error.exit) => {
+            let message = tr!("the node at {} reaches no leader, so its journal may be old", node.address);
             let next =
                 tr!("--addr with other nodes; or --until {applied}, to export what this one has", applied);
-            Err(CliError::new(Exit::Unreachable, what).because(problem.what).next(next))
+            Err(CliError::new(Exit::Unreachable, message).because(error.what).next(next))
         }
         _ => range(args, node, &status(args, node).await?),
     }
 }
 
-async fn status(args: &ExportArgs, node: &Reached) -> Result<v1::StatusResponse, CliError> {
-    let asked = v1::StatusRequest { local: true, digest_index: args.until.unwrap_or(0) };
-    Ok(node.cluster().status(asked).await.map_err(node.refused("export"))?.into_inner())
+async fn status(args: &ExportArgs, node: &Connection) -> Result<v1::StatusResponse, CliError> {
+    let request = v1::StatusRequest { local: true, digest_index: args.until.unwrap_or(0) };
+    Ok(node.cluster().status(request).await.map_err(node.call_error("export"))?.into_inner())
 }
 
 /// The range of the export, by the status of a node.
-fn range(args: &ExportArgs, node: &Reached, reply: &v1::StatusResponse) -> Result<ExportRange, CliError> {
+fn range(args: &ExportArgs, node: &Connection, reply: &v1::StatusResponse) -> Result<ExportRange, CliError> {
     let Some(status) = reply.nodes.first().filter(|_| !reply.cluster.is_empty()) else {
-        let what = tr!("the node at {} belongs to no cluster yet", node.address);
-        return Err(CliError::new(Exit::WrongCluster, what).next("gongji cluster init"));
+        let message = tr!("the node at {} belongs to no cluster yet", node.address);
+        return Err(CliError::new(Exit::WrongCluster, message).next("gongji cluster init"));
     };
-    let reached = status.applied_index;
-    let until = args.until.unwrap_or(reached);
-    if until > reached || args.from > reached + 1 {
+    let last_index = status.applied_index;
+    let until = args.until.unwrap_or(last_index);
+    if until > last_index || args.from > last_index + 1 {
         let beyond = until.max(args.from);
-        let what = tr!(
+        let message = tr!(
             "index {beyond} is not decided yet: the node at {} has up to {reached}",
             beyond,
             node.address,
-            reached
+            last_index
         );
-        return Err(CliError::usage(what).next(format!("gongji status --addr {}", node.address)));
+        return Err(CliError::usage(message).next(format!("gongji status --addr {}", node.address)));
     }
     if status.version != env!("CARGO_PKG_VERSION") {
         show::warning(tr!(
@@ -245,14 +251,16 @@ async fn copy(
     watch: &mut Watch,
     plan: &ExportRange,
     by: Selection,
-    export: &mut Export<'_>,
+    export: &mut ExportWriter<'_>,
     bar: &ProgressBar,
 ) -> Result<(), ExportError> {
     loop {
         let next = watch.next_index().unwrap_or(plan.from);
-        let entry = match timeout(SILENCE, watch.next_until(plan.until)).await {
-            Ok(entry) => entry.map_err(|error| ExportError::Interrupted(unreadable(&error, watch.lost())))?,
-            Err(_) => return Err(ExportError::Interrupted(silent(next))),
+        let entry = match timeout(JOURNAL_IDLE_TIMEOUT, watch.next_until(plan.until)).await {
+            Ok(entry) => {
+                entry.map_err(|error| ExportError::Interrupted(journal_error(&error, watch.lost())))?
+            }
+            Err(_) => return Err(ExportError::Interrupted(journal_timeout_error(next))),
         };
         let Some(entry) = entry else { return Ok(()) };
         let written = line::lines(&entry, by).map_err(ExportError::Interrupted)?;

@@ -2,13 +2,13 @@
 
 mod file;
 
-use super::export::line::{caller, moment};
+use super::export::line::{caller, format_stamp};
 use super::interrupted;
 use crate::cli_error::{CliError, Exit};
 use crate::json;
-use crate::remote::connect::{Nodes, reach};
-use crate::remote::events::Events;
-use crate::remote::scope::present;
+use crate::remote::connect::{Nodes, connect};
+use crate::remote::events::EventPages;
+use crate::remote::scope::current_index;
 use crate::show::RowFormat;
 use crate::table::csv_line;
 use anyhow::Result;
@@ -57,30 +57,30 @@ pub struct FeedArgs {
 
 pub async fn run(args: FeedArgs) -> Result<Exit> {
     let mut terminate = signal(SignalKind::terminate())?;
-    let node = reach(&args.nodes, Purpose::Read).await?;
+    let node = connect(&args.nodes, Purpose::Read).await?;
     let client = args.nodes.client()?;
-    let until = if args.follow { None } else { Some(present(&client).await?) };
-    let head = if args.output == RowFormat::Csv { csv_line(&COLUMNS) } else { String::new() };
+    let until = if args.follow { None } else { Some(current_index(&client).await?) };
+    let headings = if args.output == RowFormat::Csv { csv_line(&COLUMNS) } else { String::new() };
     let mut file = None;
     if let Some(path) = &args.out {
         let info =
-            node.cluster().server_info(v1::ServerInfoRequest {}).await.map_err(node.refused("feed"))?;
+            node.cluster().server_info(v1::ServerInfoRequest {}).await.map_err(node.call_error("feed"))?;
         let keys = node.keyring.as_ref().map(client::Keyring::keys);
         let reader =
             keys.iter().flat_map(|keys| &keys.pair(&Purpose::Read).names).map(ToString::to_string).collect();
         let source =
             FeedSource { cluster: info.into_inner().cluster, reader, csv: args.output == RowFormat::Csv };
-        file = Some(FeedFile::open(path, source, args.from, &head)?);
+        file = Some(FeedFile::open(path, source, args.from, &headings)?);
     }
     let from = file.as_ref().map_or(args.from.unwrap_or(1), FeedFile::next);
     if let Some(until) = until.filter(|until| from > until + 1) {
-        let what = tr!("index {index} is not decided yet: the ledger has up to {listed}", from, until);
-        return Err(CliError::usage(what).next("gongji status").into());
+        let message = tr!("index {index} is not decided yet: the ledger has up to {listed}", from, until);
+        return Err(CliError::usage(message).next("gongji status").into());
     }
     if file.is_none() {
-        print(&head)?;
+        print(&headings)?;
     }
-    let mut events = Events::new(&client, from, until);
+    let mut events = EventPages::new(&client, from, until);
     let mut next = from;
     let mut count = 0;
     let copy = async {
@@ -98,14 +98,14 @@ pub async fn run(args: FeedArgs) -> Result<Exit> {
         anyhow::Ok(Exit::Done)
     };
     let stopped = if args.follow { Exit::Done } else { Exit::Interrupted };
-    let ended = tokio::select! {
-        ended = copy => ended,
+    let result = tokio::select! {
+        result = copy => result,
         () = interrupted() => Ok(stopped),
         _ = terminate.recv() => Ok(stopped),
     };
-    let kept = file.as_mut().map(FeedFile::keep).transpose();
-    let exit = ended?;
-    kept?;
+    let synced = file.as_mut().map(FeedFile::sync).transpose();
+    let exit = result?;
+    synced?;
     eprintln!("{}", tr!("{count} events; the next index is {next}", count, next));
     Ok(exit)
 }
@@ -118,12 +118,15 @@ fn print(text: &str) -> io::Result<()> {
 /// The line of an event, or its rows.
 fn lines(event: &v1::FeedEvent, format: RowFormat) -> String {
     if format == RowFormat::Json {
-        return format!("{}\n", json::short(event));
+        return format!("{}\n", json::without_defaults(event));
     }
-    let at =
-        event.at.and_then(|at| node::wire::stamp_from_proto("", &at).ok()).map(moment).unwrap_or_default();
+    let at = event
+        .at
+        .and_then(|at| node::wire::stamp_from_proto("", &at).ok())
+        .map(format_stamp)
+        .unwrap_or_default();
     let caller = Caller::from_proto(event.caller.clone()).as_ref().map(caller).unwrap_or_default();
-    let whole = event.event.as_ref().map(json::short).unwrap_or_default();
+    let whole = event.event.as_ref().map(json::without_defaults).unwrap_or_default();
     let kind = whole.as_object().and_then(|whole| whole.iter().next());
     let (name, details) =
         kind.map(|(name, details)| (name.as_str(), details.to_string())).unwrap_or_default();

@@ -4,10 +4,10 @@ use crate::bench::unless_interrupted;
 use crate::cli_error::{CliError, Exit};
 use crate::config::file::read_text;
 use crate::config::syntax;
+use crate::language::format_template;
 use crate::language::relayed::fixed;
-use crate::language::say;
 use crate::log;
-use crate::remote::connect::{Nodes, reach};
+use crate::remote::connect::{Nodes, connect};
 use anyhow::Result;
 use client::trust::Purpose;
 use gateway::{BadSettings, Gateway, Settings};
@@ -63,7 +63,7 @@ pub async fn run(args: GatewayArgs) -> Result<Exit> {
         None => None,
     };
     // Hospitals are served in any case.
-    if let Err(problem) = reach(&args.nodes, Purpose::Read).await {
+    if let Err(problem) = connect(&args.nodes, Purpose::Read).await {
         eprintln!("{problem}");
     }
     log::start();
@@ -138,7 +138,7 @@ fn read(path: &Path, listen: Option<SocketAddr>) -> Result<Settings, CliError> {
 }
 
 fn explained(bad: BadSettings) -> CliError {
-    let text = say(bad.text, &[&bad.place]);
+    let text = format_template(bad.text, &[&bad.place]);
     wrong(&bad.cause.map_or(text.clone(), |cause| tr!("{}: {}", text, fixed(&cause))))
 }
 

@@ -11,19 +11,19 @@ use textwrap::{Options, WordSeparator, WordSplitter, fill, termwidth};
 use unicode_linebreak::linebreaks;
 
 /// The widest line of help.
-pub const WIDTH_MAX: usize = 110;
+pub const MAX_WIDTH: usize = 110;
 
 /// Examples of all commands, one a line.
 const EXAMPLES: &str = include_str!("examples.txt");
 
 /// Reads the arguments of the process. If they ask for help or are wrong, the process ends.
 pub fn parse<C: Parser>() -> C {
-    let matches = told(C::command()).try_get_matches();
+    let matches = localized(C::command()).try_get_matches();
     matches.and_then(|matches| C::from_arg_matches(&matches)).unwrap_or_else(|error| {
         if !is_chinese() {
             error.exit();
         }
-        let page = page(&error.render().to_string(), width());
+        let page = translate_page(&error.render().to_string(), width());
         if error.use_stderr() {
             eprintln!("{page}");
         } else {
@@ -34,18 +34,18 @@ pub fn parse<C: Parser>() -> C {
 }
 
 /// A command with examples, and in the language of the user.
-fn told(command: Command) -> Command {
+fn localized(command: Command) -> Command {
     let command = command.mut_subcommands(|command| with_examples("gongji", command));
     if is_chinese() { translated(command) } else { command }
 }
 
 fn width() -> usize {
-    termwidth().min(WIDTH_MAX)
+    termwidth().min(MAX_WIDTH)
 }
 
 /// Adds the examples of a command, and of the commands below it, to their help.
-fn with_examples(above: &str, command: Command) -> Command {
-    let path = format!("{above} {}", command.get_name());
+fn with_examples(parent: &str, command: Command) -> Command {
+    let path = format!("{parent} {}", command.get_name());
     let is_own =
         |line: &&str| line.strip_prefix(&path).is_some_and(|rest| rest.is_empty() || rest.starts_with(' '));
     let examples: Vec<&str> = EXAMPLES.lines().filter(is_own).collect();
@@ -74,7 +74,7 @@ fn translated(mut command: Command) -> Command {
     command = long_about.into_iter().fold(command, Command::long_about);
     command = after.into_iter().fold(command, Command::after_help);
     command = long_after.into_iter().fold(command, Command::after_long_help);
-    // clap breaks lines at spaces only, so `page` does it. Below a long flag, there is more room.
+    // clap breaks lines at spaces only, so `translate_page` does it. Below a long flag, there is more room.
     let longest = command.get_arguments().filter_map(Arg::get_long).map(str::len).max().unwrap_or(0);
     let command = command.term_width(0).next_line_help(longest > width() / 4);
     command.styles(Styles::plain()).mut_args(argument).mut_subcommands(translated)
@@ -90,11 +90,12 @@ fn argument(argument: Arg) -> Arg {
     let list = |values: Vec<Cow<'_, str>>| values.join(&tr!(", "));
     let possible = argument.get_possible_values();
     let possible = possible.iter().map(|value| Cow::from(value.get_name())).collect::<Vec<_>>();
-    let usual = argument.get_default_values().iter().map(|value| value.to_string_lossy()).collect::<Vec<_>>();
+    let defaults =
+        argument.get_default_values().iter().map(|value| value.to_string_lossy()).collect::<Vec<_>>();
     let variable = argument.get_env().map(|name| name.to_string_lossy());
     let notes = [
         (!possible.is_empty()).then(|| tr!("possible values: {}", list(possible))),
-        (!usual.is_empty()).then(|| tr!("default: {}", list(usual))),
+        (!defaults.is_empty()).then(|| tr!("default: {}", list(defaults))),
         variable.map(|name| tr!("env: {name}", name)),
     ];
     let notes: Vec<String> = notes.into_iter().flatten().collect();
@@ -105,7 +106,7 @@ fn argument(argument: Arg) -> Arg {
 }
 
 /// Translates clap's own lines, and breaks long ones.
-fn page(text: &str, width: usize) -> String {
+fn translate_page(text: &str, width: usize) -> String {
     let line = |line: &str| {
         let words = line.trim_start();
         let line = format!("{}{}", &line[..line.len() - words.len()], CLAP.translate(words));
@@ -128,8 +129,8 @@ fn split_words(line: &str) -> Box<dyn Iterator<Item = Word<'_>> + '_> {
 /// The column in which the text of a line begins: behind a flag or a name, and two spaces.
 fn column(line: &str) -> usize {
     let words = line.trim_start();
-    let behind = words.find("  ").map_or(words, |gap| words[gap..].trim_start());
-    display_width(&line[..line.len() - behind.len()])
+    let description = words.find("  ").map_or(words, |gap| words[gap..].trim_start());
+    display_width(&line[..line.len() - description.len()])
 }
 
 #[cfg(test)]
@@ -137,8 +138,8 @@ mod tests {
     use super::*;
     use crate::language::in_chinese;
 
-    fn leaves(above: &str, command: &Command) {
-        let path = format!("{above}{}", command.get_name());
+    fn leaves(parent: &str, command: &Command) {
+        let path = format!("{parent}{}", command.get_name());
         for command in command.get_subcommands() {
             leaves(&format!("{path} "), command);
         }
@@ -167,8 +168,11 @@ mod tests {
     /// The help or the error for a command line, in Chinese.
     fn shown<'a>(arguments: impl IntoIterator<Item = &'a str>) -> String {
         in_chinese(|| {
-            let matches = told(crate::cli::command()).try_get_matches_from(arguments);
-            page(&matches.expect_err("it asks for help or is wrong").render().to_string(), WIDTH_MAX)
+            let matches = localized(crate::cli::command()).try_get_matches_from(arguments);
+            translate_page(
+                &matches.expect_err("it asks for help or is wrong").render().to_string(),
+                MAX_WIDTH,
+            )
         })
     }
 
@@ -185,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn wrong_arguments_are_told_in_chinese() {
+    fn wrong_arguments_are_reported_in_chinese() {
         for (line, chinese) in [
             ("gongji clustr", "没有 clustr 这个命令\n\n  提示：是否应为 cluster？"),
             ("gongji status --locl", "没有 --locl 这个参数\n\n  提示：是否应为 --local？"),
@@ -207,7 +211,7 @@ mod tests {
     #[test]
     fn long_lines_go_on_below_their_text() {
         let text = "Options:\n      --addr <HOST:PORT>  节点的客户端地址，可以写多个，用逗号分隔，前一个不应答就用下一个";
-        let shown = in_chinese(|| page(text, 60));
+        let shown = in_chinese(|| translate_page(text, 60));
         let lines: Vec<&str> = shown.lines().collect();
         assert_eq!(lines[0], "选项：");
         assert!(lines.len() > 2 && lines.iter().all(|line| display_width(line) <= 60), "{shown}");

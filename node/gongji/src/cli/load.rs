@@ -24,8 +24,8 @@ use crate::remote::scope::ScopeArgs;
 use crate::show::{self, Output};
 use crate::yuan;
 use agency::Agency;
-use check::Checked;
-use progress::{Beginning, LoadProgress};
+use check::CheckedFile;
+use progress::{LoadHeader, LoadProgress};
 use row::{LoadRow, LoadTally, Verdict};
 use std::path::PathBuf;
 use std::time::Duration;
@@ -126,7 +126,7 @@ pub struct LoadArgs {
 }
 
 fn amount(text: &str) -> Result<i128, String> {
-    yuan::written(text).ok_or_else(|| tr!("write {}", tr!("an amount in yuan, such as 1234.50")))
+    yuan::parse_lenient(text).ok_or_else(|| tr!("write {}", tr!("an amount in yuan, such as 1234.50")))
 }
 
 /// The options that only some kinds of rows have.
@@ -152,13 +152,13 @@ pub async fn run(command: LoadCommand) -> Result<Exit, CliError> {
 }
 
 async fn load<R: LoadRow>(args: &LoadArgs, options: Options) -> Result<Exit, CliError> {
-    let mut book = Book::open(&args.file, args.key.read()?, R::TABLES)?;
+    let mut book = Book::open(&args.file, args.key.read()?, R::LAYOUTS)?;
     book.lock()?;
     // A missing node is reported before the long work on the file.
     let connect = async || Agency::connect(&args.nodes, args.scope.scope(&args.nodes)?, args.deadline).await;
     let agency = if args.check { None } else { Some(connect().await?) };
-    let checked = Checked::read::<R>(&mut book)?;
-    checked.compare(&book, args.count, options.sum)?;
+    let checked = CheckedFile::read::<R>(&mut book)?;
+    checked.check_control_totals(&book, args.count, options.sum)?;
     if let Some(path) = &options.ids_out {
         output::write_ids::<R>(&book, &checked, path)?;
     }
@@ -169,44 +169,45 @@ async fn load<R: LoadRow>(args: &LoadArgs, options: Options) -> Result<Exit, Cli
     let file = book.fingerprint()?;
     let cluster = agency.cluster.clone();
     let scope = agency.scope.0.clone();
-    let beginning = Beginning::new(file, cluster, scope, agency.seen());
-    let taken = args.rejects.as_deref().filter(|path| path.exists()).map(output::taken);
-    let mut progress = LoadProgress::open(&args.file, R::NAME, beginning, args.restart, taken)?;
-    let sent = tokio::select! {
-        sent = send::all::<R>(&book, &checked, &agency, &mut progress) => sent,
+    let beginning = LoadHeader::new(file, cluster, scope, agency.last_index());
+    let name_conflict = args.rejects.as_deref().filter(|path| path.exists()).map(output::name_taken);
+    let mut progress = LoadProgress::open(&args.file, R::NAME, beginning, args.restart, name_conflict)?;
+    let result = tokio::select! {
+        result = send::send_all::<R>(&book, &checked, &agency, &mut progress) => result,
         () = interrupted() => Err(CliError::new(Exit::Interrupted, tr!("the load was interrupted"))),
     };
-    sent.map_err(|problem| {
+    result.map_err(|error| {
         let done = progress.tally.rows();
         let count = checked.count;
-        let problem = problem.because(tr!(
+        let error = error.because(tr!(
             "{done} of {count} rows are finished, and some of the next ones may be done",
             done,
             count
         ));
-        match problem.next.is_empty() {
-            true => problem.next(tr!("the same command goes on there, and does nothing twice")),
-            false => problem.because(tr!("the same command goes on there, and does nothing twice")),
+        match error.next.is_empty() {
+            true => error.next(tr!("the same command goes on there, and does nothing twice")),
+            false => error.because(tr!("the same command goes on there, and does nothing twice")),
         }
     })?;
 
     let mut rejects = None;
     if progress.tally.rejected.rows > 0 {
         let mut reasons = progress.reasons()?;
-        rejects =
-            output::write_rejects(&book, &checked, args.rejects.as_deref(), |rows| reasons.of(rows.line()))?;
+        rejects = output::write_rejects(&book, &checked, args.rejects.as_deref(), |rows| {
+            reasons.take(rows.line())
+        })?;
     }
     progress.finish()?;
     Ok(output::report::<R>(&progress.tally, rejects.as_deref(), false, args.output))
 }
 
 /// Counts the rows that can be read, and writes the others.
-fn check_only<R: LoadRow>(args: &LoadArgs, book: &Book, checked: &Checked) -> Result<Exit, CliError> {
+fn check_only<R: LoadRow>(args: &LoadArgs, book: &Book, checked: &CheckedFile) -> Result<Exit, CliError> {
     let mut tally = LoadTally::default();
     let rejects = output::write_rejects(book, checked, args.rejects.as_deref(), |rows| {
         let reason = checked.row::<R>(rows).err();
         let verdict = reason.clone().map_or(Verdict::Loaded, Verdict::Rejected);
-        tally.count(&verdict, row::fen::<R>(rows).unwrap_or_default());
+        tally.count(&verdict, row::row_amount::<R>(rows).unwrap_or_default());
         Ok(reason)
     })?;
     if args.output == Output::Table {

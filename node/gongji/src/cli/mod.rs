@@ -45,7 +45,7 @@ use std::path::PathBuf;
 /// Gongji (共济): a replicated ledger of mutual aid between personal medical-insurance accounts,
 /// across provinces.
 #[derive(Debug, Parser)]
-#[command(name = "gongji", version = crate::version::TEXT.as_str(), max_term_width = help::WIDTH_MAX, after_help = AFTER_HELP)]
+#[command(name = "gongji", version = crate::version::TEXT.as_str(), max_term_width = help::MAX_WIDTH, after_help = AFTER_HELP)]
 struct Cli {
     #[command(subcommand)]
     command: Command,

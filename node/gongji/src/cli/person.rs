@@ -49,20 +49,21 @@ pub struct PersonKeyArgs {
 pub fn run(command: PersonCommand) -> Result<Exit> {
     match command {
         PersonCommand::NewKey { out } => {
-            let named =
-                |why| CliError::new(Exit::InputOutput, tr!("cannot write {}", out.display())).because(why);
-            println!("{}", person_key::create(&out).map_err(named)?.fingerprint());
+            let write_error = |cause| {
+                CliError::new(Exit::InputOutput, tr!("cannot write {}", out.display())).because(cause)
+            };
+            println!("{}", person_key::create(&out).map_err(write_error)?.fingerprint());
         }
         PersonCommand::Fingerprint(args) => println!("{}", read_key(&args.person_key)?.fingerprint()),
         PersonCommand::Ids(args) => {
             let key = read_key(&args.person_key)?;
-            each_certificate(|kind, number| key.person(kind, number))?;
+            for_each_identity(|kind, number| key.person(kind, number))?;
         }
         PersonCommand::ChangeKey { old, new_key, province, case_number } => {
             let old = read_key(&old.person_key)?;
             let new = read_key(&new_key)?;
             let caller = province.map_or_else(|| json!({"national": {}}), |code| json!({"province": code}));
-            each_certificate(|kind, number| {
+            for_each_identity(|kind, number| {
                 let [person, new_id] = [&old, &new].map(|key| key.person(kind, number));
                 json!({"caller": caller, "replace_id": {"person": person, "new_id": new_id, "file": case_number}}).to_string()
             })?;
@@ -72,23 +73,23 @@ pub fn run(command: PersonCommand) -> Result<Exit> {
 }
 
 /// Prints one line for each line of the standard input. Numbers are no arguments, because other users can see those.
-fn each_certificate(answer: impl Fn(&str, &str) -> String) -> Result<()> {
+fn for_each_identity(format_line: impl Fn(&str, &str) -> String) -> Result<()> {
     let mut out = BufWriter::new(io::stdout().lock());
     for (line, text) in (1_u64..).zip(io::stdin().lock().lines()) {
         let text = text?;
-        let (kind, number) = certificate_of(&text).ok_or_else(|| {
+        let (kind, number) = parse_identity(&text).ok_or_else(|| {
             CliError::usage(tr!(
                 "line {line} is neither NUMBER nor TYPE,NUMBER with a type of two digits",
                 line
             ))
         })?;
-        writeln!(out, "{}", answer(kind, number))?;
+        writeln!(out, "{}", format_line(kind, number))?;
     }
     Ok(out.flush()?)
 }
 
 /// Reads the type and the number of a certificate from a line: NUMBER, or TYPE,NUMBER.
-pub fn certificate_of(line: &str) -> Option<(&str, &str)> {
+pub fn parse_identity(line: &str) -> Option<(&str, &str)> {
     let text = line.trim_start_matches('\u{feff}').trim_end_matches(['\r', '\n']);
     let (kind, number) =
         text.split_once([',', '，']).map_or((IDENTITY_CARD, text), |(kind, number)| (kind.trim(), number));

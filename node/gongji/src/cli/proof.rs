@@ -1,6 +1,6 @@
 //! `gongji receipt`, `head`, `verify` and `witnesses`: proofs that need no trust in a node.
 
-use super::export::line::moment;
+use super::export::line::format_stamp;
 use crate::cli_error::{CliError, Exit};
 use crate::files::{read, write};
 use crate::json;
@@ -70,71 +70,73 @@ pub async fn run(command: ProofCommand) -> Result<Exit, CliError> {
                 CliError::usage(tr!("{:?} is not a decision", decision))
                     .next("gongji receipt 1311-0 --out FILE")
             })?;
-            written(&out, &nodes.client()?.prove(index, place).await?.to_string())
+            write_output(&out, &nodes.client()?.prove(index, place).await?.to_string())
         }
         ProofCommand::Head { out, since, nodes } => {
-            let since = since.as_deref().map(earlier).transpose()?.map_or(0, |head| head.size);
-            written(&out, &nodes.client()?.head(since).await?.to_string())
+            let since = since.as_deref().map(read_earlier_head).transpose()?.map_or(0, |head| head.size);
+            write_output(&out, &nodes.client()?.head(since).await?.to_string())
         }
         ProofCommand::Verify { file, witnesses, since, page } => match (file, page) {
             (Some(file), _) => verify(&file, since.as_deref(), &witnesses),
             (None, page) => {
                 let page = page.expect("clap demands one of them");
-                written(&page, &node::console::verify_page(&policy_of(&witnesses)?.0))
+                write_output(&page, &node::console::verify_page(&read_policy(&witnesses)?.0))
             }
         },
-        ProofCommand::Witnesses { out, nodes } => written(&out, &policy(&nodes).await?),
+        ProofCommand::Witnesses { out, nodes } => write_output(&out, &policy(&nodes).await?),
     }
 }
 
 /// Writes the file for `--out`, and prints its name.
-fn written(path: &Path, text: &str) -> Result<Exit, CliError> {
+fn write_output(path: &Path, text: &str) -> Result<Exit, CliError> {
     write(path, text)?;
     show::line(path.display());
     Ok(Exit::Done)
 }
 
 /// The reason why a text is refused. A download that failed leaves an empty file, which nobody has changed.
-fn cause(text: &str, why: impl ToString) -> String {
-    if text.trim().is_empty() { tr!("it is empty") } else { why.to_string() }
+fn cause(text: &str, cause: impl ToString) -> String {
+    if text.trim().is_empty() { tr!("it is empty") } else { cause.to_string() }
 }
 
 /// Reads an earlier head.
-fn earlier(path: &Path) -> Result<TreeHead, CliError> {
+fn read_earlier_head(path: &Path) -> Result<TreeHead, CliError> {
     let text = read(path)?;
-    let head = text.parse::<Continuation>().map_err(|why| {
+    let head = text.parse::<Continuation>().map_err(|error| {
         CliError::usage(tr!("{} is not a head", path.display()))
-            .because(cause(&text, why))
+            .because(cause(&text, error))
             .next("gongji head --out FILE")
     });
     Ok(head?.head().clone())
 }
 
 /// Reads the public keys of the witnesses, as text and as a policy.
-fn policy_of(path: &Path) -> Result<(String, WitnessPolicy), CliError> {
+fn read_policy(path: &Path) -> Result<(String, WitnessPolicy), CliError> {
     let keys = read(path)?;
-    let policy = keys.parse().map_err(|why| {
-        let what = tr!("{} does not name the witnesses", path.display());
-        CliError::usage(what).because(cause(&keys, why)).next("gongji witnesses --out FILE")
+    let policy = keys.parse().map_err(|error| {
+        let message = tr!("{} does not name the witnesses", path.display());
+        CliError::usage(message).because(cause(&keys, error)).next("gongji witnesses --out FILE")
     })?;
     Ok((keys, policy))
 }
 
 /// Checks a receipt or a head.
 fn verify(path: &Path, since: Option<&Path>, witnesses: &Path) -> Result<Exit, CliError> {
-    let (_, witnesses) = policy_of(witnesses)?;
+    let (_, witnesses) = read_policy(witnesses)?;
     let text = read(path)?;
-    let since = since.map(earlier).transpose()?;
-    let said = if text.starts_with("old ") {
+    let since = since.map(read_earlier_head).transpose()?;
+    let description = if text.starts_with("old ") {
         let head = text.parse::<Continuation>().map_err(Into::into);
-        head.and_then(|head| Ok(head_page(&head, since.as_ref(), &head.verify(since.as_ref(), &witnesses)?)))
+        head.and_then(|head| {
+            Ok(describe_head(&head, since.as_ref(), &head.verify(since.as_ref(), &witnesses)?))
+        })
     } else {
         let proof = text.parse::<Proof>().map_err(Into::into);
-        proof.and_then(|proof| Ok(page(&proof.verify(&witnesses)?)))
+        proof.and_then(|proof| Ok(describe_decision(&proof.verify(&witnesses)?)))
     };
-    let said: Result<String, ProofRefused> = said;
-    show::line(said.map_err(|why| {
-        let why = match why {
+    let description: Result<String, ProofRefused> = description;
+    show::line(description.map_err(|error| {
+        let why = match error {
             ProofRefused::TooFewWitnesses(Quorum { signed, members, needed, .. }) => {
                 tr!("{} of {} witnesses have signed, and {} must", signed.len(), members, needed)
             }
@@ -149,7 +151,7 @@ fn verify(path: &Path, since: Option<&Path>, witnesses: &Path) -> Result<Exit, C
 }
 
 /// Describes a head that was checked.
-fn head_page(head: &Continuation, since: Option<&TreeHead>, quorum: &Quorum) -> String {
+fn describe_head(head: &Continuation, since: Option<&TreeHead>, quorum: &Quorum) -> String {
     let size = head.head().size;
     let history = match since {
         Some(since) => tr!("it continues the earlier one, which has {}", since.size),
@@ -171,8 +173,8 @@ fn signers(quorum: &Quorum) -> String {
 }
 
 /// Describes a proved decision.
-pub fn page(proved: &Proved) -> String {
-    let decision = show::record(&json::short(&proved.decision));
-    let place = tr!("proved: decided at {}, log index {}", moment(Stamp(proved.time_ms)), proved.index);
+pub fn describe_decision(proved: &Proved) -> String {
+    let decision = show::record(&json::without_defaults(&proved.decision));
+    let place = tr!("proved: decided at {}, log index {}", format_stamp(Stamp(proved.time_ms)), proved.index);
     format!("{decision}\n{place}\n{}", signers(&proved.quorum))
 }

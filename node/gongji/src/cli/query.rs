@@ -4,14 +4,14 @@ mod clearing;
 mod records;
 
 use crate::cli_error::{CliError, Exit};
-use crate::remote::connect::{Nodes, Reached, reach, refused};
+use crate::remote::connect::{Connection, Nodes, connect, status_error};
 use crate::remote::scope;
 use crate::show::{self, Output};
 use crate::yuan;
 use anyhow::Result;
 use clearing::month;
 use client::trust::Purpose;
-use node::wire::json::Shape;
+use node::wire::json::JsonCodec;
 use prost::{Message, Name};
 use proto::v1;
 use proto::v1::ledger_client::LedgerClient;
@@ -237,21 +237,21 @@ fn caller(text: &str) -> Result<v1::Caller, String> {
 
 /// Runs the command.
 pub async fn run(mut args: QueryArgs) -> Result<Exit> {
-    overview::name_person(&mut args.what)?;
-    let node = reach(&args.nodes, Purpose::Read).await?;
+    overview::resolve_person(&mut args.what)?;
+    let node = connect(&args.nodes, Purpose::Read).await?;
     let consistency = Some(v1::Consistency { level: Some(args.consistency.0) });
     let mut runner = QueryRunner { client: QueryClient::new(node.channel.clone()), node, consistency };
-    let (whole, shown) = runner.ask(args.what).await?;
+    let (response, text) = runner.ask(args.what).await?;
     match args.output {
-        Output::Json => println!("{whole}"),
-        Output::Table => println!("{shown}\n{}", source(&whole["header"])),
+        Output::Json => println!("{response}"),
+        Output::Table => println!("{text}\n{}", origin(&response["header"])),
     }
     Ok(Exit::Done)
 }
 
 struct QueryRunner {
     client: QueryClient<Channel>,
-    node: Reached,
+    node: Connection,
     consistency: Option<v1::Consistency>,
 }
 
@@ -289,37 +289,37 @@ mod overview;
 impl QueryRunner {
     /// Returns an answer as JSON.
     fn read<A: Message + Name>(&self, answer: Result<Response<A>, Status>) -> Result<Value, CliError> {
-        let answer = answer.map_err(|status| refused(&status, &self.node.address, "query"))?;
-        Ok(Shape::of(A::NAME).write(answer.get_ref()))
+        let answer = answer.map_err(|status| status_error(&status, &self.node.address, "query"))?;
+        Ok(JsonCodec::of(A::NAME).write(answer.get_ref()))
     }
 
     /// Returns the answer as JSON and as text.
     async fn ask(&mut self, what: What) -> Result<(Value, String), CliError> {
         let consistency = self.consistency;
         Ok(match what {
-            What::Record(found) => {
-                let (whole, name) = found.ask(self).await?;
-                record(whole, name)
+            What::Record(records) => {
+                let (response, name) = records.ask(self).await?;
+                record(response, name)
             }
             What::Overview(args) => overview::ask(self, args).await?,
             What::Calendar { year } => {
-                let question = v1::GetCalendarRequest { year: year.into(), consistency };
-                record(ask!(self.get_calendar(question)), "calendar")
+                let request = v1::GetCalendarRequest { year: year.into(), consistency };
+                record(ask!(self.get_calendar(request)), "calendar")
             }
             What::Booking { area, reference } => record(
                 ask!(self.get_booking(v1::GetBookingRequest { area, reference, consistency })),
                 "booking",
             ),
             What::Fund { province, month } => {
-                let question = v1::GetFundRequest { province, month: month.unwrap_or_default(), consistency };
-                record(ask!(self.get_fund(question)), "fund")
+                let request = v1::GetFundRequest { province, month: month.unwrap_or_default(), consistency };
+                record(ask!(self.get_fund(request)), "fund")
             }
             What::Policy => {
                 // The current policy, with the dates of all versions.
-                let (whole, policy) =
+                let (response, policy) =
                     record(ask!(self.get_policy(v1::GetPolicyRequest { consistency })), "policy");
-                let versions = show::rows(rows(&whole["versions"]), &["effective"]);
-                (whole, format!("{policy}\n\n{versions}"))
+                let versions = show::rows(rows(&response["versions"]), &["effective"]);
+                (response, format!("{policy}\n\n{versions}"))
             }
             What::Tariff { area, premium, year } => {
                 let (premium, absent) = match premium {
@@ -328,78 +328,78 @@ impl QueryRunner {
                 };
                 let premium = premium.into();
                 let year = year.into();
-                let question = v1::GetTariffRequest { area, premium, year, consistency };
-                match record(ask!(self.get_tariff(question)), "current") {
-                    (whole, _) if whole["current"].is_null() => (whole, absent),
-                    found => found,
+                let request = v1::GetTariffRequest { area, premium, year, consistency };
+                match record(ask!(self.get_tariff(request)), "current") {
+                    (response, _) if response["current"].is_null() => (response, absent),
+                    records => records,
                 }
             }
             What::Receipt { request_id, caller } => {
-                let question = v1::GetReceiptRequest { request_id, caller: Some(caller), consistency };
-                let answer = LedgerClient::new(self.node.channel.clone()).get_receipt(question).await;
-                let whole = self.read(answer)?;
-                if whole["result"].is_null() {
-                    let index = number(&whole["header"], "index");
+                let request = v1::GetReceiptRequest { request_id, caller: Some(caller), consistency };
+                let answer = LedgerClient::new(self.node.channel.clone()).get_receipt(request).await;
+                let response = self.read(answer)?;
+                if response["result"].is_null() {
+                    let index = number(&response["header"], "index");
                     return Err(CliError::new(Exit::NotFound, tr!("nothing is remembered under this request id at index {index}", index))
                         .because(tr!("it was not decided by then, it has expired, or it was from another caller"))
                         .next(tr!("check --caller; to be certain, send the same transaction again with the same request id")));
                 }
-                record(whole, "result")
+                record(response, "result")
             }
             What::Payments { institution, reference } => {
-                let whole =
+                let response =
                     ask!(self.find_payment(v1::FindPaymentRequest { institution, reference, consistency }));
-                let shown = match rows(&whole["payments"]) {
+                let text = match rows(&response["payments"]) {
                     [] => tr!("none"),
-                    found => found.iter().map(show::record).collect::<Vec<_>>().join("\n\n"),
+                    records => records.iter().map(show::record).collect::<Vec<_>>().join("\n\n"),
                 };
-                (whole, shown + "\n")
+                (response, text + "\n")
             }
             What::Positions { month } => {
-                let whole = ask!(self.list_positions(v1::ListPositionsRequest { month, consistency }));
-                let stands = match whole["closed_at"].as_str() {
+                let response = ask!(self.list_positions(v1::ListPositionsRequest { month, consistency }));
+                let status = match response["closed_at"].as_str() {
                     Some(time) => tr!("closed at {}", time),
                     None => tr!("not closed: the figures so far"),
                 };
-                let table = table(rows(&whole["positions"]), &["province", "owes", "is_owed", "net"]);
-                (whole, format!("{table}\n{stands}"))
+                let table = table(rows(&response["positions"]), &["province", "owes", "is_owed", "net"]);
+                (response, format!("{table}\n{status}"))
             }
             What::Relations { person, side } => overview::relations(self, &person, side).await?,
             What::History { person, side } => {
-                let question = v1::ListPaymentsRequest {
+                let request = v1::ListPaymentsRequest {
                     person: person.clone(),
                     side: side.to_proto(),
                     ..Default::default()
                 };
-                let (header, found) = pages!(self.list_payments(question) -> "payments");
-                let shown = match side {
-                    RelationSide::Donor => table(&overview::parts_of(&person, &found), &overview::AID),
+                let (header, records) = pages!(self.list_payments(request) -> "payments");
+                let text = match side {
+                    RelationSide::Donor => table(&overview::parts_of(&person, &records), &overview::AID),
                     RelationSide::Beneficiary => {
-                        table(&found.iter().map(with_sums).collect::<Vec<_>>(), &PAYMENT)
+                        table(&records.iter().map(with_sums).collect::<Vec<_>>(), &PAYMENT)
                     }
                 };
-                (json!({"header": header, "payments": found}), shown)
+                (json!({"header": header, "payments": records}), text)
             }
             What::Grants { person } => {
-                let question = v1::ListGrantsRequest { person, ..Default::default() };
-                list("grants", pages!(self.list_grants(question) -> "grants"), &GRANT)
+                let request = v1::ListGrantsRequest { person, ..Default::default() };
+                list("grants", pages!(self.list_grants(request) -> "grants"), &GRANT)
             }
             What::Obligations { month, payer, payee, area } => {
-                let mut question = v1::ListObligationsRequest { month, ..Default::default() };
-                question.payer_province = payer.unwrap_or_default();
-                question.payee_province = payee.unwrap_or_default();
-                question.area = area.unwrap_or_default();
-                list("obligations", pages!(self.list_obligations(question) -> "obligations"), &OBLIGATION)
+                let mut request = v1::ListObligationsRequest { month, ..Default::default() };
+                request.payer_province = payer.unwrap_or_default();
+                request.payee_province = payee.unwrap_or_default();
+                request.area = area.unwrap_or_default();
+                list("obligations", pages!(self.list_obligations(request) -> "obligations"), &OBLIGATION)
             }
             What::Clearing { month, payer, payee, province, area } => {
-                let mut question = v1::ListClearingRequest { month, ..Default::default() };
-                question.payer_province = payer.unwrap_or_default();
-                question.payee_province = payee.unwrap_or_default();
-                question.province = province.unwrap_or_default();
-                question.area = area.unwrap_or_default();
-                let (header, found) = pages!(self.list_clearing(question) -> "lines");
-                let shown = clearing::table(&found);
-                (json!({"header": header, "lines": found}), shown)
+                let mut request = v1::ListClearingRequest { month, ..Default::default() };
+                request.payer_province = payer.unwrap_or_default();
+                request.payee_province = payee.unwrap_or_default();
+                request.province = province.unwrap_or_default();
+                request.area = area.unwrap_or_default();
+                let (header, records) = pages!(self.list_clearing(request) -> "lines");
+                let text = clearing::table(&records);
+                (json!({"header": header, "lines": records}), text)
             }
         })
     }
@@ -425,24 +425,24 @@ fn rows(list: &Value) -> &[Value] {
     list.as_array().map_or(&[], Vec::as_slice)
 }
 
-fn table(found: &[Value], fields: &[&str]) -> String {
-    if found.is_empty() { tr!("none") } else { show::rows(found, fields) }
+fn table(records: &[Value], fields: &[&str]) -> String {
+    if records.is_empty() { tr!("none") } else { show::rows(records, fields) }
 }
 
 /// An answer with one record, as JSON and as text.
-fn record(whole: Value, name: &str) -> (Value, String) {
-    let shown = show::record(&whole[name]);
-    (whole, shown)
+fn record(response: Value, name: &str) -> (Value, String) {
+    let text = show::record(&response[name]);
+    (response, text)
 }
 
 /// All rows of a list, as JSON and as text.
-fn list(name: &str, (header, found): (Value, Vec<Value>), fields: &[&str]) -> (Value, String) {
-    let shown = table(&found, fields);
-    (json!({"header": header, name: found}), shown)
+fn list(name: &str, (header, records): (Value, Vec<Value>), fields: &[&str]) -> (Value, String) {
+    let text = table(&records, fields);
+    (json!({"header": header, name: records}), text)
 }
 
 /// The origin of an answer: `as of index 1311, from 32000001 江苏`.
-fn source(header: &Value) -> String {
+fn origin(header: &Value) -> String {
     let age = match number(header, "age_ms") {
         0 => String::new(),
         age => tr!(", {age} ms since it heard from the leader", age),

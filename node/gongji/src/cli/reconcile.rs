@@ -3,29 +3,29 @@
 //! It prints the totals, like interface 3201. With the institution's own records, it also compares
 //! them row by row, like interface 3202.
 
-mod theirs;
+mod compare;
 
 use crate::cli_error::{CliError, Exit};
 use crate::json;
 use crate::language::half;
-use crate::remote::connect::{Nodes, Reached, reach};
+use crate::remote::connect::{Connection, Nodes, connect};
 use crate::show::{self, Output};
 use crate::table::read_file;
 use crate::text;
 use crate::yuan;
 use client::trust::Purpose;
 use comfy_table::Cell;
+use compare::{AMOUNT_COLUMNS, Comparison, ComparisonResult, DayRow, Parts, RowResult, TheirRows};
 use ledger::Month;
-use node::wire::{of_day, of_month};
+use node::wire::{format_day, format_month};
 use proto::v1;
 use proto::v1::query_client::QueryClient;
 use serde_json::{Value, json};
 use std::path::PathBuf;
-use theirs::{AMOUNTS, Compared, Comparing, DayRow, Parts, RowResult, Theirs};
 use tonic::Status;
 
 #[derive(Debug, clap::Args)]
-#[command(after_long_help = COLUMNS)]
+#[command(after_long_help = COLUMNS_HELP)]
 pub struct ReconcileArgs {
     /// Reconcile the payments to this institution
     #[arg(long, value_name = "CODE", required_unless_present = "area", conflicts_with = "area")]
@@ -61,7 +61,7 @@ pub struct ReconcileArgs {
     output: Output,
 }
 
-const COLUMNS: &str = "\
+const COLUMNS_HELP: &str = "\
 The file for --theirs is csv or a workbook. It has these columns, in any order, with these names or the usual Chinese \
 ones. Amounts are in yuan, and below zero for a refund.
   setl_id          the id in the ledger, or that of the platform; or, in its place, msgid or bill
@@ -73,23 +73,23 @@ ones. Amounts are in yuan, and below zero for a refund.
 The exit code is 8 if anything differs.";
 
 fn day(text: &str) -> Result<String, String> {
-    text::day(text).ok_or_else(|| tr!("write a day such as 2026-10-03, or a month behind --month"))
+    text::parse_day(text).ok_or_else(|| tr!("write a day such as 2026-10-03, or a month behind --month"))
 }
 
 /// The days of a month, such as `2026-10-03`.
 fn days_of(month: Month) -> Vec<String> {
     let days = std::iter::successors(Some(month.start().day()), |day| Some(day.next()));
-    days.take_while(|day| day.month() == month).map(of_day).collect()
+    days.take_while(|day| day.month() == month).map(format_day).collect()
 }
 
 pub async fn run(args: ReconcileArgs) -> Result<Exit, CliError> {
     use v1::reconcile_request::Who;
-    let theirs = args.theirs.as_deref().map(|path| read_file(path, Theirs::from_reader)).transpose()?;
+    let theirs = args.theirs.as_deref().map(|path| read_file(path, TheirRows::from_reader)).transpose()?;
     let (who, name) = match (args.institution, args.area.unwrap_or_default()) {
         (Some(code), _) => (Who::Institution(code.clone()), code),
         (None, code) => (Who::Area(code.clone()), code),
     };
-    let node = reach(&args.nodes, Purpose::Read).await?;
+    let node = connect(&args.nodes, Purpose::Read).await?;
     let lists_rows = args.rows || args.reference.is_some();
     let request = v1::ReconcileRequest {
         who: Some(who),
@@ -97,62 +97,64 @@ pub async fn run(args: ReconcileArgs) -> Result<Exit, CliError> {
         totals_only: theirs.is_none() && !lists_rows,
         consistency: None,
     };
-    let mut day = Day {
+    let mut reconciliation = Reconciliation {
         name,
-        day: args.month.map(of_month).or(args.day).unwrap_or_default(),
+        period: args.month.map(format_month).or(args.day).unwrap_or_default(),
         days: args.month.map(|_| Vec::new()),
         reference: args.reference,
         rows: lists_rows.then(Vec::new),
-        ..Day::default()
+        ..Reconciliation::default()
     };
-    let mut comparing = theirs
+    let mut comparison = theirs
         .map(|theirs| if args.aid_only { theirs.compare_aid(args.most) } else { theirs.compare(args.most) });
-    for date in args.month.map_or_else(|| vec![day.day.clone()], days_of) {
-        day.ask(&node, v1::ReconcileRequest { day: date, ..request.clone() }, &mut comparing).await?;
-        if !day.over {
+    for date in args.month.map_or_else(|| vec![reconciliation.period.clone()], days_of) {
+        reconciliation
+            .fetch_day(&node, v1::ReconcileRequest { day: date, ..request.clone() }, &mut comparison)
+            .await?;
+        if !reconciliation.is_over {
             break;
         }
     }
-    day.compared = comparing.map(Comparing::end);
+    reconciliation.compared = comparison.map(Comparison::finish);
     match args.output {
-        Output::Json => show::line(day.json()),
-        Output::Table => show::line(day.page()),
+        Output::Json => show::line(reconciliation.json()),
+        Output::Table => show::line(reconciliation.render()),
     }
-    let balanced = day.compared.as_ref().is_none_or(Compared::is_balanced);
+    let balanced = reconciliation.compared.as_ref().is_none_or(ComparisonResult::is_balanced);
     Ok(if balanced { Exit::Done } else { Exit::Differs })
 }
 
 /// The reconciliation of a day or of a month, while it is read.
 #[derive(Default)]
-struct Day {
+struct Reconciliation {
     name: String,
     /// The day, or the month.
-    day: String,
+    period: String,
     /// The days of a month that have rows, with their number and their net amounts. None for a single day.
     days: Option<Vec<(String, u64, Parts)>>,
     header: v1::ReplyHeader,
-    over: bool,
+    is_over: bool,
     totals: Vec<v1::ReconcileTotal>,
-    compared: Option<Compared>,
+    compared: Option<ComparisonResult>,
     /// The rows to list. None if there are only totals.
     rows: Option<Vec<v1::ReconcileRow>>,
     /// The reference or bill number of these rows. None for all.
     reference: Option<String>,
 }
 
-impl Day {
+impl Reconciliation {
     /// Adds a day.
-    async fn ask(
+    async fn fetch_day(
         &mut self,
-        node: &Reached,
+        node: &Connection,
         request: v1::ReconcileRequest,
-        comparing: &mut Option<Comparing>,
+        comparison: &mut Option<Comparison>,
     ) -> Result<(), CliError> {
-        let failed = node.refused("reconcile");
+        let call_error = node.call_error("reconcile");
         let day = request.day.clone();
         let mut client = QueryClient::new(node.channel.clone()).max_decoding_message_size(64 << 20);
-        let mut stream = client.reconcile(request).await.map_err(&failed)?.into_inner();
-        while let Some(part) = stream.message().await.map_err(&failed)? {
+        let mut stream = client.reconcile(request).await.map_err(&call_error)?.into_inner();
+        while let Some(part) = stream.message().await.map_err(&call_error)? {
             self.header = part.header.unwrap_or_default();
             for row in part.rows {
                 if let Some(rows) = &mut self.rows {
@@ -162,34 +164,41 @@ impl Day {
                     }
                     continue;
                 }
-                let Some(comparing) = comparing.as_mut() else { continue };
-                let parts = row.parts.as_ref().and_then(parts);
-                let parts = parts.ok_or_else(|| node.unread(tr!("a row without its amounts")))?;
+                let Some(comparison) = comparison.as_mut() else { continue };
+                let parts = row.parts.as_ref().and_then(parts_from_proto);
+                let parts = parts.ok_or_else(|| node.invalid_response(tr!("a row without its amounts")))?;
                 let undone = !row.is_refund && !row.refund.is_empty();
                 let id = row.position;
                 let payment = row.payment;
                 let own_ids = [row.reference, row.bill];
-                let mut row =
-                    DayRow { id, payment, own_ids, cancellations: Vec::new(), refund: row.is_refund, undone };
-                if row.refund && comparing.find(&row, parts).is_none() {
-                    let asked = v1::GetPaymentRequest { payment: row.payment.clone(), ..Default::default() };
-                    let paid = client.get_payment(asked).await.map_err(&failed)?.into_inner().payment;
+                let mut row = DayRow {
+                    id,
+                    payment,
+                    own_ids,
+                    cancellations: Vec::new(),
+                    is_refund: row.is_refund,
+                    is_undone: undone,
+                };
+                if row.is_refund && comparison.find(&row, parts).is_none() {
+                    let request =
+                        v1::GetPaymentRequest { payment: row.payment.clone(), ..Default::default() };
+                    let paid = client.get_payment(request).await.map_err(&call_error)?.into_inner().payment;
                     let all = paid.unwrap_or_default().cancellations.into_iter();
-                    row.cancellations = all.map(|one| one.number).collect();
+                    row.cancellations = all.map(|cancellation| cancellation.number).collect();
                 }
-                comparing.row(row, parts);
+                comparison.add_row(row, parts);
             }
             if part.last {
-                self.over = part.day_over;
-                self.add(day, part.totals);
+                self.is_over = part.day_over;
+                self.add_totals(day, part.totals);
                 return Ok(());
             }
         }
-        Err(failed(Status::unavailable("the day ended without its totals")))
+        Err(call_error(Status::unavailable("the day ended without its totals")))
     }
 
     /// Adds the totals of a day.
-    fn add(&mut self, day: String, totals: Vec<v1::ReconcileTotal>) {
+    fn add_totals(&mut self, day: String, totals: Vec<v1::ReconcileTotal>) {
         let (count, sum) = net(&totals);
         self.days.iter_mut().filter(|_| count > 0).for_each(|days| days.push((day.clone(), count, sum)));
         let group = |total: &v1::ReconcileTotal| (total.insurance, total.clearing_type, total.is_refund);
@@ -209,13 +218,13 @@ impl Day {
         }
     }
 
-    fn page(&self) -> String {
-        let running = match (self.over, &self.days) {
+    fn render(&self) -> String {
+        let suffix = match (self.is_over, &self.days) {
             (true, _) => String::new(),
             (false, None) => tr!(", the day is not over: more may follow"),
             (false, Some(_)) => tr!(", the month is not over: more may follow"),
         };
-        let mut lines = vec![format!("{} {} (+08:00){running}", self.name, self.day)];
+        let mut lines = vec![format!("{} {} (+08:00){suffix}", self.name, self.period)];
         if let Some(reference) = &self.reference {
             lines.push(tr!("payments with the reference or bill number {reference}", reference));
         }
@@ -223,18 +232,18 @@ impl Day {
             lines.push(if rows.is_empty() { tr!("none") } else { rows_table(rows) });
         }
         if let Some(days) = self.days.as_ref().filter(|days| !days.is_empty()) {
-            let heads = ["day", "count"];
-            let mut table = show::table(&[&heads[..], &AMOUNTS].concat());
+            let headings = ["day", "count"];
+            let mut table = show::table(&[&headings[..], &AMOUNT_COLUMNS].concat());
             for (day, count, parts) in days {
                 table.add_row([Cell::new(day), show::number(count)].into_iter().chain(amounts(*parts)));
             }
-            lines.push(show::text(&table));
+            lines.push(show::render(&table));
         }
-        let heads = ["insutype", "clr_type", "", "refd", "count"];
-        let mut table = show::table(&[&heads[..], &AMOUNTS].concat());
+        let headings = ["insutype", "clr_type", "", "refd", "count"];
+        let mut table = show::table(&[&headings[..], &AMOUNT_COLUMNS].concat());
         let (count, sum) = net(&self.totals);
         for total in &self.totals {
-            let parts = total.parts.as_ref().and_then(parts).unwrap_or_default();
+            let parts = total.parts.as_ref().and_then(parts_from_proto).unwrap_or_default();
             let cells = [
                 Cell::new(insurance(total.insurance())),
                 Cell::new(total.clearing_type),
@@ -246,9 +255,9 @@ impl Day {
         }
         let net = [tr!("net"), String::new(), String::new(), String::new()].map(Cell::new);
         table.add_row(net.into_iter().chain([show::number(count)]).chain(amounts(sum)));
-        lines.push(show::text(&table));
+        lines.push(show::render(&table));
         if let Some(compared) = &self.compared {
-            lines.push(compared_page(compared));
+            lines.push(render_comparison(compared));
         }
         lines.push(show::origin(self.header.index, self.header.node));
         lines.join("\n\n")
@@ -259,48 +268,49 @@ impl Day {
         let span = if self.days.is_some() { "month" } else { "day" };
         json!({
             "who": self.name,
-            span: self.day,
-            format!("{span}_over"): self.over,
+            span: self.period,
+            format!("{span}_over"): self.is_over,
             "days": self.days.as_ref().map(|days| days.iter().map(day).collect::<Vec<_>>()),
-            "header": json::whole(&self.header),
-            "totals": self.totals.iter().map(json::whole).collect::<Vec<_>>(),
+            "header": json::with_defaults(&self.header),
+            "totals": self.totals.iter().map(json::with_defaults).collect::<Vec<_>>(),
             "compared": self.compared.as_ref().map(compared_json),
-            "rows": self.rows.as_ref().map(|rows| rows.iter().map(json::whole).collect::<Vec<_>>()),
+            "rows": self.rows.as_ref().map(|rows| rows.iter().map(json::with_defaults).collect::<Vec<_>>()),
         })
     }
 }
 
 /// The number of rows behind totals, and their sums.
 fn net(totals: &[v1::ReconcileTotal]) -> (u64, Parts) {
-    let sums = totals.iter().map(|total| total.parts.as_ref().and_then(parts).unwrap_or_default());
+    let sums = totals.iter().map(|total| total.parts.as_ref().and_then(parts_from_proto).unwrap_or_default());
     (totals.iter().map(|total| total.count).sum(), sums.fold(Parts::default(), Parts::plus))
 }
 
-/// The cells of the columns [`AMOUNTS`].
+/// The cells of the columns [`AMOUNT_COLUMNS`].
 fn amounts(parts: Parts) -> [Cell; 4] {
-    parts.0.map(|fen| show::number(yuan::grouped(fen)))
+    parts.0.map(|fen| show::number(yuan::format_grouped(fen)))
 }
 
 /// Formats payments and refunds, row by row.
 fn rows_table(rows: &[v1::ReconcileRow]) -> String {
-    let heads = ["setl_id", "settlement", "refd"];
-    let last_heads = ["medfee_sumamt", "fund_pay_sumamt", "reference", "bill"];
-    let mut table = show::table(&[&heads[..], &AMOUNTS, &last_heads].concat());
+    let headings = ["setl_id", "settlement", "refd"];
+    let last_headings = ["medfee_sumamt", "fund_pay_sumamt", "reference", "bill"];
+    let mut table = show::table(&[&headings[..], &AMOUNT_COLUMNS, &last_headings].concat());
     for row in rows {
         let cells = [Cell::new(&row.position), Cell::new(&row.payment), Cell::new(u8::from(row.is_refund))];
-        let noted = [&row.total, &row.fund].map(|amount| amount.as_deref().and_then(yuan::parse));
-        let noted = noted.map(|fen| show::number(fen.map(yuan::grouped).unwrap_or_default()));
-        let parts = row.parts.as_ref().and_then(parts).unwrap_or_default();
+        let invoice_amounts = [&row.total, &row.fund].map(|amount| amount.as_deref().and_then(yuan::parse));
+        let invoice_amounts =
+            invoice_amounts.map(|fen| show::number(fen.map(yuan::format_grouped).unwrap_or_default()));
+        let parts = row.parts.as_ref().and_then(parts_from_proto).unwrap_or_default();
         let names = [&row.reference, &row.bill].map(Cell::new);
-        table.add_row(cells.into_iter().chain(amounts(parts)).chain(noted).chain(names));
+        table.add_row(cells.into_iter().chain(amounts(parts)).chain(invoice_amounts).chain(names));
     }
-    show::text(&table)
+    show::render(&table)
 }
 
-fn compared_page(compared: &Compared) -> String {
+fn render_comparison(compared: &ComparisonResult) -> String {
     let mut lines = Vec::new();
-    let heads = ["setl_id", "stmt_rslt", "", ""];
-    let mut table = show::table(&[&heads[..], &AMOUNTS].concat());
+    let headings = ["setl_id", "stmt_rslt", "", ""];
+    let mut table = show::table(&[&headings[..], &AMOUNT_COLUMNS].concat());
     for difference in &compared.differences {
         for (side, parts) in [(tr!("centre"), difference.centre), (tr!("theirs"), difference.theirs)] {
             let Some(parts) = parts else { continue };
@@ -308,21 +318,21 @@ fn compared_page(compared: &Compared) -> String {
             let cells = [
                 Cell::new(format!("{}{}", difference.row.id, difference.row.kind())),
                 Cell::new(result.code()),
-                Cell::new(half(result.words())),
+                Cell::new(half(result.label())),
                 Cell::new(side),
             ];
             table.add_row(cells.into_iter().chain(amounts(parts)));
         }
     }
     if !compared.differences.is_empty() {
-        lines.push(show::text(&table));
+        lines.push(show::render(&table));
     }
     let unlisted = compared.differing() - compared.differences.len() as u64;
     if unlisted > 0 {
         lines.push(tr!("and {unlisted} more: --most {} lists all", unlisted, compared.differing()));
     }
     let side = |name: String, rows: u64, parts: Parts| {
-        let [amount, own, aid, cash] = parts.0.map(yuan::grouped);
+        let [amount, own, aid, cash] = parts.0.map(yuan::format_grouped);
         format!(
             "{name}: {}",
             tr!(
@@ -338,10 +348,10 @@ fn compared_page(compared: &Compared) -> String {
     lines.push(side(tr!("centre"), compared.centre.0, compared.centre.1));
     lines.push(side(tr!("theirs"), compared.theirs.0, compared.theirs.1));
     lines.push(match compared.is_balanced() {
-        true => half(RowResult::Balanced.words()).to_owned(),
+        true => half(RowResult::Balanced.label()).to_owned(),
         false => {
-            let counted = compared.counted.iter().filter(|(_, rows)| *rows > 0);
-            let counted = counted.map(|(result, rows)| format!("{} {rows}", half(result.words())));
+            let counted = compared.counts.iter().filter(|(_, rows)| *rows > 0);
+            let counted = counted.map(|(result, rows)| format!("{} {rows}", half(result.label())));
             counted.collect::<Vec<_>>().join(&tr!(", "))
         }
     });
@@ -353,30 +363,31 @@ fn amounts_json(parts: Parts) -> Value {
     json!({ "psn_part_amt": amount, "acct_pay": own, "acct_mulaid_pay": aid, "psn_cash_pay": cash })
 }
 
-fn compared_json(compared: &Compared) -> Value {
+fn compared_json(compared: &ComparisonResult) -> Value {
     let side =
         |(rows, parts): (u64, Parts)| json!({ "rows": rows.to_string(), "amounts": amounts_json(parts) });
     json!({
         "balanced": compared.is_balanced(),
         "centre": side(compared.centre),
         "theirs": side(compared.theirs),
-        "counted": compared.counted.iter().map(|(result, rows)| {
-            json!({ "stmt_rslt": result.code().to_string(), "words": result.words(), "rows": rows.to_string() })
+        "counted": compared.counts.iter().map(|(result, rows)| {
+            json!({ "stmt_rslt": result.code().to_string(), "words": result.label(), "rows": rows.to_string() })
         }).collect::<Vec<_>>(),
         "differences": compared.differences.iter().map(|difference| json!({
             "setl_id": difference.row.id,
-            "refd_setl_flag": u8::from(difference.row.refund).to_string(),
+            "refd_setl_flag": u8::from(difference.row.is_refund).to_string(),
             "stmt_rslt": difference.result().code().to_string(),
-            "words": difference.result().words(),
+            "words": difference.result().label(),
             "centre": difference.centre.map(amounts_json),
             "theirs": difference.theirs.map(amounts_json),
         })).collect::<Vec<_>>(),
     })
 }
 
-fn parts(parts: &v1::ReconcileParts) -> Option<Parts> {
+fn parts_from_proto(parts_from_proto: &v1::ReconcileParts) -> Option<Parts> {
     let [amount, own, aid, cash] =
-        [&parts.amount, &parts.own, &parts.aid, &parts.cash].map(|fen| yuan::parse(fen));
+        [&parts_from_proto.amount, &parts_from_proto.own, &parts_from_proto.aid, &parts_from_proto.cash]
+            .map(|fen| yuan::parse(fen));
     Some(Parts([amount?, own?, aid?, cash?]))
 }
 
@@ -403,19 +414,20 @@ fn clearing(kind: v1::ClearingType) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::golden::golden;
+    use crate::golden::assert_golden;
 
     #[test]
     fn a_day_is_printed_with_its_differences() {
         let file = "setl_id,acct_pay,acct_mulaid_pay,psn_cash_pay,psn_part_amt\n\
                     10-0,0,98.6,0,98.60\n11-0,0,5,0,5\n12-0,0,-8.60,0,-8.60\n99-0,1,2,3,6";
-        let theirs = Theirs::from_reader(file.as_bytes()).expect("rows");
-        let mut comparing = theirs.compare(10);
+        let theirs = TheirRows::from_reader(file.as_bytes()).expect("rows");
+        let mut comparison = theirs.compare(10);
         for (id, refund, aid) in
             [("10-0", false, 9_860), ("11-0", false, 500), ("12-0", true, -861), ("13-0", false, 77)]
         {
-            let row = DayRow { id: id.into(), refund, undone: id == "13-0", ..DayRow::default() };
-            comparing.row(row, Parts([aid, 0, aid, 0]));
+            let row =
+                DayRow { id: id.into(), is_refund: refund, is_undone: id == "13-0", ..DayRow::default() };
+            comparison.add_row(row, Parts([aid, 0, aid, 0]));
         }
         let total = |is_refund, count, aid: &str| {
             let [own, cash] = ["0.00", "0.00"].map(str::to_owned);
@@ -427,17 +439,17 @@ mod tests {
                 parts: Some(v1::ReconcileParts { amount: aid.into(), own, aid: aid.into(), cash }),
             }
         };
-        let day = Day {
+        let reconciliation = Reconciliation {
             name: "H41010000001".into(),
-            day: "2026-10-03".into(),
+            period: "2026-10-03".into(),
             header: v1::ReplyHeader { index: 1_311, age_ms: 0, node: 41_000_001, ledger_time: None },
-            over: true,
+            is_over: true,
             totals: vec![total(false, 3, "104.37"), total(true, 1, "-8.61")],
-            compared: Some(comparing.end()),
-            ..Day::default()
+            compared: Some(comparison.finish()),
+            ..Reconciliation::default()
         };
-        golden("cli/golden/reconcile.txt", &day.page());
-        let json = day.json();
+        assert_golden("cli/golden/reconcile.txt", &reconciliation.render());
+        let json = reconciliation.json();
         assert_eq!(json["compared"]["balanced"], false);
         assert_eq!(json["compared"]["differences"][0]["setl_id"], "12-0");
         assert_eq!(json["totals"][1]["is_refund"], true);

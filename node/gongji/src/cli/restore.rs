@@ -3,11 +3,11 @@
 
 use super::backup::Choice;
 use super::cluster::member;
-use super::export::line::moment;
+use super::export::line::format_stamp;
 use crate::cli_error::{CliError, Exit};
 use crate::files::other_owner;
 use crate::show;
-use node::offline::backup::{Founded, Founder, Remains, restore};
+use node::offline::backup::{Founder, NewCluster, RecoveryReport, restore};
 use node::raft::Member;
 use proto::v1;
 use std::path::{Path, PathBuf};
@@ -18,7 +18,7 @@ pub struct RestoreArgs {
     #[command(flatten)]
     choice: Choice,
     #[command(flatten)]
-    first: First,
+    first: FirstNode,
 }
 
 #[derive(Debug, clap::Args)]
@@ -27,7 +27,7 @@ pub struct Recover {
     #[arg(long, value_name = "DIR", required = true)]
     from: Vec<PathBuf>,
     #[command(flatten)]
-    first: First,
+    first: FirstNode,
     /// Create the new cluster, and give up everything that only the lost nodes had. Without this
     /// flag, nothing is changed, and the command reports what may be missing
     #[arg(long)]
@@ -36,7 +36,7 @@ pub struct Recover {
 
 /// The first node of the new cluster.
 #[derive(Debug, clap::Args)]
-pub struct First {
+pub struct FirstNode {
     /// The new node's data directory, which must be empty or missing. Run the command as the node's user
     #[arg(long, value_name = "DIR")]
     pub data_dir: PathBuf,
@@ -49,7 +49,7 @@ pub struct First {
 pub fn run(args: &RestoreArgs) -> Result<Exit, CliError> {
     check_owner(&args.first.data_dir)?;
     let source = args.choice.source()?;
-    let bar = show::bar("{spinner} {elapsed}  {msg}");
+    let bar = show::progress_bar("{spinner} {elapsed}  {msg}");
     bar.set_message(tr!("restoring {}", source.path.display()));
     bar.enable_steady_tick(Duration::from_millis(200));
     let founded = restore(&source, &args.first.founder());
@@ -68,10 +68,10 @@ pub fn recover(args: &Recover) -> Result<Exit, CliError> {
     check_owner(&args.first.data_dir)?;
     let founder = args.first.founder();
     let (remains, founded) = node::offline::backup::recover(&args.from, &founder, !args.accept_loss)?;
-    show::line(left(&remains));
+    show::line(describe_remains(&remains));
     let Some(founded) = founded else {
-        let what = tr!("nothing was done: the loss was not accepted");
-        return Err(CliError::usage(what)
+        let message = tr!("nothing was done: the loss was not accepted");
+        return Err(CliError::usage(message)
             .because(tr!("if a majority of the voters can be started again, start them: then nothing is lost"))
             .because(tr!("give all data directories that are left: the newest log counts, and each mends the damage of the others"))
             .next(tr!("the same command with --accept-loss")));
@@ -82,9 +82,9 @@ pub fn recover(args: &Recover) -> Result<Exit, CliError> {
 }
 
 /// Describes the surviving data, and what may be missing.
-fn left(remains: &Remains) -> String {
-    let Remains { node, cluster, last, time, committed, cut } = remains;
-    let time = time.map(|time| tr!(", of {}", moment(time))).unwrap_or_default();
+fn describe_remains(remains: &RecoveryReport) -> String {
+    let RecoveryReport { node, cluster, last, time, committed, truncated: cut } = remains;
+    let time = time.map(|time| tr!(", of {}", format_stamp(time))).unwrap_or_default();
     let index = last.index;
     let term = last.term;
     let mut lines = vec![
@@ -110,7 +110,7 @@ fn left(remains: &Remains) -> String {
     lines.join("\n  ")
 }
 
-impl First {
+impl FirstNode {
     pub fn founder(&self) -> Founder {
         let v1::Member { node, peer_address, api_address } = self.node.clone();
         let member = Member { peer: peer_address, api: api_address, ..Member::default() };
@@ -118,16 +118,16 @@ impl First {
     }
 
     /// Describes the new cluster, and the next steps.
-    pub fn print(&self, founded: &Founded) {
-        let Founded { cluster, ledger_time, digest, begins, .. } = founded;
-        show::line(tr!("  MISSING: everything that was decided after {}", moment(*ledger_time)));
+    pub fn print(&self, founded: &NewCluster) {
+        let NewCluster { cluster, ledger_time, digest, begins, .. } = founded;
+        show::line(tr!("  MISSING: everything that was decided after {}", format_stamp(*ledger_time)));
         show::line(tr!(
             "  digest {}…; new ids begin at {begins}",
             digest.get(..8).unwrap_or_default(),
             begins
         ));
         show::line(tr!("new cluster {cluster} with one voter, {}", cluster, self.node.node));
-        show::next(tr!(
+        show::next_step(tr!(
             "gongji start --node {} --data-dir {}, then gongji cluster add-learner and promote for the others",
             self.node.node,
             self.data_dir.display()

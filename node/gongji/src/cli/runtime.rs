@@ -4,7 +4,7 @@ use tokio::runtime::Builder;
 
 /// The fewest threads of a node's runtime. A disk that hangs holds those that apply entries and write the log, and a node must
 /// still tell its status then.
-const NODE_THREADS_MIN: usize = 4;
+const MIN_NODE_THREADS: usize = 4;
 
 /// Runs a command on a new runtime with a thread for each core. More would only take turns, and slow down each call.
 pub fn block_on<T, E>(command: impl Future<Output = Result<T, E>>) -> anyhow::Result<T>
@@ -19,14 +19,14 @@ pub fn block_on_node<T, E>(node: impl Future<Output = Result<T, E>>) -> anyhow::
 where
     anyhow::Error: From<E>,
 {
-    with_threads(NODE_THREADS_MIN, node)
+    with_threads(MIN_NODE_THREADS, node)
 }
 
-fn with_threads<T, E>(fewest: usize, command: impl Future<Output = Result<T, E>>) -> anyhow::Result<T>
+fn with_threads<T, E>(min_threads: usize, command: impl Future<Output = Result<T, E>>) -> anyhow::Result<T>
 where
     anyhow::Error: From<E>,
 {
-    let threads = std::thread::available_parallelism().map_or(1, usize::from).max(fewest);
+    let threads = std::thread::available_parallelism().map_or(1, usize::from).max(min_threads);
     let runtime = Builder::new_multi_thread().worker_threads(threads).enable_all().build()?;
     let result = runtime.block_on(command);
     // Remaining tasks can be dropped, because everything acknowledged is on disk.

@@ -1,18 +1,17 @@
 //! `gongji start`: runs a node.
 
-mod again;
+mod restart;
 
 use super::cluster;
 use super::runtime::block_on_node;
 use crate::cli_error::{CliError, Exit};
 use crate::config::keys::{KEYS, Key};
-use crate::config::{Config, memory, misspelt_variables, shown};
+use crate::config::{Config, memory, misspelt_variables, render};
 use crate::language::chinese;
 use crate::log;
 use crate::provinces;
-use crate::remote::connect::unusable;
+use crate::remote::connect::unusable_certificates;
 use crate::show;
-use again::Again;
 use anyhow::Result;
 use clap::{Arg, ArgMatches, Command};
 use client::Keyring;
@@ -21,6 +20,7 @@ use node::offline::data_dir::Expected;
 use node::platform::clock::Clock;
 use node::raft::Member;
 use node::{Node, Settings};
+use restart::Restart;
 use rustix::fs::Mode;
 use rustix::process::umask;
 use sd_notify::NotifyState::{Ready, Status};
@@ -134,7 +134,7 @@ pub fn run(args: StartArgs) -> Result<Exit> {
     let expected = match (args.copied, args.new) {
         (true, _) => Expected::Copied,
         (false, true) => Expected::New,
-        (false, false) => Expected::Kept,
+        (false, false) => Expected::Existing,
     };
     let moved = args.moved.into_iter().map(|member| {
         let peer = member.peer_address;
@@ -149,7 +149,7 @@ pub fn run(args: StartArgs) -> Result<Exit> {
         CliError::usage(tr!("log.level = {}: {problem}", config.text("log.level"), problem))
             .next("--log-level info")
     })?;
-    node::health::process::keep_settings(shown(&config, true));
+    node::health::process::record_settings(render(&config, true));
     let version = env!("CARGO_PKG_VERSION");
     let rule_level = ledger::rules::ActivateRules::KNOWN;
     tracing::info!(%version, commit = %settings.commit, rule_level, node = settings.node, "gongji starts");
@@ -163,7 +163,7 @@ pub fn run(args: StartArgs) -> Result<Exit> {
 pub fn settings(config: &Config) -> Result<Settings, CliError> {
     Ok(Settings {
         node: config.node()?,
-        data_dir: PathBuf::from(config.needed("data_dir")?),
+        data_dir: PathBuf::from(config.required("data_dir")?),
         listen_peer: config.text("listen.peer").into(),
         listen_api: config.text("listen.api").into(),
         console: ConsoleSettings {
@@ -182,27 +182,27 @@ pub fn settings(config: &Config) -> Result<Settings, CliError> {
         },
         state: node::state::StateSettings {
             store_cache_bytes: config.size("state.store_cache"),
-            memory_bytes: config.given("state.memory").map(|_| addressable(config.size("state.memory"))),
+            memory_bytes: config.get("state.memory").map(|_| addressable(config.size("state.memory"))),
             checkpoint_transactions: config.count("state.checkpoint_transactions"),
-            journal_keep_bytes: config.given("state.journal_keep").map(|_| config.size("state.journal_keep")),
+            journal_keep_bytes: config.get("state.journal_keep").map(|_| config.size("state.journal_keep")),
             snapshots_kept: addressable(config.count("state.snapshots_kept")),
-            scrub_round: config.duration("state.scrub"),
+            scrub_interval: config.duration("state.scrub"),
             ..node::state::StateSettings::default()
         },
         clock: Clock::default(),
         tick_interval: node::server::TICK_INTERVAL,
-        expected: Expected::Kept,
+        expected: Expected::Existing,
         moved: Vec::new(),
         keyring: None,
         commit: crate::version::COMMIT,
-        seals_from: config.given("seals.from").map(|_| config.count("seals.from")),
+        seals_from: config.get("seals.from").map(|_| config.count("seals.from")),
     })
 }
 
 /// The node's certificates.
 fn keyring(config: &Config) -> Result<Keyring, CliError> {
     Keyring::open(config.text("certs")).map_err(|error| {
-        let problem = unusable(&error).because(tr!(
+        let problem = unusable_certificates(&error).because(tr!(
             "every connection needs certificates, so that only members of the ledger can connect"
         ));
         let has_certificate = Path::new(config.text("certs")).join("node.crt").exists();
@@ -221,10 +221,14 @@ fn addressable(number: u64) -> usize {
 }
 
 /// Runs the node until it is told to stop, or until it fails.
-async fn serve(mut settings: Settings, stop_with_stdin: bool, ahead: Option<PathBuf>) -> Result<Exit> {
-    let again = Again::of_this_process(&mut settings);
-    if let Some(file) = ahead {
-        tokio::spawn(follow(settings.clock.clone(), file));
+async fn serve(
+    mut settings: Settings,
+    stop_with_stdin: bool,
+    clock_offset_file: Option<PathBuf>,
+) -> Result<Exit> {
+    let again = Restart::of_this_process(&mut settings);
+    if let Some(file) = clock_offset_file {
+        tokio::spawn(follow_clock_offset(settings.clock.clone(), file));
     }
     // The signals are handled before the node listens, because another program may stop it as soon
     // as it does.
@@ -298,12 +302,12 @@ fn ignores_hang_up() -> bool {
 }
 
 /// Follows a file with the clock's lead.
-async fn follow(clock: Clock, file: PathBuf) {
+async fn follow_clock_offset(clock: Clock, file: PathBuf) {
     loop {
         if let Some(ms) =
             tokio::fs::read_to_string(&file).await.ok().and_then(|text| text.trim().parse().ok())
         {
-            clock.set_ahead_ms(ms);
+            clock.set_offset_ms(ms);
         }
         tokio::time::sleep(Duration::from_millis(50)).await;
     }

@@ -10,8 +10,8 @@ use crate::remote::connect::Nodes;
 use crate::remote::scope::ScopeArgs;
 use crate::remote::statement::build;
 use crate::show::{self, Output};
-use crate::statement::diff::{self, Diff, DiffLine, PageKind};
-use crate::statement::{Report, facts, words};
+use crate::statement::diff::{self, Diff, Difference, PageKind};
+use crate::statement::{Report, data, words};
 use crate::yuan;
 use comfy_table::Cell;
 use ledger::Month;
@@ -57,31 +57,31 @@ pub enum StatementCommand {
 
 /// Reads a month such as `2026-10` or `2026年10月`.
 pub fn month(text: &str) -> Result<Month, String> {
-    let text = crate::text::month(text).unwrap_or_else(|| text.to_owned());
-    node::wire::month_from_proto("month", &text).map_err(|bad| bad.problem)
+    let text = crate::text::parse_month(text).unwrap_or_else(|| text.to_owned());
+    node::wire::month_from_proto("month", &text).map_err(|error| error.problem)
 }
 
 pub async fn run(command: StatementCommand) -> Result<Exit, CliError> {
     match command {
         StatementCommand::Build { month, scope, out, open, nodes, output } => {
             let owner =
-                facts::Owner::of_code(&scope.scope(&nodes)?.0).expect("a scope is a province or an area");
-            let (facts, report) = build(&nodes, month, owner, open, &out).await?;
+                data::Owner::from_code(&scope.scope(&nodes)?.0).expect("a scope is a province or an area");
+            let (data, report) = build(&nodes, month, owner, open, &out).await?;
             match output {
-                Output::Json => show::line(built_json(&facts, &report, &out)),
-                Output::Table => show::line(built(&facts, &report, &out)),
+                Output::Json => show::line(statement_json(&data, &report, &out)),
+                Output::Table => show::line(describe_statement(&data, &report, &out)),
             }
             check(&report)
         }
         StatementCommand::Diff { ours, theirs, most, output } => {
-            let found = diff::diff(&ours, &theirs, most)?;
+            let diffs = diff::diff(&ours, &theirs, most)?;
             match output {
                 Output::Json => {
-                    show::line(json!({ "pages": found.iter().map(diff_json).collect::<Vec<_>>() }))
+                    show::line(json!({ "pages": diffs.iter().map(diff_json).collect::<Vec<_>>() }))
                 }
-                Output::Table => show::line(found.iter().map(differences).collect::<Vec<_>>().join("\n\n")),
+                Output::Table => show::line(diffs.iter().map(describe_diff).collect::<Vec<_>>().join("\n\n")),
             }
-            Ok(if found.iter().all(Diff::is_equal) { Exit::Done } else { Exit::Differs })
+            Ok(if diffs.iter().all(Diff::is_equal) { Exit::Done } else { Exit::Differs })
         }
         StatementCommand::Submit(args) => submit::run(args).await,
     }
@@ -92,34 +92,34 @@ fn check(report: &Report) -> Result<Exit, CliError> {
     if report.agrees() {
         return Ok(Exit::Done);
     }
-    let mut problem = CliError::new(Exit::Differs, tr!("sums of the statement do not agree"))
+    let mut error = CliError::new(Exit::Differs, tr!("sums of the statement do not agree"))
         .next("gongji audit, and the check page of the statement");
     for item in report.items.iter().filter(|item| item.agrees() == Some(false)) {
-        let should = item.should.as_deref().unwrap_or_default();
-        problem.why.push(tr!("{}: {}, should be {should}", item.name, item.found, should));
+        let expected = item.expected.as_deref().unwrap_or_default();
+        error.why.push(tr!("{}: {}, should be {should}", item.name, item.found, expected));
     }
-    Err(problem)
+    Err(error)
 }
 
 /// Describes the written files.
-fn built(facts: &facts::Facts, report: &Report, dir: &Path) -> String {
-    let status = match &facts.closed {
+fn describe_statement(data: &data::StatementData, report: &Report, dir: &Path) -> String {
+    let status = match &data.closed {
         Some(closed) => {
-            let (day, time) = facts::clock(closed.at);
+            let (day, time) = data::day_and_time(closed.at);
             let at = format!("{day} {time}");
             tr!("closed {at} +08:00", at)
         }
         None => tr!("PRELIMINARY: the month is open"),
     };
     let (payable, receivable) = report.across;
-    let reach =
-        report.tally.reach.map_or_else(String::new, |(first, last)| tr!(", {first} to {last}", first, last));
+    let range =
+        report.totals.range.map_or_else(String::new, |(first, last)| tr!(", {first} to {last}", first, last));
     let compared = report.items.iter().filter(|item| item.agrees().is_some()).count();
     let agree = report.items.iter().filter(|item| item.agrees() == Some(true)).count();
-    let whose = format!("{} {} ({})", facts.month(), facts.owner.name(), facts.owner);
-    let mut lines = vec![tr!("{whose}: {status}, read at index {}", whose, status, facts.read.0)];
-    let [net, payable, receivable] = [receivable - payable, payable, receivable].map(yuan::grouped);
-    match facts.owner.area {
+    let title = format!("{} {} ({})", data.month(), data.owner.name(), data.owner);
+    let mut lines = vec![tr!("{whose}: {status}, read at index {}", title, status, data.read_indexes.0)];
+    let [net, payable, receivable] = [receivable - payable, payable, receivable].map(yuan::format_grouped);
+    match data.owner.area {
         Some(_) => lines.push(tr!(" payable {} 元   receivable {} 元   net {} 元", payable, receivable, net)),
         None => lines.extend([
             tr!(
@@ -129,10 +129,10 @@ fn built(facts: &facts::Facts, report: &Report, dir: &Path) -> String {
                 net,
                 report.counterparties
             ),
-            tr!(" between areas of the province {} 元", yuan::grouped(report.inside)),
+            tr!(" between areas of the province {} 元", yuan::format_grouped(report.inside)),
         ]),
     }
-    lines.push(tr!(" {} movements{reach}", report.tally.rows, reach));
+    lines.push(tr!(" {} movements{reach}", report.totals.rows, range));
     lines.push(tr!(" {agree} of {compared} checks agree", agree, compared));
     for file in &report.files {
         lines.push(tr!(
@@ -142,38 +142,38 @@ fn built(facts: &facts::Facts, report: &Report, dir: &Path) -> String {
             file.sha256
         ));
     }
-    for (old, new) in &report.kept {
+    for (old, new) in &report.moved_aside {
         lines.push(tr!("{} may have somebody's changes, so it is kept as {}", old.display(), new.display()));
     }
     lines.join("\n")
 }
 
-fn built_json(facts: &facts::Facts, report: &Report, dir: &Path) -> Value {
+fn statement_json(data: &data::StatementData, report: &Report, dir: &Path) -> Value {
     let (payable, receivable) = report.across;
-    let (digest, digest_index) = &facts.state;
+    let (digest, digest_index) = &data.state_digest;
     json!({
-        "month": facts.month(),
-        "province": facts.owner.province.to_string(),
-        "area": facts.owner.area.map(|area| area.to_string()),
-        "closed": facts.closed.is_some(),
-        "read_from_index": facts.read.0.to_string(),
-        "read_to_index": facts.read.1.to_string(),
+        "month": data.month(),
+        "province": data.owner.province.to_string(),
+        "area": data.owner.area.map(|area| area.to_string()),
+        "closed": data.closed.is_some(),
+        "read_from_index": data.read_indexes.0.to_string(),
+        "read_to_index": data.read_indexes.1.to_string(),
         "state_digest": digest,
         "state_digest_index": digest_index.to_string(),
-        "period_digest": facts.closed.as_ref().map(|closed| &closed.digest),
+        "period_digest": data.closed.as_ref().map(|closed| &closed.digest),
         "payable": yuan::text(payable),
         "receivable": yuan::text(receivable),
         "net": yuan::text(receivable - payable),
         "inside": yuan::text(report.inside),
         "counterparties": report.counterparties,
-        "movements": report.tally.rows.to_string(),
+        "movements": report.totals.rows.to_string(),
         "agrees": report.agrees(),
         "checks": report.items.iter().filter_map(|item| {
             item.agrees().map(|agrees| json!({
-                "name": item.name, "found": item.found, "should_be": item.should, "agrees": agrees,
+                "name": item.name, "found": item.found, "should_be": item.expected, "agrees": agrees,
             }))
         }).collect::<Vec<_>>(),
-        "kept": report.kept.iter().map(|(_, path)| path.display().to_string()).collect::<Vec<_>>(),
+        "kept": report.moved_aside.iter().map(|(_, path)| path.display().to_string()).collect::<Vec<_>>(),
         "files": report.files.iter().map(|file| json!({
             "path": dir.join(&file.name).display().to_string(),
             "bytes": file.bytes.to_string(),
@@ -183,22 +183,22 @@ fn built_json(facts: &facts::Facts, report: &Report, dir: &Path) -> Value {
 }
 
 /// Describes a comparison.
-fn differences(diff: &Diff) -> String {
+fn describe_diff(diff: &Diff) -> String {
     let page = match diff.page {
         PageKind::Summary => tr!("summary"),
         PageKind::Details => tr!("details"),
     };
-    let whose = |copy: &diff::Copy| {
-        let diff::StatementId { month, preliminary, .. } = &copy.identity;
+    let title = |side: &diff::ComparedPage| {
+        let diff::StatementId { month, is_preliminary: preliminary, .. } = &side.identity;
         let month = month.as_deref().unwrap_or_default();
-        let province = copy.identity.owner().map(|owner| format!(" {owner} {}", owner.name()));
+        let province = side.identity.owner().map(|owner| format!(" {owner} {}", owner.name()));
         let open = if *preliminary { tr!(", PRELIMINARY") } else { String::new() };
-        format!("{month}{}{open} ({})", province.unwrap_or_default(), copy.path.display())
+        format!("{month}{}{open} ({})", province.unwrap_or_default(), side.path.display())
     };
-    let mut lines = vec![tr!("{page}: ours {}, theirs {}", page, whose(&diff.ours), whose(&diff.theirs))];
+    let mut lines = vec![tr!("{page}: ours {}, theirs {}", page, title(&diff.ours), title(&diff.theirs))];
     if let Some((one, other)) = diff.between {
-        let ours = diff.ours.passed_over;
-        let theirs = diff.theirs.passed_over;
+        let ours = diff.ours.skipped;
+        let theirs = diff.theirs.skipped;
         lines.push(match one.area.or(other.area) {
             Some(_) => {
                 tr!("rows that concern both only; {ours} of ours and {theirs} of theirs do not", ours, theirs)
@@ -210,14 +210,14 @@ fn differences(diff: &Diff) -> String {
             ),
         });
     }
-    if !diff.lines.is_empty() {
-        let heads = ["row", "what", "payer", "", "payee", "", "use", "ours", "theirs", "difference"];
-        let mut table = show::table(&heads);
-        for line in &diff.lines {
+    if !diff.differences.is_empty() {
+        let headings = ["row", "what", "payer", "", "payee", "", "use", "ours", "theirs", "difference"];
+        let mut table = show::table(&headings);
+        for line in &diff.differences {
             let difference = line.ours.unwrap_or_default() - line.theirs.unwrap_or_default();
             table.add_row(vec![
                 Cell::new(&line.row),
-                Cell::new(what(line)),
+                Cell::new(describe_difference(line)),
                 Cell::new(line.payer),
                 Cell::new(area(line.payer)),
                 Cell::new(line.payee),
@@ -225,25 +225,25 @@ fn differences(diff: &Diff) -> String {
                 Cell::new(
                     line.usage.map_or_else(|| tr!("all"), |usage| half(words::usage(usage)).to_owned()),
                 ),
-                show::number(diff::amount(line.ours)),
-                show::number(diff::amount(line.theirs)),
-                show::number(yuan::grouped(difference)),
+                show::number(diff::format_amount(line.ours)),
+                show::number(diff::format_amount(line.theirs)),
+                show::number(yuan::format_grouped(difference)),
             ]);
         }
-        lines.push(show::text(&table));
+        lines.push(show::render(&table));
     }
     let all = diff.only_ours.rows + diff.only_theirs.rows + diff.different.rows;
-    let unlisted = all - diff.lines.len() as u64;
+    let unlisted = all - diff.differences.len() as u64;
     if unlisted > 0 {
         lines.push(tr!("and {unlisted} more: --most {all} lists all", unlisted, all));
     }
-    let sum = |copy: &diff::Copy| tr!("{} rows, {} 元", copy.rows, yuan::grouped(copy.fen));
-    let count = |count: &diff::Count| format!("{} ({} 元)", count.rows, yuan::grouped(count.fen));
+    let sum = |side: &diff::ComparedPage| tr!("{} rows, {} 元", side.rows, yuan::format_grouped(side.fen));
+    let count = |count: &diff::RowCount| format!("{} ({} 元)", count.rows, yuan::format_grouped(count.fen));
     lines.push(tr!(
         "ours {}; theirs {}; difference {} 元",
         sum(&diff.ours),
         sum(&diff.theirs),
-        yuan::grouped(diff.ours.fen - diff.theirs.fen)
+        yuan::format_grouped(diff.ours.fen - diff.theirs.fen)
     ));
     lines.push(match diff.is_equal() {
         true => tr!("equal"),
@@ -258,7 +258,7 @@ fn differences(diff: &Diff) -> String {
 }
 
 /// Describes the difference in a row.
-fn what(line: &DiffLine) -> String {
+fn describe_difference(line: &Difference) -> String {
     match (line.ours, line.theirs) {
         (Some(_), None) => tr!("only ours"),
         (None, _) => tr!("only theirs"),
@@ -268,7 +268,9 @@ fn what(line: &DiffLine) -> String {
                 differences.push(tr!("amount"));
             }
             differences.extend(
-                line.also.iter().map(|(column, _, theirs)| tr!("{column} (theirs {theirs})", column, theirs)),
+                line.other_columns
+                    .iter()
+                    .map(|(column, _, theirs)| tr!("{column} (theirs {theirs})", column, theirs)),
             );
             differences.join(&tr!(", "))
         }
@@ -276,20 +278,20 @@ fn what(line: &DiffLine) -> String {
 }
 
 fn diff_json(diff: &Diff) -> Value {
-    let copy = |copy: &diff::Copy| {
+    let side = |side: &diff::ComparedPage| {
         json!({
-            "path": copy.path.display().to_string(),
-            "month": copy.identity.month,
-            "province": copy.identity.province.map(|province| province.to_string()),
-            "preliminary": copy.identity.preliminary,
-            "rows": copy.rows.to_string(),
-            "amount": yuan::text(copy.fen),
-            "passed_over": copy.passed_over.to_string(),
+            "path": side.path.display().to_string(),
+            "month": side.identity.month,
+            "province": side.identity.province.map(|province| province.to_string()),
+            "preliminary": side.identity.is_preliminary,
+            "rows": side.rows.to_string(),
+            "amount": yuan::text(side.fen),
+            "passed_over": side.skipped.to_string(),
         })
     };
     let count =
-        |count: &diff::Count| json!({ "rows": count.rows.to_string(), "amount": yuan::text(count.fen) });
-    let line = |line: &DiffLine| {
+        |count: &diff::RowCount| json!({ "rows": count.rows.to_string(), "amount": yuan::text(count.fen) });
+    let line = |line: &Difference| {
         json!({
             "row": line.row,
             "payer": line.payer.to_string(),
@@ -297,7 +299,7 @@ fn diff_json(diff: &Diff) -> Value {
             "use": line.usage.map(usage),
             "ours": line.ours.map(yuan::text),
             "theirs": line.theirs.map(yuan::text),
-            "also": line.also.iter().map(|(column, ours, theirs)| {
+            "also": line.other_columns.iter().map(|(column, ours, theirs)| {
                 json!({ "column": column, "ours": ours, "theirs": theirs })
             }).collect::<Vec<_>>(),
         })
@@ -305,12 +307,12 @@ fn diff_json(diff: &Diff) -> Value {
     json!({
         "page": diff.page.name(),
         "equal": diff.is_equal(),
-        "ours": copy(&diff.ours),
-        "theirs": copy(&diff.theirs),
+        "ours": side(&diff.ours),
+        "theirs": side(&diff.theirs),
         "only_ours": count(&diff.only_ours),
         "only_theirs": count(&diff.only_theirs),
         "different": count(&diff.different),
-        "differences": diff.lines.iter().map(line).collect::<Vec<_>>(),
+        "differences": diff.differences.iter().map(line).collect::<Vec<_>>(),
     })
 }
 
@@ -326,59 +328,59 @@ fn usage(usage: ledger::state::Use) -> &'static str {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::golden::golden;
-    use crate::statement::diff::{Copy, Count, StatementId};
+    use crate::golden::assert_golden;
+    use crate::statement::diff::{ComparedPage, RowCount, StatementId};
     use ledger::state::Use;
     use ledger::{Area, Province};
 
-    fn copy(province: u8, rows: u64, fen: i128) -> Copy {
+    fn side(province: u8, rows: u64, fen: i128) -> ComparedPage {
         let identity = StatementId {
             month: Some("2026-10".into()),
             province: Province::new(province),
             area: None,
-            preliminary: province == 51,
+            is_preliminary: province == 51,
         };
         let path = PathBuf::from(format!("gongji-2026-10-{province}-details.csv"));
-        Copy { path, identity, rows, fen, passed_over: u64::from(province) }
+        ComparedPage { path, identity, rows, fen, skipped: u64::from(province) }
     }
 
     #[test]
     fn differences_are_printed_in_the_order_of_rows() {
         let area = |code| Area::new(code).expect("an area");
-        let line = |row: &str, ours, theirs| DiffLine {
+        let line = |row: &str, ours, theirs| Difference {
             row: row.into(),
             payer: area(440_100),
             payee: area(510_100),
             usage: Some(Use::Pharmacy),
             ours,
             theirs,
-            also: Vec::new(),
+            other_columns: Vec::new(),
         };
         let also = vec![("payee", "510100".to_owned(), "510300".to_owned())];
         let mut diff = Diff {
             page: PageKind::Details,
-            ours: copy(44, 4, 8_841_000),
-            theirs: copy(51, 4, 8_839_800),
-            between: facts::Owner::of_code("44").zip(facts::Owner::of_code("51")),
-            only_ours: Count { rows: 1, fen: 1_200 },
-            only_theirs: Count { rows: 2, fen: -40 },
-            different: Count { rows: 2, fen: 1_001 },
-            lines: vec![
+            ours: side(44, 4, 8_841_000),
+            theirs: side(51, 4, 8_839_800),
+            between: data::Owner::from_code("44").zip(data::Owner::from_code("51")),
+            only_ours: RowCount { rows: 1, fen: 1_200 },
+            only_theirs: RowCount { rows: 2, fen: -40 },
+            different: RowCount { rows: 2, fen: 1_001 },
+            differences: vec![
                 line("9-0-0", Some(1_200), None),
                 line("10-0-0", Some(1_234_501), Some(1_233_500)),
-                DiffLine { also, ..line("10-0-1", Some(50), Some(50)) },
+                Difference { other_columns: also, ..line("10-0-1", Some(50), Some(50)) },
                 line("11-3-0", None, Some(-20)),
             ],
         };
-        let shown = differences(&diff);
-        golden("cli/golden/statement-diff.txt", &shown);
+        let shown = describe_diff(&diff);
+        assert_golden("cli/golden/statement-diff.txt", &shown);
         assert!(shown.contains("and 1 more: --most 5 lists all"), "{shown}");
         let json = diff_json(&diff);
         assert_eq!(json["differences"][2]["also"][0]["theirs"], "510300");
         assert!(json["theirs"]["preliminary"] == true && json["equal"] == false, "{json}");
-        diff.lines = Vec::new();
+        diff.differences = Vec::new();
         diff.between = None;
         (diff.only_ours, diff.only_theirs, diff.different) = Default::default();
-        assert!(differences(&diff).ends_with("difference 12.00 元\nequal"));
+        assert!(describe_diff(&diff).ends_with("difference 12.00 元\nequal"));
     }
 }

@@ -4,7 +4,7 @@ use super::statement::month;
 use crate::cli_error::{CliError, Exit};
 use crate::json;
 use crate::language::is_chinese;
-use crate::remote::connect::{Nodes, reach};
+use crate::remote::connect::{Nodes, connect};
 use crate::show::{self, Output};
 use crate::statement::words;
 use crate::yuan;
@@ -40,29 +40,29 @@ pub struct StatisticsArgs {
 }
 
 pub async fn run(args: StatisticsArgs) -> Result<Exit, CliError> {
-    let node = reach(&args.nodes, Purpose::Read).await?;
-    let asked = v1::GetStatisticsRequest { until: wire::of_month(args.until), consistency: None };
-    let reply = QueryClient::new(node.channel.clone()).get_statistics(asked).await;
-    let reply = reply.map_err(node.refused("statistics"))?.into_inner();
+    let node = connect(&args.nodes, Purpose::Read).await?;
+    let request = v1::GetStatisticsRequest { until: wire::format_month(args.until), consistency: None };
+    let reply = QueryClient::new(node.channel.clone()).get_statistics(request).await;
+    let reply = reply.map_err(node.call_error("statistics"))?.into_inner();
     let header = reply.header.unwrap_or_default();
-    let report = read(args.until, &reply.statistics.unwrap_or_default());
-    let report = report.ok_or_else(|| node.unread(""))?.scaled(args.scale);
+    let report = report_from_proto(args.until, &reply.statistics.unwrap_or_default());
+    let report = report.ok_or_else(|| node.invalid_response(""))?.scaled(args.scale);
     show::line(match args.output {
         Output::Json => json!({
-            "header": json::whole(&header),
+            "header": json::with_defaults(&header),
             "scale": args.scale,
-            "statistics": json::whole(&wire::statistics_to_proto(&report)),
+            "statistics": json::with_defaults(&wire::statistics_to_proto(&report)),
         })
         .to_string(),
         Output::Table => {
-            format!("{}\n\n{}", page(&report, args.scale), show::origin(header.index, header.node))
+            format!("{}\n\n{}", render(&report, args.scale), show::origin(header.index, header.node))
         }
     });
     Ok(Exit::Done)
 }
 
 /// Reads the report from a node's answer. Returns none if a figure is invalid.
-fn read(until: Month, statistics: &v1::Statistics) -> Option<Report> {
+fn report_from_proto(until: Month, statistics: &v1::Statistics) -> Option<Report> {
     let figure = |figure: &Option<v1::Figure>| {
         let figure = figure.as_ref()?;
         Some(Figure { count: i128::from(figure.count), fen: yuan::parse(&figure.amount)? })
@@ -74,7 +74,7 @@ fn read(until: Month, statistics: &v1::Statistics) -> Option<Report> {
     let province = |code: &String| code.parse().ok().and_then(Province::new);
     let provinces = |codes: &[String]| codes.iter().map(province).collect::<Option<Vec<_>>>();
     let by_province =
-        statistics.provinces.iter().map(|one| Some((province(&one.province)?, line(&one.line)?)));
+        statistics.provinces.iter().map(|entry| Some((province(&entry.province)?, line(&entry.line)?)));
     Some(Report {
         until,
         total: line(&statistics.total)?,
@@ -93,7 +93,7 @@ fn read(until: Month, statistics: &v1::Statistics) -> Option<Report> {
 }
 
 /// Formats the report.
-fn page(report: &Report, scale: u32) -> String {
+fn render(report: &Report, scale: u32) -> String {
     let Month { year, month } = report.until;
     let mut lines = vec![match month {
         1 => tr!("Mutual aid of personal accounts in {year}, January", year),
@@ -127,7 +127,7 @@ fn page(report: &Report, scale: u32) -> String {
         show::number(tr!("{} person-times", signed(growth.count, persons(growth)))),
         show::number(tr!("{} yuan", signed(growth.fen, yuan(growth)))),
     ]);
-    lines.extend([String::new(), show::text(&total)]);
+    lines.extend([String::new(), show::render(&total)]);
     let scopes = [
         (tr!("same pooling area"), report.same_area),
         (tr!("across areas of a province"), report.in_province),
@@ -140,21 +140,21 @@ fn page(report: &Report, scale: u32) -> String {
         (tr!("other services"), report.other),
         (tr!("unclassified (total - uses)"), report.residual),
     ];
-    for (head, rows) in [(tr!("by scope"), &scopes[..]), (tr!("by use"), &uses[..])] {
-        lines.extend([String::new(), show::text(&parts(head, rows))]);
+    for (heading, rows) in [(tr!("by scope"), &scopes[..]), (tr!("by use"), &uses[..])] {
+        lines.extend([String::new(), show::render(&parts(heading, rows))]);
     }
     let mut top = show::bare_table();
     top.add_row([Cell::new(tr!("top five provinces"))]);
     top.add_row([Cell::new(tr!("by person-times")), Cell::new(names(&report.top_by_count))]);
     top.add_row([Cell::new(tr!("by amount")), Cell::new(names(&report.top_by_amount))]);
-    lines.extend([String::new(), show::text(&top)]);
+    lines.extend([String::new(), show::render(&top)]);
     lines.join("\n")
 }
 
-fn parts(head: String, rows: &[(String, ReportLine)]) -> comfy_table::Table {
+fn parts(heading: String, rows: &[(String, ReportLine)]) -> comfy_table::Table {
     let mut table = show::bare_table();
-    let heads = [tr!("person-times"), tr!("yuan"), tr!("growth"), tr!("growth, yuan")];
-    table.add_row(std::iter::once(Cell::new(head)).chain(heads.map(show::number)));
+    let headings = [tr!("person-times"), tr!("yuan"), tr!("growth"), tr!("growth, yuan")];
+    table.add_row(std::iter::once(Cell::new(heading)).chain(headings.map(show::number)));
     for (name, ReportLine { sum, growth }) in rows {
         table.add_row([
             Cell::new(name),
@@ -172,7 +172,7 @@ fn count(figure: Figure) -> String {
     match figure.count.abs() {
         YI.. if is_chinese() => format!("{} 亿", figure.count_in_yi()),
         WAN.. if is_chinese() => format!("{} 万", figure.count_in_wan()),
-        _ => yuan::grouped(figure.count * YUAN).trim_end_matches(".00").to_owned(),
+        _ => yuan::format_grouped(figure.count * YUAN).trim_end_matches(".00").to_owned(),
     }
 }
 
@@ -180,7 +180,7 @@ fn amount(figure: Figure) -> String {
     match figure.fen.abs() / YUAN {
         YI.. if is_chinese() => format!("{} 亿", figure.amount_in_yi()),
         WAN.. if is_chinese() => format!("{} 万", figure.amount_in_wan()),
-        _ => yuan::grouped(figure.fen),
+        _ => yuan::format_grouped(figure.fen),
     }
 }
 
@@ -207,7 +207,7 @@ fn month_name(month: u8) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::golden::golden;
+    use crate::golden::assert_golden;
     use crate::language::in_chinese;
 
     fn line(count: i128, yuan: i128, count_grown: i128, yuan_grown: i128) -> ReportLine {
@@ -240,16 +240,16 @@ mod tests {
 
     #[test]
     fn the_report_of_october_2024_is_printed_as_published() {
-        let shown = in_chinese(|| page(&published(), 1));
-        golden("cli/golden/statistics-2024-10.txt", &shown);
+        let shown = in_chinese(|| render(&published(), 1));
+        assert_golden("cli/golden/statistics-2024-10.txt", &shown);
         // A pilot has a few payments. They are not lost in a large unit.
         let pilot = Report { total: line(1_423, 399_000, 12, 48), ..published() };
-        let shown = in_chinese(|| page(&pilot, 1));
+        let shown = in_chinese(|| render(&pilot, 1));
         assert!(
             shown.contains("1,423人次") && shown.contains("39.90 万元") && shown.contains("+48.00元"),
             "{shown}"
         );
-        let english = page(&published(), 1);
+        let english = render(&published(), 1);
         assert!(english.contains("282,762,900 person-times"), "{english}");
         assert!(english.contains("3,933,000,000.00"), "{english}");
     }
@@ -257,18 +257,21 @@ mod tests {
     #[test]
     fn a_sample_says_so_and_a_first_month_has_nothing_before_it() {
         let small = Report { until: Month { year: 2026, month: 1 }, top_by_count: vec![], ..published() };
-        let shown = page(&small.scaled(10), 10);
+        let shown = render(&small.scaled(10), 10);
         assert!(shown.contains("a sample ledger, shown 10 times as large"), "{shown}");
         assert!(shown.contains("growth in the first month") && shown.contains("in 2026, January"), "{shown}");
         assert!(shown.contains("by person-times") && shown.contains("–"), "{shown}");
     }
 
     #[test]
-    fn what_a_node_tells_reads_back() {
+    fn the_response_of_a_node_reads_back() {
         let report = published();
-        assert_eq!(read(report.until, &wire::statistics_to_proto(&report)), Some(report.clone()));
+        assert_eq!(
+            report_from_proto(report.until, &wire::statistics_to_proto(&report)),
+            Some(report.clone())
+        );
         let mut torn = wire::statistics_to_proto(&report);
         torn.premium = None;
-        assert_eq!(read(report.until, &torn), None);
+        assert_eq!(report_from_proto(report.until, &torn), None);
     }
 }

@@ -2,8 +2,8 @@
 //! state.
 
 use crate::cli_error::{CliError, Exit};
-use crate::remote::connect::{Nodes, reach};
-use crate::remote::status::{exit, page};
+use crate::remote::connect::{Nodes, connect};
+use crate::remote::status::{exit, render};
 use crate::show::{self, Output};
 use client::trust::Purpose;
 use proto::v1;
@@ -21,11 +21,11 @@ pub struct StatusArgs {
 }
 
 pub async fn run(args: StatusArgs) -> Result<Exit, CliError> {
-    let node = reach(&args.nodes, Purpose::Operate).await?;
-    let asked = node.cluster().status(v1::StatusRequest { local: args.local, ..Default::default() }).await;
-    let status = asked.map_err(node.refused("status"))?.into_inner();
+    let node = connect(&args.nodes, Purpose::Operate).await?;
+    let response = node.cluster().status(v1::StatusRequest { local: args.local, ..Default::default() }).await;
+    let status = response.map_err(node.call_error("status"))?.into_inner();
     // One node alone says nothing about the quorum.
     let shown = v1::StatusResponse { margin: status.margin.filter(|_| !args.local), ..status.clone() };
-    args.output.print(&status, || show::line(page(&shown)));
+    args.output.print(&status, || show::line(render(&shown)));
     Ok(exit(&shown))
 }

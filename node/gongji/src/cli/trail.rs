@@ -10,8 +10,8 @@ pub fn run(data_dir: &Path) -> Result<Exit, CliError> {
     match broken {
         None => Ok(Exit::Done),
         Some(place) => {
-            let what = tr!("the admin log was changed before or at {place}", place);
-            Err(CliError::new(Exit::Differs, what).next(tr!("compare it with the node's log")))
+            let message = tr!("the admin log was changed before or at {place}", place);
+            Err(CliError::new(Exit::Differs, message).next(tr!("compare it with the node's log")))
         }
     }
 }

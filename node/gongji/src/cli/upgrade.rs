@@ -3,7 +3,7 @@
 use crate::cli_error::{CliError, Exit};
 use crate::language;
 use crate::provinces::node_label;
-use crate::remote::connect::{Nodes, reach};
+use crate::remote::connect::{Nodes, connect};
 use crate::show;
 use client::trust::Purpose;
 use client::{Caller, Outcome};
@@ -32,32 +32,32 @@ pub enum UpgradeCommand {
 pub async fn run(command: UpgradeCommand) -> Result<Exit, CliError> {
     match command {
         UpgradeCommand::Status { nodes } => {
-            let status = ask(&nodes).await?;
-            show::line(page(&status));
-            match newest(&status, &[]) {
-                Ok(level) if level > status.rule_level => show::next("gongji upgrade finalize"),
+            let status = fetch_status(&nodes).await?;
+            show::line(render(&status));
+            match common_rule_level(&status, &[]) {
+                Ok(level) if level > status.rule_level => show::next_step("gongji upgrade finalize"),
                 Ok(_) => {}
-                Err(problem) => show::next(problem.next),
+                Err(error) => show::next_step(error.next),
             }
         }
         UpgradeCommand::Finalize { nodes, without } => {
-            let status = ask(&nodes).await?;
-            let level = newest(&status, &without)?;
+            let status = fetch_status(&nodes).await?;
+            let level = common_rule_level(&status, &without)?;
             if level <= status.rule_level {
                 show::line(tr!("nothing to do: {}", in_force(&status)));
                 return Ok(Exit::Done);
             }
             let nation = nodes.client()?.acting_as(Caller::National);
-            let level = u16::try_from(level).map_err(|why| CliError::new(Exit::Bug, why.to_string()))?;
+            let level = u16::try_from(level).map_err(|error| CliError::new(Exit::Bug, error.to_string()))?;
             match nation.activate_rules(level).send().await? {
                 Outcome::Done(_) => show::line(tr!("rules of level {level} are in force", level)),
-                Outcome::Refused(no) => {
-                    let reason = language::reason(no.reason);
-                    return Err(CliError::new(Exit::Refused, reason).next(language::hint(no.reason)));
+                Outcome::Refused(refusal) => {
+                    let reason = language::reason(refusal.reason);
+                    return Err(CliError::new(Exit::Refused, reason).next(language::hint(refusal.reason)));
                 }
                 Outcome::Unknown(_) | Outcome::Reversed { .. } => {
-                    let what = tr!("the outcome is unknown");
-                    return Err(CliError::new(Exit::Unknown, what).next("gongji upgrade status"));
+                    let message = tr!("the outcome is unknown");
+                    return Err(CliError::new(Exit::Unknown, message).next("gongji upgrade status"));
                 }
             }
         }
@@ -65,11 +65,11 @@ pub async fn run(command: UpgradeCommand) -> Result<Exit, CliError> {
     Ok(Exit::Done)
 }
 
-async fn ask(nodes: &Nodes) -> Result<v1::StatusResponse, CliError> {
-    let status = reach(nodes, Purpose::Operate).await?.status().await?;
+async fn fetch_status(nodes: &Nodes) -> Result<v1::StatusResponse, CliError> {
+    let status = connect(nodes, Purpose::Operate).await?.status().await?;
     if status.rule_level == 0 {
-        let what = tr!("the ledger has not begun");
-        return Err(CliError::new(Exit::WrongCluster, what).next("gongji cluster init"));
+        let message = tr!("the ledger has not begun");
+        return Err(CliError::new(Exit::WrongCluster, message).next("gongji cluster init"));
     }
     Ok(status)
 }
@@ -78,28 +78,28 @@ async fn ask(nodes: &Nodes) -> Result<v1::StatusResponse, CliError> {
 ///
 /// # Errors
 /// A node does not answer and is not in `without`, or has an older program than the others.
-fn newest(status: &v1::StatusResponse, without: &[u64]) -> Result<u32, CliError> {
-    let silent = |node: &v1::NodeStatus| matches!(node.role(), Role::Unreachable | Role::Down);
-    let nodes = || status.nodes.iter().filter(|node| !(silent(node) && without.contains(&node.node)));
-    if let Some(node) = nodes().find(|node| silent(node)) {
-        let what = tr!("{} does not answer, so its version is not known", node_label(node.node));
+fn common_rule_level(status: &v1::StatusResponse, without: &[u64]) -> Result<u32, CliError> {
+    let is_down = |node: &v1::NodeStatus| matches!(node.role(), Role::Unreachable | Role::Down);
+    let nodes = || status.nodes.iter().filter(|node| !(is_down(node) && without.contains(&node.node)));
+    if let Some(node) = nodes().find(|node| is_down(node)) {
+        let message = tr!("{} does not answer, so its version is not known", node_label(node.node));
         let next =
             tr!("start it; or --without {}, after which it can start only with the new version", node.node);
-        return Err(CliError::new(Exit::Unreachable, what).next(next));
+        return Err(CliError::new(Exit::Unreachable, message).next(next));
     }
-    let most = nodes().map(|node| node.known_rule_level).max().unwrap_or(0);
-    match nodes().find(|node| node.known_rule_level < most) {
+    let max_level = nodes().map(|node| node.known_rule_level).max().unwrap_or(0);
+    match nodes().find(|node| node.known_rule_level < max_level) {
         Some(old) => {
-            let what = tr!("{} still has version {}", node_label(old.node), old.version);
+            let message = tr!("{} still has version {}", node_label(old.node), old.version);
             let next = tr!("upgrade {} first", node_label(old.node));
-            Err(CliError::new(Exit::WrongCluster, what).next(next))
+            Err(CliError::new(Exit::WrongCluster, message).next(next))
         }
-        None => Ok(most),
+        None => Ok(max_level),
     }
 }
 
 /// Formats the versions, each with its nodes.
-fn page(status: &v1::StatusResponse) -> String {
+fn render(status: &v1::StatusResponse) -> String {
     let mut versions: BTreeMap<(&str, u32), Vec<u64>> = BTreeMap::new();
     for node in &status.nodes {
         versions.entry((&node.version, node.known_rule_level)).or_default().push(node.node);
@@ -113,7 +113,7 @@ fn page(status: &v1::StatusResponse) -> String {
         let nodes: Vec<String> = nodes.into_iter().map(node_label).collect();
         table.add_row(known.into_iter().chain([nodes.join(", ")]));
     }
-    format!("{}\n{}", in_force(status), show::text(&table))
+    format!("{}\n{}", in_force(status), show::render(&table))
 }
 
 fn in_force(status: &v1::StatusResponse) -> String {
@@ -141,18 +141,15 @@ mod tests {
         };
         let new = node(32_000_001, 2);
         let old = node(41_000_001, 1);
-        let silent = node(44_000_001, 0);
-        assert_eq!(newest(&status(&[new.clone(), new.clone()]), &[]), Ok(2));
+        let is_down = node(44_000_001, 0);
+        assert_eq!(common_rule_level(&status(&[new.clone(), new.clone()]), &[]), Ok(2));
         let mixed = status(&[new.clone(), old.clone()]);
-        let problem = newest(&mixed, &[41_000_001]).expect_err("one is old");
-        assert!(
-            problem.exit == 9 && problem.what.contains("41000001 河南 still has version 0.1.0"),
-            "{problem}"
-        );
-        assert!(page(&mixed).contains("0.1.0    1            41000001 河南"), "{}", page(&mixed));
-        let absent = status(&[new, silent]);
-        let problem = newest(&absent, &[]).expect_err("one is down");
-        assert!(problem.exit == 5 && problem.next.contains("--without 44000001"), "{problem}");
-        assert_eq!(newest(&absent, &[44_000_001]), Ok(2));
+        let error = common_rule_level(&mixed, &[41_000_001]).expect_err("one is old");
+        assert!(error.exit == 9 && error.what.contains("41000001 河南 still has version 0.1.0"), "{error}");
+        assert!(render(&mixed).contains("0.1.0    1            41000001 河南"), "{}", render(&mixed));
+        let absent = status(&[new, is_down]);
+        let error = common_rule_level(&absent, &[]).expect_err("one is down");
+        assert!(error.exit == 5 && error.next.contains("--without 44000001"), "{error}");
+        assert_eq!(common_rule_level(&absent, &[44_000_001]), Ok(2));
     }
 }

@@ -3,7 +3,7 @@
 //! The parser has dozens of English messages about its grammar. People make few kinds of mistakes, so each kind has a
 //! text of the program. No text repeats a value, which could be a secret.
 
-use crate::text::{is_blank, narrow};
+use crate::text::{is_blank, to_half_width};
 use toml::de::Error;
 
 /// The number of the line with this byte, from 1.
@@ -56,7 +56,7 @@ fn letter(line: &str) -> Option<String> {
                 '【' => '[',
                 '】' => ']',
                 '。' => '.',
-                _ => narrow(&wrong.to_string()).chars().next().filter(char::is_ascii)?,
+                _ => to_half_width(&wrong.to_string()).chars().next().filter(char::is_ascii)?,
             };
             Some(tr!("type {right} in place of {wrong}, with an English keyboard", right, wrong))
         },

@@ -1,68 +1,68 @@
 //! Many people pay at once, and the leader is killed in the middle. Later, some of them go on paying.
 
-use super::say::{Progress, Say};
+use super::narrator::{Narrator, Progress};
 use crate::cli_error::{CliError, Exit};
 use crate::provinces::node_label;
 use client::v1::Transaction;
 use client::{Client, Outcome, Prepared, Reason, Submitter};
-use country::{Family, Habits, Traffic, credit, set_quota};
+use country::{Family, Traffic, TrafficProfile, credit, set_quota};
 use node::platform::clock::time_of_day;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
-use testbed::cluster::{CONVERGE_MAX, Cluster};
+use testbed::cluster::{CONVERGE_TIMEOUT, Cluster};
 use testbed::history::{Expect, History};
 use tokio::task::JoinSet;
 
 /// Callers at once.
 const CALLERS: u64 = 128;
 /// After so long without an answer a caller calls the outcome unknown. Short, so that a killed leader shows.
-const DEADLINE: Duration = Duration::from_millis(800);
+const CALL_TIMEOUT: Duration = Duration::from_millis(800);
 /// The load's parts: before the kill, then with the new leader alone, then with the killed node again.
-const BEFORE: Duration = Duration::from_millis(2_000);
-const WITHOUT: Duration = Duration::from_millis(1_500);
-const AFTER: Duration = Duration::from_millis(1_500);
+const BEFORE_KILL: Duration = Duration::from_millis(2_000);
+const WHILE_DOWN: Duration = Duration::from_millis(1_500);
+const AFTER_RESTART: Duration = Duration::from_millis(1_500);
 /// The usual time of an election, for the length of the progress bar.
-const ELECTION: Duration = Duration::from_millis(1_500);
+const TYPICAL_ELECTION: Duration = Duration::from_millis(1_500);
 /// The interval at which the progress bar moves.
-const TICK: Duration = Duration::from_millis(100);
+const PROGRESS_INTERVAL: Duration = Duration::from_millis(100);
 /// The pause between two payments while the demo stays up.
-const PAUSE: Duration = Duration::from_millis(30);
+const PAYMENT_INTERVAL: Duration = Duration::from_millis(30);
 /// After so many payments, a donor's account and quota get the money for as many.
 const PAYMENTS_PER_CREDIT: u64 = 10;
 /// The rules that may refuse a transaction of the load, because the money is spent.
-pub const SPENT: &[Reason] = &[Reason::NotCovered, Reason::BalanceExceeded];
+pub const ALLOWED_REFUSALS: &[Reason] = &[Reason::NotCovered, Reason::BalanceExceeded];
 
 /// Runs the load, kills the leader, brings it back, and asks again about everything that is
 /// unknown. Returns the killed node's place.
 pub async fn run(
     cluster: &mut Cluster,
     families: &Arc<[Family]>,
-    habits: &Habits,
+    profile: &TrafficProfile,
     seed: u64,
     history: &History,
-    say: &Say,
+    narrator: &Narrator,
 ) -> Result<usize, CliError> {
     let client = cluster.client(0);
-    let submitter = client.within(DEADLINE).submitter();
+    let submitter = client.within(CALL_TIMEOUT).submitter();
     let stop = Arc::new(AtomicBool::new(false));
     let mut callers = JoinSet::new();
     for number in 0..CALLERS {
-        let traffic = Traffic::new(families.clone(), habits.clone(), seed + number);
-        callers.spawn(call(submitter.clone(), traffic, history.clone(), stop.clone()));
+        let traffic = Traffic::new(families.clone(), profile.clone(), seed + number);
+        callers.spawn(run_caller(submitter.clone(), traffic, history.clone(), stop.clone()));
     }
-    let mut progress = Progress::new(BEFORE + ELECTION + WITHOUT + AFTER);
-    let began = Instant::now();
-    watch(&mut progress, began, BEFORE, history).await;
+    let mut progress = Progress::new(BEFORE_KILL + TYPICAL_ELECTION + WHILE_DOWN + AFTER_RESTART);
+    let load_started = Instant::now();
+    run_for(&mut progress, load_started, BEFORE_KILL, history).await;
 
     let killed = leader(cluster).await?;
-    let label = |cluster: &Cluster, place: usize| node_label(cluster.nodes[place].id);
+    let label = |cluster: &Cluster, node_index: usize| node_label(cluster.nodes[node_index].id);
     cluster.kill(killed);
     let died = Instant::now();
     progress.line(&tr!("{} leads and is killed (SIGKILL)", label(cluster, killed)));
-    let next = leader(cluster).await?;
-    progress.line(&tr!("{} leads after {} ms", label(cluster, next), died.elapsed().as_millis()));
-    watch(&mut progress, began, WITHOUT, history).await;
+    let new_leader = leader(cluster).await?;
+    progress.line(&tr!("{} leads after {} ms", label(cluster, new_leader), died.elapsed().as_millis()));
+    run_for(&mut progress, load_started, WHILE_DOWN, history).await;
 
     let started = Instant::now();
     let node = cluster.nodes[killed].id;
@@ -72,39 +72,39 @@ pub async fn run(
         label(cluster, killed),
         started.elapsed().as_millis()
     ));
-    watch(&mut progress, began, AFTER, history).await;
+    run_for(&mut progress, load_started, AFTER_RESTART, history).await;
     stop.store(true, Ordering::Relaxed);
-    while let Some(ended) = callers.join_next().await {
-        ended.map_err(|error| CliError::new(Exit::Bug, tr!("a caller ended early: {error}", error)))?;
+    while let Some(result) = callers.join_next().await {
+        result.map_err(|error| CliError::new(Exit::Bug, tr!("a caller ended early: {error}", error)))?;
     }
-    progress.end();
+    progress.finish();
     let unknown = history.unknown();
-    history.settle(&client, &unknown).await?;
-    say.line(tr!(
+    history.resolve(&client, &unknown).await?;
+    narrator.line(tr!(
         "{} requests in {:.1} s, {} of them unknown at first because the leader died",
         history.sent(),
-        began.elapsed().as_secs_f64(),
+        load_started.elapsed().as_secs_f64(),
         unknown.len()
     ));
     Ok(killed)
 }
 
 /// Lets people pay, one after another, for as long as the demo stays up.
-pub async fn go_on(client: Client, families: &Arc<[Family]>, habits: &Habits, seed: u64) {
+pub async fn keep_paying(client: Client, families: &Arc<[Family]>, profile: &TrafficProfile, seed: u64) {
     let submitter = client.submitter();
-    let mut traffic = Traffic::new(families.clone(), habits.clone(), seed + CALLERS);
+    let mut traffic = Traffic::new(families.clone(), profile.clone(), seed + CALLERS);
     for family in families.iter().cycle() {
-        let fen = PAYMENTS_PER_CREDIT * habits.amount_max / 2;
+        let fen = PAYMENTS_PER_CREDIT * profile.max_amount / 2;
         let paid_in = credit(&family.donor, family.donor_area, fen, time_of_day());
-        for ask in [paid_in, set_quota(&family.donor, &family.relation, fen, None)] {
+        for request in [paid_in, set_quota(&family.donor, &family.relation, fen, None)] {
             // Without a leader, this fails, and the next family gets money.
-            submitter.submit(prepared(&country::transaction(ask))).await.ok();
+            submitter.submit(prepared(&country::transaction(request))).await.ok();
         }
         for _ in 0..PAYMENTS_PER_CREDIT {
-            tokio::time::sleep(PAUSE).await;
-            let transaction = country::transaction(traffic.ask(time_of_day()));
+            tokio::time::sleep(PAYMENT_INTERVAL).await;
+            let transaction = country::transaction(traffic.next_request(time_of_day()));
             if let Ok(Outcome::Done(receipt)) = submitter.submit(prepared(&transaction)).await {
-                traffic.done(&transaction, receipt.index, receipt.place);
+                traffic.record_done(&transaction, receipt.index, receipt.place);
             }
         }
     }
@@ -115,25 +115,25 @@ fn prepared(transaction: &Transaction) -> Prepared {
 }
 
 async fn leader(cluster: &Cluster) -> Result<usize, testbed::Error> {
-    cluster.leader().await.ok_or(testbed::Error::TooLate { what: "a leader", limit: CONVERGE_MAX })
+    cluster.leader().await.ok_or(testbed::Error::Timeout { what: "a leader", limit: CONVERGE_TIMEOUT })
 }
 
 /// One caller: asks, waits for the answer, asks again.
-async fn call(submitter: Submitter, mut traffic: Traffic, history: History, stop: Arc<AtomicBool>) {
+async fn run_caller(submitter: Submitter, mut traffic: Traffic, history: History, stop: Arc<AtomicBool>) {
     while !stop.load(Ordering::Relaxed) {
-        let transaction = country::transaction(traffic.ask(time_of_day()));
-        let op = history.begin(transaction.clone(), Expect::Either(SPENT));
+        let transaction = country::transaction(traffic.next_request(time_of_day()));
+        let op = history.begin(transaction.clone(), Expect::Either(ALLOWED_REFUSALS));
         if let Ok(Outcome::Done(receipt)) = history.attempt(op, |prepared| submitter.submit(prepared)).await {
-            traffic.done(&transaction, receipt.index, receipt.place);
+            traffic.record_done(&transaction, receipt.index, receipt.place);
         }
     }
 }
 
 /// Lets the load run for a while, and shows how far it is.
-async fn watch(progress: &mut Progress, began: Instant, length: Duration, history: &History) {
-    let until = Instant::now() + length;
-    while Instant::now() < until {
-        tokio::time::sleep(TICK).await;
-        progress.at(began.elapsed(), tr!("{} requests answered", history.answered()));
+async fn run_for(progress: &mut Progress, load_started: Instant, duration: Duration, history: &History) {
+    let deadline = Instant::now() + duration;
+    while Instant::now() < deadline {
+        tokio::time::sleep(PROGRESS_INTERVAL).await;
+        progress.update(load_started.elapsed(), tr!("{} requests answered", history.answered()));
     }
 }

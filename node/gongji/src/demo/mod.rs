@@ -1,10 +1,10 @@
 //! `gongji demo`: it all on this machine, with the real parts, told and checked.
 
-mod copies;
 mod load;
 mod month;
+mod narrator;
 mod page;
-mod say;
+mod replicas;
 mod story;
 mod sums;
 
@@ -18,13 +18,13 @@ use anyhow::Result;
 use client::Outcome;
 use client::proof::{Proof, WitnessPolicy};
 use client::v1::HandOverRequest;
-use copies::Copies;
-use country::{Family, Habits, Plan, hospital, month_of};
+use country::{Family, Plan, TrafficProfile, hospital, month_of};
 use gateway::Gateway;
 use indicatif::ProgressBar;
 use month::LastMonth;
-use page::{Stop, StoryPage};
-use say::Say;
+use narrator::Narrator;
+use page::{KillRequest, StoryPage};
+use replicas::Replicas;
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -33,16 +33,16 @@ use testbed::cluster::Cluster;
 use testbed::entries::EntryStream;
 use testbed::history::{History, Op};
 use testbed::process;
-use testbed::setup::{register, settle_families};
+use testbed::setup::{create_families, register};
 use tokio::net::TcpListener;
 use tokio::sync::mpsc;
 
 /// The provinces that take part, in this order. The two of the story come first.
-const FIRST: [u64; 10] = [32, 41, 11, 44, 65, 51, 61, 33, 31, 37];
+const FIRST_PROVINCES: [u64; 10] = [32, 41, 11, 44, 65, 51, 61, 33, 31, 37];
 /// The most nodes that vote, unless the user says otherwise.
-const VOTERS: usize = 7;
+const DEFAULT_MAX_VOTERS: usize = 7;
 /// Small caches, because all nodes share one machine.
-const SMALL: [&str; 12] = [
+const SMALL_CACHE_FLAGS: [&str; 12] = [
     "--raft-snapshot-entries",
     "20000",
     "--raft-keep-entries",
@@ -58,16 +58,16 @@ const SMALL: [&str; 12] = [
 ];
 /// Donors of the load, and what each account and quota begins with, in fen.
 const COUPLES: usize = 400;
-const CREDIT: u64 = 1_000 * 100;
-const QUOTA: u64 = 400 * 100;
+const CREDIT_FEN: u64 = 1_000 * 100;
+const QUOTA_FEN: u64 = 400 * 100;
 /// The code of the province whose statement is written.
 const JIANGSU: u8 = 32;
 /// The largest payment of the load, in fen.
-const AMOUNT_MAX: u64 = 120 * 100;
+const MAX_PAYMENT_FEN: u64 = 120 * 100;
 /// The time for which a drill keeps the leader down.
-const DRILL: Duration = Duration::from_secs(15);
+const DRILL_DOWNTIME: Duration = Duration::from_secs(15);
 /// The interval at which the demo looks for a drill.
-const DRILL_POLL: Duration = Duration::from_millis(200);
+const DRILL_POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The arguments of the command.
 #[derive(Debug, clap::Args)]
@@ -95,19 +95,20 @@ pub struct DemoArgs {
 
 /// Runs the command.
 pub async fn run(args: DemoArgs) -> Result<Exit> {
-    bench::unless_interrupted(show(args)).await
+    bench::unless_interrupted(run_demo(args)).await
 }
 
 /// The provinces of the demo, those that vote in front.
-fn chosen(count: usize) -> Vec<Province> {
-    let first = FIRST.iter().filter_map(|code| provinces::province(*code));
-    let rest = PROVINCES.iter().copied().filter(|province| !FIRST.contains(&province.code));
+fn choose_provinces(count: usize) -> Vec<Province> {
+    let first = FIRST_PROVINCES.iter().filter_map(|code| provinces::province(*code));
+    let rest = PROVINCES.iter().copied().filter(|province| !FIRST_PROVINCES.contains(&province.code));
     first.chain(rest).take(count).collect()
 }
 
-async fn show(args: DemoArgs) -> Result<Exit> {
+async fn run_demo(args: DemoArgs) -> Result<Exit> {
     let count = usize::from(args.provinces);
-    let voters = args.voters.map_or(if count <= 5 { count } else { VOTERS.min(count) }, usize::from);
+    let voters =
+        args.voters.map_or(if count <= 5 { count } else { DEFAULT_MAX_VOTERS.min(count) }, usize::from);
     if voters > count {
         return Err(CliError::usage(tr!("{voters} of {count} provinces cannot vote", voters, count))
             .next("gongji demo --provinces 7 --voters 5")
@@ -115,67 +116,73 @@ async fn show(args: DemoArgs) -> Result<Exit> {
     }
     let seed = args.seed.unwrap_or_else(|| uuid::Uuid::now_v7().as_u128() as u64 % 1_000_000);
     let scratch = match &args.dir {
-        Some(dir) => TempDir::kept(dir)?,
+        Some(dir) => TempDir::persistent(dir)?,
         None => TempDir::new("gongji-demo", &[std::env::temp_dir(), std::env::current_dir()?])?,
     };
-    let mut say = Say::default();
-    say.boxed(&[
+    let mut narrator = Narrator::default();
+    narrator.boxed(&[
         tr!("DEMO, not for production"),
         tr!("real nodes, real gRPC on loopback, real syncs; invented people"),
     ]);
 
-    let provinces = chosen(count);
-    let began = Instant::now();
+    let provinces = choose_provinces(count);
+    let started = Instant::now();
     let mut settings = bench::settings(scratch.path(), &provinces, voters)?;
-    settings.flags.extend(SMALL.iter().map(|flag| (*flag).to_owned()));
+    settings.flags.extend(SMALL_CACHE_FLAGS.iter().map(|flag| (*flag).to_owned()));
     let drill = scratch.path().join("drill");
     settings.flags.extend(["--drill".to_owned(), drill.display().to_string()]);
     let history = History::new();
-    let last = LastMonth::begin(scratch.path(), &mut settings.flags, &history)?;
-    let month = &last.name;
+    let last_month = LastMonth::begin(scratch.path(), &mut settings.flags, &history)?;
+    let month = &last_month.name;
     let mut cluster = Cluster::start(settings).await.map_err(CliError::from)?;
-    let formed = began.elapsed();
+    let formed = started.elapsed();
     let names: Vec<String> =
         provinces.iter().map(|province| format!("{} {}", province.code, province.zh)).collect();
-    say.part(&tr!("The cluster: {count} provinces, each with a process of its own", count));
-    say.line(tr!("{} (the first {voters} vote)", names.join("  "), voters));
-    say.line(tr!(
+    narrator.heading(&tr!("The cluster: {count} provinces, each with a process of its own", count));
+    narrator.line(tr!("{} (the first {voters} vote)", names.join("  "), voters));
+    narrator.line(tr!(
         "formed in {:.1} s, {} MiB resident, data in {}",
         formed.as_secs_f64(),
-        memory(&cluster) >> 20,
+        resident_memory(&cluster) >> 20,
         scratch.path().display()
     ));
 
-    say.part(&tr!("Last month: the clocks of the nodes are set back to {month}", month));
+    narrator.heading(&tr!("Last month: the clocks of the nodes are set back to {month}", month));
     let client = cluster.client(0);
-    let then = Some(&last.history);
+    let past_history = Some(&last_month.history);
     let areas: Vec<&str> = provinces.iter().map(|province| province.area).collect();
-    register(&client, then, &areas).await.map_err(CliError::from)?;
-    let plan = Plan { areas, families: COUPLES, credit: CREDIT, quota: QUOTA, with_account: 0.0, seed };
-    let families = settle_families(&client, then, &plan).await.map_err(CliError::from)?;
-    let mix = mix::read("settle=70,refund=20,set_quota=10").map_err(CliError::usage)?;
-    let habits = Habits { mix, amount_max: AMOUNT_MAX, all_or_nothing: 0.2, odd: 0.0 };
-    last.pay(&cluster, &families, &habits, seed).await?;
-    say.line(tr!("{COUPLES} families join and pay", COUPLES));
-    last.announce_rules(&cluster).await?;
-    last.close(&mut cluster, &history, &say).await?;
+    register(&client, past_history, &areas).await.map_err(CliError::from)?;
+    let plan =
+        Plan { areas, families: COUPLES, credit: CREDIT_FEN, quota: QUOTA_FEN, account_ratio: 0.0, seed };
+    let families = create_families(&client, past_history, &plan).await.map_err(CliError::from)?;
+    let mix = mix::parse("settle=70,refund=20,set_quota=10").map_err(CliError::usage)?;
+    let profile =
+        TrafficProfile { mix, max_amount: MAX_PAYMENT_FEN, all_or_nothing_ratio: 0.2, unusual_ratio: 0.0 };
+    last_month.pay(&cluster, &families, &profile, seed).await?;
+    narrator.line(tr!("{COUPLES} families join and pay", COUPLES));
+    last_month.announce_rules(&cluster).await?;
+    last_month.close(&mut cluster, &history, &narrator).await?;
 
-    say.part(&tr!("A family's story (amounts in yuan)"));
-    let told = story::tell(&cluster.client(0), seed, &mut say).await?;
+    narrator.heading(&tr!("A family's story (amounts in yuan)"));
+    let story = story::tell(&cluster.client(0), seed, &mut narrator).await?;
 
-    say.part(&tr!("A load, and the leader killed in the middle"));
-    say.line(tr!(
+    narrator.heading(&tr!("A load, and the leader killed in the middle"));
+    narrator.line(tr!(
         "{COUPLES} donors and as many relatives, over all provinces, pay, refund and raise quotas",
         COUPLES
     ));
-    let killed = load::run(&mut cluster, &families, &habits, seed, &history, &say).await?;
+    let killed = load::run(&mut cluster, &families, &profile, seed, &history, &narrator).await?;
 
-    say.part(&tr!("What is true now"));
-    verify(&cluster, killed, &history, &mut say).await?;
-    prove(&cluster, &told.payment, count, &mut say).await?;
+    narrator.heading(&tr!("What is true now"));
+    verify(&cluster, killed, &history, &mut narrator).await?;
+    prove(&cluster, &story.payment, count, &mut narrator).await?;
     let workbook = statement_of_jiangsu(&cluster, month, &scratch.path().join("statement")).await?;
-    say.line(tr!("{} MiB resident; {:.1} s in all", memory(&cluster) >> 20, began.elapsed().as_secs_f64()));
-    say.line(tr!(
+    narrator.line(tr!(
+        "{} MiB resident; {:.1} s in all",
+        resident_memory(&cluster) >> 20,
+        started.elapsed().as_secs_f64()
+    ));
+    narrator.line(tr!(
         "replay: {} demo --provinces {count} --voters {voters} --seed {seed} --exit",
         program(),
         count,
@@ -183,39 +190,40 @@ async fn show(args: DemoArgs) -> Result<Exit> {
         seed
     ));
 
-    let exit = verdict(&say);
+    let exit = verdict(&narrator);
     if !args.exit && exit == Exit::Done {
-        lead_elsewhere(&cluster).await;
-        stay(&cluster, &families[0], &say);
-        let gateway = if args.gateway { Some(open_gateway(&cluster, &say).await?) } else { None };
-        let payments = load::go_on(cluster.client(0), &families, &habits, seed);
-        let (wish, wishes) = mpsc::channel(1);
+        move_leadership_away(&cluster).await;
+        print_suggestions(&cluster, &families[0], &narrator);
+        let gateway = if args.gateway { Some(open_gateway(&cluster, &narrator).await?) } else { None };
+        let payments = load::keep_paying(cluster.client(0), &families, &profile, seed);
+        let (kill_sender, kill_requests) = mpsc::channel(1);
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
         let console = format!("http://{}/", cluster.nodes[0].console);
-        say.part(&tr!("What became of the two above, in the console:"));
-        say.line(format!("{console}#/payment/{}", told.payment));
-        say.line(format!("{console}#/person/{}", told.daughter));
-        say.part(&tr!(
+        narrator.heading(&tr!("What became of the two above, in the console:"));
+        narrator.line(format!("{console}#/payment/{}", story.payment));
+        narrator.line(format!("{console}#/person/{}", story.daughter));
+        narrator.heading(&tr!(
             "The closed month {month} in the console, and the statement of Jiangsu for a spreadsheet:",
             month
         ));
-        say.line(format!("{console}#/months/{month}"));
-        say.line(workbook.to_string_lossy());
-        say.part(&tr!("Live the family's story yourself, with her phone and a hospital's counter:"));
-        say.line(format!("http://{}/", listener.local_addr()?));
-        let copies = Copies::of(&cluster, voters);
-        let page = StoryPage { client: cluster.client(0), copies, console, stop: wish }.serve(listener);
+        narrator.line(format!("{console}#/months/{month}"));
+        narrator.line(workbook.to_string_lossy());
+        narrator.heading(&tr!("Live the family's story yourself, with her phone and a hospital's counter:"));
+        narrator.line(format!("http://{}/", listener.local_addr()?));
+        let replicas = Replicas::of(&cluster, voters);
+        let page = StoryPage { client: cluster.client(0), replicas, console, kill_requests: kill_sender }
+            .serve(listener);
         let hospitals = async {
             if let Some((gateway, listener)) = gateway {
                 gateway.serve(listener, std::future::pending()).await;
             }
         };
-        tokio::join!(payments, drills(&mut cluster, &drill, wishes, &say), hospitals, page);
+        tokio::join!(payments, run_drills(&mut cluster, &drill, kill_requests, &narrator), hospitals, page);
     }
     // Data that is kept gets a last checkpoint. The rest is killed.
     if args.dir.is_some() {
-        for place in cluster.running() {
-            cluster.terminate(place).await;
+        for node_index in cluster.running() {
+            cluster.terminate(node_index).await;
         }
     }
     Ok(exit)
@@ -231,22 +239,31 @@ async fn statement_of_jiangsu(cluster: &Cluster, month: &str, folder: &Path) -> 
 }
 
 /// The resident memory of all nodes, in bytes.
-fn memory(cluster: &Cluster) -> u64 {
-    bench::processes(cluster).into_iter().map(|process| process::memory(process).1).sum()
+fn resident_memory(cluster: &Cluster) -> u64 {
+    bench::pids(cluster).into_iter().map(|process| process::memory(process).1).sum()
 }
 
 /// All checks at the end.
-async fn verify(cluster: &Cluster, killed: usize, history: &History, say: &mut Say) -> Result<(), CliError> {
-    let found = bench::agreed(&bench::nodes_of(cluster)).await?;
-    say.line(status::page(&found));
-    let last = history.last_index();
-    let level = found.nodes.iter().all(|node| node.applied_index >= last);
-    let what = tr!("all {} nodes hold the same state, the killed one too", found.nodes.len());
-    say.check(&what, level && found.compared_index > 0 && found.digests_equal, tr!("see the table"));
+async fn verify(
+    cluster: &Cluster,
+    killed: usize,
+    history: &History,
+    narrator: &mut Narrator,
+) -> Result<(), CliError> {
+    let overview = bench::wait_for_convergence(&bench::nodes_of(cluster)).await?;
+    narrator.line(status::render(&overview));
+    let last_index = history.last_index();
+    let is_caught_up = overview.nodes.iter().all(|node| node.applied_index >= last_index);
+    let what = tr!("all {} nodes hold the same state, the killed one too", overview.nodes.len());
+    narrator.check(
+        &what,
+        is_caught_up && overview.compared_index > 0 && overview.digests_equal,
+        tr!("see the table"),
+    );
 
     // The node that was killed is asked: it has the whole journal again.
-    let back = cluster.client_of(killed);
-    let entries = EntryStream::read(&back, last).await?.entries;
+    let restarted = cluster.client_of(killed);
+    let entries = EntryStream::read(&restarted, last_index).await?.entries;
     let ops = history.ops();
     let refused = ops.iter().filter(|op| matches!(op.answers().last(), Some(Outcome::Refused(_)))).count();
     let acknowledged = ops.iter().filter(|op| op.answers().next().is_some()).count();
@@ -258,39 +275,44 @@ async fn verify(cluster: &Cluster, killed: usize, history: &History, say: &mut S
     );
     let mut violations = checker::stream_in_order("the killed node", &entries);
     violations.extend(checker::acknowledged_once(&ops, &entries));
-    say.check(&what, violations.is_empty(), first(&violations));
+    narrator.check(&what, violations.is_empty(), first_violation(&violations));
     let violations = checker::real_time(&ops, &[]);
-    say.check(
+    narrator.check(
         &tr!("no request stands behind one that was sent after its answer"),
         violations.is_empty(),
-        first(&violations),
+        first_violation(&violations),
     );
     let is_repeated = |op: &&Op| op.attempts.len() > 1 && op.answers().any(checker::is_repeated);
-    say.line(tr!(
+    narrator.line(tr!(
         "{} requests had been decided when their answer was lost: asked again, each got its first answer",
         ops.iter().filter(is_repeated).count()
     ));
 
     let nodes = Nodes { addresses: vec![cluster.address(killed)], ..bench::nodes_of(cluster) };
-    let report = audit::running(&nodes, &ProgressBar::hidden()).await?;
-    sums::check_accounts(&back, &entries, last, say).await?;
-    sums::check_obligations(&back, &entries, &report, say).await?;
+    let report = audit::audit_running(&nodes, &ProgressBar::hidden()).await?;
+    sums::check_accounts(&restarted, &entries, last_index, narrator).await?;
+    sums::check_obligations(&restarted, &entries, &report, narrator).await?;
     let checked: u64 = report.invariants.iter().map(|invariant| invariant.checked).sum();
     let what = tr!(
         "the ledger's own audit finds nothing wrong ({} invariants, {checked} things checked)",
         report.invariants.len(),
         checked
     );
-    say.check(&what, report.findings.is_empty(), audit::page(&report));
+    narrator.check(&what, report.findings.is_empty(), audit::render(&report));
     Ok(())
 }
 
 /// Checks the receipt of a payment with nothing but the public keys of the provinces.
-async fn prove(cluster: &Cluster, payment: &str, count: usize, say: &mut Say) -> Result<(), CliError> {
+async fn prove(
+    cluster: &Cluster,
+    payment: &str,
+    count: usize,
+    narrator: &mut Narrator,
+) -> Result<(), CliError> {
     let witnesses = witnesses::policy(&bench::nodes_of(cluster)).await?;
-    let place =
+    let position =
         payment.split_once('-').and_then(|(index, place)| Some((index.parse().ok()?, place.parse().ok()?)));
-    let (index, place) = place.unwrap_or_default();
+    let (index, place) = position.unwrap_or_default();
     let receipt = cluster.client(0).prove(index, place).await.map_err(CliError::from)?.to_string();
     // From here on, only the two texts are used.
     let offline = || receipt.parse::<Proof>()?.verify(&witnesses.parse::<WitnessPolicy>()?);
@@ -302,26 +324,26 @@ async fn prove(cluster: &Cluster, payment: &str, count: usize, say: &mut Say) ->
         signed,
         count
     );
-    let why = proved.err().map_or_else(String::new, |refused| refused.to_string());
-    say.check(&what, signed > count / 2, why);
+    let error = proved.err().map_or_else(String::new, |refused| refused.to_string());
+    narrator.check(&what, signed > count / 2, error);
     Ok(())
 }
 
 /// The first violation, for people.
-fn first(violations: &checker::Violations) -> &str {
+fn first_violation(violations: &checker::Violations) -> &str {
     violations.first().map_or("", String::as_str)
 }
 
-fn verdict(say: &Say) -> Exit {
-    match say.failed() {
+fn verdict(narrator: &Narrator) -> Exit {
+    match narrator.failed() {
         [] => {
-            say.part(&tr!("All {} checks held.", say.held()));
+            narrator.heading(&tr!("All {} checks held.", narrator.passed()));
             Exit::Done
         }
         failed => {
-            say.part(&tr!("{} checks did not hold:", failed.len()));
+            narrator.heading(&tr!("{} checks did not hold:", failed.len()));
             for what in failed {
-                say.line(format!("✗ {what}"));
+                narrator.line(format!("✗ {what}"));
             }
             Exit::Differs
         }
@@ -329,28 +351,28 @@ fn verdict(say: &Say) -> Exit {
 }
 
 /// Prints commands for whoever wants to try.
-fn stay(cluster: &Cluster, family: &Family, say: &Say) {
+fn print_suggestions(cluster: &Cluster, family: &Family, narrator: &Narrator) {
     let Nodes { addresses, certs } = bench::nodes_of(cluster);
     let program = program();
-    say.part(&tr!("It stays up until Ctrl-C. Open the console in a browser:"));
-    say.line(format!("http://{}/", cluster.nodes[0].console));
-    say.part(&tr!("Or try:"));
-    say.line(format!("export GONGJI_ADDR={}", addresses.join(",")));
-    say.line(format!("export GONGJI_CERTS={}", certs.unwrap_or_default().display()));
-    say.line(format!("{program} status"));
+    narrator.heading(&tr!("It stays up until Ctrl-C. Open the console in a browser:"));
+    narrator.line(format!("http://{}/", cluster.nodes[0].console));
+    narrator.heading(&tr!("Or try:"));
+    narrator.line(format!("export GONGJI_ADDR={}", addresses.join(",")));
+    narrator.line(format!("export GONGJI_CERTS={}", certs.unwrap_or_default().display()));
+    narrator.line(format!("{program} status"));
     let institution = hospital(family.area);
     let line = serde_json::json!({
         "request_id": client::RequestId::fresh().to_string(),
         "caller": {"institution": institution},
         "settle": {"beneficiary": family.beneficiary, "institution": institution, "amount": "12.30"},
     });
-    say.line(format!("echo '{line}' | {program} submit"));
-    say.line(format!("{program} query balances {}", family.donor));
-    say.line(format!("{program} query obligations {}", month_of(node::platform::clock::time_of_day())));
+    narrator.line(format!("echo '{line}' | {program} submit"));
+    narrator.line(format!("{program} query balances {}", family.donor));
+    narrator.line(format!("{program} query obligations {}", month_of(node::platform::clock::time_of_day())));
 }
 
 /// Opens a sandbox for programs of hospitals, and prints a line that pays.
-async fn open_gateway(cluster: &Cluster, say: &Say) -> Result<(Gateway, TcpListener)> {
+async fn open_gateway(cluster: &Cluster, narrator: &Narrator) -> Result<(Gateway, TcpListener)> {
     let settings = gateway::Settings::default();
     // Another gateway may have the usual port.
     let listener = match TcpListener::bind(settings.listen).await {
@@ -358,14 +380,16 @@ async fn open_gateway(cluster: &Cluster, say: &Say) -> Result<(Gateway, TcpListe
         Err(_) => TcpListener::bind((settings.listen.ip(), 0)).await?,
     };
     let address = listener.local_addr()?;
-    say.part(&tr!("It also speaks the national platform's interface (docs/gateway.md). A test person pays:"));
-    say.line(format!("curl -s http://{address}/fsi/api -d '{}'", gateway::example()));
+    narrator.heading(&tr!(
+        "It also speaks the national platform's interface (docs/gateway.md). A test person pays:"
+    ));
+    narrator.line(format!("curl -s http://{address}/fsi/api -d '{}'", gateway::example()));
     Ok((Gateway::new(cluster.client(0), &settings)?, listener))
 }
 
 /// Makes sure that another node leads than the first one. Its console is open, and a drill kills the
 /// leader.
-async fn lead_elsewhere(cluster: &Cluster) {
+async fn move_leadership_away(cluster: &Cluster) {
     if cluster.leader().await == Some(0) {
         // If this fails, the console is away for as long as the drill takes.
         cluster.stub(0).hand_over(HandOverRequest::default()).await.ok();
@@ -373,28 +397,38 @@ async fn lead_elsewhere(cluster: &Cluster) {
 }
 
 /// Kills the leader whenever somebody asks for it in the console or on the story's page, and brings it back.
-async fn drills(cluster: &mut Cluster, file: &Path, mut wishes: mpsc::Receiver<Stop>, say: &Say) {
+async fn run_drills(
+    cluster: &mut Cluster,
+    file: &Path,
+    mut kill_requests: mpsc::Receiver<KillRequest>,
+    narrator: &Narrator,
+) {
     loop {
-        let wish = tokio::time::timeout(DRILL_POLL, wishes.recv()).await.ok().flatten();
+        let kill_request =
+            tokio::time::timeout(DRILL_POLL_INTERVAL, kill_requests.recv()).await.ok().flatten();
         // A node has created this file.
-        if wish.is_none() && std::fs::remove_file(file).is_err() {
+        if kill_request.is_none() && std::fs::remove_file(file).is_err() {
             continue;
         }
-        lead_elsewhere(cluster).await;
+        move_leadership_away(cluster).await;
         let Some(leader) = cluster.leader().await else { continue };
         let label = node_label(cluster.nodes[leader].id);
         cluster.kill(leader);
-        if let Some(wish) = wish {
+        if let Some(kill_request) = kill_request {
             // The visitor may have closed the page.
-            wish.send(cluster.nodes[leader].id).ok();
+            kill_request.send(cluster.nodes[leader].id).ok();
         }
-        say.line(tr!("drill: {label} leads and is killed; it comes back in {} s", label, DRILL.as_secs()));
-        tokio::time::sleep(DRILL).await;
+        narrator.line(tr!(
+            "drill: {label} leads and is killed; it comes back in {} s",
+            label,
+            DRILL_DOWNTIME.as_secs()
+        ));
+        tokio::time::sleep(DRILL_DOWNTIME).await;
         if let Err(exit) = cluster.restart(leader).await {
-            say.line(tr!("{label} does not start again: {exit}", label, exit));
+            narrator.line(tr!("{label} does not start again: {exit}", label, exit));
         }
         // Wishes that came meanwhile get no answer.
-        while wishes.try_recv().is_ok() {}
+        while kill_requests.try_recv().is_ok() {}
     }
 }
 

@@ -1,11 +1,11 @@
 //! The demo's ledger begins in the last month, because only a month that is over can be closed.
 
-use super::say::Say;
+use super::narrator::Narrator;
 use crate::cli_error::CliError;
 use client::Caller;
 use client::v1::transaction::Call;
 use client::v1::{ClosePeriod, SetPolicy};
-use country::{Family, Habits, Traffic, month_of};
+use country::{Family, Traffic, TrafficProfile, month_of};
 use ledger::Policy;
 use node::platform::clock::time_of_day;
 use node::platform::fault::Fault;
@@ -25,19 +25,19 @@ pub struct LastMonth {
     /// The demo's history, for calls of that month.
     pub history: History,
     /// The file from which nodes read the lead of their clocks.
-    file: PathBuf,
+    clock_file: PathBuf,
 }
 
 impl LastMonth {
     /// Sets the clocks back for nodes that start with these flags.
     pub fn begin(folder: &Path, flags: &mut Vec<String>, history: &History) -> Result<LastMonth, CliError> {
-        let behind = behind(time_of_day());
-        let file = folder.join("clock");
-        let written = std::fs::write(&file, format!("-{}", behind.as_millis()));
-        written.map_err(|error| Fault::io("write file", &file, error))?;
-        flags.extend(["--clock-ahead".to_owned(), file.display().to_string()]);
-        let history = history.earlier(behind);
-        Ok(LastMonth { name: month_of(history.now()), history, file })
+        let lag = clock_lag(time_of_day());
+        let clock_file = folder.join("clock");
+        let written = std::fs::write(&clock_file, format!("-{}", lag.as_millis()));
+        written.map_err(|error| Fault::io("write file", &clock_file, error))?;
+        flags.extend(["--clock-ahead".to_owned(), clock_file.display().to_string()]);
+        let history = history.with_clock_lag(lag);
+        Ok(LastMonth { name: month_of(history.now()), history, clock_file })
     }
 
     /// Sends as many requests as there are families.
@@ -45,12 +45,12 @@ impl LastMonth {
         &self,
         cluster: &Cluster,
         families: &Arc<[Family]>,
-        habits: &Habits,
+        profile: &TrafficProfile,
         seed: u64,
     ) -> Result<(), CliError> {
-        let mut traffic = Traffic::new(families.clone(), habits.clone(), !seed);
-        let asks = families.iter().map(|_| traffic.ask(self.history.now())).collect();
-        submit(&cluster.client(0), Some(&self.history), asks, super::load::SPENT).await?;
+        let mut traffic = Traffic::new(families.clone(), profile.clone(), !seed);
+        let requests = families.iter().map(|_| traffic.next_request(self.history.now())).collect();
+        submit(&cluster.client(0), Some(&self.history), requests, super::load::ALLOWED_REFUSALS).await?;
         Ok(())
     }
 
@@ -64,15 +64,21 @@ impl LastMonth {
     }
 
     /// Brings the cluster to today, and closes the month.
-    pub async fn close(&self, cluster: &mut Cluster, history: &History, say: &Say) -> Result<(), CliError> {
+    pub async fn close(
+        &self,
+        cluster: &mut Cluster,
+        history: &History,
+        narrator: &Narrator,
+    ) -> Result<(), CliError> {
         // Running nodes would see their clocks jump one after the other, and take the first ones for wrong.
         cluster.kill_all();
-        std::fs::remove_file(&self.file).map_err(|error| Fault::io("remove file", &self.file, error))?;
+        std::fs::remove_file(&self.clock_file)
+            .map_err(|error| Fault::io("remove file", &self.clock_file, error))?;
         cluster.start_all().await?;
         let month = &self.name;
         let close = (Caller::National, Call::ClosePeriod(ClosePeriod { month: month.clone() }));
         submit(&cluster.client(0), Some(history), vec![close], &[]).await?;
-        say.line(tr!(
+        narrator.line(tr!(
             "all nodes start again with today's date, and the national agency closes {month}",
             month
         ));
@@ -81,12 +87,12 @@ impl LastMonth {
 }
 
 /// The time since the last day but one of the last month. So that month does not end at the next midnight.
-fn behind(now: SystemTime) -> Duration {
-    let mut behind = DAY;
-    while month_of(now - behind) == month_of(now) {
-        behind += DAY;
+fn clock_lag(now: SystemTime) -> Duration {
+    let mut lag = DAY;
+    while month_of(now - lag) == month_of(now) {
+        lag += DAY;
     }
-    behind + DAY
+    lag + DAY
 }
 
 #[cfg(test)]
@@ -99,7 +105,7 @@ mod tests {
         let december = SystemTime::UNIX_EPOCH + Duration::from_secs(1_796_054_400);
         for hour in 0..31 * 24 {
             let now = december + DAY / 24 * hour;
-            let then = now - behind(now);
+            let then = now - clock_lag(now);
             assert_eq!([month_of(then), month_of(then + DAY)], ["2026-11"; 2], "hour {hour}");
         }
     }

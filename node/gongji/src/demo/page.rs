@@ -1,7 +1,7 @@
 //! The page on which a visitor lives the family's story: her phone and the counter of a hospital. Each of its buttons
 //! sends a real transaction to the cluster. Only `gongji demo` serves it.
 
-use super::copies::{self, Copies};
+use super::replicas::{self, Replicas};
 use super::story::{SUZHOU, ZHENGZHOU, done};
 use crate::cli_error::CliError;
 use crate::yuan;
@@ -13,7 +13,7 @@ use axum::routing::{get, post};
 use client::v1::{self, Side};
 use client::{Caller, Client, Error, Insurance, Outcome, Prepared, RequestId};
 use country::{hospital, month_of};
-use node::wire::json::Shape;
+use node::wire::json::JsonCodec;
 use serde_json::{Value, json};
 use std::fmt::Display;
 use std::sync::Arc;
@@ -24,7 +24,7 @@ use tokio::sync::{mpsc, oneshot};
 /// The balance of a new daughter.
 const CREDIT: &str = "5000.00";
 /// The most time for a transaction. An election is over long before.
-const PATIENCE: Duration = Duration::from_secs(30);
+const SUBMIT_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Files of the page, and those that it shares with the console.
 const FILES: &[(&str, &str, &str)] = &[
@@ -40,22 +40,22 @@ const FILES: &[(&str, &str, &str)] = &[
 ];
 
 /// A wish to kill the leader. The answer is its node.
-pub type Stop = oneshot::Sender<u64>;
+pub type KillRequest = oneshot::Sender<u64>;
 
 /// The page of a demo.
 pub struct StoryPage {
     pub client: Client,
-    pub copies: Copies,
+    pub replicas: Replicas,
     /// The address of a console.
     pub console: String,
     /// Takes wishes to kill the leader.
-    pub stop: mpsc::Sender<Stop>,
+    pub kill_requests: mpsc::Sender<KillRequest>,
 }
 
 impl StoryPage {
     /// Serves the page for as long as the demo runs.
     pub async fn serve(self, listener: TcpListener) {
-        let page = Arc::new(StoryPage { client: self.client.within(PATIENCE), ..self });
+        let page = Arc::new(StoryPage { client: self.client.within(SUBMIT_TIMEOUT), ..self });
         let files = FILES.iter().fold(Router::new(), |router, (path, kind, text)| {
             router
                 .route(path, get(async || ([("content-type", *kind), ("cache-control", "no-cache")], *text)))
@@ -73,12 +73,12 @@ impl StoryPage {
 }
 
 /// Other pages cannot send JSON here without asking first, and they get no permission.
-fn is_own(headers: &HeaderMap) -> bool {
+fn is_same_origin(headers: &HeaderMap) -> bool {
     headers.get("content-type").is_some_and(|kind| kind == "application/json")
 }
 
-fn reply(answer: Result<Value, impl Display>) -> Response {
-    match answer {
+fn reply(result: Result<Value, impl Display>) -> Response {
+    match result {
         Ok(value) => ([("content-type", "application/json")], value.to_string()).into_response(),
         Err(error) => (StatusCode::SERVICE_UNAVAILABLE, error.to_string()).into_response(),
     }
@@ -107,10 +107,10 @@ async fn family(State(page): State<Arc<StoryPage>>) -> Response {
 
 /// Sends a transaction, and answers with what became of it.
 async fn send(State(page): State<Arc<StoryPage>>, headers: HeaderMap, body: String) -> Response {
-    if !is_own(&headers) {
+    if !is_same_origin(&headers) {
         return StatusCode::UNSUPPORTED_MEDIA_TYPE.into_response();
     }
-    let mut transaction: v1::Transaction = match Shape::of("Transaction").read(&body) {
+    let mut transaction: v1::Transaction = match JsonCodec::of("Transaction").read(&body) {
         Ok(transaction) => transaction,
         Err(malformed) => {
             return reply(Ok::<_, Error>(
@@ -119,16 +119,16 @@ async fn send(State(page): State<Arc<StoryPage>>, headers: HeaderMap, body: Stri
         }
     };
     transaction.request_id = RequestId::fresh().to_string();
-    let began = Instant::now();
+    let started = Instant::now();
     let outcome = match Prepared::new(&transaction) {
         Ok(prepared) => page.client.submit(&prepared).await,
         Err(error) => Err(error),
     };
     reply(match outcome {
         Ok(Outcome::Done(receipt) | Outcome::Reversed { receipt, .. }) => {
-            let shape = Shape::of("Event");
+            let shape = JsonCodec::of("Event");
             let events: Vec<Value> = receipt.events.iter().map(|event| shape.write(event)).collect();
-            Ok(json!({"events": events, "waited_ms": began.elapsed().as_millis() as u64}))
+            Ok(json!({"events": events, "waited_ms": started.elapsed().as_millis() as u64}))
         }
         Ok(Outcome::Refused(refused)) => {
             let text = refused.text();
@@ -148,7 +148,7 @@ async fn people(
     State(page): State<Arc<StoryPage>>,
     Path((daughter, father)): Path<(String, String)>,
 ) -> Response {
-    let look = async {
+    let query = async {
         let relations = page.client.relations(&father, Side::Beneficiary).all().await?;
         let relation = relations.iter().find(|relation| relation.state() == v1::RelationState::Active);
         let payments = page.client.payments(&father, Side::Beneficiary).all().await?;
@@ -156,7 +156,7 @@ async fn people(
         let legs = payments.iter().flat_map(|payment| &payment.legs);
         let spent: i128 = legs.map(|leg| fen(&leg.amount) - fen(&leg.refunded)).sum();
         let balances = page.client.balances(&daughter).await?.value;
-        let shape = Shape::of("Payment");
+        let shape = JsonCodec::of("Payment");
         Ok::<_, Error>(json!({
             "available": balances.available,
             "unused": relation.map_or("0.00", |relation| relation.unused.as_str()),
@@ -165,12 +165,12 @@ async fn people(
             "payments": payments.iter().map(|payment| shape.write(payment)).collect::<Vec<_>>(),
         }))
     };
-    reply(look.await)
+    reply(query.await)
 }
 
 /// The voters, each with the father's quota as it has it.
 async fn nodes(State(page): State<Arc<StoryPage>>, Path(father): Path<String>) -> Response {
-    reply(Ok::<_, Error>(page.copies.look(&father).await))
+    reply(Ok::<_, Error>(page.replicas.describe(&father).await))
 }
 
 /// The receipt of a decision, as a file to keep.
@@ -186,9 +186,9 @@ async fn receipt(State(page): State<Arc<StoryPage>>, Path((index, place)): Path<
 
 /// Kills the leader. There is no answer while an earlier one is still down.
 async fn stop(State(page): State<Arc<StoryPage>>, headers: HeaderMap) -> Response {
-    let (answer, killed) = oneshot::channel();
-    if !is_own(&headers) || page.stop.try_send(answer).is_err() {
+    let (reply_sender, killed) = oneshot::channel();
+    if !is_same_origin(&headers) || page.kill_requests.try_send(reply_sender).is_err() {
         return reply(Ok::<_, Error>(json!({})));
     }
-    reply(Ok::<_, Error>(json!({"leader": killed.await.ok().map(copies::name)})))
+    reply(Ok::<_, Error>(json!({"leader": killed.await.ok().map(replicas::name)})))
 }

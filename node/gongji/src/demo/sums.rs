@@ -3,7 +3,7 @@
 //! The node's audit recomputes both from the ledger's records. It does not read the journal, so the accounts are
 //! compared with the journal here.
 
-use super::say::Say;
+use super::narrator::Narrator;
 use crate::cli_error::CliError;
 use crate::yuan;
 use client::v1::event::Kind;
@@ -15,14 +15,14 @@ use ledger::audit::Invariant;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The number of persons that are read at once.
-const READS_AT_ONCE: usize = 32;
+const CONCURRENT_READS: usize = 32;
 
 /// Checks that the sums of all accounts agree with the journal.
 pub async fn check_accounts(
     client: &Client,
     entries: &[Entry],
-    last: u64,
-    say: &mut Say,
+    last_index: u64,
+    narrator: &mut Narrator,
 ) -> Result<(), CliError> {
     let mut owners = Vec::new();
     let mut paid_in = 0;
@@ -48,8 +48,9 @@ pub async fn check_accounts(
             }
         }
     }
-    let reading = client.reading(Consistency::AtLeast(last));
-    let accounts = stream::iter(&owners).map(|owner| reading.person(*owner)).buffer_unordered(READS_AT_ONCE);
+    let reading = client.reading(Consistency::AtLeast(last_index));
+    let accounts =
+        stream::iter(&owners).map(|owner| reading.person(*owner)).buffer_unordered(CONCURRENT_READS);
     let sums = accounts.try_fold((0, 0, 0), async |(available, reserved, credited), read| {
         let account = read.value.account.unwrap_or_default();
         Ok((
@@ -62,13 +63,13 @@ pub async fn check_accounts(
     let what = tr!(
         "{} accounts: credited {} = available {} + frozen {} + spent {}",
         owners.len(),
-        yuan::grouped(credited),
-        yuan::grouped(available),
-        yuan::grouped(reserved),
-        yuan::grouped(spent)
+        yuan::format_grouped(credited),
+        yuan::format_grouped(available),
+        yuan::format_grouped(reserved),
+        yuan::format_grouped(spent)
     );
     let holds = credited == paid_in && credited == available + reserved + spent;
-    say.check(&what, holds, tr!("the journal credits {}", yuan::grouped(paid_in)));
+    narrator.check(&what, holds, tr!("the journal credits {}", yuan::format_grouped(paid_in)));
     Ok(())
 }
 
@@ -77,30 +78,30 @@ pub async fn check_obligations(
     client: &Client,
     entries: &[Entry],
     audit: &AuditReport,
-    say: &mut Say,
+    narrator: &mut Narrator,
 ) -> Result<(), CliError> {
-    let mut kept: BTreeMap<(String, String, String), i128> = BTreeMap::new();
+    let mut obligations: BTreeMap<(String, String, String), i128> = BTreeMap::new();
     for month in entries.iter().map(|entry| month_of(entry.time)).collect::<BTreeSet<_>>() {
         for row in client.obligations(month.as_str()).page_size(1_000).all().await? {
-            *kept.entry((row.month, row.payer, row.payee)).or_default() += fen(&row.owed);
+            *obligations.entry((row.month, row.payer, row.payee)).or_default() += fen(&row.owed);
         }
     }
     let what = tr!(
         "{} obligations between areas, {} in all, fit every payment and refund",
-        kept.len(),
-        yuan::grouped(kept.values().sum())
+        obligations.len(),
+        yuan::format_grouped(obligations.values().sum())
     );
     let audited =
         audit.invariants.iter().find(|found| found.number == u32::from(Invariant::Obligations.number()));
-    let holds =
-        !kept.is_empty() && audited.is_some_and(|audited| audited.checked > 0 && audited.findings == 0);
-    say.check(&what, holds, tr!("see below"));
-    for month in kept.keys().map(|(month, _, _)| month).collect::<BTreeSet<_>>() {
+    let holds = !obligations.is_empty()
+        && audited.is_some_and(|audited| audited.checked > 0 && audited.findings == 0);
+    narrator.check(&what, holds, tr!("see below"));
+    for month in obligations.keys().map(|(month, _, _)| month).collect::<BTreeSet<_>>() {
         let owed = |payer: &str, payee: &str| {
             let key = (month.clone(), payer.to_owned(), payee.to_owned());
-            yuan::grouped(kept.get(&key).copied().unwrap_or(0))
+            yuan::format_grouped(obligations.get(&key).copied().unwrap_or(0))
         };
-        say.line(tr!(
+        narrator.line(tr!(
             "for {month} Suzhou (320500) owes Henan (410100) {}, Henan owes Suzhou {}",
             month,
             owed("320500", "410100"),

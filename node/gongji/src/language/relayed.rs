@@ -3,7 +3,7 @@
 //! A text without values is a key of the catalogue. Any other one is matched with the few templates of its
 //! [`Source`]. Its values stay as they are, unless the Chinese names their source: `{why:system}`.
 
-use super::{PARTS, chinese, fill, holes, is_chinese, texts};
+use super::{PARTS, chinese, fill, is_chinese, literals, placeholders};
 use std::cmp::Reverse;
 
 /// The origin of finished texts: the parts of the catalogue that have their templates, with spaces between them.
@@ -57,7 +57,7 @@ impl Source {
         });
         let Some((_, values, chinese)) = best else { return (!is_english(said)).then(|| said.to_owned()) };
         let translated = values.into_iter().map(|(name, value)| {
-            match holes(chinese).find(|(known, source)| *known == name && !source.is_empty()) {
+            match placeholders(chinese).find(|(known, source)| *known == name && !source.is_empty()) {
                 Some((_, source)) => Some((name, Source(source).within(value)?)),
                 None => Some((name, value.to_owned())),
             }
@@ -75,7 +75,7 @@ pub fn is_english(text: &str) -> bool {
 
 /// The values of a text with their names, if it fits the template.
 fn values<'a>(template: &'a str, said: &'a str) -> Option<Vec<(&'a str, &'a str)>> {
-    let texts: Vec<&str> = texts(template).collect();
+    let texts: Vec<&str> = literals(template).collect();
     let [first, between @ .., last] = &texts[..] else { return None };
     let mut rest = said.strip_prefix(first)?.strip_suffix(last)?;
     let mut values = Vec::new();
@@ -85,5 +85,5 @@ fn values<'a>(template: &'a str, said: &'a str) -> Option<Vec<(&'a str, &'a str)
         rest = behind;
     }
     values.push(rest);
-    Some(holes(template).map(|(name, _)| name).zip(values).collect())
+    Some(placeholders(template).map(|(name, _)| name).zip(values).collect())
 }

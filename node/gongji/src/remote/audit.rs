@@ -1,6 +1,6 @@
 //! The audit of a running node, and the page of an audit's report.
 
-use super::connect::{Nodes, reach};
+use super::connect::{Nodes, connect};
 use crate::cli_error::{CliError, Exit};
 use crate::language::relayed::fixed;
 use crate::{provinces, show};
@@ -13,31 +13,31 @@ use std::time::Duration;
 use tokio::time::timeout;
 
 /// The longest silence of a node during an audit. It sends its progress every second.
-const SILENCE: Duration = Duration::from_secs(60);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Audits the first node that answers.
-pub async fn running(nodes: &Nodes, bar: &ProgressBar) -> Result<v1::AuditReport, CliError> {
-    let node = reach(nodes, Purpose::Operate).await?;
-    let asked = node.cluster().audit(v1::AuditRequest {}).await;
-    let mut steps = asked.map_err(node.refused("audit"))?.into_inner();
+pub async fn audit_running(nodes: &Nodes, bar: &ProgressBar) -> Result<v1::AuditReport, CliError> {
+    let node = connect(nodes, Purpose::Operate).await?;
+    let response = node.cluster().audit(v1::AuditRequest {}).await;
+    let mut stream = response.map_err(node.call_error("audit"))?.into_inner();
     loop {
-        let lost = || {
+        let no_answer = || {
             CliError::new(Exit::Unreachable, tr!("audit at {}: the node no longer answers", node.address))
                 .next(format!("gongji status --addr {}", node.address))
         };
-        let step = timeout(SILENCE, steps.message()).await.map_err(|_| lost())?;
-        match step.map_err(node.refused("audit"))?.map(|step| step.kind) {
+        let message = timeout(IDLE_TIMEOUT, stream.message()).await.map_err(|_| no_answer())?;
+        match message.map_err(node.call_error("audit"))?.map(|message| message.kind) {
             Some(Some(Kind::Progress(progress))) => bar.set_position(progress.records_read),
             Some(Some(Kind::Report(report))) => return Ok(report),
             // A newer version may send other kinds of messages.
             Some(None) => {}
-            None => return Err(lost()),
+            None => return Err(no_answer()),
         }
     }
 }
 
 /// Formats the report.
-pub fn page(report: &v1::AuditReport) -> String {
+pub fn render(report: &v1::AuditReport) -> String {
     let digest = report.digest.get(..8).unwrap_or_default();
     let mut page = tr!(
         "state of {} at index {}, digest {digest}…, audited in {} ms",
@@ -51,7 +51,7 @@ pub fn page(report: &v1::AuditReport) -> String {
         let [number, checked, findings] = [u64::from(*number), *checked, *findings].map(show::number);
         table.add_row([number, checked, findings, Cell::new(fixed(what))]);
     }
-    page += &format!("\n{}\n{}", show::text(&table), verdict(report));
+    page += &format!("\n{}\n{}", show::render(&table), verdict(report));
     page
 }
 
@@ -92,12 +92,12 @@ mod tests {
             took_ms: 12,
             ..Default::default()
         };
-        let shown = page(&clean);
+        let shown = render(&clean);
         assert!(shown.starts_with("state of 32000001 江苏 at index 1311, digest 9af3c01e…"), "{shown}");
         assert!(shown.contains("things of kind 2") && shown.ends_with("all 2 invariants hold"), "{shown}");
         let finding = v1::AuditFinding { invariant: 2, place: "Account(..)".into(), what: "too much".into() };
         let bad = v1::AuditReport { findings: vec![finding], more_findings: 4, ..clean };
-        let shown = page(&bad);
+        let shown = render(&bad);
         assert!(shown.contains("5 FINDINGS") && shown.ends_with("and 4 more"), "{shown}");
         assert!(shown.contains(" 2  too much, at Account(..)"), "{shown}");
     }

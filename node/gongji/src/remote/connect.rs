@@ -1,6 +1,6 @@
 //! Connects to a node. If that fails, the error names the step that failed.
 
-use crate::cli_error::{CliError, Exit, exit_of, next_step, told};
+use crate::cli_error::{CliError, Exit, describe_client_error, exit_of, next_step};
 use crate::language;
 use crate::language::relayed::{CONNECTION, FIELD, STATUS};
 use client::trust::{NodeConnector, Purpose};
@@ -18,9 +18,9 @@ use tonic_health::pb::HealthCheckRequest;
 use tonic_health::pb::health_client::HealthClient;
 
 /// The longest time for one step.
-const STEP: Duration = Duration::from_secs(3);
+const CONNECT_STEP_TIMEOUT: Duration = Duration::from_secs(3);
 /// The longest time for an answer.
-pub const ANSWER: Duration = Duration::from_secs(30);
+pub const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The nodes to connect to.
 #[derive(Clone, Debug, clap::Args)]
@@ -48,7 +48,7 @@ impl Nodes {
             return Ok(None);
         }
         let keyring = self.certs.as_ref().map_or_else(Keyring::usual, Keyring::open);
-        keyring.map(Some).map_err(|error| unusable(&error))
+        keyring.map(Some).map_err(|error| unusable_certificates(&error))
     }
 
     /// Creates a client for these nodes. Connections are made when they are needed.
@@ -57,29 +57,29 @@ impl Nodes {
             Some(keyring) => Client::connect_lazy_with(&keyring, &self.addresses),
             None => Client::connect_lazy(&self.addresses),
         };
-        client.map_err(|error| CliError::usage(told(&error)).next("--addr 127.0.0.1:7701"))
+        client.map_err(|error| CliError::usage(describe_client_error(&error)).next("--addr 127.0.0.1:7701"))
     }
 }
 
 /// The error for a folder of certificates that cannot be used. The next step fits its problem: a new key is the last one.
-pub fn unusable(error: &client::Error) -> CliError {
-    let problem = CliError::new(Exit::NotAllowed, told(error));
-    let client::Error::Certificates { folder, problem: why } = error else { return problem };
+pub fn unusable_certificates(error: &client::Error) -> CliError {
+    let problem = CliError::new(Exit::NotAllowed, describe_client_error(error));
+    let client::Error::Certificates { folder, problem: cause } = error else { return problem };
     let place = folder.display();
-    problem.next(match why.as_str() {
+    problem.next(match cause.as_str() {
         _ if !folder.exists() => tr!("--certs DIR; `gongji cert --help` explains how to get certificates"),
-        why if why.contains("chmod 600") => why.split(": ").last().unwrap_or_default().into(),
-        why if why.starts_with("ca.crt") => tr!("copy ca.crt, the certificate of the authority, into {place}", place),
-        why if why.contains("os error 13") => tr!("ls -l {place}; run the command as the user who may read the files", place),
-        why if why.starts_with("there is no certificate") => {
+        cause if cause.contains("chmod 600") => cause.split(": ").last().unwrap_or_default().into(),
+        cause if cause.starts_with("ca.crt") => tr!("copy ca.crt, the certificate of the authority, into {place}", place),
+        cause if cause.contains("os error 13") => tr!("ls -l {place}; run the command as the user who may read the files", place),
+        cause if cause.starts_with("there is no certificate") => {
             tr!("put the certificate that the authority sent back beside its key; for a first one: gongji cert request NAME")
         }
-        why if why.contains(".key: ") => tr!(
+        cause if cause.contains(".key: ") => tr!(
             "put a good copy of this key into {place}. Without one, move the key and its certificate away, then: \
              gongji cert request NAME",
             place
         ),
-        why if why.contains(".key does not fit") => {
+        cause if cause.contains(".key does not fit") => {
             tr!("put the certificate that was issued for this key into {place}, or the key for which it was requested", place)
         }
         _ => tr!("copy this file into {place} again; the key can stay as it is", place),
@@ -87,25 +87,25 @@ pub fn unusable(error: &client::Error) -> CliError {
 }
 
 /// Checks that nodes will accept the certificate for a purpose. Otherwise, they would only end the connection.
-fn check_own(keyring: &Keyring, purpose: &Purpose) -> Result<(), CliError> {
+fn check_own_certificate(keyring: &Keyring, purpose: &Purpose) -> Result<(), CliError> {
     let keys = keyring.keys();
     let pair = keys.pair(purpose);
     let Err(refused) = keys.authorities().own(pair) else { return Ok(()) };
     let cause = match refused.to_string() {
         why if why.contains("revoked") => cause::REVOKED,
         _ if refused.was_good() => cause::EXPIRED,
-        _ => cause::STRANGE,
+        _ => cause::FOREIGN_AUTHORITY,
     };
     let file = keyring.folder().join(&pair.file);
-    let what = tr!("nodes refuse the certificate {}.crt", file.display());
+    let message = tr!("nodes refuse the certificate {}.crt", file.display());
     let why = CONNECTION.translate(&refused.to_string());
-    let problem = CliError::new(Exit::NotAllowed, what).because(why).next(next_step(cause, &file));
-    Err(CliError { exit: cause.exit, ..problem })
+    let error = CliError::new(Exit::NotAllowed, message).because(why).next(next_step(cause, &file));
+    Err(CliError { exit: cause.exit_code, ..error })
 }
 
 /// A node that answers.
 #[derive(Clone, Debug)]
-pub struct Reached {
+pub struct Connection {
     /// The address as it was given.
     pub address: String,
     pub channel: Channel,
@@ -113,9 +113,9 @@ pub struct Reached {
     pub keyring: Option<Keyring>,
 }
 
-impl Reached {
+impl Connection {
     /// Formats the address of another node in the same way as this node's.
-    pub fn other(&self, address: &str) -> String {
+    pub fn address_like_own(&self, address: &str) -> String {
         if self.keyring.is_none() { format!("http://{address}") } else { address.to_owned() }
     }
 
@@ -126,20 +126,20 @@ impl Reached {
 
     /// Asks for the status of the cluster.
     pub async fn status(&self) -> Result<v1::StatusResponse, CliError> {
-        let asked = self.cluster().status(v1::StatusRequest::default()).await;
-        Ok(asked.map_err(self.refused("status"))?.into_inner())
+        let response = self.cluster().status(v1::StatusRequest::default()).await;
+        Ok(response.map_err(self.call_error("status"))?.into_inner())
     }
 
     /// The error for an answer that this program does not understand.
-    pub fn unread(&self, why: impl std::fmt::Display) -> CliError {
+    pub fn invalid_response(&self, cause: impl std::fmt::Display) -> CliError {
         CliError::new(Exit::WrongCluster, tr!("the answer of {} is not understood", self.address))
-            .because(why)
+            .because(cause)
             .next(tr!("gongji status shows the versions of the nodes; use the same for this program"))
     }
 
-    /// Converts the statuses that this node returns. See [`refused`].
-    pub fn refused(&self, step: &str) -> impl Fn(Status) -> CliError {
-        move |status| refused(&status, &self.address, step)
+    /// Converts the statuses that this node returns. See [`status_error`].
+    pub fn call_error(&self, step: &str) -> impl Fn(Status) -> CliError {
+        move |status| status_error(&status, &self.address, step)
     }
 }
 
@@ -147,26 +147,26 @@ impl Reached {
 ///
 /// # Errors
 /// The step that failed. With several addresses, the step for each of them.
-pub async fn reach(nodes: &Nodes, purpose: Purpose) -> Result<Reached, CliError> {
+pub async fn connect(nodes: &Nodes, purpose: Purpose) -> Result<Connection, CliError> {
     let keyring = nodes.keyring()?;
     if let Some(keyring) = &keyring {
-        check_own(keyring, &purpose)?;
+        check_own_certificate(keyring, &purpose)?;
     }
-    let mut failures: Vec<CliError> = Vec::new();
+    let mut errors: Vec<CliError> = Vec::new();
     for address in &nodes.addresses {
-        match reach_one(address, keyring.as_ref(), &purpose).await {
-            Ok(reached) => return Ok(reached),
-            Err(problem) => failures.push(problem),
+        match connect_one(address, keyring.as_ref(), &purpose).await {
+            Ok(connection) => return Ok(connection),
+            Err(error) => errors.push(error),
         }
     }
-    match failures.len() {
+    match errors.len() {
         0 => Err(CliError::usage(tr!("no address is given")).next("--addr 127.0.0.1:7701")),
-        1 => Err(failures.remove(0)),
+        1 => Err(errors.remove(0)),
         count => {
             let mut all = CliError::new(Exit::Unreachable, tr!("cannot reach any of {count} nodes", count))
                 .next(tr!("gongji start … on one of them, or --addr with the address of a running node"));
-            for failure in failures {
-                all.why.push(tr!("{}: {}", failure.what, failure.why.join(&tr!("; "))));
+            for error in errors {
+                all.why.push(tr!("{}: {}", error.what, error.why.join(&tr!("; "))));
             }
             Err(all)
         }
@@ -174,21 +174,21 @@ pub async fn reach(nodes: &Nodes, purpose: Purpose) -> Result<Reached, CliError>
 }
 
 /// Connects to one node, step by step.
-pub async fn reach_one(
+pub async fn connect_one(
     given: &str,
     keyring: Option<&Keyring>,
     purpose: &Purpose,
-) -> Result<Reached, CliError> {
-    let address = plain(given);
-    let failed = |step: String, why: &dyn std::fmt::Display, next: String| {
-        let why = CONNECTION.translate(&why.to_string());
+) -> Result<Connection, CliError> {
+    let address = host_and_port(given);
+    let step_error = |step: String, cause: &dyn std::fmt::Display, next: String| {
+        let cause = CONNECTION.translate(&cause.to_string());
         CliError::new(Exit::Unreachable, tr!("cannot reach {address} ({step})", address, step))
-            .because(why)
+            .because(cause)
             .next(next)
     };
     if let Some((scheme, rest)) = address.split_once("://") {
-        let why = tr!("{address:?} cannot be used: nodes do not support {scheme}", address, scheme);
-        return Err(CliError::usage(why).next(format!("--addr {rest}")));
+        let cause = tr!("{address:?} cannot be used: nodes do not support {scheme}", address, scheme);
+        return Err(CliError::usage(cause).next(format!("--addr {rest}")));
     }
     let is_address = |(host, port): &(&str, &str)| !host.is_empty() && port.parse::<u16>().is_ok();
     let Some((host, port)) = address.rsplit_once(':').filter(is_address) else {
@@ -196,25 +196,26 @@ pub async fn reach_one(
             CliError::usage(tr!("{address:?} is not an address", address)).next("--addr 127.0.0.1:7701")
         );
     };
-    let lookup = in_time(tokio::net::lookup_host(address)).await;
-    let places: Vec<_> =
-        lookup.map_err(|why| failed(tr!("name lookup"), &why, format!("getent hosts {host}")))?.collect();
-    let stream = in_time(TcpStream::connect(&places[..])).await.map_err(|why| {
-        let next = match why.kind() {
+    let lookup = with_timeout(tokio::net::lookup_host(address)).await;
+    let socket_addresses: Vec<_> = lookup
+        .map_err(|error| step_error(tr!("name lookup"), &error, format!("getent hosts {host}")))?
+        .collect();
+    let stream = with_timeout(TcpStream::connect(&socket_addresses[..])).await.map_err(|error| {
+        let next = match error.kind() {
             io::ErrorKind::ConnectionRefused => {
                 tr!("ss -ltn | grep {port} on that machine; when nothing listens there, gongji start …", port)
             }
             _ => tr!("ping {host}; look at the firewalls in between", host),
         };
-        failed(tr!("TCP connection"), &why, next)
+        step_error(tr!("TCP connection"), &error, next)
     })?;
     let keyring = keyring.filter(|_| !given.trim().starts_with("http://"));
     let connector = keyring.map(|keyring| NodeConnector::new(keyring, purpose, address, None));
     if let Some(connector) = &connector {
-        in_time(connector.handshake(stream)).await.map_err(|why| {
-            let next = match why.kind() {
+        with_timeout(connector.handshake(stream)).await.map_err(|error| {
+            let next = match error.kind() {
                 // A node without certificates answers in clear text, or not at all.
-                _ if why.to_string().contains("corrupt message") => {
+                _ if error.to_string().contains("corrupt message") => {
                     tr!("if the node was started with --insecure: --addr http://{address}", address)
                 }
                 io::ErrorKind::TimedOut | io::ErrorKind::UnexpectedEof | io::ErrorKind::ConnectionReset => {
@@ -225,66 +226,67 @@ pub async fn reach_one(
                 }
                 _ => "gongji cert show".into(),
             };
-            failed(tr!("TLS handshake"), &why, next)
+            step_error(tr!("TLS handshake"), &error, next)
         })?;
     }
     let endpoint = Endpoint::from_shared(format!("http://{address}"))
-        .map_err(|why| CliError::usage(tr!("{address:?} is not an address", address)).because(why))?;
-    let endpoint = endpoint.connect_timeout(STEP).timeout(ANSWER).tcp_nodelay(true);
+        .map_err(|error| CliError::usage(tr!("{address:?} is not an address", address)).because(error))?;
+    let endpoint = endpoint.connect_timeout(CONNECT_STEP_TIMEOUT).timeout(RESPONSE_TIMEOUT).tcp_nodelay(true);
     let connected = match connector {
         Some(connector) => endpoint.connect_with_connector(connector).await,
         None => endpoint.connect().await,
     };
-    let channel = connected.map_err(|why| {
+    let channel = connected.map_err(|error| {
         let next = tr!(
             "give a node's address for clients (port 7701 by default); a node with too many connections closes new ones: try another"
         );
-        failed(tr!("HTTP/2 handshake"), &why, next)
+        step_error(tr!("HTTP/2 handshake"), &error, next)
     })?;
     // The system also accepts connections for a process that hangs, and a node with too many
     // connections closes new ones. Any response shows that the node works.
     let mut health = HealthClient::new(channel.clone());
-    let asked = tokio::time::timeout(STEP, health.check(HealthCheckRequest::default())).await;
-    let silent: &dyn std::fmt::Display = match &asked {
+    let response =
+        tokio::time::timeout(CONNECT_STEP_TIMEOUT, health.check(HealthCheckRequest::default())).await;
+    let cause: &dyn std::fmt::Display = match &response {
         Err(_) => &timed_out(),
         // A node that was removed from the cluster says so.
-        Ok(Err(told)) if proto::status::reason_of(told).is_some() => {
-            return Err(refused(told, address, "status"));
+        Ok(Err(status)) if proto::status::reason_of(status).is_some() => {
+            return Err(status_error(status, address, "status"));
         }
-        Ok(Err(broken)) if broken.code() != Code::Unimplemented && broken.code() != Code::NotFound => broken,
+        Ok(Err(status)) if status.code() != Code::Unimplemented && status.code() != Code::NotFound => status,
         Ok(_) => {
             let address = given.trim().trim_end_matches('/').to_owned();
-            return Ok(Reached { address, channel, keyring: keyring.cloned() });
+            return Ok(Connection { address, channel, keyring: keyring.cloned() });
         }
     };
     let next = tr!(
         "try another node; check if the one at {address} hangs or has too many connections; a node with certificates needs https://",
         address
     );
-    Err(failed(tr!("first answer"), silent, next))
+    Err(step_error(tr!("first answer"), cause, next))
 }
 
 /// An address without its scheme and the last slash.
-pub fn plain(address: &str) -> &str {
+pub fn host_and_port(address: &str) -> &str {
     address.trim().trim_start_matches("http://").trim_start_matches("https://").trim_end_matches('/')
 }
 
 /// The result of a step, or an error if it takes too long.
-async fn in_time<T>(step: impl Future<Output = io::Result<T>>) -> io::Result<T> {
-    tokio::time::timeout(STEP, step).await.unwrap_or_else(|_| Err(timed_out()))
+async fn with_timeout<T>(step: impl Future<Output = io::Result<T>>) -> io::Result<T> {
+    tokio::time::timeout(CONNECT_STEP_TIMEOUT, step).await.unwrap_or_else(|_| Err(timed_out()))
 }
 
 fn timed_out() -> io::Error {
-    io::Error::new(io::ErrorKind::TimedOut, tr!("no answer within {} s", STEP.as_secs()))
+    io::Error::new(io::ErrorKind::TimedOut, tr!("no answer within {} s", CONNECT_STEP_TIMEOUT.as_secs()))
 }
 
 /// The error for a status that a node returned. `step` is the request: "status", "init".
-pub fn refused(status: &Status, address: &str, step: &str) -> CliError {
+pub fn status_error(status: &Status, address: &str, step: &str) -> CliError {
     let reason = proto::status::reason_of(status);
-    let what = match language::is_chinese() {
+    let message = match language::is_chinese() {
         // Steps have English names only.
-        true => tr!("the request to {address} has failed: {}", address, words(status)),
-        false => format!("{step} at {address}: {}", words(status)),
+        true => tr!("the request to {address} has failed: {}", address, status_message(status)),
+        false => format!("{step} at {address}: {}", status_message(status)),
     };
     let (next, exit) = match reason {
         Some(reason) => (language::hint(reason).to_owned(), exit_of(reason, status.code())),
@@ -294,30 +296,30 @@ pub fn refused(status: &Status, address: &str, step: &str) -> CliError {
         ),
         None => (format!("gongji status --addr {address}"), exit_of(Reason::Unspecified, status.code())),
     };
-    let mut problem = CliError::new(exit, what).next(next);
-    if let Some((field, wrong)) = proto::status::field_of(status)
-        && !status.message().contains(&wrong)
+    let mut error = CliError::new(exit, message).next(next);
+    if let Some((field, problem)) = proto::status::field_of(status)
+        && !status.message().contains(&problem)
     {
-        problem = problem.because(tr!("{field}: {}", field, FIELD.translate(&wrong)));
+        error = error.because(tr!("{field}: {}", field, FIELD.translate(&problem)));
     }
-    problem
+    error
 }
 
 /// The message of a status. If the catalogue does not have it, the reason is said in front of it.
-fn words(status: &Status) -> String {
-    let said = status.message();
-    if let Some((field, wrong)) = proto::status::field_of(status)
-        && said == format!("{field}: {wrong}")
+fn status_message(status: &Status) -> String {
+    let message = status.message();
+    if let Some((field, problem)) = proto::status::field_of(status)
+        && message == format!("{field}: {problem}")
     {
-        return tr!("{field}: {}", language::chinese(&field).unwrap_or(&field), FIELD.translate(&wrong));
+        return tr!("{field}: {}", language::chinese(&field).unwrap_or(&field), FIELD.translate(&problem));
     }
     match proto::status::reason_of(status) {
-        _ if said.is_empty() => format!("{:?}", status.code()),
-        Some(reason) if said == proto::catalogue::text(reason).en => language::reason(reason).to_owned(),
-        Some(reason) if language::is_chinese() && STATUS.translate(said) == said => {
-            tr!("{}: {said}", language::reason(reason), said)
+        _ if message.is_empty() => format!("{:?}", status.code()),
+        Some(reason) if message == proto::catalogue::text(reason).en => language::reason(reason).to_owned(),
+        Some(reason) if language::is_chinese() && STATUS.translate(message) == message => {
+            tr!("{}: {said}", language::reason(reason), message)
         }
-        _ => STATUS.translate(said),
+        _ => STATUS.translate(message),
     }
 }
 
@@ -327,9 +329,9 @@ mod tests {
     use tokio::net::TcpListener;
 
     /// Connects to nodes without certificates.
-    async fn reach(addresses: &[&str]) -> Result<Reached, CliError> {
+    async fn reach(addresses: &[&str]) -> Result<Connection, CliError> {
         let addresses = addresses.iter().map(|address| format!("http://{address}")).collect();
-        super::reach(&Nodes { addresses, certs: None }, Purpose::Read).await
+        super::connect(&Nodes { addresses, certs: None }, Purpose::Read).await
     }
 
     async fn listener() -> (TcpListener, String) {
@@ -363,43 +365,44 @@ mod tests {
         let (well, address) = listener().await;
         let incoming = tonic::transport::server::TcpIncoming::from(well);
         tokio::spawn(tonic::transport::Server::builder().add_service(service).serve_with_incoming(incoming));
-        let reached = reach(&[&hanging, &address]).await.expect("one answers");
-        assert_eq!(plain(&reached.address), address);
+        let connection = reach(&[&hanging, &address]).await.expect("one answers");
+        assert_eq!(host_and_port(&connection.address), address);
         let alone = reach(&[&hanging]).await.unwrap_err();
         assert!(alone.exit == 5 && alone.what.contains("(first answer)"), "{alone}");
 
         // A node with too many connections closes new ones.
         let (full, closing) = listener().await;
         tokio::spawn(async move { while full.accept().await.is_ok() {} });
-        let reached = reach(&[&closing, &address]).await.expect("one answers");
-        assert_eq!(plain(&reached.address), address);
+        let connection = reach(&[&closing, &address]).await.expect("one answers");
+        assert_eq!(host_and_port(&connection.address), address);
         let alone = reach(&[&closing]).await.unwrap_err();
         assert!(alone.exit == 5 && alone.next.contains("too many connections"), "{alone}");
     }
 
     #[tokio::test]
     async fn a_scheme_that_is_not_spoken_is_refused() {
-        let problem = reach_one("grpc://127.0.0.1:7701", None, &Purpose::Read).await.unwrap_err();
-        assert!(problem.exit == 2 && problem.what.contains("grpc"), "{problem}");
-        assert_eq!(problem.next, "--addr 127.0.0.1:7701");
+        let error = connect_one("grpc://127.0.0.1:7701", None, &Purpose::Read).await.unwrap_err();
+        assert!(error.exit == 2 && error.what.contains("grpc"), "{error}");
+        assert_eq!(error.next, "--addr 127.0.0.1:7701");
     }
 
     #[test]
     fn a_status_gives_its_reason_its_hint_and_its_exit_code() {
-        let problem = refused(&proto::status::status(Reason::NoLeader, ""), "a:1", "query");
-        assert_eq!(problem.exit, 5);
-        assert!(!problem.next.is_empty());
-        let problem = refused(&proto::status::bad_field("voters[0].node", "no such province"), "a:1", "init");
+        let error = status_error(&proto::status::status(Reason::NoLeader, ""), "a:1", "query");
+        assert_eq!(error.exit, 5);
+        assert!(!error.next.is_empty());
+        let problem =
+            status_error(&proto::status::bad_field("voters[0].node", "no such province"), "a:1", "init");
         assert_eq!(problem.exit, 2);
         assert!(problem.what.contains("voters[0].node"), "{problem}");
-        assert_eq!(refused(&Status::unimplemented(""), "a:1", "status").exit, 9);
+        assert_eq!(status_error(&Status::unimplemented(""), "a:1", "status").exit, 9);
     }
 
     #[test]
     fn the_problem_of_a_field_is_said_in_chinese() {
         let status = proto::status::bad_field("month", "is not a month, such as \"2026-10\"");
-        let said = || refused(&status, "a:1", "query").what;
-        assert_eq!(said(), "query at a:1: month: is not a month, such as \"2026-10\"");
-        assert_eq!(language::in_chinese(said), "向 a:1 发出的请求未完成：月份：不是月份，例如 2026-10");
+        let message = || status_error(&status, "a:1", "query").what;
+        assert_eq!(message(), "query at a:1: month: is not a month, such as \"2026-10\"");
+        assert_eq!(language::in_chinese(message), "向 a:1 发出的请求未完成：月份：不是月份，例如 2026-10");
     }
 }

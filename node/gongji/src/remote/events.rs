@@ -1,15 +1,15 @@
 //! The feed between two log indexes, and the errors of reading the journal.
 
-use crate::cli_error::{CliError, Exit, told};
+use crate::cli_error::{CliError, Exit, describe_client_error};
 use client::{Client, Error, Feed, FeedPage};
 use std::ops::Range;
 use std::time::Duration;
 use tokio::time::timeout;
 
 /// The longest silence of the journal while entries are still missing.
-pub const SILENCE: Duration = Duration::from_secs(30);
+pub const JOURNAL_IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 
-pub struct Events {
+pub struct EventPages {
     feed: Feed,
     /// All events before this index were returned.
     next: u64,
@@ -17,22 +17,22 @@ pub struct Events {
     until: Option<u64>,
 }
 
-impl Events {
-    pub fn new(client: &Client, from: u64, until: Option<u64>) -> Events {
-        Events { feed: client.feed(Some(from)), next: from, until }
+impl EventPages {
+    pub fn new(client: &Client, from: u64, until: Option<u64>) -> EventPages {
+        EventPages { feed: client.feed(Some(from)), next: from, until }
     }
 
     /// The next page, or none after the last one.
     pub async fn next(&mut self) -> Result<Option<FeedPage>, CliError> {
         let next = self.next;
         let Some(until) = self.until else {
-            return self.feed.next().await.map(Some).map_err(|error| unreadable(&error, self.feed.lost()));
+            return self.feed.next().await.map(Some).map_err(|error| journal_error(&error, self.feed.lost()));
         };
         if next > until {
             return Ok(None);
         }
         // A node that is cut off sends heartbeats, which bring nothing.
-        let further = async {
+        let next_page = async {
             loop {
                 let page = self.feed.next().await?;
                 if page.next > next {
@@ -40,8 +40,8 @@ impl Events {
                 }
             }
         };
-        let page = timeout(SILENCE, further).await.map_err(|_| silent(next))?;
-        let mut page = page.map_err(|error| unreadable(&error, self.feed.lost()))?;
+        let page = timeout(JOURNAL_IDLE_TIMEOUT, next_page).await.map_err(|_| journal_timeout_error(next))?;
+        let mut page = page.map_err(|error| journal_error(&error, self.feed.lost()))?;
         page.events.retain(|event| event.index <= until);
         page.next = page.next.min(until + 1);
         self.next = page.next;
@@ -49,37 +49,38 @@ impl Events {
     }
 }
 
-pub fn silent(next: u64) -> CliError {
-    let what = tr!("no node sends the transactions from index {next} on", next);
-    CliError::new(Exit::Unreachable, what)
-        .because(tr!("nothing came for {} s", SILENCE.as_secs()))
+pub fn journal_timeout_error(next: u64) -> CliError {
+    let message = tr!("no node sends the transactions from index {next} on", next);
+    CliError::new(Exit::Unreachable, message)
+        .because(tr!("nothing came for {} s", JOURNAL_IDLE_TIMEOUT.as_secs()))
         .next("gongji status")
 }
 
 /// The error for a reader that has been past the index to which the ledger was restored.
-pub fn restored(to: u64) -> CliError {
-    let what = tr!("the ledger was restored to log index {to}: forget what came after it", to);
-    CliError::new(Exit::Differs, what).next(tr!(
+pub fn restored_error(to: u64) -> CliError {
+    let message = tr!("the ledger was restored to log index {to}: forget what came after it", to);
+    CliError::new(Exit::Differs, message).next(tr!(
         "take back what you have booked from later indexes; then begin anew with --from {}",
         to + 1
     ))
 }
 
 /// Explains why a watch or a feed has failed. `lost` has the indexes that a restore has taken back.
-pub fn unreadable(error: &Error, lost: Option<Range<u64>>) -> CliError {
+pub fn journal_error(error: &Error, lost: Option<Range<u64>>) -> CliError {
     if let Some(lost) = lost {
-        return restored(lost.start - 1);
+        return restored_error(lost.start - 1);
     }
     match error {
         Error::Compacted { wanted, oldest } => {
-            let what = tr!("none of these nodes still has the transactions from index {wanted} on", wanted);
-            CliError::new(Exit::NotFound, what)
+            let message =
+                tr!("none of these nodes still has the transactions from index {wanted} on", wanted);
+            CliError::new(Exit::NotFound, message)
                 .because(tr!("the oldest index that they have is {oldest}", oldest))
                 .next(tr!("use a node that has been there from the beginning, or --from {oldest}", oldest))
         }
         Error::Rejected { .. } | Error::Malformed { .. } => error.clone().into(),
         error => CliError::new(Exit::Unreachable, tr!("the journal cannot be read any further"))
-            .because(told(error))
+            .because(describe_client_error(error))
             .next("gongji status"),
     }
 }

@@ -27,13 +27,13 @@ pub fn province(text: &str) -> Result<String, String> {
     if let Some(known) = PROVINCES.iter().find(is_named) {
         return Ok(known.code.to_string());
     }
-    let read = node::wire::province_from_proto("", text);
-    read.map(|_| text.to_owned()).map_err(|_| tr!("write {}", tr!("province such as 44")))
+    let parsed = node::wire::province_from_proto("", text);
+    parsed.map(|_| text.to_owned()).map_err(|_| tr!("write {}", tr!("province such as 44")))
 }
 
 pub fn area(text: &str) -> Result<String, String> {
-    let read = node::wire::area_from_proto("", text);
-    read.map(|_| text.to_owned()).map_err(|_| tr!("write {}", tr!("area such as 320500")))
+    let parsed = node::wire::area_from_proto("", text);
+    parsed.map(|_| text.to_owned()).map_err(|_| tr!("write {}", tr!("area such as 320500")))
 }
 
 /// A province by its two digits, or an area by its six.
@@ -73,7 +73,7 @@ impl Scope {
     }
 
     /// True if an area belongs to it.
-    pub fn has(&self, area: &str) -> bool {
+    pub fn contains(&self, area: &str) -> bool {
         area.starts_with(&self.0)
     }
 
@@ -89,6 +89,6 @@ impl Scope {
 
 /// A log index up to which everything is decided that was acknowledged before this call. A node that is cut off
 /// cannot answer.
-pub async fn present(client: &Client) -> Result<u64, CliError> {
+pub async fn current_index(client: &Client) -> Result<u64, CliError> {
     Ok(client.reading(client::Consistency::Linearizable).policy().await?.index)
 }

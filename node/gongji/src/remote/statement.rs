@@ -1,9 +1,9 @@
 //! Reads the data of a statement from a node.
 
-use super::connect::{Nodes, Reached, reach};
+use super::connect::{Connection, Nodes, connect};
 use crate::cli_error::{CliError, Exit};
-use crate::statement::facts::{Closed, Facts, Owner};
-use crate::statement::{Report, Statement};
+use crate::statement::data::{ClosedMonth, Owner, StatementData};
+use crate::statement::{Report, StatementWriter};
 use crate::yuan;
 use client::trust::Purpose;
 use ledger::digest::Digest;
@@ -28,7 +28,7 @@ macro_rules! pages {
         let mut request = $request;
         loop {
             let answer = $fetch.query.$method(request.clone()).await;
-            let $reply = answer.map_err($fetch.node.refused(STEP))?.into_inner();
+            let $reply = answer.map_err($fetch.node.call_error(STEP))?.into_inner();
             request.page_token.clone_from(&$reply.next_page_token);
             $take
             if request.page_token.is_empty() {
@@ -45,23 +45,27 @@ pub async fn build(
     owner: impl Into<Owner>,
     open: bool,
     out: &Path,
-) -> Result<(Facts, Report), CliError> {
-    let node = reach(nodes, Purpose::Read).await?;
-    Fetch::new(node, month, owner.into()).build(open, out).await
+) -> Result<(StatementData, Report), CliError> {
+    let node = connect(nodes, Purpose::Read).await?;
+    StatementFetcher::new(node, month, owner.into()).build(open, out).await
 }
 
 /// Reads one month of a province or of an area.
-struct Fetch {
-    node: Reached,
+struct StatementFetcher {
+    node: Connection,
     query: QueryClient<Channel>,
     month: Month,
     owner: Owner,
     /// The first and the last log index of the answers.
-    read: Option<(u64, u64)>,
+    read_indexes: Option<(u64, u64)>,
 }
 
 /// Returns the period if it is closed. `open` allows an open one.
-fn closed(month: &str, period: Option<v1::Period>, open: bool) -> Result<Option<v1::Period>, CliError> {
+fn closed_period(
+    month: &str,
+    period: Option<v1::Period>,
+    open: bool,
+) -> Result<Option<v1::Period>, CliError> {
     match period {
         Some(period) if period.closed_at.is_some() => Ok(Some(period)),
         _ if open => Ok(None),
@@ -77,21 +81,21 @@ fn closed(month: &str, period: Option<v1::Period>, open: bool) -> Result<Option<
     }
 }
 
-impl Fetch {
-    fn new(node: Reached, month: Month, owner: Owner) -> Fetch {
+impl StatementFetcher {
+    fn new(node: Connection, month: Month, owner: Owner) -> StatementFetcher {
         let query = QueryClient::new(node.channel.clone()).max_decoding_message_size(64 << 20);
-        Fetch { node, query, month, owner, read: None }
+        StatementFetcher { node, query, month, owner, read_indexes: None }
     }
 
     /// Reads the month and writes its statement. `open` allows a month that is not closed.
     ///
     /// # Errors
     /// The month is not closed, the node does not answer, or a file cannot be written.
-    async fn build(mut self, open: bool, dir: &Path) -> Result<(Facts, Report), CliError> {
-        let facts = self.facts(open).await?;
-        let mut statement = Statement::begin(facts.clone(), dir)?;
+    async fn build(mut self, open: bool, dir: &Path) -> Result<(StatementData, Report), CliError> {
+        let data = self.fetch_data(open).await?;
+        let mut statement = StatementWriter::create(data.clone(), dir)?;
         let request = v1::ListMovementsRequest {
-            month: wire::of_month(self.month),
+            month: wire::format_month(self.month),
             province: self.owner.province.to_string(),
             area: self.area(),
             page_size: PAGE_ROWS,
@@ -99,28 +103,28 @@ impl Fetch {
         };
         pages!(self, list_movements(request), reply => {
             for message in &reply.movements {
-                let movement = wire::movement_from_proto(message).map_err(|bad| self.node.unread(bad))?;
+                let movement = wire::movement_from_proto(message).map_err(|error| self.node.invalid_response(error))?;
                 // Movements after the sums of an open month were read belong to the next statement.
-                let is_read = facts.closed.is_some() || movement.position.index <= facts.read.1;
+                let is_read = data.closed.is_some() || movement.position.index <= data.read_indexes.1;
                 if is_read && self.concerns(movement.payer, movement.payee) {
-                    statement.movement(&movement)?;
+                    statement.write_movement(&movement)?;
                 }
             }
         });
-        Ok((facts, statement.end()?))
+        Ok((data, statement.finish()?))
     }
 
-    async fn facts(&mut self, open: bool) -> Result<Facts, CliError> {
-        let period = closed(&wire::of_month(self.month), self.period().await?, open)?;
-        self.read = None;
+    async fn fetch_data(&mut self, open: bool) -> Result<StatementData, CliError> {
+        let period = closed_period(&wire::format_month(self.month), self.period().await?, open)?;
+        self.read_indexes = None;
         let (obligations, count, digest) = self.obligations().await?;
-        let still = self.read.is_none_or(|(first, last)| first == last);
+        let is_consistent = self.read_indexes.is_none_or(|(first, last)| first == last);
         let mut closed = None;
         if let Some(period) = period {
-            let month = closed.insert(Closed {
+            let month = closed.insert(ClosedMonth {
                 at: self.stamp(period.closed_at)?,
                 digest: period.digest,
-                digest_read: wire::of_hash(digest),
+                recomputed_digest: wire::format_digest(digest),
                 obligations: period.obligations.into(),
                 obligations_read: count,
                 lines: Vec::new(),
@@ -129,17 +133,17 @@ impl Fetch {
             self.lines(month).await?;
         }
         let position = self.position().await?;
-        let still = still && self.read.is_none_or(|(first, last)| first == last);
-        let (cluster, state) = self.state().await?;
-        Ok(Facts {
+        let is_consistent = is_consistent && self.read_indexes.is_none_or(|(first, last)| first == last);
+        let (cluster, state_digest) = self.state_digest().await?;
+        Ok(StatementData {
             month: self.month,
             owner: self.owner,
             cluster,
-            read: self.read.unwrap_or_default(),
-            state,
+            read_indexes: self.read_indexes.unwrap_or_default(),
+            state_digest,
             closed,
             obligations,
-            still,
+            is_consistent,
             position,
         })
     }
@@ -151,16 +155,16 @@ impl Fetch {
 
     /// True for a row of the statement. A node of an earlier version does not filter by area.
     fn concerns(&self, payer: Area, payee: Area) -> bool {
-        self.owner.has(payer) || self.owner.has(payee)
+        self.owner.contains(payer) || self.owner.contains(payee)
     }
 
     /// The state of the month. None if it is open.
     async fn period(&mut self) -> Result<Option<v1::Period>, CliError> {
-        let asked = v1::GetPeriodRequest { month: wire::of_month(self.month), consistency: None };
-        match self.query.get_period(asked).await {
+        let request = v1::GetPeriodRequest { month: wire::format_month(self.month), consistency: None };
+        match self.query.get_period(request).await {
             Ok(reply) => Ok(reply.into_inner().period),
             Err(status) if is_absent(&status) => Ok(None),
-            Err(status) => Err(self.node.refused(STEP)(status)),
+            Err(status) => Err(self.node.call_error(STEP)(status)),
         }
     }
 
@@ -170,7 +174,7 @@ impl Fetch {
         let mut own = Vec::new();
         let mut count = 0;
         let mut digest = Digest::default();
-        let month = wire::of_month(self.month);
+        let month = wire::format_month(self.month);
         let request = v1::ListObligationsRequest {
             month,
             area: self.area(),
@@ -178,9 +182,9 @@ impl Fetch {
             ..Default::default()
         };
         pages!(self, list_obligations(request), reply => {
-            self.read_at(reply.header);
+            self.note_read_index(reply.header);
             for message in &reply.obligations {
-                let read = wire::obligation_from_proto(message).map_err(|bad| self.node.unread(bad))?;
+                let read = wire::obligation_from_proto(message).map_err(|error| self.node.invalid_response(error))?;
                 let (month, Obligation { payer, payee, usage, record }) = read;
                 digest = digest.plus(record.digest(month, payer, payee, usage));
                 count += 1;
@@ -192,18 +196,18 @@ impl Fetch {
         Ok((own, count, digest))
     }
 
-    async fn lines(&mut self, closed: &mut Closed) -> Result<(), CliError> {
+    async fn lines(&mut self, closed: &mut ClosedMonth) -> Result<(), CliError> {
         let request = v1::ListClearingRequest {
-            month: wire::of_month(self.month),
+            month: wire::format_month(self.month),
             province: self.owner.province.to_string(),
             area: self.area(),
             page_size: PAGE_ROWS,
             ..Default::default()
         };
         pages!(self, list_clearing(request), reply => {
-            self.read_at(reply.header);
+            self.note_read_index(reply.header);
             for line in &reply.lines {
-                closed.add(line).ok_or_else(|| self.node.unread("an invalid clearing line"))?;
+                closed.add(line).ok_or_else(|| self.node.invalid_response("an invalid clearing line"))?;
             }
         });
         closed.lines.retain(|line| self.concerns(line.payer, line.payee));
@@ -212,29 +216,31 @@ impl Fetch {
 
     /// The payables and receivables of the province across its border.
     async fn position(&mut self) -> Result<(i128, i128), CliError> {
-        let asked = v1::ListPositionsRequest { month: wire::of_month(self.month), consistency: None };
-        let reply = self.query.list_positions(asked).await.map_err(self.node.refused(STEP))?.into_inner();
-        self.read_at(reply.header);
+        let request = v1::ListPositionsRequest { month: wire::format_month(self.month), consistency: None };
+        let reply =
+            self.query.list_positions(request).await.map_err(self.node.call_error(STEP))?.into_inner();
+        self.note_read_index(reply.header);
         let code = self.owner.province.to_string();
         let Some(position) = reply.positions.iter().find(|position| position.province == code) else {
             return Ok((0, 0));
         };
         let sums = yuan::parse(&position.owes).zip(yuan::parse(&position.is_owed));
-        sums.ok_or_else(|| self.node.unread("an invalid amount"))
+        sums.ok_or_else(|| self.node.invalid_response("an invalid amount"))
     }
 
     /// The cluster's id, and a digest of the state with its log index. It is the digest at the last
     /// read index if the node still has it, or else the newest one.
-    async fn state(&mut self) -> Result<(String, (String, u64)), CliError> {
+    async fn state_digest(&mut self) -> Result<(String, (String, u64)), CliError> {
         if self.owner.area.is_some() {
             let info = self.node.cluster().server_info(v1::ServerInfoRequest {}).await;
-            return Ok((info.map_err(self.node.refused(STEP))?.into_inner().cluster, (String::new(), 0)));
+            return Ok((info.map_err(self.node.call_error(STEP))?.into_inner().cluster, (String::new(), 0)));
         }
-        let (_, last) = self.read.unwrap_or_default();
+        let (_, last) = self.read_indexes.unwrap_or_default();
         let mut status = v1::StatusResponse::default();
         for digest_index in [last, 0] {
-            let asked = v1::StatusRequest { local: true, digest_index };
-            status = self.node.cluster().status(asked).await.map_err(self.node.refused(STEP))?.into_inner();
+            let request = v1::StatusRequest { local: true, digest_index };
+            status =
+                self.node.cluster().status(request).await.map_err(self.node.call_error(STEP))?.into_inner();
             if status.nodes.first().is_some_and(|node| !node.digest.is_empty()) {
                 break;
             }
@@ -243,15 +249,16 @@ impl Fetch {
         Ok((status.cluster, (node.digest, node.digest_index)))
     }
 
-    fn read_at(&mut self, header: Option<v1::ReplyHeader>) {
+    fn note_read_index(&mut self, header: Option<v1::ReplyHeader>) {
         let index = header.map_or(0, |header| header.index);
-        let (first, last) = self.read.unwrap_or((index, index));
-        self.read = Some((first.min(index), last.max(index)));
+        let (first, last) = self.read_indexes.unwrap_or((index, index));
+        self.read_indexes = Some((first.min(index), last.max(index)));
     }
 
     fn stamp(&self, at: Option<prost_types::Timestamp>) -> Result<Stamp, CliError> {
-        let at = at.ok_or_else(|| self.node.unread("a closed month without the time of its closing"))?;
-        wire::stamp_from_proto("closed_at", &at).map_err(|bad| self.node.unread(bad))
+        let at =
+            at.ok_or_else(|| self.node.invalid_response("a closed month without the time of its closing"))?;
+        wire::stamp_from_proto("closed_at", &at).map_err(|error| self.node.invalid_response(error))
     }
 }
 
@@ -266,11 +273,11 @@ mod tests {
     #[test]
     fn a_month_that_is_being_closed_is_not_closed_again() {
         let begun = Some(v1::Period::default());
-        let problem = closed("2026-10", begun, false).expect_err("it is not closed yet");
-        assert!(problem.what.contains("is being closed"), "{problem}");
-        assert!(!problem.next.contains("close_period"), "{problem}");
-        let problem = closed("2026-10", None, false).expect_err("it is open");
-        assert!(problem.next.contains("close_period"), "{problem}");
-        assert_eq!(closed("2026-10", None, true).expect("a preliminary statement"), None);
+        let error = closed_period("2026-10", begun, false).expect_err("it is not closed yet");
+        assert!(error.what.contains("is being closed"), "{error}");
+        assert!(!error.next.contains("close_period"), "{error}");
+        let error = closed_period("2026-10", None, false).expect_err("it is open");
+        assert!(error.next.contains("close_period"), "{error}");
+        assert_eq!(closed_period("2026-10", None, true).expect("a preliminary statement"), None);
     }
 }

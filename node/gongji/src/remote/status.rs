@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use textwrap::core::display_width;
 
 /// The longest note in the table. Longer ones are printed below it.
-const NOTE_MAX: usize = 40;
+const MAX_NOTE_WIDTH: usize = 40;
 
 /// The exit code, which tells scripts that payments have stopped, or of different digests. Without a margin, it tells of an
 /// unfit node.
@@ -30,14 +30,14 @@ fn is_unfit(node: &v1::NodeStatus) -> bool {
 }
 
 /// Formats the status.
-pub fn page(status: &v1::StatusResponse) -> String {
+pub fn render(status: &v1::StatusResponse) -> String {
     if status.nodes.is_empty() {
         return headline(status);
     }
     let mut lines = vec![headline(status), nodes(status)];
     lines.extend(programs(status));
     lines.extend(scrubbing(status));
-    lines.extend(quorum(status));
+    lines.extend(quorum_advice(status));
     if status.compared_index > 0 {
         let verdict = match status.digests_equal {
             true => tr!("all reachable nodes hold the same state"),
@@ -54,8 +54,8 @@ pub fn page(status: &v1::StatusResponse) -> String {
             provinces
         ));
     }
-    if let Some(ahead_ms) = ledger_ahead_ms(status).filter(|ahead_ms| clocks::is_off(*ahead_ms)) {
-        let ahead = TIME.translate(&clocks::describe(ahead_ms));
+    if let Some(ahead_ms) = ledger_ahead_ms(status).filter(|ahead_ms| clocks::is_skewed(*ahead_ms)) {
+        let ahead = TIME.translate(&clocks::describe_skew(ahead_ms));
         lines.push(tr!(
             "ledger time is {ahead} of the time of day; next: read \"Clocks\" in docs/operation.md",
             ahead
@@ -93,34 +93,40 @@ fn scrubbing(status: &v1::StatusResponse) -> Option<String> {
 }
 
 /// Says what to do if no further voter may fail. None if one may, or if not all voters were asked.
-fn quorum(status: &v1::StatusResponse) -> Option<String> {
+fn quorum_advice(status: &v1::StatusResponse) -> Option<String> {
     let voters: Vec<&v1::NodeStatus> = status.nodes.iter().filter(|node| node.voter).collect();
     let margin = status.margin.as_ref().filter(|margin| margin.voters as usize == voters.len())?;
-    let named = |chosen: fn(&v1::NodeStatus) -> bool| {
+    let labels = |is_chosen: fn(&v1::NodeStatus) -> bool| {
         voters
             .iter()
-            .filter(|node| chosen(node))
+            .filter(|node| is_chosen(node))
             .map(|node| node_label(node.node))
             .collect::<Vec<_>>()
             .join(", ")
     };
     // A node with a reason runs, even if it does not answer.
-    let silent = named(|node| !role(node.role()).1 && !is_unfit(node));
-    let unfit = named(is_unfit);
-    let what = match margin.spare {
+    let unreachable = labels(|node| !role(node.role()).1 && !is_unfit(node));
+    let unfit = labels(is_unfit);
+    let consequence = match margin.spare {
         1.. => return None,
         0 => tr!("payments stop if another voter fails"),
         _ => tr!("payments have stopped"),
     };
     let expired = voters.iter().any(|node| !role(node.role()).1 && node.trouble.contains("certificate"));
-    Some(match silent.is_empty() {
+    Some(match unreachable.is_empty() {
         _ if expired => {
-            let silent = named(|node| !role(node.role()).1);
-            tr!("{what}; next: gongji cert show /etc/gongji/certs, on the machine of {silent}", what, silent)
+            let unreachable = labels(|node| !role(node.role()).1);
+            tr!(
+                "{what}; next: gongji cert show /etc/gongji/certs, on the machine of {silent}",
+                consequence,
+                unreachable
+            )
         }
-        true if !unfit.is_empty() => tr!("{what}; next: read the note on {unfit}", what, unfit),
-        true => tr!("{what}; next: gongji cluster promote NODE, so that more nodes vote", what),
-        false => tr!("{what}; next: systemctl start gongji, on the machine of {silent}", what, silent),
+        true if !unfit.is_empty() => tr!("{what}; next: read the note on {unfit}", consequence, unfit),
+        true => tr!("{what}; next: gongji cluster promote NODE, so that more nodes vote", consequence),
+        false => {
+            tr!("{what}; next: systemctl start gongji, on the machine of {silent}", consequence, unreachable)
+        }
     })
 }
 
@@ -139,9 +145,9 @@ fn headline(status: &v1::StatusResponse) -> String {
     let leader = match status.leader {
         0 => tr!("no leader"),
         leader => {
-            let silent = |node: &v1::NodeStatus| node.node == leader && !role(node.role()).1;
+            let is_unreachable_leader = |node: &v1::NodeStatus| node.node == leader && !role(node.role()).1;
             let leader = node_label(leader);
-            match status.nodes.iter().any(silent) {
+            match status.nodes.iter().any(is_unreachable_leader) {
                 true => tr!("leader {leader} (does not answer)", leader),
                 false => tr!("leader {leader}", leader),
             }
@@ -189,7 +195,7 @@ pub fn nodes(status: &v1::StatusResponse) -> String {
     let mut table = show::table(&[
         "node", "province", "role", "term", "index", "applied", "lag", "digest", "version", "note",
     ]);
-    let mut below = String::new();
+    let mut footnotes = String::new();
     for node in &status.nodes {
         let (label, up) = role(node.role());
         let number = |value: u64| if up { show::number(value) } else { show::number("–") };
@@ -209,13 +215,13 @@ pub fn nodes(status: &v1::StatusResponse) -> String {
             number(node.lag),
             Cell::new(if up { node.digest.get(..8).unwrap_or("–") } else { "–" }),
             Cell::new(if node.version.is_empty() { "–" } else { &node.version }),
-            Cell::new(if display_width(&note) > NOTE_MAX { tr!("see below") } else { note.clone() }),
+            Cell::new(if display_width(&note) > MAX_NOTE_WIDTH { tr!("see below") } else { note.clone() }),
         ]);
-        if display_width(&note) > NOTE_MAX {
-            below += &format!("\n {}: {note}", node_label(node.node));
+        if display_width(&note) > MAX_NOTE_WIDTH {
+            footnotes += &format!("\n {}: {note}", node_label(node.node));
         }
     }
-    show::text(&table) + &below
+    show::render(&table) + &footnotes
 }
 
 /// The name of a role, and true if the node answers.
@@ -269,7 +275,7 @@ mod tests {
 
     #[test]
     fn the_page_shows_margin_digests_and_unreachable_nodes() {
-        let shown = page(&status());
+        let shown = render(&status());
         let head = "cluster 7c1e0000…  leader 32000001 江苏  term 3  need 2 of 3, 2 up, none may fail";
         assert!(shown.starts_with(head), "{shown}");
         let rows: Vec<&str> = shown.lines().collect();
@@ -286,12 +292,16 @@ mod tests {
         let mut status = status();
         let next = "if another voter fails; next: read the note on 41000001 河南";
         status.nodes[2].set_fitness(v1::Fitness::Uncalled);
-        assert!(page(&status).contains(next) && !page(&status).contains("systemctl"), "{}", page(&status));
+        assert!(
+            render(&status).contains(next) && !render(&status).contains("systemctl"),
+            "{}",
+            render(&status)
+        );
 
         status.nodes[2].set_role(v1::Role::Follower);
         status.nodes[2].set_fitness(v1::Fitness::Installing);
         status.margin = Some(v1::Margin { voters: 3, needed: 2, reachable: 3, spare: 0, unfit: 1 });
-        let shown = page(&status);
+        let shown = render(&status);
         assert!(
             shown.contains("need 2 of 3, 3 up, 1 of them unfit, none may fail") && shown.contains(next),
             "{shown}"
@@ -311,9 +321,9 @@ mod tests {
         status.nodes.iter_mut().for_each(|node| node.known_rule_level = 1);
         let old = "gongji 0.1.0, knows rule level 1";
         assert!(
-            page(&status).contains(&format!("{old}\nrules of level 1 are in force")),
+            render(&status).contains(&format!("{old}\nrules of level 1 are in force")),
             "{}",
-            page(&status)
+            render(&status)
         );
         let node = &mut status.nodes[0];
         node.version = "0.3.0".into();
@@ -322,15 +332,19 @@ mod tests {
         let both = format!(
             "{old}: on 11000001, 41000001\ngongji 0.3.0, commit 5f1c09ab, knows rule level 4: on 32000001"
         );
-        assert!(page(&status).contains(&both), "{}", page(&status));
+        assert!(render(&status).contains(&both), "{}", render(&status));
     }
 
     #[test]
     fn ledger_time_that_is_ahead_is_shown() {
         let mut ahead = status();
-        assert!(!page(&ahead).contains("ledger time"), "{}", page(&ahead));
+        assert!(!render(&ahead).contains("ledger time"), "{}", render(&ahead));
         ahead.nodes.iter_mut().for_each(|node| node.ledger_ahead_ms = 3 * 86_400_000);
-        assert!(page(&ahead).contains("ledger time is 3 days ahead of the time of day"), "{}", page(&ahead));
+        assert!(
+            render(&ahead).contains("ledger time is 3 days ahead of the time of day"),
+            "{}",
+            render(&ahead)
+        );
     }
 
     #[test]
@@ -339,6 +353,6 @@ mod tests {
         let margin = Some(v1::Margin { voters: 3, needed: 2, reachable: 1, spare: -1, unfit: 1 });
         let lost = v1::StatusResponse { margin, ..status() };
         assert_eq!(exit(&lost), Exit::Unreachable);
-        assert!(page(&lost).contains("QUORUM LOST: need 2 of 3, 1 up"));
+        assert!(render(&lost).contains("QUORUM LOST: need 2 of 3, 1 up"));
     }
 }

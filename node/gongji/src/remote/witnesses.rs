@@ -1,6 +1,6 @@
 //! The public keys with which the nodes sign the ledger's history.
 
-use super::connect::{ANSWER, Nodes, plain, reach, reach_one, refused};
+use super::connect::{Nodes, RESPONSE_TIMEOUT, connect, connect_one, host_and_port, status_error};
 use crate::cli_error::{CliError, Exit};
 use client::proof::{WitnessKey, WitnessPolicy};
 use client::trust::{NodeConnector, Purpose};
@@ -13,24 +13,28 @@ use tonic::transport::Endpoint;
 /// # Errors
 /// A node does not answer. Without it, too few provinces could be enough to prove something.
 pub async fn policy(nodes: &Nodes) -> Result<String, CliError> {
-    let any = reach(nodes, Purpose::Read).await?;
+    let first = connect(nodes, Purpose::Read).await?;
     let mut keys: Vec<WitnessKey> = Vec::new();
-    for member in any.status().await?.nodes.into_iter().filter_map(|node| node.member) {
-        let address = any.other(&member.api_address);
+    for member in first.status().await?.nodes.into_iter().filter_map(|node| node.member) {
+        let address = first.address_like_own(&member.api_address);
         // This names the step that fails.
-        let reached = reach_one(&address, any.keyring.as_ref(), &Purpose::Read).await?;
-        let channel = match &any.keyring {
-            None => reached.channel,
+        let connection = connect_one(&address, first.keyring.as_ref(), &Purpose::Read).await?;
+        let channel = match &first.keyring {
+            None => connection.channel,
             Some(keyring) => {
-                let address = plain(&address);
+                let address = host_and_port(&address);
                 let endpoint = Endpoint::from_shared(format!("http://{address}"));
-                let endpoint = endpoint.map_err(|why| CliError::usage(why.to_string()))?.timeout(ANSWER);
+                let endpoint =
+                    endpoint.map_err(|error| CliError::usage(error.to_string()))?.timeout(RESPONSE_TIMEOUT);
                 let connector = NodeConnector::new(keyring, &Purpose::Read, address, Some(member.node));
                 endpoint.connect_with_connector_lazy(connector)
             }
         };
-        let asked = ClusterClient::new(channel).server_info(v1::ServerInfoRequest {}).await;
-        let key = asked.map_err(|status| refused(&status, &address, "server-info"))?.into_inner().witness_key;
+        let response = ClusterClient::new(channel).server_info(v1::ServerInfoRequest {}).await;
+        let key = response
+            .map_err(|status| status_error(&status, &address, "server-info"))?
+            .into_inner()
+            .witness_key;
         let key = key.parse().ok().filter(|key: &WitnessKey| key.node() == Some(member.node));
         keys.push(key.ok_or_else(|| {
             CliError::new(Exit::Unreachable, tr!("node {} has no key yet", member.node))

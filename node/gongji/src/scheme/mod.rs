@@ -10,7 +10,7 @@ use crate::cli_error::{CliError, Exit};
 use crate::json;
 use crate::provinces::{PROVINCES, areas};
 use crate::table::read_file;
-use crate::text::day;
+use crate::text::parse_day;
 use anyhow::Result;
 use clap::ValueEnum;
 use ledger::Policy;
@@ -105,11 +105,12 @@ impl Provinces {
     fn areas(&self) -> Result<impl Iterator<Item = &'static str>, CliError> {
         let is_known = |code: &u64| PROVINCES.iter().any(|province| province.code == *code);
         if let Some(unknown) = self.provinces.iter().find(|code| !is_known(code)) {
-            let problem = CliError::usage(tr!("no province has the code {unknown}", unknown));
-            return Err(problem.next("gongji scheme areas"));
+            let error = CliError::usage(tr!("no province has the code {unknown}", unknown));
+            return Err(error.next("gongji scheme areas"));
         }
-        let wanted = |area: &&str| self.provinces.is_empty() || self.provinces.contains(&province_of(area));
-        Ok(areas().map(|(area, _)| area).filter(wanted))
+        let is_wanted =
+            |area: &&str| self.provinces.is_empty() || self.provinces.contains(&province_of(area));
+        Ok(areas().map(|(area, _)| area).filter(is_wanted))
     }
 }
 
@@ -152,7 +153,7 @@ pub enum PolicyStage {
 
 /// Prints the transactions.
 pub fn run(command: SchemeCommand) -> Result<Exit> {
-    let lines: Vec<Value> = match command {
+    let transactions: Vec<Value> = match command {
         SchemeCommand::Areas { only } => {
             only.areas()?.map(|area| national("register_area", &json!({ "area": area }))).collect()
         }
@@ -162,7 +163,7 @@ pub fn run(command: SchemeCommand) -> Result<Exit> {
             open.map(|area| national("set_area_open", &json!({ "area": area, "from": from }))).collect()
         }
         SchemeCommand::Policy { stage, from } => {
-            let policy = json::whole(&node::wire::policy_to_proto(&match stage {
+            let policy = json::with_defaults(&node::wire::policy_to_proto(&match stage {
                 PolicyStage::Pilot => Policy::PILOT_2024,
                 PolicyStage::Nation => Policy::NATIONAL_2026,
                 PolicyStage::SecondWallet => Policy::OCTOBER_2026,
@@ -178,7 +179,7 @@ pub fn run(command: SchemeCommand) -> Result<Exit> {
         SchemeCommand::Terms { file } => read_file(&file, terms::transactions)?,
     };
     let mut out = io::stdout().lock();
-    for line in lines {
+    for line in transactions {
         writeln!(out, "{line}")?;
     }
     Ok(Exit::Done)
@@ -210,7 +211,7 @@ fn start_of(date: &str) -> String {
 }
 
 fn date(text: &str) -> Result<String, String> {
-    day(text).ok_or_else(|| tr!("is not a date like 2026-12-01"))
+    parse_day(text).ok_or_else(|| tr!("is not a date like 2026-12-01"))
 }
 
 /// The beginning of a day, or a moment that leaves the time to submit a line.

@@ -1,9 +1,9 @@
 //! Reads the terms of areas from a csv file.
 
 use super::{national, start_of};
-use crate::table::{Records, TableInput};
-use crate::text::day;
-use crate::text::english;
+use crate::table::{TableInput, TableReader};
+use crate::text::english_part;
+use crate::text::parse_day;
 use crate::yuan;
 use serde_json::{Value, json};
 
@@ -12,40 +12,42 @@ const COLUMNS: &[&str] = &["area", "from", "floor", "here", "elsewhere", "premiu
 
 /// Reads a file as transactions.
 pub fn transactions(file: impl TableInput) -> Result<Vec<Value>, String> {
-    let mut records = Records::begin(file, &[COLUMNS])?;
-    let mut found = Vec::new();
-    while records.advance()? {
-        let area = records.read("area", &tr!("pooling area of six digits"), |text| {
+    let mut reader = TableReader::open(file, &[COLUMNS])?;
+    let mut transactions = Vec::new();
+    while reader.advance()? {
+        let area = reader.read("area", &tr!("pooling area of six digits"), |text| {
             node::wire::area_from_proto("area", text).ok().map(|area| area.to_string())
         })?;
-        let from = records.read("from", &tr!("date such as 2026-12-01"), day)?;
-        let floor = records.fen("floor")?;
+        let from = reader.read("from", &tr!("date such as 2026-12-01"), parse_day)?;
+        let floor = reader.fen("floor")?;
         if floor < 0 {
-            let line = records.line();
+            let line = reader.line();
             return Err(tr!("line {line}, column \"floor\": the amount is negative", line));
         }
-        let yes = |column: &str, usual: bool| {
-            records.read(column, &tr!("yes or no"), |text| match (text, english(text.as_bytes()).as_str()) {
-                ("", _) => Some(usual),
-                ("是" | "√", _) | (_, "yes" | "y" | "true" | "1") => Some(true),
-                ("否" | "×", _) | (_, "no" | "n" | "false" | "0") => Some(false),
-                _ => None,
+        let flag = |column: &str, default: bool| {
+            reader.read(column, &tr!("yes or no"), |text| {
+                match (text, english_part(text.as_bytes()).as_str()) {
+                    ("", _) => Some(default),
+                    ("是" | "√", _) | (_, "yes" | "y" | "true" | "1") => Some(true),
+                    ("否" | "×", _) | (_, "no" | "n" | "false" | "0") => Some(false),
+                    _ => None,
+                }
             })
         };
         let terms = json!({
             "floor": yuan::text(floor),
-            "pays_here": yes("here", true)?,
-            "pays_elsewhere": yes("elsewhere", true)?,
-            "pays_premiums": yes("premiums", true)?,
-            "returns_late": yes("late", false)?,
+            "pays_here": flag("here", true)?,
+            "pays_elsewhere": flag("elsewhere", true)?,
+            "pays_premiums": flag("premiums", true)?,
+            "returns_late": flag("late", false)?,
         });
         let body = json!({ "area": area, "effective": start_of(&from), "terms": terms });
-        found.push(national("set_area_terms", &body));
+        transactions.push(national("set_area_terms", &body));
     }
-    if found.is_empty() {
+    if transactions.is_empty() {
         return Err(tr!("it has the headings, but no row below them"));
     }
-    Ok(found)
+    Ok(transactions)
 }
 
 #[cfg(test)]
@@ -54,11 +56,12 @@ mod tests {
     use crate::saved::check_table;
     use proto::v1;
 
-    const HEAD: &str = "统筹区 area,from,floor,here,elsewhere,premiums,late\n";
+    const HEADINGS: &str = "统筹区 area,from,floor,here,elsewhere,premiums,late\n";
 
     #[test]
     fn each_row_is_a_transaction() {
-        let file = format!("{HEAD}320500,2026-12-01,\"1,000.00\",yes,否 no,,是\n410100,2026-12-01,,,,no,\n");
+        let file =
+            format!("{HEADINGS}320500,2026-12-01,\"1,000.00\",yes,否 no,,是\n410100,2026-12-01,,,,no,\n");
         let lines = transactions(file.as_bytes()).expect("rows");
         let terms = lines.iter().map(|line| {
             let read: v1::Transaction = crate::json::read(&line.to_string()).expect("well-formed");
@@ -85,35 +88,35 @@ mod tests {
 
     #[test]
     fn dates_and_answers_are_read_as_spreadsheets_save_them() {
-        let file = |row: &str| transactions(format!("{HEAD}{row}").as_bytes()).expect(row);
-        let should = file("320500,2027-02-03,1000,yes,no,yes,no\n");
+        let file = |row: &str| transactions(format!("{HEADINGS}{row}").as_bytes()).expect(row);
+        let expected = file("320500,2027-02-03,1000,yes,no,yes,no\n");
         for row in [
             "320500,2027/2/3,\"1,000.00\",Y,N,TRUE,FALSE\n",
             "３２０５００,2027年2月3日,￥1000,是,否,√,×\n",
             "320500\t,2027.2.3,1000元,1,0,,\n",
         ] {
-            assert_eq!(file(row), should, "{row}");
+            assert_eq!(file(row), expected, "{row}");
         }
         let headings = "统筹区代码,生效日期,保留金额（元）,本地使用,异地使用,缴纳保费,次月退回\n";
         let chinese = transactions(format!("{headings}320500,2027-02-03,1000,是,否,是,否\n").as_bytes());
-        assert_eq!(chinese.expect("a row"), should);
-        assert!(transactions(HEAD.as_bytes()).expect_err("nothing").contains("no row below"));
+        assert_eq!(chinese.expect("a row"), expected);
+        assert!(transactions(HEADINGS.as_bytes()).expect_err("nothing").contains("no row below"));
     }
 
     #[test]
     fn terms_are_the_same_however_they_were_saved() {
         let file = format!(
-            "{HEAD}320500,2027-02-13,1000.50,yes,no,yes,no\n410100,2027-12-01,200.00,no,yes,no,yes\n"
+            "{HEADINGS}320500,2027-02-13,1000.50,yes,no,yes,no\n410100,2027-12-01,200.00,no,yes,no,yes\n"
         );
         check_table("scheme terms", &file, &|bytes| Ok(format!("{:?}", transactions(bytes)?)));
     }
 
     #[test]
     fn a_wrong_cell_is_named() {
-        let problem = |row: &str| transactions(format!("{HEAD}{row}").as_bytes()).expect_err("wrong");
-        assert!(problem("990000,2026-12-01,0,,,,").contains("column \"area\""));
-        assert!(problem("320500,2026-2-30,0,,,,").contains("column \"from\""));
-        assert!(problem("320500,2026-12-01,-1,,,,").contains("the amount is negative"));
-        assert!(problem("320500,2026-12-01,0,maybe,,,").contains("column \"here\""));
+        let error = |row: &str| transactions(format!("{HEADINGS}{row}").as_bytes()).expect_err("wrong");
+        assert!(error("990000,2026-12-01,0,,,,").contains("column \"area\""));
+        assert!(error("320500,2026-2-30,0,,,,").contains("column \"from\""));
+        assert!(error("320500,2026-12-01,-1,,,,").contains("the amount is negative"));
+        assert!(error("320500,2026-12-01,0,maybe,,,").contains("column \"here\""));
     }
 }

@@ -1,11 +1,11 @@
 //! The check page of a statement. It shows the origin of the figures, compares all sums that must
 //! be equal, and lists the hash of each file.
 
+use super::data::{ClosedMonth, StatementData, day_and_time, fen};
 use super::details::MovementTotals;
-use super::facts::{Closed, Facts, clock, fen};
-use super::summary::Pair;
+use super::summary::AreaPair;
 use super::words;
-use crate::files::Written;
+use crate::files::WrittenFile;
 use crate::table::sheet::{Cell, Column, ColumnType, Sheet, column, text};
 use crate::yuan;
 use ledger::query::clearing::Obligation;
@@ -21,44 +21,53 @@ pub const CHECK: &[Column] = &[
 
 /// One line of the page.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Item {
+pub struct CheckItem {
     /// Its subject, in both languages.
     pub name: &'static str,
     /// The value that was found.
     pub found: String,
     /// The expected value. None if there is nothing to compare.
-    pub should: Option<String>,
+    pub expected: Option<String>,
 }
 
-impl Item {
-    fn plain(name: &'static str, found: impl ToString) -> Item {
-        Item { name, found: found.to_string(), should: None }
+impl CheckItem {
+    fn plain(name: &'static str, found: impl ToString) -> CheckItem {
+        CheckItem { name, found: found.to_string(), expected: None }
     }
 
-    fn compared(name: &'static str, found: impl ToString, should: impl ToString) -> Item {
-        Item { name, found: found.to_string(), should: Some(should.to_string()) }
+    fn compared(name: &'static str, found: impl ToString, expected: impl ToString) -> CheckItem {
+        CheckItem { name, found: found.to_string(), expected: Some(expected.to_string()) }
     }
 
     /// An amount, which is only compared if both sides were read at one log index.
-    fn amount(name: &'static str, found: i128, should: i128, compared: bool) -> Item {
-        Item { name, found: yuan::grouped(found), should: compared.then(|| yuan::grouped(should)) }
+    fn amount(name: &'static str, found: i128, expected: i128, compared: bool) -> CheckItem {
+        CheckItem {
+            name,
+            found: yuan::format_grouped(found),
+            expected: compared.then(|| yuan::format_grouped(expected)),
+        }
     }
 
     /// True if the values are equal. None if there is nothing to compare.
     pub fn agrees(&self) -> Option<bool> {
-        self.should.as_ref().map(|should| *should == self.found)
+        self.expected.as_ref().map(|expected| *expected == self.found)
     }
 }
 
 /// All values of the page. `files` are the files written before it.
-pub fn items(facts: &Facts, pairs: &[Pair], tally: &MovementTotals, files: &[Written]) -> Vec<Item> {
-    let mut items = description(facts, tally);
+pub fn items(
+    data: &StatementData,
+    pairs: &[AreaPair],
+    totals: &MovementTotals,
+    files: &[WrittenFile],
+) -> Vec<CheckItem> {
+    let mut items = description_items(data, totals);
     let add = |sum: (i128, i128), (charged, refunded): (i128, i128)| (sum.0 + charged, sum.1 + refunded);
-    let sums = facts.obligations.iter().map(amounts).fold((0, 0), add);
-    let (charged, refunded) = tally.lines.values().copied().fold((0, 0), add);
+    let ledger_sums = data.obligations.iter().map(amounts).fold((0, 0), add);
+    let (charged, refunded) = totals.lines.values().copied().fold((0, 0), add);
     // An open month changes while it is read, so only values of one log index can be compared.
-    let still = facts.closed.is_some() || facts.still;
-    let names = match still {
+    let is_consistent = data.closed.is_some() || data.is_consistent;
+    let names = match is_consistent {
         true => [
             "明细付款合计＝账本付款合计 movements charged = obligations charged",
             "明细退费合计＝账本退费合计 movements refunded = obligations refunded",
@@ -68,80 +77,80 @@ pub fn items(facts: &Facts, pairs: &[Pair], tally: &MovementTotals, files: &[Wri
             "明细退费合计（未核对） movements refunded (not compared)",
         ],
     };
-    items.push(Item::amount(names[0], charged, sums.0, still));
-    items.push(Item::amount(names[1], refunded, sums.1, still));
-    if still {
-        items.push(Item::compared(
+    items.push(CheckItem::amount(names[0], charged, ledger_sums.0, is_consistent));
+    items.push(CheckItem::amount(names[1], refunded, ledger_sums.1, is_consistent));
+    if is_consistent {
+        items.push(CheckItem::compared(
             "明细与账本不符的清算项数 lines whose movements differ from their obligation",
-            differing(facts, tally),
+            count_differing_lines(data, totals),
             0,
         ));
     }
     // An area reads only its own obligations, and the ledger has totals only of provinces.
-    let is_area = facts.owner.area.is_some();
-    items.extend(positions(facts, pairs, still).into_iter().skip(if is_area { 2 } else { 0 }));
-    if let Some(closed) = &facts.closed {
-        items.extend(closing(closed, pairs));
-        items.extend(digests(closed).into_iter().filter(|_| !is_area));
+    let is_area = data.owner.area.is_some();
+    items.extend(position_items(data, pairs, is_consistent).into_iter().skip(if is_area { 2 } else { 0 }));
+    if let Some(closed) = &data.closed {
+        items.extend(closing_items(closed, pairs));
+        items.extend(digest_items(closed).into_iter().filter(|_| !is_area));
     }
-    items.extend(files.iter().map(|file| Item {
+    items.extend(files.iter().map(|file| CheckItem {
         name: "文件校验码（SHA-256） sha-256 of a file",
         found: format!("{} {}", file.sha256, file.name),
-        should: None,
+        expected: None,
     }));
     items
 }
 
-fn description(facts: &Facts, tally: &MovementTotals) -> Vec<Item> {
-    let status = match &facts.closed {
+fn description_items(data: &StatementData, totals: &MovementTotals) -> Vec<CheckItem> {
+    let status = match &data.closed {
         Some(closed) => {
-            let (day, time) = clock(closed.at);
+            let (day, time) = day_and_time(closed.at);
             format!("{day} {time} 已关账 closed")
         }
         None => "未关账 PRELIMINARY: the month is open".to_owned(),
     };
-    let reach = tally.reach.map_or("–".to_owned(), |(first, last)| format!("{first} … {last}"));
-    let (first, last) = facts.read;
-    let (digest, index) = &facts.state;
+    let range = totals.range.map_or("–".to_owned(), |(first, last)| format!("{first} … {last}"));
+    let (first, last) = data.read_indexes;
+    let (digest, index) = &data.state_digest;
     let mut items = vec![
-        Item::plain("月份 month", facts.month()),
-        Item::plain("状态 status", status),
-        Item::plain(
+        CheckItem::plain("月份 month", data.month()),
+        CheckItem::plain("状态 status", status),
+        CheckItem::plain(
             "省份 province",
-            format!("{} {}", facts.owner.province, words::province(facts.owner.province)),
+            format!("{} {}", data.owner.province, words::province(data.owner.province)),
         ),
-        Item::plain("金额单位 amounts in", "元 CNY"),
-        Item::plain("账本编号 cluster", &facts.cluster),
-        Item::plain(
+        CheckItem::plain("金额单位 amounts in", "元 CNY"),
+        CheckItem::plain("账本编号 cluster", &data.cluster),
+        CheckItem::plain(
             "取数时账本序号 read at index",
             if first == last { first.to_string() } else { format!("{first} … {last}") },
         ),
     ];
-    match facts.owner.area {
-        Some(area) => items.push(Item::plain("统筹区 area", format!("{area} {}", words::area(area)))),
+    match data.owner.area {
+        Some(area) => items.push(CheckItem::plain("统筹区 area", format!("{area} {}", words::area(area)))),
         None => items.extend([
-            Item::plain("全国账本校验码 digest of the whole state", digest),
-            Item::plain("该校验码的账本序号 index of that digest", index),
+            CheckItem::plain("全国账本校验码 digest of the whole state", digest),
+            CheckItem::plain("该校验码的账本序号 index of that digest", index),
         ]),
     }
     items.extend([
-        Item::plain("明细业务号起止 transactions of the movements", reach),
-        Item::plain("明细笔数 movements", tally.rows),
+        CheckItem::plain("明细业务号起止 transactions of the movements", range),
+        CheckItem::plain("明细笔数 movements", totals.rows),
     ]);
-    if let Some(closed) = &facts.closed {
-        items.push(Item::plain("本月校验码 digest of the month", &closed.digest));
+    if let Some(closed) = &data.closed {
+        items.push(CheckItem::plain("本月校验码 digest of the month", &closed.digest));
     }
     items
 }
 
 /// The number of clearing lines whose movements do not add up to the ledger's amount.
-fn differing(facts: &Facts, tally: &MovementTotals) -> usize {
-    let mut sums = tally.lines.clone();
-    let wrong = |obligation: &&Obligation| {
+fn count_differing_lines(data: &StatementData, totals: &MovementTotals) -> usize {
+    let mut sums = totals.lines.clone();
+    let differs = |obligation: &&Obligation| {
         let name = (obligation.payer, obligation.payee, obligation.usage);
         sums.remove(&name).unwrap_or_default() != amounts(obligation)
     };
-    facts.obligations.iter().filter(wrong).count() + sums.len()
+    data.obligations.iter().filter(differs).count() + sums.len()
 }
 
 /// The charged and the refunded amount.
@@ -150,62 +159,67 @@ fn amounts(obligation: &Obligation) -> (i128, i128) {
 }
 
 /// The payables and receivables of the province, compared with the ledger's.
-fn positions(facts: &Facts, pairs: &[Pair], still: bool) -> [Item; 3] {
+fn position_items(data: &StatementData, pairs: &[AreaPair], is_consistent: bool) -> [CheckItem; 3] {
     let across = || pairs.iter().filter(|pair| !pair.is_inside());
     let payable: i128 = across().map(|pair| pair.payable.amount).sum();
     let receivable: i128 = across().map(|pair| pair.receivable.amount).sum();
     let by_use: i128 = across().flat_map(|pair| pair.by_use).sum();
-    let (owes, owed) = facts.position;
+    let (owes, owed) = data.position;
     let payables = "跨省应付合计＝账本中本省应付 payable across = what the province owes";
     let receivables = "跨省应收合计＝账本中本省应收 receivable across = what the province is owed";
     let nets = "分用途净额合计＝应收－应付 net by use = receivable - payable";
     [
-        Item::amount(payables, payable, owes, still),
-        Item::amount(receivables, receivable, owed, still),
-        Item::amount(nets, by_use, receivable - payable, true),
+        CheckItem::amount(payables, payable, owes, is_consistent),
+        CheckItem::amount(receivables, receivable, owed, is_consistent),
+        CheckItem::amount(nets, by_use, receivable - payable, true),
     ]
 }
 
 /// The clearing lines that must be paid.
-fn closing(closed: &Closed, pairs: &[Pair]) -> Vec<Item> {
+fn closing_items(closed: &ClosedMonth, pairs: &[AreaPair]) -> Vec<CheckItem> {
     let sides: BTreeMap<_, _> = pairs
         .iter()
         .flat_map(|pair| {
             [((pair.ours, pair.theirs), &pair.payable), ((pair.theirs, pair.ours), &pair.receivable)]
         })
         .collect();
-    let wrong = sides.values().filter(|side| side.line.map_or(0, |line| line.amount) != side.amount).count();
-    let over =
+    let differs =
+        sides.values().filter(|side| side.line.map_or(0, |line| line.amount) != side.amount).count();
+    let overpaid =
         closed.lines.iter().filter(|line| line.paid > line.amount || line.advanced > line.amount).count();
     vec![
-        Item::compared("清算金额有误的清算项数 lines that differ from their obligations", wrong, 0),
-        Item::compared("已付或垫付过多的清算项数 lines paid or advanced beyond their amount", over, 0),
+        CheckItem::compared("清算金额有误的清算项数 lines that differ from their obligations", differs, 0),
+        CheckItem::compared(
+            "已付或垫付过多的清算项数 lines paid or advanced beyond their amount",
+            overpaid,
+            0,
+        ),
     ]
 }
 
 /// The obligations of all provinces, compared with those at the close.
-fn digests(closed: &Closed) -> [Item; 2] {
+fn digest_items(closed: &ClosedMonth) -> [CheckItem; 2] {
     [
-        Item::compared(
+        CheckItem::compared(
             "全国应付记录条数＝关账时条数 obligations of all provinces = those frozen",
             closed.obligations_read,
             closed.obligations,
         ),
-        Item::compared(
+        CheckItem::compared(
             "重新计算的本月校验码＝关账时校验码 digest of all obligations = digest of the month",
-            &closed.digest_read,
+            &closed.recomputed_digest,
             &closed.digest,
         ),
     ]
 }
 
-pub fn sheet(items: &[Item]) -> Sheet {
-    let row = |item: &Item| {
+pub fn sheet(items: &[CheckItem]) -> Sheet {
+    let row = |item: &CheckItem| {
         let agrees = item.agrees().map(|agrees| if agrees { "是 yes" } else { "否 NO" });
         vec![
             text(item.name),
             text(item.found.clone()),
-            item.should.clone().map_or(Cell::Blank, text),
+            item.expected.clone().map_or(Cell::Blank, text),
             agrees.map_or(Cell::Blank, text),
         ]
     };

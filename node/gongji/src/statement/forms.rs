@@ -3,9 +3,9 @@
 //! The first ten columns of a sheet are printed, and the others are for programs. A sheet with more columns for
 //! people hides those for programs instead.
 
-use super::facts::{ClearingLine, Facts, clock};
-use super::marks::{Mark, ORDER_SHEET, SHEET};
-use super::summary::{Pair, Side, total};
+use super::data::{ClearingLine, StatementData, day_and_time};
+use super::marks::{LINES_SHEET, Mark, ORDER_SHEET};
+use super::summary::{AreaPair, Side, total};
 use super::words::{self, Direction};
 use crate::table::columns::{LINES, ORDER};
 use crate::table::sheet::{Cell, Column, ColumnType, Sheet, column, text};
@@ -15,7 +15,7 @@ use ledger::state::Use;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The number of printed columns.
-pub const PRINTED: usize = 10;
+pub const PRINTED_COLUMNS: usize = 10;
 
 /// A sheet with its title and totals.
 #[derive(Clone, Debug)]
@@ -55,20 +55,20 @@ impl Form {
     /// place otherwise.
     pub fn widths(&self) -> Vec<u8> {
         let rows = || self.sheet.rows.iter().chain(&self.totals);
-        let needed = |place: usize| {
-            let amounts = rows().filter_map(|row| match row.get(place) {
-                Some(Cell::Money(fen)) => Some(yuan::grouped(*fen).len()),
+        let needed = |index: usize| {
+            let amounts = rows().filter_map(|row| match row.get(index) {
+                Some(Cell::Money(fen)) => Some(yuan::format_grouped(*fen).len()),
                 _ => None,
             });
-            amounts.max().map_or(0, |digits| digits + MARGINS)
+            amounts.max().map_or(0, |digits| digits + MARGIN_DIGITS)
         };
         let widths = self.sheet.columns.iter().enumerate();
-        widths.map(|(place, column)| needed(place).max(usize::from(column.width)) as u8).collect() // some dozens
+        widths.map(|(index, column)| needed(index).max(usize::from(column.width)) as u8).collect() // some dozens
     }
 }
 
 /// The digits for which a column needs room beside an amount: a margin at each side, and bold letters.
-const MARGINS: usize = 3;
+const MARGIN_DIGITS: usize = 3;
 
 /// The columns of the first sheet. [`GROUPS`] stand above them.
 const COVER: &[Column] = &[
@@ -86,15 +86,14 @@ const COVER: &[Column] = &[
 const GROUPS: &[(&str, u16)] = &[("对方省份", 1), ("应付", 4), ("应收", 4), ("净额", 1)];
 
 /// Builds the first sheet, which has a row for each other province and is signed.
-pub fn cover(facts: &Facts, pairs: &[Pair]) -> Form {
+pub fn cover(data: &StatementData, pairs: &[AreaPair]) -> Form {
     let row = |name: String, inside: bool, of: Option<Province>| {
         let fits =
-            |pair: &&Pair| pair.is_inside() == inside && of.is_none_or(|of| pair.theirs.province() == of);
-        let pairs: Vec<&Pair> = pairs.iter().filter(fits).collect();
+            |pair: &&AreaPair| pair.is_inside() == inside && of.is_none_or(|of| pair.theirs.province() == of);
+        let pairs: Vec<&AreaPair> = pairs.iter().filter(fits).collect();
         let sum = |ours: bool, amount: fn(&Side) -> i128| total(&pairs, inside, ours, amount);
         let status = |ours: bool, amounts: [fn(&Side) -> i128; 3]| {
-            amounts
-                .map(|amount| facts.closed.as_ref().map_or(Cell::Blank, |_| Cell::Money(sum(ours, amount))))
+            amounts.map(|amount| data.closed.as_ref().map_or(Cell::Blank, |_| Cell::Money(sum(ours, amount))))
         };
         let payable = sum(true, |side| side.amount);
         let receivable = sum(false, |side| side.amount);
@@ -105,7 +104,7 @@ pub fn cover(facts: &Facts, pairs: &[Pair]) -> Form {
         row.push(Cell::Money(receivable - payable));
         row
     };
-    let across: Vec<&Pair> = pairs.iter().filter(|pair| !pair.is_inside()).collect();
+    let across: Vec<&AreaPair> = pairs.iter().filter(|pair| !pair.is_inside()).collect();
     let others: BTreeSet<Province> = across.iter().map(|pair| pair.theirs.province()).collect();
     let rows = others.iter().map(|other| row(words::full_province(*other), false, Some(*other))).collect();
     let mut totals = vec![row("合计".into(), false, None)];
@@ -114,16 +113,16 @@ pub fn cover(facts: &Facts, pairs: &[Pair]) -> Form {
     }
     let sum = |ours: bool, amount: fn(&Side) -> i128| total(&across, false, ours, amount);
     let mut notes = vec![
-        format!("应付合计（大写）：{}", yuan::capitals(sum(true, |side| side.amount))),
-        format!("应收合计（大写）：{}", yuan::capitals(sum(false, |side| side.amount))),
+        format!("应付合计（大写）：{}", yuan::format_capitals(sum(true, |side| side.amount))),
+        format!("应收合计（大写）：{}", yuan::format_capitals(sum(false, |side| side.amount))),
     ];
-    if let Some(closed) = &facts.closed {
+    if let Some(closed) = &data.closed {
         let [payee, fund] =
-            [Side::due_to_payee, Side::due_to_fund].map(|amount| yuan::grouped(sum(true, amount)));
+            [Side::due_to_payee, Side::due_to_fund].map(|amount| yuan::format_grouped(sum(true, amount)));
         notes.push(format!(
             "未付合计中，尚需付给收方 {payee} 元，尚需归还预付金 {fund} 元。请按“{ORDER_SHEET}”付款。"
         ));
-        let day = clock(closed.at).0;
+        let day = day_and_time(closed.at).0;
         notes.push(format!("应收金额为预付金垫付、已收、未收之和。净额为应收减应付。关账日期：{day}。"));
     }
     let sheet = Sheet { name: "对账单", columns: COVER, rows };
@@ -149,41 +148,43 @@ const PAIRS: &[Column] = &[
 ];
 
 /// Builds the sheet of pairs of areas, with the net amount of each use.
-pub fn pairs(facts: &Facts, pairs: &[Pair]) -> Form {
-    let sums = |pairs: &[&Pair]| -> Vec<Cell> {
-        let sum = |amount: &dyn Fn(&Pair) -> i128| Cell::Money(pairs.iter().map(|pair| amount(pair)).sum());
+pub fn pairs(data: &StatementData, pairs: &[AreaPair]) -> Form {
+    let sums = |pairs: &[&AreaPair]| -> Vec<Cell> {
+        let sum =
+            |amount: &dyn Fn(&AreaPair) -> i128| Cell::Money(pairs.iter().map(|pair| amount(pair)).sum());
         let mut sums =
-            vec![sum(&|pair| pair.payable.amount), sum(&|pair| pair.receivable.amount), sum(&Pair::net)];
-        sums.extend((0..Use::ALL.len()).map(|place| sum(&move |pair| pair.by_use[place])));
+            vec![sum(&|pair| pair.payable.amount), sum(&|pair| pair.receivable.amount), sum(&AreaPair::net)];
+        sums.extend((0..Use::ALL.len()).map(|index| sum(&move |pair| pair.by_use[index])));
         sums
     };
-    let row = |pair: &Pair| {
-        let mut row =
-            [pair.ours, pair.theirs].map(|area| text(words::place(area, facts.owner.province))).to_vec();
+    let row = |pair: &AreaPair| {
+        let mut row = [pair.ours, pair.theirs]
+            .map(|area| text(words::area_seen_from(area, data.owner.province)))
+            .to_vec();
         row.extend(sums(&[pair]));
-        row.extend(identity(facts));
+        row.extend(identity_cells(data));
         row.extend([pair.ours, pair.theirs].map(|area| text(area.to_string())));
         row
     };
     let total = |(name, inside): (&'static str, bool)| {
-        let pairs: Vec<&Pair> = pairs.iter().filter(|pair| pair.is_inside() == inside).collect();
+        let pairs: Vec<&AreaPair> = pairs.iter().filter(|pair| pair.is_inside() == inside).collect();
         let mut row = vec![text(name), Cell::Blank];
         row.extend(sums(&pairs));
         (!inside || !pairs.is_empty()).then_some(row)
     };
-    let across = if facts.owner.area.is_some() { "合计" } else { "跨省合计" };
+    let across = if data.owner.area.is_some() { "合计" } else { "跨省合计" };
     let totals = [(across, false), ("省内合计", true)].into_iter().filter_map(total).collect();
     let sheet = Sheet { name: "汇总", columns: PAIRS, rows: pairs.iter().map(row).collect() };
     Form { totals, ..Form::new("跨省共济清算分地区汇总表", sheet) }
 }
 
 /// The clearing lines of each direction that has any.
-fn directions(facts: &Facts, pairs: &[Pair]) -> BTreeMap<Direction, Vec<ClearingLine>> {
-    let mut found: BTreeMap<Direction, Vec<ClearingLine>> = BTreeMap::new();
+fn lines_by_direction(data: &StatementData, pairs: &[AreaPair]) -> BTreeMap<Direction, Vec<ClearingLine>> {
+    let mut groups: BTreeMap<Direction, Vec<ClearingLine>> = BTreeMap::new();
     for line in pairs.iter().flat_map(|pair| [pair.payable.line, pair.receivable.line]).flatten() {
-        found.entry(facts.owner.direction(line.payer, line.payee)).or_default().push(line);
+        groups.entry(data.owner.direction(line.payer, line.payee)).or_default().push(line);
     }
-    found
+    groups
 }
 
 fn sum(lines: &[ClearingLine], amount: impl Fn(&ClearingLine) -> i128) -> Cell {
@@ -191,13 +192,13 @@ fn sum(lines: &[ClearingLine], amount: impl Fn(&ClearingLine) -> i128) -> Cell {
 }
 
 /// The name of the total of a direction.
-fn total_of(direction: Direction) -> Cell {
-    text(format!("{}合计", words::chinese(direction.word())))
+fn total_label(direction: Direction) -> Cell {
+    text(format!("{}合计", words::chinese_part(direction.word())))
 }
 
 /// Builds the sheet of clearing lines, where people mark what they have done with each.
-pub fn lines(facts: &Facts, pairs: &[Pair]) -> Form {
-    let groups = directions(facts, pairs);
+pub fn lines(data: &StatementData, pairs: &[AreaPair]) -> Form {
+    let groups = lines_by_direction(data, pairs);
     let amounts = |lines: &[ClearingLine]| {
         [sum(lines, |line| line.amount), sum(lines, |line| line.paid), sum(lines, ClearingLine::outstanding)]
     };
@@ -215,25 +216,28 @@ pub fn lines(facts: &Facts, pairs: &[Pair]) -> Form {
             (false, true) => "收方已确认",
             (false, false) => "未确认",
         };
-        let mut row = vec![text(facts.owner.direction(line.payer, line.payee).word())];
-        row.extend([line.payer, line.payee].map(|area| text(words::place(area, facts.owner.province))));
+        let mut row = vec![text(data.owner.direction(line.payer, line.payee).word())];
+        row.extend(
+            [line.payer, line.payee].map(|area| text(words::area_seen_from(area, data.owner.province))),
+        );
         row.extend(amounts(std::slice::from_ref(line)));
         let disputes = if line.disputes == 0 { Cell::Blank } else { Cell::Count(line.disputes) };
         row.extend([text(confirmed), disputes, Cell::Blank, Cell::Blank]);
-        row.extend(identity(facts));
+        row.extend(identity_cells(data));
         row.extend([text(line.payer.to_string()), text(line.payee.to_string()), Cell::Blank]);
         row.extend(parts(std::slice::from_ref(line)));
-        row.extend(facts.disputes(line).map(|told| text(told.to_owned())));
+        row.extend(data.disputes(line).map(|description| text(description.to_owned())));
         row
     };
     let total = |(direction, lines): (&Direction, &Vec<ClearingLine>)| {
-        let mut row = vec![total_of(*direction), Cell::Blank, Cell::Blank];
+        let mut row = vec![total_label(*direction), Cell::Blank, Cell::Blank];
         row.extend(amounts(lines));
         row.resize(LINES.iter().take_while(|column| column.en != "left to the payee").count(), Cell::Blank);
         row.extend(parts(lines));
         row
     };
-    let sheet = Sheet { name: SHEET, columns: LINES, rows: groups.values().flatten().map(row).collect() };
+    let sheet =
+        Sheet { name: LINES_SHEET, columns: LINES, rows: groups.values().flatten().map(row).collect() };
     Form {
         totals: groups.iter().map(total).collect(),
         hint: "未付金额中，预付金垫付的部分归还预付金，其余付给收方。部分付款先归还预付金。",
@@ -244,8 +248,8 @@ pub fn lines(facts: &Facts, pairs: &[Pair]) -> Form {
 }
 
 /// Builds the payment order. It has what both sides have confirmed, by province, and one mark for all their lines.
-pub fn order(facts: &Facts, pairs: &[Pair]) -> Form {
-    let groups = directions(facts, pairs);
+pub fn order(data: &StatementData, pairs: &[AreaPair]) -> Form {
+    let groups = lines_by_direction(data, pairs);
     let due = |lines: &[ClearingLine], amount: fn(&ClearingLine) -> i128| -> i128 {
         lines.iter().filter(|line| line.is_confirmed()).map(amount).sum()
     };
@@ -267,24 +271,30 @@ pub fn order(facts: &Facts, pairs: &[Pair]) -> Form {
     for (direction, lines) in &groups {
         let mut by_province: BTreeMap<Province, Vec<ClearingLine>> = BTreeMap::new();
         for line in lines {
-            by_province.entry(direction.other(line.payer, line.payee)).or_default().push(*line);
+            by_province.entry(direction.counterparty(line.payer, line.payee)).or_default().push(*line);
         }
         for (other, lines) in by_province {
             let mut row = vec![text(direction.word()), text(words::full_province(other))];
             row.extend(amounts(*direction, &lines));
             row.extend([Cell::Blank, Cell::Blank]);
-            row.extend(identity(facts));
+            row.extend(identity_cells(data));
             row.push(text(other.to_string()));
             rows.push(row);
         }
-        totals.push([vec![total_of(*direction), Cell::Blank], amounts(*direction, lines)].concat());
+        totals.push([vec![total_label(*direction), Cell::Blank], amounts(*direction, lines)].concat());
     }
     let payable = groups.get(&Direction::Payable).map_or(&[][..], Vec::as_slice);
     let notes = vec![
-        format!("应付合计中付给收方（大写）：{}", yuan::capitals(due(payable, ClearingLine::due_to_payee))),
-        format!("应付合计中归还预付金（大写）：{}", yuan::capitals(due(payable, ClearingLine::due_to_fund))),
+        format!(
+            "应付合计中付给收方（大写）：{}",
+            yuan::format_capitals(due(payable, ClearingLine::due_to_payee))
+        ),
+        format!(
+            "应付合计中归还预付金（大写）：{}",
+            yuan::format_capitals(due(payable, ClearingLine::due_to_fund))
+        ),
         "付给收方、归还预付金两栏只含双方已确认的清算项。“已付款”表示这两栏都已付清。".to_owned(),
-        format!("“确认”适用于该行的全部清算项，但不含有异议的和已在“{SHEET}”表中另行标记的。"),
+        format!("“确认”适用于该行的全部清算项，但不含有异议的和已在“{LINES_SHEET}”表中另行标记的。"),
     ];
     let sheet = Sheet { name: ORDER_SHEET, columns: ORDER, rows };
     Form {
@@ -298,8 +308,8 @@ pub fn check(page: Sheet) -> Form {
 }
 
 /// The month and the province, which every row has for programs.
-fn identity(facts: &Facts) -> [Cell; 2] {
-    [text(facts.mark()), text(facts.owner.province.to_string())]
+fn identity_cells(data: &StatementData) -> [Cell; 2] {
+    [text(data.month_label()), text(data.owner.province.to_string())]
 }
 
 #[cfg(test)]
@@ -309,14 +319,14 @@ mod tests {
     #[test]
     fn every_amount_of_the_ledger_has_room() {
         let largest = i128::from(u64::MAX) * 1_000;
-        for fen in [0, 1_234_567_890, -12_345_678_901, yuan::NUMBER_MAX, -largest] {
+        for fen in [0, 1_234_567_890, -12_345_678_901, yuan::MAX_NUMERIC_FEN, -largest] {
             let rows = vec![vec![text("河南省"), Cell::Money(1), Cell::Money(fen)]];
             let totals = vec![vec![text("合计"), Cell::Money(fen), Cell::Money(1)]];
             let sheet = Sheet { name: "", columns: COVER, rows };
             let form = Form { totals, ..Form::new("", sheet) };
-            let room = yuan::grouped(fen).len() + 2;
+            let min_width = yuan::format_grouped(fen).len() + 2;
             let widths = form.widths();
-            assert!(widths[1..3].iter().all(|width| usize::from(*width) >= room), "{fen}: {widths:?}");
+            assert!(widths[1..3].iter().all(|width| usize::from(*width) >= min_width), "{fen}: {widths:?}");
             assert_eq!(widths[3], COVER[3].width, "other columns stay as they are");
         }
     }

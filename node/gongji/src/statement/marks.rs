@@ -2,11 +2,11 @@
 
 mod orders;
 
-use super::diff::{StatementId, area, expected_area};
+use super::diff::{StatementId, expected_area, parse_area};
 use super::words;
 use crate::cli_error::CliError;
-use crate::files::failed;
-use crate::table::{Records, TableInput, sheet_names};
+use crate::files::io_error;
+use crate::table::{TableInput, TableReader, sheet_names};
 use crate::yuan;
 use ledger::{Area, FileNumber, Province};
 use node::platform::fault::hex;
@@ -18,7 +18,7 @@ use std::io::Read;
 use std::path::Path;
 
 /// The name of the sheet of lines.
-pub const SHEET: &str = "清算";
+pub const LINES_SHEET: &str = "清算";
 /// The name of the payment order.
 pub const ORDER_SHEET: &str = "付款单";
 
@@ -120,60 +120,63 @@ impl MarkedLine {
 /// The file cannot be read, has no such sheet, or has an incomplete mark.
 pub fn read(path: &Path) -> Result<MarkedLines, CliError> {
     let opened = File::open(path).and_then(|file| Ok((file.metadata()?.is_file(), file)));
-    let (is_file, mut file) = opened.map_err(|why| failed("read", path, &why))?;
+    let (is_file, mut file) = opened.map_err(|error| io_error("read", path, &error))?;
     let marked = if is_file {
-        lines(|| File::open(path).map_err(|why| why.to_string()))
+        read_lines(|| File::open(path).map_err(|error| error.to_string()))
     } else {
         // A pipe can be read only once.
         let mut bytes = Vec::new();
-        file.read_to_end(&mut bytes).map_err(|why| failed("read", path, &why))?;
-        lines(|| Ok(&bytes[..]))
+        file.read_to_end(&mut bytes).map_err(|error| io_error("read", path, &error))?;
+        read_lines(|| Ok(&bytes[..]))
     };
-    marked.map_err(|why| {
+    marked.map_err(|error| {
         let next = tr!("correct the file, and try again");
-        CliError::usage(tr!("cannot read the marks in {}", path.display())).because(why).next(next)
+        CliError::usage(tr!("cannot read the marks in {}", path.display())).because(error).next(next)
     })
 }
 
 /// `open` begins to read the file, as often as it is called.
-fn lines<R: TableInput>(open: impl Fn() -> Result<R, String>) -> Result<MarkedLines, String> {
+fn read_lines<R: TableInput>(open: impl Fn() -> Result<R, String>) -> Result<MarkedLines, String> {
     let columns: &[&str] = &["mark", "number", "payer", "payee", "line", "outstanding"];
     let mut orders =
-        orders::read(&open).map_err(|why| tr!("sheet {ORDER_SHEET}: {why}", ORDER_SHEET, why))?;
-    let mut records = Records::begin(open()?, &[columns]).map_err(|why| unmarkable(open(), &why))?;
+        orders::read(&open).map_err(|error| tr!("sheet {ORDER_SHEET}: {why}", ORDER_SHEET, error))?;
+    let mut reader =
+        TableReader::open(open()?, &[columns]).map_err(|error| explain_missing_sheet(open(), &error))?;
     let mut lines = Vec::<MarkedLine>::new();
     let mut rows = HashMap::new();
-    let mut of = None;
-    while records.advance()? {
-        let row = records.line();
-        let own = mark(&records)?;
-        if records.cell("payer")?.is_empty() && own.is_some() {
+    let mut statement = None;
+    while reader.advance()? {
+        let row = reader.line();
+        let own_mark = read_mark(&reader)?;
+        if reader.cell("payer")?.is_empty() && own_mark.is_some() {
             return Err(tr!("row {row} has a mark, but is no clearing line: mark each line by itself", row));
         }
-        if own.is_none() && orders.is_empty() || records.cell("payer")?.is_empty() {
+        if own_mark.is_none() && orders.is_empty() || reader.cell("payer")?.is_empty() {
             continue;
         }
-        let payer = records.read("payer", &expected_area(), area)?;
-        let payee = records.read("payee", &expected_area(), area)?;
-        let Some((mark, number)) = orders::cover(&mut orders, &records, (payer, payee), own)? else {
+        let payer = reader.read("payer", &expected_area(), parse_area)?;
+        let payee = reader.read("payee", &expected_area(), parse_area)?;
+        let Some((mark, number)) = orders::effective_mark(&mut orders, &reader, (payer, payee), own_mark)?
+        else {
             continue;
         };
-        let amount = records.fen("line")?;
-        let outstanding = records.fen("outstanding")?;
-        let paid = paid(&records, mark, outstanding)?;
+        let amount = reader.fen("line")?;
+        let outstanding = reader.fen("outstanding")?;
+        let paid = paid_amount(&reader, mark, outstanding)?;
         let mut identity = StatementId::default();
-        identity.of_row(&records)?;
-        if *of.get_or_insert_with(|| identity.clone()) != identity {
+        identity.read_from_row(&reader)?;
+        if *statement.get_or_insert_with(|| identity.clone()) != identity {
             return Err(tr!("row {row} belongs to another statement than the rows above it", row));
         }
-        if let Some(same) = rows.insert((payer, payee), row) {
-            return Err(tr!("rows {} and {row} mark the same line", same, row));
+        if let Some(earlier_row) = rows.insert((payer, payee), row) {
+            return Err(tr!("rows {} and {row} mark the same line", earlier_row, row));
         }
         lines.push(MarkedLine { row, payer, payee, amount, outstanding, mark, paid, number });
     }
-    orders::check(&orders, of.as_ref()).map_err(|why| tr!("sheet {ORDER_SHEET}: {why}", ORDER_SHEET, why))?;
+    orders::check(&orders, statement.as_ref())
+        .map_err(|error| tr!("sheet {ORDER_SHEET}: {why}", ORDER_SHEET, error))?;
     let StatementId { month: Some(month), province: Some(province), .. } =
-        of.ok_or_else(|| tr!("no row of the sheet {SHEET} has a mark", SHEET))?
+        statement.ok_or_else(|| tr!("no row of the sheet {SHEET} has a mark", LINES_SHEET))?
     else {
         return Err(tr!("the columns 月份 and 省份 are missing"));
     };
@@ -181,11 +184,11 @@ fn lines<R: TableInput>(open: impl Fn() -> Result<R, String>) -> Result<MarkedLi
 }
 
 /// The mark of the current row, with its number.
-fn mark(records: &Records<impl Read>) -> Result<Option<(Mark, String)>, String> {
-    let row = records.line();
-    let number = records.written("number")?;
-    if records.cell("mark")?.is_empty() {
-        return match (number.is_empty(), part(records)?) {
+fn read_mark(reader: &TableReader<impl Read>) -> Result<Option<(Mark, String)>, String> {
+    let row = reader.line();
+    let number = reader.typed_text("number")?;
+    if reader.cell("mark")?.is_empty() {
+        return match (number.is_empty(), part_payment(reader)?) {
             (true, 0) => Ok(None),
             (true, _) => {
                 Err(tr!("row {row} has the amount of a part payment, but not the mark 部分付款", row))
@@ -193,8 +196,8 @@ fn mark(records: &Records<impl Read>) -> Result<Option<(Mark, String)>, String> 
             (false, _) => Err(tr!("row {row} has the number {number:?}, but no mark", row, number)),
         };
     }
-    let meant = |text: &str| words::meant(text.replace(':', "：").as_bytes(), &Mark::ALL, Mark::word);
-    let mark = records.read("mark", &tr!("mark from the list, such as 确认"), meant)?;
+    let parse_mark = |text: &str| words::parse(text.replace(':', "：").as_bytes(), &Mark::ALL, Mark::word);
+    let mark = reader.read("mark", &tr!("mark from the list, such as 确认"), parse_mark)?;
     match mark {
         Mark::Dispute(_) if number.is_empty() => Err(tr!("row {row} needs the case number of the dispute", row)),
         Mark::Dispute(_) => case_number(&number).map(|number| Some((mark, number))).ok_or_else(|| {
@@ -209,19 +212,19 @@ fn mark(records: &Records<impl Read>) -> Result<Option<(Mark, String)>, String> 
 }
 
 /// The amount in the column for a part payment. Statements of earlier versions have none.
-fn part(records: &Records<impl Read>) -> Result<i128, String> {
-    if records.has("part") { records.fen("part") } else { Ok(0) }
+fn part_payment(reader: &TableReader<impl Read>) -> Result<i128, String> {
+    if reader.has("part") { reader.fen("part") } else { Ok(0) }
 }
 
 /// The amount that the mark of the current row pays.
-fn paid(records: &Records<impl Read>, mark: Mark, outstanding: i128) -> Result<i128, String> {
-    let row = records.line();
-    match (mark, part(records)?) {
+fn paid_amount(reader: &TableReader<impl Read>, mark: Mark, outstanding: i128) -> Result<i128, String> {
+    let row = reader.line();
+    match (mark, part_payment(reader)?) {
         (Mark::PayPart, part) if (1..=outstanding).contains(&part) => Ok(part),
         (Mark::PayPart, _) => Err(tr!(
             "row {row} needs the amount that was paid in the column 部分付款金额, from 0.01 to {}",
             row,
-            yuan::grouped(outstanding)
+            yuan::format_grouped(outstanding)
         )),
         (Mark::Pay, part) if part == 0 || part == outstanding => Ok(outstanding),
         (_, 0) => Ok(0),
@@ -240,13 +243,13 @@ fn case_number(typed: &str) -> Option<String> {
 }
 
 /// The reason why a file has no lines to mark.
-fn unmarkable(file: Result<impl TableInput, String>, why: &str) -> String {
+fn explain_missing_sheet(file: Result<impl TableInput, String>, cause: &str) -> String {
     match file.and_then(sheet_names) {
-        Err(why) => why,
-        Ok(Some(names)) if names.iter().all(|name| name != SHEET) => {
-            tr!("it has no sheet {SHEET}: a preliminary statement has no lines to mark", SHEET)
+        Err(error) => error,
+        Ok(Some(names)) if names.iter().all(|name| name != LINES_SHEET) => {
+            tr!("it has no sheet {SHEET}: a preliminary statement has no lines to mark", LINES_SHEET)
         }
-        _ => tr!("it is not the sheet {SHEET} with all its columns: {why}", SHEET, why),
+        _ => tr!("it is not the sheet {SHEET} with all its columns: {why}", LINES_SHEET, cause),
     }
 }
 

@@ -1,6 +1,6 @@
 //! The summary of a statement: payables and receivables by pairs of areas, and by province.
 
-use super::facts::{ClearingLine, Facts, fen};
+use super::data::{ClearingLine, StatementData, fen};
 use super::words;
 use crate::table::columns::SUMMARY;
 use crate::table::sheet::{Cell, Column, ColumnType, Sheet, column, text};
@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// An area of the province and an area with which it has anything to settle.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Pair {
+pub struct AreaPair {
     /// The province's own area. If both areas belong to the province, the one with the smaller code.
     pub ours: Area,
     /// The other area.
@@ -36,7 +36,7 @@ pub struct Side {
 
 const USES: usize = Use::ALL.len();
 
-impl Pair {
+impl AreaPair {
     /// True if both areas belong to the province whose statement it is. The statement of an area has no such pair.
     pub fn is_inside(&self) -> bool {
         self.inside
@@ -76,56 +76,56 @@ impl Side {
 }
 
 /// All pairs with anything to settle. Those with other provinces come first, ordered by our area and theirs.
-pub fn pairs(facts: &Facts) -> Vec<Pair> {
+pub fn pairs(data: &StatementData) -> Vec<AreaPair> {
     let mut nets: BTreeMap<(Area, Area), [i128; USES]> = BTreeMap::new();
-    for obligation in &facts.obligations {
+    for obligation in &data.obligations {
         let net = nets.entry((obligation.payer, obligation.payee)).or_default();
-        net[place(obligation.usage)] += fen(obligation.record.charged) - fen(obligation.record.refunded);
+        net[use_index(obligation.usage)] += fen(obligation.record.charged) - fen(obligation.record.refunded);
     }
-    let lines = facts.closed.iter().flat_map(|closed| &closed.lines);
+    let lines = data.closed.iter().flat_map(|closed| &closed.lines);
     let lines: BTreeMap<(Area, Area), ClearingLine> =
         lines.map(|line| ((line.payer, line.payee), *line)).collect();
     let name = |(payer, payee): &(Area, Area)| {
-        let inside = facts.owner.has(*payer) && facts.owner.has(*payee);
-        let payer_is_ours = if inside { payer < payee } else { facts.owner.has(*payer) };
+        let inside = data.owner.contains(*payer) && data.owner.contains(*payee);
+        let payer_is_ours = if inside { payer < payee } else { data.owner.contains(*payer) };
         let (ours, theirs) = if payer_is_ours { (*payer, *payee) } else { (*payee, *payer) };
         (inside, ours, theirs)
     };
     let names: BTreeSet<(bool, Area, Area)> = nets.keys().chain(lines.keys()).map(name).collect();
     let pair = |(inside, ours, theirs): (bool, Area, Area)| {
-        let out = nets.get(&(ours, theirs)).copied().unwrap_or_default();
-        let back = nets.get(&(theirs, ours)).copied().unwrap_or_default();
-        let out_sum: i128 = out.iter().sum();
-        let back_sum: i128 = back.iter().sum();
+        let outgoing = nets.get(&(ours, theirs)).copied().unwrap_or_default();
+        let incoming = nets.get(&(theirs, ours)).copied().unwrap_or_default();
+        let outgoing_sum: i128 = outgoing.iter().sum();
+        let incoming_sum: i128 = incoming.iter().sum();
         // If refunds exceed payments over all uses, the amount is owed in the opposite direction,
         // as in the ledger's close.
-        let payable = out_sum.max(0) + (-back_sum).max(0);
-        let receivable = back_sum.max(0) + (-out_sum).max(0);
+        let payable = outgoing_sum.max(0) + (-incoming_sum).max(0);
+        let receivable = incoming_sum.max(0) + (-outgoing_sum).max(0);
         let side = |amount, line: Option<&ClearingLine>| Side { amount, line: line.copied() };
-        Pair {
+        AreaPair {
             ours,
             theirs,
             inside,
             payable: side(payable, lines.get(&(ours, theirs))),
             receivable: side(receivable, lines.get(&(theirs, ours))),
-            by_use: std::array::from_fn(|place| back[place] - out[place]),
+            by_use: std::array::from_fn(|place| incoming[place] - outgoing[place]),
         }
     };
     names.into_iter().map(pair).collect()
 }
 
-fn place(usage: Use) -> usize {
+fn use_index(usage: Use) -> usize {
     Use::ALL.iter().position(|known| *known == usage).expect("all uses are named")
 }
 
 /// Builds the page of pairs.
-pub fn summary(facts: &Facts, pairs: &[Pair]) -> Sheet {
-    let row = |pair: &Pair| {
+pub fn summary(data: &StatementData, pairs: &[AreaPair]) -> Sheet {
+    let row = |pair: &AreaPair| {
         let scope =
             if pair.ours.province() == pair.theirs.province() { "省内 inside" } else { "跨省 across" };
         let mut row = vec![
-            text(facts.mark()),
-            text(facts.owner.province.to_string()),
+            text(data.month_label()),
+            text(data.owner.province.to_string()),
             text(scope),
             text(pair.ours.to_string()),
             text(words::area(pair.ours)),
@@ -137,13 +137,13 @@ pub fn summary(facts: &Facts, pairs: &[Pair]) -> Sheet {
             Cell::Money(pair.net()),
         ];
         row.extend(pair.by_use.map(Cell::Money));
-        row.extend(status_cells(&pair.payable, facts.closed.is_some()));
-        row.extend(status_cells(&pair.receivable, facts.closed.is_some()));
+        row.extend(status_cells(&pair.payable, data.closed.is_some()));
+        row.extend(status_cells(&pair.receivable, data.closed.is_some()));
         let lines = [pair.payable.line, pair.receivable.line].into_iter().flatten();
         row.push(Cell::Count(lines.clone().map(|line| line.disputes).sum()));
-        row.extend(due(&[pair], false, facts.closed.is_some()));
-        let told: Vec<&str> = lines.filter_map(|line| facts.disputes(&line)).collect();
-        row.push(text(told.join("；")));
+        row.extend(due_cells(&[pair], false, data.closed.is_some()));
+        let disputes: Vec<&str> = lines.filter_map(|line| data.disputes(&line)).collect();
+        row.push(text(disputes.join("；")));
         row
     };
     Sheet { name: "summary", columns: SUMMARY, rows: pairs.iter().map(row).collect() }
@@ -153,8 +153,8 @@ pub fn summary(facts: &Facts, pairs: &[Pair]) -> Sheet {
 fn status_cells(side: &Side, closed: bool) -> [Cell; 5] {
     match side.line {
         Some(line) if closed => [
-            text(words::yes(line.payer_confirmed)),
-            text(words::yes(line.payee_confirmed)),
+            text(words::yes_or_no(line.payer_confirmed)),
+            text(words::yes_or_no(line.payee_confirmed)),
             Cell::Money(side.advanced()),
             Cell::Money(side.paid()),
             Cell::Money(side.outstanding()),
@@ -186,24 +186,24 @@ pub const PROVINCES: &[Column] = &[
 
 /// Builds the page of provinces. Amounts between areas of the province itself have a row of their
 /// own, once as payable and once as receivable.
-pub fn provinces(facts: &Facts, pairs: &[Pair]) -> Sheet {
-    let mut by_province: BTreeMap<Province, Vec<&Pair>> = BTreeMap::new();
+pub fn provinces(data: &StatementData, pairs: &[AreaPair]) -> Sheet {
+    let mut by_province: BTreeMap<Province, Vec<&AreaPair>> = BTreeMap::new();
     for pair in pairs {
         by_province.entry(pair.theirs.province()).or_default().push(pair);
     }
-    let closed = facts.closed.is_some();
-    let row = |(province, pairs): (&Province, &Vec<&Pair>)| {
+    let closed = data.closed.is_some();
+    let row = |(province, pairs): (&Province, &Vec<&AreaPair>)| {
         let inside = pairs.iter().any(|pair| pair.is_inside());
         let name = words::province(*province);
         let name = if inside { format!("{name}（省内 inside）") } else { name.to_owned() };
         let mut row = vec![
-            text(facts.mark()),
-            text(facts.owner.province.to_string()),
+            text(data.month_label()),
+            text(data.owner.province.to_string()),
             text(province.to_string()),
             text(name),
         ];
-        row.extend(amounts(pairs, inside, closed));
-        row.extend(due(pairs, inside, closed));
+        row.extend(amount_cells(pairs, inside, closed));
+        row.extend(due_cells(pairs, inside, closed));
         row
     };
     Sheet { name: "provinces", columns: PROVINCES, rows: by_province.iter().map(row).collect() }
@@ -211,13 +211,13 @@ pub fn provinces(facts: &Facts, pairs: &[Pair]) -> Sheet {
 
 /// Adds up an amount of the payable sides if `ours`, or else of the receivable ones. Inside a province, each line
 /// counts as both.
-pub fn total(pairs: &[&Pair], inside: bool, ours: bool, amount: fn(&Side) -> i128) -> i128 {
+pub fn total(pairs: &[&AreaPair], inside: bool, ours: bool, amount: fn(&Side) -> i128) -> i128 {
     let sides = pairs.iter().flat_map(|pair| [(true, &pair.payable), (false, &pair.receivable)]);
     sides.filter(|(payable, _)| inside || *payable == ours).map(|(_, side)| amount(side)).sum()
 }
 
 /// The outstanding payables and receivables, each divided between the payee and the fund.
-fn due(pairs: &[&Pair], inside: bool, closed: bool) -> Vec<Cell> {
+fn due_cells(pairs: &[&AreaPair], inside: bool, closed: bool) -> Vec<Cell> {
     let sums =
         |ours| [Side::due_to_payee, Side::due_to_fund].map(|amount| total(pairs, inside, ours, amount));
     [true, false]
@@ -228,7 +228,7 @@ fn due(pairs: &[&Pair], inside: bool, closed: bool) -> Vec<Cell> {
 }
 
 /// The payable, the receivable, the net amount and their status.
-fn amounts(pairs: &[&Pair], inside: bool, closed: bool) -> Vec<Cell> {
+fn amount_cells(pairs: &[&AreaPair], inside: bool, closed: bool) -> Vec<Cell> {
     let sum = |ours: bool, amount: fn(&Side) -> i128| total(pairs, inside, ours, amount);
     let payable = sum(true, |side| side.amount);
     let receivable = sum(false, |side| side.amount);

@@ -1,21 +1,21 @@
 //! Tests of small statements: golden files, workbooks that are read back, and statements with
 //! intended differences.
 
-mod compared;
+mod comparison;
 #[path = "../../../ledger/tests/stage/mod.rs"]
 mod stage;
 
+use super::data::{ClosedMonth, StatementData, fen};
 use super::diff::diff;
-use super::facts::{Closed, Facts, fen};
-use super::{Report, Statement, book};
-use crate::golden::{fuzz_reader, golden};
+use super::{Report, StatementWriter, workbook};
+use crate::golden::{assert_golden, fuzz_reader};
 use crate::yuan;
 use calamine::{Data, Range, Reader, Xlsx, open_workbook};
 use ledger::digest::Digest;
 use ledger::query::clearing;
 use ledger::query::movements::{PageLimits, page};
 use ledger::{Area, Month, Province, State, Sum};
-use node::wire::{line_to_proto, of_hash};
+use node::wire::{format_digest, line_to_proto};
 use stage::Stage;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -70,7 +70,7 @@ const CLOSE: &str = "close-period month=2026-10
 
 fn play(stage: &mut Stage, story: &str) {
     for line in story.lines().map(str::trim) {
-        let out = stage.run(&[line]).unwrap_or_else(|why| panic!("{line}: {why}"));
+        let out = stage.run(&[line]).unwrap_or_else(|error| panic!("{line}: {error}"));
         assert!(!out.contains("refused"), "{line}: {out}");
     }
 }
@@ -82,22 +82,24 @@ fn stage(stories: &[&str]) -> Stage {
 }
 
 /// The data that a node would return.
-fn facts(state: &State, province: u8) -> Facts {
+fn facts(state: &State, province: u8) -> StatementData {
     let province = Province::new(province).expect("a province");
     let concerns = |payer: Area, payee: Area| [payer.province(), payee.province()].contains(&province);
     let mut obligations = clearing::obligations(state, OCTOBER, None, usize::MAX);
-    let digests = obligations.iter().map(|one| one.record.digest(OCTOBER, one.payer, one.payee, one.usage));
+    let digests = obligations.iter().map(|obligation| {
+        obligation.record.digest(OCTOBER, obligation.payer, obligation.payee, obligation.usage)
+    });
     let digest = digests.fold(Digest::default(), Digest::plus);
     let count = obligations.len() as u64;
-    obligations.retain(|one| concerns(one.payer, one.payee));
+    obligations.retain(|obligation| concerns(obligation.payer, obligation.payee));
     let positions = clearing::positions(state, OCTOBER);
     let position = positions.provinces.iter().find(|position| position.province == province);
     let mut lines = clearing::lines(state, OCTOBER, None, usize::MAX);
     lines.retain(|line| concerns(line.payer, line.payee));
-    let mut closed = state.periods.get(OCTOBER).map(|period| Closed {
+    let mut closed = state.periods.get(OCTOBER).map(|period| ClosedMonth {
         at: period.closed.expect("closed in one step"),
-        digest: of_hash(period.digest),
-        digest_read: of_hash(digest),
+        digest: format_digest(period.digest),
+        recomputed_digest: format_digest(digest),
         obligations: u64::from(period.obligations),
         obligations_read: count,
         lines: Vec::new(),
@@ -106,37 +108,37 @@ fn facts(state: &State, province: u8) -> Facts {
     for line in &lines {
         closed.as_mut().and_then(|closed| closed.add(&line_to_proto(OCTOBER, line))).expect("a line");
     }
-    Facts {
+    StatementData {
         month: OCTOBER,
         owner: province.into(),
         cluster: "7c1e0000-0000-4000-8000-000000000001".into(),
-        read: (100, 100),
-        state: ("5b".repeat(32), 100),
+        read_indexes: (100, 100),
+        state_digest: ("5b".repeat(32), 100),
         closed,
         obligations,
-        still: true,
+        is_consistent: true,
         position: position.map_or((0, 0), |position| (fen(position.owes), fen(position.owed))),
     }
 }
 
-fn write(state: &State, facts: Facts, dir: &Path, details_max: u64) -> Report {
-    let movements = page(state, OCTOBER, Some(facts.owner.province), None, EVERYTHING);
-    let mut statement = Statement::begin(facts, dir).expect("files begin");
-    statement.details_max = details_max;
+fn write(state: &State, data: StatementData, dir: &Path, max_detail_rows: u64) -> Report {
+    let movements = page(state, OCTOBER, Some(data.owner.province), None, EVERYTHING);
+    let mut statement = StatementWriter::create(data, dir).expect("files begin");
+    statement.max_detail_rows = max_detail_rows;
     for movement in &movements.rows {
-        statement.movement(movement).expect("a row is written");
+        statement.write_movement(movement).expect("a row is written");
     }
-    statement.end().expect("files are written")
+    statement.finish().expect("files are written")
 }
 
 fn build(state: &State, province: u8, dir: &Path) -> Report {
-    write(state, facts(state, province), dir, book::DETAILS_MAX)
+    write(state, facts(state, province), dir, workbook::MAX_DETAIL_ROWS)
 }
 
 /// Adds an amount to the first obligation.
-fn charge(facts: &mut Facts, fen: i128) {
-    let charged = &mut facts.obligations[0].record.charged;
-    *charged = charged.and(Sum::new(fen as u128));
+fn charge(data: &mut StatementData, fen: i128) {
+    let charged = &mut data.obligations[0].record.charged;
+    *charged = charged.plus_sum(Sum::new(fen as u128));
 }
 
 /// The statement of Jiangsu for the closed month, and its folder.
@@ -152,7 +154,7 @@ fn workbook(dir: &tempfile::TempDir, name: &str) -> Xlsx<std::io::BufReader<fs::
 }
 
 fn read(dir: &Path, name: &str) -> String {
-    fs::read_to_string(dir.join(name)).unwrap_or_else(|why| panic!("{name}: {why}"))
+    fs::read_to_string(dir.join(name)).unwrap_or_else(|error| panic!("{name}: {error}"))
 }
 
 #[test]
@@ -166,7 +168,7 @@ fn a_closed_month_is_stated_to_the_byte() {
     let names = ends.map(|end| format!("gongji-2026-10-32{end}"));
     assert_eq!(fs::read_dir(dir.path()).expect("a folder").count(), names.len() + 1, "and the list of them");
     for name in &names[..4] {
-        golden(&format!("statement/golden/{name}"), &read(dir.path(), name));
+        assert_golden(&format!("statement/golden/{name}"), &read(dir.path(), name));
     }
     // The same statement in another folder has the same bytes, even in the workbook.
     let again = tempfile::tempdir().expect("a folder");
@@ -181,13 +183,13 @@ fn a_closed_month_is_stated_to_the_byte() {
 fn a_file_that_somebody_has_changed_is_never_replaced() {
     let (stage, first, dir) = jiangsu();
     let again = |index| {
-        let facts = Facts { read: (index, index), ..facts(&stage.state, 32) };
-        let kept = write(&stage.state, facts, dir.path(), book::DETAILS_MAX).kept;
+        let data = StatementData { read_indexes: (index, index), ..facts(&stage.state, 32) };
+        let kept = write(&stage.state, data, dir.path(), workbook::MAX_DETAIL_ROWS).moved_aside;
         kept.iter()
             .map(|(_, path)| path.file_name().expect("a name").display().to_string())
             .collect::<Vec<_>>()
     };
-    assert!(first.kept.is_empty() && again(101).is_empty(), "the program's own files are replaced");
+    assert!(first.moved_aside.is_empty() && again(101).is_empty(), "the program's own files are replaced");
     for number in 1..=2 {
         for end in [".xlsx", "-summary.csv"] {
             fs::write(dir.path().join(format!("gongji-2026-10-32{end}")), format!("marks {number}"))
@@ -213,7 +215,7 @@ fn an_open_month_says_so_on_every_page() {
     let report = build(&stage.state, 41, dir.path());
     assert!(report.agrees(), "{:?}", report.items);
     let summary = read(dir.path(), "gongji-2026-10-41-open-summary.csv");
-    golden("statement/golden/gongji-2026-10-41-open-summary.csv", &summary);
+    assert_golden("statement/golden/gongji-2026-10-41-open-summary.csv", &summary);
     for name in ["summary", "provinces", "details", "check"] {
         let page = read(dir.path(), &format!("gongji-2026-10-41-open-{name}.csv"));
         assert!(page.contains("未关账 PRELIMINARY"), "{name}: {page}");
@@ -230,15 +232,15 @@ fn an_open_month_says_so_on_every_page() {
         assert_eq!(subject, "河南省　2026年10月（未关账，仅供参考）", "{sheet}");
     }
     // While the month changes, sums of two log indexes are shown but not compared.
-    let facts = Facts { still: false, ..facts(&stage.state, 41) };
-    let moving = write(&stage.state, facts, dir.path(), book::DETAILS_MAX);
-    let compared = moving.items.iter().filter(|item| item.should.is_some()).count();
+    let data = StatementData { is_consistent: false, ..facts(&stage.state, 41) };
+    let moving = write(&stage.state, data, dir.path(), workbook::MAX_DETAIL_ROWS);
+    let compared = moving.items.iter().filter(|item| item.expected.is_some()).count();
     assert_eq!(compared, 1, "{:?}", moving.items);
 }
 
 /// The cells of a column, found by its heading.
 fn column<'a>(cells: &'a Range<Data>, name: &str) -> Vec<&'a Data> {
-    let place = cells.rows().nth(2).and_then(|heads| heads.iter().position(|head| *head == *name));
+    let place = cells.rows().nth(2).and_then(|headings| headings.iter().position(|head| *head == *name));
     let place = place.unwrap_or_else(|| panic!("no column {name}"));
     cells.rows().skip(3).map(|row| &row[place]).collect()
 }
@@ -260,7 +262,7 @@ fn shown(book: &mut Xlsx<impl std::io::Read + std::io::Seek>) -> String {
 fn the_workbook_has_chinese_sheets_with_text_ids_and_the_same_sums() {
     let (_, report, dir) = jiangsu();
     let mut book = workbook(&dir, "gongji-2026-10-32.xlsx");
-    golden("statement/golden/gongji-2026-10-32-workbook.txt", &shown(&mut book));
+    assert_golden("statement/golden/gongji-2026-10-32-workbook.txt", &shown(&mut book));
 
     let details = book.worksheet_range("明细").expect("details");
     for name in ["行号", "业务号", "付方统筹区", "收方统筹区", "结算号", "共济关系", "省份"]
@@ -276,8 +278,8 @@ fn the_workbook_has_chinese_sheets_with_text_ids_and_the_same_sums() {
         Data::Empty => 0,
         other => panic!("{other:?} is no amount"),
     };
-    let lines = report.tally.lines.values();
-    assert_eq!(column(&details, "金额").len() as u64, report.tally.rows);
+    let lines = report.totals.lines.values();
+    assert_eq!(column(&details, "金额").len() as u64, report.totals.rows);
     let sum = column(&details, "金额").iter().map(fen).sum::<i128>();
     assert_eq!(sum, lines.map(|(charged, refunded)| charged - refunded).sum());
 }
@@ -287,7 +289,7 @@ fn details_beyond_what_a_sheet_takes_are_in_the_csv_only() {
     let stage = stage(&[STORY, CLOSE]);
     let dir = tempfile::tempdir().expect("a folder");
     let report = write(&stage.state, facts(&stage.state, 32), dir.path(), 3);
-    assert!(report.tally.rows > 3);
+    assert!(report.totals.rows > 3);
     let mut book = workbook(&dir, "gongji-2026-10-32.xlsx");
     let details = book.worksheet_range("明细").expect("details");
     let note = details.get((3, 0)).expect("a note").to_string();
@@ -308,41 +310,41 @@ fn amounts_beyond_what_a_spreadsheet_keeps_are_text() {
         let line = &mut large.closed.as_mut().expect("closed").lines[0];
         line.amount = fen;
         line.advanced = fen;
-        let report = write(&stage.state, large, dir.path(), book::DETAILS_MAX);
+        let report = write(&stage.state, large, dir.path(), workbook::MAX_DETAIL_ROWS);
         assert!(!report.agrees(), "what was changed is noticed");
         let cover = workbook(&dir, "gongji-2026-10-32.xlsx").worksheet_range("对账单").expect("the cover");
         assert!(cover.cells().any(|(.., cell)| *cell == shown), "{shown}: {cover:?}");
-        assert_eq!(yuan::written(&shown.to_string()), Some(fen));
+        assert_eq!(yuan::parse_lenient(&shown.to_string()), Some(fen));
     }
 }
 
 #[test]
-fn what_does_not_agree_is_told() {
+fn what_does_not_agree_is_reported() {
     let stage = stage(&[STORY, CLOSE]);
     let dir = tempfile::tempdir().expect("a folder");
-    type Spoil = fn(&mut Facts);
-    let spoils: [(usize, Spoil); 6] = [
-        (3, |facts| charge(facts, 1)), // the sum, the obligation itself, and its line
-        (1, |facts| facts.position.0 += 1),
-        (1, |facts| facts.closed.as_mut().expect("closed").digest_read = "00".into()),
-        (1, |facts| facts.closed.as_mut().expect("closed").obligations_read += 1),
-        (1, |facts| facts.closed.as_mut().expect("closed").lines[0].amount += 1),
-        (1, |facts| facts.closed.as_mut().expect("closed").lines[0].paid += 1_000_000),
+    type Corruption = fn(&mut StatementData);
+    let corruptions: [(usize, Corruption); 6] = [
+        (3, |data| charge(data, 1)), // the sum, the obligation itself, and its line
+        (1, |data| data.position.0 += 1),
+        (1, |data| data.closed.as_mut().expect("closed").recomputed_digest = "00".into()),
+        (1, |data| data.closed.as_mut().expect("closed").obligations_read += 1),
+        (1, |data| data.closed.as_mut().expect("closed").lines[0].amount += 1),
+        (1, |data| data.closed.as_mut().expect("closed").lines[0].paid += 1_000_000),
     ];
-    for (number, spoil) in spoils {
+    for (number, corrupt) in corruptions {
         let mut wrong = facts(&stage.state, 32);
-        spoil(&mut wrong);
-        let report = write(&stage.state, wrong, dir.path(), book::DETAILS_MAX);
+        corrupt(&mut wrong);
+        let report = write(&stage.state, wrong, dir.path(), workbook::MAX_DETAIL_ROWS);
         let found: Vec<_> = report.items.iter().filter(|item| item.agrees() == Some(false)).collect();
         assert_eq!(found.len(), number, "{found:?}");
     }
     // One movement is missing.
-    let mut statement = Statement::begin(facts(&stage.state, 32), dir.path()).expect("files begin");
+    let mut statement = StatementWriter::create(facts(&stage.state, 32), dir.path()).expect("files begin");
     let all = page(&stage.state, OCTOBER, Some(Province::new(32).expect("Jiangsu")), None, EVERYTHING);
     for movement in &all.rows[1..] {
-        statement.movement(movement).expect("a row is written");
+        statement.write_movement(movement).expect("a row is written");
     }
-    assert!(!statement.end().expect("files are written").agrees());
+    assert!(!statement.finish().expect("files are written").agrees());
 }
 
 #[test]
@@ -352,7 +354,7 @@ fn fuzz_statements() {
         folder.join(format!("gongji-2026-10-32-{page}.csv"))
     };
     // The headings stay as they are in most inputs. Otherwise, most of them would have unknown columns.
-    let begun = |page: &str| {
+    let first_lines = |page: &str| {
         let text = fs::read_to_string(golden(page)).expect("a golden file");
         text.split_inclusive('\n').take(3).collect::<String>()
     };
@@ -360,17 +362,17 @@ fn fuzz_statements() {
     let place = folder.path().join("theirs.csv");
     let [summary, details] = ["summary", "details"].map(|page| {
         let ours = folder.path().join(golden(page).file_name().expect("a name"));
-        fs::write(&ours, begun(page)).expect("written");
+        fs::write(&ours, first_lines(page)).expect("written");
         ours
     });
     let words: &[&[u8]] = &[b"\"", b",", b"\r\n", b"-", b"320500", b"24-0-0", b"9999999999999999999999.99"];
     let test = "--bin gongji fuzz_statements";
-    let samples = [&*begun("summary"), &begun("details")];
+    let samples = [&*first_lines("summary"), &first_lines("details")];
     // Each input is a file that is opened several times.
     fuzz_reader("statement", test, &samples, words, 2_000, 0, |bytes| {
         fs::write(&place, bytes).expect("written");
         let with = |ours: &Path| diff(ours, &place, 5).map(drop);
-        let compared = with(&summary).or_else(|why| with(&details).map_err(|_| why));
-        compared.map_err(|why| why.to_string().replace(&*folder.path().to_string_lossy(), ""))
+        let compared = with(&summary).or_else(|error| with(&details).map_err(|_| error));
+        compared.map_err(|error| error.to_string().replace(&*folder.path().to_string_lossy(), ""))
     });
 }

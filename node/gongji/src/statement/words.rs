@@ -2,8 +2,8 @@
 //! only the Chinese part. Both are read back.
 
 use crate::provinces;
-use crate::text::english;
-use ledger::query::movements::Kind;
+use crate::text::english_part;
+use ledger::query::movements::MovementKind;
 use ledger::state::Use;
 use ledger::{Area, Province};
 use proto::v1::DisputeReason;
@@ -20,12 +20,12 @@ pub fn usage(usage: Use) -> &'static str {
 }
 
 /// The name of the event that caused a movement.
-pub fn kind(kind: Kind) -> &'static str {
+pub fn kind(kind: MovementKind) -> &'static str {
     match kind {
-        Kind::Payment => "支付 payment",
-        Kind::Refund => "退费 refund",
-        Kind::Undoing => "撤销退费 undoing",
-        Kind::Portability => "转移接续 portability",
+        MovementKind::Payment => "支付 payment",
+        MovementKind::Refund => "退费 refund",
+        MovementKind::Undoing => "撤销退费 undoing",
+        MovementKind::Portability => "转移接续 portability",
     }
 }
 
@@ -50,7 +50,7 @@ impl Direction {
     }
 
     /// The province at the other end of a line.
-    pub fn other(self, payer: Area, payee: Area) -> Province {
+    pub fn counterparty(self, payer: Area, payee: Area) -> Province {
         if self == Direction::Receivable { payer.province() } else { payee.province() }
     }
 }
@@ -69,23 +69,23 @@ pub fn dispute(reason: DisputeReason) -> &'static str {
 }
 
 /// Yes or no.
-pub fn yes(yes: bool) -> &'static str {
-    if yes { "是 yes" } else { "否 no" }
+pub fn yes_or_no(yes_or_no: bool) -> &'static str {
+    if yes_or_no { "是 yes" } else { "否 no" }
 }
 
 /// The Chinese part of a text: everything up to its last Chinese character. A text without any is
 /// an id or a number, and stays as it is.
-pub fn chinese(text: &str) -> &str {
+pub fn chinese_part(text: &str) -> &str {
     let last = text.char_indices().rfind(|(_, letter)| *letter >= '\u{3000}');
     last.map_or(text, |(at, letter)| &text[..at + letter.len_utf8()])
 }
 
 /// Finds the value whose name is in a text. The English part counts if there is one.
-pub fn meant<T: Copy>(text: &[u8], all: &[T], word: impl Fn(T) -> &'static str) -> Option<T> {
-    let name = english(text);
-    all.iter().copied().find(|one| match name.is_empty() {
-        true => chinese(word(*one)).as_bytes() == text,
-        false => english(word(*one).as_bytes()) == name,
+pub fn parse<T: Copy>(text: &[u8], all: &[T], word: impl Fn(T) -> &'static str) -> Option<T> {
+    let name = english_part(text);
+    all.iter().copied().find(|value| match name.is_empty() {
+        true => chinese_part(word(*value)).as_bytes() == text,
+        false => english_part(word(*value).as_bytes()) == name,
     })
 }
 
@@ -109,13 +109,13 @@ pub fn full_province(province: Province) -> String {
 }
 
 /// The name of an area for people in a province. Areas elsewhere are named with their province: `河南郑州`.
-pub fn place(area: Area, home: Province) -> String {
-    if area.province() == home { chinese(self::area(area)).to_owned() } else { full_area(area) }
+pub fn area_seen_from(area: Area, home: Province) -> String {
+    if area.province() == home { chinese_part(self::area(area)).to_owned() } else { full_area(area) }
 }
 
 /// The name of an area with that of its province.
 pub fn full_area(area: Area) -> String {
-    let name = chinese(self::area(area));
+    let name = chinese_part(self::area(area));
     let province = province(area.province());
     // Municipalities have the name of their province.
     if name.starts_with(province) { name.to_owned() } else { format!("{province}{name}") }
@@ -132,21 +132,22 @@ mod tests {
 
     #[test]
     fn words_are_read_back_by_their_english_in_any_encoding() {
-        for one in Use::ALL {
-            assert_eq!(meant(usage(one).as_bytes(), &Use::ALL, usage), Some(one));
+        for value in Use::ALL {
+            assert_eq!(parse(usage(value).as_bytes(), &Use::ALL, usage), Some(value));
         }
-        let kinds = [Kind::Payment, Kind::Refund, Kind::Undoing, Kind::Portability];
-        for one in kinds {
-            assert_eq!(meant(kind(one).as_bytes(), &kinds, kind), Some(one));
+        let kinds =
+            [MovementKind::Payment, MovementKind::Refund, MovementKind::Undoing, MovementKind::Portability];
+        for value in kinds {
+            assert_eq!(parse(kind(value).as_bytes(), &kinds, kind), Some(value));
         }
         // This is 支付 in GBK, the encoding of spreadsheets in China.
-        assert_eq!(meant(b"\xd6\xa7\xb8\xb6 Payment", &kinds, kind), Some(Kind::Payment));
-        assert_eq!(meant(b"\xd6\xa7\xb8a refund", &kinds, kind), Some(Kind::Refund));
-        assert_eq!(meant(b"payments", &kinds, kind), None);
-        assert_eq!(english("金额".as_bytes()), "");
-        assert_eq!(meant("支付".as_bytes(), &kinds, kind), Some(Kind::Payment));
-        assert_eq!(meant(b"", &kinds, kind), None);
-        assert_eq!((chinese("支付 payment"), chinese("24-0-0")), ("支付", "24-0-0"));
+        assert_eq!(parse(b"\xd6\xa7\xb8\xb6 Payment", &kinds, kind), Some(MovementKind::Payment));
+        assert_eq!(parse(b"\xd6\xa7\xb8a refund", &kinds, kind), Some(MovementKind::Refund));
+        assert_eq!(parse(b"payments", &kinds, kind), None);
+        assert_eq!(english_part("金额".as_bytes()), "");
+        assert_eq!(parse("支付".as_bytes(), &kinds, kind), Some(MovementKind::Payment));
+        assert_eq!(parse(b"", &kinds, kind), None);
+        assert_eq!((chinese_part("支付 payment"), chinese_part("24-0-0")), ("支付", "24-0-0"));
     }
 
     #[test]
@@ -156,8 +157,8 @@ mod tests {
         let province = |code| Province::new(code).expect("a province");
         assert_eq!(full_province(province(66)), "新疆生产建设兵团");
         assert_eq!(full_province(province(45)), "广西壮族自治区");
-        let places =
-            [320_500, 410_100, 110_000].map(|code| place(Area::new(code).expect("an area"), province(32)));
+        let places = [320_500, 410_100, 110_000]
+            .map(|code| area_seen_from(Area::new(code).expect("an area"), province(32)));
         assert_eq!(places, ["苏州", "河南郑州", "北京"]);
     }
 }

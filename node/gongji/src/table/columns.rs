@@ -3,7 +3,7 @@
 use super::sheet::{Column, ColumnType, column};
 
 /// Chinese headings in files of others, without spaces and units, by the name of their column.
-pub const HEADINGS: &[(&str, &[&str])] = &[
+pub const ALIASES: &[(&str, &[&str])] = &[
     ("setl_id", &["结算id", "结算编号", "结算号", "结算流水号"]),
     ("medins_setl_id", &["医药机构结算id", "机构结算id"]),
     ("msgid", &["发送方报文id", "报文id", "交易流水号"]),

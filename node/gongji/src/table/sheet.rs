@@ -70,11 +70,11 @@ pub struct Sheet {
 impl Sheet {
     /// Writes the page as csv.
     pub fn write_csv(&self, out: impl Write) -> io::Result<()> {
-        let mut csv = Csv::begin(out, self.columns)?;
+        let mut csv = CsvWriter::new(out, self.columns)?;
         for row in &self.rows {
-            csv.row(row)?;
+            csv.write_row(row)?;
         }
-        csv.end().map(drop)
+        csv.finish().map(drop)
     }
 }
 
@@ -82,27 +82,27 @@ impl Sheet {
 ///
 /// Ids end with a tab inside their quotes, as in the bills of payment providers. Without it, a
 /// spreadsheet reads `10-1` as a date and `320500` as a number, even in quotes.
-pub struct Csv<W: Write> {
+pub struct CsvWriter<W: Write> {
     out: csv::Writer<W>,
     columns: &'static [Column],
 }
 
 /// The byte order mark. Without it, spreadsheets do not recognize UTF-8.
-pub const MARK: &[u8] = b"\xef\xbb\xbf";
+pub const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 
-impl<W: Write> Csv<W> {
+impl<W: Write> CsvWriter<W> {
     /// Writes the headings.
-    pub fn begin(mut out: W, columns: &'static [Column]) -> io::Result<Csv<W>> {
-        out.write_all(MARK)?;
+    pub fn new(mut out: W, columns: &'static [Column]) -> io::Result<CsvWriter<W>> {
+        out.write_all(BYTE_ORDER_MARK)?;
         let mut out = csv::WriterBuilder::new()
             .quote_style(csv::QuoteStyle::NonNumeric)
             .terminator(csv::Terminator::CRLF)
             .from_writer(out);
         out.write_record(columns.iter().map(|column| format!("{} {}", column.zh, column.en)))?;
-        Ok(Csv { out, columns })
+        Ok(CsvWriter { out, columns })
     }
 
-    pub fn row(&mut self, cells: &[Cell]) -> io::Result<()> {
+    pub fn write_row(&mut self, cells: &[Cell]) -> io::Result<()> {
         for (column, cell) in self.columns.iter().zip(cells) {
             match cell {
                 Cell::Text(text) if column.kind == ColumnType::Id => {
@@ -119,7 +119,7 @@ impl<W: Write> Csv<W> {
     }
 
     /// Finishes the file.
-    pub fn end(self) -> io::Result<W> {
-        self.out.into_inner().map_err(|problem| io::Error::other(problem.error().to_string()))
+    pub fn finish(self) -> io::Result<W> {
+        self.out.into_inner().map_err(|error| io::Error::other(error.error().to_string()))
     }
 }

@@ -3,9 +3,9 @@
 //! The page is made row by row while it is read. Letters that nobody can type say what csv cannot: that a cell is a
 //! number, a date, a part of merged cells, or a formula without a result.
 
+mod archive;
 mod formats;
-mod others;
-mod parts;
+mod in_memory;
 mod xlsx;
 
 use crate::text::is_blank;
@@ -16,22 +16,22 @@ use std::iter::Peekable;
 use xlsx::Xlsx;
 
 /// The first bytes of `xlsx` and `xls` files.
-const WORKBOOKS: [&[u8]; 2] = [b"PK\x03\x04", b"\xd0\xcf\x11\xe0"];
+const MAGIC_BYTES: [&[u8]; 2] = [b"PK\x03\x04", b"\xd0\xcf\x11\xe0"];
 /// The number of columns that are read. A cell further to the right is a slip of the hand.
-const COLUMNS_MAX: u32 = 1_024;
+const MAX_COLUMNS: u32 = 1_024;
 
 /// The letter before a cell that the workbook holds as a number.
-pub const NUMBER: char = '\u{1}';
+pub const NUMBER_MARKER: char = '\u{1}';
 /// The letter before a cell that the workbook holds as a date.
-pub const DATE: char = '\u{2}';
+pub const DATE_MARKER: char = '\u{2}';
 /// The letter behind a cell that is merged with the one above it, and repeats its text.
-pub const MERGED: char = '\u{3}';
+pub const MERGED_MARKER: char = '\u{3}';
 /// The text of a formula that was never calculated.
 pub const UNCALCULATED: &str = "\u{4}#N/A";
 
 /// True for the beginning of a workbook.
 pub fn is_workbook(head: &[u8]) -> bool {
-    WORKBOOKS.iter().any(|start| head.starts_with(start))
+    MAGIC_BYTES.iter().any(|start| head.starts_with(start))
 }
 
 /// A sheet as its tab shows it.
@@ -43,7 +43,7 @@ pub struct Tab {
 
 /// A cell that is not empty. Rows and columns count from 0.
 #[derive(Clone, Debug)]
-struct Filled {
+struct FilledCell {
     row: u32,
     column: u32,
     text: String,
@@ -51,13 +51,13 @@ struct Filled {
 
 /// Merged cells, by the row and the column of the first and of the last one.
 #[derive(Clone, Copy, Debug)]
-struct Merge {
+struct MergedRange {
     first: (u32, u32),
     last: (u32, u32),
 }
 
 /// The cells of a sheet, row by row.
-type Cells = Box<dyn Iterator<Item = Result<Filled, String>> + Send>;
+type Cells = Box<dyn Iterator<Item = Result<FilledCell, String>> + Send>;
 
 /// An open workbook.
 pub struct Workbook {
@@ -68,19 +68,19 @@ pub struct Workbook {
 enum Sheets {
     Xlsx(Xlsx),
     /// The sheets of other formats, which are in memory.
-    Held(Vec<others::Held>),
+    InMemory(Vec<in_memory::LoadedSheet>),
 }
 
 impl Workbook {
     /// # Errors
     /// The file is damaged, is too large, or has a password.
     pub fn open(file: File) -> Result<Workbook, String> {
-        let file = parts::Place::new(file).map_err(|why| why.to_string())?;
+        let file = archive::FileCursor::new(file).map_err(|error| error.to_string())?;
         Ok(match Xlsx::open(file.clone())? {
             Some((tabs, xlsx)) => Workbook { tabs, sheets: Sheets::Xlsx(xlsx) },
             None => {
-                let (tabs, held) = others::read(file)?.into_iter().unzip();
-                Workbook { tabs, sheets: Sheets::Held(held) }
+                let (tabs, sheets) = in_memory::read(file)?.into_iter().unzip();
+                Workbook { tabs, sheets: Sheets::InMemory(sheets) }
             }
         })
     }
@@ -88,62 +88,68 @@ impl Workbook {
     /// The first bytes of a sheet's page. Merged cells have their text only once.
     pub fn head(&self, tab: usize, bytes: u64) -> Result<Vec<u8>, String> {
         let mut head = Vec::new();
-        let read = Page::new(self.cells(tab)?, Vec::new()).take(bytes).read_to_end(&mut head);
-        read.map(|_| head).map_err(|why| why.to_string())
+        let read = SheetCsv::new(self.cells(tab)?, Vec::new()).take(bytes).read_to_end(&mut head);
+        read.map(|_| head).map_err(|error| error.to_string())
     }
 
     /// The whole page of a sheet.
-    pub fn page(&self, tab: usize) -> Result<Page, String> {
+    pub fn sheet_csv(&self, tab: usize) -> Result<SheetCsv, String> {
         let merges = match &self.sheets {
             Sheets::Xlsx(xlsx) => xlsx.merges(tab)?,
-            Sheets::Held(held) => held[tab].merges.clone(),
+            Sheets::InMemory(sheets) => sheets[tab].merges.clone(),
         };
-        Ok(Page::new(self.cells(tab)?, merges))
+        Ok(SheetCsv::new(self.cells(tab)?, merges))
     }
 
     fn cells(&self, tab: usize) -> Result<Cells, String> {
         Ok(match &self.sheets {
             Sheets::Xlsx(xlsx) => Box::new(xlsx.cells(tab)?),
-            Sheets::Held(held) => {
-                let cells = held[tab].cells.clone();
-                Box::new((0..cells.len()).map(move |place| Ok(cells[place].clone())))
+            Sheets::InMemory(sheets) => {
+                let cells = sheets[tab].cells.clone();
+                Box::new((0..cells.len()).map(move |index| Ok(cells[index].clone())))
             }
         })
     }
 }
 
 /// A sheet as csv. Its lines are the rows of the sheet.
-pub struct Page {
+pub struct SheetCsv {
     cells: Peekable<Cells>,
     /// The merged cells further down, the last ones first.
-    below: Vec<Merge>,
+    pending_merges: Vec<MergedRange>,
     /// The merged cells in the last row, with their texts.
-    open: Vec<(Merge, String)>,
+    open_merges: Vec<(MergedRange, String)>,
     /// The number of lines that were made.
     rows: u32,
-    unread: Cursor<Vec<u8>>,
+    buffer: Cursor<Vec<u8>>,
 }
 
-impl Page {
-    fn new(cells: Cells, mut merges: Vec<Merge>) -> Page {
+impl SheetCsv {
+    fn new(cells: Cells, mut merges: Vec<MergedRange>) -> SheetCsv {
         merges.sort_unstable_by_key(|merge| std::cmp::Reverse(merge.first));
-        let near =
-            |cell: &Result<Filled, String>| !cell.as_ref().is_ok_and(|cell| cell.column >= COLUMNS_MAX);
-        let cells: Cells = Box::new(cells.filter(near));
-        Page { cells: cells.peekable(), below: merges, open: Vec::new(), rows: 0, unread: Cursor::default() }
+        let is_in_range =
+            |cell: &Result<FilledCell, String>| !cell.as_ref().is_ok_and(|cell| cell.column >= MAX_COLUMNS);
+        let cells: Cells = Box::new(cells.filter(is_in_range));
+        SheetCsv {
+            cells: cells.peekable(),
+            pending_merges: merges,
+            open_merges: Vec::new(),
+            rows: 0,
+            buffer: Cursor::default(),
+        }
     }
 
     /// The next row with a cell, behind the empty lines above it. Nothing after the last one.
-    fn line(&mut self) -> Result<Vec<u8>, String> {
+    fn next_line(&mut self) -> Result<Vec<u8>, String> {
         let Some(first) = self.cells.next().transpose()? else { return Ok(Vec::new()) };
         let row = first.row;
         let mut texts = Vec::new();
         let mut next = Some(first);
         while let Some(cell) = next {
-            *at(&mut texts, cell.column) = cell.text;
+            *cell_mut(&mut texts, cell.column) = cell.text;
             next = self.cells.next_if(|cell| !cell.as_ref().is_ok_and(|cell| cell.row != row)).transpose()?;
         }
-        self.merge(row, &mut texts);
+        self.apply_merges(row, &mut texts);
         let empty = row.checked_sub(self.rows).ok_or_else(damaged)?;
         self.rows = row + 1;
         let mut line = "\n".repeat(empty as usize);
@@ -158,24 +164,25 @@ impl Page {
     }
 
     /// Repeats the text of merged cells in each of their rows, and takes away what lies hidden below them.
-    fn merge(&mut self, row: u32, texts: &mut Vec<String>) {
-        while let Some(merge) = self.below.pop_if(|merge| merge.first.0 <= row) {
+    fn apply_merges(&mut self, row: u32, texts: &mut Vec<String>) {
+        while let Some(merge) = self.pending_merges.pop_if(|merge| merge.first.0 <= row) {
             let text = texts.get(merge.first.1 as usize).filter(|_| merge.first.0 == row);
-            self.open.push((merge, text.cloned().unwrap_or_default()));
+            self.open_merges.push((merge, text.cloned().unwrap_or_default()));
         }
-        self.open.retain(|(merge, _)| merge.last.0 >= row);
-        for (Merge { first, last }, text) in &self.open {
+        self.open_merges.retain(|(merge, _)| merge.last.0 >= row);
+        for (MergedRange { first, last }, text) in &self.open_merges {
             let covered = texts.iter_mut().take(last.1 as usize + 1).skip(first.1 as usize);
             covered.for_each(String::clear);
             if !text.is_empty() {
-                *at(texts, first.1) = if first.0 == row { text.clone() } else { format!("{text}{MERGED}") };
+                *cell_mut(texts, first.1) =
+                    if first.0 == row { text.clone() } else { format!("{text}{MERGED_MARKER}") };
             }
         }
     }
 }
 
 /// The text of a column in a row, which grows to hold it.
-fn at(texts: &mut Vec<String>, column: u32) -> &mut String {
+fn cell_mut(texts: &mut Vec<String>, column: u32) -> &mut String {
     let column = column as usize;
     if texts.len() <= column {
         texts.resize(column + 1, String::new());
@@ -183,12 +190,12 @@ fn at(texts: &mut Vec<String>, column: u32) -> &mut String {
     &mut texts[column]
 }
 
-impl Read for Page {
+impl Read for SheetCsv {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        match self.unread.read(buffer)? {
+        match self.buffer.read(buffer)? {
             0 if !buffer.is_empty() => {
-                self.unread = Cursor::new(self.line().map_err(io::Error::other)?);
-                self.unread.read(buffer)
+                self.buffer = Cursor::new(self.next_line().map_err(io::Error::other)?);
+                self.buffer.read(buffer)
             }
             read => Ok(read),
         }
@@ -211,31 +218,31 @@ pub fn cell_name(row: u64, column: usize) -> String {
 }
 
 /// A text on one line.
-fn shown_text(text: &str) -> String {
+fn display_text(text: &str) -> String {
     text.trim_matches(is_blank).replace(['\r', '\n'], " ")
 }
 
 /// A spreadsheet shows fifteen digits. What lies behind them was left by a calculation.
-fn shown_number(number: f64) -> f64 {
+fn display_number(number: f64) -> f64 {
     format!("{number:.14e}").parse().unwrap_or(number)
 }
 
-fn shown_time(time: ExcelDateTime) -> String {
+fn display_time(time: ExcelDateTime) -> String {
     if !time.is_datetime() {
-        return format!("{DATE}{time}");
+        return format!("{DATE_MARKER}{time}");
     }
     let (year, month, day, hour, minute, second, _) = time.to_ymd_hms_milli();
     match (hour, minute, second) {
-        (0, 0, 0) => format!("{DATE}{year}-{month:02}-{day:02}"),
-        _ => format!("{DATE}{year}-{month:02}-{day:02} {hour:02}:{minute:02}:{second:02}"),
+        (0, 0, 0) => format!("{DATE_MARKER}{year}-{month:02}-{day:02}"),
+        _ => format!("{DATE_MARKER}{year}-{month:02}-{day:02} {hour:02}:{minute:02}:{second:02}"),
     }
 }
 
 /// A time that the workbook holds as `2026-10-03T09:30:00`.
-fn shown_iso_time(time: &str) -> String {
+fn display_iso_time(time: &str) -> String {
     format!(
-        "{DATE}{}",
-        shown_text(time).trim_end_matches('Z').trim_end_matches("T00:00:00").replace('T', " ")
+        "{DATE_MARKER}{}",
+        display_text(time).trim_end_matches('Z').trim_end_matches("T00:00:00").replace('T', " ")
     )
 }
 

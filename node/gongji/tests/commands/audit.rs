@@ -2,7 +2,7 @@
 
 use crate::family::{DAUGHTER, furnish, yuan};
 use crate::one::{NODE, One, address, sent, settings};
-use crate::program::{HANG, gongji, one, text};
+use crate::program::{HANG_TIMEOUT, gongji, one, text};
 use client::v1::{self, audit_response::Kind};
 use client::{Insurance, Reason};
 use ledger::{Audit, Fen};
@@ -15,14 +15,14 @@ use std::time::Duration;
 /// Makes money out of nothing in the files of a stopped node, and keeps every digest right: no hash finds it.
 fn forge(data: &Path) {
     let state = State::open(data, StateSettings::default()).expect("opened");
-    state.invent(|ledger| {
+    state.modify_unlogged(|ledger| {
         let person = ledger.persons.numbers().next().expect("a person");
         let account = ledger.persons[person].account.as_mut().expect("an account");
         account.available =
             account.available.checked_add(Fen::new(1).expect("a fen")).expect("no more than money");
     });
     // This writes a checkpoint, although no entry was applied.
-    state.reread(&|_| true).expect("written");
+    state.check_disk(&|_| true).expect("written");
     state.close();
 }
 
@@ -31,11 +31,11 @@ async fn a_running_node_is_audited() {
     let (_dir, one) = one().await;
     furnish(&one, yuan("500.00")).await;
     let index = one.index();
-    let ran = one.gongji(["audit"]).await.done("all 19 invariants hold\n");
-    assert!(ran.out.starts_with(&format!("state of {NODE} 江苏 at index {index}, digest ")), "{ran:?}");
+    let output = one.gongji(["audit"]).await.done("all 19 invariants hold\n");
+    assert!(output.out.starts_with(&format!("state of {NODE} 江苏 at index {index}, digest ")), "{output:?}");
     let rows =
-        ran.out.lines().filter(|line| line.trim_start().starts_with(|c: char| c.is_ascii_digit())).count();
-    assert_eq!(rows, Audit::default().counted.len() + 1, "the ledger's, and the disk's: {}", ran.out);
+        output.out.lines().filter(|line| line.trim_start().starts_with(|c: char| c.is_ascii_digit())).count();
+    assert_eq!(rows, Audit::default().checks.len() + 1, "the ledger's, and the disk's: {}", output.out);
     let json = one.gongji(["audit", "-o", "json"]).await.json(0);
     assert_eq!(json["index"], index.to_string());
     assert_eq!(json["invariants"].as_array().map(Vec::len), Some(19));
@@ -56,8 +56,8 @@ async fn a_stopped_node_is_audited_from_its_files_and_what_is_wrong_is_found() {
     busy.failed(9, "gongji audit --addr");
     one.node.shutdown().await;
 
-    let ran = gongji(["audit", "--data-dir", text(&data)]).await;
-    ran.done(&format!("at index {index}")).done("all 19 invariants hold");
+    let output = gongji(["audit", "--data-dir", text(&data)]).await;
+    output.done(&format!("at index {index}")).done("all 19 invariants hold");
     // The node starts again from what was audited.
     let state = State::open(&data, StateSettings::default()).expect("opened");
     assert_eq!((state.applied().index(), state.recovery_notes().len()), (index, 0));
@@ -67,10 +67,10 @@ async fn a_stopped_node_is_audited_from_its_files_and_what_is_wrong_is_found() {
     let json = gongji(["audit", "--data-dir", text(&data), "-o", "json"]).await.json(8);
     assert!(json["node"] == "32000001" && json["findings"][0]["invariant"] == 1, "{json}");
     let node = Node::start(settings(NODE, &data)).await.expect("no hash finds it");
-    let ran = gongji(["audit", "--addr", &address(&node)]).await;
-    assert_eq!(ran.code, 8, "{ran:?}");
-    assert!(ran.out.contains("FINDINGS") && ran.out.contains("Person(.."), "{ran:?}");
-    assert!(!ran.out.contains(DAUGHTER), "nobody is named: {ran:?}");
+    let output = gongji(["audit", "--addr", &address(&node)]).await;
+    assert_eq!(output.code, 8, "{output:?}");
+    assert!(output.out.contains("FINDINGS") && output.out.contains("Person(.."), "{output:?}");
+    assert!(!output.out.contains(DAUGHTER), "nobody is named: {output:?}");
     node.shutdown().await;
 
     gongji(["audit", "--data-dir", text(dir.path())]).await.failed(9, "no VERSION file");
@@ -79,7 +79,7 @@ async fn a_stopped_node_is_audited_from_its_files_and_what_is_wrong_is_found() {
 }
 
 /// A state of some thousand records.
-async fn many(one: &One) {
+async fn enrol_many(one: &One) {
     let agency = one.client.acting_as(client::Caller::agency("320500"));
     sent(one.national().register_area("320500")).await.done().expect("done");
     for _ in 0..8 {
@@ -97,8 +97,8 @@ async fn many(one: &One) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn audits_take_turns_end_with_their_caller_and_keep_nobody_waiting() {
     let (_dir, one) = one().await;
-    many(&one).await;
-    let mut door = v1::cluster_client::ClusterClient::new(one.client.channel());
+    enrol_many(&one).await;
+    let mut stub = v1::cluster_client::ClusterClient::new(one.client.channel());
     // Whoever reads the state again keeps an audit waiting: it is under way for as long as this test wants.
     let state = one.node.state().clone();
     let (begun, begins) = channel();
@@ -108,11 +108,11 @@ async fn audits_take_turns_end_with_their_caller_and_keep_nobody_waiting() {
             begun.send(()).ok();
             ends.recv().is_ok()
         };
-        state.reread(&waits).expect("a state").is_none()
+        state.check_disk(&waits).expect("a state").is_none()
     });
     begins.recv().expect("it is read");
-    let first = door.audit(v1::AuditRequest {}).await.expect("begun").into_inner();
-    let second = door.audit(v1::AuditRequest {}).await.expect_err("one at a time");
+    let first = stub.audit(v1::AuditRequest {}).await.expect("begun").into_inner();
+    let second = stub.audit(v1::AuditRequest {}).await.expect_err("one at a time");
     assert_eq!(proto::status::reason_of(&second), Some(Reason::AuditUnderWay), "{second}");
     // The node serves meanwhile.
     sent(one.national().register_area("320600")).await.done().expect("done");
@@ -122,7 +122,7 @@ async fn audits_take_turns_end_with_their_caller_and_keep_nobody_waiting() {
     assert!(reading.join().expect("no panic"), "it was ended");
     let again = async {
         loop {
-            match door.audit(v1::AuditRequest {}).await {
+            match stub.audit(v1::AuditRequest {}).await {
                 Ok(steps) => return steps.into_inner(),
                 Err(status) => {
                     assert_eq!(proto::status::reason_of(&status), Some(Reason::AuditUnderWay), "{status}");
@@ -131,7 +131,7 @@ async fn audits_take_turns_end_with_their_caller_and_keep_nobody_waiting() {
             }
         }
     };
-    let mut steps = tokio::time::timeout(HANG, again).await.expect("room again");
+    let mut steps = tokio::time::timeout(HANG_TIMEOUT, again).await.expect("room again");
     let report = loop {
         match steps.message().await.expect("a step").and_then(|step| step.kind) {
             Some(Kind::Report(report)) => break report,
@@ -141,6 +141,6 @@ async fn audits_take_turns_end_with_their_caller_and_keep_nobody_waiting() {
     };
     assert!(report.findings.is_empty() && report.invariants[0].checked >= 8_000, "{report:?}");
     // A node that stops does not wait for an audit.
-    let _under_way = door.audit(v1::AuditRequest {}).await.expect("begun");
-    tokio::time::timeout(HANG, one.node.shutdown()).await.expect("it stops");
+    let _under_way = stub.audit(v1::AuditRequest {}).await.expect("begun");
+    tokio::time::timeout(HANG_TIMEOUT, one.node.shutdown()).await.expect("it stops");
 }

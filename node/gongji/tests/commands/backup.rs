@@ -23,20 +23,20 @@ async fn changes_are_restored_with_their_backup_and_keep_it_from_growing_old() {
     save().await.done(".changes\n");
     sent(one.national().register_area("320600")).await.done().expect("done");
     save().await.done(&format!("only the changes since the backup of log index {base}\n"));
-    assert!(whole.metadata().and_then(|about| about.modified()).expect("its time") > month_ago);
+    assert!(whole.metadata().and_then(|metadata| metadata.modified()).expect("its time") > month_ago);
 
     let verified = gongji(["backup", "verify", "--from", text(&folder)]).await.done("all 19 invariants hold");
     let digest = &blake3::Hash::from(one.node.state().applied().digest).to_hex()[..8];
     assert!(verified.out.contains(&format!("at index {}, digest {digest}", one.index())), "{verified:?}");
 
     let file = dir.path().join("a.backup");
-    let ran = one.gongji(["backup", "save", "--changes", "--out", text(&file)]).await;
-    ran.failed(2, "--changes needs the folder of the backups");
+    let output = one.gongji(["backup", "save", "--changes", "--out", text(&file)]).await;
+    output.failed(2, "--changes needs the folder of the backups");
     fs::remove_file(&whole).expect("removed");
-    let ran = gongji(["backup", "verify", "--from", text(&folder)]).await;
+    let output = gongji(["backup", "verify", "--from", text(&folder)]).await;
     assert!(
-        ran.code != 0 && ran.err.contains(&format!("backup of log index {base}, which is not in")),
-        "{ran:?}"
+        output.code != 0 && output.err.contains(&format!("backup of log index {base}, which is not in")),
+        "{output:?}"
     );
     one.node.shutdown().await;
 }
@@ -51,8 +51,8 @@ fn files(folder: &Path, extension: &str) -> Vec<PathBuf> {
 fn damage(folder: &Path) {
     let [path] = &files(folder, "backup")[..] else { panic!("not one backup") };
     let mut bytes = fs::read(path).expect("a backup");
-    let place = bytes.len() - 100;
-    bytes[place] ^= 4;
+    let index = bytes.len() - 100;
+    bytes[index] ^= 4;
     fs::write(path, bytes).expect("written");
     File::open(path).and_then(|file| file.set_modified(SystemTime::UNIX_EPOCH)).expect("made old");
 }
@@ -70,11 +70,14 @@ async fn a_damaged_backup_is_replaced_and_never_passes_for_fresh() {
     for (more, areas) in [(&[][..], 0), (&["--changes"][..], 0), (&["--changes"][..], 1)] {
         damage(&folder);
         one.register_areas(areas).await;
-        let ran = save(more).await.done("saved ").done(".backup\n");
-        assert!(ran.err.contains("the damaged file is now"), "{ran:?}");
+        let output = save(more).await.done("saved ").done(".backup\n");
+        assert!(output.err.contains("the damaged file is now"), "{output:?}");
         gongji(["backup", "verify", "--from", text(&folder)]).await.done("invariants hold");
         let [aside] = &files(&folder, "damaged")[..] else { panic!("not one damaged file") };
-        assert_eq!(aside.metadata().and_then(|about| about.modified()).ok(), Some(SystemTime::UNIX_EPOCH));
+        assert_eq!(
+            aside.metadata().and_then(|metadata| metadata.modified()).ok(),
+            Some(SystemTime::UNIX_EPOCH)
+        );
         fs::remove_file(aside).expect("removed");
     }
     assert_eq!(fs::read_dir(&folder).expect("a folder").count(), 1);
@@ -99,13 +102,13 @@ async fn the_archive_goes_on_behind_a_gap_once_there_is_a_newer_backup() {
     one.node.shutdown().await;
     fs::remove_dir_all(data.join("journal")).expect("removed");
 
-    let one = One::again(settings).await;
+    let one = One::restart(settings).await;
     register(&one, "320300").await;
     backup(&one, "log").await.failed(4, "gongji backup save into the same folder");
     backup(&one, "save").await.done("saved ");
     register(&one, "320400").await;
-    let ran = backup(&one, "log").await.done("log entries ");
-    assert!(ran.err.contains(&format!("has log entries {lost} to ")), "{ran:?}");
+    let output = backup(&one, "log").await.done("log entries ");
+    assert!(output.err.contains(&format!("has log entries {lost} to ")), "{output:?}");
     let last = register(&one, "320500").await;
     assert_eq!(backup(&one, "log").await.done("log entries ").err, "");
     gongji(["backup", "verify", "--from", text(&folder)]).await.done(&format!("and the log to index {last}"));

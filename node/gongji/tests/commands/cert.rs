@@ -13,11 +13,14 @@ async fn a_certificate_is_requested_signed_shown_and_used() {
     let path = |name: &str| dir.path().join(name).display().to_string();
     let run = async |words: &[&str]| gongji([&["cert"], words].concat()).await.done("").out;
     run(&["ca", "--out", &path("ca")]).await;
-    let asked = run(&["request", "node/32000001", "--out", &path("node")]).await;
+    let requested = run(&["request", "node/32000001", "--out", &path("node")]).await;
     let signed = run(&["sign", &path("node/node.csr"), "node/32000001", "--ca", &path("ca")]).await;
     let fingerprint =
         |text: &str| text.lines().find(|line| line.starts_with("fingerprint")).map(str::to_owned);
-    assert!(fingerprint(&asked).is_some() && fingerprint(&asked) == fingerprint(&signed), "{asked}{signed}");
+    assert!(
+        fingerprint(&requested).is_some() && fingerprint(&requested) == fingerprint(&signed),
+        "{requested}{signed}"
+    );
     fs::copy(path("ca/ca.crt"), path("node/ca.crt")).expect("copied");
     let shown = run(&["show", &path("node")]).await;
     assert!(shown.contains("node/32000001") && shown.contains("364 days"), "{shown}");
@@ -44,9 +47,9 @@ async fn a_damaged_key_is_not_told_to_stay() {
         (other, "does not fit auditor.crt", "issued for this key"),
     ] {
         fs::write(path("own/auditor.key"), text).expect("written");
-        let said = run(&["show", &path("own")]).await.err;
-        assert!(said.contains(cause) && said.contains(step) && !said.contains("can stay"), "{said}");
-        let said = run(&["show", &path("own"), "--lang", "zh"]).await.err;
-        assert!(said.contains("auditor.key") && !said.contains(cause), "{said}");
+        let stderr = run(&["show", &path("own")]).await.err;
+        assert!(stderr.contains(cause) && stderr.contains(step) && !stderr.contains("can stay"), "{stderr}");
+        let stderr = run(&["show", &path("own"), "--lang", "zh"]).await.err;
+        assert!(stderr.contains("auditor.key") && !stderr.contains(cause), "{stderr}");
     }
 }

@@ -7,8 +7,12 @@ use serde_json::Value;
 async fn people_read_chinese_and_programs_read_the_same_as_ever() {
     let (_dir, one) = one().await;
     one.gongji(["status", "--lang", "zh"]).await.done("主节点").done("省份");
-    let ran = one.gongji(["query", "person", "6f9619ff-8b86-4011-b42d-00c04fc964ff", "--lang", "zh"]).await;
-    assert!(ran.code == 4 && ran.err.starts_with("错误：") && ran.err.contains("该参保人未登记"), "{ran:?}");
+    let output =
+        one.gongji(["query", "person", "6f9619ff-8b86-4011-b42d-00c04fc964ff", "--lang", "zh"]).await;
+    assert!(
+        output.code == 4 && output.err.starts_with("错误：") && output.err.contains("该参保人未登记"),
+        "{output:?}"
+    );
 
     let policy = |lang| one.gongji(["query", "policy", "-o", "json", "--lang", lang]);
     assert_eq!(policy("zh").await.json(0)["policy"], policy("en").await.json(0)["policy"]);
@@ -21,9 +25,9 @@ async fn every_example_is_a_transaction_that_the_node_understands() {
     let examples = one.gongji(["submit", "--example", "all"]).await.out;
     let file = dir.path().join("examples.jsonl");
     std::fs::write(&file, &examples).expect("written");
-    let ran = one.gongji(["submit", "--forecast", "--file", text(&file)]).await;
-    assert_eq!(ran.out.lines().count(), examples.lines().count(), "{ran:?}");
-    for (example, result) in examples.lines().zip(ran.out.lines()) {
+    let output = one.gongji(["submit", "--forecast", "--file", text(&file)]).await;
+    assert_eq!(output.out.lines().count(), examples.lines().count(), "{output:?}");
+    for (example, result) in examples.lines().zip(output.out.lines()) {
         let outcome: Value = serde_json::from_str(result).expect("JSON");
         let outcome = outcome["outcome"].as_str();
         assert!(matches!(outcome, Some("OUTCOME_DONE" | "OUTCOME_REFUSED")), "{example}: {result}");

@@ -1,11 +1,11 @@
 //! Clocks that are days off, and messages with terms and stamps far ahead.
 
 use crate::one::{address, form, settings};
-use crate::program::{gongji, shutdown, text, until};
+use crate::program::{gongji, shutdown, text, wait_until};
 use client::{Caller, Client, Outcome, Reason};
 use ledger::codec;
 use node::platform::clock::Clock;
-use node::raft::clocks::describe;
+use node::raft::clocks::describe_skew;
 use node::state::LogId;
 use node::{Node, Settings};
 use proto::v1 as pb;
@@ -14,15 +14,15 @@ use std::path::Path;
 const DAY_MS: i64 = 86_400_000;
 
 /// Three voters, each with a clock of its own, and a client of all.
-struct Three {
+struct ThreeVoters {
     nodes: Vec<Node>,
     clocks: Vec<Clock>,
     client: Client,
     areas: u32,
 }
 
-impl Three {
-    async fn formed(dir: &Path) -> Three {
+impl ThreeVoters {
+    async fn formed(dir: &Path) -> ThreeVoters {
         let mut nodes = Vec::new();
         let mut clocks = Vec::new();
         for id in [11_000_001, 12_000_001, 13_000_001] {
@@ -34,7 +34,7 @@ impl Three {
         form(&nodes).await;
         let addresses = nodes.iter().map(address);
         let client = Client::connect(addresses).await.expect("the doors are open");
-        Three { nodes, clocks, client: client.acting_as(Caller::National), areas: 0 }
+        ThreeVoters { nodes, clocks, client: client.acting_as(Caller::National), areas: 0 }
     }
 
     /// Asks for something that the ledger does at any time.
@@ -48,8 +48,8 @@ impl Three {
         self.nodes.iter().position(|node| node.consensus().leads())
     }
 
-    async fn until(&self, what: &str, holds: impl Fn(&Three) -> bool) {
-        until(what, async || holds(self)).await;
+    async fn until(&self, what: &str, holds: impl Fn(&ThreeVoters) -> bool) {
+        wait_until(what, async || holds(self)).await;
     }
 
     /// The lead of ledger time, as each node sees it.
@@ -66,76 +66,76 @@ impl Three {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_whose_clock_is_days_off_does_not_lead_and_does_no_harm() {
     let dir = tempfile::tempdir().expect("a folder");
-    let mut three = Three::formed(dir.path()).await;
+    let mut voters = ThreeVoters::formed(dir.path()).await;
     for days in [3, -400] {
-        three.until("a leader", |three| three.leader().is_some()).await;
-        let wrong = three.leader().expect("one leads");
-        three.clocks[wrong].set_ahead_ms(days * DAY_MS);
-        let outcome = three.register_area().await;
+        voters.until("a leader", |voters| voters.leader().is_some()).await;
+        let wrong = voters.leader().expect("one leads");
+        voters.clocks[wrong].set_offset_ms(days * DAY_MS);
+        let outcome = voters.register_area().await;
         assert!(matches!(outcome, Outcome::Done(_)), "{days} days: {outcome:?}");
-        three.until("another leader", |three| three.leader().is_some_and(|leader| leader != wrong)).await;
-        for node in &three.nodes {
+        voters.until("another leader", |voters| voters.leader().is_some_and(|leader| leader != wrong)).await;
+        for node in &voters.nodes {
             let ahead = node.consensus().ledger_ahead_ms();
-            assert!(ahead < 60_000, "ledger time is {} with a clock {days} days ahead", describe(ahead));
+            assert!(ahead < 60_000, "ledger time is {} with a clock {days} days ahead", describe_skew(ahead));
         }
-        let shown = three.status((wrong + 1) % 3).await;
-        let said = format!("clock is {}: set it", describe(days * DAY_MS));
-        assert!(shown.contains(&said), "{shown}");
+        let shown = voters.status((wrong + 1) % 3).await;
+        let expected = format!("clock is {}: set it", describe_skew(days * DAY_MS));
+        assert!(shown.contains(&expected), "{shown}");
         // Its reads and forecasts go by the right time, too.
-        let own = Client::connect([address(&three.nodes[wrong])]).await.expect("it serves");
+        let own = Client::connect([address(&voters.nodes[wrong])]).await.expect("it serves");
         let forecast = own.acting_as(Caller::National).register_area("320199").forecast().await;
         assert!(matches!(&forecast, Ok(read) if matches!(read.value, Outcome::Done(_))), "{forecast:?}");
 
-        three.clocks[wrong].set_ahead_ms(0);
-        let is_right = |three: &Three| three.nodes[wrong].consensus().clock_ahead_ms().abs() < 1_000;
-        three.until("a right clock", is_right).await;
-        assert!(!three.status(wrong).await.contains("clock"), "it is right again");
+        voters.clocks[wrong].set_offset_ms(0);
+        let is_right = |voters: &ThreeVoters| voters.nodes[wrong].consensus().clock_skew_ms().abs() < 1_000;
+        voters.until("a right clock", is_right).await;
+        assert!(!voters.status(wrong).await.contains("clock"), "it is right again");
     }
-    shutdown(three.nodes).await;
+    shutdown(voters.nodes).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn ledger_time_that_all_clocks_moved_ahead_is_set_back() {
     let dir = tempfile::tempdir().expect("a folder");
-    let mut three = Three::formed(dir.path()).await;
+    let mut voters = ThreeVoters::formed(dir.path()).await;
     let expired = |outcome: &Outcome| matches!(outcome, Outcome::Refused(refusal) if refusal.reason == Reason::RequestExpired);
-    three.clocks.iter().for_each(|clock| clock.set_ahead_ms(3 * DAY_MS));
-    let outcome = three.register_area().await;
+    voters.clocks.iter().for_each(|clock| clock.set_offset_ms(3 * DAY_MS));
+    let outcome = voters.register_area().await;
     assert!(expired(&outcome), "its id is three days old: {outcome:?}");
-    three.clocks.iter().for_each(|clock| clock.set_ahead_ms(0));
-    let outcome = three.register_area().await;
+    voters.clocks.iter().for_each(|clock| clock.set_offset_ms(0));
+    let outcome = voters.register_area().await;
     assert!(expired(&outcome), "right clocks alone do not help: {outcome:?}");
-    three.until("all see it", |three| three.ledger_ahead_ms().iter().all(|ahead| *ahead > DAY_MS)).await;
-    let shown = three.status(0).await;
+    voters.until("all see it", |voters| voters.ledger_ahead_ms().iter().all(|ahead| *ahead > DAY_MS)).await;
+    let shown = voters.status(0).await;
     assert!(shown.contains("ledger time is 3 days ahead of the time of day"), "{shown}");
 
     let file = dir.path().join("back.jsonl");
     std::fs::write(&file, "{\"caller\":{\"national\":{}},\"set_time_back\":{}}\n").expect("a file");
-    let address = address(&three.nodes[1]);
+    let address = address(&voters.nodes[1]);
     gongji(["submit", "--addr", &address, "--file", text(&file)]).await.done("time_set_back");
 
-    let outcome = three.register_area().await;
+    let outcome = voters.register_area().await;
     assert!(matches!(outcome, Outcome::Done(_)), "{outcome:?}");
-    three.until("all see it", |three| three.ledger_ahead_ms().iter().all(|ahead| *ahead < 1_000)).await;
-    let shown = three.status(0).await;
+    voters.until("all see it", |voters| voters.ledger_ahead_ms().iter().all(|ahead| *ahead < 1_000)).await;
+    let shown = voters.status(0).await;
     assert!(!shown.contains("ledger time"), "{shown}");
     gongji(["audit", "--addr", &address]).await.done("");
-    shutdown(three.nodes).await;
+    shutdown(voters.nodes).await;
 }
 
 /// A vote as it is sent: term, node, whether a majority gave it.
 type Vote = (u64, u64, bool);
 
 /// An append request with one entry of no transactions, or with none.
-fn append(vote: Vote, before: Option<LogId>, stamp: Option<u64>) -> Vec<u8> {
-    let head = codec::encode(&(vote, before, None::<LogId>, u32::from(stamp.is_some())));
+fn append(vote: Vote, previous: Option<LogId>, stamp: Option<u64>) -> Vec<u8> {
+    let head = codec::encode(&(vote, previous, None::<LogId>, u32::from(stamp.is_some())));
     let mut out = (head.len() as u32).to_le_bytes().to_vec();
     out.extend(head);
-    if let (Some(stamp), Some(before)) = (stamp, before) {
+    if let (Some(stamp), Some(previous)) = (stamp, previous) {
         let batch = codec::encode(&(stamp, Vec::<u8>::new()));
-        let place = LogId { term: vote.0, node: vote.1, index: before.index + 1 };
+        let log_id = LogId { term: vote.0, node: vote.1, index: previous.index + 1 };
         // 1: an entry with transactions.
-        let head = codec::encode(&(place, 1_u32, batch.len() as u32, crc32fast::hash(&batch)));
+        let head = codec::encode(&(log_id, 1_u32, batch.len() as u32, crc32fast::hash(&batch)));
         let length = head.len() as u32;
         for word in [length, !length, crc32fast::hash(&head)] {
             out.extend(word.to_le_bytes());
@@ -149,52 +149,52 @@ fn append(vote: Vote, before: Option<LogId>, stamp: Option<u64>) -> Vec<u8> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn no_message_moves_terms_or_ledger_time_far_ahead() {
     let dir = tempfile::tempdir().expect("a folder");
-    let mut three = Three::formed(dir.path()).await;
-    assert!(matches!(three.register_area().await, Outcome::Done(_)));
-    let leader = three.leader().expect("one leads");
-    let from = three.nodes[leader].id();
-    let victim = &three.nodes[(leader + 1) % 3];
-    let standing = three.nodes[leader].consensus().status();
-    let reached = standing.last_log;
-    three.until("a follower that has everything", |_| victim.state().applied().index() == reached).await;
+    let mut voters = ThreeVoters::formed(dir.path()).await;
+    assert!(matches!(voters.register_area().await, Outcome::Done(_)));
+    let leader = voters.leader().expect("one leads");
+    let from = voters.nodes[leader].id();
+    let victim = &voters.nodes[(leader + 1) % 3];
+    let status = voters.nodes[leader].consensus().status();
+    let reached = status.last_log;
+    voters.until("a follower that has everything", |_| victim.state().applied().index() == reached).await;
 
     let address = format!("http://{}", victim.peer_address());
     let mut peer = pb::peer_client::PeerClient::connect(address).await.expect("the door is open");
-    let mut info = pb::cluster_client::ClusterClient::new(three.client.channel());
-    let told = info.server_info(pb::ServerInfoRequest {}).await.expect("an answer").into_inner();
-    let cluster = uuid::Uuid::parse_str(&told.cluster).expect("a cluster's id");
+    let mut info = pb::cluster_client::ClusterClient::new(voters.client.channel());
+    let server_info = info.server_info(pb::ServerInfoRequest {}).await.expect("an answer").into_inner();
+    let cluster = uuid::Uuid::parse_str(&server_info.cluster).expect("a cluster's id");
     let cluster = bytes::Bytes::copy_from_slice(cluster.as_bytes());
-    let instance = bytes::Bytes::copy_from_slice(&standing.members[&victim.id()].instance);
+    let instance = bytes::Bytes::copy_from_slice(&status.members[&victim.id()].instance);
     let header = || {
         let cluster = cluster.clone();
         let instance = instance.clone();
         Some(pb::PeerHeader { cluster, from, to: victim.id(), instance, promise: None })
     };
-    for term in [u64::MAX, u64::MAX / 2, standing.term + 2_000_000] {
+    for term in [u64::MAX, u64::MAX / 2, status.term + 2_000_000] {
         let body = append((term, from, true), None, None).into();
         let answer = peer.append(pb::AppendRequest { header: header(), body }).await;
-        let why = answer.expect_err("no such term was reached").message().to_string();
-        assert!(why.contains("is far above"), "{why}");
-        let asked: bytes::Bytes = codec::encode(&((term, from, false), None::<LogId>, true)).into();
-        let answer = peer.vote(pb::VoteRequest { header: header(), body: asked.clone() }).await;
+        let message = answer.expect_err("no such term was reached").message().to_string();
+        assert!(message.contains("is far above"), "{message}");
+        let vote_body: bytes::Bytes = codec::encode(&((term, from, false), None::<LogId>, true)).into();
+        let answer = peer.vote(pb::VoteRequest { header: header(), body: vote_body.clone() }).await;
         assert!(answer.expect_err("no such term was reached").message().contains("is far above"));
-        let answer = peer.pre_vote(pb::PreVoteRequest { header: header(), body: asked }).await;
+        let answer = peer.pre_vote(pb::PreVoteRequest { header: header(), body: vote_body }).await;
         assert!(answer.expect_err("no such term was reached").message().contains("is far above"));
     }
 
     let last = victim.state().applied().log;
     let in_2099 = 4_070_908_800_000;
-    let body: bytes::Bytes = append((standing.term, from, true), last, Some(in_2099)).into();
+    let body: bytes::Bytes = append((status.term, from, true), last, Some(in_2099)).into();
     let answer = peer.append(pb::AppendRequest { header: header(), body: body.clone() }).await;
-    let why = answer.expect_err("nobody has such a clock").message().to_string();
-    assert!(why.contains("is stamped") && why.contains("days ahead of the time"), "{why}");
+    let message = answer.expect_err("nobody has such a clock").message().to_string();
+    assert!(message.contains("is stamped") && message.contains("days ahead of the time"), "{message}");
     let stream = tokio_stream::iter([pb::AppendStreamRequest { header: header(), sequence: 1, body }]);
     let mut answers = peer.append_stream(stream).await.expect("a stream").into_inner();
-    let why = answers.message().await.expect_err("the same on a stream").message().to_string();
-    assert!(why.contains("is stamped"), "{why}");
+    let message = answers.message().await.expect_err("the same on a stream").message().to_string();
+    assert!(message.contains("is stamped"), "{message}");
 
-    assert_eq!(victim.consensus().term(), standing.term, "nothing of it was stored");
+    assert_eq!(victim.consensus().term(), status.term, "nothing of it was stored");
     assert_eq!(victim.consensus().status().last_log, reached);
-    assert!(matches!(three.register_area().await, Outcome::Done(_)));
-    shutdown(three.nodes).await;
+    assert!(matches!(voters.register_area().await, Outcome::Done(_)));
+    shutdown(voters.nodes).await;
 }

@@ -25,15 +25,15 @@ async fn a_bundle_has_every_node_that_answers_and_no_id() {
     let nodes = [start(11_000_001).await, start(12_000_001).await, start(13_000_001).await];
     form(&nodes).await;
     let [first, second, third] = nodes;
-    let at = address(&first);
+    let api_address = address(&first);
     let silent = third.api_address().to_string();
     third.shutdown().await;
     let log = dir.path().join("stopped.log");
     let out = dir.path().join("bundle.zip");
     std::fs::write(&log, format!("stopped at {PERSON}\n")).expect("written");
-    node::health::process::keep_log(format!("running with {PERSON}\n").as_bytes());
+    node::health::process::record_log(format!("running with {PERSON}\n").as_bytes());
 
-    let bundle = ["debug", "bundle", "--addr", &at, "--out", text(&out), "--log", text(&log)];
+    let bundle = ["debug", "bundle", "--addr", &api_address, "--out", text(&out), "--log", text(&log)];
     gongji(bundle).await.done("nodes that answered: 2");
     let texts = unzipped(&out);
     for node in ["11000001", "12000001"] {
@@ -55,10 +55,11 @@ async fn a_bundle_has_every_node_that_answers_and_no_id() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn only_an_operator_gets_a_bundle() {
     let secured = Secured::new().await;
-    let at = secured.one.node.api_address().to_string();
+    let api_address = secured.one.node.api_address().to_string();
     let out = secured.path("bundle.zip");
     let with = async |certs: &str| {
-        gongji(["debug", "bundle", "--addr", &at, "--out", &out, "--certs", &secured.path(certs)]).await
+        gongji(["debug", "bundle", "--addr", &api_address, "--out", &out, "--certs", &secured.path(certs)])
+            .await
     };
     with("H41010000001").await.failed(7, "may not");
     with("32").await.failed(7, "operator");

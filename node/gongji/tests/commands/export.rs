@@ -2,7 +2,7 @@
 
 use crate::family::{FATHER, HOSPITAL, bind, furnish, yuan};
 use crate::one::{NODE, address, form, sent, settings};
-use crate::program::{HANG, Secured, gongji, one, shutdown, text};
+use crate::program::{HANG_TIMEOUT, Secured, gongji, one, shutdown, text};
 use client::trust::Keyring;
 use client::v1;
 use node::{Node, Settings};
@@ -47,8 +47,8 @@ async fn the_journal_is_exported_whole_and_goes_on_where_it_ended() {
 
     let file = dir.path().join("all.jsonl");
     let first_last = one.index();
-    let ran = one.gongji(["ledger", "export", "--out", text(&file)]).await;
-    ran.done(&format!("indexes 1 to {first_last}"));
+    let output = one.gongji(["ledger", "export", "--out", text(&file)]).await;
+    output.done(&format!("indexes 1 to {first_last}"));
     let (lines, check) = read(&file);
     assert_eq!((number(&check["from"]), number(&check["until"])), (1, first_last));
     let digest: String = one.node.state().applied().digest.iter().map(|byte| format!("{byte:02x}")).collect();
@@ -64,9 +64,9 @@ async fn the_journal_is_exported_whole_and_goes_on_where_it_ended() {
     assert!(line["stamp"].as_str().is_some_and(|at| at.ends_with("+08:00")), "{line}");
     let refused = lines.iter().find(|line| line["outcome"] == "OUTCOME_REFUSED").expect("the refusal");
     assert_eq!(refused["reason"], "REASON_AREA_EXISTS");
-    let places: Vec<(u64, u64)> =
+    let positions: Vec<(u64, u64)> =
         lines.iter().map(|line| (number(&line["index"]), line["place"].as_u64().expect("a place"))).collect();
-    assert!(places.is_sorted() && places.windows(2).all(|two| two[0] != two[1]), "{places:?}");
+    assert!(positions.is_sorted() && positions.windows(2).all(|two| two[0] != two[1]), "{positions:?}");
 
     // A file that is there is never written over.
     one.gongji(["ledger", "export", "--out", text(&file)]).await.failed(2, "already exists");
@@ -96,8 +96,8 @@ async fn the_journal_is_exported_whole_and_goes_on_where_it_ended() {
 
     // Nothing new is no error, and leaves no file.
     let from = (last + 1).to_string();
-    let ran = one.gongji(["ledger", "export", "--out", text(&folder), "--from", &from]).await;
-    assert!(ran.code == 0 && ran.err.contains("nothing new"), "{ran:?}");
+    let output = one.gongji(["ledger", "export", "--out", text(&folder), "--from", &from]).await;
+    assert!(output.code == 0 && output.err.contains("nothing new"), "{output:?}");
     assert_eq!(fs::read_dir(&folder).expect("listed").count(), 2);
     one.node.shutdown().await;
 }
@@ -109,12 +109,12 @@ async fn what_was_exported_can_be_submitted_again() {
     let file = dir.path().join("all.jsonl");
     one.gongji(["ledger", "export", "--out", text(&file)]).await.done("");
     let (lines, _) = read(&file);
-    let wishes: String = lines.iter().map(|line| format!("{}\n", line["transaction"])).collect();
-    let wishes_file = dir.path().join("wishes.jsonl");
-    fs::write(&wishes_file, wishes).expect("written");
-    let ran = one.gongji(["submit", "--file", text(&wishes_file)]).await.done("");
-    let repeated = ran.out.lines().filter(|line| line.contains("\"repeated\":true")).count();
-    assert_eq!(repeated, lines.len(), "the same transactions, known by their ids: {}", ran.out);
+    let transactions: String = lines.iter().map(|line| format!("{}\n", line["transaction"])).collect();
+    let transactions_file = dir.path().join("wishes.jsonl");
+    fs::write(&transactions_file, transactions).expect("written");
+    let output = one.gongji(["submit", "--file", text(&transactions_file)]).await.done("");
+    let repeated = output.out.lines().filter(|line| line.contains("\"repeated\":true")).count();
+    assert_eq!(repeated, lines.len(), "the same transactions, known by their ids: {}", output.out);
     one.node.shutdown().await;
 }
 
@@ -166,18 +166,18 @@ async fn an_export_that_cannot_be_says_why() {
     nobody.failed(5, "cannot reach 127.0.0.1:1");
     let (_dir, one) = one().await;
     let nowhere = dir.path().join("no/such/file");
-    for (arguments, why) in [
+    for (arguments, expected) in [
         (&["--out", text(&out), "--until", "100000"][..], "not decided yet"),
         (&["--out", text(&nowhere)], "try: mkdir -p"),
         // An existing file is not overwritten.
         (&["--out", "/dev/full"], "already exists"),
         (&["--out", text(&out), "--from", "2", "--until", "1"], "is after"),
     ] {
-        one.gongji([&["ledger", "export"], arguments].concat()).await.failed(2, why);
+        one.gongji([&["ledger", "export"], arguments].concat()).await.failed(2, expected);
     }
     assert!(!out.exists() && !dir.path().join("all.jsonl.part").exists());
-    let mut door = v1::cluster_client::ClusterClient::new(one.client.channel());
-    let status = door.status(v1::StatusRequest { local: true, digest_index: 1 << 40 }).await;
+    let mut stub = v1::cluster_client::ClusterClient::new(one.client.channel());
+    let status = stub.status(v1::StatusRequest { local: true, digest_index: 1 << 40 }).await;
     let status = status.expect("an answer").into_inner();
     assert_eq!(status.nodes[0].digest, "", "no digest of an index that is not there");
     one.node.shutdown().await;
@@ -191,34 +191,34 @@ async fn a_full_disk_ends_an_export_and_leaves_nothing_behind() {
     let script = "trap '' XFSZ; ulimit -f 8; exec \"$@\"";
     let program =
         [env!("CARGO_BIN_EXE_gongji"), "ledger", "export", "--addr", &one.address(), "--out", text(&out)];
-    let ran = Command::new("sh")
+    let output = Command::new("sh")
         .args(["-c", script, "sh"])
         .args(program)
         .env("GONGJI_LANG", "en")
         .output()
         .await
         .expect("sh runs");
-    let complaint = String::from_utf8_lossy(&ran.stderr);
-    assert_eq!(ran.status.code(), Some(10), "{complaint}");
-    assert!(complaint.contains("cannot write") && complaint.contains("try: df -h"), "{complaint}");
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    assert_eq!(output.status.code(), Some(10), "{stderr}");
+    assert!(stderr.contains("cannot write") && stderr.contains("try: df -h"), "{stderr}");
     assert!(!out.exists() && !dir.path().join("all.jsonl.part").exists());
     one.node.shutdown().await;
 }
 
 /// Stands before a node; each connection hangs once it has let through so many bytes, and says so.
-pub async fn hanging(node: String, most: usize) -> (String, mpsc::Receiver<()>) {
+pub async fn hanging_proxy(node: String, max_bytes: usize) -> (String, mpsc::Receiver<()>) {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
     let address = format!("http://{}", listener.local_addr().expect("an address"));
-    let (told, hangs) = mpsc::channel(8);
+    let (notify, hangs) = mpsc::channel(8);
     tokio::spawn(async move {
         while let Ok((near, _)) = listener.accept().await {
             let far = TcpStream::connect(node.trim_start_matches("http://")).await.expect("the node");
-            let told = told.clone();
+            let notify = notify.clone();
             let (mut near_in, mut near_out) = near.into_split();
             let (mut far_in, mut far_out) = far.into_split();
             tokio::spawn(async move { tokio::io::copy(&mut near_in, &mut far_out).await.ok() });
             tokio::spawn(async move {
-                let mut left = most;
+                let mut left = max_bytes;
                 let mut bytes = [0_u8; 1024];
                 while left > 0 {
                     let read = far_in.read(&mut bytes[..left.min(1024)]).await.unwrap_or(0);
@@ -227,7 +227,7 @@ pub async fn hanging(node: String, most: usize) -> (String, mpsc::Receiver<()>) 
                     }
                     left -= read;
                 }
-                told.send(()).await.ok();
+                notify.send(()).await.ok();
                 std::future::pending::<()>().await;
             });
         }
@@ -236,7 +236,7 @@ pub async fn hanging(node: String, most: usize) -> (String, mpsc::Receiver<()>) 
 }
 
 /// True if all threads of a process are waiting.
-fn sleeps(id: u32) -> bool {
+fn is_sleeping(id: u32) -> bool {
     let threads = fs::read_dir(format!("/proc/{id}/task")).expect("it runs").flatten();
     threads.map(|thread| thread.path().join("stat")).all(|stat| {
         // The state stands behind the name, which is in brackets.
@@ -251,26 +251,26 @@ async fn an_interrupted_export_keeps_what_it_has_and_says_how_to_go_on() {
     one.register_areas(99).await;
     let folder = dir.path().join("days");
     fs::create_dir(&folder).expect("a folder");
-    let (address, mut hangs) = hanging(one.address(), 12_000).await;
+    let (address, mut hangs) = hanging_proxy(one.address(), 12_000).await;
     let mut program = Command::new(env!("CARGO_BIN_EXE_gongji"));
     program.args(["ledger", "export", "--addr", &address, "--out", text(&folder)]).env("GONGJI_LANG", "en");
     let program = program.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("the program runs");
-    tokio::time::timeout(HANG, hangs.recv()).await.expect("in time").expect("it hangs");
+    tokio::time::timeout(HANG_TIMEOUT, hangs.recv()).await.expect("in time").expect("it hangs");
     // It has everything that it will get, and has made lines of it once it only waits for more: at several looks.
     let id = program.id().expect("it runs");
     let idle = async {
-        let mut looks = 0;
-        while looks < 5 {
+        let mut idle_polls = 0;
+        while idle_polls < 5 {
             tokio::time::sleep(Duration::from_millis(10)).await;
-            looks = if sleeps(id) { looks + 1 } else { 0 };
+            idle_polls = if is_sleeping(id) { idle_polls + 1 } else { 0 };
         }
     };
-    tokio::time::timeout(HANG, idle).await.expect("it waits in the end");
+    tokio::time::timeout(HANG_TIMEOUT, idle).await.expect("it waits in the end");
     let id = rustix::process::Pid::from_raw(id as i32).expect("a process");
     rustix::process::kill_process(id, rustix::process::Signal::INT).expect("told");
-    let ran = program.wait_with_output().await.expect("it ends");
-    let complaint = String::from_utf8_lossy(&ran.stderr);
-    assert_eq!(ran.status.code(), Some(130), "{complaint}");
+    let output = program.wait_with_output().await.expect("it ends");
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    assert_eq!(output.status.code(), Some(130), "{stderr}");
     let made =
         fs::read_dir(&folder).expect("listed").flatten().map(|entry| entry.path()).next().expect("a part");
     let (lines, check) = read(&made);
@@ -279,35 +279,37 @@ async fn an_interrupted_export_keeps_what_it_has_and_says_how_to_go_on() {
     assert_eq!(lines.last().map(|line| number(&line["index"])), Some(reached));
     assert!(text(&made).ends_with(&format!("-{reached:012}.jsonl")), "{made:?}");
     let next = format!("try: gongji ledger export --from {} --until {}", reached + 1, one.index());
-    assert!(complaint.contains(&next), "{complaint}");
+    assert!(stderr.contains(&next), "{stderr}");
     one.node.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_export_by_party_has_what_others_did_with_our_money_and_says_so() {
-    let desk = Secured::new().await;
-    furnish(&desk.one, yuan("500.00")).await;
-    bind(&desk.one, yuan("200.00")).await;
-    let hospital = desk.one.acting_as(client::Caller::institution(HOSPITAL));
-    desk.one.done(hospital.settle(FATHER, HOSPITAL, yuan("98.60"))).await;
-    let own = desk.path("own.jsonl");
-    let party = desk.path("party.jsonl");
-    desk.run("32", &["ledger", "export", "--out", &own]).await.done("");
-    desk.run("32", &["ledger", "export", "--by", "party", "--out", &party]).await.done("--by party");
+    let secured = Secured::new().await;
+    furnish(&secured.one, yuan("500.00")).await;
+    bind(&secured.one, yuan("200.00")).await;
+    let hospital = secured.one.acting_as(client::Caller::institution(HOSPITAL));
+    secured.one.done(hospital.settle(FATHER, HOSPITAL, yuan("98.60"))).await;
+    let own = secured.path("own.jsonl");
+    let party = secured.path("party.jsonl");
+    secured.run("32", &["ledger", "export", "--out", &own]).await.done("");
+    secured.run("32", &["ledger", "export", "--by", "party", "--out", &party]).await.done("--by party");
     for (file, by, payments) in [(&own, "caller", 0), (&party, "party", 1)] {
         let (lines, check) = read(Path::new(file));
         let paid = lines.iter().filter(|line| line["events"][0]["settled"].is_object()).count();
         assert_eq!((check["by"].as_str(), paid), (Some(by), payments), "{lines:?}");
     }
-    gongji(["ledger", "verify", &party, "--certs", &desk.path("32")]).await.failed(2, "an export by party");
-    let new = ["--data-dir", &desk.path("new"), "--node", "11000009=127.0.0.1:7700,127.0.0.1:7701"];
+    gongji(["ledger", "verify", &party, "--certs", &secured.path("32")])
+        .await
+        .failed(2, "an export by party");
+    let new = ["--data-dir", &secured.path("new"), "--node", "11000009=127.0.0.1:7700,127.0.0.1:7701"];
     gongji([&["ledger", "import", &party][..], &new].concat()).await.failed(2, "an export by party");
-    desk.one.node.shutdown().await;
+    secured.one.node.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_without_a_leader_does_not_pass_for_current() {
-    let (dir, well) = one().await;
+    let (dir, healthy) = one().await;
     let start =
         async |id: u64| Node::start(settings(id, &dir.path().join(id.to_string()))).await.expect("it starts");
     let nodes = [start(11_000_001).await, start(12_000_001).await];
@@ -315,12 +317,12 @@ async fn a_node_without_a_leader_does_not_pass_for_current() {
     let [cut_off, gone] = nodes;
     gone.shutdown().await;
     let alone = address(&cut_off);
-    let both = format!("{},{}", address(&cut_off), well.address());
+    let both = format!("{},{}", address(&cut_off), healthy.address());
     let export = async |name: &str, addresses: &str, more: &[&str]| {
         let out = dir.path().join(name);
         gongji([&["ledger", "export", "--out", text(&out), "--addr", addresses], more].concat()).await
     };
-    well.register_areas(3).await;
+    healthy.register_areas(3).await;
     let (refused, went_on) = tokio::join!(export("a.jsonl", &alone, &[]), export("b.jsonl", &both, &[]));
     refused.failed(5, "reaches no leader");
     went_on.done("");
@@ -328,5 +330,5 @@ async fn a_node_without_a_leader_does_not_pass_for_current() {
     assert!(fs::read_to_string(dir.path().join("b.jsonl")).expect("an export").contains("320102"));
     let has = cut_off.state().applied().index().to_string();
     export("c.jsonl", &alone, &["--until", &has]).await.done("");
-    shutdown([cut_off, well.node]).await;
+    shutdown([cut_off, healthy.node]).await;
 }

@@ -1,45 +1,47 @@
 //! `gongji feed`, with a province's certificate.
 
 use crate::family::{DAUGHTER, FATHER, HOSPITAL, bind, furnish, yuan};
-use crate::program::{Secured, started, until};
+use crate::program::{Secured, spawn, wait_until};
 use client::Caller;
 use std::fs;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_file_gets_every_event_once_through_a_kill() {
-    let desk = Secured::new().await;
-    let one = &desk.one;
+    let secured = Secured::new().await;
+    let one = &secured.one;
     furnish(one, yuan("500.00")).await;
     bind(one, yuan("200.00")).await;
     let pay = async |amount| {
         one.done(one.acting_as(Caller::institution(HOSPITAL)).settle(FATHER, HOSPITAL, yuan(amount))).await
     };
-    let file = desk.path("feed.csv");
+    let file = secured.path("feed.csv");
     let address = one.node.api_address().to_string();
-    let certs = desk.path("32");
+    let certs = secured.path("32");
     let read = || fs::read_to_string(&file).unwrap_or_default();
     let feed = ["feed", "-o", "csv", "--out", &file];
-    desk.run("32", &feed).await.done("");
+    secured.run("32", &feed).await.done("");
 
-    let mut following = started(&[&feed[..], &["--follow", "--addr", &address, "--certs", &certs]].concat());
+    let mut following = spawn(&[&feed[..], &["--follow", "--addr", &address, "--certs", &certs]].concat());
     pay("98.60").await;
-    until("the payment is in the file", async || read().contains(&format!("{DAUGHTER},320500,spent,98.60")))
-        .await;
-    desk.run("32", &feed).await.failed(2, "another gongji feed");
+    wait_until("the payment is in the file", async || {
+        read().contains(&format!("{DAUGHTER},320500,spent,98.60"))
+    })
+    .await;
+    secured.run("32", &feed).await.failed(2, "another gongji feed");
     following.kill().await.expect("killed");
     fs::write(&file, read() + "17-0-0,half a ro").expect("written");
     pay("1.40").await;
-    desk.run("32", &feed).await.done("");
-    assert_eq!(read(), desk.run("32", &["feed", "-o", "csv"]).await.done("spent,1.40").out);
+    secured.run("32", &feed).await.done("");
+    assert_eq!(read(), secured.run("32", &["feed", "-o", "csv"]).await.done("spent,1.40").out);
 
     let last = pay("2.00").await.index.to_string();
-    let event = desk.run("32", &["feed", "--from", &last]).await.json(0);
+    let event = secured.run("32", &["feed", "--from", &last]).await.json(0);
     assert_eq!(event["postings"][0]["kind"], "POSTING_KIND_SPENT", "{event}");
-    desk.run("41", &feed).await.failed(8, "another cluster or certificate");
+    secured.run("41", &feed).await.failed(8, "another cluster or certificate");
     fs::write(&file, "notes").expect("written");
-    desk.run("32", &feed).await.failed(8, "changed, moved or cut off");
+    secured.run("32", &feed).await.failed(8, "changed, moved or cut off");
     fs::remove_file(format!("{file}.cursor")).expect("removed");
-    desk.run("32", &feed).await.failed(2, "already exists");
+    secured.run("32", &feed).await.failed(2, "already exists");
     assert_eq!(read(), "notes");
-    desk.one.node.shutdown().await;
+    secured.one.node.shutdown().await;
 }

@@ -18,16 +18,16 @@ const CLINIC: &str = "H41030000002";
 const HEADINGS: usize = 2;
 
 /// Moves to the second day of the next month.
-fn next_month(office: &Secured) {
-    set(&office.one.clock, office.one.clock.now().month().next().start().0 + 86_400_000);
+fn next_month(secured: &Secured) {
+    set(&secured.one.clock, secured.one.clock.now().month().next().start().0 + 86_400_000);
 }
 
 /// A month in which Suzhou pays 650.00 in Zhengzhou, and 300.00 in Luoyang. Jiangsu's fund has 400.00. Returns the
 /// month, and the first payment.
-async fn spend(office: &Secured) -> (String, String) {
-    close(office, &month(&office.one)).await;
-    let one = &office.one;
-    let national = office.one.national();
+async fn spend(secured: &Secured) -> (String, String) {
+    close(secured, &month(&secured.one)).await;
+    let one = &secured.one;
+    let national = secured.one.national();
     one.done(national.register_area(LUOYANG)).await;
     one.done(national.set_area_open(LUOYANG, one.now() + Duration::from_secs(60))).await;
     one.later(Duration::from_secs(120));
@@ -46,31 +46,31 @@ async fn spend(office: &Secured) -> (String, String) {
     (month(one), first)
 }
 
-async fn close(office: &Secured, month: &str) {
-    next_month(office);
-    office.one.done(office.one.national().close_period(month)).await;
+async fn close(secured: &Secured, month: &str) {
+    next_month(secured);
+    secured.one.done(secured.one.national().close_period(month)).await;
 }
 
 /// A workbook that a clerk has built and opened.
-struct Opened<'a> {
-    office: &'a Secured,
+struct OpenWorkbook<'a> {
+    secured: &'a Secured,
     who: &'static str,
     path: String,
     built: Value,
     sheets: Vec<(String, Range<Data>)>,
 }
 
-async fn build<'a>(office: &'a Secured, who: &'static str, month: &str) -> Opened<'a> {
-    let out = office.path(&format!("out-{who}"));
-    let built = office.run(who, &["statement", "build", month, "--out", &out, "-o", "json"]).await.json(0);
+async fn build<'a>(secured: &'a Secured, who: &'static str, month: &str) -> OpenWorkbook<'a> {
+    let out = secured.path(&format!("out-{who}"));
+    let built = secured.run(who, &["statement", "build", month, "--out", &out, "-o", "json"]).await.json(0);
     let path = format!("{out}/gongji-{month}-{who}.xlsx");
     let sheets = open_workbook::<Xlsx<_>, _>(&path).expect("a workbook").worksheets();
-    Opened { office, who, path, built, sheets }
+    OpenWorkbook { secured, who, path, built, sheets }
 }
 
-impl Opened<'_> {
+impl OpenWorkbook<'_> {
     /// The place of the cell below a heading, in the first row that has this name.
-    fn place(&self, sheet: &str, name: &str, heading: &str) -> (usize, (u32, u32)) {
+    fn find_cell(&self, sheet: &str, name: &str, heading: &str) -> (usize, (u32, u32)) {
         let number = self.sheets.iter().position(|(known, _)| known == sheet).expect(sheet);
         let rows: Vec<&[Data]> = self.sheets[number].1.rows().collect();
         let row = rows.iter().position(|row| row[..3].iter().any(|cell| cell == name)).expect(name);
@@ -79,8 +79,8 @@ impl Opened<'_> {
     }
 
     fn text(&self, sheet: &str, name: &str, heading: &str) -> String {
-        let (number, place) = self.place(sheet, name, heading);
-        self.sheets[number].1.get_value(place).expect("a cell").to_string()
+        let (number, cell) = self.find_cell(sheet, name, heading);
+        self.sheets[number].1.get_value(cell).expect("a cell").to_string()
     }
 
     /// Amounts in whole yuan.
@@ -90,8 +90,8 @@ impl Opened<'_> {
 
     fn write(mut self, sheet: &str, name: &str, cells: &[(&str, &str)]) -> Self {
         for (heading, text) in cells {
-            let (number, place) = self.place(sheet, name, heading);
-            self.sheets[number].1.set_value(place, Data::String((*text).into()));
+            let (number, cell) = self.find_cell(sheet, name, heading);
+            self.sheets[number].1.set_value(cell, Data::String((*text).into()));
         }
         self
     }
@@ -111,10 +111,10 @@ impl Opened<'_> {
         }
         book.save(&self.path).expect("saved");
         let submit = ["statement", "submit", &self.path, "-o", "json"];
-        let shown = self.office.run(self.who, &submit).await.json(0);
+        let shown = self.secured.run(self.who, &submit).await.json(0);
         let approve = [&submit[..], &["--approve", shown["code"].as_str().expect("a code")]].concat();
         for result in ["done", "done before"] {
-            let sent = self.office.run(self.who, &approve).await.json(0);
+            let sent = self.secured.run(self.who, &approve).await.json(0);
             let mut lines = sent["lines"].as_array().expect("lines").iter();
             assert!(
                 lines.all(|line| line["result"] == result) && sent["totals"] == shown["totals"],
@@ -143,16 +143,16 @@ impl Bank {
 async fn a_month_is_paid_from_the_sheets_alone() {
     const CONFIRM: &[(&str, &str)] = &[("处理", "确认")];
     const ORDERED: [&str; 3] = ["付给收方", "归还预付金", "待双方确认"];
-    let office = Secured::new().await;
-    let one = &office.one;
+    let secured = Secured::new().await;
+    let one = &secured.one;
     let mut bank = Bank::default();
-    let (first, payment) = spend(&office).await;
-    close(&office, &first).await;
+    let (first, payment) = spend(&secured).await;
+    close(&secured, &first).await;
     let second = month(one);
     one.done(one.acting_as(Caller::institution(HOSPITAL)).refund(&payment).only(yuan("250.00"))).await;
 
     // Henan has the advance, and confirms everything. Jiangsu disputes one line.
-    let henan = build(&office, "41", &first).await;
+    let henan = build(&secured, "41", &first).await;
     for (area, name) in [(ZHENGZHOU, "郑州"), (LUOYANG, "洛阳")] {
         bank.wire("fund", area, henan.yuan("清算", name, ["预付金垫付"])[0]);
     }
@@ -164,19 +164,19 @@ async fn a_month_is_paid_from_the_sheets_alone() {
         ["确认 receivable 32 950.00 0.00 0.00"]
     );
     let dispute = [("处理", "有异议：重复计算"), ("异议案号或银行流水号", "苏医保异[2026]3号")];
-    let jiangsu = build(&office, "32", &first).await;
+    let jiangsu = build(&secured, "32", &first).await;
     assert_eq!(jiangsu.yuan("付款单", "河南省", ORDERED), [0, 0, 950]);
     let jiangsu = jiangsu.write("付款单", "河南省", CONFIRM).write("清算", "河南洛阳", &dispute);
     let totals = ["确认 payable 41 650.00 0.00 0.00", "有异议：重复计算 payable 41 300.00 0.00 0.00"];
     assert_eq!(jiangsu.approve().await, totals);
     let marked = fs::read(&jiangsu.path).expect("a workbook");
-    let told = build(&office, "41", &first).await.text("清算", "洛阳", "异议内容");
-    assert_eq!(told, "重复计算，案号 苏医保异〔2026〕3号（江苏提出）");
-    office.run("41", &["query", "clearing", &first, "--province", "河南"]).await.done("苏医保异〔2026〕3号");
+    let dispute_text = build(&secured, "41", &first).await.text("清算", "洛阳", "异议内容");
+    assert_eq!(dispute_text, "重复计算，案号 苏医保异〔2026〕3号（江苏提出）");
+    secured.run("41", &["query", "clearing", &first, "--province", "河南"]).await.done("苏医保异〔2026〕3号");
 
     // Suzhou pays two equal parts, each from a new workbook with the same name. The fund gets its money first.
     for (reference, to_payee, to_fund) in [("GH-1", 0, 300), ("GH-2", 200, 100)] {
-        let sheet = build(&office, "32", &first).await;
+        let sheet = build(&secured, "32", &first).await;
         assert_eq!(sheet.built["kept"].as_array().map(Vec::len), Some(1));
         let fund = sheet.yuan("清算", "河南郑州", ["尚需归还预付金"])[0].min(300);
         bank.wire(SUZHOU, "fund", fund);
@@ -188,11 +188,11 @@ async fn a_month_is_paid_from_the_sheets_alone() {
     assert_eq!(fs::read(jiangsu.path.replace(".xlsx", "-kept-1.xlsx")).ok(), Some(marked));
 
     // The dispute is ended, and the rest goes to Henan in one sum. Henan divides it by its own sheet.
-    let sheet = build(&office, "32", &first).await;
+    let sheet = build(&secured, "32", &first).await;
     assert_eq!(sheet.yuan("付款单", "河南省", ORDERED), [50, 0, 300]);
     sheet.write("清算", "河南洛阳", CONFIRM).approve().await;
-    let sheet = build(&office, "32", &first).await;
-    let henan = build(&office, "41", &first).await;
+    let sheet = build(&secured, "32", &first).await;
+    let henan = build(&secured, "41", &first).await;
     let [to_payee, to_fund, _] = sheet.yuan("付款单", "河南省", ORDERED);
     bank.wire(SUZHOU, "Henan", to_payee);
     bank.wire(SUZHOU, "fund", to_fund);
@@ -207,10 +207,10 @@ async fn a_month_is_paid_from_the_sheets_alone() {
     assert_eq!(bank.0, [(SUZHOU, -950), (ZHENGZHOU, 650), (LUOYANG, 300), ("Henan", 0), ("fund", 0)].into());
 
     // The late refund is a debt of the next month, in the other direction.
-    close(&office, &second).await;
-    build(&office, "32", &second).await.write("付款单", "河南省", CONFIRM).approve().await;
-    build(&office, "41", &second).await.write("付款单", "江苏省", CONFIRM).approve().await;
-    let sheet = build(&office, "41", &second).await;
+    close(&secured, &second).await;
+    build(&secured, "32", &second).await.write("付款单", "河南省", CONFIRM).approve().await;
+    build(&secured, "41", &second).await.write("付款单", "江苏省", CONFIRM).approve().await;
+    let sheet = build(&secured, "41", &second).await;
     bank.wire(ZHENGZHOU, SUZHOU, sheet.yuan("付款单", "江苏省", ORDERED)[0]);
     sheet.write("付款单", "江苏省", &paid).approve().await;
 
@@ -219,16 +219,16 @@ async fn a_month_is_paid_from_the_sheets_alone() {
         let lines = one.client.clearing(month).all().await.expect("lines");
         assert!(!lines.is_empty() && lines.iter().all(|line| line.outstanding == "0.00"), "{lines:?}");
     }
-    let fund = office.run("32", &["query", "fund", "32", "-o", "json"]).await.json(0);
+    let fund = secured.run("32", &["query", "fund", "32", "-o", "json"]).await.json(0);
     assert_eq!(fund["fund"]["balance"], "400.00");
-    office.one.node.shutdown().await;
+    secured.one.node.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_city_has_its_statement_and_a_hospital_its_month() {
-    let office = Secured::new().await;
-    let one = &office.one;
-    let (month, payment) = spend(&office).await;
+    let secured = Secured::new().await;
+    let one = &secured.one;
+    let (month, payment) = spend(&secured).await;
     // Nanjing owes Zhengzhou, too, and Suzhou must not see it.
     let nanjing = "320100";
     let other = "6f9619ff-8b86-4011-b42d-00c04fc96401";
@@ -243,43 +243,43 @@ async fn a_city_has_its_statement_and_a_hospital_its_month() {
     let own = one.done(hospital.settle(other, HOSPITAL, yuan("7.00"))).await;
     one.done(hospital.refund(&payment).only(yuan("50.00"))).await;
 
-    let file = office.path("theirs.csv");
+    let file = secured.path("theirs.csv");
     let own = &own.settled().expect("a payment").payment;
     let head = "结算ID,个人负担总金额,个人账户支出,共济支付,现金支付,退费结算标志";
     fs::write(&file, format!("{head}\n{payment},650,0,650,0,0\n{own},7,7,0,0,0\n{payment},50,0,50,0,1\n"))
         .expect("written");
     let reconcile = ["reconcile", "--institution", HOSPITAL, "--month", &month, "--theirs", &file];
-    let running = office.run(HOSPITAL, &[&reconcile[..], &["-o", "json"]].concat()).await.json(0);
+    let running = secured.run(HOSPITAL, &[&reconcile[..], &["-o", "json"]].concat()).await.json(0);
     assert!(running["month_over"] == false && running["compared"]["centre"]["rows"] == "3", "{running}");
     assert!(
         running["days"][1]["day"] == today(one) && running["days"][1]["amounts"]["psn_part_amt"] == "-43.00",
         "{running}"
     );
-    close(&office, &month).await;
-    let over = office.run(HOSPITAL, &reconcile).await.done("607.00").done("balanced");
+    close(&secured, &month).await;
+    let over = secured.run(HOSPITAL, &reconcile).await.done("607.00").done("balanced");
     assert!(!over.out.contains("not over"), "{over:?}");
 
-    let suzhou = build(&office, SUZHOU, &month).await;
+    let suzhou = build(&secured, SUZHOU, &month).await;
     let built = &suzhou.built;
     assert!(built["agrees"] == true && built["payable"] == "900.00" && built["movements"] == "3", "{built}");
     assert_eq!(
         suzhou.yuan("清算", "河南郑州", ["清算金额", "尚需付给收方", "尚需归还预付金"]),
         [600, 207, 393]
     );
-    assert_eq!(build(&office, "32", &month).await.built["payable"], "907.00");
-    gongji(["statement", "diff", &office.path("out-320500"), &office.path("out-32")]).await.done("equal");
-    let lines = office.run(SUZHOU, &["query", "clearing", &month, "--area", SUZHOU]).await.done("207.00");
+    assert_eq!(build(&secured, "32", &month).await.built["payable"], "907.00");
+    gongji(["statement", "diff", &secured.path("out-320500"), &secured.path("out-32")]).await.done("equal");
+    let lines = secured.run(SUZHOU, &["query", "clearing", &month, "--area", SUZHOU]).await.done("207.00");
     assert!(!lines.out.contains(nanjing), "{lines:?}");
-    let out = office.path("refused");
+    let out = secured.path("refused");
     for (who, scope) in [
         (SUZHOU, ["--area", nanjing]),
         (SUZHOU, ["--province", "32"]),
         ("41", ["--area", SUZHOU]),
         (HOSPITAL, ["--area", ZHENGZHOU]),
     ] {
-        let ran =
-            office.run(who, &[&["statement", "build", &month, "--out", &out], &scope[..]].concat()).await;
-        assert_eq!(ran.code, 7, "{who}: {ran:?}");
+        let output =
+            secured.run(who, &[&["statement", "build", &month, "--out", &out], &scope[..]].concat()).await;
+        assert_eq!(output.code, 7, "{who}: {output:?}");
     }
-    office.one.node.shutdown().await;
+    secured.one.node.shutdown().await;
 }

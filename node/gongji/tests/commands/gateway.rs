@@ -1,13 +1,14 @@
 //! `gongji gateway` as operators run it.
 
-mod site;
+mod process;
 
 use crate::family::HOSPITAL;
 use crate::one::{One, address};
-use rustix::process::Signal;
-use site::{
-    Identity, LIMIT, PRIVATE, Site, command, configure, platform, post, section, send, signed, signed_at,
+use process::{
+    GatewayProcess, Identity, PRIVATE, TIMEOUT, command, configure, platform, post, section, send, signed,
+    signed_at,
 };
+use rustix::process::Signal;
 use std::collections::BTreeSet;
 use std::time::{Duration, SystemTime};
 use tokio::net::TcpStream;
@@ -31,21 +32,23 @@ async fn both_sides_have_tls_and_get_new_certificates_without_a_restart() {
     let (upstream, _status) = platform(Some(Identity::new(folder, "platform").acceptor)).await;
     let first = Identity::new(folder, "door");
     configure(folder, &upstream, TLS);
-    let mut site = Site::start(folder, &address(&one.node)).await;
-    assert!(!site.send(signed(HOSPITAL, "a")).await.contains("HTTP"));
-    site.logs(&[r#""reason":"tls""#]).await;
-    site.tls = Some(first.connector);
-    site.gets(signed(HOSPITAL, "a"), DONE).await;
+    let mut gateway = GatewayProcess::start(folder, &address(&one.node)).await;
+    assert!(!gateway.send(signed(HOSPITAL, "a")).await.contains("HTTP"));
+    gateway.wait_for_log(&[r#""reason":"tls""#]).await;
+    gateway.tls = Some(first.connector);
+    gateway.assert_response(signed(HOSPITAL, "a"), DONE).await;
 
     // The platform keeps its certificate, which the new authority has not signed.
     let second = Identity::new(folder, "door");
     Identity::new(folder, "platform");
-    site.reload().await;
-    assert_eq!(site.send(signed(HOSPITAL, "a")).await, "");
-    site.tls = Some(second.connector);
-    site.gets(signed(HOSPITAL, "a"), &[r#""infcode":-1"#]).await;
-    site.logs(&["not_sent", "certificate"]).await;
-    site.shows("/metrics", &["platform_up 0", r#"platform_errors_total{cause="not_sent"} 1"#]).await;
+    gateway.reload().await;
+    assert_eq!(gateway.send(signed(HOSPITAL, "a")).await, "");
+    gateway.tls = Some(second.connector);
+    gateway.assert_response(signed(HOSPITAL, "a"), &[r#""infcode":-1"#]).await;
+    gateway.wait_for_log(&["not_sent", "certificate"]).await;
+    gateway
+        .wait_for_page("/metrics", &["platform_up 0", r#"platform_errors_total{cause="not_sent"} 1"#])
+        .await;
 
     let check = || command(folder, &["--check"]).output().expect("the program runs");
     assert!(check().status.success());
@@ -62,9 +65,9 @@ async fn hospitals_and_secrets_change_without_a_restart_and_refusals_are_logged(
     let folder = folder.path();
     let (upstream, _status) = platform(None).await;
     configure(folder, &upstream, &section(folder, HOSPITAL, "first"));
-    let site = Site::start(folder, &address(&one.node)).await;
-    site.gets(signed(HOSPITAL, "first"), DONE).await;
-    site.gets(signed_at(HOSPITAL, "first", SystemTime::now(), false), DONE).await;
+    let gateway = GatewayProcess::start(folder, &address(&one.node)).await;
+    gateway.assert_response(signed(HOSPITAL, "first"), DONE).await;
+    gateway.assert_response(signed_at(HOSPITAL, "first", SystemTime::now(), false), DONE).await;
     let long_ago = SystemTime::now() - Duration::from_secs(3_600);
     for (request, answer, reason, named) in [
         (signed("ZhangSan", "first"), " 401 ", "unlisted", "1101"),
@@ -74,16 +77,20 @@ async fn hospitals_and_secrets_change_without_a_restart_and_refusals_are_logged(
         (post("", &PRIVATE.concat()), r#""infcode":-1"#, "unreadable", ""),
         (format!("{}\r\n\r\n", PRIVATE.concat()), " 400 ", "not_http", ""),
     ] {
-        site.gets(request, &[answer]).await;
-        site.logs(&[&format!(r#""reason":"{reason}""#), named, "127.0.0.1"]).await;
+        gateway.assert_response(request, &[answer]).await;
+        gateway.wait_for_log(&[&format!(r#""reason":"{reason}""#), named, "127.0.0.1"]).await;
     }
-    site.shows("/metrics", &[r#"refusals_total{reason="unlisted"} 2"#, r#"requests_total{kind="other"} 2"#])
+    gateway
+        .wait_for_page(
+            "/metrics",
+            &[r#"refusals_total{reason="unlisted"} 2"#, r#"requests_total{kind="other"} 2"#],
+        )
         .await;
 
     let hospital = section(folder, HOSPITAL, "second");
     let pharmacy = section(folder, PHARMACY, "other");
     configure(folder, &upstream, &format!("{pharmacy}{hospital}old_secret_file = 'first'"));
-    site.reload().await;
+    gateway.reload().await;
     // None of these is taken.
     for wrong in [
         "[".to_owned(),
@@ -92,19 +99,19 @@ async fn hospitals_and_secrets_change_without_a_restart_and_refusals_are_logged(
         hospital.replace("second", "gone"),
     ] {
         configure(folder, &upstream, &wrong);
-        site.reload().await;
+        gateway.reload().await;
         for (institution, secret) in [(HOSPITAL, "first"), (HOSPITAL, "second"), (PHARMACY, "other")] {
-            site.gets(signed(institution, secret), DONE).await;
+            gateway.assert_response(signed(institution, secret), DONE).await;
         }
     }
-    site.shows("/metrics", &["last_reload_successful 0", "institutions 2"]).await;
+    gateway.wait_for_page("/metrics", &["last_reload_successful 0", "institutions 2"]).await;
 
     configure(folder, &upstream, &format!("pass_unlisted = true\n{hospital}"));
-    site.reload().await;
-    site.gets(signed(HOSPITAL, "first"), &[" 401 "]).await;
-    site.gets(signed(PHARMACY, "unknown"), DONE).await;
-    site.shows("/metrics", &["last_reload_successful 1", "institutions 1"]).await;
-    let log = site.server.stderr();
+    gateway.reload().await;
+    gateway.assert_response(signed(HOSPITAL, "first"), &[" 401 "]).await;
+    gateway.assert_response(signed(PHARMACY, "unknown"), DONE).await;
+    gateway.wait_for_page("/metrics", &["last_reload_successful 1", "institutions 1"]).await;
+    let log = gateway.server.stderr();
     assert!(!PRIVATE.iter().chain(&["ZhangSan"]).any(|word| log.contains(word)), "{log}");
 }
 
@@ -114,18 +121,18 @@ async fn readiness_knows_platform_and_ledger() {
     let folder = folder.path();
     let (upstream, status) = platform(None).await;
     configure(folder, &upstream, "");
-    let site = Site::start(folder, &address(&one.node)).await;
-    site.shows("/readyz", &[" 200 ", "platform up\nledger up\n"]).await;
-    site.gets("GET /metrics HTTP/1.0\r\n\r\n".into(), &[" 404 "]).await;
-    site.gets("GET /readyz HTTP/1.0\r\n\r\n".into(), &["platform "]).await;
+    let gateway = GatewayProcess::start(folder, &address(&one.node)).await;
+    gateway.wait_for_page("/readyz", &[" 200 ", "platform up\nledger up\n"]).await;
+    gateway.assert_response("GET /metrics HTTP/1.0\r\n\r\n".into(), &[" 404 "]).await;
+    gateway.assert_response("GET /readyz HTTP/1.0\r\n\r\n".into(), &["platform "]).await;
     status.send_replace(502);
-    site.shows("/readyz", &[" 503 ", "platform down\nledger up\n"]).await;
-    site.logs(&["the platform does not answer"]).await;
+    gateway.wait_for_page("/readyz", &[" 503 ", "platform down\nledger up\n"]).await;
+    gateway.wait_for_log(&["the platform does not answer"]).await;
     status.send_replace(404);
     one.node.shutdown().await;
-    site.shows("/readyz", &[" 503 ", "platform up\nledger down\n"]).await;
-    site.shows("/readyz?exclude=ledger", &[" 200 "]).await;
-    site.gets("GET / HTTP/1.0\r\n\r\n".into(), &[" 200 "]).await;
+    gateway.wait_for_page("/readyz", &[" 503 ", "platform up\nledger down\n"]).await;
+    gateway.wait_for_page("/readyz?exclude=ledger", &[" 200 "]).await;
+    gateway.assert_response("GET / HTTP/1.0\r\n\r\n".into(), &[" 200 "]).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -134,7 +141,7 @@ async fn limits_refuse_clearly_and_a_stop_waits_for_answers() {
     let folder = folder.path();
     let (upstream, status) = platform(None).await;
     configure(folder, &upstream, "max_request_mib = 1\nmax_requests = 1\nmax_connections = 3");
-    let mut site = Site::start(folder, &address(&one.node)).await;
+    let mut gateway = GatewayProcess::start(folder, &address(&one.node)).await;
     let large = " ".repeat(8 << 20);
     let head = "POST / HTTP/1.1\r\nhost: a\r\n";
     for request in [
@@ -142,31 +149,31 @@ async fn limits_refuse_clearly_and_a_stop_waits_for_answers() {
         format!("{head}transfer-encoding: chunked\r\n\r\n800000\r\n{large}\r\n0\r\n\r\n"),
         format!("{head}expect: 100-continue\r\ncontent-length: 9999999\r\n\r\n"),
     ] {
-        site.gets(request, &[" 413 ", "1 MiB"]).await;
-        site.shows("/metrics", &["gateway_connections 0"]).await;
+        gateway.assert_response(request, &[" 413 ", "1 MiB"]).await;
+        gateway.wait_for_page("/metrics", &["gateway_connections 0"]).await;
     }
 
     let mut idle = Vec::new();
     for _ in 0..3 {
-        idle.push(TcpStream::connect(&site.address).await.expect("the gateway listens"));
+        idle.push(TcpStream::connect(&gateway.address).await.expect("the gateway listens"));
     }
-    site.shows("/metrics", &["gateway_connections 3"]).await;
-    site.gets(signed(HOSPITAL, "a"), &[" 503 ", "retry-after"]).await;
-    site.logs(&[r#""reason":"connections""#]).await;
+    gateway.wait_for_page("/metrics", &["gateway_connections 3"]).await;
+    gateway.assert_response(signed(HOSPITAL, "a"), &[" 503 ", "retry-after"]).await;
+    gateway.wait_for_log(&[r#""reason":"connections""#]).await;
     idle.truncate(1);
-    site.shows("/metrics", &["gateway_connections 1"]).await;
+    gateway.wait_for_page("/metrics", &["gateway_connections 1"]).await;
 
     status.send_replace(0);
-    let waiting = tokio::spawn(send(site.address.clone(), None, signed(HOSPITAL, "a")));
-    site.shows("/metrics", &["requests_in_progress 1"]).await;
-    site.gets(signed(HOSPITAL, "a"), &[" 503 "]).await;
-    site.logs(&[r#""reason":"busy""#]).await;
-    site.server.signal(Signal::TERM);
+    let waiting = tokio::spawn(send(gateway.address.clone(), None, signed(HOSPITAL, "a")));
+    gateway.wait_for_page("/metrics", &["requests_in_progress 1"]).await;
+    gateway.assert_response(signed(HOSPITAL, "a"), &[" 503 "]).await;
+    gateway.wait_for_log(&[r#""reason":"busy""#]).await;
+    gateway.server.signal(Signal::TERM);
     // The gateway closes a connection without a request when it begins to stop.
-    tokio::time::timeout(LIMIT, idle[0].peek(&mut [0])).await.expect("an end").ok();
+    tokio::time::timeout(TIMEOUT, idle[0].peek(&mut [0])).await.expect("an end").ok();
     status.send_replace(200);
     assert!(waiting.await.expect("an answer").contains(DONE[1]));
-    assert_eq!(site.server.wait(LIMIT).await.code, Some(0));
+    assert_eq!(gateway.server.wait(TIMEOUT).await.code, Some(0));
 }
 
 /// The pages explain each metric, and the alerts use no others.
@@ -177,7 +184,8 @@ async fn metrics_of_the_gateway_are_published() {
     let (upstream, _status) = platform(Some(Identity::new(folder, "platform").acceptor)).await;
     Identity::new(folder, "door");
     configure(folder, &upstream, TLS);
-    let text = Site::start(folder, &address(&one.node)).await.shows("/metrics", &["# EOF"]).await;
+    let text =
+        GatewayProcess::start(folder, &address(&one.node)).await.wait_for_page("/metrics", &["# EOF"]).await;
     let series = text.lines().filter_map(|line| line.strip_prefix("gongji_gateway_")?.split(' ').next());
     let series: BTreeSet<&str> =
         series.filter_map(|name| name.split("{le=").next()?.split("{version=").next()).collect();

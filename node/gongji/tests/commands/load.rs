@@ -1,7 +1,7 @@
 //! `gongji load`, as a province's engineer uses it.
 
-use crate::export::hanging;
-use crate::program::{HANG, Ran, Secured, one, started, text};
+use crate::export::hanging_proxy;
+use crate::program::{CommandOutput, HANG_TIMEOUT, Secured, one, spawn, text};
 use client::{Caller, InsuranceStatus, v1};
 use gateway::PersonKey;
 use serde_json::{Value, json};
@@ -20,23 +20,30 @@ fn id(number: &str) -> String {
 impl Secured {
     /// A cluster with areas, and the key for persons as Windows saves it.
     async fn with_areas() -> Secured {
-        let desk = Secured::new().await;
+        let secured = Secured::new().await;
         for area in ["320100", "320500", "410100"] {
-            desk.one.done(desk.one.national().register_area(area)).await;
+            secured.one.done(secured.one.national().register_area(area)).await;
         }
-        fs::write(desk.path("key"), format!("\u{feff}{KEY}\r\n")).expect("written");
-        desk
+        fs::write(secured.path("key"), format!("\u{feff}{KEY}\r\n")).expect("written");
+        secured
     }
 
     /// Writes a table and loads it. No message has a name or a number of it.
-    async fn load(&self, who: &str, kind: &str, name: &str, table: impl AsRef<[u8]>, more: &[&str]) -> Ran {
+    async fn load(
+        &self,
+        who: &str,
+        kind: &str,
+        name: &str,
+        table: impl AsRef<[u8]>,
+        more: &[&str],
+    ) -> CommandOutput {
         let file = self.path(name);
         let key = self.path("key");
         fs::write(&file, table).expect("written");
-        let ran =
+        let output =
             self.run(who, &[&["load", kind, &file, "--person-key", &key, "-o", "json"], more].concat()).await;
-        assert!(["TEST-", "测试"].iter().all(|secret| !format!("{ran:?}").contains(secret)), "{ran:?}");
-        ran
+        assert!(["TEST-", "测试"].iter().all(|secret| !format!("{output:?}").contains(secret)), "{output:?}");
+        output
     }
 
     async fn person(&self, number: &str) -> v1::Person {
@@ -49,14 +56,14 @@ impl Secured {
 }
 
 /// The rows that were loaded, were there already, and were rejected.
-fn counts(told: &Value) -> [u64; 3] {
-    ["loaded", "already", "rejected"].map(|name| told[name]["rows"].as_u64().expect("a count"))
+fn counts(report: &Value) -> [u64; 3] {
+    ["loaded", "already", "rejected"].map(|name| report[name]["rows"].as_u64().expect("a count"))
 }
 
 /// Checks that each rejected row has its reason.
 #[track_caller]
-fn check_reasons(told: &Value, reasons: &[&str]) -> String {
-    let text = fs::read_to_string(told["rejects"].as_str().expect("a name")).expect("the rejects");
+fn check_reasons(report: &Value, reasons: &[&str]) -> String {
+    let text = fs::read_to_string(report["rejects"].as_str().expect("a name")).expect("the rejects");
     let fits = text.lines().skip(1).zip(reasons).all(|(line, reason)| line.contains(reason));
     assert!(fits && text.lines().count() == reasons.len() + 1, "{text}");
     text
@@ -64,120 +71,128 @@ fn check_reasons(told: &Value, reasons: &[&str]) -> String {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn persons_and_balances_are_loaded_once_and_rejects_are_corrected() {
-    let desk = Secured::with_areas().await;
+    let secured = Secured::with_areas().await;
     let table = format!(
         "{PERSONS}测试丁,01,4.1E+17,310,320500,正常\n测试甲,01,test-1,390,320500,正常\n测试戊,01,TEST-5,310,410100,正常\n合计,,6"
     );
-    desk.load("32", "persons", "p.csv", &table, &["--count", "7"]).await.failed(8, "it has 6 rows");
-    assert!(desk.one.client.person(id("TEST-1")).await.is_err(), "nothing was sent");
-    let told = desk
-        .load("32", "persons", "p.csv", &table, &["--count", "6", "--ids-out", &desk.path("ids")])
+    secured.load("32", "persons", "p.csv", &table, &["--count", "7"]).await.failed(8, "it has 6 rows");
+    assert!(secured.one.client.person(id("TEST-1")).await.is_err(), "nothing was sent");
+    let report = secured
+        .load("32", "persons", "p.csv", &table, &["--count", "6", "--ids-out", &secured.path("ids")])
         .await
         .json(3);
-    assert_eq!(counts(&told), [3, 0, 3]);
-    assert_eq!(desk.person("TEST-3").await.status(), InsuranceStatus::Stopped);
-    let ids = fs::read_to_string(desk.path("ids")).expect("the ids");
+    assert_eq!(counts(&report), [3, 0, 3]);
+    assert_eq!(secured.person("TEST-3").await.status(), InsuranceStatus::Stopped);
+    let ids = fs::read_to_string(secured.path("ids")).expect("the ids");
     assert!(ids.starts_with(&format!("cert_type,certno,person\n01,TEST-1,{}\n", id("TEST-1"))), "{ids}");
     let rejects =
-        check_reasons(&told, &["has rounded", "line 2 has the same person", "does not belong to 32"]);
-    let mode = fs::metadata(desk.path("p.rejects.csv")).expect("a file").permissions().mode();
+        check_reasons(&report, &["has rounded", "line 2 has the same person", "does not belong to 32"]);
+    let mode = fs::metadata(secured.path("p.rejects.csv")).expect("a file").permissions().mode();
     assert_eq!(mode & 0o777, 0o600);
 
     // The corrected file is never overwritten, and a known person keeps the insurance.
     let corrected = rejects.replace("4.1E+17", "TEST-4").replace("410100", "320100");
-    let told = desk.load("32", "persons", "p.rejects.csv", &corrected, &[]).await.json(3);
-    assert_eq!(counts(&told), [2, 0, 1]);
-    check_reasons(&told, &["with the insurance 310"]);
-    assert_eq!(counts(&desk.load("32", "persons", "p.csv", &table, &[]).await.json(3)), [0, 3, 3]);
-    assert_eq!(fs::read_to_string(desk.path("p.rejects.csv")).expect("a file"), corrected);
+    let report = secured.load("32", "persons", "p.rejects.csv", &corrected, &[]).await.json(3);
+    assert_eq!(counts(&report), [2, 0, 1]);
+    check_reasons(&report, &["with the insurance 310"]);
+    assert_eq!(counts(&secured.load("32", "persons", "p.csv", &table, &[]).await.json(3)), [0, 3, 3]);
+    assert_eq!(fs::read_to_string(secured.path("p.rejects.csv")).expect("a file"), corrected);
     let gbk = encoding_rs::GBK.encode(PERSONS).0;
-    assert_eq!(counts(&desk.load("32", "persons", "copy.csv", gbk, &[]).await.json(0)), [0, 3, 0]);
+    assert_eq!(counts(&secured.load("32", "persons", "copy.csv", gbk, &[]).await.json(0)), [0, 3, 0]);
     let elsewhere = "certno,insurance,area,status\nTEST-1,310,410100,stopped\n";
-    check_reasons(&desk.load("41", "persons", "41.csv", elsewhere, &[]).await.json(3), &["in another area"]);
+    check_reasons(
+        &secured.load("41", "persons", "41.csv", elsewhere, &[]).await.json(3),
+        &["in another area"],
+    );
 
     let table =
         "证件号码,余额（元）\nTEST-1,\"1,000.00\"\nTEST-2,5\nTEST-3,30\nTEST-4,0\nTEST-5,-2\nTEST-6,7\n";
-    desk.load("32", "balances", "b.csv", table, &["--sum", "1040.01"])
+    secured
+        .load("32", "balances", "b.csv", table, &["--sum", "1040.01"])
         .await
         .failed(8, "the difference is -0.01");
-    let told = desk.load("32", "balances", "b.csv", table, &["--sum", "1040"]).await.json(3);
+    let report = secured.load("32", "balances", "b.csv", table, &["--sum", "1040"]).await.json(3);
     assert_eq!(
-        (&told["loaded"], &told["zero"]["rows"]),
+        (&report["loaded"], &report["zero"]["rows"]),
         (&json!({"rows": 2, "amount": "1030.00"}), &json!(1))
     );
-    check_reasons(&told, &["ACCOUNT_MISSING", "negative", "load the persons first"]);
+    check_reasons(&report, &["ACCOUNT_MISSING", "negative", "load the persons first"]);
 
     // Another file, after a move and a contribution.
-    let jiangsu = desk.one.acting_as(Caller::province("32"));
-    desk.one.done(jiangsu.move_within_province(id("TEST-1"), "320100")).await;
-    desk.one.done(jiangsu.credit_account(id("TEST-4"), crate::family::yuan("9.00"), "2026-10")).await;
+    let jiangsu = secured.one.acting_as(Caller::province("32"));
+    secured.one.done(jiangsu.move_within_province(id("TEST-1"), "320100")).await;
+    secured.one.done(jiangsu.credit_account(id("TEST-4"), crate::family::yuan("9.00"), "2026-10")).await;
     let table = format!("person,amount\n{},1000\n{},31\n{},4\n", id("TEST-1"), id("TEST-3"), id("TEST-4"));
-    let told = desk.load("32", "balances", "other.csv", &table, &[]).await.json(3);
-    assert_eq!(counts(&told), [0, 1, 2]);
-    check_reasons(&told, &["another opening balance in the ledger: 30.00", "--allow-credited"]);
-    let told = desk.load("32", "balances", "other.csv", &table, &["--allow-credited"]).await.json(3);
-    assert_eq!(counts(&told), [1, 1, 1]);
+    let report = secured.load("32", "balances", "other.csv", &table, &[]).await.json(3);
+    assert_eq!(counts(&report), [0, 1, 2]);
+    check_reasons(&report, &["another opening balance in the ledger: 30.00", "--allow-credited"]);
+    let report = secured.load("32", "balances", "other.csv", &table, &["--allow-credited"]).await.json(3);
+    assert_eq!(counts(&report), [1, 1, 1]);
     for (number, credited) in [("TEST-1", "1000.00"), ("TEST-3", "30.00"), ("TEST-4", "13.00")] {
-        assert_eq!(desk.account(number).await.credited, credited);
+        assert_eq!(secured.account(number).await.credited, credited);
     }
-    desk.one.node.shutdown().await;
+    secured.one.node.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_binding_is_finished_by_the_next_run_and_does_not_come_back() {
-    let desk = Secured::with_areas().await;
-    desk.load("32", "persons", "p.csv", PERSONS, &[]).await.done("");
+    let secured = Secured::with_areas().await;
+    secured.load("32", "persons", "p.csv", PERSONS, &[]).await.done("");
     let table = "共济人证件号码,被共济人证件号码,亲属关系,建立日期,额度\n\
         TEST-1,TEST-2,父亲,2025/3/1,400.00\nTEST-3,TEST-2,父母,20240105,\nTEST-1,TEST-9,子女,2025-03-01,1\n";
-    let told = desk.load("320500", "bindings", "r.csv", table, &["--sum", "401"]).await.json(3);
-    assert_eq!((counts(&told), &told["partly"]), ([1, 0, 2], &json!(1)));
-    check_reasons(&told, &["the relation is in the ledger, but not this quota", "no such beneficiary"]);
-    desk.load("320500", "balances", "b.csv", "certno,balance\nTEST-1,1000\n", &[]).await.done("");
-    assert_eq!(counts(&desk.load("320500", "bindings", "r.csv", table, &[]).await.json(3)), [1, 1, 1]);
-    assert_eq!(counts(&desk.load("32", "bindings", "copy.csv", table, &[]).await.json(3)), [0, 2, 1]);
-    let told = desk
+    let report = secured.load("320500", "bindings", "r.csv", table, &["--sum", "401"]).await.json(3);
+    assert_eq!((counts(&report), &report["partly"]), ([1, 0, 2], &json!(1)));
+    check_reasons(&report, &["the relation is in the ledger, but not this quota", "no such beneficiary"]);
+    secured.load("320500", "balances", "b.csv", "certno,balance\nTEST-1,1000\n", &[]).await.done("");
+    assert_eq!(counts(&secured.load("320500", "bindings", "r.csv", table, &[]).await.json(3)), [1, 1, 1]);
+    assert_eq!(counts(&secured.load("32", "bindings", "copy.csv", table, &[]).await.json(3)), [0, 2, 1]);
+    let report = secured
         .load("32", "bindings", "other.csv", table.replace("400.00", "300").replace("父母", "配偶"), &[])
         .await;
-    check_reasons(&told.json(3), &["with another amount", "another kinship", "no such beneficiary"]);
-    assert_eq!(desk.account("TEST-1").await.reserved, "400.00");
+    check_reasons(&report.json(3), &["with another amount", "another kinship", "no such beneficiary"]);
+    assert_eq!(secured.account("TEST-1").await.reserved, "400.00");
 
-    for relation in desk.person("TEST-2").await.donors {
-        desk.one.done(desk.one.acting_as(Caller::person(id("TEST-2"))).release_relation(relation)).await;
+    for relation in secured.person("TEST-2").await.donors {
+        secured
+            .one
+            .done(secured.one.acting_as(Caller::person(id("TEST-2"))).release_relation(relation))
+            .await;
     }
-    desk.load("32", "bindings", "copy.csv", table, &[]).await.json(3);
-    assert!(desk.person("TEST-2").await.donors.is_empty());
-    let told = desk.load("32", "bindings", "copy.csv", table, &["--restart"]).await.json(3);
-    check_reasons(&told, &["has ended since", "no such beneficiary"]);
-    assert_eq!(desk.account("TEST-1").await.reserved, "0.00");
-    desk.one.node.shutdown().await;
+    secured.load("32", "bindings", "copy.csv", table, &[]).await.json(3);
+    assert!(secured.person("TEST-2").await.donors.is_empty());
+    let report = secured.load("32", "bindings", "copy.csv", table, &["--restart"]).await.json(3);
+    check_reasons(&report, &["has ended since", "no such beneficiary"]);
+    assert_eq!(secured.account("TEST-1").await.reserved, "0.00");
+    secured.one.node.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_province_with_its_own_book_loads_only_frozen_money() {
-    let desk = Secured::with_areas().await;
+    let secured = Secured::with_areas().await;
     let keeping = ["scheme", "keeping", "outside", "--province", "32", "--from", "soon"];
-    fs::write(desk.path("keeping"), crate::program::gongji(keeping).await.done("").out).expect("written");
-    desk.run("32", &["submit", "--file", &desk.path("keeping")]).await.done("account_keeping_set");
-    desk.one.later(Duration::from_secs(61));
-    desk.load("32", "persons", "p.csv", PERSONS, &[]).await.done("");
-    desk.load("32", "balances", "b.csv", "certno,balance\nTEST-1,1000\n", &[])
+    fs::write(secured.path("keeping"), crate::program::gongji(keeping).await.done("").out).expect("written");
+    secured.run("32", &["submit", "--file", &secured.path("keeping")]).await.done("account_keeping_set");
+    secured.one.later(Duration::from_secs(61));
+    secured.load("32", "persons", "p.csv", PERSONS, &[]).await.done("");
+    secured
+        .load("32", "balances", "b.csv", "certno,balance\nTEST-1,1000\n", &[])
         .await
         .failed(3, "in its own book");
     let table = "donor_certno,beneficiary_certno,kinship,since,quota,freeze\n\
         TEST-1,TEST-2,parent,2025-03-01,400,DJ-1\nTEST-3,TEST-2,parent,2025-03-01,50,\nTEST-1,TEST-3,spouse,2025-03-01,400,DJ-1\n";
-    for (name, should) in [("r.csv", [1, 0, 2]), ("copy.csv", [0, 1, 2])] {
-        let told = desk.load("32", "bindings", name, table, &[]).await.json(3);
-        assert_eq!(counts(&told), should);
-        check_reasons(&told, &["name the freeze", "REFERENCE_USED"]);
+    for (name, expected) in [("r.csv", [1, 0, 2]), ("copy.csv", [0, 1, 2])] {
+        let report = secured.load("32", "bindings", name, table, &[]).await.json(3);
+        assert_eq!(counts(&report), expected);
+        check_reasons(&report, &["name the freeze", "REFERENCE_USED"]);
     }
-    assert_eq!(desk.person("TEST-2").await.donors.len(), 1, "no relation without its freeze");
-    desk.run("32", &["query", "booking", "320500", "DJ-1"]).await.done("funding").done("400.00");
-    fs::write(desk.path("book.csv"), "证件号码,余额,冻结金额\nTEST-1,1000,400\nTEST-7,55,0\n")
+    assert_eq!(secured.person("TEST-2").await.donors.len(), 1, "no relation without its freeze");
+    secured.run("32", &["query", "booking", "320500", "DJ-1"]).await.done("funding").done("400.00");
+    fs::write(secured.path("book.csv"), "证件号码,余额,冻结金额\nTEST-1,1000,400\nTEST-7,55,0\n")
         .expect("written");
     let compare =
-        ["accounts", "compare", "--theirs", &desk.path("book.csv"), "--person-key", &desk.path("key")];
-    desk.run("32", &compare).await.done("the books agree");
-    desk.one.node.shutdown().await;
+        ["accounts", "compare", "--theirs", &secured.path("book.csv"), "--person-key", &secured.path("key")];
+    secured.run("32", &compare).await.done("the books agree");
+    secured.one.node.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -201,13 +216,14 @@ async fn a_load_that_was_killed_goes_on_days_later_with_the_same_counts() {
     let all = table((1..=12_000).collect());
     fs::write(&file, &all).expect("written");
 
-    for (kind, bytes, should) in [("persons", 30_000, [597, 3, 11_400]), ("balances", 100_000, [597, 3, 0])] {
+    for (kind, bytes, expected) in [("persons", 30_000, [597, 3, 11_400]), ("balances", 100_000, [597, 3, 0])]
+    {
         one.gongji(["load", kind, text(&before), "--area", "320500"]).await.done("");
         let load = ["load", kind, text(&file), "--area", "320500", "-o", "json"];
         // The answers stop after so many bytes, behind the list of accounts, while further batches are done.
-        let (address, mut hangs) = hanging(one.address(), bytes).await;
-        let mut program = started(&[&load[..], &["--addr", &address]].concat());
-        tokio::time::timeout(HANG, hangs.recv()).await.expect("in time").expect("it hangs");
+        let (address, mut hangs) = hanging_proxy(one.address(), bytes).await;
+        let mut program = spawn(&[&load[..], &["--addr", &address]].concat());
+        tokio::time::timeout(HANG_TIMEOUT, hangs.recv()).await.expect("in time").expect("it hangs");
         program.kill().await.expect("killed");
 
         fs::write(&file, all.replace("1.50", "1.60")).expect("written");
@@ -216,9 +232,9 @@ async fn a_load_that_was_killed_goes_on_days_later_with_the_same_counts() {
         one.later(Duration::from_secs(3 * 86_400));
         // With the next entry, the ledger forgets all request ids.
         one.done(one.national().register_area(if kind == "persons" { "320600" } else { "320700" })).await;
-        let ran = one.gongji(load).await;
-        assert!(ran.err.contains("going on with an earlier load"), "{ran:?}");
-        assert_eq!(counts(&ran.json(if should[2] > 0 { 3 } else { 0 })), should);
+        let output = one.gongji(load).await;
+        assert!(output.err.contains("going on with an earlier load"), "{output:?}");
+        assert_eq!(counts(&output.json(if expected[2] > 0 { 3 } else { 0 })), expected);
     }
     let rejects = fs::read_to_string(dir.path().join("all.rejects.csv")).expect("the rejects");
     let lines = rejects.lines().skip(1).map(|line| line.split('"').nth(11).expect("a line").to_owned());

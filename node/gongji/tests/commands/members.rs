@@ -2,7 +2,7 @@
 //! be decided.
 
 use crate::one::{address, form, member, settings};
-use crate::program::{HANG, Ran, gongji, shutdown, until};
+use crate::program::{CommandOutput, HANG_TIMEOUT, gongji, shutdown, wait_until};
 use node::Node;
 use proto::v1 as pb;
 use proto::v1::cluster_client::ClusterClient;
@@ -14,13 +14,13 @@ use tokio::sync::watch;
 use tonic::transport::Channel;
 
 /// Runs `gongji cluster` at a node.
-async fn cluster(node: &Node, words: &[&str]) -> Ran {
+async fn cluster(node: &Node, words: &[&str]) -> CommandOutput {
     let address = address(node);
     gongji([&["cluster"], words, &["--addr", &address]].concat()).await
 }
 
-async fn status(door: &mut ClusterClient<Channel>) -> pb::StatusResponse {
-    door.status(pb::StatusRequest::default()).await.expect("a status").into_inner()
+async fn status(stub: &mut ClusterClient<Channel>) -> pb::StatusResponse {
+    stub.status(pb::StatusRequest::default()).await.expect("a status").into_inner()
 }
 
 async fn started(id: u64, dir: &Path) -> Node {
@@ -35,23 +35,26 @@ async fn three(dir: &Path) -> [Node; 3] {
 async fn a_leader_hands_over_and_who_leaves_is_demoted_first() {
     let dir = tempfile::tempdir().expect("a folder");
     let nodes = three(dir.path()).await;
-    let mut door = ClusterClient::new(form(&nodes).await.channel());
+    let mut stub = ClusterClient::new(form(&nodes).await.channel());
     let [first, _, third] = &nodes;
 
     cluster(third, &["hand-over", "12000001"]).await.done("12000001");
-    until("all know who leads", async || status(&mut door).await.leader == 12_000_001).await;
+    wait_until("all know who leads", async || status(&mut stub).await.leader == 12_000_001).await;
     cluster(third, &["hand-over", "44000001"]).await.failed(3, "44000001 does not vote");
     cluster(third, &["remove", "12000001"]).await.failed(3, "gongji cluster demote 12000001");
 
     // The leader itself: another leads first.
     cluster(third, &["demote", "12000001"]).await.done("has not been a voter since");
-    let known = status(&mut door).await;
-    assert_eq!(known.margin.as_ref().map(|margin| (margin.voters, margin.needed)), Some((2, 2)));
-    assert!(known.leader != 12_000_001 && known.nodes.iter().all(|node| !node.changing), "{known:?}");
+    let overview = status(&mut stub).await;
+    assert_eq!(overview.margin.as_ref().map(|margin| (margin.voters, margin.needed)), Some((2, 2)));
+    assert!(
+        overview.leader != 12_000_001 && overview.nodes.iter().all(|node| !node.changing),
+        "{overview:?}"
+    );
     // Twice is as good as once; who is no member is told so.
     cluster(first, &["demote", "12000001"]).await.done("");
     cluster(first, &["remove", "12000001", "-o", "json"]).await.done("index");
-    assert_eq!(status(&mut door).await.nodes.len(), 2);
+    assert_eq!(status(&mut stub).await.nodes.len(), 2);
     cluster(first, &["demote", "12000001"]).await.failed(3, "is not a member");
     shutdown(nodes).await;
 }
@@ -69,12 +72,12 @@ async fn a_node_is_asked_who_it_is_before_it_is_added() {
     let peers = learner.peer_address();
     let clients = learner.api_address();
     let good = format!("44000001={peers},{clients}");
-    for (member, why) in [
+    for (member, expected) in [
         (format!("44000001=127.0.0.1:1,{clients}"), "address for other nodes"),
         (format!("44000001={peers},127.0.0.1:1"), "address for clients"),
         (format!("45000001={peers},{clients}"), "node 44000001 answers there"),
     ] {
-        cluster(&first, &["add-learner", &member]).await.failed(3, why);
+        cluster(&first, &["add-learner", &member]).await.failed(3, expected);
     }
     cluster(&first, &["add-learner", &good]).await.done("");
     let elsewhere = format!("44000001={peers},127.0.0.1:1");
@@ -92,10 +95,10 @@ async fn nobody_goes_without_whom_nothing_can_be_decided() {
     // The third machine votes, and is gone.
     nodes.pop().expect("three").kill().await;
     let misses = |node: &Node| {
-        let standing = node.consensus().status();
-        standing.leader.is_some() && !standing.heard.contains(&13_000_001)
+        let status = node.consensus().status();
+        status.leader.is_some() && !status.responsive.contains(&13_000_001)
     };
-    until("the leader misses it", async || nodes.iter().all(misses)).await;
+    wait_until("the leader misses it", async || nodes.iter().all(misses)).await;
 
     for node in ["11000001", "12000001"] {
         cluster(&nodes[1], &["demote", node]).await.failed(3, "only 1 of the 2 remaining voters");
@@ -111,56 +114,56 @@ async fn nobody_goes_without_whom_nothing_can_be_decided() {
 async fn only_a_member_is_replaced_and_only_by_another_node() {
     let dir = tempfile::tempdir().expect("a folder");
     let mut nodes = Vec::from(three(dir.path()).await);
-    let mut door = ClusterClient::new(form(&nodes).await.channel());
+    let mut stub = ClusterClient::new(form(&nodes).await.channel());
     let new = started(13_000_002, dir.path()).await;
     let words = |node: &Node| format!("{}={},{}", node.id(), node.peer_address(), node.api_address());
     let itself = cluster(&nodes[0], &["replace", "13000001", &words(&nodes[2])]).await;
     itself.failed(2, "cannot take its own place");
     let nobody = cluster(&nodes[0], &["replace", "31000001", &words(&new)]).await;
     nobody.failed(3, "31000001 is not a member");
-    let known = status(&mut door).await;
-    assert_eq!((known.nodes.len(), known.margin.map(|margin| margin.voters)), (3, Some(3)));
+    let overview = status(&mut stub).await;
+    assert_eq!((overview.nodes.len(), overview.margin.map(|margin| margin.voters)), (3, Some(3)));
 
     nodes.pop().expect("three").kill().await;
     // Twice is as good as once.
     for _ in 0..2 {
         cluster(&nodes[0], &["replace", "13000001", &words(&new)]).await.done("is no longer a member");
     }
-    let voters = status(&mut door).await.nodes.into_iter().filter(|node| node.voter);
+    let voters = status(&mut stub).await.nodes.into_iter().filter(|node| node.voter);
     assert_eq!(voters.map(|node| node.node).collect::<Vec<_>>(), [11_000_001, 12_000_001, 13_000_002]);
     shutdown(nodes.into_iter().chain([new])).await;
 }
 
 /// An address at which a node is reached, or nobody.
-struct Address {
+struct Relay {
     text: String,
-    of: watch::Sender<Option<SocketAddr>>,
+    target: watch::Sender<Option<SocketAddr>>,
 }
 
-impl Address {
-    async fn of(node: Option<SocketAddr>) -> Address {
+impl Relay {
+    async fn to(node: Option<SocketAddr>) -> Relay {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
         let text = listener.local_addr().expect("an address").to_string();
-        let (of, told) = watch::channel(node);
+        let (target, changes) = watch::channel(node);
         tokio::spawn(async move {
             while let Ok((mut from, _)) = listener.accept().await {
-                let mut told = told.clone();
-                let Some(node) = *told.borrow_and_update() else { continue };
+                let mut changes = changes.clone();
+                let Some(node) = *changes.borrow_and_update() else { continue };
                 tokio::spawn(async move {
                     let Ok(mut to) = TcpStream::connect(node).await else { return };
                     tokio::select! {
                         _ = tokio::io::copy_bidirectional(&mut from, &mut to) => {}
-                        _ = told.changed() => {}
+                        _ = changes.changed() => {}
                     }
                 });
             }
         });
-        Address { text, of }
+        Relay { text, target }
     }
 
     /// From now on another node is reached there; connections end.
-    fn becomes(&self, node: Option<SocketAddr>) {
-        self.of.send_replace(node);
+    fn redirect(&self, node: Option<SocketAddr>) {
+        self.target.send_replace(node);
     }
 }
 
@@ -171,22 +174,22 @@ async fn a_member_moves_again_and_back_under_one_leader() {
     let leader = &nodes[0];
     let mover = &nodes[2];
     let here = Some(mover.peer_address());
-    let places = [Address::of(here).await, Address::of(None).await, Address::of(None).await];
+    let relays = [Relay::to(here).await, Relay::to(None).await, Relay::to(None).await];
     let mut voters: Vec<pb::Member> = nodes.iter().map(member).collect();
-    voters[2].peer_address = places[0].text.clone();
+    voters[2].peer_address = relays[0].text.clone();
     let client = client::Client::connect([address(leader)]).await.expect("the door is open");
-    let mut door = ClusterClient::new(client.channel());
-    door.init(pb::InitRequest { voters, ..Default::default() }).await.expect("a cluster forms");
+    let mut stub = ClusterClient::new(client.channel());
+    stub.init(pb::InitRequest { voters, ..Default::default() }).await.expect("a cluster forms");
     let term = leader.consensus().term();
 
     for (from, to) in [(0, 1), (1, 2), (2, 0)] {
-        places[from].becomes(None);
-        places[to].becomes(here);
-        let words = format!("13000001={},{}", places[to].text, mover.api_address());
+        relays[from].redirect(None);
+        relays[to].redirect(here);
+        let words = format!("13000001={},{}", relays[to].text, mover.api_address());
         cluster(leader, &["move", &words]).await.done("");
         let last = leader.consensus().status().last_log;
         let hears = async || mover.state().applied().index() >= last;
-        until(&format!("anything reaches it after its move from {from} to {to}"), hears).await;
+        wait_until(&format!("anything reaches it after its move from {from} to {to}"), hears).await;
     }
     let is_same = leader.consensus().leads() && leader.consensus().term() == term;
     assert!(is_same, "another leader knows its place");
@@ -199,26 +202,26 @@ async fn a_member_with_another_directory_is_not_taken_for_the_one_that_is_known(
     let first = started(11_000_001, dir.path()).await;
     form(std::slice::from_ref(&first)).await;
     let learner = started(44_000_001, dir.path()).await;
-    let peers = Address::of(Some(learner.peer_address())).await;
-    let clients = Address::of(Some(learner.api_address())).await;
+    let peers = Relay::to(Some(learner.peer_address())).await;
+    let clients = Relay::to(Some(learner.api_address())).await;
     let words = format!("44000001={},{}", peers.text, clients.text);
     for _ in 0..2 {
         cluster(&first, &["add-learner", &words]).await.done("");
     }
     learner.kill().await;
     let empty = started(44_000_001, &dir.path().join("empty")).await;
-    peers.becomes(Some(empty.peer_address()));
-    clients.becomes(Some(empty.api_address()));
+    peers.redirect(Some(empty.peer_address()));
+    clients.redirect(Some(empty.api_address()));
     cluster(&first, &["add-learner", &words]).await.failed(3, "has another data directory");
     empty.kill().await;
     first.shutdown().await;
 }
 
 /// A door before a node: the first to come is let through, the others once it is open.
-async fn gate(before: &Node, mut open: watch::Receiver<bool>) -> String {
+async fn gate(node: &Node, mut open: watch::Receiver<bool>) -> String {
     let gate = TcpListener::bind("127.0.0.1:0").await.expect("a port");
     let address = gate.local_addr().expect("an address").to_string();
-    let behind = before.peer_address();
+    let target = node.peer_address();
     tokio::spawn(async move {
         let mut first = true;
         while let Ok((mut from, _)) = gate.accept().await {
@@ -226,7 +229,7 @@ async fn gate(before: &Node, mut open: watch::Receiver<bool>) -> String {
                 open.wait_for(|open| *open).await.ok();
             }
             tokio::spawn(async move {
-                let mut to = TcpStream::connect(behind).await?;
+                let mut to = TcpStream::connect(target).await?;
                 tokio::io::copy_bidirectional(&mut from, &mut to).await
             });
         }
@@ -239,32 +242,33 @@ async fn gate(before: &Node, mut open: watch::Receiver<bool>) -> String {
 async fn a_learner_is_waited_for_while_the_leader_hands_over() {
     let dir = tempfile::tempdir().expect("a folder");
     let nodes = three(dir.path()).await;
-    let mut door = ClusterClient::new(form(&nodes).await.channel());
+    let mut stub = ClusterClient::new(form(&nodes).await.channel());
     let learner = started(44_000_001, dir.path()).await;
     let (open, opened) = watch::channel(false);
     let peer_address = gate(&learner, opened).await;
     let words = format!("44000001={peer_address},{}", learner.api_address());
-    let asked = address(&nodes[2]);
-    let led = status(&mut door).await.leader;
-    let adding = async move { gongji(["cluster", "add-learner", &words, "--wait", "--addr", &asked]).await };
+    let contact = address(&nodes[2]);
+    let old_leader = status(&mut stub).await.leader;
+    let adding =
+        async move { gongji(["cluster", "add-learner", &words, "--wait", "--addr", &contact]).await };
     let adding = tokio::spawn(adding);
-    let is_member = async || status(&mut door).await.nodes.iter().any(|known| known.node == 44_000_001);
-    until("it is added", is_member).await;
+    let is_member = async || status(&mut stub).await.nodes.iter().any(|known| known.node == 44_000_001);
+    wait_until("it is added", is_member).await;
     // The call itself ends when another leads.
     let request =
         pb::AddLearnerRequest { member: Some(pb::Member { peer_address, ..member(&learner) }), wait: true };
-    let mut direct = door.clone();
+    let mut direct = stub.clone();
     let waiting = tokio::spawn(async move { direct.add_learner(request).await });
     cluster(&nodes[1], &["hand-over"]).await.done("");
-    let told =
+    let response =
         tokio::time::timeout(Duration::from_secs(5), waiting).await.expect("not at the end of its time");
-    let told = told.expect("it ends").expect_err("nobody has heard of it");
-    assert!(told.message().contains("still catching up"), "{told:?}");
-    assert_ne!(status(&mut door).await.leader, led);
+    let response = response.expect("it ends").expect_err("nobody has heard of it");
+    assert!(response.message().contains("still catching up"), "{response:?}");
+    assert_ne!(status(&mut stub).await.leader, old_leader);
     assert!(!adding.is_finished(), "nobody has heard of it");
 
     open.send(true).expect("the gate stands");
-    let ran = tokio::time::timeout(HANG, adding).await.expect("it is answered").expect("it ends");
-    ran.done("44000001");
+    let output = tokio::time::timeout(HANG_TIMEOUT, adding).await.expect("it is answered").expect("it ends");
+    output.done("44000001");
     shutdown(nodes.into_iter().chain([learner])).await;
 }

@@ -12,8 +12,8 @@ const KEY: &str = "made-up-key";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_clerk_finds_a_person_by_the_identity_number_and_learns_why_he_paid_cash() {
-    let desk = Secured::new().await;
-    let one = &desk.one;
+    let secured = Secured::new().await;
+    let one = &secured.one;
     let father = PersonKey::new(KEY).person("01", NUMBER);
     furnish(one, yuan("5000.00")).await;
     let suzhou = one.acting_as(Caller::agency(SUZHOU));
@@ -24,37 +24,44 @@ async fn a_clerk_finds_a_person_by_the_identity_number_and_learns_why_he_paid_ca
     let relation = bound.relation().expect("a relation");
     one.done(suzhou.set_quota(relation, yuan("2000.00"))).await;
     one.done(hospital.settle(&father, HOSPITAL, yuan("512.00"))).await;
-    desk.run("41", &["query", "overview", &father]).await.done("1488.00 yuan would pay a bill in 410100 now");
+    secured
+        .run("41", &["query", "overview", &father])
+        .await
+        .done("1488.00 yuan would pay a bill in 410100 now");
     one.done(suzhou.set_insurance_status(DAUGHTER, InsuranceStatus::Frozen)).await;
     one.done(hospital.settle(&father, HOSPITAL, yuan("80.00"))).await;
 
-    fs::write(desk.path("key"), KEY).expect("written");
-    fs::write(desk.path("number"), format!("{}\r\n", NUMBER.to_lowercase())).expect("written");
+    fs::write(secured.path("key"), KEY).expect("written");
+    fs::write(secured.path("number"), format!("{}\r\n", NUMBER.to_lowercase())).expect("written");
     let mut command = Command::new(env!("CARGO_BIN_EXE_gongji"));
-    command.args(["--lang", "zh", "query", "overview", "--person-key", &desk.path("key")]);
-    command.args(["--certs", &desk.path("41"), "--addr", &one.node.api_address().to_string()]);
+    command.args(["--lang", "zh", "query", "overview", "--person-key", &secured.path("key")]);
+    command.args(["--certs", &secured.path("41"), "--addr", &one.node.api_address().to_string()]);
     let output =
-        command.stdin(File::open(desk.path("number")).expect("a file")).output().await.expect("it runs");
+        command.stdin(File::open(secured.path("number")).expect("a file")).output().await.expect("it runs");
     let page = String::from_utf8(output.stdout).expect("UTF-8");
     let cash = page.lines().find(|line| line.contains(" 80.00")).unwrap_or_default();
     assert!(page.contains("可用 0.00 元") && page.contains(&father) && cash.contains("冻结"), "{page}");
-    let (trail, _) = node::health::admin_log::read(&desk.dir.path().join("node")).expect("a trail");
+    let (trail, _) = node::health::admin_log::read(&secured.dir.path().join("node")).expect("a trail");
     assert!(trail.concat().contains(&father) && !trail.concat().contains(&NUMBER[..17]), "{trail:?}");
 
     one.done(suzhou.release_relation(relation)).await;
-    desk.run("320500", &["query", "overview", DAUGHTER]).await.done("Paid for relatives").done(" 512.00");
+    secured.run("320500", &["query", "overview", DAUGHTER]).await.done("Paid for relatives").done(" 512.00");
     let history =
-        desk.run("320500", &["query", "history", DAUGHTER, "--side", "donor"]).await.done(" 512.00");
+        secured.run("320500", &["query", "history", DAUGHTER, "--side", "donor"]).await.done(" 512.00");
     assert!(!history.out.contains("cash"), "only her part: {}", history.out);
-    desk.run("41", &["query", "relations", &father]).await.done("Relations that have ended").done(relation);
-    desk.one.node.shutdown().await;
+    secured
+        .run("41", &["query", "relations", &father])
+        .await
+        .done("Relations that have ended")
+        .done(relation);
+    secured.one.node.shutdown().await;
 }
 
 #[tokio::test]
 async fn an_identity_number_in_the_place_of_an_id_is_refused_before_a_node_is_asked() {
     for what in ["overview", "person", "balances", "relations", "history", "grants"] {
-        let ran = gongji(["query", what, NUMBER, "--addr", "not-an-address"]).await;
-        assert!(!ran.err.contains(NUMBER), "{ran:?}");
-        ran.failed(2, "gongji query overview --person-key");
+        let output = gongji(["query", what, NUMBER, "--addr", "not-an-address"]).await;
+        assert!(!output.err.contains(NUMBER), "{output:?}");
+        output.failed(2, "gongji query overview --person-key");
     }
 }

@@ -1,6 +1,6 @@
 //! `gongji person`: the key for persons, and the ids that follow from it.
 
-use crate::program::{Ran, text};
+use crate::program::{CommandOutput, text};
 use serde_json::{Value, json};
 use std::fs::{self, File, Permissions};
 use std::os::unix::fs::PermissionsExt;
@@ -11,14 +11,14 @@ use std::process::Command;
 const ID: &str = "5477aa43-fad6-86de-8078-92fa4f49a8eb";
 
 /// Runs `gongji person` in a folder, with this standard input.
-fn person(dir: &Path, arguments: &[&str], input: &str) -> Ran {
+fn person(dir: &Path, arguments: &[&str], input: &str) -> CommandOutput {
     let file = dir.join("input");
     fs::write(&file, input).expect("a file");
     let mut command = Command::new(env!("CARGO_BIN_EXE_gongji"));
     command.arg("person").args(arguments).current_dir(dir).env("GONGJI_LANG", "en");
     let output = command.stdin(File::open(file).expect("a file")).output().expect("the program runs");
     let [out, err] = [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).expect("UTF-8"));
-    Ran { code: output.status.code().expect("no signal ended it"), out, err }
+    CommandOutput { code: output.status.code().expect("no signal ended it"), out, err }
 }
 
 /// A folder with the short key `weak`, which everybody can read.
@@ -46,25 +46,25 @@ fn a_new_key_is_private_and_replaces_no_file() {
 #[test]
 fn a_weak_key_gives_its_ids_with_warnings() {
     let dir = with_a_weak_key();
-    let ran = person(
+    let output = person(
         dir.path(),
         &["ids", "--person-key", "weak"],
         "TEST-ID-000X\r\n01, test-id-000x\n04,TEST-ID-000X\n",
     );
-    let ids: Vec<&str> = ran.out.lines().collect();
-    assert!(matches!(ids[..], [ID, ID, other] if other != ID), "{ran:?}");
+    let ids: Vec<&str> = output.out.lines().collect();
+    assert!(matches!(ids[..], [ID, ID, other] if other != ID), "{output:?}");
     assert!(
-        ran.code == 0 && ran.err.contains("guessed") && ran.err.contains("open to other users"),
-        "{ran:?}"
+        output.code == 0 && output.err.contains("guessed") && output.err.contains("open to other users"),
+        "{output:?}"
     );
 }
 
 #[test]
 fn a_bad_line_is_named_without_its_number() {
     let dir = with_a_weak_key();
-    let ran = person(dir.path(), &["ids", "--person-key", "weak"], "TEST-ID-000X\nTEST-ID-0002,01\n");
-    assert!(!ran.err.contains("TEST-ID"), "{ran:?}");
-    ran.failed(2, "line 2");
+    let output = person(dir.path(), &["ids", "--person-key", "weak"], "TEST-ID-000X\nTEST-ID-0002,01\n");
+    assert!(!output.err.contains("TEST-ID"), "{output:?}");
+    output.failed(2, "line 2");
 }
 
 #[test]

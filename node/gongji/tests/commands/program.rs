@@ -11,20 +11,20 @@ use std::path::Path;
 use std::time::Duration;
 
 /// Only what hangs takes that long.
-pub const HANG: Duration = Duration::from_secs(60);
+pub const HANG_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The result of a run.
 #[derive(Debug)]
-pub struct Ran {
+pub struct CommandOutput {
     pub code: i32,
     pub out: String,
     pub err: String,
 }
 
-impl Ran {
+impl CommandOutput {
     /// Checks that the program has succeeded, and printed this.
     #[track_caller]
-    pub fn done(self, text: &str) -> Ran {
+    pub fn done(self, text: &str) -> CommandOutput {
         assert!(self.code == 0 && self.out.contains(text), "{text}: {self:?}");
         self
     }
@@ -39,12 +39,12 @@ impl Ran {
     #[track_caller]
     pub fn json(self, code: i32) -> Value {
         assert_eq!(self.code, code, "{self:?}");
-        serde_json::from_str(&self.out).unwrap_or_else(|problem| panic!("{problem}: {self:?}"))
+        serde_json::from_str(&self.out).unwrap_or_else(|error| panic!("{error}: {self:?}"))
     }
 }
 
 /// Runs the program in English, without settings from the environment.
-pub async fn gongji<S: AsRef<OsStr>>(arguments: impl IntoIterator<Item = S>) -> Ran {
+pub async fn gongji<S: AsRef<OsStr>>(arguments: impl IntoIterator<Item = S>) -> CommandOutput {
     let mut command = tokio::process::Command::new(env!("CARGO_BIN_EXE_gongji"));
     command
         .args(arguments)
@@ -52,10 +52,10 @@ pub async fn gongji<S: AsRef<OsStr>>(arguments: impl IntoIterator<Item = S>) -> 
         .env_remove("GONGJI_ADDR")
         .stdin(std::process::Stdio::null())
         .kill_on_drop(true);
-    let ran = tokio::time::timeout(HANG, command.output()).await;
-    let output = ran.expect("it ends in time").expect("the program runs");
+    let result = tokio::time::timeout(HANG_TIMEOUT, command.output()).await;
+    let output = result.expect("it ends in time").expect("the program runs");
     let text = |bytes: Vec<u8>| String::from_utf8(bytes).expect("UTF-8");
-    Ran {
+    CommandOutput {
         code: output.status.code().expect("no signal ended it"),
         out: text(output.stdout),
         err: text(output.stderr),
@@ -64,8 +64,8 @@ pub async fn gongji<S: AsRef<OsStr>>(arguments: impl IntoIterator<Item = S>) -> 
 
 impl One {
     /// Starts the only voter of a cluster that has its data already.
-    pub async fn again(settings: Settings) -> One {
-        let settings = Settings { expected: node::offline::data_dir::Expected::Kept, ..settings };
+    pub async fn restart(settings: Settings) -> One {
+        let settings = Settings { expected: node::offline::data_dir::Expected::Existing, ..settings };
         let clock = settings.clock.clone();
         let node = Node::start(settings).await.expect("it starts");
         let client = Client::connect([address(&node)]).await.expect("a client");
@@ -78,7 +78,7 @@ impl One {
     }
 
     /// Runs the program against this node.
-    pub async fn gongji<S: AsRef<OsStr>>(&self, arguments: impl IntoIterator<Item = S>) -> Ran {
+    pub async fn gongji<S: AsRef<OsStr>>(&self, arguments: impl IntoIterator<Item = S>) -> CommandOutput {
         let arguments = arguments.into_iter().map(|argument| argument.as_ref().to_os_string());
         gongji(arguments.chain(["--addr".into(), self.address().into()])).await
     }
@@ -105,13 +105,13 @@ pub fn text(path: &Path) -> &str {
 }
 
 /// Waits until something holds.
-pub async fn until(what: &str, mut holds: impl AsyncFnMut() -> bool) {
+pub async fn wait_until(what: &str, mut holds: impl AsyncFnMut() -> bool) {
     let held = async {
         while !holds().await {
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
     };
-    tokio::time::timeout(HANG, held).await.unwrap_or_else(|_| panic!("never: {what}"));
+    tokio::time::timeout(HANG_TIMEOUT, held).await.unwrap_or_else(|_| panic!("never: {what}"));
 }
 
 /// Stops nodes, one after the other.
@@ -146,7 +146,7 @@ impl Secured {
             let names: Vec<Name> = names.split(' ').map(|name| name.parse().expect("a name")).collect();
             let folder = dir.path().join(folder);
             issue::request(&folder, "own", &names[0]).expect("a key");
-            let key = issue::requested(&folder.join("own.csr")).expect("its request");
+            let key = issue::read_request_key(&folder.join("own.csr")).expect("its request");
             let certificate = authority.issue(&names, &[], &key, valid()).expect("a certificate");
             std::fs::write(folder.join("own.crt"), certificate).expect("written");
             std::fs::copy(path("ca/ca.crt"), folder.join("ca.crt")).expect("copied");
@@ -170,7 +170,7 @@ impl Secured {
     }
 
     /// Runs the program with the certificate of a province or an area.
-    pub async fn run(&self, who: &str, arguments: &[&str]) -> Ran {
+    pub async fn run(&self, who: &str, arguments: &[&str]) -> CommandOutput {
         let address = self.one.node.api_address().to_string();
         let certs = self.path(who);
         gongji([arguments, &["--addr", &address, "--certs", &certs]].concat()).await
@@ -178,7 +178,7 @@ impl Secured {
 }
 
 /// Starts the program, which is killed when the result is dropped.
-pub fn started(arguments: &[&str]) -> tokio::process::Child {
+pub fn spawn(arguments: &[&str]) -> tokio::process::Child {
     let mut command = tokio::process::Command::new(env!("CARGO_BIN_EXE_gongji"));
     command.args(arguments).env("GONGJI_LANG", "en").stdout(std::process::Stdio::null()).kill_on_drop(true);
     command.stderr(std::process::Stdio::null()).spawn().expect("the program runs")

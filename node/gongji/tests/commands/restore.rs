@@ -1,14 +1,14 @@
 //! Exports, watches and feeds across a restore.
 
 use crate::one::{NODE, One, address, member, settings};
-use crate::program::{HANG, Ran, gongji, one, text, until, with_addresses};
+use crate::program::{CommandOutput, HANG_TIMEOUT, gongji, one, text, wait_until, with_addresses};
 use client::{Client, Error, Reason, v1};
 use node::{Node, Settings};
 use std::path::{Path, PathBuf};
 use tokio::time::timeout;
 
 /// Runs a command that creates a cluster with this node.
-async fn create(node: &Settings, command: &[&str]) -> Ran {
+async fn create(node: &Settings, command: &[&str]) -> CommandOutput {
     let first = format!("{}={},{}", node.node, node.listen_peer, node.listen_api);
     gongji([command, &["--data-dir", text(&node.data_dir), "--node", &first]].concat()).await
 }
@@ -17,7 +17,7 @@ async fn create(node: &Settings, command: &[&str]) -> Ran {
 async fn start(dir: &Path, node: u64, command: &[&str]) -> One {
     let node = with_addresses(node, &dir.join(node.to_string()));
     create(&node, command).await.done("new cluster ");
-    One::again(node).await
+    One::restart(node).await
 }
 
 /// Registers an area. Returns the log index.
@@ -25,7 +25,7 @@ async fn register(one: &One, area: &str) -> u64 {
     one.done(one.national().register_area(area)).await.index
 }
 
-async fn export(one: &One, from: u64, out: &Path) -> Ran {
+async fn export(one: &One, from: u64, out: &Path) -> CommandOutput {
     one.gongji(["ledger", "export", "--from", &from.to_string(), "--out", text(out)]).await
 }
 
@@ -56,7 +56,7 @@ async fn exports_from_before_and_after_a_restore_import_together() {
     export(&new, kept + 1, &after).await.done("");
     export(&new, last, &late).await.done("");
     new.node.shutdown().await;
-    let (_place, stranger) = one().await;
+    let (_stranger_dir, stranger) = one().await;
     export(&stranger, 1, &other).await.done("");
     stranger.node.shutdown().await;
 
@@ -67,19 +67,19 @@ async fn exports_from_before_and_after_a_restore_import_together() {
     };
     import(&[&before, &late]).await.failed(2, &format!("begins at log index {last}, not at {}", kept + 1));
     import(&[&other, &lost]).await.failed(2, "is not known to continue cluster");
-    let ran = import(&[&before, &after, &lost]).await.done("the digest is that of the export, too");
-    assert_eq!(ran.err.matches(&format!("was restored to log index {kept}")).count(), 2, "{ran:?}");
+    let output = import(&[&before, &after, &lost]).await.done("the digest is that of the export, too");
+    assert_eq!(output.err.matches(&format!("was restored to log index {kept}")).count(), 2, "{output:?}");
 }
 
 /// Checks that a node refuses a watch and a feed from an index, because the ledger was restored to another.
-async fn assert_told(node: &Node, from: u64, kept: u64) {
+async fn assert_reports_restore(node: &Node, from: u64, kept: u64) {
     let client = Client::connect([address(node)]).await.expect("a client");
     let mut watch = client.watch(from);
     let mut feed = client.feed(Some(from));
-    let ended = timeout(HANG, async { [watch.next().await.map(drop), feed.next().await.map(drop)] });
-    for ended in ended.await.expect("both end") {
-        let Err(Error::Rejected { reason: Some(Reason::IndexInFuture), message, .. }) = &ended else {
-            panic!("{ended:?}")
+    let result = timeout(HANG_TIMEOUT, async { [watch.next().await.map(drop), feed.next().await.map(drop)] });
+    for result in result.await.expect("both end") {
+        let Err(Error::Rejected { reason: Some(Reason::IndexInFuture), message, .. }) = &result else {
+            panic!("{result:?}")
         };
         assert!(message.contains(&format!("restored to index {kept}: forget")), "{message}");
     }
@@ -104,12 +104,12 @@ async fn those_who_follow_are_told_of_a_restore_by_every_node_and_after_another_
 
     let new = start(dir, NODE + 1, &["restore", "--from", text(&backup)]).await;
     let first = register(&new, "320300").await;
-    assert_told(&new.node, seen + 1, kept).await;
+    assert_reports_restore(&new.node, seen + 1, kept).await;
     assert_eq!(new.client.watch(kept + 1).next().await.expect("it goes on").index, first);
-    let told = format!("restored to log index {kept}: forget");
-    export(&new, seen + 1, &journal).await.failed(8, &told);
-    new.gongji(["feed", "--out", text(&events)]).await.failed(8, &told);
-    new.gongji(["feed", "--from", &(seen + 1).to_string()]).await.failed(8, &told);
+    let expected = format!("restored to log index {kept}: forget");
+    export(&new, seen + 1, &journal).await.failed(8, &expected);
+    new.gongji(["feed", "--out", text(&events)]).await.failed(8, &expected);
+    new.gongji(["feed", "--from", &(seen + 1).to_string()]).await.failed(8, &expected);
     // A file that was lost can be sent again. With a second seed of its ids, the command reads the journal first.
     let ids = dir.join("day.jsonl.ids");
     let record = std::fs::read_to_string(&ids).expect("a record");
@@ -118,16 +118,19 @@ async fn those_who_follow_are_told_of_a_restore_by_every_node_and_after_another_
     new.gongji(["submit", "--file", text(&file)]).await.done("OUTCOME_DONE");
 
     let joined = Node::start(settings(41_000_001, &dir.join("joined"))).await.expect("it starts");
-    let asked = v1::AddLearnerRequest { member: Some(member(&joined)), wait: false };
-    v1::cluster_client::ClusterClient::new(new.client.channel()).add_learner(asked).await.expect("it joins");
-    until("it has caught up", async || joined.state().applied().index() >= first).await;
-    assert_told(&joined, seen + 1, kept).await;
+    let request = v1::AddLearnerRequest { member: Some(member(&joined)), wait: false };
+    v1::cluster_client::ClusterClient::new(new.client.channel())
+        .add_learner(request)
+        .await
+        .expect("it joins");
+    wait_until("it has caught up", async || joined.state().applied().index() >= first).await;
+    assert_reports_restore(&joined, seen + 1, kept).await;
     joined.shutdown().await;
     new.node.shutdown().await;
 
     let survivor = dir.join((NODE + 1).to_string());
     let third = start(dir, NODE + 2, &["recover", "--accept-loss", "--from", text(&survivor)]).await;
-    assert_told(&third.node, seen + 1, kept).await;
+    assert_reports_restore(&third.node, seen + 1, kept).await;
     assert_eq!(third.client.watch(kept + 1).next().await.expect("it goes on").index, first);
     third.node.shutdown().await;
 }

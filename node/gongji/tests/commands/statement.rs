@@ -3,7 +3,7 @@
 
 use crate::family::{DAUGHTER, FATHER, HOSPITAL, ZHENGZHOU, bind, furnish, yuan};
 use crate::one::{NODE, One, set, settings};
-use crate::program::{Ran, gongji, text};
+use crate::program::{CommandOutput, gongji, text};
 use client::{Caller, DebitReason, Kinship};
 use node::Settings;
 use proto::v1 as pb;
@@ -44,7 +44,7 @@ async fn spend(one: &One) -> Vec<String> {
 }
 
 fn read(path: &Path) -> String {
-    fs::read_to_string(path).unwrap_or_else(|why| panic!("{}: {why}", path.display()))
+    fs::read_to_string(path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -56,26 +56,26 @@ async fn a_month_is_stated_closed_and_compared() {
 
     // The SDK's pages, however small, and of a province that has nothing to do with it.
     let movements = one.client.movements("2026-10").page_size(1).all().await.expect("answered");
-    let told: Vec<(&str, &str)> =
+    let listed: Vec<(&str, &str)> =
         movements.iter().map(|row| (row.position.as_str(), row.amount.as_str())).collect();
     let expected = [(&ids[0], "98.60"), (&ids[1], "50.00"), (&ids[2], "7.00"), (&ids[3], "-8.60")];
-    assert_eq!(told, expected.map(|(id, amount)| (id.as_str(), amount)));
+    assert_eq!(listed, expected.map(|(id, amount)| (id.as_str(), amount)));
     assert_eq!(movements[3].kind(), pb::MovementKind::Refund);
     assert_eq!(movements[3].payment, ids[0]);
     assert!(one.client.movements("2026-10").province("44").all().await.expect("answered").is_empty());
     let bad = one.client.movements("2026-13").all().await;
     assert!(matches!(bad, Err(client::Error::Malformed { field, .. }) if field == "month"));
-    let mut door = pb::query_client::QueryClient::new(one.client.channel());
-    let asked = pb::ListMovementsRequest { month: "2026-10".into(), page_size: 1, ..Default::default() };
-    let page = door.list_movements(asked.clone()).await.expect("a page").into_inner();
+    let mut stub = pb::query_client::QueryClient::new(one.client.channel());
+    let request = pb::ListMovementsRequest { month: "2026-10".into(), page_size: 1, ..Default::default() };
+    let page = stub.list_movements(request.clone()).await.expect("a page").into_inner();
     let other =
-        pb::ListMovementsRequest { month: "2026-11".into(), page_token: page.next_page_token, ..asked };
-    let status = door.list_movements(other).await.expect_err("a token of another month");
+        pb::ListMovementsRequest { month: "2026-11".into(), page_token: page.next_page_token, ..request };
+    let status = stub.list_movements(other).await.expect_err("a token of another month");
     assert_eq!(proto::status::reason_of(&status), Some(pb::Reason::PageTokenInvalid));
 
     // An open month is stated only when that is wanted, and says so.
     let build = ["statement", "build", "2026-10", "--province", "32", "--out"];
-    let Ran { code, err, .. } = one.gongji([&build[..], &[&folder("32")]].concat()).await;
+    let CommandOutput { code, err, .. } = one.gongji([&build[..], &[&folder("32")]].concat()).await;
     assert!(code == 3 && err.contains("2026-10 is not closed"), "{err}");
     assert!(err.contains("close_period") && err.contains("--open"), "{err}");
     assert!(!dir.path().join("32").exists(), "nothing is begun");
@@ -90,12 +90,12 @@ async fn a_month_is_stated_closed_and_compared() {
     for province in ["32", "41"] {
         for copy in ["", "again"] {
             let out = folder(&format!("{province}{copy}"));
-            let told = ["statement", "build", "2026-10", "--province", province, "--out", &out];
-            let told = gongji_json(&one, &told, 0).await;
-            assert!(told["agrees"] == true && told["movements"] == "4", "{told}");
-            assert_eq!(told["checks"].as_array().map(Vec::len), Some(10), "{told}");
-            assert_eq!(told["state_digest"].as_str().map(str::len), Some(64), "{told}");
-            assert_eq!(told["state_digest_index"], told["read_to_index"], "{told}");
+            let report = ["statement", "build", "2026-10", "--province", province, "--out", &out];
+            let report = gongji_json(&one, &report, 0).await;
+            assert!(report["agrees"] == true && report["movements"] == "4", "{report}");
+            assert_eq!(report["checks"].as_array().map(Vec::len), Some(10), "{report}");
+            assert_eq!(report["state_digest"].as_str().map(str::len), Some(64), "{report}");
+            assert_eq!(report["state_digest_index"], report["read_to_index"], "{report}");
         }
         let ends = ["-summary.csv", "-provinces.csv", "-details.csv", "-check.csv", ".xlsx"];
         for name in ends.map(|end| format!("gongji-2026-10-{province}{end}")) {
@@ -108,11 +108,11 @@ async fn a_month_is_stated_closed_and_compared() {
 
     // Their receivable is our payable; until somebody changes a fen.
     let both = ["statement", "diff", &folder("32"), &folder("41")];
-    let Ran { out, .. } = gongji(both).await.done("");
+    let CommandOutput { out, .. } = gongji(both).await.done("");
     assert_eq!(out.matches("\nequal").count(), 2, "{out}");
     let theirs = dir.path().join("41/gongji-2026-10-41-details.csv");
     fs::write(&theirs, read(&theirs).replace(",50.00,", ",51.00,")).expect("kept");
-    let Ran { code, out, .. } = gongji(both).await;
+    let CommandOutput { code, out, .. } = gongji(both).await;
     let row = out.lines().find(|line| line.contains(&format!("{}-0", ids[1]))).unwrap_or_default();
     assert!(code == 8 && row.contains("amount") && row.contains("-1.00"), "{out}");
     let details = gongji([&both[..], &["-o", "json"]].concat()).await.json(8)["pages"][1].clone();
@@ -190,7 +190,7 @@ async fn a_day_is_reconciled_and_the_report_is_printed() {
         }
         fs::write(&file, text).expect("kept");
     };
-    let [first, second, third, back] = [0, 1, 2, 3].map(|place| ids[place].as_str());
+    let [first, second, third, back] = [0, 1, 2, 3].map(|index| ids[index].as_str());
     let with = [&day[..], &["--theirs", text(&file)]].concat();
     write(&[(first, "0", "98.60"), (second, "0", "50.00"), (third, "7.00", "0"), (back, "0", "-8.60")]);
     let equal = gongji_json(&one, &with, 0).await;
@@ -198,17 +198,21 @@ async fn a_day_is_reconciled_and_the_report_is_printed() {
     // The refund is unknown to them, one amount is another, and they have one more.
     write(&[(first, "0", "98.60"), (second, "0", "50.01"), (third, "7.00", "0"), ("999999-0", "0", "1.00")]);
     let differ = gongji_json(&one, &with, 8).await["compared"].clone();
-    let said = differ["differences"].as_array().expect("differences").iter();
-    let said: Vec<_> = said.map(|one| (one["setl_id"].as_str(), one["stmt_rslt"].as_str())).collect();
-    assert_eq!(said, [(Some(second), Some("3")), (Some(back), Some("1")), (Some("999999-0"), Some("2"))]);
-    let Ran { out, .. } = one.gongji(&with).await;
+    let differences = differ["differences"].as_array().expect("differences").iter();
+    let differences: Vec<_> =
+        differences.map(|row| (row["setl_id"].as_str(), row["stmt_rslt"].as_str())).collect();
+    assert_eq!(
+        differences,
+        [(Some(second), Some("3")), (Some(back), Some("1")), (Some("999999-0"), Some("2"))]
+    );
+    let CommandOutput { out, .. } = one.gongji(&with).await;
     assert!(out.contains("balanced 2") && out.contains("centre has more 1"), "{out}");
 
     let report = one.gongji(["statistics", "--until", "2026-10", "--scale", "1000000"]).await;
     report.done("January to October").done("1000000 times").done("140,000,000.00 yuan");
-    let told = gongji_json(&one, &["statistics", "--until", "2026-10"], 0).await;
-    assert_eq!(told["statistics"]["total"]["sum"]["amount"], "140.00", "{told}");
-    assert_eq!(told["scale"], 1);
+    let report = gongji_json(&one, &["statistics", "--until", "2026-10"], 0).await;
+    assert_eq!(report["statistics"]["total"]["sum"]["amount"], "140.00", "{report}");
+    assert_eq!(report["scale"], 1);
     one.node.shutdown().await;
 }
 
@@ -250,8 +254,11 @@ async fn a_month_of_a_province_with_its_own_book_adds_up() {
     let folder = |name: &str| dir.path().join(name).display().to_string();
     for (province, payable) in [("32", "320.00"), ("41", "0.00")] {
         let build = ["statement", "build", "2026-10", "--province", province, "--out", &folder(province)];
-        let told = gongji_json(&one, &build, 0).await;
-        assert!(told["agrees"] == true && told["movements"] == "2" && told["payable"] == payable, "{told}");
+        let report = gongji_json(&one, &build, 0).await;
+        assert!(
+            report["agrees"] == true && report["movements"] == "2" && report["payable"] == payable,
+            "{report}"
+        );
     }
     gongji(["statement", "diff", &folder("32"), &folder("41")]).await.done("equal");
     // The province owes what it has put in and not got back.

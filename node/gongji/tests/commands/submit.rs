@@ -1,7 +1,7 @@
 //! `gongji submit` of a file without request ids, interrupted in every way and sent again: nothing is booked twice.
 
 use crate::one::One;
-use crate::program::{Ran, one, text};
+use crate::program::{CommandOutput, one, text};
 use client::v1::{StatusRequest, cluster_client::ClusterClient};
 use serde_json::Value;
 use std::fs::{self, File};
@@ -26,39 +26,39 @@ fn credit(amount: &str) -> String {
 }
 
 /// A cluster with a person, and a file to send.
-struct Desk {
+struct Fixture {
     one: One,
     file: PathBuf,
     _dir: tempfile::TempDir,
 }
 
-impl Desk {
-    async fn new() -> Desk {
+impl Fixture {
+    async fn new() -> Fixture {
         let (dir, one) = one().await;
         let file = dir.path().join("day.jsonl");
-        let desk = Desk { one, file, _dir: dir };
-        let first = desk.file.with_file_name("first.jsonl");
+        let fixture = Fixture { one, file, _dir: dir };
+        let first = fixture.file.with_file_name("first.jsonl");
         fs::write(&first, format!("{AREA}\n{}\n", enrol())).expect("written");
-        desk.submit(&first).await.done("");
-        desk
+        fixture.submit(&first).await.done("");
+        fixture
     }
 
-    async fn submit(&self, file: &Path) -> Ran {
+    async fn submit(&self, file: &Path) -> CommandOutput {
         self.one.gongji(["submit", "--file", text(file)]).await
     }
 
     /// Sends the file, and gives the outcome of each line, and whether it had been done before.
     async fn send(&self) -> Vec<(String, bool)> {
-        let ran = self.submit(&self.file).await;
+        let output = self.submit(&self.file).await;
         let result = |line: &str| {
             let result: Value = serde_json::from_str(line).expect("a result is JSON");
             let outcome = result["outcome"].as_str().expect("an outcome").to_owned();
             (outcome, result["repeated"] == true)
         };
-        ran.out.lines().map(result).collect()
+        output.out.lines().map(result).collect()
     }
 
-    /// Sends the file in another way than [`Desk::send`].
+    /// Sends the file in another way than [`Fixture::send`].
     fn program(&self, arguments: &[&str]) -> Command {
         let mut command = Command::new(env!("CARGO_BIN_EXE_gongji"));
         command.args(["submit", "--addr", &self.one.address()]).args(arguments).env("GONGJI_LANG", "en");
@@ -78,148 +78,151 @@ impl Desk {
     }
 }
 
-fn ended(child: Child) -> (Option<i32>, String) {
+fn wait_for_exit(child: Child) -> (Option<i32>, String) {
     let output = child.wait_with_output().expect("it ends");
     (output.status.code(), String::from_utf8(output.stderr).expect("UTF-8"))
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_file_that_was_interrupted_is_sent_again_and_nothing_is_booked_twice() {
-    let desk = Desk::new().await;
+    let fixture = Fixture::new().await;
     // Equal lines are as many transactions.
-    fs::write(&desk.file, format!("{}\n", credit("1.00")).repeat(200)).expect("written");
+    fs::write(&fixture.file, format!("{}\n", credit("1.00")).repeat(200)).expect("written");
 
     // The results go to a full disk.
     let full = File::options().write(true).open("/dev/full").expect("a full disk");
-    let (code, said) = ended(desk.begin(full.into()));
-    assert!(code == Some(6) && said.contains("try: send the same file again"), "{said}");
-    assert!(said.contains("nothing is done twice"), "{said}");
-    assert_eq!(desk.credited().await, "1.00", "the line whose result was lost");
+    let (code, stderr) = wait_for_exit(fixture.begin(full.into()));
+    assert!(code == Some(6) && stderr.contains("try: send the same file again"), "{stderr}");
+    assert!(stderr.contains("nothing is done twice"), "{stderr}");
+    assert_eq!(fixture.credited().await, "1.00", "the line whose result was lost");
 
     // The reader of the results exits.
-    let mut child = desk.begin(Stdio::piped());
+    let mut child = fixture.begin(Stdio::piped());
     let mut results = BufReader::new(child.stdout.take().expect("a pipe"));
     results.read_line(&mut String::new()).expect("a result");
     drop(results);
-    let (code, said) = ended(child);
-    assert!(code == Some(6) && said.contains("nothing is done twice"), "{said}");
+    let (code, stderr) = wait_for_exit(child);
+    assert!(code == Some(6) && stderr.contains("nothing is done twice"), "{stderr}");
 
     // kill -9 in the middle.
-    let mut child = desk.begin(Stdio::piped());
+    let mut child = fixture.begin(Stdio::piped());
     let results = BufReader::new(child.stdout.take().expect("a pipe"));
     for line in results.lines().take(50) {
         assert!(line.expect("a result").contains("OUTCOME_DONE"));
     }
     child.kill().expect("killed");
-    ended(child);
-    let so_far: f64 = desk.credited().await.parse().expect("an amount");
+    wait_for_exit(child);
+    let so_far: f64 = fixture.credited().await.parse().expect("an amount");
     assert!((50.0..200.0).contains(&so_far), "{so_far}");
 
-    let results = desk.send().await;
+    let results = fixture.send().await;
     assert!(results.len() == 200 && results.iter().all(|(outcome, _)| outcome == "OUTCOME_DONE"));
-    assert_eq!(desk.credited().await, "200.00");
-    let ran = desk.submit(&desk.file).await;
-    assert!(ran.code == 0 && ran.err.contains("200 of them had been done when"), "{ran:?}");
-    assert_eq!(desk.credited().await, "200.00");
+    assert_eq!(fixture.credited().await, "200.00");
+    let output = fixture.submit(&fixture.file).await;
+    assert!(output.code == 0 && output.err.contains("200 of them had been done when"), "{output:?}");
+    assert_eq!(fixture.credited().await, "200.00");
 
     // On purpose: a file of another name.
-    let december = desk.file.with_file_name("december.jsonl");
-    fs::copy(&desk.file, &december).expect("copied");
-    desk.submit(&december).await.done("");
-    assert_eq!(desk.credited().await, "400.00");
-    desk.one.node.shutdown().await;
+    let december = fixture.file.with_file_name("december.jsonl");
+    fs::copy(&fixture.file, &december).expect("copied");
+    fixture.submit(&december).await.done("");
+    assert_eq!(fixture.credited().await, "400.00");
+    fixture.one.node.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn lines_that_were_wrong_or_refused_are_corrected_in_the_same_file() {
-    let desk = Desk::new().await;
+    let fixture = Fixture::new().await;
     let other = enrol().replace("6f9619ff", "7f9619ff");
     let other_credit = credit("3.00").replace("6f9619ff", "7f9619ff");
     let lines = |middle: &str| format!("{}\n{middle}\n{other_credit}\n{}\n", credit("1.00"), credit("1.00"));
     let done = "OUTCOME_DONE";
     let refused = "OUTCOME_REFUSED";
     let malformed = "OUTCOME_MALFORMED";
-    let expect = |should: &[(&str, bool)]| -> Vec<(String, bool)> {
-        should.iter().map(|(outcome, repeated)| ((*outcome).to_owned(), *repeated)).collect()
+    let expect = |expected: &[(&str, bool)]| -> Vec<(String, bool)> {
+        expected.iter().map(|(outcome, repeated)| ((*outcome).to_owned(), *repeated)).collect()
     };
-    fs::write(&desk.file, lines("nonsense")).expect("written");
+    fs::write(&fixture.file, lines("nonsense")).expect("written");
     let first = [(done, false), (malformed, false), (refused, false), (done, false)];
-    assert_eq!(desk.send().await, expect(&first));
+    assert_eq!(fixture.send().await, expect(&first));
     // A process that nobody listens to goes on, and says the same.
     let (reader, writer) = std::io::pipe().expect("a pipe");
     drop(reader);
-    let mut deaf = desk.program(&["--file", text(&desk.file)]);
-    let ran = deaf.stderr(writer).output().expect("the program runs");
-    let results = String::from_utf8(ran.stdout).expect("UTF-8");
-    assert_eq!((ran.status.code(), results.lines().count()), (Some(2), 4), "{results}");
+    let mut deaf = fixture.program(&["--file", text(&fixture.file)]);
+    let output = deaf.stderr(writer).output().expect("the program runs");
+    let results = String::from_utf8(output.stdout).expect("UTF-8");
+    assert_eq!((output.status.code(), results.lines().count()), (Some(2), 4), "{results}");
     // The line below the corrected one was refused for want of it: they are done in their order.
-    fs::write(&desk.file, lines(&other)).expect("written");
-    assert_eq!(desk.send().await, expect(&[(done, true), (done, false), (done, false), (done, true)]));
-    assert_eq!(desk.send().await, expect(&[(done, true); 4]));
-    assert_eq!(desk.credited().await, "2.00");
-    desk.one.node.shutdown().await;
+    fs::write(&fixture.file, lines(&other)).expect("written");
+    assert_eq!(fixture.send().await, expect(&[(done, true), (done, false), (done, false), (done, true)]));
+    assert_eq!(fixture.send().await, expect(&[(done, true); 4]));
+    assert_eq!(fixture.credited().await, "2.00");
+    fixture.one.node.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_new_file_under_an_old_name_is_not_taken_for_the_old_one() {
-    let desk = Desk::new().await;
-    fs::write(&desk.file, format!("{}\n{}\n", credit("1.00"), credit("2.00"))).expect("written");
+    let fixture = Fixture::new().await;
+    fs::write(&fixture.file, format!("{}\n{}\n", credit("1.00"), credit("2.00"))).expect("written");
     // By a link it is the same file.
-    let link = desk.file.with_file_name("today.jsonl");
-    std::os::unix::fs::symlink(&desk.file, &link).expect("a link");
-    desk.submit(&link).await.done("");
-    assert!(desk.send().await.iter().all(|(_, repeated)| *repeated));
+    let link = fixture.file.with_file_name("today.jsonl");
+    std::os::unix::fs::symlink(&fixture.file, &link).expect("a link");
+    fixture.submit(&link).await.done("");
+    assert!(fixture.send().await.iter().all(|(_, repeated)| *repeated));
 
     // The next day's has an equal line: another payment.
-    fs::write(&desk.file, format!("{}\n{}\n", credit("1.00"), credit("4.00"))).expect("written");
-    let ran = desk.submit(&desk.file).await;
-    assert!(ran.code == 2 && ran.out.is_empty() && ran.err.contains("give it a new name"), "{ran:?}");
-    let tomorrow = desk.file.with_file_name("tomorrow.jsonl");
-    fs::rename(&desk.file, &tomorrow).expect("renamed");
-    desk.submit(&tomorrow).await.done("");
-    assert_eq!(desk.credited().await, "8.00");
-    desk.one.node.shutdown().await;
+    fs::write(&fixture.file, format!("{}\n{}\n", credit("1.00"), credit("4.00"))).expect("written");
+    let output = fixture.submit(&fixture.file).await;
+    assert!(
+        output.code == 2 && output.out.is_empty() && output.err.contains("give it a new name"),
+        "{output:?}"
+    );
+    let tomorrow = fixture.file.with_file_name("tomorrow.jsonl");
+    fs::rename(&fixture.file, &tomorrow).expect("renamed");
+    fixture.submit(&tomorrow).await.done("");
+    assert_eq!(fixture.credited().await, "8.00");
+    fixture.one.node.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_file_is_sent_again_after_its_ids_were_forgotten() {
-    let desk = Desk::new().await;
+    let fixture = Fixture::new().await;
     // As if the file had been sent 23 hours ago for the first time.
-    let mut door = ClusterClient::new(desk.one.client.channel());
+    let mut stub = ClusterClient::new(fixture.one.client.channel());
     let status =
-        door.status(StatusRequest { local: true, digest_index: 0 }).await.expect("a status").into_inner();
+        stub.status(StatusRequest { local: true, digest_index: 0 }).await.expect("a status").into_inner();
     let yesterday = client::RequestId::at(SystemTime::now() - Duration::from_secs(23 * 3_600));
     let seed = format!(r#"{{"version":1,"ledger":"{}","seed":"{yesterday}","index":0}}"#, status.ledger);
-    fs::write(desk.file.with_file_name("day.jsonl.ids"), seed + "\n").expect("written");
+    fs::write(fixture.file.with_file_name("day.jsonl.ids"), seed + "\n").expect("written");
     let refused = credit("1.00").replace("320500", "320600");
-    let mut file = File::create(&desk.file).expect("a file");
+    let mut file = File::create(&fixture.file).expect("a file");
     write!(file, "{}\n{refused}\n{}\n", credit("1.00"), credit("1.00")).expect("written");
     let done = "OUTCOME_DONE".to_owned();
     let no = "OUTCOME_REFUSED".to_owned();
-    assert_eq!(desk.send().await, [(done.clone(), false), (no.clone(), false), (done.clone(), false)]);
+    assert_eq!(fixture.send().await, [(done.clone(), false), (no.clone(), false), (done.clone(), false)]);
 
-    desk.one.later(Duration::from_secs(2 * 3_600));
+    fixture.one.later(Duration::from_secs(2 * 3_600));
     writeln!(file, "{}", credit("5.00")).expect("written");
     let all = [(done.clone(), true), (no, false), (done.clone(), true), (done, false)];
-    assert_eq!(desk.send().await, all);
-    assert_eq!(desk.credited().await, "7.00");
-    assert_eq!(desk.send().await.iter().filter(|(_, repeated)| *repeated).count(), 3);
-    assert_eq!(desk.credited().await, "7.00");
-    desk.one.node.shutdown().await;
+    assert_eq!(fixture.send().await, all);
+    assert_eq!(fixture.credited().await, "7.00");
+    assert_eq!(fixture.send().await.iter().filter(|(_, repeated)| *repeated).count(), 3);
+    assert_eq!(fixture.credited().await, "7.00");
+    fixture.one.node.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nothing_is_sent_that_could_not_be_sent_again() {
-    let desk = Desk::new().await;
-    fs::write(&desk.file, credit("1.00")).expect("written");
+    let fixture = Fixture::new().await;
+    fs::write(&fixture.file, credit("1.00")).expect("written");
     // Root may write anywhere: a folder stands where the ids would.
-    fs::create_dir(desk.file.with_file_name("day.jsonl.ids")).expect("a folder");
-    desk.submit(&desk.file).await.failed(10, "nothing was sent");
+    fs::create_dir(fixture.file.with_file_name("day.jsonl.ids")).expect("a folder");
+    fixture.submit(&fixture.file).await.failed(10, "nothing was sent");
 
-    let output = desk.program(&[]).stdin(File::open(&desk.file).expect("a file")).output();
+    let output = fixture.program(&[]).stdin(File::open(&fixture.file).expect("a file")).output();
     let output = output.expect("the program runs");
-    let said = String::from_utf8(output.stderr).expect("UTF-8");
-    assert!(output.status.code() == Some(2) && said.contains("line 1: request_id"), "{said}");
-    assert_eq!(desk.credited().await, "0.00");
-    desk.one.node.shutdown().await;
+    let stderr = String::from_utf8(output.stderr).expect("UTF-8");
+    assert!(output.status.code() == Some(2) && stderr.contains("line 1: request_id"), "{stderr}");
+    assert_eq!(fixture.credited().await, "0.00");
+    fixture.one.node.shutdown().await;
 }

@@ -30,7 +30,7 @@ async fn start(dir: &Path, [peer, api]: [&str; 2], arguments: &[&str]) -> (Serve
 }
 
 /// The next message to systemd, if one comes in time.
-async fn heard(socket: &UnixDatagram, limit: Duration) -> Option<String> {
+async fn receive(socket: &UnixDatagram, limit: Duration) -> Option<String> {
     let mut bytes = [0; 256];
     let length = tokio::time::timeout(limit, socket.recv(&mut bytes)).await.ok()?.expect("a message");
     Some(String::from_utf8_lossy(&bytes[..length]).into_owned())
@@ -45,8 +45,8 @@ async fn a_node_has_started_once_it_has_caught_up_with_its_cluster() {
 
     // A new node has no cluster yet.
     let (server, ours) = start(dir.path(), ["127.0.0.1:0"; 2], &["--new"]).await;
-    assert_eq!(heard(&socket, TIMEOUT).await, catching_up);
-    assert_eq!(heard(&socket, TIMEOUT).await, ready);
+    assert_eq!(receive(&socket, TIMEOUT).await, catching_up);
+    assert_eq!(receive(&socket, TIMEOUT).await, ready);
 
     let mut other = settings(11_000_001, &dir.path().join("11"));
     let node = Node::start(other.clone()).await.expect("a new node starts");
@@ -56,15 +56,15 @@ async fn a_node_has_started_once_it_has_caught_up_with_its_cluster() {
     cluster.init(pb::InitRequest { voters, ..Default::default() }).await.expect("a cluster forms");
     other.listen_peer = node.peer_address().to_string();
     other.listen_api = node.api_address().to_string();
-    other.expected = Expected::Kept;
+    other.expected = Expected::Existing;
     drop(server);
     node.shutdown().await;
 
     // Alone, the node cannot know what the cluster has committed.
     let (_server, _) = start(dir.path(), [&ours.peer_address, &ours.api_address], &[]).await;
-    assert_eq!(heard(&socket, TIMEOUT).await, catching_up);
-    assert_eq!(heard(&socket, Duration::from_secs(1)).await, None);
+    assert_eq!(receive(&socket, TIMEOUT).await, catching_up);
+    assert_eq!(receive(&socket, Duration::from_secs(1)).await, None);
     let node = Node::start(other).await.expect("it starts again");
-    assert_eq!(heard(&socket, TIMEOUT).await, ready);
+    assert_eq!(receive(&socket, TIMEOUT).await, ready);
     node.shutdown().await;
 }

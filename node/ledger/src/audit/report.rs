@@ -55,26 +55,26 @@ pub struct Finding {
     /// The broken invariant.
     pub invariant: Invariant,
     /// The record with the error. Persons in it are masked.
-    pub place: String,
+    pub record: String,
     /// A description of the error.
-    pub what: &'static str,
+    pub message: &'static str,
 }
 
 /// The report of an audit.
 #[derive(Clone, Debug)]
 pub struct Audit {
     /// The number of checks for each invariant.
-    pub counted: Vec<(Invariant, u64)>,
+    pub checks: Vec<(Invariant, u64)>,
     /// The first [`FINDINGS_MAX`] findings.
     pub findings: Vec<Finding>,
     /// The number of further findings.
-    pub more: u64,
+    pub omitted: u64,
 }
 
 impl Default for Audit {
     fn default() -> Audit {
-        let counted = Invariant::ALL.iter().map(|invariant| (*invariant, 0)).collect();
-        Audit { counted, findings: Vec::new(), more: 0 }
+        let checks = Invariant::ALL.iter().map(|invariant| (*invariant, 0)).collect();
+        Audit { checks, findings: Vec::new(), omitted: 0 }
     }
 }
 
@@ -88,34 +88,34 @@ impl Audit {
     pub(crate) fn check(
         &mut self,
         invariant: Invariant,
-        place: &dyn fmt::Debug,
-        holds: bool,
-        what: &'static str,
+        record: &dyn fmt::Debug,
+        condition: bool,
+        message: &'static str,
     ) {
         self.count(invariant);
-        self.expect(invariant, place, holds, what);
+        self.expect(invariant, record, condition, message);
     }
 
     /// Notes an error if a check fails, without counting it. It is a part of another check.
     pub(crate) fn expect(
         &mut self,
         invariant: Invariant,
-        place: &dyn fmt::Debug,
-        holds: bool,
-        what: &'static str,
+        record: &dyn fmt::Debug,
+        condition: bool,
+        message: &'static str,
     ) {
-        if holds {
+        if condition {
             return;
         }
         match self.findings.len() < FINDINGS_MAX {
-            true => self.findings.push(Finding { invariant, place: format!("{place:?}"), what }),
-            false => self.more += 1,
+            true => self.findings.push(Finding { invariant, record: format!("{record:?}"), message }),
+            false => self.omitted += 1,
         }
     }
 
     /// Counts a check.
     pub(crate) fn count(&mut self, invariant: Invariant) {
-        if let Some((_, number)) = self.counted.iter_mut().find(|(known, _)| *known == invariant) {
+        if let Some((_, number)) = self.checks.iter_mut().find(|(listed, _)| *listed == invariant) {
             *number += 1;
         }
     }
@@ -123,22 +123,22 @@ impl Audit {
 
 impl fmt::Display for Finding {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "invariant {}: {} at {}", self.invariant.number(), self.what, self.place)
+        write!(f, "invariant {}: {} at {}", self.invariant.number(), self.message, self.record)
     }
 }
 
 impl fmt::Display for Audit {
     /// Writes a line for each invariant and for each finding.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (invariant, number) in &self.counted {
+        for (invariant, number) in &self.checks {
             writeln!(f, "{:>2}  {number:>9}  {}", invariant.number(), invariant.counts())?;
         }
         for finding in &self.findings {
             writeln!(f, "{finding}")?;
         }
-        match self.more {
+        match self.omitted {
             0 => Ok(()),
-            more => writeln!(f, "and {more} more findings"),
+            omitted => writeln!(f, "and {omitted} more findings"),
         }
     }
 }

@@ -1,30 +1,31 @@
 //! Checks payments, refunds, holds and remembered requests.
 
-use super::sums::{Cell, OfPerson, OfRelation};
-use super::{Auditor, Invariant, wide};
+use super::sums::{Cell, PersonSum, RelationSum};
+use super::{Auditor, Invariant, signed};
 use crate::command::Premium;
 use crate::decision::{Event, Outcome};
 use crate::id::Position;
 use crate::money::Fen;
-use crate::rules::{ANY_BODY, usage};
+use crate::rules::{TOMBSTONE_FINGERPRINT, usage};
 use crate::state::{Destination, HoldState, Payee, PaymentNo, PaymentRecord, PersonNo, RefundNo, Use};
 use alloc::vec::Vec;
 use core::ops::Range;
 
 impl Auditor<'_, '_> {
     /// Checks invariants 6 and 8 for some holds.
-    pub(super) fn holds(&mut self, places: Range<usize>) {
+    pub(super) fn check_holds(&mut self, range: Range<usize>) {
         let state = self.state;
-        for (_, id, record) in state.holds.within(places) {
+        for (_, id, record) in state.holds.within(range) {
             let parts = record.legs.iter().map(|leg| leg.amount).chain([record.own, record.cash]);
-            let whole = parts.map(wide).sum::<i128>() == wide(record.amount) && !record.amount.is_zero();
+            let is_balanced =
+                parts.map(signed).sum::<i128>() == signed(record.amount) && !record.amount.is_zero();
             self.audit.check(
                 Invariant::Split,
                 id,
-                whole,
+                is_balanced,
                 "the held amount is not the sum of own part, legs and cash",
             );
-            let in_time = self.in_time(record.at);
+            let in_time = self.is_possible_time(record.at);
             self.audit.check(Invariant::Attributable, id, in_time, "the time of the hold is impossible");
             let fits = match record.state {
                 HoldState::Held | HoldState::Voided | HoldState::TimedOut => true,
@@ -38,29 +39,29 @@ impl Auditor<'_, '_> {
             };
             self.audit.check(Invariant::OneEffect, id, fits, "the hold does not match its payment");
             if record.state == HoldState::Held {
-                self.sums.add(OfPerson::Held.of(record.beneficiary), wide(record.own));
-                self.sums.add(OfPerson::Holds.of(record.beneficiary), 1);
+                self.sums.add(PersonSum::Held.of(record.beneficiary), signed(record.own));
+                self.sums.add(PersonSum::Holds.of(record.beneficiary), 1);
                 for leg in &record.legs {
-                    self.sums.add(OfPerson::Holds.of(state.relations[leg.relation].donor), 1);
-                    self.sums.add(OfRelation::Held.of(leg.relation), wide(leg.amount));
+                    self.sums.add(PersonSum::Holds.of(state.relations[leg.relation].donor), 1);
+                    self.sums.add(RelationSum::Held.of(leg.relation), signed(leg.amount));
                 }
             }
         }
     }
 
     /// Checks invariants 5, 6, 7, 11, 12 and 19 for the next payments. All refunds must be added up.
-    pub(super) fn payments(&mut self, places: Range<usize>) {
+    pub(super) fn check_payments(&mut self, range: Range<usize>) {
         let state = self.state;
-        let payments = state.payments.within(places);
+        let payments = state.payments.within(range);
         let records = payments.clone().map(|(.., record)| record);
         let legs = records.clone().flat_map(|record| &record.legs);
-        state.relations.read_numbers(&legs.map(|leg| leg.relation).collect::<Vec<_>>());
+        state.relations.prefetch_numbers(&legs.map(|leg| leg.relation).collect::<Vec<_>>());
         let with_own = records.filter(|record| !record.own.amount.is_zero());
-        state.persons.read_numbers(&with_own.map(|record| record.beneficiary).collect::<Vec<_>>());
+        state.persons.prefetch_numbers(&with_own.map(|record| record.beneficiary).collect::<Vec<_>>());
         for (number, id, record) in payments {
-            self.in_histories(number, id, record);
+            self.check_payment_histories(number, id, record);
             self.add_payment(record);
-            let is_sum = self.sums.get(Cell::Refunded(number)) == back(record);
+            let is_sum = self.sums.get(Cell::Refunded(number)) == total_refunded(record);
             self.audit.check(
                 Invariant::Refunds,
                 id,
@@ -68,11 +69,12 @@ impl Auditor<'_, '_> {
                 "the refunded money is not the sum of the refunds",
             );
             let parts = record.legs.iter().map(|leg| leg.amount).chain([record.own.amount, record.cash]);
-            let whole = parts.map(wide).sum::<i128>() == wide(record.amount) && !record.amount.is_zero();
+            let is_balanced =
+                parts.map(signed).sum::<i128>() == signed(record.amount) && !record.amount.is_zero();
             self.audit.check(
                 Invariant::Split,
                 id,
-                whole,
+                is_balanced,
                 "the personal share is not the sum of own part, legs and cash",
             );
             let nothing = record.legs.iter().any(|leg| leg.amount.is_zero());
@@ -80,13 +82,13 @@ impl Auditor<'_, '_> {
             self.audit.check(
                 Invariant::Refunds,
                 id,
-                in_turn(record),
+                is_refunded_in_order(record),
                 "more was refunded than paid, or in the wrong order",
             );
-            let in_time = self.in_time(record.at) && self.in_time(record.authorised);
-            let in_time = in_time && self.in_order(record.authorised, record.at);
+            let in_time = self.is_possible_time(record.at) && self.is_possible_time(record.authorised);
+            let in_time = in_time && self.are_in_order(record.authorised, record.at);
             self.audit.check(Invariant::Attributable, id, in_time, "the time of the payment is impossible");
-            self.payee(number, id, record);
+            self.check_payee(number, id, record);
             let has_account =
                 record.own.amount.is_zero() || state.persons[record.beneficiary].account.is_some();
             self.audit.check(
@@ -96,8 +98,8 @@ impl Auditor<'_, '_> {
                 "the beneficiary paid a part, but has no account",
             );
             self.sums.add(
-                OfPerson::Gone.of(record.beneficiary),
-                wide(record.own.amount) - wide(record.own.refunded),
+                PersonSum::Spent.of(record.beneficiary),
+                signed(record.own.amount) - signed(record.own.refunded),
             );
             for leg in &record.legs {
                 let quota = &state.relations[leg.relation];
@@ -108,15 +110,15 @@ impl Auditor<'_, '_> {
                     fits,
                     "a leg uses the relation of another beneficiary",
                 );
-                let open = self.open_between(leg.area, record.area, record.authorised);
+                let open = self.were_open_between(leg.area, record.area, record.authorised);
                 self.audit.check(
                     Invariant::Openness,
                     id,
                     open,
                     "money moved across provinces while an area was closed",
                 );
-                self.sums.add(OfPerson::Gone.of(quota.donor), wide(leg.amount) - wide(leg.refunded));
-                self.sums.add(OfRelation::Used.of(leg.relation), wide(leg.amount));
+                self.sums.add(PersonSum::Spent.of(quota.donor), signed(leg.amount) - signed(leg.refunded));
+                self.sums.add(RelationSum::Used.of(leg.relation), signed(leg.amount));
             }
         }
     }
@@ -124,17 +126,17 @@ impl Auditor<'_, '_> {
     /// Checks invariant 12 for some premiums: each has its payment.
     pub(super) fn premiums(&mut self, premiums: &[((PersonNo, Premium, u16), PaymentNo)]) {
         let payments = &self.state.payments;
-        payments.read_numbers(&premiums.iter().map(|(_, payment)| *payment).collect::<Vec<_>>());
+        payments.prefetch_numbers(&premiums.iter().map(|(_, payment)| *payment).collect::<Vec<_>>());
         for &((person, premium, year), payment) in premiums {
             let paid = &payments[payment];
             let fits = paid.beneficiary == person && paid.payee == Payee::Premium(premium, year);
-            let what = "the premium does not match its payment";
-            self.audit.check(Invariant::Uses, &payments.key(payment), fits, what);
+            let message = "the premium does not match its payment";
+            self.audit.check(Invariant::Uses, &payments.key(payment), fits, message);
         }
     }
 
     /// Checks the payee and the purpose of a payment.
-    fn payee(&mut self, number: PaymentNo, id: &crate::PaymentId, record: &PaymentRecord) {
+    fn check_payee(&mut self, number: PaymentNo, id: &crate::PaymentId, record: &PaymentRecord) {
         let state = self.state;
         let fits = match record.payee {
             Payee::Institution(institution, med_type) => {
@@ -142,7 +144,7 @@ impl Auditor<'_, '_> {
                     let left = place.lineage.iter().flat_map(|lineage| &lineage.left);
                     let mut areas = [&place.area].into_iter().chain(left);
                     usage(place.kind, med_type) == record.usage
-                        && areas.any(|area| self.are_one(*area, record.area))
+                        && areas.any(|area| self.are_same_area(*area, record.area))
                 })
             }
             Payee::Premium(premium, year) => {
@@ -152,7 +154,7 @@ impl Auditor<'_, '_> {
                 };
                 let slot: (PersonNo, Premium, u16) = (record.beneficiary, premium, year);
                 let taken = state.premiums.get(slot) == Some(number);
-                usage == record.usage && record.home == record.area && taken != record.left().is_zero()
+                usage == record.usage && record.home == record.area && taken != record.unrefunded().is_zero()
             }
         };
         self.audit.check(
@@ -164,29 +166,32 @@ impl Auditor<'_, '_> {
     }
 
     /// Checks invariants 7, 8 and 19 for some refunds.
-    pub(super) fn refunds(&mut self, places: Range<usize>) {
+    pub(super) fn check_refunds(&mut self, range: Range<usize>) {
         let state = self.state;
-        let refunds = state.refunds.within(places);
-        state.payments.read_numbers(&refunds.clone().map(|(.., record)| record.payment).collect::<Vec<_>>());
+        let refunds = state.refunds.within(range);
+        state
+            .payments
+            .prefetch_numbers(&refunds.clone().map(|(.., record)| record.payment).collect::<Vec<_>>());
         for (number, id, record) in refunds {
             self.add_refund(record);
             let payment = &state.payments[record.payment];
             let parts = record.legs.iter().chain(&record.own).map(|part| part.amount);
-            let whole = parts.chain([record.cash]).map(wide).sum::<i128>() == wide(record.amount);
+            let is_balanced = parts.chain([record.cash]).map(signed).sum::<i128>() == signed(record.amount);
             self.audit.check(
                 Invariant::Refunds,
                 id,
-                whole && !record.amount.is_zero(),
+                is_balanced && !record.amount.is_zero(),
                 "the refund is not the sum of its parts",
             );
             let fits = record.legs.iter().all(|part| usize::from(part.place) < payment.legs.len());
-            let in_time = self.in_time(record.at) && self.in_order(payment.at, record.at);
-            let what = "the time of the refund is impossible, or a leg does not exist";
-            self.audit.check(Invariant::Attributable, id, fits && in_time, what);
+            let in_time = self.is_possible_time(record.at) && self.are_in_order(payment.at, record.at);
+            let message = "the time of the refund is impossible, or a leg does not exist";
+            self.audit.check(Invariant::Attributable, id, fits && in_time, message);
             let is_earlier =
                 |other: RefundNo| other < number && state.refunds[other].payment == record.payment;
-            let is_linked =
-                record.previous.is_none_or(|one| is_earlier(one) && payment.last_refund >= Some(number));
+            let is_linked = record
+                .previous
+                .is_none_or(|previous| is_earlier(previous) && payment.last_refund >= Some(number));
             self.audit.check(
                 Invariant::Attributable,
                 id,
@@ -207,10 +212,10 @@ impl Auditor<'_, '_> {
                 );
             }
             let sign = if record.undoes.is_none() { 1 } else { -1 };
-            self.sums.add(Cell::Refunded(record.payment), sign * wide(record.amount));
+            self.sums.add(Cell::Refunded(record.payment), sign * signed(record.amount));
             for part in record.legs.iter().filter(|part| matches!(part.to, Destination::Quota(_))) {
                 if let Some(leg) = payment.legs.get(usize::from(part.place)) {
-                    self.sums.add(OfRelation::Used.of(leg.relation), -sign * wide(part.amount));
+                    self.sums.add(RelationSum::Used.of(leg.relation), -sign * signed(part.amount));
                 }
             }
         }
@@ -218,25 +223,27 @@ impl Auditor<'_, '_> {
 
     /// Checks invariant 8: every remembered request has its own position, and the record that
     /// it has created is there.
-    pub(super) fn requests(&mut self, places: Range<usize>) {
-        for ((request, _), record) in self.state.requests.within(places) {
+    pub(super) fn check_requests(&mut self, range: Range<usize>) {
+        for ((request, _), record) in self.state.requests.within(range) {
             // A tombstone has the position of the reversal that created it.
-            let once = record.fingerprint == ANY_BODY || self.totals.positions.insert(record.position);
+            let once =
+                record.fingerprint == TOMBSTONE_FINGERPRINT || self.totals.positions.insert(record.position);
             self.audit.expect(Invariant::OneEffect, request, once, "two requests have the same log position");
             let made = match record.outcome() {
                 Outcome::Done(events) => events.iter().all(|event| {
-                    self.made(event).is_none_or(|(place, is_there)| is_there && place == record.position)
+                    self.created_record(event)
+                        .is_none_or(|(place, is_there)| is_there && place == record.position)
                 }),
                 Outcome::Refused(..) => true,
             };
-            let what = "the record that the request created is missing, or belongs to another one";
-            self.audit.check(Invariant::OneEffect, request, made, what);
+            let message = "the record that the request created is missing, or belongs to another one";
+            self.audit.check(Invariant::OneEffect, request, made, message);
         }
     }
 
     /// The position in the id of the record that an event has created, and true if the record
     /// exists.
-    fn made(&self, event: &Event) -> Option<(Position, bool)> {
+    fn created_record(&self, event: &Event) -> Option<(Position, bool)> {
         let state = self.state;
         Some(match event {
             Event::Settled { payment, .. } => (payment.0, state.payments.find(*payment).is_some()),
@@ -255,14 +262,14 @@ impl Auditor<'_, '_> {
 }
 
 /// The total that was refunded of a payment.
-fn back(record: &PaymentRecord) -> i128 {
-    let legs = record.legs.iter().map(|leg| wide(leg.refunded)).sum::<i128>();
-    legs + wide(record.cash_refunded) + wide(record.own.refunded)
+fn total_refunded(record: &PaymentRecord) -> i128 {
+    let legs = record.legs.iter().map(|leg| signed(leg.refunded)).sum::<i128>();
+    legs + signed(record.cash_refunded) + signed(record.own.refunded)
 }
 
 /// True if the parts were refunded in order. A part is refunded only after those before it are
 /// refunded completely. If a refund was undone, any order is possible.
-fn in_turn(record: &PaymentRecord) -> bool {
+fn is_refunded_in_order(record: &PaymentRecord) -> bool {
     let own = (record.own.amount, record.own.refunded);
     let mut order: Vec<(Fen, Fen)> = Vec::with_capacity(record.legs.len() + 2);
     order.push((record.cash, record.cash_refunded));

@@ -1,111 +1,112 @@
 //! The order of the checks, and their division into steps.
 
-use super::sums::{Sheet, Sums, Totals};
+use super::sums::{Sums, Totals, Worksheet};
 use super::{Audit, Auditor, Invariant};
-use crate::state::{Indexed, State};
+use crate::state::{IndexedRanges, State};
 use alloc::vec::Vec;
 use core::ops::Range;
 
 /// Records that are checked in one step.
-const STEP: usize = 2_048;
+const RECORDS_PER_STEP: usize = 2_048;
 
 /// The place at which a state is audited.
-pub trait Desk {
+pub trait StateSource {
     /// The state. It must be the same in all steps.
     fn state(&self) -> &State;
     /// Hears that a step has checked so many records. They may leave memory now. Returns false to end the audit.
-    fn clear(&mut self, records: usize) -> bool;
+    fn step_done(&mut self, records: usize) -> bool;
 }
 
-impl Desk for &State {
+impl StateSource for &State {
     fn state(&self) -> &State {
         self
     }
 
-    fn clear(&mut self, _records: usize) -> bool {
+    fn step_done(&mut self, _records: usize) -> bool {
         true
     }
 }
 
 /// Checks the whole state on a desk. Returns none if the desk has ended the audit.
-pub fn audit_at(desk: &mut dyn Desk, sheet: &mut dyn Sheet) -> Option<Audit> {
-    let sums = Sums::new(desk.state(), sheet);
-    let mut steps = Steps { desk, audit: Audit::default(), sums, totals: Totals::default() };
+pub fn audit_in_steps(source: &mut dyn StateSource, worksheet: &mut dyn Worksheet) -> Option<Audit> {
+    let sums = Sums::new(source.state(), worksheet);
+    let mut steps = Steps { source, audit: Audit::default(), sums, totals: Totals::default() };
     // Whatever adds to a sum comes before the record that must have it.
-    steps.each(|state| state.refunds.len(), |auditor, places| auditor.refunds(places))?;
-    steps.each(
+    steps.scan_table(|state| state.refunds.len(), |auditor, range| auditor.check_refunds(range))?;
+    steps.scan_table(
         |state| state.payments.len(),
-        |auditor, places| {
-            auditor.payments(places.clone());
-            auditor.paid_once(places);
+        |auditor, range| {
+            auditor.check_payments(range.clone());
+            auditor.check_paid_once(range);
         },
     )?;
-    steps.each(|state| state.invoices.len(), |auditor, places| auditor.bills(places))?;
-    steps.each(|state| state.grants.len(), |auditor, places| auditor.grants(places))?;
-    steps.each(
+    steps.scan_table(|state| state.invoices.len(), |auditor, range| auditor.check_bills(range))?;
+    steps.scan_table(|state| state.grants.len(), |auditor, range| auditor.check_grants(range))?;
+    steps.scan_table(
         |state| state.bookings.len(),
         |auditor, bookings| {
-            auditor.bookings(bookings.clone());
-            auditor.indexed(Indexed { bookings, ..Indexed::default() });
+            auditor.check_bookings(bookings.clone());
+            auditor.add_index_keys(IndexedRanges { bookings, ..IndexedRanges::default() });
         },
     )?;
-    steps.each(|state| state.moves.len(), |auditor, places| auditor.moves(places))?;
-    steps.each(|state| state.aliases.len(), |auditor, places| auditor.aliases(places))?;
-    steps.each(|state| state.institutions.len(), |auditor, places| auditor.lineages(places))?;
-    steps.one(0, |auditor| auditor.mergers())?;
-    steps.each(
+    steps.scan_table(|state| state.moves.len(), |auditor, range| auditor.check_moves(range))?;
+    steps.scan_table(|state| state.aliases.len(), |auditor, range| auditor.check_aliases(range))?;
+    steps.scan_table(|state| state.institutions.len(), |auditor, range| auditor.check_lineages(range))?;
+    steps.run_step(0, |auditor| auditor.check_mergers())?;
+    steps.scan_table(
         |state| state.applications.len(),
         |auditor, applications| {
-            auditor.applications(applications.clone());
-            auditor.indexed(Indexed { applications, ..Indexed::default() });
+            auditor.check_applications(applications.clone());
+            auditor.add_index_keys(IndexedRanges { applications, ..IndexedRanges::default() });
         },
     )?;
-    steps.each(
+    steps.scan_table(
         |state| state.holds.len(),
         |auditor, holds| {
-            auditor.holds(holds.clone());
-            auditor.indexed(Indexed { holds, ..Indexed::default() });
+            auditor.check_holds(holds.clone());
+            auditor.add_index_keys(IndexedRanges { holds, ..IndexedRanges::default() });
         },
     )?;
-    steps.each(
+    steps.scan_table(
         |state| state.offers.len(),
         |auditor, offers| {
-            auditor.offers(offers.clone());
-            auditor.indexed(Indexed { offers, ..Indexed::default() });
+            auditor.check_offers(offers.clone());
+            auditor.add_index_keys(IndexedRanges { offers, ..IndexedRanges::default() });
         },
     )?;
-    steps.each(
+    steps.scan_table(
         |state| state.cases.len(),
         |auditor, cases| {
-            auditor.cases(cases.clone());
-            auditor.indexed(Indexed { cases, ..Indexed::default() });
+            auditor.check_cases(cases.clone());
+            auditor.add_index_keys(IndexedRanges { cases, ..IndexedRanges::default() });
         },
     )?;
-    steps.each(
+    steps.scan_table(
         |state| state.relations.len(),
         |auditor, relations| {
-            auditor.relations(relations.clone());
-            auditor.indexed(Indexed { relations, ..Indexed::default() });
+            auditor.check_relations(relations.clone());
+            auditor.add_index_keys(IndexedRanges { relations, ..IndexedRanges::default() });
         },
     )?;
-    steps.one(0, |auditor| auditor.returns())?;
-    steps.each(
+    steps.run_step(0, |auditor| auditor.add_delayed_returns())?;
+    steps.scan_table(
         |state| state.persons.len(),
         |auditor, persons| {
-            auditor.persons(persons.clone());
-            auditor.indexed(Indexed { persons, ..Indexed::default() });
+            auditor.check_persons(persons.clone());
+            auditor.add_index_keys(IndexedRanges { persons, ..IndexedRanges::default() });
         },
     )?;
-    steps.each(|state| state.requests.places(), |auditor, places| auditor.requests(places))?;
-    steps.all(steps.desk.state().premiums.iter(), |auditor, premiums| auditor.premiums(premiums))?;
-    steps.areas()?;
-    steps.one(0, |auditor| auditor.indexes())?;
+    steps.scan_table(|state| state.requests.slot_count(), |auditor, range| auditor.check_requests(range))?;
+    steps
+        .scan_records(steps.source.state().premiums.iter(), |auditor, premiums| auditor.premiums(premiums))?;
+    steps.check_clearing()?;
+    steps.run_step(0, |auditor| auditor.check_indexes())?;
     Some(steps.audit)
 }
 
 /// An audit in progress.
 struct Steps<'a> {
-    desk: &'a mut dyn Desk,
+    source: &'a mut dyn StateSource,
     audit: Audit,
     sums: Sums<'a>,
     totals: Totals,
@@ -113,73 +114,74 @@ struct Steps<'a> {
 
 impl Steps<'_> {
     /// Does a step that checks so many records.
-    fn one(&mut self, records: usize, check: impl FnOnce(&mut Auditor<'_, '_>)) -> Option<()> {
-        let Steps { desk, audit, sums, totals } = self;
-        check(&mut Auditor { state: desk.state(), audit, sums, totals });
-        desk.clear(records).then_some(())
+    fn run_step(&mut self, records: usize, check: impl FnOnce(&mut Auditor<'_, '_>)) -> Option<()> {
+        let Steps { source, audit, sums, totals } = self;
+        check(&mut Auditor { state: source.state(), audit, sums, totals });
+        source.step_done(records).then_some(())
     }
 
     /// Checks all places of a table.
-    fn each(
+    fn scan_table(
         &mut self,
         len: fn(&State) -> usize,
         check: fn(&mut Auditor<'_, '_>, Range<usize>),
     ) -> Option<()> {
-        let len = len(self.desk.state());
-        let mut steps = (0..len).step_by(STEP).map(|first| first..len.min(first + STEP));
-        steps.try_for_each(|places| self.one(places.len(), |auditor| check(auditor, places)))
+        let len = len(self.source.state());
+        let mut steps =
+            (0..len).step_by(RECORDS_PER_STEP).map(|first| first..len.min(first + RECORDS_PER_STEP));
+        steps.try_for_each(|range| self.run_step(range.len(), |auditor| check(auditor, range)))
     }
 
     /// Checks all records of a shelf.
-    fn all<T>(
+    fn scan_records<T>(
         &mut self,
         mut records: impl Iterator<Item = T>,
         check: fn(&mut Auditor<'_, '_>, &[T]),
     ) -> Option<()> {
         loop {
-            let some: Vec<T> = records.by_ref().take(STEP).collect();
-            if some.is_empty() {
+            let batch: Vec<T> = records.by_ref().take(RECORDS_PER_STEP).collect();
+            if batch.is_empty() {
                 return Some(());
             }
-            self.one(some.len(), |auditor| check(auditor, &some))?;
+            self.run_step(batch.len(), |auditor| check(auditor, &batch))?;
         }
     }
 
     /// Checks the debts between areas. All payments and refunds must be added up.
-    fn areas(&mut self) -> Option<()> {
-        self.one(0, |auditor| auditor.write_down())?;
-        self.one(0, |auditor| auditor.transferred())?;
-        self.each(
+    fn check_clearing(&mut self) -> Option<()> {
+        self.run_step(0, |auditor| auditor.flush_obligations())?;
+        self.run_step(0, |auditor| auditor.check_transferred_debts())?;
+        self.scan_table(
             |state| state.obligations.len(),
             |auditor, obligations| {
-                auditor.obligations(obligations.clone());
-                auditor.indexed(Indexed { obligations, ..Indexed::default() });
+                auditor.check_obligations(obligations.clone());
+                auditor.add_index_keys(IndexedRanges { obligations, ..IndexedRanges::default() });
             },
         )?;
-        self.one(0, |auditor| auditor.usages())?;
-        self.each(|state| state.tallies.len(), |auditor, places| auditor.tallies(places))?;
-        self.one(0, |auditor| auditor.statistics())?;
-        let months: Vec<_> = self.desk.state().periods.iter().map(|(month, _)| *month).collect();
-        months.into_iter().try_for_each(|month| self.one(1, |auditor| auditor.month(month)))?;
-        self.all(self.desk.state().lines.iter(), |auditor, lines| auditor.advances(lines))?;
-        self.one(0, |auditor| auditor.funds())
+        self.run_step(0, |auditor| auditor.check_fund_usages())?;
+        self.scan_table(|state| state.tallies.len(), |auditor, range| auditor.subtract_tallies(range))?;
+        self.run_step(0, |auditor| auditor.check_statistics())?;
+        let months: Vec<_> = self.source.state().periods.iter().map(|(month, _)| *month).collect();
+        months.into_iter().try_for_each(|month| self.run_step(1, |auditor| auditor.month(month)))?;
+        self.scan_records(self.source.state().lines.iter(), |auditor, lines| auditor.check_advances(lines))?;
+        self.run_step(0, |auditor| auditor.check_funds())
     }
 }
 
 impl Auditor<'_, '_> {
     /// Adds up the keys that the indexes must have for some records.
-    fn indexed(&mut self, places: Indexed) {
-        let checksums = self.state.derived_checksums(places);
+    fn add_index_keys(&mut self, range: IndexedRanges) {
+        let checksums = self.state.derived_checksums(range);
         self.totals.indexes.resize(checksums.len(), 0);
-        for (sum, more) in self.totals.indexes.iter_mut().zip(checksums) {
-            *sum = sum.wrapping_add(more);
+        for (sum, checksum) in self.totals.indexes.iter_mut().zip(checksums) {
+            *sum = sum.wrapping_add(checksum);
         }
     }
 
     /// Checks invariant 9: the indexes have these keys.
-    fn indexes(&mut self) {
-        for (place, (name, checksum)) in self.state.index_checksums().into_iter().enumerate() {
-            let holds = self.totals.indexes.get(place).copied().unwrap_or(0) == checksum;
+    fn check_indexes(&mut self) {
+        for (index, (name, checksum)) in self.state.index_checksums().into_iter().enumerate() {
+            let holds = self.totals.indexes.get(index).copied().unwrap_or(0) == checksum;
             self.audit.check(Invariant::OnePair, &name, holds, "the index does not match its records");
         }
     }

@@ -19,17 +19,17 @@ pub enum Keeper {
 pub fn accounts(
     state: &State,
     keeper: Keeper,
-    places: Range<usize>,
+    range: Range<usize>,
 ) -> impl Iterator<Item = (Person, Account)> {
-    let all = state.persons.within(places).filter(|(.., record)| record.life().joined_to.is_none());
-    let accounts = all.filter_map(|(person, _, record)| {
-        Some((person, Account { area: state.keeper(person), ..record.account? }))
+    let persons = state.persons.within(range).filter(|(.., record)| record.life().joined_to.is_none());
+    let accounts = persons.filter_map(|(person, _, record)| {
+        Some((person, Account { area: state.account_area(person), ..record.account? }))
     });
-    let kept = accounts.filter(move |(_, account)| match keeper {
+    let selected = accounts.filter(move |(_, account)| match keeper {
         Keeper::Area(area) => account.area == area,
         Keeper::Province(province) => account.area.province() == province,
     });
-    kept.map(|(person, account)| (state.id_of(person), account))
+    selected.map(|(person, account)| (state.current_id(person), account))
 }
 
 /// The number of some accounts, and the sums of their figures.

@@ -1,6 +1,6 @@
 //! The debts between areas and provinces for a month, and the use of prepayment funds.
 
-use crate::command::Level;
+use crate::command::FundLevel;
 use crate::id::{Area, Province};
 use crate::money::Sum;
 use crate::stamp::{Month, Stamp};
@@ -88,7 +88,7 @@ pub struct FundUsage {
     /// `used` in percent of the fund's size, rounded down, or none without a fund.
     pub percent: Option<u64>,
     /// The level by the present policy.
-    pub level: Level,
+    pub level: FundLevel,
 }
 
 /// The recommended size of a province's prepayment fund.
@@ -103,7 +103,12 @@ pub struct Recommended {
 }
 
 /// All obligations of a month, from this pair of areas on.
-fn from(state: &State, month: Month, payer: Area, payee: Area) -> impl Iterator<Item = Obligation> {
+fn obligations_from(
+    state: &State,
+    month: Month,
+    payer: Area,
+    payee: Area,
+) -> impl Iterator<Item = Obligation> {
     let pairs = state.obligations_by_pair.range((month, payer, payee)..(month.next(), Area::MIN, Area::MIN));
     pairs.flat_map(|key @ (_, payer, payee)| {
         let uses = Use::ALL.into_iter().zip(state.obligations.get(key).copied().unwrap_or_default());
@@ -117,36 +122,36 @@ pub fn obligations(
     state: &State,
     month: Month,
     after: Option<(Area, Area, Use)>,
-    most: usize,
+    limit: usize,
 ) -> Vec<Obligation> {
     let (payer, payee, _) = after.unwrap_or((Area::MIN, Area::MIN, Use::Institution));
-    let found = from(state, month, payer, payee);
-    found.filter(|found| Some((found.payer, found.payee, found.usage)) > after).take(most).collect()
+    let found = obligations_from(state, month, payer, payee);
+    found.filter(|found| Some((found.payer, found.payee, found.usage)) > after).take(limit).collect()
 }
 
 /// The first `most` lines of a month behind `after`, in the order of payer and payee. There are
 /// none until the month is closed.
-pub fn lines(state: &State, month: Month, after: Option<(Area, Area)>, most: usize) -> Vec<ClearingLine> {
-    if closed(state, month).is_none() {
+pub fn lines(state: &State, month: Month, after: Option<(Area, Area)>, limit: usize) -> Vec<ClearingLine> {
+    if closed_period(state, month).is_none() {
         return Vec::new();
     }
     let lines = state.lines_of(month, after);
     let lines = lines.map(|((_, payer, payee), record)| ClearingLine { payer, payee, record });
-    lines.take(most).collect()
+    lines.take(limit).collect()
 }
 
 /// The lines that an open month would have if it were closed now.
-fn preliminary(state: &State, month: Month) -> BTreeMap<(Area, Area), Sum> {
+fn preliminary_lines(state: &State, month: Month) -> BTreeMap<(Area, Area), Sum> {
     // Like the closing of a month, this adds up all uses of a pair first. A negative sum is a
     // debt in the opposite direction.
     let mut pairs: BTreeMap<(Area, Area), i128> = BTreeMap::new();
-    for Obligation { payer, payee, record, .. } in from(state, month, Area::MIN, Area::MIN) {
+    for Obligation { payer, payee, record, .. } in obligations_from(state, month, Area::MIN, Area::MIN) {
         *pairs.entry((payer, payee)).or_default() += record.net();
     }
     let mut lines: BTreeMap<(Area, Area), Sum> = BTreeMap::new();
     for ((payer, payee), net) in pairs.into_iter().filter(|(_, net)| *net != 0) {
         let line = lines.entry(if net < 0 { (payee, payer) } else { (payer, payee) }).or_default();
-        *line = line.and(Sum::new(net.unsigned_abs()));
+        *line = line.plus_sum(Sum::new(net.unsigned_abs()));
     }
     lines
 }
@@ -160,17 +165,17 @@ pub fn province_lines(state: &State, month: Month) -> BTreeMap<(Province, Provin
             return;
         }
         let line = found.entry((payer.province(), payee.province())).or_default();
-        line.amount = line.amount.and(record.amount);
-        line.paid = line.paid.and(record.paid);
+        line.amount = line.amount.plus_sum(record.amount);
+        line.paid = line.paid.plus_sum(record.paid);
         line.lines += 1;
         line.payer_confirmed += u32::from(record.payer_confirmed);
         line.payee_confirmed += u32::from(record.payee_confirmed);
         line.disputed += u32::from(!record.disputes.is_empty());
     };
-    if closed(state, month).is_some() {
+    if closed_period(state, month).is_some() {
         state.lines_of(month, None).for_each(|((_, payer, payee), record)| add(payer, payee, &record));
     } else {
-        for ((payer, payee), amount) in preliminary(state, month) {
+        for ((payer, payee), amount) in preliminary_lines(state, month) {
             add(payer, payee, &ClearingRecord { amount, ..ClearingRecord::default() });
         }
     }
@@ -179,7 +184,7 @@ pub fn province_lines(state: &State, month: Month) -> BTreeMap<(Province, Provin
 
 /// The debts between provinces for a month.
 pub fn positions(state: &State, month: Month) -> Positions {
-    if let Some(period) = closed(state, month) {
+    if let Some(period) = closed_period(state, month) {
         let provinces = period.provinces.iter();
         let provinces = provinces.map(|&(province, owes, owed)| ProvincePosition { province, owes, owed });
         return Positions { closed: period.closed, provinces: provinces.collect() };
@@ -187,9 +192,9 @@ pub fn positions(state: &State, month: Month) -> Positions {
     let mut sums: BTreeMap<Province, (Sum, Sum)> = BTreeMap::new();
     for ((payer, payee), line) in province_lines(state, month) {
         let (owes, _) = sums.entry(payer).or_default();
-        *owes = owes.and(line.amount);
+        *owes = owes.plus_sum(line.amount);
         let (_, owed) = sums.entry(payee).or_default();
-        *owed = owed.and(line.amount);
+        *owed = owed.plus_sum(line.amount);
     }
     let provinces =
         sums.into_iter().map(|(province, (owes, owed))| ProvincePosition { province, owes, owed });
@@ -198,15 +203,15 @@ pub fn positions(state: &State, month: Month) -> Positions {
 
 /// The share of its prepayment fund that a province needs for a month.
 pub fn fund_usage(state: &State, month: Month, province: Province) -> FundUsage {
-    let used = match closed(state, month) {
-        Some(period) => owes(period, province),
+    let used = match closed_period(state, month) {
+        Some(period) => owed_by(period, province),
         None => state.usages.get((month, province)).copied().unwrap_or(Sum::ZERO),
     };
     let fund = state.funds.get(province).copied().unwrap_or_default();
     let percent = fund.percent(used);
     let level = match (percent, &state.ledger) {
-        (Some(percent), Some(ledger)) => policy_at(&state.policies, ledger.now).level(percent),
-        (Some(_), None) | (None, _) => Level::Normal,
+        (Some(percent), Some(ledger)) => policy_at(&state.policies, ledger.now).fund_level(percent),
+        (Some(_), None) | (None, _) => FundLevel::Normal,
     };
     FundUsage { used, fund, percent, level }
 }
@@ -220,9 +225,9 @@ pub fn recommended_fund(state: &State, province: Province) -> Recommended {
     let mut month = ledger.clearing;
     while recommended.months < policy.prepayment_months {
         month = month.previous();
-        let Some(period) = closed(state, month) else { break };
+        let Some(period) = closed_period(state, month) else { break };
         recommended.months += 1;
-        recommended.cleared = recommended.cleared.and(owes(period, province));
+        recommended.cleared = recommended.cleared.plus_sum(owed_by(period, province));
     }
     let parts = 100 * u128::from(recommended.months);
     let whole = recommended.cleared.get() * u128::from(policy.prepayment_percent);
@@ -230,12 +235,12 @@ pub fn recommended_fund(state: &State, province: Province) -> Recommended {
     recommended
 }
 
-fn owes(period: &PeriodRecord, province: Province) -> Sum {
-    let place = period.provinces.binary_search_by_key(&province, |(other, ..)| *other);
-    place.map_or(Sum::ZERO, |place| period.provinces[place].1)
+fn owed_by(period: &PeriodRecord, province: Province) -> Sum {
+    let index = period.provinces.binary_search_by_key(&province, |(other, ..)| *other);
+    index.map_or(Sum::ZERO, |index| period.provinces[index].1)
 }
 
 /// The record of a month that is closed.
-fn closed(state: &State, month: Month) -> Option<&PeriodRecord> {
+fn closed_period(state: &State, month: Month) -> Option<&PeriodRecord> {
     state.periods.get(month).filter(|period| period.closed.is_some())
 }

@@ -95,7 +95,7 @@ pub struct Concerned {
 
 /// The circumstances of a transaction that was done.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Occasion {
+pub struct EventContext {
     /// Its position in the log.
     pub position: Position,
     /// Ledger time.
@@ -129,24 +129,24 @@ pub fn main_event(events: &[Event]) -> usize {
 }
 
 /// Those whom each event of a transaction concerns. None if the state lacks a record that the events name.
-pub fn concerned(state: &State, occasion: Occasion, events: &[Event]) -> Option<Vec<Concerned>> {
+pub fn concerned(state: &State, context: EventContext, events: &[Event]) -> Option<Vec<Concerned>> {
     let mut all: Vec<Concerned> = Vec::with_capacity(events.len());
     for event in events {
-        let mut search = Search { state, occasion, found: Concerned::default() };
-        search.event(event, all.last())?;
-        all.push(search.found);
+        let mut resolver = Resolver { state, context, found: Concerned::default() };
+        resolver.event(event, all.last())?;
+        all.push(resolver.found);
     }
     Some(all)
 }
 
 /// The search for those whom one event concerns.
-struct Search<'a> {
+struct Resolver<'a> {
     state: &'a State,
-    occasion: Occasion,
+    context: EventContext,
     found: Concerned,
 }
 
-impl<'a> Search<'a> {
+impl<'a> Resolver<'a> {
     fn event(&mut self, event: &Event, before: Option<&Concerned>) -> Option<()> {
         use PostingKind::{Credited, Debited, Freed, Funded, PaidOut, Received, Sent, Spent};
         match *event {
@@ -196,17 +196,17 @@ impl<'a> Search<'a> {
                 self.person(beneficiary, PartyRole::Beneficiary)?;
             }
             Event::IdReplaced { person, former, .. } => {
-                let position = self.occasion.position;
+                let position = self.context.position;
                 let left = self.state.areas_before(self.state.person_before(former, position)?, position);
-                self.arrival(person, &[left.insurance, left.account])?;
+                self.add_moved_person(person, &[left.insurance, left.account])?;
             }
             Event::PayoutReturned { person, amount, .. } => {
                 let owner = self.person(person, PartyRole::Owner)?;
                 self.post(owner, Received, amount);
                 self.post(owner, Freed, amount);
             }
-            Event::PersonEnrolled { person, area, .. } => self.arrival(person, &[area])?,
-            Event::PersonMoved { person, from, to } => self.arrival(person, &[from, to])?,
+            Event::PersonEnrolled { person, area, .. } => self.add_moved_person(person, &[area])?,
+            Event::PersonMoved { person, from, to } => self.add_moved_person(person, &[from, to])?,
             Event::AccountCredited { person, amount, available } => {
                 let owner = self.person(person, PartyRole::Owner)?;
                 // Otherwise, the account is empty, and the money has joined the balance of a transfer.
@@ -255,10 +255,10 @@ impl<'a> Search<'a> {
             Event::ApplicationMade { relation, .. }
             | Event::ApplicationDeclined { relation, .. }
             | Event::ApplicationLapsed { relation, .. } => {
-                self.donor(self.state.relations.find(relation)?);
+                self.add_donor(self.state.relations.find(relation)?);
             }
             Event::QuotaFunded { relation, amount, .. } => {
-                let donor = self.donor(self.state.relations.find(relation)?);
+                let donor = self.add_donor(self.state.relations.find(relation)?);
                 self.post(donor, Funded, amount);
             }
 
@@ -277,8 +277,8 @@ impl<'a> Search<'a> {
             Event::Settled { payment, .. } => {
                 let record = self.payment(payment)?;
                 self.post_in(self.found.parties[0], record.own.area, Spent, record.own.amount);
-                for (place, leg) in record.legs.iter().enumerate() {
-                    self.post_in(self.found.parties[1 + place], leg.area, Spent, leg.amount);
+                for (index, leg) in record.legs.iter().enumerate() {
+                    self.post_in(self.found.parties[1 + index], leg.area, Spent, leg.amount);
                 }
             }
             Event::Refunded { refund, payment, .. } | Event::RefundUndone { refund, payment, .. } => {
@@ -288,7 +288,7 @@ impl<'a> Search<'a> {
                 self.payment(payment)?;
             }
             // The event before says what was undone. Without one, nothing has happened to anybody else.
-            Event::Reversed { .. } => match (before, self.occasion.caller) {
+            Event::Reversed { .. } => match (before, self.context.caller) {
                 (Some(undone), _) => self.found = Concerned { postings: Vec::new(), ..undone.clone() },
                 (None, Caller::Institution(institution)) => self.found.institution = Some(institution),
                 (None, caller) => self.found.others.push(caller),
@@ -300,18 +300,18 @@ impl<'a> Search<'a> {
             | Event::TransferCompleted { case }
             | Event::TransferAbandoned { case }
             | Event::TransferOverdue { case, .. } => {
-                self.case(case, self.occasion.position)?;
+                self.case(case, self.context.position)?;
             }
             Event::TransferSent { case, amount } => {
-                let (owner, from, _) = self.case(case, self.occasion.position)?;
+                let (owner, from, _) = self.case(case, self.context.position)?;
                 self.post_in(owner, from, Sent, amount);
             }
             Event::TransferReceived { case, amount } => {
-                let (owner, _, to) = self.case(case, self.occasion.position.following())?;
+                let (owner, _, to) = self.case(case, self.context.position.next())?;
                 self.post_available(owner, to, Received, amount);
             }
             Event::TransferFailed { case, returned } => {
-                let (owner, from, _) = self.case(case, self.occasion.position)?;
+                let (owner, from, _) = self.case(case, self.context.position)?;
                 self.post_available(owner, from, Received, returned);
             }
 
@@ -335,7 +335,7 @@ impl<'a> Search<'a> {
     }
 
     /// Adds a party with the id and the areas that it had before a position.
-    fn party(
+    fn add_party(
         &mut self,
         person: PersonNo,
         role: PartyRole,
@@ -343,46 +343,49 @@ impl<'a> Search<'a> {
         before: Position,
     ) -> FeedParty {
         let person = self.state.owner_before(person, before);
-        let areas = self.state.areas_in(self.state.areas_before(person, before), self.occasion.at.month());
+        let areas =
+            self.state.effective_areas_in(self.state.areas_before(person, before), self.context.at.month());
         let party = FeedParty { person: self.state.id_before(person, before), role, areas, relation };
         self.found.parties.push(party);
         party
     }
 
     fn person(&mut self, person: Person, role: PartyRole) -> Option<FeedParty> {
-        let position = self.occasion.position;
-        Some(self.party(self.state.person_before(person, position)?, role, None, position))
+        let position = self.context.position;
+        Some(self.add_party(self.state.person_before(person, position)?, role, None, position))
     }
 
-    fn donor(&mut self, relation: RelationNo) -> FeedParty {
+    fn add_donor(&mut self, relation: RelationNo) -> FeedParty {
         let donor = self.state.relations[relation].donor;
         let id = self.state.relations.key(relation);
-        self.party(donor, PartyRole::Donor, Some(id), self.occasion.position)
+        self.add_party(donor, PartyRole::Donor, Some(id), self.context.position)
     }
 
-    fn beneficiary(&mut self, person: PersonNo) -> FeedParty {
-        self.party(person, PartyRole::Beneficiary, None, self.occasion.position)
+    fn add_beneficiary(&mut self, person: PersonNo) -> FeedParty {
+        self.add_party(person, PartyRole::Beneficiary, None, self.context.position)
     }
 
     /// Adds both parties of a relation, and returns the donor.
     fn relation(&mut self, relation: RelationId) -> Option<FeedParty> {
         let relation = self.state.relations.find(relation)?;
-        let donor = self.donor(relation);
-        self.beneficiary(self.state.relations[relation].beneficiary);
+        let donor = self.add_donor(relation);
+        self.add_beneficiary(self.state.relations[relation].beneficiary);
         Some(donor)
     }
 
     fn areas(&mut self, areas: impl IntoIterator<Item = Area>) {
         let state = self.state;
-        let month = self.occasion.at.month();
-        self.found.others.extend(areas.into_iter().map(|area| Caller::Agency(state.area_in(area, month))));
+        let month = self.context.at.month();
+        self.found
+            .others
+            .extend(areas.into_iter().map(|area| Caller::Agency(state.effective_area_in(area, month))));
     }
 
     /// Adds a person whose areas change with this event. The party has the new ones, and the old ones hear of it.
-    fn arrival(&mut self, person: Person, named: &[Area]) -> Option<()> {
-        let position = self.occasion.position;
+    fn add_moved_person(&mut self, person: Person, named: &[Area]) -> Option<()> {
+        let position = self.context.position;
         let person = self.state.person_before(person, position)?;
-        self.party(person, PartyRole::Owner, None, position.following());
+        self.add_party(person, PartyRole::Owner, None, position.next());
         let left = self.state.areas_before(person, position);
         self.areas([left.insurance, left.account].iter().chain(named).copied());
         Some(())
@@ -393,9 +396,9 @@ impl<'a> Search<'a> {
         let record = self.state.holds.get(hold)?;
         self.found.institution = Some(record.institution);
         self.areas([record.area]);
-        let beneficiary = self.beneficiary(record.beneficiary);
+        let beneficiary = self.add_beneficiary(record.beneficiary);
         for leg in &record.legs {
-            self.donor(leg.relation);
+            self.add_donor(leg.relation);
         }
         Some(beneficiary)
     }
@@ -408,9 +411,9 @@ impl<'a> Search<'a> {
             self.found.institution = Some(institution);
         }
         self.areas([record.area, record.home, record.own.area]);
-        self.beneficiary(record.beneficiary);
+        self.add_beneficiary(record.beneficiary);
         for leg in &record.legs {
-            self.donor(leg.relation);
+            self.add_donor(leg.relation);
             self.areas([leg.area]);
         }
         Some(record)
@@ -421,8 +424,8 @@ impl<'a> Search<'a> {
         self.payment(payment)?;
         let record = self.state.refunds.get(refund)?;
         let legs = record.legs.iter().map(|part| (1 + usize::from(part.place), part));
-        for (place, part) in legs.chain(record.own.iter().map(|part| (0, part))) {
-            let party = *self.found.parties.get(place)?;
+        for (index, part) in legs.chain(record.own.iter().map(|part| (0, part))) {
+            let party = *self.found.parties.get(index)?;
             match part.to {
                 Destination::Quota(area) | Destination::Account(area) if record.undoes.is_some() => {
                     self.post_in(party, area, PostingKind::Spent, part.amount);
@@ -442,7 +445,7 @@ impl<'a> Search<'a> {
     fn case(&mut self, case: CaseId, before: Position) -> Option<(FeedParty, Area, Area)> {
         let record = self.state.cases.get(case)?;
         self.areas([record.from, record.to]);
-        Some((self.party(record.person, PartyRole::Owner, None, before), record.from, record.to))
+        Some((self.add_party(record.person, PartyRole::Owner, None, before), record.from, record.to))
     }
 
     fn post(&mut self, party: FeedParty, kind: PostingKind, amount: Fen) {
@@ -453,8 +456,8 @@ impl<'a> Search<'a> {
     fn post_in(&mut self, party: FeedParty, area: Area, kind: PostingKind, amount: Fen) {
         if !amount.is_zero() {
             let FeedParty { person, relation, .. } = party;
-            let area = self.state.area_in(area, self.occasion.at.month());
-            let outside = self.state.kept_outside(area, self.occasion.at, self.occasion.position);
+            let area = self.state.effective_area_in(area, self.context.at.month());
+            let outside = self.state.was_kept_outside(area, self.context.at, self.context.position);
             self.found.postings.push(Posting { person, area, kind, amount, relation, outside });
         }
     }

@@ -20,29 +20,47 @@ pub fn payments(
     person: PersonNo,
     after: Option<PaymentId>,
 ) -> impl Iterator<Item = PaymentNo> + '_ {
-    let before = |person, payment: PaymentNo| {
+    let predecessor = |person, payment: PaymentNo| {
         let record = &state.payments[payment];
         (record.beneficiary == person).then_some(record.previous)
     };
-    history(state, person, after.and_then(|after| state.payments.find(after)), |last| last.payment, before)
+    merged_history(
+        state,
+        person,
+        after.and_then(|after| state.payments.find(after)),
+        |last| last.payment,
+        predecessor,
+    )
 }
 
 /// The payments of others with a donor's money, after the one named `after` if there is one.
 pub fn aid(state: &State, donor: PersonNo, after: Option<PaymentId>) -> impl Iterator<Item = PaymentNo> + '_ {
-    let before = |donor, payment: PaymentNo| {
+    let predecessor = |donor, payment: PaymentNo| {
         let mut legs = state.payments[payment].legs.iter();
         legs.find(|leg| state.relations[leg.relation].donor == donor).map(|leg| leg.previous)
     };
-    history(state, donor, after.and_then(|after| state.payments.find(after)), |last| last.aid, before)
+    merged_history(
+        state,
+        donor,
+        after.and_then(|after| state.payments.find(after)),
+        |last| last.aid,
+        predecessor,
+    )
 }
 
 /// The money that a donor added to quotas, after the grant at `after` if there is one.
 pub fn grants(state: &State, donor: PersonNo, after: Option<Position>) -> impl Iterator<Item = GrantNo> + '_ {
-    let before = |donor, grant: GrantNo| {
+    let predecessor = |donor, grant: GrantNo| {
         let record = &state.grants[grant];
         (state.relations[record.relation].donor == donor).then_some(record.previous)
     };
-    history(state, donor, after.and_then(|after| state.grants.find(after)), |last| last.grant, before)
+    merged_history(
+        state,
+        donor,
+        after.and_then(|after| state.grants.find(after)),
+        |last| last.grant,
+        predecessor,
+    )
 }
 
 /// The refunds of a payment and their undoings, as far as they are of level 5 or later.
@@ -55,9 +73,9 @@ pub fn ended_as_donor(
     state: &State,
     donor: PersonNo,
     after: Option<RelationNo>,
-    most: usize,
+    limit: usize,
 ) -> Vec<RelationNo> {
-    indexed(state, &state.ended_by_donor, donor, after, most)
+    page_of_index(state, &state.ended_by_donor, donor, after, limit)
 }
 
 /// The same for a beneficiary.
@@ -65,14 +83,14 @@ pub fn ended_as_beneficiary(
     state: &State,
     beneficiary: PersonNo,
     after: Option<RelationNo>,
-    most: usize,
+    limit: usize,
 ) -> Vec<RelationNo> {
-    indexed(state, &state.ended_by_beneficiary, beneficiary, after, most)
+    page_of_index(state, &state.ended_by_beneficiary, beneficiary, after, limit)
 }
 
 /// At most so many bookings of a person's account, behind `after`.
-pub fn bookings(state: &State, person: PersonNo, after: Option<BookingNo>, most: usize) -> Vec<BookingNo> {
-    indexed(state, &state.bookings_by_person, person, after, most)
+pub fn bookings(state: &State, person: PersonNo, after: Option<BookingNo>, limit: usize) -> Vec<BookingNo> {
+    page_of_index(state, &state.bookings_by_person, person, after, limit)
 }
 
 /// At most so many applications of a donor, behind `after`.
@@ -80,48 +98,51 @@ pub fn applications(
     state: &State,
     donor: PersonNo,
     after: Option<ApplicationNo>,
-    most: usize,
+    limit: usize,
 ) -> Vec<ApplicationNo> {
-    indexed(state, &state.applications_by_donor, donor, after, most)
+    page_of_index(state, &state.applications_by_donor, donor, after, limit)
 }
 
 /// The entries of an index for all records of a person.
-fn indexed<R>(
+fn page_of_index<R>(
     state: &State,
     index: &ByPerson<R>,
     person: PersonNo,
     after: Option<RecordNo<R>>,
-    most: usize,
+    limit: usize,
 ) -> Vec<RecordNo<R>> {
     let after = Reverse(after.unwrap_or(RecordNo::MAX));
     let oldest = Reverse(RecordNo::MIN);
-    let of = |record| index.range((Excluded((record, after)), Included((record, oldest)))).take(most);
-    let mut found: Vec<_> = state.records_of(person).flat_map(of).map(|(_, item)| item).collect();
+    let entries_of =
+        |record| index.range((Excluded((record, after)), Included((record, oldest)))).take(limit);
+    let mut found: Vec<_> = state.records_of(person).flat_map(entries_of).map(|(_, item)| item).collect();
     found.sort_unstable();
-    found.into_iter().take(most).map(|Reverse(item)| item).collect()
+    found.into_iter().take(limit).map(|Reverse(item)| item).collect()
 }
 
 /// The histories of all records of a person as one. `before` returns the predecessor of an item in the history of a
 /// record, or none if the item is not in it.
-fn history<R>(
+fn merged_history<R>(
     state: &State,
     person: PersonNo,
     after: Option<RecordNo<R>>,
     newest: fn(&Last) -> Option<RecordNo<R>>,
-    before: impl Fn(PersonNo, RecordNo<R>) -> Option<Option<RecordNo<R>>>,
+    predecessor: impl Fn(PersonNo, RecordNo<R>) -> Option<Option<RecordNo<R>>>,
 ) -> impl Iterator<Item = RecordNo<R>> {
-    let after = after.filter(|after| state.records_of(person).any(|record| before(record, *after).is_some()));
+    let after =
+        after.filter(|after| state.records_of(person).any(|record| predecessor(record, *after).is_some()));
     let first = |record: PersonNo| {
         let newest = newest(&state.persons[record].last);
         let Some(after) = after else { return newest };
-        let search = || successors(newest, |item| before(record, *item).flatten()).find(|item| *item < after);
-        before(record, after).unwrap_or_else(search)
+        let search =
+            || successors(newest, |item| predecessor(record, *item).flatten()).find(|item| *item < after);
+        predecessor(record, after).unwrap_or_else(search)
     };
     let mut heads: Vec<_> = state.records_of(person).map(|record| (record, first(record))).collect();
     from_fn(move || {
         let item = heads.iter().filter_map(|(_, head)| *head).max()?;
         for (record, head) in heads.iter_mut().filter(|(_, head)| *head == Some(item)) {
-            *head = before(*record, item).flatten();
+            *head = predecessor(*record, item).flatten();
         }
         Some(item)
     })

@@ -21,7 +21,7 @@ use alloc::vec::Vec;
 
 /// The reason for a movement.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Kind {
+pub enum MovementKind {
     /// A part of a payment was paid.
     Payment,
     /// A part was refunded.
@@ -45,7 +45,7 @@ pub struct Movement {
     /// Ledger time of the transaction.
     pub at: Stamp,
     /// The reason.
-    pub kind: Kind,
+    pub kind: MovementKind,
     /// The payment. There is none at the end of a transfer, which may combine several.
     pub payment: Option<PaymentId>,
     /// The transfer that ended, if this row belongs to one.
@@ -110,43 +110,45 @@ pub fn page(
     after: Option<Position>,
     limits: PageLimits,
 ) -> MovementPage {
-    let Some((begin, end)) = positions(state, month) else {
+    let Some((begin, end)) = position_range(state, month) else {
         return MovementPage { rows: Vec::new(), next: None };
     };
-    let from = after.map_or(begin, |after| after.following().max(begin));
-    let looked = limits.transactions.max(1);
-    let payments = state.payments.range(PaymentId(from), PaymentId(end)).take(looked);
+    let from = after.map_or(begin, |after| after.next().max(begin));
+    let limit = limits.transactions.max(1);
+    let payments = state.payments.range(PaymentId(from), PaymentId(end)).take(limit);
     let payments: Vec<_> = payments.map(|(id, record)| (id.0, Source::Payment(record))).collect();
-    let refunds = state.refunds.range(RefundId(from), RefundId(end)).take(looked);
+    let refunds = state.refunds.range(RefundId(from), RefundId(end)).take(limit);
     let refunds: Vec<_> = refunds.map(|(id, record)| (id.0, Source::Refund(record))).collect();
-    let ends = state.portability.range(from..end).take(looked);
+    let ends = state.portability.range(from..end).take(limit);
     let ends: Vec<_> = ends.map(|(position, record)| (*position, Source::Portability(record))).collect();
     // If one kind reached its limit, the page ends there for all kinds. So the rows stay in order.
     let kinds = [payments, refunds, ends];
-    let cuts = kinds.iter().filter(|kind| kind.len() == looked).filter_map(|kind| kind.last());
-    let cut = cuts.map(|(position, _)| *position).min();
+    let last_positions = kinds.iter().filter(|kind| kind.len() == limit).filter_map(|kind| kind.last());
+    let page_end = last_positions.map(|(position, _)| *position).min();
     let transactions: BTreeMap<Position, Source<'_>> = kinds.into_iter().flatten().collect();
 
     let mut rows = Vec::new();
     let mut last = None;
     for (position, source) in transactions {
-        if cut.is_some_and(|cut| position > cut) {
+        if page_end.is_some_and(|page_end| position > page_end) {
             break;
         }
         if rows.len() >= limits.rows.max(1) {
             return MovementPage { rows, next: last };
         }
-        let mut all = Movements { state, position, at: Stamp(0), rows: Vec::new() };
+        let mut collector = MovementCollector { state, position, at: Stamp(0), rows: Vec::new() };
         match source {
-            Source::Payment(record) => all.paid(record),
-            Source::Refund(record) => all.refunded(record),
-            Source::Portability(record) => all.moved(record),
+            Source::Payment(record) => collector.add_payment(record),
+            Source::Refund(record) => collector.add_refund(record),
+            Source::Portability(record) => collector.add_transfer(record),
         }
-        let rest = if all.at.month() == month { all.rows } else { Vec::new() };
-        rows.extend(rest.into_iter().filter(|row| province.is_none_or(|province| row.concerns(province))));
+        let in_month = if collector.at.month() == month { collector.rows } else { Vec::new() };
+        rows.extend(
+            in_month.into_iter().filter(|row| province.is_none_or(|province| row.concerns(province))),
+        );
         last = Some(position);
     }
-    MovementPage { rows, next: cut }
+    MovementPage { rows, next: page_end }
 }
 
 /// The fen by which a payment and these refunds of it have changed debts, by month, payer and payee. Sums of zero are left
@@ -157,16 +159,16 @@ pub fn shares(
     refunds: &[RefundNo],
 ) -> BTreeMap<(Month, Area, Area), i128> {
     let mut shares = BTreeMap::new();
-    let mut count = |position, source: &dyn Fn(&mut Movements<'_>)| {
-        let mut all = Movements { state, position, at: Stamp(0), rows: Vec::new() };
-        source(&mut all);
-        for row in all.rows {
+    let mut count = |position, source: &dyn Fn(&mut MovementCollector<'_>)| {
+        let mut collector = MovementCollector { state, position, at: Stamp(0), rows: Vec::new() };
+        source(&mut collector);
+        for row in collector.rows {
             *shares.entry((row.at.month(), row.payer, row.payee)).or_insert(0) += i128::from(row.fen);
         }
     };
-    count(state.payments.key(payment).0, &|all| all.paid(&state.payments[payment]));
+    count(state.payments.key(payment).0, &|collector| collector.add_payment(&state.payments[payment]));
     for refund in refunds {
-        count(state.refunds.key(*refund).0, &|all| all.refunded(&state.refunds[*refund]));
+        count(state.refunds.key(*refund).0, &|collector| collector.add_refund(&state.refunds[*refund]));
     }
     shares.retain(|_, fen| *fen != 0);
     shares
@@ -174,7 +176,7 @@ pub fn shares(
 
 /// The first position of a month, and the first one after it. None if nothing was decided in the
 /// month.
-pub fn positions(state: &State, month: Month) -> Option<(Position, Position)> {
+pub fn position_range(state: &State, month: Month) -> Option<(Position, Position)> {
     let first = |from: Day| {
         let found = state.days.range(from..).next();
         found.map(|(day, index)| (*day, Position { index: *index, offset: 0 }))
@@ -189,15 +191,15 @@ pub fn positions(state: &State, month: Month) -> Option<(Position, Position)> {
 }
 
 /// Collects the movements of one transaction.
-struct Movements<'a> {
+struct MovementCollector<'a> {
     state: &'a State,
     position: Position,
     at: Stamp,
     rows: Vec<Movement>,
 }
 
-impl Movements<'_> {
-    fn paid(&mut self, record: &PaymentRecord) {
+impl MovementCollector<'_> {
+    fn add_payment(&mut self, record: &PaymentRecord) {
         self.at = record.at;
         let payment = PaymentId(self.position);
         let own = (record.own.area, record.own.amount, None);
@@ -209,18 +211,18 @@ impl Movements<'_> {
                 invoice: record.invoice.as_deref().copied(),
                 skipped: record.skipped.clone(),
                 relation: relation.map(|relation| self.state.relations.key(relation)),
-                ..self.row(Kind::Payment, payer, record.area, record.usage, signed(amount))
+                ..self.row(MovementKind::Payment, payer, record.area, record.usage, signed(amount))
             });
         }
     }
 
     /// Adds the rows of a refund, or of its undoing, which goes in the opposite direction.
-    fn refunded(&mut self, record: &RefundRecord) {
+    fn add_refund(&mut self, record: &RefundRecord) {
         self.at = record.at;
         let payment = &self.state.payments[record.payment];
-        let (kind, back) = match record.undoes {
-            None => (Kind::Refund, -1),
-            Some(_) => (Kind::Undoing, 1),
+        let (kind, sign) = match record.undoes {
+            None => (MovementKind::Refund, -1),
+            Some(_) => (MovementKind::Undoing, 1),
         };
         let legs = record.legs.iter().map(|part| {
             let leg = &payment.legs[usize::from(part.place)];
@@ -228,31 +230,31 @@ impl Movements<'_> {
         });
         let own = record.own.iter().map(|part| (payment.own.area, part, None));
         for (payer, part, relation) in legs.chain(own) {
-            let fen = back * signed(part.amount);
+            let fen = sign * signed(part.amount);
             let row = Movement {
                 payment: Some(self.state.payments.key(record.payment)),
                 institution: payee(payment),
-                invoice: payment.invoice.as_deref().map(Invoice::names),
+                invoice: payment.invoice.as_deref().map(Invoice::without_sums),
                 relation: relation.map(|relation| self.state.relations.key(relation)),
                 ..self.row(kind, payer, payment.area, payment.usage, fen)
             };
             self.add(row.clone());
             if let Some(keeper) = keeper(part) {
-                self.add(Movement { kind: Kind::Portability, payee: keeper, fen: -fen, ..row });
+                self.add(Movement { kind: MovementKind::Portability, payee: keeper, fen: -fen, ..row });
             }
         }
     }
 
-    fn moved(&mut self, record: &PortabilityRecord) {
+    fn add_transfer(&mut self, record: &PortabilityRecord) {
         self.at = record.at;
         for (payer, usage, amount) in &record.lines {
-            let row = self.row(Kind::Portability, *payer, record.to, *usage, signed(*amount));
+            let row = self.row(MovementKind::Portability, *payer, record.to, *usage, signed(*amount));
             self.add(Movement { case: Some(self.state.cases.key(record.case)), ..row });
         }
     }
 
-    fn row(&self, kind: Kind, payer: Area, payee: Area, usage: Use, fen: i64) -> Movement {
-        let &Movements { position, at, .. } = self;
+    fn row(&self, kind: MovementKind, payer: Area, payee: Area, usage: Use, fen: i64) -> Movement {
+        let &MovementCollector { position, at, .. } = self;
         Movement {
             position,
             line: 0,
@@ -273,7 +275,8 @@ impl Movements<'_> {
 
     /// Adds a row, unless it would move nothing or stay inside one area. Areas count as in the month of the row.
     fn add(&mut self, row: Movement) {
-        let [payer, payee] = [row.payer, row.payee].map(|area| self.state.area_in(area, row.at.month()));
+        let [payer, payee] =
+            [row.payer, row.payee].map(|area| self.state.effective_area_in(area, row.at.month()));
         if payer != payee && row.fen != 0 {
             let line = self.rows.len() as u16; // at most two a leg, or one an area and use
             self.rows.push(Movement { line, payer, payee, ..row });

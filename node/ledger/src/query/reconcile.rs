@@ -105,7 +105,7 @@ pub struct Total {
 
 impl Total {
     /// Adds a row.
-    pub fn add(&mut self, row: &Detail) {
+    pub fn add(&mut self, row: &ReconcileRow) {
         self.count += 1;
         self.parts.add(row.parts);
     }
@@ -116,7 +116,7 @@ pub type Totals = BTreeMap<Group, Total>;
 
 /// A row: a payment, a refund, or an undone refund.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Detail {
+pub struct ReconcileRow {
     /// The position of the decision. Rows are in this order.
     pub position: Position,
     /// The payment.
@@ -143,7 +143,7 @@ pub struct Detail {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DayPage {
     /// The rows, in the order of the log. A page may be empty although more follow.
-    pub rows: Vec<Detail>,
+    pub rows: Vec<ReconcileRow>,
     /// The position to continue after, or none at the end of the day.
     pub next: Option<Position>,
 }
@@ -152,18 +152,18 @@ pub struct DayPage {
 /// payments and refunds.
 pub fn reconcile(
     state: &State,
-    who: Reconciler,
+    reconciler: Reconciler,
     day: Day,
-    most: usize,
-    mut each: impl FnMut(&Detail),
+    limit: usize,
+    mut on_row: impl FnMut(&ReconcileRow),
 ) -> Totals {
     let mut totals = Totals::new();
     let mut after = None;
     loop {
-        let DayPage { rows, next } = page(state, who, day, after, most);
+        let DayPage { rows, next } = page(state, reconciler, day, after, limit);
         for row in &rows {
             totals.entry(row.group).or_default().add(row);
-            each(row);
+            on_row(row);
         }
         if next.is_none() {
             return totals;
@@ -174,61 +174,70 @@ pub fn reconcile(
 
 /// The rows of a day behind `after`. It examines the next `most` payments and refunds of all
 /// parties.
-pub fn page(state: &State, who: Reconciler, day: Day, after: Option<Position>, most: usize) -> DayPage {
+pub fn page(
+    state: &State,
+    reconciler: Reconciler,
+    day: Day,
+    after: Option<Position>,
+    limit: usize,
+) -> DayPage {
     let Some(first) = state.days.get(day) else { return DayPage { rows: Vec::new(), next: None } };
     let start = |index| Position { index, offset: 0 };
     let later = state.days.range(day.next()..).next();
     let end = later.map_or(Position { index: u64::MAX, offset: u16::MAX }, |(_, index)| start(*index));
-    let from = after.map_or(start(*first), |after| after.following().max(start(*first)));
-    let most = most.max(1);
-    let mut rows: BTreeMap<Position, Option<Detail>> = BTreeMap::new();
-    let mut cuts = Vec::new();
-    let mut looked = 0;
-    for (PaymentId(position), record) in state.payments.range(PaymentId(from), PaymentId(end)).take(most) {
-        rows.insert(*position, is_paid(state, who, record, record.at).then(|| paid(*position, record)));
-        looked += 1;
-        if looked == most {
-            cuts.push(*position);
+    let from = after.map_or(start(*first), |after| after.next().max(start(*first)));
+    let limit = limit.max(1);
+    let mut rows: BTreeMap<Position, Option<ReconcileRow>> = BTreeMap::new();
+    let mut last_positions = Vec::new();
+    let mut examined = 0;
+    for (PaymentId(position), record) in state.payments.range(PaymentId(from), PaymentId(end)).take(limit) {
+        rows.insert(
+            *position,
+            is_payee(state, reconciler, record, record.at).then(|| payment_row(*position, record)),
+        );
+        examined += 1;
+        if examined == limit {
+            last_positions.push(*position);
         }
     }
-    looked = 0;
-    for (RefundId(position), record) in state.refunds.range(RefundId(from), RefundId(end)).take(most) {
+    examined = 0;
+    for (RefundId(position), record) in state.refunds.range(RefundId(from), RefundId(end)).take(limit) {
         let payment = &state.payments[record.payment];
         rows.insert(
             *position,
-            is_paid(state, who, payment, record.at).then(|| refunded(state, *position, record)),
+            is_payee(state, reconciler, payment, record.at).then(|| refund_row(state, *position, record)),
         );
-        looked += 1;
-        if looked == most {
-            cuts.push(*position);
+        examined += 1;
+        if examined == limit {
+            last_positions.push(*position);
         }
     }
     // If one kind reached its limit, the page ends there for both kinds. So the rows stay in order.
-    let next = cuts.into_iter().min();
+    let next = last_positions.into_iter().min();
     let rows = rows.into_iter().filter(|(position, _)| next.is_none_or(|next| *position <= next));
     DayPage { rows: rows.filter_map(|(_, detail)| detail).collect(), next }
 }
 
 /// True if the party is the payee of a payment, for a row at this time.
-fn is_paid(state: &State, who: Reconciler, record: &PaymentRecord, at: Stamp) -> bool {
-    match who {
-        Reconciler::Institution(who) => {
-            matches!(record.payee, Payee::Institution(institution, _) if institution == who)
+fn is_payee(state: &State, reconciler: Reconciler, record: &PaymentRecord, at: Stamp) -> bool {
+    match reconciler {
+        Reconciler::Institution(reconciler) => {
+            matches!(record.payee, Payee::Institution(institution, _) if institution == reconciler)
         }
-        Reconciler::Area(area) => state.area_in(record.area, at.month()) == area,
+        Reconciler::Area(area) => state.effective_area_in(record.area, at.month()) == area,
     }
 }
 
 /// The row of a payment.
-fn paid(position: Position, record: &PaymentRecord) -> Detail {
+fn payment_row(position: Position, record: &PaymentRecord) -> ReconcileRow {
     let parts = Parts {
-        amount: whole(record.amount),
-        own: whole(record.own.amount),
+        amount: signed(record.amount),
+        own: signed(record.own.amount),
         aid: sum(record.legs.iter().map(|leg| leg.amount)),
-        cash: whole(record.cash),
+        cash: signed(record.cash),
     };
     let clearing = ClearingType::of(&record.payee);
-    Detail {
+    ReconcileRow {
         position,
         payment: PaymentId(position),
         refund: None,
@@ -243,18 +252,18 @@ fn paid(position: Position, record: &PaymentRecord) -> Detail {
 }
 
 /// The row of a refund, or of an undone refund.
-fn refunded(state: &State, position: Position, record: &RefundRecord) -> Detail {
+fn refund_row(state: &State, position: Position, record: &RefundRecord) -> ReconcileRow {
     let payment = &state.payments[record.payment];
     let refund = record.undoes.is_none();
     let sign = if refund { -1 } else { 1 };
     let parts = Parts {
-        amount: sign * whole(record.amount),
+        amount: sign * signed(record.amount),
         own: sign * sum(record.own.iter().map(|own| own.amount)),
         aid: sign * sum(record.legs.iter().map(|leg| leg.amount)),
-        cash: sign * whole(record.cash),
+        cash: sign * signed(record.cash),
     };
     let clearing = ClearingType::of(&payment.payee);
-    Detail {
+    ReconcileRow {
         position,
         payment: state.payments.key(record.payment),
         refund: Some(RefundId(position)),
@@ -262,7 +271,7 @@ fn refunded(state: &State, position: Position, record: &RefundRecord) -> Detail 
         payee: payment.payee,
         group: Group { insurance: payment.insurance, clearing, refund },
         parts,
-        invoice: payment.invoice.as_deref().map(Invoice::names),
+        invoice: payment.invoice.as_deref().map(Invoice::without_sums),
         skipped: None,
         file: record
             .undoes
@@ -273,7 +282,7 @@ fn refunded(state: &State, position: Position, record: &RefundRecord) -> Detail 
     }
 }
 
-fn whole(amount: Fen) -> i128 {
+fn signed(amount: Fen) -> i128 {
     i128::from(amount.get())
 }
 

@@ -14,7 +14,7 @@ use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 /// The most proposals, and the most ended relations, that are looked at for one payment.
-const LOOKED_AT: usize = 32;
+const RELATIONS_EXAMINED_MAX: usize = 32;
 
 /// The reason why a source pays nothing, or no more.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -60,13 +60,13 @@ pub struct Spendable {
 /// The money that would pay a person's bill at an institution, or at any open one in the person's own area. The state must
 /// be that of a [`preview`](crate::preview), because quotas expire and limits begin anew while nothing is decided.
 pub fn spendable(state: &State, person: PersonNo, institution: Option<Institution>) -> Spendable {
-    let place = institution.and_then(|institution| state.institutions.get(institution));
-    let area = place.map_or(state.home(person), |place| state.area_now(place.area));
+    let payee = institution.and_then(|institution| state.institutions.get(institution));
+    let area = payee.map_or(state.home_area(person), |payee| state.effective_area(payee.area));
     let planned = largest_bill(state, person, institution).and_then(|bill| pay::plan(state, &bill));
     let record = &state.persons[person];
     let plan = planned.as_ref().ok();
     let source = |relation| match plan {
-        Some(plan) => part_of(state, plan, relation),
+        Some(plan) => source_in_plan(state, plan, relation),
         None => Source { relation, amount: Fen::ZERO, obstacle: None },
     };
     let mut sources: Vec<Source> = record.donors.iter().copied().map(Some).map(source).collect();
@@ -79,7 +79,7 @@ pub fn spendable(state: &State, person: PersonNo, institution: Option<Institutio
 }
 
 fn largest_bill(state: &State, person: PersonNo, institution: Option<Institution>) -> Result<Bill, Refusal> {
-    let id = state.id_of(person);
+    let id = state.current_id(person);
     let amount = Fen::MAX;
     let med_type = MedType::OUTPATIENT;
     let use_own_account = true;
@@ -99,14 +99,14 @@ fn largest_bill(state: &State, person: PersonNo, institution: Option<Institution
             quota_first,
             invoice,
         };
-        return pay::at_counter(state, &spend);
+        return pay::check_spend(state, &spend);
     }
     // A plan depends on the area of an institution, and not on its code.
     let any = Institution::new("H00000000000").expect("a well-formed code");
     Ok(Bill {
-        beneficiary: pay::acting(state, id)?,
+        beneficiary: pay::require_spender(state, id)?,
         payee: Payee::Institution(any, med_type),
-        area: state.home(person),
+        area: state.home_area(person),
         usage: Use::Institution,
         amount,
         use_own_account,
@@ -116,14 +116,15 @@ fn largest_bill(state: &State, person: PersonNo, institution: Option<Institution
     })
 }
 
-fn part_of(state: &State, plan: &Plan, relation: Option<RelationNo>) -> Source {
+fn source_in_plan(state: &State, plan: &Plan, relation: Option<RelationNo>) -> Source {
     let (amount, obstacle) = match relation {
         None => (plan.own, plan.own_skipped.map_or(Obstacle::NoOwnMoney, Obstacle::Rule)),
         Some(relation) => {
             let part = plan.parts.iter().find(|part| part.relation == relation);
-            let skipped = plan.skipped.iter().find(|one| one.relation == state.relations.key(relation));
+            let skipped = plan.skipped.iter().find(|entry| entry.relation == state.relations.key(relation));
             // Below level 5, a plan does not name the quotas that have nothing left.
-            let reason = skipped.map(|one| one.reason).or(pay::emptied(state, &state.relations[relation]));
+            let reason =
+                skipped.map(|entry| entry.reason).or(pay::why_quota_empty(state, &state.relations[relation]));
             (part.map_or(Fen::ZERO, |part| part.amount), reason.map_or(Obstacle::NoQuota, Obstacle::Rule))
         }
     };
@@ -139,16 +140,20 @@ pub fn obstacles(state: &State, payment: PaymentNo) -> Vec<(Option<RelationNo>, 
         return Vec::new();
     }
     let skipped = record.skipped.iter().flatten();
-    let skipped =
-        skipped.filter_map(|one| Some((state.relations.find(one.relation)?, Obstacle::Rule(one.reason))));
+    let skipped = skipped
+        .filter_map(|entry| Some((state.relations.find(entry.relation)?, Obstacle::Rule(entry.reason))));
     let drained = record.legs.iter().map(|leg| match state.relations[leg.relation].direct {
         None => (leg.relation, Obstacle::Rule(Refusal::QuotaUsedUp)),
         Some(_) => (leg.relation, Obstacle::NoQuota),
     });
     let person = state.owner(record.beneficiary);
-    let mut others = ended_as_beneficiary(state, person, None, LOOKED_AT);
+    let mut others = ended_as_beneficiary(state, person, None, RELATIONS_EXAMINED_MAX);
     others.extend(
-        state.persons[person].donors.iter().copied().chain(proposed(state, person, None).take(LOOKED_AT)),
+        state.persons[person]
+            .donors
+            .iter()
+            .copied()
+            .chain(proposed(state, person, None).take(RELATIONS_EXAMINED_MAX)),
     );
     others.retain(|relation| state.relations.key(*relation).0 < position);
     others.sort_unstable();

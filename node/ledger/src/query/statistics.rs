@@ -14,12 +14,14 @@ pub fn report(state: &State, until: Month) -> Report {
     let tallies = state.tallies.iter().filter(|((month, ..), _)| month.year == until.year && *month <= until);
     Report::of(
         until,
-        tallies.map(|((month, giving, _, scope, usage), record)| (*month, *giving, *scope, *usage, record)),
+        tallies.map(|((month, donor_province, _, scope, usage), record)| {
+            (*month, *donor_province, *scope, *usage, record)
+        }),
     )
 }
 
 /// The number of provinces in each ranking.
-const TOP: usize = 5;
+const RANKING_LENGTH: usize = 5;
 
 /// 万, ten thousand.
 const WAN: i128 = 10_000;
@@ -28,7 +30,7 @@ const WAN: i128 = 10_000;
 const YI: i128 = 100_000_000;
 
 /// Fen of one yuan.
-const YUAN: i128 = 100;
+const FEN_PER_YUAN: i128 = 100;
 
 /// A count and an amount, net of refunds. Both may be negative.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -90,14 +92,14 @@ impl Report {
         let mut scopes: BTreeMap<Scope, ReportLine> = BTreeMap::new();
         let mut provinces: BTreeMap<Province, ReportLine> = BTreeMap::new();
         let mut total = ReportLine::default();
-        for (month, giving, scope, usage, record) in tallies {
+        for (month, donor_province, scope, usage, record) in tallies {
             let figure = record.net();
             let growth = if month == until { figure } else { Figure::default() };
             let line = ReportLine { sum: figure, growth };
             total += line;
             *uses.entry(usage).or_default() += line;
             *scopes.entry(scope).or_default() += line;
-            *provinces.entry(giving).or_default() += line;
+            *provinces.entry(donor_province).or_default() += line;
         }
         let by_use = |usage| uses.get(&usage).copied().unwrap_or_default();
         let by_scope = |scope| scopes.get(&scope).copied().unwrap_or_default();
@@ -125,11 +127,11 @@ impl Report {
 }
 
 fn top(provinces: &[(Province, ReportLine)], by: impl Fn(Figure) -> i128) -> Vec<Province> {
-    let mut some: Vec<(i128, Province)> =
+    let mut ranked: Vec<(i128, Province)> =
         provinces.iter().map(|(province, line)| (by(line.sum), *province)).collect();
-    some.retain(|(value, _)| *value > 0);
-    some.sort_by_key(|(value, province)| (core::cmp::Reverse(*value), *province));
-    some.into_iter().take(TOP).map(|(_, province)| province).collect()
+    ranked.retain(|(value, _)| *value > 0);
+    ranked.sort_by_key(|(value, province)| (core::cmp::Reverse(*value), *province));
+    ranked.into_iter().take(RANKING_LENGTH).map(|(_, province)| province).collect()
 }
 
 impl TallyRecord {
@@ -177,12 +179,12 @@ impl Figure {
 
     /// The amount in 亿元.
     pub fn amount_in_yi(&self) -> Hundredths {
-        Hundredths::of(self.fen, YI * YUAN)
+        Hundredths::of(self.fen, YI * FEN_PER_YUAN)
     }
 
     /// The amount in 万元.
     pub fn amount_in_wan(&self) -> Hundredths {
-        Hundredths::of(self.fen, WAN * YUAN)
+        Hundredths::of(self.fen, WAN * FEN_PER_YUAN)
     }
 }
 

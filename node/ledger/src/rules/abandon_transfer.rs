@@ -20,14 +20,14 @@ impl Verb for AbandonTransfer {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        transfer::concerns(state, self.case, |case| {
+        transfer::may_handle(state, self.case, |case| {
             let person = state.persons.key(case.person);
             transfer::is_on_either_side(state, caller, case) || is_person(state, caller, person)
         })
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
-        let case = transfer::standing(state, self.case, &[CaseState::Applied, CaseState::Accepted])?;
+        let case = transfer::require_in_state(state, self.case, &[CaseState::Applied, CaseState::Accepted])?;
         let mut events = Events::new();
         transfer::end(state, case, &mut events);
         Ok(events)

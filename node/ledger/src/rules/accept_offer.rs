@@ -26,34 +26,34 @@ impl Verb for AcceptOffer {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        offer::concerns(state, self.offer, caller, |record, person| record.beneficiary == person)
+        offer::acts_for_party(state, self.offer, caller, |record, person| record.beneficiary == person)
     }
 
     fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {
         let offer = state.offers.find(self.offer).ok_or(Refusal::OfferUnknown)?;
         let record = &state.offers[offer];
         let OfferRecord { relation, amount, expiry, .. } = *record;
-        let between = &state.relations[relation];
-        let donor = &state.persons[between.donor];
-        let beneficiary = &state.persons[between.beneficiary];
-        let overflow = between.cannot_hold(amount);
+        let quota = &state.relations[relation];
+        let donor = &state.persons[quota.donor];
+        let beneficiary = &state.persons[quota.beneficiary];
+        let overflow = quota.why_cannot_add(amount);
         ensure_none(&[
-            donor.not_acting(),
-            donor.not_giving(&state.policy),
-            beneficiary.not_acting(),
+            donor.why_cannot_act(),
+            donor.why_cannot_give(&state.policy),
+            beneficiary.why_cannot_act(),
             overflow,
         ])?;
-        ensure(between.is_usable(donor, beneficiary), Refusal::RelationNotActive)?;
-        ensure(record.waits(state.now), Refusal::OfferNotOpen)?;
-        ensure(state.open_between(donor.area, beneficiary.area), Refusal::AreaClosed)?;
-        let expired = match expiry {
-            Expiry::Keep => between.is_expired(state.now),
+        ensure(quota.is_usable(donor, beneficiary), Refusal::RelationNotActive)?;
+        ensure(record.is_open(state.now), Refusal::OfferNotOpen)?;
+        ensure(state.is_open_between(donor.area, beneficiary.area), Refusal::AreaClosed)?;
+        let is_expired = match expiry {
+            Expiry::Keep => quota.is_expired(state.now),
             Expiry::Never => false,
             Expiry::At(at) => at <= state.now,
         };
-        ensure(!expired, Refusal::QuotaExpired)?;
-        let keeps = keeps_expiry(between.expires, expiry);
-        ensure(!state.policy.quotas_are_final || keeps, Refusal::QuotaFinal)?;
+        ensure(!is_expired, Refusal::QuotaExpired)?;
+        let is_not_shortened = keeps_expiry(quota.expires, expiry);
+        ensure(!state.policy.quotas_are_final || is_not_shortened, Refusal::QuotaFinal)?;
 
         // From here on the acceptance must succeed.
         offer::close(state, offer, OfferState::Accepted);

@@ -1,8 +1,8 @@
 //! A proposed relation is accepted.
 
-use super::propose_relation::{agree, begin, lives, room_for_donor};
+use super::propose_relation::{activate, check_parties, ensure_donor_capacity, is_live};
 use super::release::{self, is_party};
-use super::{RuleResult, Verb, concerns, done, ensure, is_agency};
+use super::{RuleResult, Verb, acts_for_party, done, ensure, is_agency};
 use crate::command::Caller;
 use crate::decision::Refusal;
 use crate::id::RelationId;
@@ -29,7 +29,7 @@ impl Verb for AcceptRelation {
     /// Proposers cannot accept their own proposals. Once a proposal is answered, both parties
     /// may learn that.
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        concerns(state, self.relation, caller, |record, person| {
+        acts_for_party(state, self.relation, caller, |record, person| {
             let is_proposer = match record.state {
                 RelationState::Proposed { by_donor: true, .. } => record.donor == person,
                 RelationState::Proposed { by_donor: false, .. } => record.beneficiary == person,
@@ -43,19 +43,19 @@ impl Verb for AcceptRelation {
         let relation = state.relation(self.relation)?;
         let record = &state.relations[relation];
         let parties = (state.persons.key(record.donor), state.persons.key(record.beneficiary));
-        let (donor, beneficiary) = agree(state, parties.0, parties.1, record.kinship, false)?;
-        let other = release::between(state, donor, beneficiary).filter(|other| *other != relation);
-        let exists = other.is_some_and(|other| lives(state, &state.relations[other]));
+        let (donor, beneficiary) = check_parties(state, parties.0, parties.1, record.kinship, false)?;
+        let other = release::find_between(state, donor, beneficiary).filter(|other| *other != relation);
+        let exists = other.is_some_and(|other| is_live(state, &state.relations[other]));
         ensure(!exists, Refusal::RelationExists)?;
         ensure(
             record.direct.is_none() || state.allows_direct(donor, beneficiary),
             Refusal::DirectNotAllowed,
         )?;
         ensure(record.is_pending(state.now), Refusal::RelationNotPending)?;
-        room_for_donor(state, beneficiary)?;
+        ensure_donor_capacity(state, beneficiary)?;
 
         // From here on the acceptance must succeed.
-        state.relations[relation].note(caller, |counter| &mut counter.accepted);
-        done(begin(state, relation))
+        state.relations[relation].record_agency(caller, |counter| &mut counter.accepted);
+        done(activate(state, relation))
     }
 }

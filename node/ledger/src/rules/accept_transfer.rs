@@ -1,6 +1,6 @@
 //! The new agency accepts a transfer.
 
-use super::{RuleResult, Verb, calendar, done, is_agency, serves, transfer};
+use super::{RuleResult, Verb, calendar, done, insures_now, is_agency, transfer};
 use crate::command::Caller;
 use crate::decision::Event;
 use crate::id::CaseId;
@@ -21,11 +21,11 @@ impl Verb for AcceptTransfer {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        transfer::concerns(state, self.case, |case| serves(state, caller, case.to))
+        transfer::may_handle(state, self.case, |case| insures_now(state, caller, case.to))
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
-        let case = transfer::standing(state, self.case, &[CaseState::Applied])?;
+        let case = transfer::require_in_state(state, self.case, &[CaseState::Applied])?;
 
         // From here on the acceptance must succeed.
         let now = state.now;

@@ -32,7 +32,7 @@ impl Verb for ActivateRules {
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
-        let ledger = state.ledger();
+        let ledger = state.ledger_mut();
         ledger.rule_level = ledger.rule_level.max(self.level);
         done(Event::RulesActivated { level: ledger.rule_level })
     }

@@ -6,7 +6,7 @@ use crate::decision::{Event, Refusal};
 use crate::id::Province;
 use crate::money::{Fen, Sum};
 use crate::state::State;
-use crate::state::within;
+use crate::state::min_of;
 use serde::{Deserialize, Serialize};
 
 /// Sets the size of a province's prepayment fund. Money above it goes back to the province.
@@ -30,8 +30,8 @@ impl Verb for AdjustPrepayment {
         ensure(state.provinces.get(province).is_some(), Refusal::ProvinceUnknown)?;
 
         // From here on the adjustment must succeed.
-        let fund = state.funds.at(province);
-        let returned = within(fund.balance, fund.whole().less(Sum::ZERO.plus(size)));
+        let fund = state.funds.get_or_default(province);
+        let returned = min_of(fund.balance, fund.total().saturating_sub(Sum::ZERO.plus(size)));
         fund.size = size;
         fund.balance = fund.balance.checked_sub(returned).expect("within the balance");
         fund.returned = fund.returned.plus(returned);

@@ -3,7 +3,7 @@
 //! An application ends exactly once: it is funded, declined, or lapses. The province relies on that, for the event of
 //! the end tells it if its freeze stays.
 
-use super::{RuleResult, ensure, keeps_donor};
+use super::{RuleResult, ensure, keeps_donor_account};
 use crate::command::{Caller, Expiry};
 use crate::decision::{Event, Events, Refusal};
 use crate::id::ApplicationId;
@@ -14,35 +14,36 @@ use alloc::vec::Vec;
 use core::cmp::Reverse;
 
 /// True if the caller keeps the account of the application's donor.
-pub(super) fn is_asked(state: &State, caller: &Caller, application: ApplicationId) -> bool {
+pub(super) fn may_answer(state: &State, caller: &Caller, application: ApplicationId) -> bool {
     match state.applications.get(application) {
-        Some(record) => keeps_donor(state, caller, state.relations.key(record.relation)),
-        None => state.is_ahead(application.0),
+        Some(record) => keeps_donor_account(state, caller, state.relations.key(record.relation)),
+        None => state.is_in_future(application.0),
     }
 }
 
 /// Refuses another application if too many wait. Those that are past their time do not count.
-pub(super) fn room(state: &State, relation: RelationNo) -> RuleResult<()> {
-    let waiting = state.applications_of(relation).filter(|open| state.applications[*open].waits(state.now));
+pub(super) fn ensure_capacity(state: &State, relation: RelationNo) -> RuleResult<()> {
+    let waiting = state.applications_of(relation).filter(|open| state.applications[*open].is_open(state.now));
     ensure(waiting.count() < APPLICATIONS_MAX, Refusal::ApplicationsFull)
 }
 
 /// Makes an application. Those of the relation that are past their time lapse first, so that it never has more than the
 /// most.
-pub(super) fn make(
+pub(super) fn create(
     state: &mut State,
     caller: &Caller,
     relation: RelationNo,
     amount: Fen,
     expiry: Expiry,
 ) -> Events {
-    let late = state.applications_of(relation).filter(|open| !state.applications[*open].waits(state.now));
-    let late: Vec<ApplicationNo> = late.collect();
-    let mut events: Events = late.into_iter().map(|late| lapse(state, late)).collect();
+    let expired =
+        state.applications_of(relation).filter(|open| !state.applications[*open].is_open(state.now));
+    let expired: Vec<ApplicationNo> = expired.collect();
+    let mut events: Events = expired.into_iter().map(|expired| lapse(state, expired)).collect();
     let donor = state.relations[relation].donor;
     let id = ApplicationId(state.position);
     let made = state.now;
-    let area = state.keeper(donor);
+    let area = state.account_area(donor);
     let keeping = state.provinces.get(area.province()).expect("it keeps the account").keeping_at(made);
     let lapses = made.plus_ms(u64::from(keeping.application_seconds) * 1_000);
     let open = ApplicationState::Open;
@@ -59,9 +60,9 @@ pub(super) fn make(
 }
 
 /// Ends an open application.
-pub(super) fn close(state: &mut State, application: ApplicationNo, ended: ApplicationState) {
+pub(super) fn close(state: &mut State, application: ApplicationNo, final_state: ApplicationState) {
     let record = &mut state.applications[application];
-    record.state = ended;
+    record.state = final_state;
     state.applications_by_deadline.remove((record.lapses, application));
     state.applications_by_relation.remove((record.relation, application));
 }

@@ -1,7 +1,9 @@
 //! A transfer to another province is applied for.
 
-use super::resolve::{none_open, sweep};
-use super::{RuleResult, Verb, ensure, ensure_none, insured_by, is_agency, may_leave, release};
+use super::hold::{ensure_no_open_hold, release_expired};
+use super::{
+    RuleResult, Verb, ensure, ensure_money_may_leave, ensure_none, is_agency, is_insurer_of, release,
+};
 use crate::command::{Caller, Insurance, InsuranceStatus};
 use crate::decision::{Event, Refusal, ReleaseCause};
 use crate::id::{Area, CaseId, Person};
@@ -26,29 +28,29 @@ impl Verb for ApplyTransfer {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        matches!(caller, Caller::Person(_)) || insured_by(state, caller, self.person)
+        matches!(caller, Caller::Person(_)) || is_insurer_of(state, caller, self.person)
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
         let &ApplyTransfer { person: id, to } = self;
         ensure(state.areas.get(to).is_some(), Refusal::AreaUnknown)?;
         let person = state.person(id)?;
-        let from = state.home(person);
-        let to = state.area_now(to);
+        let from = state.home_area(person);
+        let to = state.effective_area(to);
         let record = &state.persons[person];
-        ensure_none(&[record.not_insured()])?;
-        let over = none_open(state, person)?;
-        ensure_none(&[not_stopped(record.status)])?;
+        ensure_none(&[record.why_not_insured()])?;
+        let expired_holds = ensure_no_open_hold(state, person)?;
+        ensure_none(&[why_not_transferable(record.status)])?;
         ensure(!record.retired, Refusal::RetireeStays)?;
         ensure(from != to, Refusal::SameArea)?;
         ensure(from.province() != to.province(), Refusal::SameProvince)?;
         let has_account = record.insurance == Insurance::Employee && record.account.is_some();
         ensure(has_account, Refusal::AccountMissing)?;
-        may_leave(state, person)?;
+        ensure_money_may_leave(state, person)?;
 
         // From here on the application must succeed.
-        let mut events = sweep(state, over);
-        release::all(state, person, ReleaseCause::Transfer, &mut events);
+        let mut events = release_expired(state, expired_holds);
+        release::end_all(state, person, ReleaseCause::Transfer, &mut events);
         let opened = CaseRecord {
             person,
             from,
@@ -72,7 +74,7 @@ impl Verb for ApplyTransfer {
 
 /// The reason for which the insurance cannot be transferred. It must have been stopped in the old
 /// area, without arrears and without a freeze.
-fn not_stopped(status: InsuranceStatus) -> Option<Refusal> {
+fn why_not_transferable(status: InsuranceStatus) -> Option<Refusal> {
     match status {
         InsuranceStatus::Normal => Some(Refusal::NotStopped),
         InsuranceStatus::Arrears => Some(Refusal::InArrears),

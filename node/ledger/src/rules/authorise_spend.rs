@@ -23,21 +23,21 @@ impl Verb for AuthoriseSpend {
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
         let spend = &self.0;
-        let bill = pay::at_counter(state, spend)?;
+        let bill = pay::check_spend(state, spend)?;
         let plan = pay::plan(state, &bill)?;
 
         // From here on the authorisation must succeed.
         let id = HoldId(state.position);
         let at = state.now;
         let expires = state.now.plus_ms(state.policy.hold_ms);
-        let (legs, held) = pay::hold_parts(state, &plan.parts);
+        let (legs, held) = pay::hold_legs(state, &plan.parts);
         let own = plan.own;
         let cash = plan.cash;
         let own_skipped = plan.own_skipped;
         let beneficiary = &mut state.persons[bill.beneficiary];
         beneficiary.holds += 1;
         if !own.is_zero() {
-            beneficiary.account().hold(own);
+            beneficiary.account_mut().hold(own);
         }
         let record = HoldRecord {
             beneficiary: bill.beneficiary,
@@ -54,7 +54,7 @@ impl Verb for AuthoriseSpend {
             own_first: plan.own_first,
             state: HoldState::Held,
             invoice: spend.invoice.clone(),
-            skipped: pay::remembered(state, &plan.skipped),
+            skipped: pay::skipped_for_record(state, &plan.skipped),
             own_skipped,
         };
         let hold = state.holds.add(id, record);

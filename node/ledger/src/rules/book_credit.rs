@@ -1,7 +1,7 @@
 //! Money is credited to a personal account under a reference.
 
 use super::credit_account::credit;
-use super::{RuleResult, Verb, booking, is_agency, kept_by};
+use super::{RuleResult, Verb, booking, is_agency, keeps_account_of};
 use crate::command::{Caller, CreditKind};
 use crate::decision::Event;
 use crate::id::{Person, Reference};
@@ -31,7 +31,7 @@ impl Verb for BookCredit {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        kept_by(state, caller, self.person)
+        keeps_account_of(state, caller, self.person)
     }
 
     fn level(&self) -> u16 {
@@ -41,8 +41,8 @@ impl Verb for BookCredit {
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
         let &BookCredit { person: id, amount, kind, reference, .. } = self;
         let (person, credited) = credit(state, id, amount, Some(reference))?;
-        booking::keep(state, person, Booked::Credit(kind), amount, Some(reference));
-        let area = state.keeper(person);
+        booking::store(state, person, Booked::Credit(kind), amount, Some(reference));
+        let area = state.account_area(person);
         Ok([credited, Event::CreditBooked { person: id, area, kind, reference }].into_iter().collect())
     }
 }

@@ -7,17 +7,20 @@ use crate::state::State;
 
 /// The n-th working day after this one. The first is the next working day (rule 4.30). The search
 /// ends after [`WORKING_DAY_SEARCH_DAYS`] days, even if a calendar has too few working days.
-pub(super) fn working_day_after(state: &State, day: Day, n: u8) -> Day {
-    let mut at = day;
-    let mut left = n;
+pub(super) fn working_day_after(state: &State, day: Day, count: u8) -> Day {
+    let mut current = day;
+    let mut remaining = count;
     for _ in 0..WORKING_DAY_SEARCH_DAYS {
-        if left == 0 {
+        if remaining == 0 {
             break;
         }
-        at = at.next();
-        let (year, _, _) = at.civil();
-        let worked = state.calendars.get(year).map_or(!at.is_weekend(), |calendar| calendar.is_worked(at));
-        left -= u8::from(worked);
+        current = current.next();
+        let (year, _, _) = current.civil();
+        let is_working_day = state
+            .calendars
+            .get(year)
+            .map_or(!current.is_weekend(), |calendar| calendar.is_working_day(current));
+        remaining -= u8::from(is_working_day);
     }
-    at
+    current
 }

@@ -1,6 +1,6 @@
 //! A transfer to another province is completed.
 
-use super::{RuleResult, Verb, is_agency, serves, transfer};
+use super::{RuleResult, Verb, insures_now, is_agency, transfer};
 use crate::command::Caller;
 use crate::decision::Events;
 use crate::id::CaseId;
@@ -20,11 +20,11 @@ impl Verb for CompleteTransfer {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        transfer::concerns(state, self.case, |case| serves(state, caller, case.to))
+        transfer::may_handle(state, self.case, |case| insures_now(state, caller, case.to))
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
-        let case = transfer::standing(state, self.case, &[CaseState::Received])?;
+        let case = transfer::require_in_state(state, self.case, &[CaseState::Received])?;
         let mut events = Events::new();
         transfer::end(state, case, &mut events);
         Ok(events)

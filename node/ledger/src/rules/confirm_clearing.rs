@@ -25,21 +25,21 @@ pub struct ConfirmClearing {
 
 impl Verb for ConfirmClearing {
     fn permits(&self, caller: &Caller) -> bool {
-        is_side(caller, self.payer, self.payee).is_some()
+        province_on_line(caller, self.payer, self.payee).is_some()
     }
 
     fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {
         let &ConfirmClearing { month, payer, payee, amount } = self;
-        let province = is_side(caller, payer, payee).ok_or(Refusal::NotPermitted)?;
-        let record = line(state, month, payer, payee)?;
+        let province = province_on_line(caller, payer, payee).ok_or(Refusal::NotPermitted)?;
+        let record = require_line(state, month, payer, payee)?;
         ensure(amount == record.amount, Refusal::LineDiffers)?;
         let by_payer = payer.province() == province;
         let by_payee = payee.province() == province;
-        let news = by_payer && !record.payer_confirmed || by_payee && !record.payee_confirmed;
-        ensure(news, Refusal::LineConfirmed)?;
+        let adds_confirmation = by_payer && !record.payer_confirmed || by_payee && !record.payee_confirmed;
+        ensure(adds_confirmation, Refusal::LineConfirmed)?;
 
         // From here on the confirmation must succeed.
-        let record = state.lines.at((month, payer, payee));
+        let record = state.lines.get_or_default((month, payer, payee));
         record.payer_confirmed |= by_payer;
         record.payee_confirmed |= by_payee;
         done(Event::ClearingConfirmed { month, payer, payee, by_payer, by_payee })
@@ -47,13 +47,18 @@ impl Verb for ConfirmClearing {
 }
 
 /// The caller's province, if it is on one side of the line.
-pub(super) fn is_side(caller: &Caller, payer: Area, payee: Area) -> Option<Province> {
+pub(super) fn province_on_line(caller: &Caller, payer: Area, payee: Area) -> Option<Province> {
     let Caller::Province(province) = *caller else { return None };
     [payer, payee].iter().any(|area| area.province() == province).then_some(province)
 }
 
 /// The line, if its month is closed.
-pub(super) fn line(state: &State, month: Month, payer: Area, payee: Area) -> RuleResult<ClearingRecord> {
+pub(super) fn require_line(
+    state: &State,
+    month: Month,
+    payer: Area,
+    payee: Area,
+) -> RuleResult<ClearingRecord> {
     let is_closed = state.periods.get(month).is_some_and(|period| period.closed.is_some());
     ensure(is_closed, Refusal::PeriodOpen)?;
     state.lines.get((month, payer, payee)).ok_or(Refusal::LineUnknown)

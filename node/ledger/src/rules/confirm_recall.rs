@@ -1,7 +1,7 @@
 //! The payee's province confirms that a payment of a clearing line is taken back.
 
-use super::confirm_clearing::line;
-use super::recall_clearing::most;
+use super::confirm_clearing::require_line;
+use super::recall_clearing::max_recall;
 use super::{RuleResult, Verb, done, ensure};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
@@ -36,19 +36,20 @@ impl Verb for ConfirmRecall {
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
         let &ConfirmRecall { month, payer, payee, amount } = self;
-        let asked = line(state, month, payer, payee)?.recall.filter(|recall| recall.amount == amount);
-        let file = asked.ok_or(Refusal::RecallDiffers)?.file;
-        ensure(amount <= most(state, (month, payer, payee)), Refusal::CorrectionTooLarge)?;
+        let requested =
+            require_line(state, month, payer, payee)?.recall.filter(|recall| recall.amount == amount);
+        let file = requested.ok_or(Refusal::RecallDiffers)?.file;
+        ensure(amount <= max_recall(state, (month, payer, payee)), Refusal::CorrectionTooLarge)?;
 
         // From here on it must succeed.
-        let record = state.lines.at((month, payer, payee));
-        record.paid = record.paid.less(Sum::ZERO.plus(amount));
+        let record = state.lines.get_or_default((month, payer, payee));
+        record.paid = record.paid.saturating_sub(Sum::ZERO.plus(amount));
         record.recall = None;
-        let again = record.refilled.less(record.paid);
+        let advanced_again = record.refilled.saturating_sub(record.paid);
         let outstanding = record.outstanding();
-        record.refilled = record.refilled.less(again);
-        if again != Sum::ZERO {
-            state.funds.get_mut(payer.province()).expect("it has advanced the line").advance(again);
+        record.refilled = record.refilled.saturating_sub(advanced_again);
+        if advanced_again != Sum::ZERO {
+            state.funds.get_mut(payer.province()).expect("it has advanced the line").advance(advanced_again);
         }
         done(Event::ClearingRecalled { month, payer, payee, amount, outstanding, file })
     }

@@ -1,7 +1,7 @@
 //! Money that was held is paid.
 
-use super::resolve::{Resolved, open, resolve};
-use super::{RuleResult, Verb, ensure, invoice, is_held_back, pay, spent_at};
+use super::hold::{Resolved, require_open, resolve};
+use super::{RuleResult, Verb, ensure, invoice, is_payee_blocked, owns_hold_or_payment, pay};
 use crate::command::Caller;
 use crate::decision::Refusal;
 use crate::id::HoldId;
@@ -25,18 +25,19 @@ impl Verb for ConfirmSpend {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        spent_at(state, caller, self.hold.0)
+        owns_hold_or_payment(state, caller, self.hold.0)
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
         ensure(self.amount.is_none_or(|amount| !amount.is_zero()), Refusal::AmountZero)?;
-        let is_held = state.holds.get(self.hold).is_some_and(|hold| is_held_back(state, hold.institution));
-        ensure(!is_held, Refusal::InstitutionSuspended)?;
-        let hold = open(state, self.hold)?;
+        let is_blocked =
+            state.holds.get(self.hold).is_some_and(|hold| is_payee_blocked(state, hold.institution));
+        ensure(!is_blocked, Refusal::InstitutionSuspended)?;
+        let hold = require_open(state, self.hold)?;
         let record = &state.holds[hold];
         // After ledger time was set back, a hold can be open again although its bill was paid meanwhile.
-        let is_own = invoice::standing(state, record.institution, record.invoice.as_deref())
-            .all(|one| one == self.hold.0);
+        let is_own = invoice::claims(state, record.institution, record.invoice.as_deref())
+            .all(|claim| claim == self.hold.0);
         ensure(is_own, Refusal::BillPaid)?;
         let amount = self.amount.unwrap_or(record.amount);
         ensure(amount <= record.amount, Refusal::HoldExceeded)?;
@@ -46,14 +47,18 @@ impl Verb for ConfirmSpend {
         let unpaid = PaymentRecord {
             beneficiary: record.beneficiary,
             insurance: beneficiary.insurance,
-            home: state.home(record.beneficiary),
+            home: state.home_area(record.beneficiary),
             payee: Payee::Institution(record.institution, record.med_type),
-            area: state.area_now(record.area),
+            area: state.effective_area(record.area),
             at: state.now,
             authorised: record.at,
             usage: record.usage,
             amount,
-            own: OwnPart { area: state.keeper(record.beneficiary), amount: Fen::ZERO, refunded: Fen::ZERO },
+            own: OwnPart {
+                area: state.account_area(record.beneficiary),
+                amount: Fen::ZERO,
+                refunded: Fen::ZERO,
+            },
             legs: Default::default(),
             cash: Fen::ZERO,
             cash_refunded: Fen::ZERO,
@@ -67,15 +72,15 @@ impl Verb for ConfirmSpend {
             cancellations: None,
             last_refund: None,
         };
-        let ended = HoldState::Confirmed(state.payments.next());
-        let Resolved { own, legs, cash, paid, released } = resolve(state, hold, amount, ended);
+        let final_state = HoldState::Confirmed(state.payments.next_number());
+        let Resolved { own, legs, cash, paid, released } = resolve(state, hold, amount, final_state);
         // Without cash, nobody was missed.
         let skipped = unpaid.skipped.clone().filter(|_| !cash.is_zero());
-        let named = skipped.as_deref().unwrap_or_default().to_vec();
+        let skipped_in_event = skipped.as_deref().unwrap_or_default().to_vec();
         let own = OwnPart { amount: own, ..unpaid.own };
         let own_skipped = unpaid.own_skipped.filter(|_| unpaid.own_first || !cash.is_zero());
         let payment = PaymentRecord { own, legs: legs.into(), cash, skipped, own_skipped, ..unpaid };
-        let settled = pay::book(state, payment, Some(self.hold), paid, named);
+        let settled = pay::book(state, payment, Some(self.hold), paid, skipped_in_event);
         Ok(released.into_iter().chain([settled]).collect())
     }
 }

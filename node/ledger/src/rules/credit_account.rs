@@ -1,6 +1,6 @@
 //! Money is credited to a personal account (个人账户).
 
-use super::{RuleResult, Verb, booking, done, ensure, ensure_none, is_agency, kept_by, transfer};
+use super::{RuleResult, Verb, booking, done, ensure, ensure_none, is_agency, keeps_account_of, transfer};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::{Person, Reference};
@@ -27,7 +27,7 @@ impl Verb for CreditAccount {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        kept_by(state, caller, self.person)
+        keeps_account_of(state, caller, self.person)
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
@@ -45,20 +45,20 @@ pub(super) fn credit(
     ensure(!amount.is_zero(), Refusal::AmountZero)?;
     let person = state.person(id)?;
     let account = state.persons[person].account.as_ref().ok_or(Refusal::AccountMissing)?;
-    ensure_none(&[reference.and_then(|reference| booking::used(state, person, reference))])?;
+    ensure_none(&[reference.and_then(|reference| booking::why_reference_used(state, person, reference))])?;
     ensure(!state.is_outside(person), Refusal::AccountOutside)?;
     let credited = account.credited.checked_add(amount).ok_or(Refusal::AmountOverflow)?;
-    let under_way = transfer::under_way(state, person);
+    let in_transit = transfer::in_transit(state, person);
 
     // From here on the credit must succeed.
-    let account = state.persons[person].account();
+    let account = state.persons[person].account_mut();
     account.credited = credited;
-    if under_way.is_none() {
+    if in_transit.is_none() {
         account.restore(amount);
     }
     let available = account.available;
-    if let Some(case) = under_way {
-        transfer::add(state, case, amount, None);
+    if let Some(case) = in_transit {
+        transfer::add_in_transit(state, case, amount, None);
     }
     Ok((person, Event::AccountCredited { person: id, amount, available }))
 }

@@ -1,6 +1,6 @@
 //! The day of a death is set.
 
-use super::{RuleResult, Verb, done, ensure, insured_by, is_agency};
+use super::{RuleResult, Verb, done, ensure, is_agency, is_insurer_of};
 use crate::command::{Caller, InsuranceStatus};
 use crate::decision::{Event, Refusal};
 use crate::id::{FileNumber, Person};
@@ -26,7 +26,7 @@ impl Verb for DateDeath {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        insured_by(state, caller, self.person)
+        is_insurer_of(state, caller, self.person)
     }
 
     fn level(&self) -> u16 {

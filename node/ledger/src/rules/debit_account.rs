@@ -1,6 +1,6 @@
 //! Money is taken out of a personal account.
 
-use super::{RuleResult, Verb, booking, done, ensure, ensure_none, is_agency, kept_by};
+use super::{RuleResult, Verb, booking, done, ensure, ensure_none, is_agency, keeps_account_of};
 use crate::command::{Caller, DebitReason};
 use crate::decision::Refusal;
 use crate::id::{Person, Reference};
@@ -27,7 +27,7 @@ impl Verb for DebitAccount {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        kept_by(state, caller, self.person)
+        keeps_account_of(state, caller, self.person)
     }
 
     fn level(&self) -> u16 {
@@ -39,7 +39,7 @@ impl Verb for DebitAccount {
         ensure(amount.is_none_or(|amount| !amount.is_zero()), Refusal::AmountZero)?;
         let person = state.person(person)?;
         let available = state.persons[person].account.ok_or(Refusal::AccountMissing)?.available;
-        ensure_none(&[booking::used(state, person, reference)])?;
+        ensure_none(&[booking::why_reference_used(state, person, reference)])?;
         let amount = amount.unwrap_or(available);
         ensure(!amount.is_zero() && amount <= available, Refusal::BalanceExceeded)?;
 

@@ -22,7 +22,7 @@ impl Verb for DeclineApplication {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        application::is_asked(state, caller, self.application)
+        application::may_answer(state, caller, self.application)
     }
 
     fn level(&self) -> u16 {
@@ -32,7 +32,7 @@ impl Verb for DeclineApplication {
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
         let &DeclineApplication { application: id, reason } = self;
         let application = state.applications.find(id).ok_or(Refusal::ApplicationUnknown)?;
-        ensure(state.applications[application].waits(state.now), Refusal::ApplicationNotOpen)?;
+        ensure(state.applications[application].is_open(state.now), Refusal::ApplicationNotOpen)?;
 
         // From here on the decline must succeed.
         application::close(state, application, ApplicationState::Declined(reason));

@@ -25,15 +25,15 @@ impl Verb for DeclineOffer {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        offer::concerns(state, self.offer, caller, is_party)
+        offer::acts_for_party(state, self.offer, caller, is_party)
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
         let offer = state.offers.find(self.offer).ok_or(Refusal::OfferUnknown)?;
-        ensure(state.offers[offer].waits(state.now), Refusal::OfferNotOpen)?;
+        ensure(state.offers[offer].is_open(state.now), Refusal::OfferNotOpen)?;
 
         // From here on the decline must succeed.
-        let amount = offer::undo(state, offer, OfferState::Declined);
+        let amount = offer::return_to_donor(state, offer, OfferState::Declined);
         let relation = state.relations.key(state.offers[offer].relation);
         done(Event::OfferDeclined { offer: self.offer, relation, amount })
     }

@@ -1,7 +1,7 @@
 //! A proposed relation is declined or withdrawn.
 
 use super::release::{self, is_party};
-use super::{RuleResult, Verb, concerns, done, ensure, is_agency};
+use super::{RuleResult, Verb, acts_for_party, done, ensure, is_agency};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::RelationId;
@@ -25,7 +25,7 @@ impl Verb for DeclineRelation {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        concerns(state, self.relation, caller, is_party)
+        acts_for_party(state, self.relation, caller, is_party)
     }
 
     fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {
@@ -33,8 +33,8 @@ impl Verb for DeclineRelation {
         ensure(state.relations[relation].is_pending(state.now), Refusal::RelationNotPending)?;
 
         // From here on the decline must succeed.
-        state.relations[relation].note(caller, |counter| &mut counter.ended);
-        release::lapse(state, relation);
+        state.relations[relation].record_agency(caller, |counter| &mut counter.ended);
+        release::close_proposal(state, relation);
         done(Event::RelationDeclined { relation: self.relation })
     }
 }

@@ -1,6 +1,6 @@
 //! A province disputes a line of a closed month.
 
-use super::confirm_clearing::{is_side, line};
+use super::confirm_clearing::{province_on_line, require_line};
 use super::{RuleResult, Verb, done, ensure};
 use crate::command::{Caller, DisputeReason};
 use crate::decision::{Event, Refusal};
@@ -28,7 +28,7 @@ pub struct DisputeClearing {
 
 impl Verb for DisputeClearing {
     fn permits(&self, caller: &Caller) -> bool {
-        is_side(caller, self.payer, self.payee).is_some()
+        province_on_line(caller, self.payer, self.payee).is_some()
     }
 
     fn level(&self) -> u16 {
@@ -37,12 +37,15 @@ impl Verb for DisputeClearing {
 
     fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {
         let &DisputeClearing { month, payer, payee, reason, file } = self;
-        let province = is_side(caller, payer, payee).ok_or(Refusal::NotPermitted)?;
-        ensure(line(state, month, payer, payee)?.disputes.len() < DISPUTES_MAX, Refusal::DisputesFull)?;
+        let province = province_on_line(caller, payer, payee).ok_or(Refusal::NotPermitted)?;
+        ensure(
+            require_line(state, month, payer, payee)?.disputes.len() < DISPUTES_MAX,
+            Refusal::DisputesFull,
+        )?;
 
         // From here on the dispute must succeed.
         let now = state.now;
-        state.lines.at((month, payer, payee)).disputes.push((now, province, reason, file));
+        state.lines.get_or_default((month, payer, payee)).disputes.push((now, province, reason, file));
         done(Event::ClearingDisputed { month, payer, payee })
     }
 }

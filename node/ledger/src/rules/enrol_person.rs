@@ -1,7 +1,7 @@
 //! A person is enrolled (参保), or changes to another insurance.
 
-use super::resolve::{none_open, sweep};
-use super::{RuleResult, Verb, booking, done, ensure, insures, release, serves};
+use super::hold::{ensure_no_open_hold, release_expired};
+use super::{RuleResult, Verb, booking, done, ensure, insures, insures_now, release};
 use crate::command::{Caller, Insurance, InsuranceStatus};
 use crate::decision::{Event, Refusal, ReleaseCause};
 use crate::id::{Area, Person};
@@ -34,15 +34,15 @@ impl Verb for EnrolPerson {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        *caller == Caller::National || serves(state, caller, self.area)
+        *caller == Caller::National || insures_now(state, caller, self.area)
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
         let &EnrolPerson { person, insurance, area, retired } = self;
         ensure(state.areas.get(area).is_some(), Refusal::AreaUnknown)?;
-        let area = state.area_now(area);
+        let area = state.effective_area(area);
         if let Some(known) = state.find_person(person) {
-            return EnrolPerson { area, ..*self }.change(state, known);
+            return EnrolPerson { area, ..*self }.enrol_again(state, known);
         }
 
         // From here on the enrolment must succeed.
@@ -72,23 +72,23 @@ impl Verb for EnrolPerson {
 impl EnrolPerson {
     /// Enrols a known person. Relations end with the old insurance, before the new one begins.
     /// The wallet and a suspension stay.
-    fn change(&self, state: &mut State, known: PersonNo) -> RuleResult {
+    fn enrol_again(&self, state: &mut State, known: PersonNo) -> RuleResult {
         let &EnrolPerson { person, insurance, area, retired } = self;
         let record = &state.persons[known];
-        let here = state.areas_in(record.areas(), state.month);
+        let areas = state.effective_areas_in(record.areas(), state.month);
         ensure(record.status != InsuranceStatus::Deceased, Refusal::PersonDeceased)?;
         ensure(record.transfer.is_none(), Refusal::CaseOpen)?;
         ensure(record.releasing.is_none(), Refusal::ReleaseUnderWay)?;
-        ensure(!self.is_barred_by(record, here), Refusal::PersonEnrolled)?;
-        let over = none_open(state, known)?;
+        ensure(!self.is_barred_by(record, areas), Refusal::PersonEnrolled)?;
+        let expired_holds = ensure_no_open_hold(state, known)?;
         // Money of an account that is kept outside stays in that book (rule 5g.5).
-        let leaves_money = self.leaves_money(record, here);
-        let left = record.areas();
+        let leaves_money = self.leaves_money(record, areas);
+        let previous_areas = record.areas();
         let may_leave = || state.is_outside(known) && release::all_end_at_once(state, known);
         ensure(!leaves_money || may_leave(), Refusal::TransferNeeded)?;
 
         // From here on the enrolment must succeed.
-        let releases = here.insurance != area
+        let releases = areas.insurance != area
             || match (record.insurance, insurance) {
                 (Insurance::Employee, Insurance::Resident) => true,
                 (Insurance::Resident, Insurance::Employee) => state.policy.change_releases,
@@ -96,12 +96,12 @@ impl EnrolPerson {
                     false
                 }
             };
-        let mut events = sweep(state, over);
+        let mut events = release_expired(state, expired_holds);
         if releases {
-            release::all(state, known, ReleaseCause::InsuranceChange, &mut events);
+            release::end_all(state, known, ReleaseCause::InsuranceChange, &mut events);
         }
         if leaves_money {
-            events.extend(booking::leave_behind(state, known));
+            events.extend(booking::return_to_province(state, known));
         }
         let record = &mut state.persons[known];
         record.insurance = insurance;
@@ -115,7 +115,7 @@ impl EnrolPerson {
         if insurance == Insurance::Employee {
             record.account.get_or_insert_with(|| Account::empty(area)).area = area;
         }
-        state.note_move(known, left);
+        state.record_move(known, previous_areas);
         events.push(Event::PersonEnrolled { person, insurance, area });
         Ok(events)
     }
@@ -123,27 +123,27 @@ impl EnrolPerson {
     /// True if the present insurance prevents this one. A terminated insurance never does. In
     /// the same area, only the same kind does. In another area, everything does except a
     /// stopped 310.
-    fn is_barred_by(&self, present: &PersonRecord, here: Areas) -> bool {
-        if present.status == InsuranceStatus::Terminated {
+    fn is_barred_by(&self, current: &PersonRecord, areas: Areas) -> bool {
+        if current.status == InsuranceStatus::Terminated {
             return false;
         }
-        if here.insurance == self.area {
-            return present.insurance == self.insurance;
+        if areas.insurance == self.area {
+            return current.insurance == self.insurance;
         }
-        !(present.insurance == Insurance::Employee && present.status == InsuranceStatus::Stopped)
+        !(current.insurance == Insurance::Employee && current.status == InsuranceStatus::Stopped)
     }
 
     /// True if this enrolment would leave money behind in another area. An account for 310 must
     /// be in the area of the insurance. Who changes to 390 elsewhere may leave the account
     /// behind, once the old insurance is terminated.
-    fn leaves_money(&self, present: &PersonRecord, here: Areas) -> bool {
-        if present.account.is_none_or(|account| account.is_empty()) {
+    fn leaves_money(&self, current: &PersonRecord, areas: Areas) -> bool {
+        if current.account.is_none_or(|account| account.is_empty()) {
             return false;
         }
         match self.insurance {
-            Insurance::Employee => here.account != self.area,
+            Insurance::Employee => areas.account != self.area,
             Insurance::Resident => {
-                here.insurance != self.area && present.status != InsuranceStatus::Terminated
+                areas.insurance != self.area && current.status != InsuranceStatus::Terminated
             }
         }
     }

@@ -20,11 +20,11 @@ impl Verb for FailTransfer {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        transfer::concerns(state, self.case, |case| transfer::is_on_either_side(state, caller, case))
+        transfer::may_handle(state, self.case, |case| transfer::is_on_either_side(state, caller, case))
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
-        let case = transfer::standing(state, self.case, &[CaseState::Sent])?;
+        let case = transfer::require_in_state(state, self.case, &[CaseState::Sent])?;
         let mut events = Events::new();
         transfer::end(state, case, &mut events);
         Ok(events)

@@ -25,7 +25,7 @@ impl Verb for FundApplication {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        application::is_asked(state, caller, self.application)
+        application::may_answer(state, caller, self.application)
     }
 
     fn level(&self) -> u16 {
@@ -38,12 +38,12 @@ impl Verb for FundApplication {
         let record = &state.applications[application];
         let ApplicationRecord { relation, amount, expiry, .. } = *record;
         let raise = Raise { relation, amount, expiry };
-        let is_over = matches!(expiry, Expiry::At(at) if at <= state.now);
+        let is_expired = matches!(expiry, Expiry::At(at) if at <= state.now);
         ensure_none(&[
-            booking::not_fundable(state, state.relations[relation].donor, amount, reference),
-            (!record.waits(state.now)).then_some(Refusal::ApplicationNotOpen),
+            booking::why_not_fundable(state, state.relations[relation].donor, amount, reference),
+            (!record.is_open(state.now)).then_some(Refusal::ApplicationNotOpen),
             raise.check(state).err(),
-            is_over.then_some(Refusal::QuotaExpired),
+            is_expired.then_some(Refusal::QuotaExpired),
         ])?;
 
         // From here on the funding must succeed.

@@ -27,11 +27,11 @@ impl Verb for FundPrepayment {
         ensure(state.provinces.get(province).is_some(), Refusal::ProvinceUnknown)?;
         let fund = state.funds.get(province).filter(|fund| !fund.size.is_zero());
         let fund = fund.ok_or(Refusal::FundExceeded)?;
-        ensure(fund.whole().plus(amount) <= Sum::ZERO.plus(fund.size), Refusal::FundExceeded)?;
+        ensure(fund.total().plus(amount) <= Sum::ZERO.plus(fund.size), Refusal::FundExceeded)?;
         ensure(!amount.is_zero(), Refusal::AmountZero)?;
 
         // From here on the payment must succeed.
-        let fund = state.funds.at(province);
+        let fund = state.funds.get_or_default(province);
         fund.balance = fund.balance.checked_add(amount).expect("within the size");
         fund.funded = fund.funded.plus(amount);
         let balance = fund.balance;

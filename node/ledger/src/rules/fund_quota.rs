@@ -1,7 +1,7 @@
 //! A province funds a quota without an application.
 
-use super::set_quota::{Raise, closed_hours};
-use super::{RuleResult, Verb, booking, ensure, ensure_none, import_quota, is_agency, keeps_donor};
+use super::set_quota::{Raise, why_closed_now};
+use super::{RuleResult, Verb, booking, ensure, ensure_none, import_quota, is_agency, keeps_donor_account};
 use crate::command::{Caller, Expiry};
 use crate::decision::{Event, Refusal};
 use crate::id::{ApplicationId, Reference, RelationId};
@@ -32,7 +32,7 @@ impl Verb for FundQuota {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        keeps_donor(state, caller, self.relation)
+        keeps_donor_account(state, caller, self.relation)
     }
 
     fn level(&self) -> u16 {
@@ -45,10 +45,11 @@ impl Verb for FundQuota {
         ensure(!amount.is_zero(), Refusal::AmountZero)?;
         let relation = state.relation(relation)?;
         let raise = Raise { relation, amount, expiry };
-        let not_fundable = booking::not_fundable(state, state.relations[relation].donor, amount, reference);
+        let not_fundable =
+            booking::why_not_fundable(state, state.relations[relation].donor, amount, reference);
         match imported {
             true => ensure_none(&[not_fundable, import_quota::check(state, relation, amount).err()])?,
-            false => ensure_none(&[not_fundable, raise.check(state).err(), closed_hours(state)])?,
+            false => ensure_none(&[not_fundable, raise.check(state).err(), why_closed_now(state)])?,
         }
 
         // From here on the funding must succeed.
@@ -71,7 +72,7 @@ pub(super) fn fund(
 ) -> Event {
     let donor = state.relations[relation].donor;
     booking::fund(state, donor, amount, reference);
-    let area = state.keeper(donor);
+    let area = state.account_area(donor);
     let donor = state.persons.key(donor);
     Event::QuotaFunded {
         application,

@@ -9,7 +9,7 @@ use super::{
 use crate::command::{Caller, PayoutReason, Tariff};
 use crate::decision::{Hint, Refusal};
 use crate::id::{Position, RelationId};
-use crate::limits::FROZEN_FOR_MAX;
+use crate::limits::FROZEN_RELATIONS_MAX;
 use crate::money::{Fen, Sum};
 use crate::stamp::Stamp;
 use crate::state::{PersonNo, RecordNo, RelationRecord, State};
@@ -23,16 +23,16 @@ pub(crate) fn hint(state: &State, caller: &Caller, call: &Call, refusal: Refusal
         (
             No::BalanceExceeded | No::BelowFloor | No::RaiseTooLarge,
             Call::SetQuota(SetQuota { relation, .. }),
-        ) => Some(Hint::AtMost(raise_max(state, *relation)?)),
+        ) => Some(Hint::AtMost(largest_raise(state, *relation)?)),
         (No::BalanceExceeded, Call::ImportQuota(ImportQuota { relation, .. })) => {
             let donor = &state.persons[state.relations.get(*relation)?.donor];
             Some(Hint::AtMost(donor.account?.available))
         }
         (No::RaiseTooLarge, Call::FundQuota(FundQuota { relation, .. })) => {
-            Some(Hint::AtMost(raise_max(state, *relation)?))
+            Some(Hint::AtMost(largest_raise(state, *relation)?))
         }
         (No::BalanceExceeded, Call::DebitAccount(DebitAccount { person, .. })) => {
-            frozen(state, state.find_person(*person)?)
+            frozen_hint(state, state.find_person(*person)?)
         }
         (No::ReferenceUsed, _) => {
             let donor_of = |relation| state.relations[relation].donor;
@@ -49,7 +49,7 @@ pub(crate) fn hint(state: &State, caller: &Caller, call: &Call, refusal: Refusal
                 }
                 _ => return None,
             };
-            Some(Hint::Earlier(vec![booking::first(state, person, reference)?]))
+            Some(Hint::Earlier(vec![booking::find_by_reference(state, person, reference)?]))
         }
         (No::ClosedHours, Call::SetQuota(_) | Call::FundQuota(_)) => {
             Some(Hint::From(set_quota::open_from(&state.policy, state.now)))
@@ -63,10 +63,10 @@ pub(crate) fn hint(state: &State, caller: &Caller, call: &Call, refusal: Refusal
             Call::SetQuota(SetQuota { relation, .. })
             | Call::ImportQuota(ImportQuota { relation, .. })
             | Call::FundQuota(FundQuota { relation, .. }),
-        ) => Some(Hint::From(opening(state, state.relations.get(*relation)?)?)),
+        ) => Some(Hint::From(next_opening(state, state.relations.get(*relation)?)?)),
         (No::AreaClosed, Call::AcceptOffer(AcceptOffer { offer, .. })) => {
             let relation = state.offers.get(*offer)?.relation;
-            Some(Hint::From(opening(state, &state.relations[relation])?))
+            Some(Hint::From(next_opening(state, &state.relations[relation])?))
         }
         (No::QuotaExceeded, Call::ReduceQuota(ReduceQuota { relation, .. })) => {
             Some(Hint::AtMost(state.relations.get(*relation)?.unused))
@@ -78,19 +78,19 @@ pub(crate) fn hint(state: &State, caller: &Caller, call: &Call, refusal: Refusal
         ) => {
             let donor = state.find_person(*donor)?;
             let beneficiary = state.find_person(*beneficiary)?;
-            let standing = release::between(state, donor, beneficiary)?;
-            Some(Hint::Earlier(vec![state.relations.key(standing).0]))
+            let existing = release::find_between(state, donor, beneficiary)?;
+            Some(Hint::Earlier(vec![state.relations.key(existing).0]))
         }
         (No::NotCovered, Call::Settle(Settle(spend)) | Call::AuthoriseSpend(AuthoriseSpend(spend))) => {
-            let bill = pay::Bill { all_or_nothing: false, ..pay::at_counter(state, spend).ok()? };
-            missing(state, &bill)
+            let bill = pay::Bill { all_or_nothing: false, ..pay::check_spend(state, spend).ok()? };
+            missing_hint(state, &bill)
         }
         (No::NotCovered, Call::PayPremium(premium)) => {
             let bill = pay::Bill { all_or_nothing: false, ..premium.bill(state).ok()? };
-            missing(state, &bill)
+            missing_hint(state, &bill)
         }
         (No::PremiumDiffers, Call::PayPremium(PayPremium { beneficiary, premium, year, .. })) => {
-            let area = state.home(state.find_person(*beneficiary)?);
+            let area = state.home_area(state.find_person(*beneficiary)?);
             match pay_premium::tariff(state, area, *premium, *year) {
                 Tariff::Exactly(amount) => Some(Hint::Exactly(amount)),
                 Tariff::NotOffered | Tariff::AnyAmount => None,
@@ -101,18 +101,18 @@ pub(crate) fn hint(state: &State, caller: &Caller, call: &Call, refusal: Refusal
             Some(Hint::Earlier(vec![state.payments.key(paid).0]))
         }
         (No::PremiumNotOffered, Call::PayPremium(PayPremium { beneficiary, premium, year, .. })) => {
-            let area = state.home(state.find_person(*beneficiary)?);
+            let area = state.home_area(state.find_person(*beneficiary)?);
             let prices = state.tariffs.get((area, *premium, *year))?;
             let mut later = prices.versions.iter().map(|(from, _)| *from).filter(|from| *from > state.now);
             later.find(|from| prices.in_force(*from) != Some(Tariff::NotOffered)).map(Hint::From)
         }
         (No::BillPaid, Call::Settle(Settle(spend)) | Call::AuthoriseSpend(AuthoriseSpend(spend))) => {
-            Some(Hint::Earlier(vec![invoice::claimed(state, spend)?]))
+            Some(Hint::Earlier(vec![invoice::earlier_claim(state, spend)?]))
         }
         (No::ReferenceAmbiguous, Call::ReversePayment(ReversePayment { reference })) => {
             let Caller::Institution(institution) = *caller else { return None };
             let payments = state.invoices.get((institution, *reference))?.payments.iter();
-            let paid = payments.filter(|(payment, _)| !state.payments[*payment].left().is_zero());
+            let paid = payments.filter(|(payment, _)| !state.payments[*payment].unrefunded().is_zero());
             let paid: Vec<Position> = paid.map(|(payment, _)| state.payments.key(*payment).0).collect();
             (!paid.is_empty()).then_some(Hint::Earlier(paid))
         }
@@ -122,7 +122,7 @@ pub(crate) fn hint(state: &State, caller: &Caller, call: &Call, refusal: Refusal
         (
             No::RefundExceedsPayment,
             Call::Refund(Refund { payment, .. }) | Call::Recover(Recover { payment, .. }),
-        ) => Some(Hint::AtMost(state.payments.get(*payment)?.left())),
+        ) => Some(Hint::AtMost(state.payments.get(*payment)?.unrefunded())),
         (No::PayoutExceedsBalance, Call::Payout(Payout { person, reason, .. })) => {
             let available = state.persons[state.find_person(*person)?].account?.available;
             // An estate is paid out as a whole.
@@ -130,26 +130,32 @@ pub(crate) fn hint(state: &State, caller: &Caller, call: &Call, refusal: Refusal
             Some(if is_whole { Hint::Exactly(available) } else { Hint::AtMost(available) })
         }
         (No::LineDiffers, Call::ConfirmClearing(ConfirmClearing { month, payer, payee, .. })) => {
-            Some(Hint::Exactly(state.lines.get((*month, *payer, *payee))?.amount.amount()?))
+            Some(Hint::Exactly(state.lines.get((*month, *payer, *payee))?.amount.to_fen()?))
         }
         (No::LineExceeded, Call::PayClearing(PayClearing { month, payer, payee, .. })) => {
-            Some(Hint::AtMost(state.lines.get((*month, *payer, *payee))?.outstanding().amount()?))
+            Some(Hint::AtMost(state.lines.get((*month, *payer, *payee))?.outstanding().to_fen()?))
         }
         (No::FundExceeded, Call::FundPrepayment(FundPrepayment { province, .. })) => {
             let fund = state.funds.get(*province)?;
-            Some(Hint::AtMost(Sum::ZERO.plus(fund.size).less(fund.whole()).amount()?))
+            Some(Hint::AtMost(Sum::ZERO.plus(fund.size).saturating_sub(fund.total()).to_fen()?))
         }
-        (No::RecallDiffers, Call::ConfirmRecall(wish)) => {
-            Some(Hint::Exactly(state.lines.get((wish.month, wish.payer, wish.payee))?.recall?.amount))
-        }
+        (No::RecallDiffers, Call::ConfirmRecall(request)) => Some(Hint::Exactly(
+            state.lines.get((request.month, request.payer, request.payee))?.recall?.amount,
+        )),
         (No::CorrectionTooLarge, _) => Some(Hint::AtMost(match call {
-            Call::ReturnPayout(wish) => state.persons[state.find_person(wish.person)?].account?.paid_out,
-            Call::RecallImport(wish) => state.relations.get(wish.relation)?.historic(),
-            Call::RecallPrepayment(wish) => {
-                state.funds.get(wish.province).map_or(Fen::ZERO, |fund| fund.balance)
+            Call::ReturnPayout(request) => {
+                state.persons[state.find_person(request.person)?].account?.paid_out
             }
-            Call::RecallClearing(wish) => recall_clearing::most(state, (wish.month, wish.payer, wish.payee)),
-            Call::ConfirmRecall(wish) => recall_clearing::most(state, (wish.month, wish.payer, wish.payee)),
+            Call::RecallImport(request) => state.relations.get(request.relation)?.historic(),
+            Call::RecallPrepayment(request) => {
+                state.funds.get(request.province).map_or(Fen::ZERO, |fund| fund.balance)
+            }
+            Call::RecallClearing(request) => {
+                recall_clearing::max_recall(state, (request.month, request.payer, request.payee))
+            }
+            Call::ConfirmRecall(request) => {
+                recall_clearing::max_recall(state, (request.month, request.payer, request.payee))
+            }
             _ => return None,
         })),
         (No::PeriodNotOver, Call::ClosePeriod(ClosePeriod { month })) => {
@@ -160,15 +166,15 @@ pub(crate) fn hint(state: &State, caller: &Caller, call: &Call, refusal: Refusal
 }
 
 /// The amount that accounts and quotas cannot pay.
-fn missing(state: &State, bill: &pay::Bill) -> Option<Hint> {
+fn missing_hint(state: &State, bill: &pay::Bill) -> Option<Hint> {
     let pay::Plan { cash, skipped, .. } = pay::plan(state, bill).ok()?;
     Some(Hint::Missing(cash, skipped))
 }
 
 /// The money of an account that is available, and the relations for which more is frozen.
-fn frozen(state: &State, donor: PersonNo) -> Option<Hint> {
+fn frozen_hint(state: &State, donor: PersonNo) -> Option<Hint> {
     let given = state.relations_by_donor.range((donor, RecordNo::MIN)..=(donor, RecordNo::MAX));
-    let holding = given.map(|(_, relation)| relation).take(FROZEN_FOR_MAX).filter(|relation| {
+    let holding = given.map(|(_, relation)| relation).take(FROZEN_RELATIONS_MAX).filter(|relation| {
         let record = &state.relations[*relation];
         !record.unused.is_zero() || !record.held.is_zero() || !record.offers.is_empty()
     });
@@ -177,25 +183,25 @@ fn frozen(state: &State, donor: PersonNo) -> Option<Hint> {
 }
 
 /// The most that can be added to a quota now.
-fn raise_max(state: &State, relation: RelationId) -> Option<Fen> {
+fn largest_raise(state: &State, relation: RelationId) -> Option<Fen> {
     let donor = &state.persons[state.relations.get(relation)?.donor];
     let account = donor.account?;
     let floor = state.area_terms(account.area).floor;
     let terms = state.province_terms(donor.area.province());
-    let most = terms.raise_max.unwrap_or(state.policy.raise_max);
+    let policy_max = terms.raise_max.unwrap_or(state.policy.raise_max);
     if state.keeps_outside(account.area, state.now) {
-        return Some(most); // the balance is not known here
+        return Some(policy_max); // the balance is not known here
     }
     let free = account.available.checked_sub(floor).unwrap_or(Fen::ZERO);
-    Some(if most.is_zero() { free } else { free.min(most) })
+    Some(if policy_max.is_zero() { free } else { free.min(policy_max) })
 }
 
 /// The first moment at which the areas of donor and beneficiary are open for cross-province aid, as
 /// far as it is known.
-fn opening(state: &State, relation: &RelationRecord) -> Option<Stamp> {
-    let area = |person: PersonNo| state.areas.get(state.home(person));
+fn next_opening(state: &State, relation: &RelationRecord) -> Option<Stamp> {
+    let area = |person: PersonNo| state.areas.get(state.home_area(person));
     let one = area(relation.donor)?;
     let other = area(relation.beneficiary)?;
     let openings = one.openings.iter().chain(&other.openings).map(|(from, _)| *from);
-    openings.filter(|from| *from > state.now && one.open_at(*from) && other.open_at(*from)).min()
+    openings.filter(|from| *from > state.now && one.is_open_at(*from) && other.is_open_at(*from)).min()
 }

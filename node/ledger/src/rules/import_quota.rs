@@ -1,7 +1,7 @@
 //! Quota of the first wallet is taken over.
 
 use super::quota::{Raised, raise};
-use super::{RuleResult, Verb, done, ensure, ensure_none, is_agency, keeps_donor};
+use super::{RuleResult, Verb, done, ensure, ensure_none, is_agency, keeps_donor_account};
 use crate::command::{Caller, Expiry};
 use crate::decision::{Event, Refusal};
 use crate::id::RelationId;
@@ -26,7 +26,7 @@ impl Verb for ImportQuota {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        keeps_donor(state, caller, self.relation)
+        keeps_donor_account(state, caller, self.relation)
     }
 
     fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {
@@ -49,11 +49,11 @@ pub(super) fn check(state: &State, relation: RelationNo, amount: Fen) -> RuleRes
     let record = &state.relations[relation];
     let donor = &state.persons[record.donor];
     let beneficiary = &state.persons[record.beneficiary];
-    ensure_none(&[donor.not_insured(), beneficiary.not_insured(), record.cannot_hold(amount)])?;
+    ensure_none(&[donor.why_not_insured(), beneficiary.why_not_insured(), record.why_cannot_add(amount)])?;
     ensure(record.is_usable(donor, beneficiary), Refusal::RelationNotActive)?;
     ensure(record.direct.is_none(), Refusal::RelationKindDiffers)?;
     // From level 3 on, old quota needs no opening (rule 5e.8).
-    let is_open = state.rule_level() >= 3 || state.open_between(donor.area, beneficiary.area);
+    let is_open = state.rule_level() >= 3 || state.is_open_between(donor.area, beneficiary.area);
     ensure(is_open, Refusal::AreaClosed)?;
     ensure(!record.is_expired(state.now), Refusal::QuotaExpired)?;
     ensure(record.imported.is_none(), Refusal::QuotaImported)
@@ -62,7 +62,7 @@ pub(super) fn check(state: &State, relation: RelationNo, amount: Fen) -> RuleRes
 /// Freezes available money as quota of the first wallet.
 pub(super) fn freeze(state: &mut State, caller: &Caller, relation: RelationNo, amount: Fen) -> Event {
     let donor = state.relations[relation].donor;
-    let account = state.persons[donor].account();
+    let account = state.persons[donor].account_mut();
     account.freeze(amount);
     let available = account.available;
     let raised = state.relations[relation].raised;

@@ -1,7 +1,7 @@
 //! A relation that exists in the books of a province is taken over.
 
-use super::propose_relation::{begin, related};
-use super::{ProposeRelation, RuleResult, Verb, ensure, ensure_none, insured_by, is_agency};
+use super::propose_relation::{activate, check_kinship};
+use super::{ProposeRelation, RuleResult, Verb, ensure, ensure_none, is_agency, is_insurer_of};
 use crate::command::{Caller, DirectLimits, Kinship};
 use crate::decision::{Event, Events, Refusal};
 use crate::id::Person;
@@ -31,7 +31,7 @@ impl Verb for ImportRelation {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        insured_by(state, caller, self.donor)
+        is_insurer_of(state, caller, self.donor)
     }
 
     fn level(&self) -> u16 {
@@ -44,9 +44,9 @@ impl Verb for ImportRelation {
         ensure(since <= state.now.day(), Refusal::DateInFuture)?;
         let donor = state.person(donor)?;
         let beneficiary = state.person(beneficiary)?;
-        ensure_none(&[state.persons[donor].not_insured(), state.persons[beneficiary].not_insured()])?;
-        related(state, donor, beneficiary, kinship)?;
-        proposal.check_room(state, donor, beneficiary)?;
+        ensure_none(&[state.persons[donor].why_not_insured(), state.persons[beneficiary].why_not_insured()])?;
+        check_kinship(state, donor, beneficiary, kinship)?;
+        proposal.check_can_add(state, donor, beneficiary)?;
 
         // From here on the import must succeed.
         let mut events = Events::new();
@@ -59,7 +59,7 @@ impl Verb for ImportRelation {
                 events.push(Event::WalletActivated { person: state.persons.key(party) });
             }
         }
-        events.push(begin(state, relation));
+        events.push(activate(state, relation));
         events.push(Event::RelationImported { relation: state.relations.key(relation), since });
         Ok(events)
     }

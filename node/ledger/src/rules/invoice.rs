@@ -8,18 +8,20 @@ use crate::limits::REFERENCES_MAX;
 use crate::state::{PaymentNo, Spent, State};
 
 /// Refuses a bill that is already paid, or for which money is held.
-pub(super) fn unpaid(state: &State, spend: &Spend) -> RuleResult<()> {
-    ensure(claimed(state, spend).is_none(), Refusal::BillPaid)
+pub(super) fn ensure_unpaid(state: &State, spend: &Spend) -> RuleResult<()> {
+    ensure(earlier_claim(state, spend).is_none(), Refusal::BillPaid)
 }
 
 /// The payment or hold that stands for the same bill, or else the payment that is cancelled at a platform.
-pub(super) fn claimed(state: &State, spend: &Spend) -> Option<Position> {
-    standing(state, spend.institution, spend.invoice.as_deref()).next().or_else(|| cancelled(state, spend))
+pub(super) fn earlier_claim(state: &State, spend: &Spend) -> Option<Position> {
+    claims(state, spend.institution, spend.invoice.as_deref())
+        .next()
+        .or_else(|| cancelled_payment(state, spend))
 }
 
 /// The last payment of the same bill, if one of its cancellations stands. A late copy of the settlement must not pay
 /// the bill again (rule 5g.16).
-fn cancelled(state: &State, spend: &Spend) -> Option<Position> {
+fn cancelled_payment(state: &State, spend: &Spend) -> Option<Position> {
     let bill = spend.invoice.as_ref()?.bill.filter(|_| state.rule_level() >= 5)?;
     let Spent::Paid(payment) = state.invoices.get((spend.institution, bill))?.billed? else { return None };
     let record = &state.payments[payment];
@@ -29,7 +31,7 @@ fn cancelled(state: &State, spend: &Spend) -> Option<Position> {
 
 /// The payments and holds that stand for a bill: open holds, and payments with something left. Each code has one at
 /// most. There are several only if codes had the same bill before one succeeded the other (rule 5g.13).
-pub(crate) fn standing(
+pub(crate) fn claims(
     state: &State,
     institution: Institution,
     invoice: Option<&Invoice>,
@@ -41,16 +43,21 @@ pub(crate) fn standing(
     keys.filter_map(|key| match state.invoices.get(key)?.billed? {
         Spent::Held(hold) => state.holds[hold].is_open(state.now).then(|| state.holds.key(hold).0),
         Spent::Paid(payment) => {
-            (!state.payments[payment].left().is_zero()).then(|| state.payments.key(payment).0)
+            (!state.payments[payment].unrefunded().is_zero()).then(|| state.payments.key(payment).0)
         }
     })
 }
 
 /// Notes the reference and the bill of a payment.
-pub(super) fn paid(state: &mut State, institution: Institution, invoice: &Invoice, payment: PaymentNo) {
+pub(super) fn record_payment(
+    state: &mut State,
+    institution: Institution,
+    invoice: &Invoice,
+    payment: PaymentNo,
+) {
     let request = state.request;
     if let Some(reference) = invoice.reference {
-        let payments = &mut state.invoices.at((institution, reference)).payments;
+        let payments = &mut state.invoices.get_or_default((institution, reference)).payments;
         if payments.len() == REFERENCES_MAX {
             payments.remove(0);
         }
@@ -62,6 +69,6 @@ pub(super) fn paid(state: &mut State, institution: Institution, invoice: &Invoic
 /// Notes that this payment or hold stands for its bill now.
 pub(super) fn claim(state: &mut State, institution: Institution, invoice: &Invoice, spent: Spent) {
     if let Some(bill) = invoice.bill {
-        state.invoices.at((institution, bill)).billed = Some(spent);
+        state.invoices.get_or_default((institution, bill)).billed = Some(spent);
     }
 }

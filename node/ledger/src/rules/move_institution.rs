@@ -32,17 +32,17 @@ impl Verb for MoveInstitution {
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
         let &MoveInstitution { institution, area, file } = self;
         ensure(state.areas.get(area).is_some(), Refusal::AreaUnknown)?;
-        let known = state.institutions.find(institution).ok_or(Refusal::InstitutionUnknown)?;
-        let from = state.area_now(state.institutions[known].area);
-        let to = state.area_now(area);
+        let number = state.institutions.find(institution).ok_or(Refusal::InstitutionUnknown)?;
+        let from = state.effective_area(state.institutions[number].area);
+        let to = state.effective_area(area);
         ensure(from != to, Refusal::SameArea)?;
 
         // From here on the move must succeed.
-        let record = &mut state.institutions[known];
-        let left = core::mem::replace(&mut record.area, to);
+        let record = &mut state.institutions[number];
+        let previous_area = core::mem::replace(&mut record.area, to);
         let lineage = record.lineage.get_or_insert_default();
-        if !lineage.left.contains(&left) {
-            lineage.left.push(left);
+        if !lineage.left.contains(&previous_area) {
+            lineage.left.push(previous_area);
         }
         done(Event::InstitutionMoved { institution, from, to, file })
     }

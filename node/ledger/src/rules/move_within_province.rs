@@ -1,8 +1,8 @@
 //! A person moves within one province. Everything stays, and the new area pays from then on (rule
 //! 5b.8).
 
-use super::resolve::{none_open, sweep};
-use super::{RuleResult, Verb, ensure, ensure_none, insured_by, is_agency, release};
+use super::hold::{ensure_no_open_hold, release_expired};
+use super::{RuleResult, Verb, ensure, ensure_none, is_agency, is_insurer_of, release};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::{Area, Person};
@@ -25,7 +25,7 @@ impl Verb for MoveWithinProvince {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        insured_by(state, caller, self.person)
+        is_insurer_of(state, caller, self.person)
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
@@ -33,24 +33,24 @@ impl Verb for MoveWithinProvince {
         ensure(state.areas.get(to).is_some(), Refusal::AreaUnknown)?;
         let person = state.person(id)?;
         let record = &state.persons[person];
-        let from = state.home(person);
-        let to = state.area_now(to);
-        ensure_none(&[record.not_insured()])?;
-        let over = none_open(state, person)?;
+        let from = state.home_area(person);
+        let to = state.effective_area(to);
+        ensure_none(&[record.why_not_insured()])?;
+        let expired_holds = ensure_no_open_hold(state, person)?;
         ensure(from != to, Refusal::SameArea)?;
         ensure(from.province() == to.province(), Refusal::OtherProvince)?;
 
         // From here on the move must succeed.
-        let left = record.areas();
-        let takes_account = state.keeper(person) == from;
-        let mut events = sweep(state, over);
-        release::give_all_late(state, person, &mut events);
+        let previous_areas = record.areas();
+        let takes_account = state.account_area(person) == from;
+        let mut events = release_expired(state, expired_holds);
+        release::return_all_delayed(state, person, &mut events);
         let record = &mut state.persons[person];
         record.area = to;
         if let Some(account) = record.account.as_mut().filter(|_| takes_account) {
             account.area = to;
         }
-        state.note_move(person, left);
+        state.record_move(person, previous_areas);
         events.push(Event::PersonMoved { person: id, from, to });
         Ok(events)
     }

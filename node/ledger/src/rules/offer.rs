@@ -11,42 +11,43 @@ use crate::stamp::Stamp;
 use crate::state::{OfferNo, OfferRecord, OfferState, PersonNo, RecordNo, RelationNo, RelationRecord, State};
 
 /// True if the caller is a person who may do this with the offer's relation.
-pub(super) fn concerns(
+pub(super) fn acts_for_party(
     state: &State,
     offer: OfferId,
     caller: &Caller,
-    may: impl Fn(&RelationRecord, PersonNo) -> bool,
+    is_entitled: impl Fn(&RelationRecord, PersonNo) -> bool,
 ) -> bool {
     match state.offers.get(offer) {
-        Some(offer) => super::concerns(state, state.relations.key(offer.relation), caller, may),
-        None => state.is_ahead(offer.0),
+        Some(offer) => super::acts_for_party(state, state.relations.key(offer.relation), caller, is_entitled),
+        None => state.is_in_future(offer.0),
     }
 }
 
 /// Refuses another offer if there are too many already. Expired offers do not count, except in the
 /// number that the account keeps. Only ticks reduce that one.
-pub(super) fn room(state: &State, relation: RelationNo) -> RuleResult<()> {
+pub(super) fn ensure_capacity(state: &State, relation: RelationNo) -> RuleResult<()> {
     let RelationRecord { donor, offers, .. } = &state.relations[relation];
     if state.policy.one_offer_at_a_time {
-        let later = (*donor, state.now.plus_ms(1), RecordNo::MIN)..=(*donor, Stamp(u64::MAX), RecordNo::MAX);
-        ensure(state.offers_by_donor.range(later).next().is_none(), Refusal::OfferPending)?;
+        let unexpired =
+            (*donor, state.now.plus_ms(1), RecordNo::MIN)..=(*donor, Stamp(u64::MAX), RecordNo::MAX);
+        ensure(state.offers_by_donor.range(unexpired).next().is_none(), Refusal::OfferPending)?;
     }
-    let waiting = offers.iter().filter(|offer| state.offers[**offer].waits(state.now)).count();
-    let given = state.persons[*donor].account.map_or(0, |account| account.offers);
-    ensure(waiting < OFFERS_MAX && given < OFFERS_OF_DONOR_MAX, Refusal::OffersFull)
+    let waiting = offers.iter().filter(|offer| state.offers[**offer].is_open(state.now)).count();
+    let open_of_donor = state.persons[*donor].account.map_or(0, |account| account.offers);
+    ensure(waiting < OFFERS_MAX && open_of_donor < OFFERS_OF_DONOR_MAX, Refusal::OffersFull)
 }
 
 /// Creates an offer of money that is already frozen. It waits until the next hour of return.
-pub(super) fn make(state: &mut State, relation: RelationNo, amount: Fen, expiry: Expiry) -> Event {
+pub(super) fn create(state: &mut State, relation: RelationNo, amount: Fen, expiry: Expiry) -> Event {
     let made = state.now;
     let returns = state.now.next_at_minute(state.policy.offer_return_minute);
     let id = OfferId(state.position);
     let record = OfferRecord { relation, amount, expiry, made, returns, state: OfferState::Open };
     let offer = state.offers.add(id, record);
-    let between = &mut state.relations[relation];
-    between.offers.push(offer);
-    let donor = between.donor;
-    let account = state.persons[donor].account();
+    let quota = &mut state.relations[relation];
+    quota.offers.push(offer);
+    let donor = quota.donor;
+    let account = state.persons[donor].account_mut();
     account.offers = account.offers.checked_add(1).expect("there is room for it");
     let available = account.available;
     state.offers_by_return.add((returns, offer));
@@ -55,22 +56,22 @@ pub(super) fn make(state: &mut State, relation: RelationNo, amount: Fen, expiry:
 }
 
 /// Ends an open offer that was not accepted. Its money returns to the donor. Returns the amount.
-pub(super) fn undo(state: &mut State, offer: OfferNo, ended: OfferState) -> Fen {
-    let donor = close(state, offer, ended);
+pub(super) fn return_to_donor(state: &mut State, offer: OfferNo, final_state: OfferState) -> Fen {
+    let donor = close(state, offer, final_state);
     let amount = state.offers[offer].amount;
-    state.persons[donor].account().free(amount);
+    state.persons[donor].account_mut().unfreeze(amount);
     amount
 }
 
 /// Removes an open offer from every list. Its money stays frozen. Returns the donor.
-pub(super) fn close(state: &mut State, offer: OfferNo, ended: OfferState) -> PersonNo {
+pub(super) fn close(state: &mut State, offer: OfferNo, final_state: OfferState) -> PersonNo {
     let record = &mut state.offers[offer];
-    record.state = ended;
+    record.state = final_state;
     let OfferRecord { relation, returns, .. } = *record;
-    let between = &mut state.relations[relation];
-    between.offers.retain(|open| *open != offer);
-    let donor = between.donor;
-    let account = state.persons[donor].account();
+    let quota = &mut state.relations[relation];
+    quota.offers.retain(|open| *open != offer);
+    let donor = quota.donor;
+    let account = state.persons[donor].account_mut();
     account.offers = account.offers.checked_sub(1).expect("offers counts the open ones");
     state.offers_by_return.remove((returns, offer));
     state.offers_by_donor.remove((donor, returns, offer));

@@ -65,22 +65,22 @@ pub(crate) struct PlannedLeg {
 }
 
 /// Checks that a personal share can be paid at the institution, and returns its bill.
-pub(crate) fn at_counter(state: &State, spend: &Spend) -> RuleResult<Bill> {
+pub(crate) fn check_spend(state: &State, spend: &Spend) -> RuleResult<Bill> {
     let Spend { institution, med_type, amount, .. } = *spend;
     let treated = spend.invoice.as_ref().and_then(|invoice| invoice.treated_on);
     ensure(treated.is_none_or(|day| day <= state.now.day()), Refusal::DateInFuture)?;
-    let place = state.institutions.get(institution).ok_or(Refusal::InstitutionUnknown)?;
+    let institution_record = state.institutions.get(institution).ok_or(Refusal::InstitutionUnknown)?;
     ensure(!amount.is_zero(), Refusal::AmountZero)?;
-    let beneficiary = patient(state, spend.beneficiary, treated)?;
-    ensure(place.wallet_open, Refusal::InstitutionClosed)?;
-    ensure(place.suspended.is_none(), Refusal::InstitutionSuspended)?;
+    let beneficiary = require_patient(state, spend.beneficiary, treated)?;
+    ensure(institution_record.wallet_open, Refusal::InstitutionClosed)?;
+    ensure(institution_record.suspended.is_none(), Refusal::InstitutionSuspended)?;
     ensure(state.is_same_person(spend.credential.holder, spend.beneficiary), Refusal::CredentialNotOwn)?;
-    invoice::unpaid(state, spend)?;
+    invoice::ensure_unpaid(state, spend)?;
     Ok(Bill {
         beneficiary,
         payee: Payee::Institution(institution, med_type),
-        area: state.area_now(place.area),
-        usage: usage(place.kind, med_type),
+        area: state.effective_area(institution_record.area),
+        usage: usage(institution_record.kind, med_type),
         amount,
         use_own_account: spend.use_own_account,
         all_or_nothing: spend.all_or_nothing,
@@ -100,16 +100,16 @@ pub(crate) fn usage(kind: InstitutionKind, med_type: MedType) -> Use {
 }
 
 /// The person's number, if the person may spend.
-pub(crate) fn acting(state: &State, person: Person) -> RuleResult<PersonNo> {
+pub(crate) fn require_spender(state: &State, person: Person) -> RuleResult<PersonNo> {
     let person = state.person(person)?;
-    state.persons[person].not_acting().map_or(Ok(person), Err)
+    state.persons[person].why_cannot_act().map_or(Ok(person), Err)
 }
 
 /// The patient's number, if the patient may spend, or has died lately and was treated by then (rule 5g.9).
-fn patient(state: &State, person: Person, treated: Option<Day>) -> RuleResult<PersonNo> {
+fn require_patient(state: &State, person: Person, treated: Option<Day>) -> RuleResult<PersonNo> {
     let person = state.person(person)?;
     let record = &state.persons[person];
-    let Some(refusal) = record.not_acting() else { return Ok(person) };
+    let Some(refusal) = record.why_cannot_act() else { return Ok(person) };
     let (death, treated) = record.life().death.zip(treated).ok_or(refusal)?;
     let last = Day(death.day.0.saturating_add(state.policy.days_for_last_bills().into()));
     ensure(
@@ -125,17 +125,17 @@ fn patient(state: &State, person: Person, treated: Option<Day>) -> RuleResult<Pe
 pub(crate) fn plan(state: &State, bill: &Bill) -> RuleResult<Plan> {
     let beneficiary = &state.persons[bill.beneficiary];
     let is_outside = bill.use_own_account && state.is_outside(bill.beneficiary);
-    let reach = match &beneficiary.account {
-        Some(account) if bill.use_own_account && !is_outside && beneficiary.pays_for_itself() => {
+    let spendable = match &beneficiary.account {
+        Some(account) if bill.use_own_account && !is_outside && beneficiary.can_use_own_account() => {
             account.available
         }
         Some(_) | None => Fen::ZERO,
     };
     let own_first = state.policy.own_account_first && !bill.quota_first;
-    let mut rest = bill.amount;
+    let mut remaining = bill.amount;
     let mut plan = Plan {
         own: Fen::ZERO,
-        own_area: state.keeper(bill.beneficiary),
+        own_area: state.account_area(bill.beneficiary),
         own_first,
         parts: SmallVec::new(),
         cash: Fen::ZERO,
@@ -143,76 +143,77 @@ pub(crate) fn plan(state: &State, bill: &Bill) -> RuleResult<Plan> {
         own_skipped: None,
     };
     if own_first {
-        plan.own = take(&mut rest, reach);
+        plan.own = take(&mut remaining, spendable);
     }
     // The quotas of the dead have ended, even if a tick has yet to release them.
-    let short = match beneficiary.status {
-        InsuranceStatus::Deceased => Short::new(),
-        _ => quotas(state, bill, &mut plan, &mut rest),
+    let shortfalls = match beneficiary.status {
+        InsuranceStatus::Deceased => Shortfalls::new(),
+        _ => plan_legs(state, bill, &mut plan, &mut remaining),
     };
     if !own_first {
-        plan.own = take(&mut rest, reach);
+        plan.own = take(&mut remaining, spendable);
     }
-    plan.cash = rest;
-    if !rest.is_zero() && state.rule_level() >= 5 {
+    plan.cash = remaining;
+    if !remaining.is_zero() && state.rule_level() >= 5 {
         let named = |(relation, reason)| Skipped { relation: state.relations.key(relation), reason };
-        plan.skipped.extend(short.into_iter().map(named));
+        plan.skipped.extend(shortfalls.into_iter().map(named));
     }
-    let is_frozen = bill.use_own_account && beneficiary.account.is_some() && !beneficiary.pays_for_itself();
+    let is_frozen =
+        bill.use_own_account && beneficiary.account.is_some() && !beneficiary.can_use_own_account();
     let frozen = (is_frozen && state.rule_level() >= 5).then_some(Refusal::AccountFrozen);
     let barred = is_outside.then_some(Refusal::AccountOutside).or(frozen);
-    plan.own_skipped = barred.filter(|_| own_first || !rest.is_zero());
+    plan.own_skipped = barred.filter(|_| own_first || !remaining.is_zero());
     ensure(plan.cash.is_zero() || !bill.all_or_nothing, Refusal::NotCovered)?;
     Ok(plan)
 }
 
 /// Relations that could not give enough, with the reasons. They are named if cash is left (rule 5g.15).
-type Short = SmallVec<[(RelationNo, Refusal); 4]>;
+type Shortfalls = SmallVec<[(RelationNo, Refusal); 4]>;
 
 /// Finds the parts that the quotas pay, in the beneficiary's order. Notes relations that have money
 /// but are skipped. If the payee's area is closed, all donors of other provinces are skipped.
-fn quotas(state: &State, bill: &Bill, plan: &mut Plan, rest: &mut Fen) -> Short {
+fn plan_legs(state: &State, bill: &Bill, plan: &mut Plan, remaining: &mut Fen) -> Shortfalls {
     let beneficiary = &state.persons[bill.beneficiary];
-    let home = state.home(bill.beneficiary);
-    let mut short = Short::new();
+    let home = state.home_area(bill.beneficiary);
+    let mut shortfalls = Shortfalls::new();
     for relation in &beneficiary.donors {
-        if rest.is_zero() {
+        if remaining.is_zero() {
             break;
         }
         let record = &state.relations[*relation];
         let donor = &state.persons[record.donor];
-        let area = state.area_now(donor.paying_area());
-        let reach = reach(state, record);
-        let amount = reach.min(*rest);
+        let area = state.effective_area(donor.paying_area());
+        let spendable = spendable(state, record);
+        let amount = spendable.min(*remaining);
         let is_direct = record.direct.is_some();
         // From level 3 on, a donor of direct aid is named who has reached a limit.
-        if reach.is_zero() && !(is_direct && state.rule_level() >= 3) {
-            short.extend(emptied(state, record).map(|reason| (*relation, reason)));
+        if spendable.is_zero() && !(is_direct && state.rule_level() >= 3) {
+            shortfalls.extend(why_quota_empty(state, record).map(|reason| (*relation, reason)));
             continue;
         }
-        let reason = match not_paying(state, record) {
+        let reason = match why_cannot_pay(state, record) {
             Some(reason) => Some(reason),
-            None if reach.is_zero() => Some(exhausted(state, donor, Fen::ZERO)),
-            None if !state.open_between(area, bill.area) => Some(Refusal::AreaClosed),
-            None if !is_direct && !pays(state, bill, home, area) => Some(Refusal::QuotaClosed),
-            None if !fund_bears(state, plan, area, bill.area, amount) => Some(Refusal::FundExceeded),
+            None if spendable.is_zero() => Some(why_direct_exhausted(state, donor, Fen::ZERO)),
+            None if !state.is_open_between(area, bill.area) => Some(Refusal::AreaClosed),
+            None if !is_direct && !terms_allow(state, bill, home, area) => Some(Refusal::QuotaClosed),
+            None if !fund_covers(state, plan, area, bill.area, amount) => Some(Refusal::FundExceeded),
             None => None,
         };
         if let Some(reason) = reason {
             plan.skipped.push(Skipped { relation: state.relations.key(*relation), reason });
             continue;
         }
-        take(rest, amount);
+        take(remaining, amount);
         plan.parts.push(PlannedLeg { relation: *relation, donor: record.donor, area, amount });
-        if is_direct && !rest.is_zero() {
-            short.push((*relation, exhausted(state, donor, amount)));
+        if is_direct && !remaining.is_zero() {
+            shortfalls.push((*relation, why_direct_exhausted(state, donor, amount)));
         }
     }
-    short
+    shortfalls
 }
 
 /// The reason for which a quota has nothing to give. There is none if the donor has given nothing, or taken it back.
-pub(crate) fn emptied(state: &State, relation: &RelationRecord) -> Option<Refusal> {
+pub(crate) fn why_quota_empty(state: &State, relation: &RelationRecord) -> Option<Refusal> {
     match relation.is_expired(state.now) {
         true => Some(Refusal::QuotaExpired),
         false => (!relation.limit.is_zero()).then_some(Refusal::QuotaUsedUp),
@@ -220,15 +221,15 @@ pub(crate) fn emptied(state: &State, relation: &RelationRecord) -> Option<Refusa
 }
 
 /// The most that a relation can pay now: its unused quota, or what direct aid allows.
-pub(super) fn reach(state: &State, relation: &RelationRecord) -> Fen {
-    let Some(direct) = &relation.direct else { return relation.reach(state.now) };
+pub(super) fn spendable(state: &State, relation: &RelationRecord) -> Fen {
+    let Some(direct) = &relation.direct else { return relation.spendable(state.now) };
     let donor = &state.persons[relation.donor];
     let floor = state.area_terms(donor.paying_area()).floor;
-    direct.reach(state.month, donor, floor).min(relation.room())
+    direct.spendable(state.month, donor, floor).min(relation.headroom())
 }
 
 /// The reason for which direct aid can give no more than this part, although the donor may pay.
-fn exhausted(state: &State, donor: &PersonRecord, part: Fen) -> Refusal {
+fn why_direct_exhausted(state: &State, donor: &PersonRecord, part: Fen) -> Refusal {
     let available = donor.account.and_then(|account| account.available.checked_sub(part)).unwrap_or_default();
     if available.is_zero() {
         Refusal::BalanceExceeded
@@ -240,22 +241,22 @@ fn exhausted(state: &State, donor: &PersonRecord, part: Fen) -> Refusal {
 }
 
 /// The reason for which the donor of a relation cannot pay now.
-pub(super) fn not_paying(state: &State, relation: &RelationRecord) -> Option<Refusal> {
+pub(super) fn why_cannot_pay(state: &State, relation: &RelationRecord) -> Option<Refusal> {
     let donor = &state.persons[relation.donor];
     if relation.direct.is_none() {
-        return donor.not_paying();
+        return donor.why_cannot_pay();
     }
     let is_allowed = state.allows_direct(relation.donor, relation.beneficiary);
     let not_allowed = (!is_allowed).then_some(Refusal::DirectNotAllowed);
     // Before level 3, direct aid ended while the donor could not set a quota (rule 5e.4).
-    let not_giving = if state.rule_level() < 3 { donor.not_giving(&state.policy) } else { None };
+    let not_giving = if state.rule_level() < 3 { donor.why_cannot_give(&state.policy) } else { None };
     let outside = state.is_outside(relation.donor).then_some(Refusal::AccountOutside);
-    not_giving.or(donor.not_paying()).or(outside).or(not_allowed)
+    not_giving.or(donor.why_cannot_pay()).or(outside).or(not_allowed)
 }
 
-/// True if a quota may pay this bill under the terms of the beneficiary's `home`. Inside one province,
+/// True if a quota may pay this bill under the terms of the beneficiary's `home_area`. Inside one province,
 /// quotas pay at every institution (rules 5c.5 and 5c.6).
-fn pays(state: &State, bill: &Bill, home: Area, donor: Area) -> bool {
+fn terms_allow(state: &State, bill: &Bill, home: Area, donor: Area) -> bool {
     let terms = state.area_terms(home);
     let province = home.province();
     match bill.payee {
@@ -268,7 +269,7 @@ fn pays(state: &State, bill: &Bill, home: Area, donor: Area) -> bool {
 
 /// True if the prepayment fund of the donor's province can bear this part. The running month and
 /// the parts already planned count against it. A province without a fund has no limit (rule 4.37).
-fn fund_bears(state: &State, plan: &Plan, area: Area, payee: Area, amount: Fen) -> bool {
+fn fund_covers(state: &State, plan: &Plan, area: Area, payee: Area, amount: Fen) -> bool {
     let province = area.province();
     if !state.policy.hard_stop || province == payee.province() {
         return true;
@@ -287,37 +288,37 @@ fn fund_bears(state: &State, plan: &Plan, area: Area, payee: Area, amount: Fen) 
     }
     for (area, amount) in planned {
         let net = post::net(state, month, area, payee);
-        owed = owed.and(post::positive(net + amount)).less(post::positive(net));
+        owed = owed.plus_sum(post::positive(net + amount)).saturating_sub(post::positive(net));
     }
     owed <= Sum::ZERO.plus(fund.size)
 }
 
 /// Takes as much of the rest as is available.
-pub(super) fn take(rest: &mut Fen, reach: Fen) -> Fen {
-    let part = reach.min(*rest);
-    *rest = rest.checked_sub(part).expect("a part is within the rest");
+pub(super) fn take(remaining: &mut Fen, spendable: Fen) -> Fen {
+    let part = spendable.min(*remaining);
+    *remaining = remaining.checked_sub(part).expect("a part is within the rest");
     part
 }
 
 /// For direct aid, freezes the part of a payment in the donor's account, as if it were a quota.
-fn draw(state: &mut State, relation: RelationNo, donor: PersonNo, amount: Fen) {
+fn freeze_direct_aid(state: &mut State, relation: RelationNo, donor: PersonNo, amount: Fen) {
     let month = state.month;
     if state.relations[relation].direct.is_some() {
-        let open = (state.rule_level() >= 5).then(|| state.ledger().clearing);
+        let open = (state.rule_level() >= 5).then(|| state.ledger_mut().clearing);
         if let (Some(direct), Some(open)) = (&mut state.relations[relation].direct, open) {
-            direct.turn_to(month, open);
+            direct.switch_to_month(month, open);
         }
-        state.relations[relation].draw(amount, month);
-        state.persons[donor].account().freeze(amount);
+        state.relations[relation].draw_direct(amount, month);
+        state.persons[donor].account_mut().freeze(amount);
     }
 }
 
 /// Holds the donors' parts. They stay frozen in the donors' accounts.
-pub(super) fn hold_parts(state: &mut State, parts: &[PlannedLeg]) -> (Vec<HeldLeg>, Legs<LegPaid>) {
+pub(super) fn hold_legs(state: &mut State, parts: &[PlannedLeg]) -> (Vec<HeldLeg>, Legs<LegPaid>) {
     let mut legs = Vec::with_capacity(parts.len());
     let mut held = Legs::with_capacity(parts.len());
     for &PlannedLeg { relation, donor, amount, .. } in parts {
-        draw(state, relation, donor, amount);
+        freeze_direct_aid(state, relation, donor, amount);
         let record = &mut state.relations[relation];
         record.hold(amount);
         let unused = record.unused;
@@ -333,19 +334,19 @@ pub(super) fn pay(state: &mut State, bill: Bill, plan: Plan) -> Event {
     let Plan { own, own_area, own_first, parts, cash, skipped, own_skipped } = plan;
     let beneficiary = &state.persons[bill.beneficiary];
     let insurance = beneficiary.insurance;
-    let home = state.area_now(beneficiary.area);
+    let home = state.effective_area(beneficiary.area);
     if !own.is_zero() {
-        state.persons[bill.beneficiary].account().spend(own);
+        state.persons[bill.beneficiary].account_mut().spend(own);
     }
     let mut legs = SmallVec::with_capacity(parts.len());
     let mut paid = Legs::with_capacity(parts.len());
     for PlannedLeg { relation, donor, area, amount } in parts {
-        draw(state, relation, donor, amount);
+        freeze_direct_aid(state, relation, donor, amount);
         let record = &mut state.relations[relation];
         record.spend(amount);
         let unused = record.unused;
         paid.push(LegPaid { relation: state.relations.key(relation), amount, unused });
-        state.persons[donor].account().spend_frozen(amount);
+        state.persons[donor].account_mut().spend_frozen(amount);
         legs.push(Leg::new(relation, area, amount));
     }
     let record = PaymentRecord {
@@ -367,7 +368,7 @@ pub(super) fn pay(state: &mut State, bill: Bill, plan: Plan) -> Event {
         reversed: false,
         invoice: bill.invoice,
         previous: None,
-        skipped: remembered(state, &skipped),
+        skipped: skipped_for_record(state, &skipped),
         own_skipped,
         cancellations: None,
         last_refund: None,
@@ -376,7 +377,7 @@ pub(super) fn pay(state: &mut State, bill: Bill, plan: Plan) -> Event {
 }
 
 /// The relations that were passed over, as records keep them. Before level 3, only the answer named them.
-pub(super) fn remembered(state: &State, skipped: &[Skipped]) -> Option<Box<[Skipped]>> {
+pub(super) fn skipped_for_record(state: &State, skipped: &[Skipped]) -> Option<Box<[Skipped]>> {
     (state.rule_level() >= 3 && !skipped.is_empty()).then(|| skipped.into())
 }
 
@@ -394,7 +395,7 @@ pub(super) fn book(
     for leg in &record.legs {
         post::charge(state, leg.area, record.area, record.usage, leg.amount);
     }
-    tally::paid(state, &record);
+    tally::count_payment(state, &record);
     let premium = match record.payee {
         Payee::Premium(premium, year) => Some((premium, year)),
         Payee::Institution(..) => None,
@@ -404,7 +405,7 @@ pub(super) fn book(
     let own_skipped = record.own_skipped;
     let payee = record.payee;
     let invoice = record.invoice.as_deref().copied();
-    let number = state.payments.next();
+    let number = state.payments.next_number();
     record.previous = state.persons[record.beneficiary].last.payment.replace(number);
     for leg in &mut record.legs {
         let donor = state.relations[leg.relation].donor;
@@ -412,7 +413,7 @@ pub(super) fn book(
     }
     state.payments.add(payment, record);
     if let (Payee::Institution(institution, _), Some(invoice)) = (payee, invoice) {
-        invoice::paid(state, institution, &invoice, number);
+        invoice::record_payment(state, institution, &invoice, number);
     }
     Event::Settled { payment, hold, premium, own, legs: paid, cash, skipped, own_skipped }
 }

@@ -1,6 +1,6 @@
 //! A line of a closed month is paid (清算).
 
-use super::confirm_clearing::line;
+use super::confirm_clearing::require_line;
 use super::{RuleResult, Verb, done, ensure};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
@@ -8,7 +8,7 @@ use crate::id::Area;
 use crate::money::{Fen, Sum};
 use crate::stamp::Month;
 use crate::state::State;
-use crate::state::within;
+use crate::state::min_of;
 use serde::{Deserialize, Serialize};
 
 /// The payer's province pays a line, in part or in full. If the line was advanced from its fund,
@@ -32,15 +32,15 @@ impl Verb for PayClearing {
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
         let &PayClearing { month, payer, payee, amount } = self;
-        let record = line(state, month, payer, payee)?;
+        let record = require_line(state, month, payer, payee)?;
         let confirmed = record.payer_confirmed && record.payee_confirmed;
         ensure(confirmed || !state.policy.confirm_before_payment, Refusal::LineUnconfirmed)?;
         ensure(Sum::ZERO.plus(amount) <= record.outstanding(), Refusal::LineExceeded)?;
         ensure(!amount.is_zero(), Refusal::AmountZero)?;
 
         // From here on the payment must succeed.
-        let refilled = within(amount, record.advanced.less(record.refilled));
-        let record = state.lines.at((month, payer, payee));
+        let refilled = min_of(amount, record.advanced.saturating_sub(record.refilled));
+        let record = state.lines.get_or_default((month, payer, payee));
         record.paid = record.paid.plus(amount);
         record.refilled = record.refilled.plus(refilled);
         let outstanding = record.outstanding();

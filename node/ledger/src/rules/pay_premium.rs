@@ -46,7 +46,7 @@ impl Verb for PayPremium {
         let plan = pay::plan(state, &bill)?;
 
         // From here on the payment must succeed.
-        state.premiums.set((bill.beneficiary, self.premium, self.year), state.payments.next());
+        state.premiums.set((bill.beneficiary, self.premium, self.year), state.payments.next_number());
         done(pay::pay(state, bill, plan))
     }
 }
@@ -56,22 +56,22 @@ impl PayPremium {
     pub(super) fn bill(&self, state: &State) -> RuleResult<Bill> {
         let &PayPremium { premium, year, amount, .. } = self;
         ensure(!amount.is_zero(), Refusal::AmountZero)?;
-        let beneficiary = pay::acting(state, self.beneficiary)?;
+        let beneficiary = pay::require_spender(state, self.beneficiary)?;
         let person = &state.persons[beneficiary];
         let usage = match (premium, person.insurance) {
             (Premium::Resident, Insurance::Resident) => Use::ResidentPremium,
             (Premium::Resident, Insurance::Employee) => return Err(Refusal::PremiumNotEligible),
             (Premium::Care, Insurance::Employee | Insurance::Resident) => Use::CarePremium,
         };
-        let area = state.home(beneficiary);
-        let is_near = year.checked_sub(state.month.year).is_some_and(|ahead| ahead <= 1);
+        let area = state.home_area(beneficiary);
+        let is_near = year.checked_sub(state.month.year).is_some_and(|years_ahead| years_ahead <= 1);
         let is_open = state.rule_level() < 5 || is_near || in_force(state, area, premium, year).is_some();
         ensure(is_open, Refusal::PremiumYearNotOpen)?;
         let tariff = tariff(state, area, premium, year);
         ensure(tariff != Tariff::NotOffered, Refusal::PremiumNotOffered)?;
         ensure(state.premium_paid(beneficiary, premium, year).is_none(), Refusal::PremiumPaid)?;
-        if let Tariff::Exactly(asked) = tariff {
-            ensure(amount == asked, Refusal::PremiumDiffers)?;
+        if let Tariff::Exactly(price) = tariff {
+            ensure(amount == price, Refusal::PremiumDiffers)?;
         }
         Ok(Bill {
             beneficiary,

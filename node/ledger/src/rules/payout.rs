@@ -1,6 +1,6 @@
 //! A balance is paid out to a bank account. Money becomes cash in no other way (rule 5b.23).
 
-use super::{RuleResult, Verb, done, ensure, is_agency, kept_by, may_leave};
+use super::{RuleResult, Verb, done, ensure, ensure_money_may_leave, is_agency, keeps_account_of};
 use crate::command::{Caller, Insurance, InsuranceStatus, PayoutReason, Termination};
 use crate::decision::{Event, Refusal};
 use crate::id::Person;
@@ -26,7 +26,7 @@ impl Verb for Payout {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        kept_by(state, caller, self.person)
+        keeps_account_of(state, caller, self.person)
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
@@ -35,18 +35,18 @@ impl Verb for Payout {
         let person = state.person(id)?;
         let record = &state.persons[person];
         ensure(record.transfer.is_none(), Refusal::CaseOpen)?;
-        let estate = reason == PayoutReason::Estate;
-        ensure(estate || record.status != InsuranceStatus::Frozen, Refusal::AccountFrozen)?;
+        let is_estate = reason == PayoutReason::Estate;
+        ensure(is_estate || record.status != InsuranceStatus::Frozen, Refusal::AccountFrozen)?;
         let available = record.account.as_ref().ok_or(Refusal::AccountMissing)?.available;
         ensure(!state.is_outside(person), Refusal::AccountOutside)?;
         ensure(is_allowed(record, reason), Refusal::PayoutNotAllowed)?;
         let amount = amount.unwrap_or(available);
-        let fits = if estate { amount == available } else { amount <= available };
+        let fits = if is_estate { amount == available } else { amount <= available };
         ensure(fits && !amount.is_zero(), Refusal::PayoutExceedsBalance)?;
-        may_leave(state, person)?;
+        ensure_money_may_leave(state, person)?;
 
         // From here on the payout must succeed.
-        state.persons[person].account().pay_out(amount);
+        state.persons[person].account_mut().pay_out(amount);
         done(Event::PaidOut { person: id, reason, amount })
     }
 }

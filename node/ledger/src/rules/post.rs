@@ -19,14 +19,14 @@ pub(super) fn refund(state: &mut State, payer: Area, payee: Area, usage: Use, am
 
 fn post(state: &mut State, payer: Area, payee: Area, usage: Use, amount: Fen, is_refund: bool) {
     // Old payments name areas that may have been merged since (rule 5g.13).
-    let payer = state.area_now(payer);
-    let payee = state.area_now(payee);
+    let payer = state.effective_area(payer);
+    let payee = state.effective_area(payee);
     if payer == payee || amount.is_zero() {
         return;
     }
     let month = state.month;
     let key = (month, payer, payee);
-    let debts = state.obligations.seek(key).unwrap_or_else(|| {
+    let debts = state.obligations.find_and_index(key).unwrap_or_else(|| {
         state.obligations_by_pair.add(key);
         state.obligations.add(key, Default::default())
     });
@@ -39,8 +39,8 @@ fn post(state: &mut State, payer: Area, payee: Area, usage: Use, amount: Fen, is
     let change = i128::from(amount.get());
     let after = net_of(&state.obligations[debts]);
     let before = if is_refund { after + change } else { after - change };
-    owe(state, payer.province(), before, after);
-    owe(state, payee.province(), -before, -after);
+    update_fund_usage(state, payer.province(), before, after);
+    update_fund_usage(state, payee.province(), -before, -after);
 }
 
 /// The net debt of the payer's area to the payee's area in the month, over all uses. If it is
@@ -55,15 +55,15 @@ fn net_of(uses: &[ObligationRecord]) -> i128 {
 
 /// Updates the sum that the province would owe others if the month closed now. `before` and `after`
 /// are net debts of one of its areas to an area of another province. Negative ones count as zero.
-fn owe(state: &mut State, province: Province, before: i128, after: i128) {
+fn update_fund_usage(state: &mut State, province: Province, before: i128, after: i128) {
     let before = positive(before);
     let after = positive(after);
     if before == after {
         return;
     }
     let key = (state.month, province);
-    let owed = state.usages.at(key);
-    *owed = owed.and(after).less(before);
+    let owed = state.usages.get_or_default(key);
+    *owed = owed.plus_sum(after).saturating_sub(before);
     if *owed == Sum::ZERO {
         state.usages.remove(key);
     }

@@ -45,23 +45,24 @@ impl Verb for ProposeRelation {
 
     fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {
         // An agency that insures both parties acts for the donor.
-        let alone = acts_for(state, caller, self.donor) && state.policy.donor_binds_alone;
-        let (donor, beneficiary) = agree(state, self.donor, self.beneficiary, self.kinship, alone)?;
-        self.check_room(state, donor, beneficiary)?;
-        if !alone {
-            room_for_proposal(state, beneficiary)?;
+        let binds_alone = acts_for(state, caller, self.donor) && state.policy.donor_binds_alone;
+        let (donor, beneficiary) =
+            check_parties(state, self.donor, self.beneficiary, self.kinship, binds_alone)?;
+        self.check_can_add(state, donor, beneficiary)?;
+        if !binds_alone {
+            ensure_proposal_capacity(state, beneficiary)?;
         }
 
         // From here on the proposal must succeed.
         let mut events = Events::new();
         let relation = self.add(state, caller, (donor, beneficiary), &mut events);
-        if alone {
+        if binds_alone {
             for party in [donor, beneficiary] {
                 if state.persons[party].open_wallet() {
                     events.push(Event::WalletActivated { person: state.persons.key(party) });
                 }
             }
-            events.push(begin(state, relation));
+            events.push(activate(state, relation));
         }
         Ok(events)
     }
@@ -69,14 +70,19 @@ impl Verb for ProposeRelation {
 
 impl ProposeRelation {
     /// Refuses if the two have a relation already, or cannot have one more of this kind.
-    pub(super) fn check_room(&self, state: &State, donor: PersonNo, beneficiary: PersonNo) -> RuleResult<()> {
-        let standing = release::between(state, donor, beneficiary);
+    pub(super) fn check_can_add(
+        &self,
+        state: &State,
+        donor: PersonNo,
+        beneficiary: PersonNo,
+    ) -> RuleResult<()> {
+        let existing = release::find_between(state, donor, beneficiary);
         ensure(
-            !standing.is_some_and(|standing| lives(state, &state.relations[standing])),
+            !existing.is_some_and(|existing| is_live(state, &state.relations[existing])),
             Refusal::RelationExists,
         )?;
         ensure(self.direct.is_none() || state.allows_direct(donor, beneficiary), Refusal::DirectNotAllowed)?;
-        room_for_donor(state, beneficiary)
+        ensure_donor_capacity(state, beneficiary)
     }
 
     /// Adds the relation as a proposal. It replaces one that has lapsed.
@@ -88,8 +94,8 @@ impl ProposeRelation {
         events: &mut Events,
     ) -> RelationNo {
         let by_donor = acts_for(state, caller, self.donor);
-        if let Some(lapsed) = release::between(state, donor, beneficiary) {
-            release::lapse(state, lapsed);
+        if let Some(lapsed) = release::find_between(state, donor, beneficiary) {
+            release::close_proposal(state, lapsed);
             events.push(Event::ProposalLapsed { relation: state.relations.key(lapsed) });
         }
         let id = RelationId(state.position);
@@ -118,7 +124,7 @@ impl ProposeRelation {
             end: None,
         };
         let relation = state.relations.add(id, record);
-        state.relations[relation].note(caller, |counter| &mut counter.proposed);
+        state.relations[relation].record_agency(caller, |counter| &mut counter.proposed);
         state.relations_by_donor.add((donor, relation));
         state.proposals_by_beneficiary.add((beneficiary, relation));
         state.proposals_by_deadline.add((lapses, relation));
@@ -132,7 +138,7 @@ impl ProposeRelation {
 }
 
 /// True for an active relation, and for a proposal that can still be answered.
-pub(super) fn lives(state: &State, relation: &RelationRecord) -> bool {
+pub(super) fn is_live(state: &State, relation: &RelationRecord) -> bool {
     relation.is_active() || relation.is_pending(state.now)
 }
 
@@ -140,27 +146,28 @@ pub(super) fn lives(state: &State, relation: &RelationRecord) -> bool {
 /// `alone` must be able to give, and the wallets open by themselves, unless the beneficiary has closed
 /// the own one. From level 5 on, every donor must be able to give (rule 5g.15). Other relations between them
 /// are not checked here.
-pub(super) fn agree(
+pub(super) fn check_parties(
     state: &State,
     donor: Person,
     beneficiary: Person,
     kinship: Kinship,
-    alone: bool,
+    binds_alone: bool,
 ) -> RuleResult<(PersonNo, PersonNo)> {
     let donor_no = state.person(donor)?;
     let beneficiary_no = state.person(beneficiary)?;
     let donor_record = &state.persons[donor_no];
     let beneficiary_record = &state.persons[beneficiary_no];
-    let barred = if alone { PersonRecord::barred } else { PersonRecord::not_acting };
-    let giving = donor_record.not_giving(&state.policy).filter(|_| alone || state.rule_level() >= 5);
+    let barred = if binds_alone { PersonRecord::why_barred } else { PersonRecord::why_cannot_act };
+    let giving =
+        donor_record.why_cannot_give(&state.policy).filter(|_| binds_alone || state.rule_level() >= 5);
     let closed = beneficiary_record.wallet_closed.then_some(Refusal::WalletInactive);
     ensure_none(&[barred(donor_record), giving, barred(beneficiary_record), closed])?;
-    related(state, donor_no, beneficiary_no, kinship)?;
+    check_kinship(state, donor_no, beneficiary_no, kinship)?;
     Ok((donor_no, beneficiary_no))
 }
 
 /// Checks that the one may be a donor of the other, whatever their status is.
-pub(super) fn related(
+pub(super) fn check_kinship(
     state: &State,
     donor: PersonNo,
     beneficiary: PersonNo,
@@ -172,9 +179,9 @@ pub(super) fn related(
     ensure(donor_record.insurance == Insurance::Employee, Refusal::DonorNotEligible)?;
     ensure(scope(state, donor_record, beneficiary_record)?.includes(kinship), Refusal::KinshipOutOfScope)?;
     // Only an active relation or a pending proposal can contradict (rule 5b.18).
-    let reverse = release::between(state, beneficiary, donor).map(|reverse| &state.relations[reverse]);
+    let reverse = release::find_between(state, beneficiary, donor).map(|reverse| &state.relations[reverse]);
     let contradicts =
-        reverse.is_some_and(|reverse| lives(state, reverse) && reverse.kinship != kinship.reversed());
+        reverse.is_some_and(|reverse| is_live(state, reverse) && reverse.kinship != kinship.reversed());
     ensure(!contradicts, Refusal::KinshipContradicts)
 }
 
@@ -189,22 +196,22 @@ fn scope(state: &State, donor: &PersonRecord, beneficiary: &PersonRecord) -> Rul
 }
 
 /// Refuses another donor if the beneficiary has as many as the policy allows.
-pub(super) fn room_for_donor(state: &State, beneficiary: PersonNo) -> RuleResult<()> {
+pub(super) fn ensure_donor_capacity(state: &State, beneficiary: PersonNo) -> RuleResult<()> {
     let donors = state.persons[beneficiary].donors.len();
     ensure(donors < usize::from(state.policy.donors_max), Refusal::DonorsFull)
 }
 
 /// Refuses another proposal if too many wait for an answer.
-fn room_for_proposal(state: &State, beneficiary: PersonNo) -> RuleResult<()> {
-    let all = (beneficiary, RecordNo::MIN)..=(beneficiary, RecordNo::MAX);
-    let proposed = state.proposals_by_beneficiary.range(all).map(|(_, relation)| relation);
+fn ensure_proposal_capacity(state: &State, beneficiary: PersonNo) -> RuleResult<()> {
+    let range = (beneficiary, RecordNo::MIN)..=(beneficiary, RecordNo::MAX);
+    let proposed = state.proposals_by_beneficiary.range(range).map(|(_, relation)| relation);
     let waiting = proposed.filter(|relation| state.relations[*relation].is_pending(state.now));
     ensure(waiting.count() < PROPOSALS_MAX, Refusal::DonorsFull)
 }
 
 /// Begins a relation that was proposed.
-pub(super) fn begin(state: &mut State, relation: RelationNo) -> Event {
-    let ledger = state.ledger();
+pub(super) fn activate(state: &mut State, relation: RelationNo) -> Event {
+    let ledger = state.ledger_mut();
     ledger.accepted += 1;
     let sequence = ledger.accepted;
     let record = &mut state.relations[relation];

@@ -59,10 +59,10 @@ pub(super) fn raise(
 pub(super) fn expire(state: &mut State, relation: RelationNo, events: &mut Events) {
     let record = &mut state.relations[relation];
     record.swept = true;
-    let returned = record.free_unused();
+    let returned = record.release_unused();
     let donor = record.donor;
     let expires = record.expires;
-    state.persons[donor].account().free(returned);
+    state.persons[donor].account_mut().unfreeze(returned);
     if let Some(at) = expires {
         state.quotas_by_expiry.remove((at, relation));
     }

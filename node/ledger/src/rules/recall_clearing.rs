@@ -1,13 +1,13 @@
 //! The payer's province asks to take back a payment of a clearing line.
 
-use super::confirm_clearing::line;
+use super::confirm_clearing::require_line;
 use super::{RuleResult, Verb, done, ensure};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::{Area, FileNumber};
 use crate::money::Fen;
 use crate::stamp::Month;
-use crate::state::{Recall, State, within};
+use crate::state::{Recall, State, min_of};
 use alloc::boxed::Box;
 use serde::{Deserialize, Serialize};
 
@@ -38,19 +38,19 @@ impl Verb for RecallClearing {
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
         let &RecallClearing { month, payer, payee, amount, file } = self;
-        line(state, month, payer, payee)?;
+        require_line(state, month, payer, payee)?;
         ensure(!amount.is_zero(), Refusal::AmountZero)?;
-        ensure(amount <= most(state, (month, payer, payee)), Refusal::CorrectionTooLarge)?;
+        ensure(amount <= max_recall(state, (month, payer, payee)), Refusal::CorrectionTooLarge)?;
 
         // From here on it must succeed.
-        state.lines.at((month, payer, payee)).recall = Some(Box::new(Recall { amount, file }));
+        state.lines.get_or_default((month, payer, payee)).recall = Some(Box::new(Recall { amount, file }));
         done(Event::RecallAsked { month, payer, payee, amount, file })
     }
 }
 
 /// The most that can be taken back of a line: what reached the payee, and what refilled the fund and is still there.
-pub(super) fn most(state: &State, key @ (_, payer, _): (Month, Area, Area)) -> Fen {
+pub(super) fn max_recall(state: &State, key @ (_, payer, _): (Month, Area, Area)) -> Fen {
     let record = state.lines.get(key).unwrap_or_default();
     let balance = state.funds.get(payer.province()).map_or(Fen::ZERO, |fund| fund.balance);
-    within(Fen::MAX, record.paid.less(record.refilled).plus(within(balance, record.refilled)))
+    min_of(Fen::MAX, record.paid.saturating_sub(record.refilled).plus(min_of(balance, record.refilled)))
 }

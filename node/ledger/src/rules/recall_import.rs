@@ -1,6 +1,6 @@
 //! Quota of the first wallet that was taken over by mistake is taken back.
 
-use super::{RuleResult, Verb, ensure, is_agency, keeps_donor};
+use super::{RuleResult, Verb, ensure, is_agency, keeps_donor_account};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::{FileNumber, RelationId};
@@ -26,7 +26,7 @@ impl Verb for RecallImport {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        keeps_donor(state, caller, self.relation)
+        keeps_donor_account(state, caller, self.relation)
     }
 
     fn level(&self) -> u16 {
@@ -48,8 +48,8 @@ impl Verb for RecallImport {
 
         // From here on it must succeed.
         state.relations[relation].recall_import(amount);
-        let account = state.persons[donor].account();
-        account.free(amount);
+        let account = state.persons[donor].account_mut();
+        account.unfreeze(amount);
         let available = account.available;
         let unused = state.relations[relation].unused;
         let reduced = Event::QuotaReduced { relation: id, amount, unused, available };

@@ -36,7 +36,7 @@ impl Verb for RecallPrepayment {
         let balance = balance.ok_or(Refusal::CorrectionTooLarge)?;
 
         // From here on it must succeed.
-        let fund = state.funds.at(province);
+        let fund = state.funds.get_or_default(province);
         fund.balance = balance;
         fund.returned = fund.returned.plus(amount);
         done(Event::PrepaymentRecalled { province, amount, balance, file })

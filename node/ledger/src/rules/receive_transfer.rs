@@ -1,6 +1,6 @@
 //! The new agency has received the balance of a transfer.
 
-use super::{RuleResult, Verb, done, is_agency, serves, transfer};
+use super::{RuleResult, Verb, done, insures_now, is_agency, transfer};
 use crate::command::Caller;
 use crate::decision::Event;
 use crate::id::CaseId;
@@ -21,11 +21,11 @@ impl Verb for ReceiveTransfer {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        transfer::concerns(state, self.case, |case| serves(state, caller, case.to))
+        transfer::may_handle(state, self.case, |case| insures_now(state, caller, case.to))
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
-        let case = transfer::standing(state, self.case, &[CaseState::Sent])?;
+        let case = transfer::require_in_state(state, self.case, &[CaseState::Sent])?;
 
         // From here on the receipt must succeed.
         let record = &state.cases[case];
@@ -33,12 +33,12 @@ impl Verb for ReceiveTransfer {
         let to = record.to;
         let amount = record.balance;
         let owner = &mut state.persons[person];
-        let left = owner.areas();
+        let previous_areas = owner.areas();
         owner.area = to;
-        let account = owner.account();
+        let account = owner.account_mut();
         account.area = to;
         account.restore(amount);
-        state.note_move(person, left);
+        state.record_move(person, previous_areas);
         transfer::change(state, case, |record| {
             record.state = CaseState::Received;
             record.balance = Fen::ZERO;

@@ -1,7 +1,7 @@
 //! The payee's agency takes a payment back (追回).
 
-use super::give_back::{Window, give_back};
-use super::{RuleResult, Verb, ensure, is_agency, serves};
+use super::refunding::{RefundWindow, refund_payment};
+use super::{RuleResult, Verb, ensure, insures_now, is_agency};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::{FileNumber, PaymentId};
@@ -31,7 +31,7 @@ impl Verb for Recover {
         state
             .payments
             .get(self.payment)
-            .map_or(state.is_ahead(self.payment.0), |paid| serves(state, caller, paid.area))
+            .map_or(state.is_in_future(self.payment.0), |paid| insures_now(state, caller, paid.area))
     }
 
     fn level(&self) -> u16 {
@@ -42,8 +42,8 @@ impl Verb for Recover {
         let &Recover { payment: id, amount, file } = self;
         ensure(amount != Some(Fen::ZERO), Refusal::AmountZero)?;
         let payment = state.payments.find(id).ok_or(Refusal::PaymentUnknown)?;
-        let refund = state.refunds.next();
-        let refunded = give_back(state, payment, amount, Window::Ignored)?;
+        let refund = state.refunds.next_number();
+        let refunded = refund_payment(state, payment, amount, RefundWindow::Ignored)?;
         state.refunds[refund].recovery = Some(Box::new(Recovery { by: *caller, file }));
         Ok([refunded, Event::Recovered { payment: id, file }].into_iter().collect())
     }

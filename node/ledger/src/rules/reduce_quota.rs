@@ -1,6 +1,6 @@
 //! The donor reduces a quota.
 
-use super::{RuleResult, Verb, concerns, done, ensure, is_agency};
+use super::{RuleResult, Verb, acts_for_party, done, ensure, is_agency};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::RelationId;
@@ -28,7 +28,7 @@ impl Verb for ReduceQuota {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        concerns(state, self.relation, caller, |record, person| record.donor == person)
+        acts_for_party(state, self.relation, caller, |record, person| record.donor == person)
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
@@ -44,10 +44,10 @@ impl Verb for ReduceQuota {
 
         // From here on the reduction must succeed.
         let record = &mut state.relations[relation];
-        record.free(amount);
+        record.release(amount);
         let unused = record.unused;
-        let account = state.persons[donor].account();
-        account.free(amount);
+        let account = state.persons[donor].account_mut();
+        account.unfreeze(amount);
         let available = account.available;
         done(Event::QuotaReduced { relation: self.relation, amount, unused, available })
     }

@@ -1,7 +1,7 @@
 //! A payment is refunded, in part or whole (退费).
 
-use super::give_back::{Window, give_back};
-use super::{RuleResult, Verb, done, ensure, spent_at};
+use super::refunding::{RefundWindow, refund_payment};
+use super::{RuleResult, Verb, done, ensure, owns_hold_or_payment};
 use crate::command::{Caller, InsuranceStatus};
 use crate::decision::Refusal;
 use crate::id::PaymentId;
@@ -25,7 +25,7 @@ impl Verb for Refund {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        spent_at(state, caller, self.payment.0)
+        owns_hold_or_payment(state, caller, self.payment.0)
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
@@ -37,6 +37,6 @@ impl Verb for Refund {
             ensure(status != InsuranceStatus::Deceased, Refusal::PersonDeceased)?;
             ensure(state.month.year < year, Refusal::RefundTooLate)?;
         }
-        done(give_back(state, payment, self.amount, Window::Counts)?)
+        done(refund_payment(state, payment, self.amount, RefundWindow::Enforced)?)
     }
 }

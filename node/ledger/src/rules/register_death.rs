@@ -1,6 +1,6 @@
 //! The death of a person is registered.
 
-use super::{RuleResult, Verb, ensure, insured_by, is_agency, release, transfer};
+use super::{RuleResult, Verb, ensure, is_agency, is_insurer_of, release, transfer};
 use crate::command::{Caller, InsuranceStatus};
 use crate::decision::{Event, Events, Refusal, ReleaseCause};
 use crate::id::Person;
@@ -21,7 +21,7 @@ impl Verb for RegisterDeath {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        insured_by(state, caller, self.person)
+        is_insurer_of(state, caller, self.person)
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
@@ -33,7 +33,7 @@ impl Verb for RegisterDeath {
         if let Some(case) = state.persons[person].transfer {
             transfer::end(state, case, &mut events);
         }
-        release::all(state, person, ReleaseCause::Death, &mut events);
+        release::end_all(state, person, ReleaseCause::Death, &mut events);
         let before = core::mem::replace(&mut state.persons[person].status, InsuranceStatus::Deceased);
         let death = (state.rule_level() >= 5).then_some(Death { day: state.now.day(), before });
         state.persons[person].change_life(|life| life.death = death);

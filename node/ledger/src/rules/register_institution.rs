@@ -30,16 +30,19 @@ impl Verb for RegisterInstitution {
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
         let &RegisterInstitution { institution, kind, area, wallet_open } = self;
         ensure(state.areas.get(area).is_some(), Refusal::AreaUnknown)?;
-        let known = state.institutions.find(institution);
-        let area = state.area_now(area);
-        if let Some(known) = known {
-            let record = &state.institutions[known];
-            ensure(record.kind == kind && state.area_now(record.area) == area, Refusal::InstitutionDiffers)?;
+        let existing = state.institutions.find(institution);
+        let area = state.effective_area(area);
+        if let Some(existing) = existing {
+            let record = &state.institutions[existing];
+            ensure(
+                record.kind == kind && state.effective_area(record.area) == area,
+                Refusal::InstitutionDiffers,
+            )?;
         }
 
         // From here on the designation must succeed.
-        match known {
-            Some(known) => state.institutions[known].wallet_open = wallet_open,
+        match existing {
+            Some(existing) => state.institutions[existing].wallet_open = wallet_open,
             None => {
                 let record = InstitutionRecord { kind, area, wallet_open, suspended: None, lineage: None };
                 state.institutions.add(institution, record);

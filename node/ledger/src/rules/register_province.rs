@@ -30,11 +30,11 @@ impl Verb for RegisterProvince {
         let province = self.province;
         let effective = self.effective.unwrap_or(state.now);
         ensure(effective >= state.now, Refusal::EffectiveInPast)?;
-        let kept = state.provinces.get(province).map_or(0, |record| record.scopes.len());
-        ensure(kept < POLICIES_MAX, Refusal::PoliciesFull)?;
+        let versions = state.provinces.get(province).map_or(0, |record| record.scopes.len());
+        ensure(versions < POLICIES_MAX, Refusal::PoliciesFull)?;
 
         // From here on the registration must succeed.
-        add_version(&mut state.provinces.at(province).scopes, effective, self.kinship);
+        add_version(&mut state.provinces.get_or_default(province).scopes, effective, self.kinship);
         done(Event::ProvinceRegistered { province })
     }
 }

@@ -20,19 +20,19 @@ pub(super) fn is_party(relation: &RelationRecord, person: PersonNo) -> bool {
 }
 
 /// Closes a proposal that was not accepted.
-pub(super) fn lapse(state: &mut State, relation: RelationNo) {
+pub(super) fn close_proposal(state: &mut State, relation: RelationNo) {
     let record = &mut state.relations[relation];
     if let RelationState::Proposed { lapses, .. } = record.state {
         record.state = RelationState::Closed;
         state.relations_by_donor.remove((record.donor, relation));
         state.proposals_by_beneficiary.remove((record.beneficiary, relation));
         state.proposals_by_deadline.remove((lapses, relation));
-        note_end(state, relation);
+        record_end(state, relation);
     }
 }
 
 /// Keeps the moment at which a relation ends, so that it can be found in the history of its parties.
-fn note_end(state: &mut State, relation: RelationNo) {
+fn record_end(state: &mut State, relation: RelationNo) {
     if state.rule_level() >= 5 {
         let end = End { position: state.position, at: state.now };
         let record = &mut state.relations[relation];
@@ -45,7 +45,7 @@ fn note_end(state: &mut State, relation: RelationNo) {
 /// Ends an active relation. Unused quota and open offers return to the donor now, and held parts
 /// when their holds end. The donor's area may delay the quota, unless it has expired or the donor is the
 /// `leaver`: the person whose insurance ends, moves or changes.
-pub(super) fn one(
+pub(super) fn end_relation(
     state: &mut State,
     relation: RelationNo,
     cause: ReleaseCause,
@@ -56,93 +56,93 @@ pub(super) fn one(
     let donor = record.donor;
     let beneficiary = record.beneficiary;
     let expires = record.expires;
-    let is_late = leaver != Some(donor)
-        && state.persons[donor].not_insured().is_none()
+    let is_delayed = leaver != Some(donor)
+        && state.persons[donor].why_not_insured().is_none()
         && !record.unused.is_zero()
         && !record.is_expired(state.now)
         && state.area_terms(state.persons[donor].paying_area()).returns_late;
-    let mut returned = if is_late { Fen::ZERO } else { record.unused };
+    let mut returned = if is_delayed { Fen::ZERO } else { record.unused };
     for offer in record.offers.clone() {
-        let amount = offer::undo(state, offer, OfferState::Released);
+        let amount = offer::return_to_donor(state, offer, OfferState::Released);
         returned = returned.checked_add(amount).expect("no more than was credited");
     }
     let record = &mut state.relations[relation];
     record.state = RelationState::Released { cause };
-    let unused = record.free_unused();
-    if !is_late {
-        state.persons[donor].account().free(unused);
+    let unused = record.release_unused();
+    if !is_delayed {
+        state.persons[donor].account_mut().unfreeze(unused);
     }
     state.persons[beneficiary].donors.retain(|held| *held != relation);
     state.relations_by_donor.remove((donor, relation));
-    note_end(state, relation);
+    record_end(state, relation);
     if let Some(at) = expires {
         state.quotas_by_expiry.remove((at, relation));
     }
     let number = relation;
     let relation = state.relations.key(relation);
     events.push(Event::RelationReleased { relation, returned, cause });
-    if is_late {
-        let returns = delay(state, donor, unused);
+    if is_delayed {
+        let returns = delay_return(state, donor, unused);
         events.push(Event::ReturnDelayed { relation, amount: unused, returns });
     }
     application::lapse_all(state, number, events);
 }
 
 /// The end of the next month, as the beginning of the month after it.
-fn end_of_next(month: Month) -> Stamp {
+fn end_of_next_month(month: Month) -> Stamp {
     month.next().next().start()
 }
 
 /// Lets a donor's frozen money wait until the end of the next month. Returns that time.
-fn delay(state: &mut State, donor: PersonNo, amount: Fen) -> Stamp {
-    let returns = end_of_next(state.month);
-    let waiting = state.returns.at((returns, donor));
+fn delay_return(state: &mut State, donor: PersonNo, amount: Fen) -> Stamp {
+    let returns = end_of_next_month(state.month);
+    let waiting = state.returns.get_or_default((returns, donor));
     *waiting = waiting.checked_add(amount).expect("no more than was credited");
     returns
 }
 
 /// Delayed money that would return later than if its relation ended now. There is some after ledger time
 /// was set back.
-pub(super) fn too_late(state: &State, now: Stamp) -> impl Iterator<Item = (Stamp, PersonNo)> {
-    let latest = end_of_next(now.month());
+pub(super) fn returns_beyond_delay(state: &State, now: Stamp) -> impl Iterator<Item = (Stamp, PersonNo)> {
+    let latest = end_of_next_month(now.month());
     state.returns.range((latest.plus_ms(1), RecordNo::MIN)..).map(|(key, _)| *key)
 }
 
 /// Lets delayed money wait no longer than if its relation ended now. Ticks call this.
-pub(super) fn bring_forward(state: &mut State, returns: Stamp, donor: PersonNo) {
+pub(super) fn reschedule_return(state: &mut State, returns: Stamp, donor: PersonNo) {
     let Some(amount) = state.returns.get((returns, donor)).copied() else { return };
     state.returns.remove((returns, donor));
-    delay(state, donor, amount);
+    delay_return(state, donor, amount);
 }
 
 /// Returns delayed money to its donor. Ticks call this when its time has come.
-pub(super) fn give_late(state: &mut State, returns: Stamp, donor: PersonNo, events: &mut Events) {
+pub(super) fn return_delayed(state: &mut State, returns: Stamp, donor: PersonNo, events: &mut Events) {
     let Some(amount) = state.returns.get((returns, donor)).copied() else { return };
     state.returns.remove((returns, donor));
-    state.persons[donor].account().free(amount);
+    state.persons[donor].account_mut().unfreeze(amount);
     events.push(Event::QuotaReturned { donor: state.persons.key(donor), amount });
 }
 
 /// Returns all delayed money of a donor now, because the insurance ends, moves or changes.
-pub(super) fn give_all_late(state: &mut State, donor: PersonNo, events: &mut Events) {
+pub(super) fn return_all_delayed(state: &mut State, donor: PersonNo, events: &mut Events) {
     // There are two times, or a few more after ledger time was set back.
     let mut from = Stamp(0);
     loop {
         let next = state.returns.range((from, RecordNo::MIN)..).next().map(|((returns, _), _)| *returns);
         let Some(returns) = next else { return };
-        give_late(state, returns, donor, events);
+        return_delayed(state, returns, donor, events);
         from = returns.plus_ms(1);
     }
 }
 
 /// Ends all relations and proposals of a person, both as donor and as beneficiary. If there are too
 /// many for one step, the person's record is marked as `releasing`, and ticks end the rest.
-pub(super) fn all(state: &mut State, person: PersonNo, cause: ReleaseCause, events: &mut Events) {
-    give_all_late(state, person, events);
-    let Step { remain, .. } = some(state, person, cause, events);
-    match (remain, state.persons[person].releasing) {
+pub(super) fn end_all(state: &mut State, person: PersonNo, cause: ReleaseCause, events: &mut Events) {
+    return_all_delayed(state, person, events);
+    let BatchResult { has_more, .. } = end_batch(state, person, cause, events);
+    match (has_more, state.persons[person].releasing) {
         (false, None) => {}
-        (false, Some(_)) => finish(state, person),
+        (false, Some(_)) => finish_releasing(state, person),
         (true, _) => {
             state.persons[person].releasing = Some(cause);
             let id = state.persons.key(person);
@@ -154,19 +154,19 @@ pub(super) fn all(state: &mut State, person: PersonNo, cause: ReleaseCause, even
 
 /// Continues with a person whose relations are being released, and returns the number of relations
 /// that ended. Ticks call this.
-pub(super) fn step(state: &mut State, person: PersonNo, events: &mut Events) -> usize {
+pub(super) fn continue_ending(state: &mut State, person: PersonNo, events: &mut Events) -> usize {
     let Some(cause) = state.persons[person].releasing else { return 0 };
-    let Step { done, remain } = some(state, person, cause, events);
-    if !remain {
-        finish(state, person);
+    let BatchResult { ended, has_more } = end_batch(state, person, cause, events);
+    if !has_more {
+        finish_releasing(state, person);
     }
-    done
+    ended
 }
 
-struct Step {
-    done: usize,
+struct BatchResult {
+    ended: usize,
     /// True if there are more for the next step.
-    remain: bool,
+    has_more: bool,
 }
 
 /// The relations and proposals of a person that one step ends, and one more if others are left. Those that the person
@@ -190,32 +190,32 @@ pub(super) fn all_end_at_once(state: &State, person: PersonNo) -> bool {
 }
 
 /// True if the person has no relation, and no proposals but a few that have lapsed.
-pub(super) fn none_lives(state: &State, person: PersonNo) -> bool {
+pub(super) fn has_no_live_relation(state: &State, person: PersonNo) -> bool {
     let relations = next_to_end(state, person);
-    let lives = |relation: &RelationNo| {
+    let is_live = |relation: &RelationNo| {
         let record = &state.relations[*relation];
         record.is_active() || record.is_pending(state.now)
     };
-    relations.len() <= RELEASES_PER_STEP && !relations.iter().any(lives)
+    relations.len() <= RELEASES_PER_STEP && !relations.iter().any(is_live)
 }
 
 /// Ends the first relations and proposals.
-fn some(state: &mut State, person: PersonNo, cause: ReleaseCause, events: &mut Events) -> Step {
+fn end_batch(state: &mut State, person: PersonNo, cause: ReleaseCause, events: &mut Events) -> BatchResult {
     let relations = next_to_end(state, person);
-    let done = relations.len().min(RELEASES_PER_STEP);
-    for relation in &relations[..done] {
+    let ended = relations.len().min(RELEASES_PER_STEP);
+    for relation in &relations[..ended] {
         if state.relations[*relation].is_active() {
-            one(state, *relation, cause, Some(person), events);
+            end_relation(state, *relation, cause, Some(person), events);
         } else {
-            lapse(state, *relation);
+            close_proposal(state, *relation);
             events.push(Event::ProposalLapsed { relation: state.relations.key(*relation) });
         }
     }
-    Step { done, remain: relations.len() > done }
+    BatchResult { ended, has_more: relations.len() > ended }
 }
 
 /// Clears the mark: all relations of the person have ended.
-fn finish(state: &mut State, person: PersonNo) {
+fn finish_releasing(state: &mut State, person: PersonNo) {
     state.persons[person].releasing = None;
     let id = state.persons.key(person);
     state.persons_releasing.remove(id);
@@ -223,7 +223,7 @@ fn finish(state: &mut State, person: PersonNo) {
 
 /// The relation between these two persons that is active or proposed. It may be a proposal that has
 /// lapsed and was not removed by a tick yet.
-pub(super) fn between(state: &State, donor: PersonNo, beneficiary: PersonNo) -> Option<RelationNo> {
+pub(super) fn find_between(state: &State, donor: PersonNo, beneficiary: PersonNo) -> Option<RelationNo> {
     let all = (beneficiary, RecordNo::MIN)..=(beneficiary, RecordNo::MAX);
     let proposed = state.proposals_by_beneficiary.range(all).map(|(_, relation)| relation);
     let mut relations = state.persons[beneficiary].donors.iter().copied().chain(proposed);

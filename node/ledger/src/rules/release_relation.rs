@@ -1,7 +1,7 @@
 //! A party ends a relation.
 
 use super::release::{self, is_party};
-use super::{RuleResult, Verb, acts_for, concerns, ensure, is_agency};
+use super::{RuleResult, Verb, acts_for, acts_for_party, ensure, is_agency};
 use crate::command::Caller;
 use crate::decision::{Events, Refusal, ReleaseCause};
 use crate::id::RelationId;
@@ -26,7 +26,7 @@ impl Verb for ReleaseRelation {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        concerns(state, self.relation, caller, is_party)
+        acts_for_party(state, self.relation, caller, is_party)
     }
 
     fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {
@@ -39,8 +39,8 @@ impl Verb for ReleaseRelation {
 
         // From here on the release must succeed.
         let mut events = Events::new();
-        state.relations[relation].note(caller, |counter| &mut counter.ended);
-        release::one(state, relation, cause, None, &mut events);
+        state.relations[relation].record_agency(caller, |counter| &mut counter.ended);
+        release::end_relation(state, relation, cause, None, &mut events);
         Ok(events)
     }
 }

@@ -1,7 +1,7 @@
 //! A person gets a new id, or two ids of one person are joined.
 
-use super::resolve::{none_open, sweep};
-use super::{RuleResult, Verb, ensure, insured_by, is_agency, release};
+use super::hold::{ensure_no_open_hold, release_expired};
+use super::{RuleResult, Verb, ensure, is_agency, is_insurer_of, release};
 use crate::command::{Caller, InsuranceStatus};
 use crate::decision::{Event, Events, Refusal, ReleaseCause};
 use crate::id::{FileNumber, Person};
@@ -41,21 +41,21 @@ impl Verb for ReplaceId {
     fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {
         let &ReplaceId { person, new_id, file } = self;
         let person = state.person(person)?;
-        let former = state.id_of(person);
+        let former = state.current_id(person);
         let known = state.find_person(new_id);
         let other = known.filter(|other| *other != person);
         ensure(new_id != former, Refusal::StatusUnchanged)?;
         let join = other.map(|other| self.check_join(state, caller, person, other)).transpose()?;
-        ensure(changes(state, person) < IDS_MAX, Refusal::IdsFull)?;
+        ensure(id_change_count(state, person) < IDS_MAX, Refusal::IdsFull)?;
 
         // From here on the change must succeed.
-        let mut events = join.map(|join| join.carry_out(state)).unwrap_or_default();
+        let mut events = join.map(|join| join.apply(state)).unwrap_or_default();
         let person = state.owner(person);
         let position = state.position;
         if known.is_none() {
             state.aliases.add(new_id, AliasRecord { person });
         }
-        if state.id_of(person) != new_id {
+        if state.current_id(person) != new_id {
             state.persons[person].change_life(|life| life.ids.push((position, new_id)));
         }
         events.push(Event::IdReplaced { person: new_id, former, joined: other.is_some(), file });
@@ -74,7 +74,7 @@ impl ReplaceId {
     ) -> RuleResult<Join> {
         // A former id of somebody else is never given away.
         ensure(
-            may_change(state, caller, self.new_id) && state.id_of(other) == self.new_id,
+            may_change(state, caller, self.new_id) && state.current_id(other) == self.new_id,
             Refusal::PersonEnrolled,
         )?;
         let both = [&state.persons[person], &state.persons[other]];
@@ -82,63 +82,69 @@ impl ReplaceId {
             both.iter().all(|record| record.status != InsuranceStatus::Deceased),
             Refusal::PersonDeceased,
         )?;
-        let join = |ends, stays| Some(Join { ends, stays, over: idle(state, ends)? });
+        let join = |absorbed, survivor| {
+            Some(Join { absorbed, survivor, expired_holds: expired_holds_if_idle(state, absorbed)? })
+        };
         let join = join(other, person).or_else(|| join(person, other)).ok_or(Refusal::BothIdsInUse)?;
-        ensure(changes(state, person) + changes(state, other) < IDS_MAX, Refusal::IdsFull)?;
+        ensure(id_change_count(state, person) + id_change_count(state, other) < IDS_MAX, Refusal::IdsFull)?;
         let [one, two] = both.map(|record| record.account.map_or(Fen::ZERO, |account| account.credited));
         ensure(one.checked_add(two).is_some(), Refusal::AmountOverflow)?;
         // The suspension would end with its record.
-        ensure(state.persons[join.ends].suspended.is_none(), Refusal::PersonSuspended)?;
+        ensure(state.persons[join.absorbed].suspended.is_none(), Refusal::PersonSuspended)?;
         Ok(join)
     }
 }
 
 fn may_change(state: &State, caller: &Caller, person: Person) -> bool {
-    *caller == Caller::National || insured_by(state, caller, person)
+    *caller == Caller::National || is_insurer_of(state, caller, person)
 }
 
 /// The number of a person's changes of id and joined records.
-fn changes(state: &State, person: PersonNo) -> usize {
+fn id_change_count(state: &State, person: PersonNo) -> usize {
     let life = state.persons[person].life();
     life.ids.len() + life.joined.len()
 }
 
 /// The holds that are past their time, if a record has no money, open hold, open transfer or live relation.
-fn idle(state: &State, person: PersonNo) -> Option<Vec<HoldNo>> {
+fn expired_holds_if_idle(state: &State, person: PersonNo) -> Option<Vec<HoldNo>> {
     let record = &state.persons[person];
-    let is_still =
-        record.transfer.is_none() && record.releasing.is_none() && release::none_lives(state, person);
-    none_open(state, person)
+    let is_inactive = record.transfer.is_none()
+        && record.releasing.is_none()
+        && release::has_no_live_relation(state, person);
+    ensure_no_open_hold(state, person)
         .ok()
-        .filter(|_| is_still && record.account.is_none_or(|account| account.is_empty()))
+        .filter(|_| is_inactive && record.account.is_none_or(|account| account.is_empty()))
 }
 
 /// Two records of one person.
 struct Join {
     /// The idle one.
-    ends: PersonNo,
-    stays: PersonNo,
+    absorbed: PersonNo,
+    survivor: PersonNo,
     /// The holds of the idle one that no tick has released yet.
-    over: Vec<HoldNo>,
+    expired_holds: Vec<HoldNo>,
 }
 
 impl Join {
-    fn carry_out(self, state: &mut State) -> Events {
-        let Join { ends, stays, over } = self;
-        let mut events = sweep(state, over);
-        release::all(state, ends, ReleaseCause::InsuranceChange, &mut events);
+    fn apply(self, state: &mut State) -> Events {
+        let Join { absorbed, survivor, expired_holds } = self;
+        let mut events = release_expired(state, expired_holds);
+        release::end_all(state, absorbed, ReleaseCause::InsuranceChange, &mut events);
 
         // Refunds of its payments will reach the other account, so their credits go there, too.
-        if let Some(account) = state.persons[ends].account {
-            let left = state.persons[stays].areas();
-            state.persons[ends].account = Some(Account::empty(account.area));
-            state.persons[stays].account.get_or_insert(Account::empty(account.area)).take_totals(&account);
-            state.note_move(stays, left);
+        if let Some(account) = state.persons[absorbed].account {
+            let previous_areas = state.persons[survivor].areas();
+            state.persons[absorbed].account = Some(Account::empty(account.area));
+            state.persons[survivor]
+                .account
+                .get_or_insert(Account::empty(account.area))
+                .merge_totals(&account);
+            state.record_move(survivor, previous_areas);
         }
         let position = state.position;
-        let records: Vec<PersonNo> = state.records_of(ends).collect();
-        state.persons[stays].change_life(|life| life.joined.extend(records));
-        state.persons[ends].change_life(|life| life.joined_to = Some((position, stays)));
+        let records: Vec<PersonNo> = state.records_of(absorbed).collect();
+        state.persons[survivor].change_life(|life| life.joined.extend(records));
+        state.persons[absorbed].change_life(|life| life.joined_to = Some((position, survivor)));
         events
     }
 }

@@ -36,11 +36,11 @@ impl Verb for ReplaceInstitution {
         let find = |code| state.institutions.find(code).ok_or(Refusal::InstitutionUnknown);
         let old = find(institution)?;
         let new = find(successor)?;
-        let before = &state.institutions[old];
-        let after = &state.institutions[new];
-        ensure(old != new && before.kind == after.kind, Refusal::InstitutionDiffers)?;
-        ensure(before.successor().or(after.successor()).is_none(), Refusal::InstitutionReplaced)?;
-        let predecessors = [after.predecessors(), &[institution], before.predecessors()].concat();
+        let old_record = &state.institutions[old];
+        let new_record = &state.institutions[new];
+        ensure(old != new && old_record.kind == new_record.kind, Refusal::InstitutionDiffers)?;
+        ensure(old_record.successor().or(new_record.successor()).is_none(), Refusal::InstitutionReplaced)?;
+        let predecessors = [new_record.predecessors(), &[institution], old_record.predecessors()].concat();
         ensure(predecessors.len() <= PREDECESSORS_MAX, Refusal::IdsFull)?;
 
         // From here on it must succeed.

@@ -1,6 +1,6 @@
 //! Money that was paid out comes back, for example from the bank.
 
-use super::{RuleResult, Verb, done, ensure, is_agency, kept_by};
+use super::{RuleResult, Verb, done, ensure, is_agency, keeps_account_of};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::{FileNumber, Person};
@@ -25,7 +25,7 @@ impl Verb for ReturnPayout {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        kept_by(state, caller, self.person)
+        keeps_account_of(state, caller, self.person)
     }
 
     fn level(&self) -> u16 {
@@ -42,7 +42,7 @@ impl Verb for ReturnPayout {
         ensure(amount <= paid_out, Refusal::CorrectionTooLarge)?;
 
         // From here on it must succeed.
-        let account = state.persons[person].account();
+        let account = state.persons[person].account_mut();
         account.return_payout(amount);
         done(Event::PayoutReturned { person: id, amount, available: account.available, file })
     }

@@ -1,8 +1,8 @@
 //! An earlier request is reversed (冲正), whatever its result was (rule 5b.5).
 
-use super::give_back::{Window, give_back};
-use super::resolve::resolve;
-use super::undo::undo;
+use super::hold::resolve;
+use super::refunding::{RefundWindow, refund_payment};
+use super::undo_refund::undo_refund;
 use super::{RuleResult, Verb, done, ensure};
 use crate::command::Caller;
 use crate::decision::{Event, Events, Original, Outcome, Refusal};
@@ -14,7 +14,7 @@ use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
 /// The fingerprint of a request that was reversed before it arrived, because its body is unknown.
-pub(crate) const ANY_BODY: [u8; 16] = [0; 16];
+pub(crate) const TOMBSTONE_FINGERPRINT: [u8; 16] = [0; 16];
 
 /// Undoes an earlier request of the same caller. If that has not arrived yet, it will be refused.
 /// The events of the undoing come first.
@@ -33,30 +33,30 @@ impl Verb for Reverse {
         let original = self.original;
         ensure(original != state.request, Refusal::NotReversible)?;
         let key = (original, *caller);
-        let cutoff = state.ledger().forgotten_before_ms;
+        let cutoff = state.ledger_mut().forgotten_before_ms;
         let first = state.requests.get(key).filter(|first| first.is_remembered(original, cutoff));
-        let Some(mut first) = first.cloned() else { return self.keep_out(state, caller) };
-        let mut stands = false;
+        let Some(mut first) = first.cloned() else { return self.store_tombstone(state, caller) };
+        let mut refund_stays = false;
         let mut undone: Events = match first.outcome() {
             Outcome::Done(events) => match reversible(&events).ok_or(Refusal::NotReversible)? {
                 Reversible::Paid(payment) => {
                     let payment = state.payments.find(payment).expect("payments are kept");
-                    unpay(state, payment, Window::Ignored)?.into_iter().collect()
+                    reverse_payment(state, payment, RefundWindow::Ignored)?.into_iter().collect()
                 }
-                Reversible::Held(hold) => unhold(state, hold)?.into_iter().collect(),
+                Reversible::Held(hold) => reverse_hold(state, hold)?.into_iter().collect(),
                 Reversible::Refunded(refund) => {
                     let refund = state.refunds.find(refund).expect("refunds are kept");
                     let undone = match state.payments[state.refunds[refund].payment].is_cancelled() {
                         true => Events::new(),
-                        false => undo(state, caller, refund)?,
+                        false => undo_refund(state, caller, refund)?,
                     };
-                    stands = undone.is_empty(); // the payment was reversed or cancelled, so its refund stays
+                    refund_stays = undone.is_empty(); // the payment was reversed or cancelled, so its refund stays
                     undone
                 }
             },
             Outcome::Refused(..) => Events::new(),
         };
-        if !stands {
+        if !refund_stays {
             first.reversed_by.get_or_insert_with(|| Box::new(state.position));
             state.requests.set(key, first);
         }
@@ -69,17 +69,18 @@ impl Verb for Reverse {
 impl Reverse {
     /// Stores a tombstone for a request that has not arrived. It stays for as long as the
     /// request could arrive.
-    fn keep_out(&self, state: &mut State, caller: &Caller) -> RuleResult {
+    fn store_tombstone(&self, state: &mut State, caller: &Caller) -> RuleResult {
         let original = self.original;
         let latest = state.now.plus_ms(state.policy.request_ahead_ms).0;
-        let window = state.ledger().forgotten_before_ms..=latest;
+        let window = state.ledger_mut().forgotten_before_ms..=latest;
         ensure(window.contains(&original.time_ms()), Refusal::OriginalOutOfWindow)?;
 
         // From here on the tombstone must stand.
         let outcome = Outcome::Refused(Refusal::ReversedBeforeArrival, None);
         let position = state.position;
         let at = state.now;
-        let mut tombstone = RequestRecord::new(ANY_BODY, position, at, &outcome, &mut Vec::new());
+        let mut tombstone =
+            RequestRecord::new(TOMBSTONE_FINGERPRINT, position, at, &outcome, &mut Vec::new());
         tombstone.reversed_by = Some(Box::new(position));
         state.requests.set((original, *caller), tombstone);
         done(Event::Reversed { original, found: Original::NotArrived })
@@ -89,10 +90,14 @@ impl Reverse {
 /// Refunds all that is left of a payment. Returns none if nothing is left. From now on, refunds of
 /// this payment cannot be undone. If a caller reverses a payment and then its refund, both must be
 /// undone, and the payment must not be charged again.
-pub(super) fn unpay(state: &mut State, payment: PaymentNo, window: Window) -> RuleResult<Option<Event>> {
-    let undone = match state.payments[payment].left().is_zero() {
+pub(super) fn reverse_payment(
+    state: &mut State,
+    payment: PaymentNo,
+    window: RefundWindow,
+) -> RuleResult<Option<Event>> {
+    let undone = match state.payments[payment].unrefunded().is_zero() {
         true => None,
-        false => Some(give_back(state, payment, None, window)?),
+        false => Some(refund_payment(state, payment, None, window)?),
     };
     state.payments[payment].reversed = true;
     Ok(undone)
@@ -100,7 +105,7 @@ pub(super) fn unpay(state: &mut State, payment: PaymentNo, window: Window) -> Ru
 
 /// Releases held money. Returns none if the money has returned already, or will with the next tick.
 /// A hold that became a payment cannot be reversed, but the request that confirmed it can.
-fn unhold(state: &mut State, hold: HoldId) -> RuleResult<Option<Event>> {
+fn reverse_hold(state: &mut State, hold: HoldId) -> RuleResult<Option<Event>> {
     let hold = state.holds.find(hold).expect("holds are kept");
     let record = &state.holds[hold];
     match record.state {

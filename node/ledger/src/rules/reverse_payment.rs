@@ -1,7 +1,7 @@
 //! A payment is reversed by its reference (冲正), also after its request has been forgotten.
 
-use super::give_back::Window;
-use super::reverse::unpay;
+use super::refunding::RefundWindow;
+use super::reverse::reverse_payment;
 use super::{RuleResult, Verb, ensure};
 use crate::command::Caller;
 use crate::decision::{Event, Original, Refusal};
@@ -29,19 +29,19 @@ impl Verb for ReversePayment {
 
     fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {
         let Caller::Institution(institution) = *caller else { return Err(Refusal::NotPermitted) };
-        let known = state.invoices.get((institution, self.reference));
-        let known: &[(PaymentNo, RequestId)] = known.map_or(&[], |record| &record.payments);
-        let last = *known.last().ok_or(Refusal::ReferenceUnknown)?;
+        let payments = state.invoices.get((institution, self.reference));
+        let payments: &[(PaymentNo, RequestId)] = payments.map_or(&[], |record| &record.payments);
+        let last = *payments.last().ok_or(Refusal::ReferenceUnknown)?;
         let mut paid =
-            known.iter().copied().filter(|(payment, _)| !state.payments[*payment].left().is_zero());
+            payments.iter().copied().filter(|(payment, _)| !state.payments[*payment].unrefunded().is_zero());
         let first = paid.next();
         let second = paid.next();
-        let was_reversed = known.iter().any(|(payment, _)| state.payments[*payment].reversed);
-        let is_clear = second.is_none() && !(first.is_some() && was_reversed);
+        let was_reversed = payments.iter().any(|(payment, _)| state.payments[*payment].reversed);
+        let is_unambiguous = second.is_none() && !(first.is_some() && was_reversed);
         // A full list may lack older payments.
-        ensure(is_clear && known.len() < REFERENCES_MAX, Refusal::ReferenceAmbiguous)?;
+        ensure(is_unambiguous && payments.len() < REFERENCES_MAX, Refusal::ReferenceAmbiguous)?;
         let (payment, request) = first.unwrap_or(last);
-        let undone = unpay(state, payment, Window::Counts)?;
+        let undone = reverse_payment(state, payment, RefundWindow::Enforced)?;
         let payment = state.payments.key(payment);
         // A repeated request of the payment gets an answer that names the reversal. If the payment's
         // request has been forgotten, another one may have taken its id.

@@ -1,6 +1,6 @@
 //! A death that was registered by mistake is revoked.
 
-use super::{RuleResult, Verb, done, ensure, insured_by};
+use super::{RuleResult, Verb, done, ensure, is_insurer_of};
 use crate::command::{Caller, InsuranceStatus};
 use crate::decision::{Event, Refusal};
 use crate::id::{FileNumber, Person};
@@ -23,7 +23,7 @@ impl Verb for RevokeDeath {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        insured_by(state, caller, self.person)
+        is_insurer_of(state, caller, self.person)
     }
 
     fn level(&self) -> u16 {

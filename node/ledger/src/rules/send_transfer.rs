@@ -1,6 +1,6 @@
 //! The old agency sends the balance of a transfer.
 
-use super::{RuleResult, Verb, booking, ensure, is_agency, may_leave, serves, transfer};
+use super::{RuleResult, Verb, booking, ensure, ensure_money_may_leave, insures_now, is_agency, transfer};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::CaseId;
@@ -21,18 +21,18 @@ impl Verb for SendTransfer {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        transfer::concerns(state, self.case, |case| serves(state, caller, case.from))
+        transfer::may_handle(state, self.case, |case| insures_now(state, caller, case.from))
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
-        let case = transfer::standing(state, self.case, &[CaseState::Accepted])?;
+        let case = transfer::require_in_state(state, self.case, &[CaseState::Accepted])?;
         let person = state.cases[case].person;
         ensure(state.persons[person].releasing.is_none(), Refusal::ReleaseUnderWay)?;
-        may_leave(state, person)?;
+        ensure_money_may_leave(state, person)?;
 
         // From here on the sending must succeed.
-        let left_behind = booking::leave_behind(state, person);
-        let account = state.persons[person].account();
+        let left_behind = booking::return_to_province(state, person);
+        let account = state.persons[person].account_mut();
         let amount = account.take_all();
         debug_assert!(account.is_empty(), "nothing is frozen or held once the relations are released");
         transfer::change(state, case, |record| {

@@ -43,7 +43,7 @@ impl Verb for SetAccountKeeping {
 
         // From here on the setting must succeed.
         let keeping = Keeping { outside, application_seconds, set: state.position };
-        let versions = state.provinces.at(province).keeping.get_or_insert_default();
+        let versions = state.provinces.get_or_default(province).keeping.get_or_insert_default();
         add_version(versions, effective, keeping);
         done(Event::AccountKeepingSet { province, effective, outside })
     }

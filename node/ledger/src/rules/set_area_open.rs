@@ -1,6 +1,6 @@
 //! An area opens for cross-province aid.
 
-use super::{RuleResult, Verb, done, ensure, stands_alone};
+use super::{RuleResult, Verb, done, ensure, require_unmerged_area};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::Area;
@@ -31,7 +31,7 @@ impl Verb for SetAreaOpen {
         let &SetAreaOpen { area, from, until } = self;
         ensure(from >= state.now, Refusal::EffectiveInPast)?;
         ensure(until.is_none_or(|until| from < until), Refusal::PeriodEmpty)?;
-        let record = stands_alone(state, area)?;
+        let record = require_unmerged_area(state, area)?;
         ensure(record.openings.len() < OPENINGS_MAX, Refusal::OpeningsFull)?;
 
         // From here on the setting must succeed.

@@ -1,6 +1,6 @@
 //! The terms of an area change.
 
-use super::{RuleResult, Verb, done, ensure, stands_alone};
+use super::{RuleResult, Verb, done, ensure, require_unmerged_area};
 use crate::command::{AreaTerms, Caller};
 use crate::decision::{Event, Refusal};
 use crate::id::Area;
@@ -28,11 +28,11 @@ impl Verb for SetAreaTerms {
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
         let &SetAreaTerms { area, effective, terms } = self;
         ensure(effective >= state.now, Refusal::EffectiveInPast)?;
-        let record = stands_alone(state, area)?;
+        let record = require_unmerged_area(state, area)?;
         ensure(record.terms.len() < POLICIES_MAX, Refusal::PoliciesFull)?;
 
         // From here on the setting must succeed.
-        add_version(&mut state.areas.at(area).terms, effective, terms);
+        add_version(&mut state.areas.get_or_default(area).terms, effective, terms);
         done(Event::AreaTermsSet { area, effective })
     }
 }

@@ -28,16 +28,16 @@ impl Verb for SetCalendar {
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
         let SetCalendar { year, holidays, workdays } = self;
-        let present = state.calendars.get(*year).cloned().unwrap_or_default();
+        let current = state.calendars.get(*year).cloned().unwrap_or_default();
         let today = state.now.day();
-        let stay =
-            same_until(today, &present.holidays, holidays) && same_until(today, &present.workdays, workdays);
-        ensure(stay, Refusal::EffectiveInPast)?;
-        let valid = are_ascending_days_of(*year, holidays)
+        let past_is_unchanged =
+            same_until(today, &current.holidays, holidays) && same_until(today, &current.workdays, workdays);
+        ensure(past_is_unchanged, Refusal::EffectiveInPast)?;
+        let is_valid = are_ascending_days_of(*year, holidays)
             && are_ascending_days_of(*year, workdays)
             && holidays.iter().all(|day| !day.is_weekend())
             && workdays.iter().all(|day| day.is_weekend());
-        ensure(valid, Refusal::CalendarInvalid)?;
+        ensure(is_valid, Refusal::CalendarInvalid)?;
 
         // From here on the setting must succeed.
         let record = CalendarRecord { holidays: holidays.clone(), workdays: workdays.clone() };
@@ -46,13 +46,13 @@ impl Verb for SetCalendar {
     }
 }
 
-fn same_until(today: Day, present: &[Day], wanted: &[Day]) -> bool {
-    let present = present.iter().filter(|day| **day <= today);
-    present.eq(wanted.iter().filter(|day| **day <= today))
+fn same_until(today: Day, current: &[Day], wanted: &[Day]) -> bool {
+    let current = current.iter().filter(|day| **day <= today);
+    current.eq(wanted.iter().filter(|day| **day <= today))
 }
 
 fn are_ascending_days_of(year: u16, days: &[Day]) -> bool {
     days.len() <= CALENDAR_DAYS_MAX
-        && days.is_sorted_by(|one, next| one < next)
+        && days.is_sorted_by(|day, next| day < next)
         && days.iter().all(|day| *day <= Day::MAX && day.civil().0 == year)
 }

@@ -1,6 +1,6 @@
 //! The donor sets the limits of direct aid.
 
-use super::{RuleResult, Verb, concerns, done, ensure, ensure_none, is_agency};
+use super::{RuleResult, Verb, acts_for_party, done, ensure, ensure_none, is_agency};
 use crate::command::{Caller, DirectLimits};
 use crate::decision::{Event, Refusal};
 use crate::id::RelationId;
@@ -28,15 +28,15 @@ impl Verb for SetDirectLimits {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        concerns(state, self.relation, caller, |record, person| record.donor == person)
+        acts_for_party(state, self.relation, caller, |record, person| record.donor == person)
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
         let relation = state.relation(self.relation)?;
         let record = &state.relations[relation];
-        let lifts =
-            record.direct.as_ref().is_some_and(|direct| self.lifts(direct.limits)) && state.rule_level() >= 5;
-        ensure_none(&[state.persons[record.donor].not_giving(&state.policy).filter(|_| lifts)])?;
+        let raises_limit = record.direct.as_ref().is_some_and(|direct| self.raises_limit(direct.limits))
+            && state.rule_level() >= 5;
+        ensure_none(&[state.persons[record.donor].why_cannot_give(&state.policy).filter(|_| raises_limit)])?;
         let is_usable = record.is_usable(&state.persons[record.donor], &state.persons[record.beneficiary]);
         ensure(is_usable, Refusal::RelationNotActive)?;
         ensure(record.direct.is_some(), Refusal::RelationKindDiffers)?;
@@ -51,7 +51,7 @@ impl Verb for SetDirectLimits {
 
 impl SetDirectLimits {
     /// True if one of these limits is raised or removed.
-    fn lifts(&self, before: DirectLimits) -> bool {
+    fn raises_limit(&self, before: DirectLimits) -> bool {
         let rises =
             |old: Option<Fen>, new: Option<Fen>| old.is_some_and(|old| new.is_none_or(|new| new > old));
         rises(before.payment_max, self.limits.payment_max) || rises(before.month_max, self.limits.month_max)

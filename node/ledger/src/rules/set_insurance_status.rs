@@ -1,6 +1,6 @@
 //! The agency sets the status of a person's insurance.
 
-use super::{RuleResult, Verb, done, ensure, insured_by, is_agency};
+use super::{RuleResult, Verb, done, ensure, is_agency, is_insurer_of};
 use crate::command::{Caller, InsuranceStatus};
 use crate::decision::{Event, Refusal};
 use crate::id::Person;
@@ -22,12 +22,12 @@ impl Verb for SetInsuranceStatus {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        insured_by(state, caller, self.person)
+        is_insurer_of(state, caller, self.person)
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
         let &SetInsuranceStatus { person: id, status } = self;
-        let person = settled(state, id)?;
+        let person = require_insured(state, id)?;
         ensure(state.persons[person].status != status, Refusal::StatusUnchanged)?;
 
         // From here on the setting must succeed.
@@ -43,7 +43,7 @@ impl Verb for SetInsuranceStatus {
 }
 
 /// The number of a person whose insurance is neither terminated nor being transferred.
-pub(super) fn settled(state: &State, person: Person) -> RuleResult<PersonNo> {
+pub(super) fn require_insured(state: &State, person: Person) -> RuleResult<PersonNo> {
     let person = state.person(person)?;
     let record = &state.persons[person];
     ensure(record.status != InsuranceStatus::Deceased, Refusal::PersonDeceased)?;

@@ -38,20 +38,20 @@ impl Verb for SetPriority {
         let number = state.person(self.beneficiary)?;
         let beneficiary = &state.persons[number];
         ensure(self.order.len() <= beneficiary.donors.len(), Refusal::OrderInvalid)?;
-        let mut left_out: BTreeSet<RelationNo> = beneficiary.donors.iter().copied().collect();
+        let mut unlisted: BTreeSet<RelationNo> = beneficiary.donors.iter().copied().collect();
         let mut donors = SmallVec::with_capacity(beneficiary.donors.len());
         for relation in &self.order {
             let relation = state.relations.find(*relation).ok_or(Refusal::OrderInvalid)?;
-            ensure(left_out.remove(&relation), Refusal::OrderInvalid)?;
+            ensure(unlisted.remove(&relation), Refusal::OrderInvalid)?;
             let record = &state.relations[relation];
             ensure(record.is_usable(&state.persons[record.donor], beneficiary), Refusal::OrderInvalid)?;
             donors.push(relation);
         }
-        let mut behind: Vec<RelationNo> = left_out.into_iter().collect();
-        behind.sort_by_key(|relation| state.relations[*relation].sequence);
+        let mut tail: Vec<RelationNo> = unlisted.into_iter().collect();
+        tail.sort_by_key(|relation| state.relations[*relation].sequence);
 
         // From here on the setting must succeed.
-        donors.extend(behind);
+        donors.extend(tail);
         state.persons[number].donors = donors;
         done(Event::PrioritySet { beneficiary: self.beneficiary })
     }

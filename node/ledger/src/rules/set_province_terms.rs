@@ -33,7 +33,7 @@ impl Verb for SetProvinceTerms {
         ensure(record.terms.len() < POLICIES_MAX, Refusal::PoliciesFull)?;
 
         // From here on the setting must succeed.
-        add_version(&mut state.provinces.at(province).terms, effective, terms);
+        add_version(&mut state.provinces.get_or_default(province).terms, effective, terms);
         done(Event::ProvinceTermsSet { province, effective })
     }
 }

@@ -1,7 +1,7 @@
 //! The donor sets or raises a quota (共济额度).
 
 use super::quota::{Raised, keeps_expiry, raise};
-use super::{RuleResult, Verb, application, concerns, done, ensure, ensure_none, is_agency, offer};
+use super::{RuleResult, Verb, acts_for_party, application, done, ensure, ensure_none, is_agency, offer};
 use crate::command::{Caller, Expiry, Policy};
 use crate::decision::{Event, Refusal};
 use crate::id::RelationId;
@@ -34,7 +34,7 @@ impl Verb for SetQuota {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        concerns(state, self.relation, caller, |record, person| record.donor == person)
+        acts_for_party(state, self.relation, caller, |record, person| record.donor == person)
     }
 
     fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {
@@ -45,11 +45,11 @@ impl Verb for SetQuota {
         ensure(!amount.is_zero(), Refusal::AmountZero)?;
         let relation = state.relation(id)?;
         let raise = Raise { relation, amount, expiry };
-        ensure_none(&[raise.check(state).err(), closed_hours(state)])?;
+        ensure_none(&[raise.check(state).err(), why_closed_now(state)])?;
         let donor = state.relations[relation].donor;
         if state.is_outside(donor) {
-            application::room(state, relation)?;
-            return Ok(application::make(state, caller, relation, amount, expiry));
+            application::ensure_capacity(state, relation)?;
+            return Ok(application::create(state, caller, relation, amount, expiry));
         }
         let account = state.persons[donor].account.expect("an active relation's donor has an account");
         let left = account.available.checked_sub(amount).ok_or(Refusal::BalanceExceeded)?;
@@ -76,26 +76,26 @@ impl Raise {
         let beneficiary = &state.persons[record.beneficiary];
         let policy = &state.policy;
         let wallet = (!beneficiary.wallet_active).then_some(Refusal::WalletInactive);
-        let overflow = record.cannot_hold(amount);
+        let overflow = record.why_cannot_add(amount);
         ensure_none(&[
-            donor.not_acting(),
-            donor.not_giving(policy),
-            beneficiary.not_insured(),
+            donor.why_cannot_act(),
+            donor.why_cannot_give(policy),
+            beneficiary.why_not_insured(),
             wallet,
             overflow,
         ])?;
         ensure(record.is_usable(donor, beneficiary), Refusal::RelationNotActive)?;
         ensure(record.direct.is_none(), Refusal::RelationKindDiffers)?;
-        ensure(state.open_between(donor.area, beneficiary.area), Refusal::AreaClosed)?;
+        ensure(state.is_open_between(donor.area, beneficiary.area), Refusal::AreaClosed)?;
 
         let terms = state.province_terms(donor.area.province());
         let raises = donor.raises_on(state.now.day());
         let raises_max = raises_max(state, donor);
         ensure(raises_max == 0 || raises < raises_max, Refusal::RaisesExhausted)?;
-        let most = terms.raise_max.unwrap_or(policy.raise_max);
-        ensure(most.is_zero() || amount <= most, Refusal::RaiseTooLarge)?;
+        let amount_max = terms.raise_max.unwrap_or(policy.raise_max);
+        ensure(amount_max.is_zero() || amount <= amount_max, Refusal::RaiseTooLarge)?;
         if policy.offers {
-            offer::room(state, relation)?;
+            offer::ensure_capacity(state, relation)?;
         }
         ensure(expiry != Expiry::Keep || !record.is_expired(state.now), Refusal::QuotaExpired)?;
         ensure(!policy.quotas_are_final || keeps_expiry(record.expires, expiry), Refusal::QuotaFinal)
@@ -108,13 +108,13 @@ impl Raise {
         let today = state.now.day();
         let record = &state.persons[donor];
         let is_limited = raises_max(state, record) > 0 || !record.life().raises.is_empty();
-        let open = (is_limited && state.rule_level() >= 5).then(|| state.ledger().clearing);
-        state.persons[donor].count_raise(today, open);
-        let account = state.persons[donor].account();
+        let first_open_month = (is_limited && state.rule_level() >= 5).then(|| state.ledger_mut().clearing);
+        state.persons[donor].count_raise(today, first_open_month);
+        let account = state.persons[donor].account_mut();
         account.freeze(amount);
         let available = account.available;
         if state.policy.offers {
-            return offer::make(state, relation, amount, expiry);
+            return offer::create(state, relation, amount, expiry);
         }
         let Raised { unused, expires } = raise(state, relation, amount, expiry, caller);
         Event::QuotaSet { relation: state.relations.key(relation), amount, unused, available, expires }
@@ -127,7 +127,7 @@ fn raises_max(state: &State, donor: &PersonRecord) -> u16 {
 }
 
 /// The refusal if quotas cannot be set now.
-pub(super) fn closed_hours(state: &State) -> Option<Refusal> {
+pub(super) fn why_closed_now(state: &State) -> Option<Refusal> {
     is_closed_at(&state.policy, state.now).then_some(Refusal::ClosedHours)
 }
 

@@ -1,7 +1,7 @@
 //! The agency marks a person as retired or as working.
 
-use super::set_insurance_status::settled;
-use super::{RuleResult, Verb, done, ensure, insured_by, is_agency};
+use super::set_insurance_status::require_insured;
+use super::{RuleResult, Verb, done, ensure, is_agency, is_insurer_of};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::Person;
@@ -23,12 +23,12 @@ impl Verb for SetRetired {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        insured_by(state, caller, self.person)
+        is_insurer_of(state, caller, self.person)
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
         let &SetRetired { person: id, retired } = self;
-        let person = settled(state, id)?;
+        let person = require_insured(state, id)?;
         ensure(state.persons[person].retired != retired, Refusal::StatusUnchanged)?;
 
         // From here on the setting must succeed.

@@ -1,6 +1,6 @@
 //! An area sets the price of a premium.
 
-use super::{RuleResult, Verb, done, ensure, stands_alone};
+use super::{RuleResult, Verb, done, ensure, require_unmerged_area};
 use crate::command::{Caller, Premium, Tariff};
 use crate::decision::{Event, Refusal};
 use crate::id::Area;
@@ -33,13 +33,13 @@ impl Verb for SetTariff {
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
         let &SetTariff { area, premium, year, effective, tariff } = self;
         ensure(effective >= state.now, Refusal::EffectiveInPast)?;
-        stands_alone(state, area)?;
+        require_unmerged_area(state, area)?;
         let key = (area, premium, year);
-        let kept = state.tariffs.get(key).map_or(0, |record| record.versions.len());
-        ensure(kept < POLICIES_MAX, Refusal::PoliciesFull)?;
+        let versions = state.tariffs.get(key).map_or(0, |record| record.versions.len());
+        ensure(versions < POLICIES_MAX, Refusal::PoliciesFull)?;
 
         // From here on the setting must succeed.
-        add_version(&mut state.tariffs.at(key).versions, effective, tariff);
+        add_version(&mut state.tariffs.get_or_default(key).versions, effective, tariff);
         done(Event::TariffSet { area, premium, year })
     }
 }

@@ -24,7 +24,7 @@ impl Verb for SetTimeBack {
         let from = state.now;
         let to = state.stamp.min(state.now);
         let month = to.month();
-        let is_open = state.periods.get(month).is_none() && state.ledger().clearing <= month;
+        let is_open = state.periods.get(month).is_none() && state.ledger_mut().clearing <= month;
         ensure(is_open, Refusal::PeriodClosed)?;
 
         // From here on it must succeed.
@@ -34,7 +34,7 @@ impl Verb for SetTimeBack {
             past.since = if past.latest == Stamp(0) { since } else { past.since.min(since) };
             past.latest = past.latest.max(from);
             let cutoff = past.forgotten_until_ms;
-            let ledger = state.ledger();
+            let ledger = state.ledger_mut();
             ledger.begun = ledger.begun.min(to);
             ledger.day = to.day();
             ledger.forgotten_before_ms = cutoff;
@@ -42,7 +42,7 @@ impl Verb for SetTimeBack {
             state.month = month;
             state.refresh_policy();
         }
-        let requests_from = Stamp(state.ledger().forgotten_before_ms);
+        let requests_from = Stamp(state.ledger_mut().forgotten_before_ms);
         done(Event::TimeSetBack { from, requests_from })
     }
 }

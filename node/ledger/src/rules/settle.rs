@@ -20,7 +20,7 @@ impl Verb for Settle {
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
-        let bill = pay::at_counter(state, &self.0)?;
+        let bill = pay::check_spend(state, &self.0)?;
         let plan = pay::plan(state, &bill)?;
 
         // From here on the settlement must succeed.

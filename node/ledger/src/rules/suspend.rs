@@ -60,7 +60,7 @@ impl Verb for Suspend {
 /// The nation supervises everybody, and a province everybody who is insured or designated in it.
 pub(super) fn supervises(state: &State, caller: &Caller, party: &Party) -> bool {
     let area = match *party {
-        Party::Person(person) => state.find_person(person).map(|person| state.home(person)),
+        Party::Person(person) => state.find_person(person).map(|person| state.home_area(person)),
         Party::Institution(institution) => state.institutions.get(institution).map(|record| record.area),
     };
     *caller == Caller::National || area.is_some_and(|area| *caller == Caller::Province(area.province()))

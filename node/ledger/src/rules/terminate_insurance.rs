@@ -1,7 +1,7 @@
 //! An insurance is terminated.
 
-use super::set_insurance_status::settled;
-use super::{RuleResult, Verb, insured_by, is_agency, release};
+use super::set_insurance_status::require_insured;
+use super::{RuleResult, Verb, is_agency, is_insurer_of, release};
 use crate::command::{Caller, InsuranceStatus, Termination};
 use crate::decision::{Event, Events, ReleaseCause};
 use crate::id::Person;
@@ -24,15 +24,15 @@ impl Verb for TerminateInsurance {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        insured_by(state, caller, self.person)
+        is_insurer_of(state, caller, self.person)
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
-        let person = settled(state, self.person)?;
+        let person = require_insured(state, self.person)?;
 
         // From here on the termination must succeed.
         let mut events = Events::new();
-        release::all(state, person, ReleaseCause::Termination, &mut events);
+        release::end_all(state, person, ReleaseCause::Termination, &mut events);
         state.persons[person].status = InsuranceStatus::Terminated;
         let reason = (state.rule_level() >= 5).then_some(self.reason);
         state.persons[person].change_life(|life| life.termination = reason);

@@ -1,7 +1,7 @@
 //! Periodic housekeeping. Expired records are released, and work that takes several steps
 //! continues.
 
-use super::resolve::resolve;
+use super::hold::resolve;
 use super::{RuleResult, Verb, application, close_period, offer, quota, release, transfer};
 use crate::command::Caller;
 use crate::decision::{Event, Events};
@@ -11,7 +11,7 @@ use crate::limits::{
 };
 use crate::money::Fen;
 use crate::stamp::Stamp;
-use crate::state::{HoldState, Keys, OfferState, RecordNo, State, policy_at};
+use crate::state::{HoldState, KeySet, OfferState, RecordNo, State, policy_at};
 use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
@@ -31,58 +31,61 @@ impl Verb for Tick {
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
         let mut events = Events::new();
-        let forgotten = requests(state);
-        let soon = state.now.plus_ms(1);
-        for (_, relation) in state.proposals_by_deadline.due((soon, RecordNo::MIN), PROPOSALS_PER_TICK) {
-            release::lapse(state, relation);
+        let forgotten = forget_requests(state);
+        let due_before = state.now.plus_ms(1);
+        for (_, relation) in state.proposals_by_deadline.due((due_before, RecordNo::MIN), PROPOSALS_PER_TICK)
+        {
+            release::close_proposal(state, relation);
             events.push(Event::ProposalLapsed { relation: state.relations.key(relation) });
         }
-        for (_, relation) in state.quotas_by_expiry.due((soon, RecordNo::MIN), QUOTAS_PER_TICK) {
+        for (_, relation) in state.quotas_by_expiry.due((due_before, RecordNo::MIN), QUOTAS_PER_TICK) {
             quota::expire(state, relation, &mut events);
         }
-        for (returns, donor) in release::too_late(state, state.now).take(QUOTAS_PER_TICK).collect::<Vec<_>>()
+        for (returns, donor) in
+            release::returns_beyond_delay(state, state.now).take(QUOTAS_PER_TICK).collect::<Vec<_>>()
         {
-            release::bring_forward(state, returns, donor);
+            release::reschedule_return(state, returns, donor);
         }
-        let late = state.returns.range(..(soon, RecordNo::MIN)).map(|(key, _)| *key);
-        for (returns, donor) in late.take(QUOTAS_PER_TICK).collect::<Vec<_>>() {
-            release::give_late(state, returns, donor, &mut events);
+        let due = state.returns.range(..(due_before, RecordNo::MIN)).map(|(key, _)| *key);
+        for (returns, donor) in due.take(QUOTAS_PER_TICK).collect::<Vec<_>>() {
+            release::return_delayed(state, returns, donor, &mut events);
         }
-        for (_, offer) in state.offers_by_return.due((soon, RecordNo::MIN), OFFERS_PER_TICK) {
-            let amount = offer::undo(state, offer, OfferState::Returned);
+        for (_, offer) in state.offers_by_return.due((due_before, RecordNo::MIN), OFFERS_PER_TICK) {
+            let amount = offer::return_to_donor(state, offer, OfferState::Returned);
             let relation = state.relations.key(state.offers[offer].relation);
             events.push(Event::OfferReturned { offer: state.offers.key(offer), relation, amount });
         }
-        for (_, late) in state.applications_by_deadline.due((soon, RecordNo::MIN), APPLICATIONS_PER_TICK) {
-            events.push(application::lapse(state, late));
+        for (_, due) in state.applications_by_deadline.due((due_before, RecordNo::MIN), APPLICATIONS_PER_TICK)
+        {
+            events.push(application::lapse(state, due));
         }
         // A hold may have as many legs as the beneficiary has donors, so legs are limited, too.
         let mut legs = 0;
-        for (_, hold) in state.holds_by_expiry.due((soon, RecordNo::MIN), HOLDS_PER_TICK) {
+        for (_, hold) in state.holds_by_expiry.due((due_before, RecordNo::MIN), HOLDS_PER_TICK) {
             if legs >= HELD_LEGS_PER_TICK {
                 break;
             }
             legs += state.holds[hold].legs.len();
             events.extend(resolve(state, hold, Fen::ZERO, HoldState::TimedOut).released);
         }
-        for (at, case) in state.transfers_by_deadline.due((soon, RecordNo::MIN), CASES_PER_TICK) {
-            transfer::overdue(state, at, case, &mut events);
+        for (at, case) in state.transfers_by_deadline.due((due_before, RecordNo::MIN), CASES_PER_TICK) {
+            transfer::report_overdue(state, at, case, &mut events);
         }
-        releases(state, &mut events);
-        close_period::step(state, &mut events);
+        continue_releases(state, &mut events);
+        close_period::continue_closing(state, &mut events);
         events.push(Event::Ticked { forgotten });
         Ok(events)
     }
 }
 
 /// True if the time of a record in this schedule has come.
-fn is_due<R>(schedule: &Keys<(Stamp, RecordNo<R>)>, now: Stamp) -> bool {
+fn is_due<R>(schedule: &KeySet<(Stamp, RecordNo<R>)>, now: Stamp) -> bool {
     schedule.range(..(now.plus_ms(1), RecordNo::MIN)).next().is_some()
 }
 
-fn requests(state: &mut State) -> u32 {
-    let cutoff = state.ledger().forgotten_before_ms;
-    let (forgotten, last) = state.requests.forget(cutoff, REQUESTS_PER_TICK);
+fn forget_requests(state: &mut State) -> u32 {
+    let cutoff = state.ledger_mut().forgotten_before_ms;
+    let (forgotten, last) = state.requests.forget_expired(cutoff, REQUESTS_PER_TICK);
     if let Some(newest) = last {
         state.past.forgotten_until_ms = state.past.forgotten_until_ms.max(newest.time_ms() + 1);
     }
@@ -91,7 +94,7 @@ fn requests(state: &mut State) -> u32 {
 
 /// Releases a full step of one person, or smaller steps of several persons. The last one may exceed
 /// the limit.
-fn releases(state: &mut State, events: &mut Events) {
+fn continue_releases(state: &mut State, events: &mut Events) {
     let under_way: Vec<_> = state.persons_releasing.range(..).take(RELEASES_PER_STEP).collect();
     let mut released = 0;
     for person in under_way {
@@ -99,7 +102,7 @@ fn releases(state: &mut State, events: &mut Events) {
             break;
         }
         let person = state.persons.find(person).expect("the index names persons");
-        released += release::step(state, person, events);
+        released += release::continue_ending(state, person, events);
     }
 }
 
@@ -109,11 +112,11 @@ pub fn tick_due(state: &State, now: Stamp) -> bool {
     let now = now.max(ledger.now);
     let window = policy_at(&state.policies, now).request_window_ms;
     let cutoff = ledger.forgotten_before_ms.max(now.0.saturating_sub(window));
-    state.requests.forgettable(cutoff).is_some()
+    state.requests.oldest_expired(cutoff).is_some()
         || is_due(&state.proposals_by_deadline, now)
         || is_due(&state.quotas_by_expiry, now)
         || state.returns.range(..(now.plus_ms(1), RecordNo::MIN)).next().is_some()
-        || release::too_late(state, now).next().is_some()
+        || release::returns_beyond_delay(state, now).next().is_some()
         || is_due(&state.offers_by_return, now)
         || is_due(&state.applications_by_deadline, now)
         || is_due(&state.holds_by_expiry, now)

@@ -1,8 +1,8 @@
 //! A payment is cancelled at a platform (撤销), and the ledger follows (rule 5g.16).
 
-use super::give_back::{Window, give_back};
-use super::undo::undo;
-use super::{RuleResult, Verb, invoice, spent_at};
+use super::refunding::{RefundWindow, refund_payment};
+use super::undo_refund::undo_refund;
+use super::{RuleResult, Verb, invoice, owns_hold_or_payment};
 use crate::command::{Caller, CancellationStep, Invoice};
 use crate::decision::{Events, Refusal};
 use crate::id::{PaymentId, Reference, RefundId};
@@ -33,7 +33,7 @@ impl Verb for TrackCancellation {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        spent_at(state, caller, self.payment.0)
+        owns_hold_or_payment(state, caller, self.payment.0)
     }
 
     fn level(&self) -> u16 {
@@ -44,27 +44,27 @@ impl Verb for TrackCancellation {
         let payment = state.payments.find(self.payment).ok_or(Refusal::PaymentUnknown)?;
         let record = &state.payments[payment];
         let Payee::Institution(institution, _) = record.payee else { return Err(Refusal::NotPermitted) };
-        let is_refunded = record.left().is_zero();
-        let mut noted = record.cancellations.clone().unwrap_or_default();
-        let cancellation = self.named_in(&mut noted)?;
+        let is_refunded = record.unrefunded().is_zero();
+        let mut cancellations = record.cancellations.clone().unwrap_or_default();
+        let cancellation = self.find_or_add(&mut cancellations)?;
         self.advance(cancellation);
         let names = [Some(cancellation.reference), cancellation.number];
         // Both of these check everything before they change anything.
         let mut events = Events::new();
-        if !noted.all.iter().any(Cancellation::stands) {
-            if let Some(refund) = noted.refund.take() {
-                events = undo(state, caller, refund)?;
+        if !cancellations.all.iter().any(Cancellation::is_in_force) {
+            if let Some(refund) = cancellations.refund.take() {
+                events = undo_refund(state, caller, refund)?;
             }
         } else if !is_refunded {
-            events.push(give_back(state, payment, None, Window::Counts)?);
-            noted.refund = state.refunds.find(RefundId(state.position));
+            events.push(refund_payment(state, payment, None, RefundWindow::Enforced)?);
+            cancellations.refund = state.refunds.find(RefundId(state.position));
         }
 
         // From here on it must succeed.
-        state.payments[payment].cancellations = Some(noted);
+        state.payments[payment].cancellations = Some(cancellations);
         for bill in names {
             let name = Invoice { bill, ..Invoice::default() };
-            if invoice::standing(state, institution, Some(&name)).next().is_none() {
+            if invoice::claims(state, institution, Some(&name)).next().is_none() {
                 invoice::claim(state, institution, &name, Spent::Paid(payment));
             }
         }
@@ -74,13 +74,16 @@ impl Verb for TrackCancellation {
 
 impl TrackCancellation {
     /// Finds the cancellation, or adds it.
-    fn named_in<'a>(&self, noted: &'a mut Cancellations) -> RuleResult<&'a mut Cancellation> {
-        let all = &mut noted.all;
-        if let Some(place) = all.iter().position(|one| one.reference == self.reference) {
-            return Ok(&mut all[place]);
+    fn find_or_add<'a>(&self, cancellations: &'a mut Cancellations) -> RuleResult<&'a mut Cancellation> {
+        let all = &mut cancellations.all;
+        if let Some(index) = all.iter().position(|cancellation| cancellation.reference == self.reference) {
+            return Ok(&mut all[index]);
         }
         if all.len() >= CANCELLATIONS_MAX {
-            let idle = all.iter().position(|one| !one.stands()).ok_or(Refusal::ReferenceAmbiguous)?;
+            let idle = all
+                .iter()
+                .position(|cancellation| !cancellation.is_in_force())
+                .ok_or(Refusal::ReferenceAmbiguous)?;
             all.remove(idle);
         }
         all.push(Cancellation {
@@ -96,31 +99,32 @@ impl TrackCancellation {
     }
 
     /// Takes the step. Answers may come in another order than the platform has decided in, so they are counted.
-    fn advance(&self, one: &mut Cancellation) {
+    fn advance(&self, cancellation: &mut Cancellation) {
         match self.step {
             CancellationStep::Sent => {
-                one.unanswered = one.unanswered.saturating_add(1);
-                one.possible = one.possible.saturating_add(1);
+                cancellation.unanswered = cancellation.unanswered.saturating_add(1);
+                cancellation.possible = cancellation.possible.saturating_add(1);
             }
             CancellationStep::Failed => {
-                one.unanswered = one.unanswered.saturating_sub(1);
-                one.possible = one.possible.saturating_sub(1);
+                cancellation.unanswered = cancellation.unanswered.saturating_sub(1);
+                cancellation.possible = cancellation.possible.saturating_sub(1);
             }
             CancellationStep::Confirmed => {
-                one.unanswered = one.unanswered.saturating_sub(1);
-                one.confirmed = true;
-                one.number = self.number;
-                one.booked_on = self.booked_on;
+                cancellation.unanswered = cancellation.unanswered.saturating_sub(1);
+                cancellation.confirmed = true;
+                cancellation.number = self.number;
+                cancellation.booked_on = self.booked_on;
             }
-            CancellationStep::Withdrawn => (one.unanswered, one.confirmed) = (0, false),
+            CancellationStep::Withdrawn => (cancellation.unanswered, cancellation.confirmed) = (0, false),
             CancellationStep::Reversed => {
-                (one.possible, one.reversed) = (one.possible.saturating_sub(1), true)
+                (cancellation.possible, cancellation.reversed) =
+                    (cancellation.possible.saturating_sub(1), true)
             }
         }
         // The platform has reversed every copy that it can have done.
-        if one.reversed && one.possible == 0 {
-            one.unanswered = 0;
-            one.confirmed = false;
+        if cancellation.reversed && cancellation.possible == 0 {
+            cancellation.unanswered = 0;
+            cancellation.confirmed = false;
         }
     }
 }

@@ -9,7 +9,7 @@
 //! Until the transfer ends, the account can neither freeze nor spend money. Credits and refunds are
 //! still booked.
 
-use super::{RuleResult, ensure, post, serves};
+use super::{RuleResult, ensure, insures_now, post};
 use crate::command::{Caller, InsuranceStatus};
 use crate::decision::{CaseStep, Event, Events, Refusal};
 use crate::id::{Area, CaseId};
@@ -21,49 +21,54 @@ use alloc::vec::Vec;
 
 /// True if this caller may handle the case. Also true for ids that the log has not reached, because
 /// they reveal nothing.
-pub(super) fn concerns(state: &State, case: CaseId, may: impl Fn(&CaseRecord) -> bool) -> bool {
-    state.cases.get(case).map_or(state.is_ahead(case.0), may)
+pub(super) fn may_handle(state: &State, case: CaseId, is_entitled: impl Fn(&CaseRecord) -> bool) -> bool {
+    state.cases.get(case).map_or(state.is_in_future(case.0), is_entitled)
 }
 
 /// True if the caller is the agency of the old or of the new area.
 pub(super) fn is_on_either_side(state: &State, caller: &Caller, case: &CaseRecord) -> bool {
-    serves(state, caller, case.from) || serves(state, caller, case.to)
+    insures_now(state, caller, case.from) || insures_now(state, caller, case.to)
 }
 
 /// The number of a case that is in one of these states.
-pub(super) fn standing(state: &State, case: CaseId, states: &[CaseState]) -> RuleResult<CaseNo> {
+pub(super) fn require_in_state(state: &State, case: CaseId, states: &[CaseState]) -> RuleResult<CaseNo> {
     let case = state.cases.find(case).ok_or(Refusal::CaseUnknown)?;
     ensure(states.contains(&state.cases[case].state), Refusal::CaseNotInState)?;
     Ok(case)
 }
 
 /// The person's case, if its balance has been sent and not received.
-pub(super) fn under_way(state: &State, person: PersonNo) -> Option<CaseNo> {
+pub(super) fn in_transit(state: &State, person: PersonNo) -> Option<CaseNo> {
     state.persons[person].transfer.filter(|case| state.cases[*case].state == CaseState::Sent)
 }
 
 /// Adds money to a balance that has been sent and not received. For the refund of a leg, `line` is
 /// the leg's area and use. The end of the case posts a line for it (rule 5b.13).
-pub(super) fn add(state: &mut State, case: CaseNo, amount: Fen, line: Option<(Area, Use)>) {
+pub(super) fn add_in_transit(
+    state: &mut State,
+    case: CaseNo,
+    amount: Fen,
+    refunded_leg: Option<(Area, Use)>,
+) {
     let record = &mut state.cases[case];
     record.balance = record.balance.checked_add(amount).expect("no more than was credited");
-    let Some((area, usage)) = line.filter(|_| !amount.is_zero()) else { return };
+    let Some((area, usage)) = refunded_leg.filter(|_| !amount.is_zero()) else { return };
     match record.waiting.binary_search_by_key(&(area, usage), |(area, usage, _)| (*area, *usage)) {
-        Ok(place) => {
-            let (_, _, sum) = &mut record.waiting[place];
+        Ok(index) => {
+            let (_, _, sum) = &mut record.waiting[index];
             *sum = sum.checked_add(amount).expect("no more than the balance");
         }
-        Err(place) => record.waiting.insert(place, (area, usage, amount)),
+        Err(index) => record.waiting.insert(index, (area, usage, amount)),
     }
 }
 
 /// Reports that a step has missed its deadline, once. Nothing ends. Ticks call this.
-pub(super) fn overdue(state: &mut State, at: Stamp, case: CaseNo, events: &mut Events) {
-    let awaited = state.cases[case].awaited();
+pub(super) fn report_overdue(state: &mut State, at: Stamp, case: CaseNo, events: &mut Events) {
+    let awaited = state.cases[case].pending_deadlines();
     let late: Vec<CaseStep> = awaited.filter(|(due, _)| *due == at).map(|(_, step)| step).collect();
     change(state, case, |record| {
         for step in &late {
-            record.overdue[step.place()] = true;
+            record.overdue[step.index()] = true;
         }
     });
     let id = state.cases.key(case);
@@ -88,7 +93,7 @@ pub(super) fn end(state: &mut State, case: CaseNo, events: &mut Events) {
     };
     let owner = &mut state.persons[person];
     owner.transfer = None;
-    owner.account().restore(returned);
+    owner.account_mut().restore(returned);
     if ended == CaseState::Failed {
         owner.failed_transfer = Some(case);
     }
@@ -118,12 +123,12 @@ pub(super) fn end(state: &mut State, case: CaseNo, events: &mut Events) {
 
 /// Changes a case, and updates its deadlines in the schedule.
 pub(super) fn change(state: &mut State, case: CaseNo, change: impl FnOnce(&mut CaseRecord)) {
-    let last_moments =
-        |record: &CaseRecord| -> BTreeSet<Stamp> { record.awaited().map(|(at, _)| at).collect() };
+    let deadlines =
+        |record: &CaseRecord| -> BTreeSet<Stamp> { record.pending_deadlines().map(|(at, _)| at).collect() };
     let record = &mut state.cases[case];
-    let before = last_moments(record);
+    let before = deadlines(record);
     change(record);
-    let after = last_moments(record);
+    let after = deadlines(record);
     for at in before.difference(&after) {
         state.transfers_by_deadline.remove((*at, case));
     }

@@ -1,7 +1,7 @@
 //! Money that was held is given back.
 
-use super::resolve::{open, resolve};
-use super::{RuleResult, Verb, spent_at};
+use super::hold::{require_open, resolve};
+use super::{RuleResult, Verb, owns_hold_or_payment};
 use crate::command::Caller;
 use crate::id::HoldId;
 use crate::money::Fen;
@@ -21,11 +21,11 @@ impl Verb for VoidSpend {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        spent_at(state, caller, self.hold.0)
+        owns_hold_or_payment(state, caller, self.hold.0)
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
-        let hold = open(state, self.hold)?;
+        let hold = require_open(state, self.hold)?;
 
         // From here on the voiding must succeed.
         Ok(resolve(state, hold, Fen::ZERO, HoldState::Voided).released.into_iter().collect())

@@ -27,7 +27,7 @@ pub struct ApplicationRecord {
 
 impl ApplicationRecord {
     /// True if it can still be answered. A late one cannot, even before a tick closes it (rule 5b.7).
-    pub fn waits(&self, now: Stamp) -> bool {
+    pub fn is_open(&self, now: Stamp) -> bool {
         self.state == ApplicationState::Open && now < self.lapses
     }
 }
@@ -48,7 +48,7 @@ pub enum ApplicationState {
 impl State {
     /// The open applications of a relation, the oldest first. Some may be past their time.
     pub fn applications_of(&self, relation: RelationNo) -> impl Iterator<Item = ApplicationNo> {
-        let all = (relation, RecordNo::MIN)..=(relation, RecordNo::MAX);
-        self.applications_by_relation.range(all).map(|(_, application)| application)
+        let range = (relation, RecordNo::MIN)..=(relation, RecordNo::MAX);
+        self.applications_by_relation.range(range).map(|(_, application)| application)
     }
 }

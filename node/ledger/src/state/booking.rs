@@ -65,19 +65,19 @@ pub struct MoveRecord {
 impl State {
     /// The areas of a person before the transaction at this position. Changes below level 5 are not known.
     pub fn areas_before(&self, person: PersonNo, position: Position) -> Areas {
-        let since = self.moves_of(person).take_while(|one| self.moves.key(*one) >= position);
-        since.last().map_or(self.persons[person].areas(), |one| self.moves[one].left)
+        let since = self.moves_of(person).take_while(|change| self.moves.key(*change) >= position);
+        since.last().map_or(self.persons[person].areas(), |change| self.moves[change].left)
     }
 
     /// The changes of a person's areas, the newest first. The audit asks this of damaged states, too, so it ends where
     /// a change names no earlier one.
     pub(crate) fn moves_of(&self, person: PersonNo) -> impl Iterator<Item = MoveNo> {
-        let earlier = |one: &MoveNo| self.moves[*one].previous.filter(|previous| previous < one);
+        let earlier = |change: &MoveNo| self.moves[*change].previous.filter(|previous| previous < change);
         core::iter::successors(self.persons[person].moved, earlier)
     }
 
     /// Notes that a person's areas may have changed in this transaction.
-    pub(crate) fn note_move(&mut self, person: PersonNo, left: Areas) {
+    pub(crate) fn record_move(&mut self, person: PersonNo, left: Areas) {
         let record = &self.persons[person];
         if self.rule_level() >= 5 && record.areas() != left {
             let moved = MoveRecord { person, left, previous: record.moved };

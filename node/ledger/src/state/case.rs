@@ -42,13 +42,13 @@ pub struct CaseRecord {
 impl CaseRecord {
     /// The steps that are still expected and not reported as overdue, in order. Each comes with
     /// the moment from which on it is overdue.
-    pub(crate) fn awaited(&self) -> impl DoubleEndedIterator<Item = (Stamp, CaseStep)> {
+    pub(crate) fn pending_deadlines(&self) -> impl DoubleEndedIterator<Item = (Stamp, CaseStep)> {
         let sending = self.state == CaseState::Accepted;
         let completing = matches!(self.state, CaseState::Accepted | CaseState::Sent | CaseState::Received);
         let steps = [(CaseStep::Send, sending, self.source_due), (CaseStep::Complete, completing, self.due)];
         let overdue = self.overdue;
         steps.into_iter().filter_map(move |(step, awaited, day)| {
-            let day = day.filter(|_| awaited && !overdue[step.place()])?;
+            let day = day.filter(|_| awaited && !overdue[step.index()])?;
             Some((day.next().start(), step))
         })
     }

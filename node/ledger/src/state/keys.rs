@@ -1,13 +1,13 @@
 //! The types that are keys of tables and of indexes.
 
 use super::BookingName;
-use super::months::{Scope, Use};
+use super::clearing::{Scope, Use};
 use crate::id::{
     ApplicationId, Area, CaseId, HoldId, Institution, OfferId, PaymentId, Person, Position, Province,
     Reference, RefundId, RelationId,
 };
 use crate::stamp::{Month, Stamp};
-use tables::{Key, KeyBytes, Sorted};
+use tables::{Key, KeyBuffer, SortableKey};
 
 impl Key for Institution {}
 impl Key for Person {}
@@ -19,15 +19,15 @@ impl Key for Use {}
 impl Key for BookingName {}
 
 impl Key for Reference {
-    const LISTS: usize = 64;
+    const HEAP_BYTES: usize = 64;
 }
 
 impl Key for Position {
-    const POSITION: Option<fn(Position) -> [u8; 10]> = Some(sorting);
+    const LOG_POSITION: Option<fn(Position) -> [u8; 10]> = Some(sort_key);
 }
 
 /// The bytes of a position that sort like it.
-fn sorting(position: Position) -> [u8; 10] {
+fn sort_key(position: Position) -> [u8; 10] {
     let mut bytes = [0; 10];
     bytes[..8].copy_from_slice(&position.index.to_be_bytes());
     bytes[8..].copy_from_slice(&position.offset.to_be_bytes());
@@ -38,8 +38,8 @@ fn sorting(position: Position) -> [u8; 10] {
 macro_rules! positions {
     ($($id:ty: $lists:literal,)*) => {$(
         impl Key for $id {
-            const POSITION: Option<fn($id) -> [u8; 10]> = Some(|id| sorting(id.0));
-            const LISTS: usize = $lists;
+            const LOG_POSITION: Option<fn($id) -> [u8; 10]> = Some(|id| sort_key(id.0));
+            const HEAP_BYTES: usize = $lists;
         }
     )*};
 }
@@ -54,44 +54,44 @@ positions! {
     RefundId: 64,
 }
 
-impl Sorted for Stamp {
-    fn write(self, to: KeyBytes) -> KeyBytes {
-        to.with(&self.0.to_be_bytes())
+impl SortableKey for Stamp {
+    fn write(self, to: KeyBuffer) -> KeyBuffer {
+        to.append(&self.0.to_be_bytes())
     }
 
-    fn read(from: &mut KeyBytes) -> Stamp {
+    fn read(from: &mut KeyBuffer) -> Stamp {
         Stamp(u64::from_be_bytes(from.take()))
     }
 }
 
-impl Sorted for Person {
-    fn write(self, to: KeyBytes) -> KeyBytes {
-        to.with(&self.0)
+impl SortableKey for Person {
+    fn write(self, to: KeyBuffer) -> KeyBuffer {
+        to.append(&self.0)
     }
 
-    fn read(from: &mut KeyBytes) -> Person {
+    fn read(from: &mut KeyBuffer) -> Person {
         Person(from.take())
     }
 }
 
-impl Sorted for Month {
-    fn write(self, to: KeyBytes) -> KeyBytes {
-        to.with(&self.year.to_be_bytes()).with(&[self.month])
+impl SortableKey for Month {
+    fn write(self, to: KeyBuffer) -> KeyBuffer {
+        to.append(&self.year.to_be_bytes()).append(&[self.month])
     }
 
-    fn read(from: &mut KeyBytes) -> Month {
+    fn read(from: &mut KeyBuffer) -> Month {
         let year = u16::from_be_bytes(from.take());
         let [month] = from.take();
         Month { year, month }
     }
 }
 
-impl Sorted for Area {
-    fn write(self, to: KeyBytes) -> KeyBytes {
-        to.with(&self.code().to_be_bytes())
+impl SortableKey for Area {
+    fn write(self, to: KeyBuffer) -> KeyBuffer {
+        to.append(&self.code().to_be_bytes())
     }
 
-    fn read(from: &mut KeyBytes) -> Area {
+    fn read(from: &mut KeyBuffer) -> Area {
         Area::try_from(u32::from_be_bytes(from.take())).expect("it was stored like this")
     }
 }

@@ -25,7 +25,7 @@ pub struct Life {
 }
 
 /// The facts of everybody else.
-pub(super) static NOTHING: Life = Life {
+pub(super) static EMPTY_LIFE: Life = Life {
     ids: Vec::new(),
     joined: Vec::new(),
     raises: Vec::new(),

@@ -19,7 +19,7 @@ impl InstitutionRecord {
 
 impl State {
     /// A code, its successor, and so on. All of them may read and refund its payments.
-    pub fn heirs(&self, institution: Institution) -> impl Iterator<Item = Institution> {
+    pub fn succession(&self, institution: Institution) -> impl Iterator<Item = Institution> {
         successors(Some(institution), |code| self.institutions.get(*code)?.successor())
             .take(1 + PREDECESSORS_MAX)
     }
@@ -28,7 +28,8 @@ impl State {
     pub fn codes_sharing_bills(&self, institution: Institution) -> impl Iterator<Item = Institution> {
         let record = self.institutions.get(institution);
         let (last, record) =
-            match record.and_then(InstitutionRecord::successor).and_then(|next| self.heirs(next).last()) {
+            match record.and_then(InstitutionRecord::successor).and_then(|next| self.succession(next).last())
+            {
                 Some(last) => (last, self.institutions.get(last)),
                 None => (institution, record),
             };

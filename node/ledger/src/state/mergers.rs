@@ -21,7 +21,7 @@ pub struct MergerRecord {
 
 impl State {
     /// The area as which another one counts in a month.
-    pub fn area_in(&self, area: Area, month: Month) -> Area {
+    pub fn effective_area_in(&self, area: Area, month: Month) -> Area {
         self.mergers_from(area)
             .take_while(|merger| merger.month <= month)
             .last()
@@ -29,8 +29,8 @@ impl State {
     }
 
     /// The area as which another one counts now.
-    pub fn area_now(&self, area: Area) -> Area {
-        if self.mergers.is_empty() { area } else { self.area_in(area, self.time().month()) }
+    pub fn effective_area(&self, area: Area) -> Area {
+        if self.mergers.is_empty() { area } else { self.effective_area_in(area, self.time().month()) }
     }
 
     /// An area, and all as which it counts at some time.
@@ -45,17 +45,20 @@ impl State {
     }
 
     /// The area that insures a person now.
-    pub fn home(&self, person: PersonNo) -> Area {
-        self.area_now(self.persons[person].area)
+    pub fn home_area(&self, person: PersonNo) -> Area {
+        self.effective_area(self.persons[person].area)
     }
 
     /// The area that keeps a person's account now, or that of the insurance if there is no account.
-    pub fn keeper(&self, person: PersonNo) -> Area {
-        self.area_now(self.persons[person].paying_area())
+    pub fn account_area(&self, person: PersonNo) -> Area {
+        self.effective_area(self.persons[person].paying_area())
     }
 
     /// The areas as which those of a person count in a month.
-    pub(crate) fn areas_in(&self, areas: Areas, month: Month) -> Areas {
-        Areas { insurance: self.area_in(areas.insurance, month), account: self.area_in(areas.account, month) }
+    pub(crate) fn effective_areas_in(&self, areas: Areas, month: Month) -> Areas {
+        Areas {
+            insurance: self.effective_area_in(areas.insurance, month),
+            account: self.effective_area_in(areas.account, month),
+        }
     }
 }

@@ -101,7 +101,7 @@ pub struct Cancellation {
 
 impl Cancellation {
     /// True if the platform has cancelled the settlement, or may have.
-    pub fn stands(&self) -> bool {
+    pub fn is_in_force(&self) -> bool {
         self.confirmed || self.unanswered > 0
     }
 }
@@ -149,16 +149,20 @@ pub struct OwnPart {
 impl PaymentRecord {
     /// True if one of its cancellations stands. Then none of its refunds is undone.
     pub fn is_cancelled(&self) -> bool {
-        self.cancellations.as_ref().is_some_and(|noted| noted.all.iter().any(Cancellation::stands))
+        self.cancellations
+            .as_ref()
+            .is_some_and(|cancellations| cancellations.all.iter().any(Cancellation::is_in_force))
     }
 
     /// The part of the personal share that is not refunded yet.
-    pub fn left(&self) -> Fen {
-        let mut left = self.amount;
-        for back in self.legs.iter().map(|leg| leg.refunded).chain([self.cash_refunded, self.own.refunded]) {
-            left = left.checked_sub(back).expect("no part gives back more than was paid");
+    pub fn unrefunded(&self) -> Fen {
+        let mut unrefunded = self.amount;
+        for refunded in
+            self.legs.iter().map(|leg| leg.refunded).chain([self.cash_refunded, self.own.refunded])
+        {
+            unrefunded = unrefunded.checked_sub(refunded).expect("no part gives back more than was paid");
         }
-        left
+        unrefunded
     }
 }
 

@@ -77,13 +77,13 @@ impl PersonRecord {
     }
 
     /// The account of a person who is known to have one.
-    pub(crate) fn account(&mut self) -> &mut Account {
+    pub(crate) fn account_mut(&mut self) -> &mut Account {
         self.account.as_mut().expect("a donor is insured with 310 and has an account")
     }
 
     /// The reason for which the person has no usable insurance now. If there are several, the
     /// first one.
-    pub(crate) fn not_insured(&self) -> Option<Refusal> {
+    pub(crate) fn why_not_insured(&self) -> Option<Refusal> {
         match self.status {
             InsuranceStatus::Deceased => Some(Refusal::PersonDeceased),
             InsuranceStatus::Terminated => Some(Refusal::InsuranceTerminated),
@@ -93,19 +93,19 @@ impl PersonRecord {
     }
 
     /// The reason for which the person may not spend, propose, accept or offer.
-    pub(crate) fn not_acting(&self) -> Option<Refusal> {
+    pub(crate) fn why_cannot_act(&self) -> Option<Refusal> {
         let wallet = (!self.wallet_active).then_some(Refusal::WalletInactive);
-        self.not_insured().or(wallet).or(self.barred())
+        self.why_not_insured().or(wallet).or(self.why_barred())
     }
 
     /// The same for a person whose wallet opens by itself.
-    pub(crate) fn barred(&self) -> Option<Refusal> {
-        self.not_insured().or(self.suspended.as_ref().map(|_| Refusal::PersonSuspended))
+    pub(crate) fn why_barred(&self) -> Option<Refusal> {
+        self.why_not_insured().or(self.suspended.as_ref().map(|_| Refusal::PersonSuspended))
     }
 
     /// The reason for which a donor cannot freeze more money (rules 4.25 and 5b.6).
-    pub(crate) fn not_giving(&self, policy: &Policy) -> Option<Refusal> {
-        self.not_insured().or(match self.status {
+    pub(crate) fn why_cannot_give(&self, policy: &Policy) -> Option<Refusal> {
+        self.why_not_insured().or(match self.status {
             InsuranceStatus::Arrears => Some(Refusal::InArrears),
             InsuranceStatus::Frozen => Some(Refusal::AccountFrozen),
             InsuranceStatus::Stopped if !policy.stopped_may_offer => Some(Refusal::InsuranceStopped),
@@ -114,14 +114,14 @@ impl PersonRecord {
     }
 
     /// The reason for which this donor's quotas are skipped now (rules 5b.20 and 5d.8).
-    pub(crate) fn not_paying(&self) -> Option<Refusal> {
+    pub(crate) fn why_cannot_pay(&self) -> Option<Refusal> {
         let frozen = (self.status == InsuranceStatus::Frozen).then_some(Refusal::AccountFrozen);
         let resident = (self.insurance != Insurance::Employee).then_some(Refusal::DonorNotEligible);
-        self.not_insured().or(frozen).or(self.not_acting()).or(resident)
+        self.why_not_insured().or(frozen).or(self.why_cannot_act()).or(resident)
     }
 
     /// True if the own account can pay a bill that was accepted for its owner, who may have died (rule 5g.9).
-    pub(crate) fn pays_for_itself(&self) -> bool {
+    pub(crate) fn can_use_own_account(&self) -> bool {
         self.life().death.map_or(self.status, |death| death.before) != InsuranceStatus::Frozen
     }
 
@@ -185,7 +185,7 @@ impl Account {
     }
 
     /// Releases frozen money.
-    pub(crate) fn free(&mut self, amount: Fen) {
+    pub(crate) fn unfreeze(&mut self, amount: Fen) {
         self.spend_frozen(amount);
         self.restore(amount);
     }
@@ -215,12 +215,12 @@ impl Account {
     }
 
     /// Takes over the totals of an account without money. The credits of both must fit into one amount.
-    pub(crate) fn take_totals(&mut self, of: &Account) {
-        let both = |one: Fen, other| one.checked_add(other).expect("no more than both were credited");
-        self.credited = both(self.credited, of.credited);
-        self.paid_out = both(self.paid_out, of.paid_out);
+    pub(crate) fn merge_totals(&mut self, joined: &Account) {
+        let sum = |one: Fen, other| one.checked_add(other).expect("no more than both were credited");
+        self.credited = sum(self.credited, joined.credited);
+        self.paid_out = sum(self.paid_out, joined.paid_out);
         self.debited =
-            of.debited.map(|debited| both(debited, self.debited.unwrap_or_default())).or(self.debited);
+            joined.debited.map(|debited| sum(debited, self.debited.unwrap_or_default())).or(self.debited);
     }
 
     /// True if no money is left.
@@ -245,7 +245,7 @@ impl Account {
     }
 
     /// Releases held money.
-    pub(crate) fn unhold(&mut self, amount: Fen) {
+    pub(crate) fn release_held(&mut self, amount: Fen) {
         self.spend_held(amount);
         self.restore(amount);
     }

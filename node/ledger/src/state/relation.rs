@@ -1,6 +1,6 @@
 //! Relations between donors and beneficiaries, with their quotas and offers.
 
-use super::{GrantNo, OfferNo, PersonNo, PersonRecord, RelationNo, uses};
+use super::{GrantNo, OfferNo, PersonNo, PersonRecord, RelationNo, limit_usage};
 use crate::codec;
 use crate::command::{Caller, DirectLimits, Expiry, Kinship};
 use crate::decision::{Refusal, ReleaseCause};
@@ -121,21 +121,23 @@ pub struct Direct {
 impl Direct {
     /// The amount that was spent or held in a month, as far as it is known.
     pub fn spent_in(&self, month: Month) -> Fen {
-        uses::of(month, (self.month, self.spent), self.others.as_deref().unwrap_or_default())
+        limit_usage::usage_in(month, (self.month, self.spent), self.others.as_deref().unwrap_or_default())
     }
 
     /// The same, for a change.
-    fn use_of(&mut self, month: Month) -> Option<&mut Fen> {
+    fn spent_in_mut(&mut self, month: Month) -> Option<&mut Fen> {
         let other = self.others.iter_mut().flatten().find(|(other, _)| *other == month);
         if self.month == month { Some(&mut self.spent) } else { other.map(|(_, spent)| spent) }
     }
 
     /// Goes on in a month. The use of the last one is kept, unless it is before the first `open` one.
-    pub(crate) fn turn_to(&mut self, month: Month, open: Month) {
+    pub(crate) fn switch_to_month(&mut self, month: Month, first_open_month: Month) {
         if self.month != month {
             let spent = self.spent_in(month);
             let mut others = self.others.take().unwrap_or_default();
-            uses::turn(&mut others, (self.month, self.spent), month, |other| other >= open);
+            limit_usage::switch_period(&mut others, (self.month, self.spent), month, |other| {
+                other >= first_open_month
+            });
             self.month = month;
             self.spent = spent;
             self.others = (!others.is_empty()).then_some(others);
@@ -143,18 +145,18 @@ impl Direct {
     }
 
     /// The most that another payment in this month can take. The `floor` must stay in the donor's account.
-    pub(crate) fn reach(&self, month: Month, donor: &PersonRecord, floor: Fen) -> Fen {
+    pub(crate) fn spendable(&self, month: Month, donor: &PersonRecord, floor: Fen) -> Fen {
         let available = donor.account.map_or(Fen::ZERO, |account| account.available);
         let spent = self.spent_in(month);
-        let most = |limit: Option<Fen>, less| limit.map_or(Fen::MAX, |limit| above(limit, less));
-        above(available, floor)
-            .min(most(self.limits.payment_max, Fen::ZERO))
-            .min(most(self.limits.month_max, spent))
+        let left_of = |limit: Option<Fen>, less| limit.map_or(Fen::MAX, |limit| excess(limit, less));
+        excess(available, floor)
+            .min(left_of(self.limits.payment_max, Fen::ZERO))
+            .min(left_of(self.limits.month_max, spent))
     }
 }
 
 /// The part of an amount above another one, or zero.
-fn above(amount: Fen, other: Fen) -> Fen {
+fn excess(amount: Fen, other: Fen) -> Fen {
     amount.checked_sub(other).unwrap_or(Fen::ZERO)
 }
 
@@ -185,26 +187,31 @@ impl RelationRecord {
 
     /// True if refunded money can return to the quota (rule 4.6). `donor` and `beneficiary` are
     /// the relation's parties.
-    pub(crate) fn takes_back(&self, donor: &PersonRecord, beneficiary: &PersonRecord, now: Stamp) -> bool {
+    pub(crate) fn accepts_refunds(
+        &self,
+        donor: &PersonRecord,
+        beneficiary: &PersonRecord,
+        now: Stamp,
+    ) -> bool {
         self.is_usable(donor, beneficiary) && !self.is_expired(now) && self.direct.is_none()
     }
 
     /// Notes an agency that acts for a party. Nothing is noted if a person acts.
-    pub(crate) fn note(&mut self, caller: &Caller, step: fn(&mut Counter) -> &mut Option<Caller>) {
+    pub(crate) fn record_agency(&mut self, caller: &Caller, step: fn(&mut Counter) -> &mut Option<Caller>) {
         if let Some(agency) = caller.agency() {
             *step(self.counter.get_or_insert_default()) = Some(agency);
         }
     }
 
     /// The unused quota that a payment can take now.
-    pub(crate) fn reach(&self, now: Stamp) -> Fen {
+    pub(crate) fn spendable(&self, now: Stamp) -> Fen {
         if self.is_expired(now) { Fen::ZERO } else { self.unused }
     }
 
     /// Adds money to a direct relation, which is about to be spent or held.
-    pub(crate) fn draw(&mut self, amount: Fen, month: Month) {
+    pub(crate) fn draw_direct(&mut self, amount: Fen, month: Month) {
         if self.direct.is_some() {
-            self.redraw(amount, month);
+            self.count_direct_use(amount, month);
             self.limit = self.limit.checked_add(amount).expect("within the reach");
             self.unused = amount;
         }
@@ -212,7 +219,7 @@ impl RelationRecord {
 
     /// Counts money that a direct relation pays in this month, for the first time or again after a
     /// refund was undone.
-    pub(crate) fn redraw(&mut self, amount: Fen, month: Month) {
+    pub(crate) fn count_direct_use(&mut self, amount: Fen, month: Month) {
         let Some(direct) = &mut self.direct else { return };
         let before = if direct.month == month { direct.spent } else { Fen::ZERO };
         direct.month = month;
@@ -220,16 +227,16 @@ impl RelationRecord {
     }
 
     /// Counts money again in the month of its payment, after a refund was undone, if its use is still known.
-    pub(crate) fn redraw_in(&mut self, amount: Fen, month: Month) {
-        if let Some(spent) = self.direct.as_mut().and_then(|direct| direct.use_of(month)) {
+    pub(crate) fn recount_direct_use(&mut self, amount: Fen, month: Month) {
+        if let Some(spent) = self.direct.as_mut().and_then(|direct| direct.spent_in_mut(month)) {
             *spent = spent.checked_add(amount).unwrap_or(Fen::MAX);
         }
     }
 
     /// Makes room again in the month of a payment that was refunded, or of a hold that ended.
-    pub(crate) fn undraw(&mut self, amount: Fen, month: Month) {
-        if let Some(spent) = self.direct.as_mut().and_then(|direct| direct.use_of(month)) {
-            *spent = above(*spent, amount);
+    pub(crate) fn uncount_direct_use(&mut self, amount: Fen, month: Month) {
+        if let Some(spent) = self.direct.as_mut().and_then(|direct| direct.spent_in_mut(month)) {
+            *spent = excess(*spent, amount);
         }
     }
 
@@ -238,8 +245,8 @@ impl RelationRecord {
     /// The refusal if so much more would exceed the largest amount. This can happen although
     /// the donor has the money. Refunds to the account still count as used (rule 5b.12), and
     /// their money can be frozen again.
-    pub(crate) fn cannot_hold(&self, more: Fen) -> Option<Refusal> {
-        (more > self.room()).then_some(Refusal::AmountOverflow)
+    pub(crate) fn why_cannot_add(&self, more: Fen) -> Option<Refusal> {
+        (more > self.headroom()).then_some(Refusal::AmountOverflow)
     }
 
     fn used_or_held(&self) -> Fen {
@@ -248,7 +255,7 @@ impl RelationRecord {
 
     /// The unused part that came from the first wallet. It pays first.
     pub fn historic(&self) -> Fen {
-        above(self.historic_until, self.used_or_held())
+        excess(self.historic_until, self.used_or_held())
     }
 
     /// Adds quota of the first wallet, which is unused already.
@@ -259,54 +266,54 @@ impl RelationRecord {
 
     /// Takes back unused quota of the first wallet. If all of it goes, the relation may take some over again.
     pub(crate) fn recall_import(&mut self, amount: Fen) {
-        self.imported = self.imported.map(|imported| above(imported, amount)).filter(|left| !left.is_zero());
-        self.historic_until = above(self.historic_until, amount);
-        self.free(amount);
+        self.imported = self.imported.map(|imported| excess(imported, amount)).filter(|left| !left.is_zero());
+        self.historic_until = excess(self.historic_until, amount);
+        self.release(amount);
     }
 
-    fn take(&mut self, amount: Fen) {
+    fn take_unused(&mut self, amount: Fen) {
         self.unused = self.unused.checked_sub(amount).expect("checked to be unused");
     }
 
     /// Puts quota back that was used or held.
-    fn put_back(&mut self, amount: Fen) {
+    fn add_unused(&mut self, amount: Fen) {
         self.unused = self.unused.checked_add(amount).expect("within the limit");
-        self.limit_historic();
+        self.clamp_historic();
     }
 
     /// Keeps the unused quota of the first wallet within all unused quota, and within what was taken over.
-    fn limit_historic(&mut self) {
-        let most = self.unused.min(self.imported.unwrap_or(Fen::ZERO));
-        let until = self.used_or_held().checked_add(most).expect("within the limit");
+    fn clamp_historic(&mut self) {
+        let left_of = self.unused.min(self.imported.unwrap_or(Fen::ZERO));
+        let until = self.used_or_held().checked_add(left_of).expect("within the limit");
         self.historic_until = self.historic_until.min(until);
     }
 
     /// Removes unused quota. The money belongs to the donor again. Quota of the first wallet stays longest.
-    pub(crate) fn free(&mut self, amount: Fen) {
-        self.take(amount);
-        self.give_back(amount);
-        self.limit_historic();
+    pub(crate) fn release(&mut self, amount: Fen) {
+        self.take_unused(amount);
+        self.reduce_limit(amount);
+        self.clamp_historic();
     }
 
     /// The most that can be added to the limit.
-    pub(crate) fn room(&self) -> Fen {
-        above(Fen::MAX, self.limit)
+    pub(crate) fn headroom(&self) -> Fen {
+        excess(Fen::MAX, self.limit)
     }
 
     /// Spends unused quota.
     pub(crate) fn spend(&mut self, amount: Fen) {
         self.used = self.used.checked_add(amount).expect("within the limit");
-        self.take(amount);
+        self.take_unused(amount);
     }
 
     /// Returns quota that was spent.
     pub(crate) fn restore(&mut self, amount: Fen) {
         self.used = self.used.checked_sub(amount).expect("used holds every leg not refunded");
-        self.put_back(amount);
+        self.add_unused(amount);
     }
 
     /// Takes money out of the limit that returns to the donor.
-    pub(crate) fn give_back(&mut self, amount: Fen) {
+    pub(crate) fn reduce_limit(&mut self, amount: Fen) {
         self.limit = self.limit.checked_sub(amount).expect("limit = used + held + unused");
         if self.direct.is_none() {
             self.returned = self.returned.plus(amount);
@@ -314,16 +321,16 @@ impl RelationRecord {
     }
 
     /// Removes all unused quota, and returns its amount. The money belongs to the donor again.
-    pub(crate) fn free_unused(&mut self) -> Fen {
+    pub(crate) fn release_unused(&mut self) -> Fen {
         let unused = self.unused;
-        self.free(unused);
+        self.release(unused);
         unused
     }
 
     /// Holds unused quota.
     pub(crate) fn hold(&mut self, amount: Fen) {
         self.held = self.held.checked_add(amount).expect("limit = used + held + unused");
-        self.take(amount);
+        self.take_unused(amount);
     }
 
     /// Spends held quota.
@@ -333,16 +340,16 @@ impl RelationRecord {
     }
 
     /// Releases held quota.
-    pub(crate) fn unhold(&mut self, amount: Fen) {
+    pub(crate) fn release_held(&mut self, amount: Fen) {
         self.held = self.held.checked_sub(amount).expect("held is the sum of the legs held");
-        self.put_back(amount);
+        self.add_unused(amount);
     }
 
     /// Removes held quota. The money belongs to the donor again.
     pub(crate) fn drop_held(&mut self, amount: Fen) {
         self.held = self.held.checked_sub(amount).expect("held is the sum of the legs held");
-        self.historic_until = above(self.historic_until, amount);
-        self.give_back(amount);
+        self.historic_until = excess(self.historic_until, amount);
+        self.reduce_limit(amount);
     }
 }
 
@@ -382,7 +389,7 @@ pub struct OfferRecord {
 impl OfferRecord {
     /// True if it can still be answered. An expired offer cannot, even before a tick returns it
     /// (rule 5b.7).
-    pub(crate) fn waits(&self, now: Stamp) -> bool {
+    pub(crate) fn is_open(&self, now: Stamp) -> bool {
         self.state == OfferState::Open && now < self.returns
     }
 }

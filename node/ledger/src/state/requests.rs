@@ -13,12 +13,14 @@ use core::cmp::Reverse;
 use core::ops::Range;
 use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
-use tables::{Changes, Chunks, Collection, FETCHED_MAX, Index, Kept, Part, Sharded, Storage};
+use tables::{
+    ChangeHasher, Chunks, Collection, HashIndex, MAX_FETCHED_CHUNKS, Part, Persistent, Sharded, Storage,
+};
 
 /// Bytes of an outcome that a record has room for. A payment or a refund with one donor fits.
-const OUTCOME: usize = 88;
+const INLINE_OUTCOME_BYTES: usize = 88;
 /// The memory that longer outcomes take, in bytes for each answer, roughly.
-const LONGER: usize = 16;
+const HEAP_BYTES_PER_ANSWER: usize = 16;
 /// Shards of the index of request ids, and the milliseconds whose ids share one.
 const SHARDS_BY_TIME: (usize, u64) = (256, 128);
 
@@ -46,7 +48,7 @@ pub struct RequestRecord {
     pub reversed_by: Option<Box<Position>>,
     /// The encoded outcome. Few outcomes are ever read again.
     #[serde(with = "codec::raw")]
-    outcome: SmallVec<[u8; OUTCOME]>,
+    outcome: SmallVec<[u8; INLINE_OUTCOME_BYTES]>,
 }
 
 impl RequestRecord {
@@ -74,7 +76,7 @@ impl RequestRecord {
     pub fn outcome(&self) -> Outcome {
         // An outcome in the form for later fields begins with its version, and any other with 0 or 1.
         let outcome = match self.outcome.first() {
-            Some(&codec::GROWN) => codec::decode(&self.outcome),
+            Some(&codec::EXTENDED_VERSION) => codec::decode(&self.outcome),
             _ => codec::from_bytes(&self.outcome),
         };
         outcome.expect("it was encoded here")
@@ -88,115 +90,115 @@ impl RequestRecord {
 }
 
 /// An answer with the request that it belongs to.
-type Answered = (Identity, RequestRecord);
+type Remembered = (Identity, RequestRecord);
 /// A place with its old answer.
-type Put = (u32, Option<Answered>);
+type UndoEntry = (u32, Option<Remembered>);
 
 /// Answers by request id and caller.
 #[derive(Clone, Debug)]
 pub struct Requests {
     /// The places in `answers`.
-    index: Index,
+    index: HashIndex,
     /// The answers. Forgotten ones leave an empty place.
-    answers: Chunks<Option<Answered>>,
+    answers: Chunks<Option<Remembered>>,
     /// Empty places, possibly with some that are used again. The lowest one is used first, so
     /// that all nodes store the same bytes.
     free: BinaryHeap<Reverse<u32>>,
     /// Places by the time of their request ids, in seconds.
-    by_second: BTreeMap<u64, Second>,
+    by_second: BTreeMap<u64, SecondBucket>,
     /// For a forecast: the number of places before it, and the old answers in the places that
     /// it has changed.
-    before: Option<(usize, Vec<Put>)>,
+    undo_log: Option<(usize, Vec<UndoEntry>)>,
 }
 
 impl Default for Requests {
     fn default() -> Requests {
         let (answers, free, by_second) = Default::default();
-        Requests { index: Index::of(SHARDS_BY_TIME.0), answers, free, by_second, before: None }
+        Requests { index: HashIndex::with_shards(SHARDS_BY_TIME.0), answers, free, by_second, undo_log: None }
     }
 }
 
 /// Places of the requests of one second.
 #[derive(Clone, Debug, Default)]
-struct Second {
-    places: Vec<u32>,
+struct SecondBucket {
+    slots: Vec<u32>,
     /// True if the places are sorted, with the oldest request last.
     sorted: bool,
 }
 
-fn at(answers: &Chunks<Option<Answered>>, place: u32) -> &Answered {
-    answers[place as usize].as_ref().expect("the index names places in use")
+fn at(answers: &Chunks<Option<Remembered>>, slot: u32) -> &Remembered {
+    answers[slot as usize].as_ref().expect("the index names places in use")
 }
 
 impl Requests {
     fn find(&self, identity: Identity) -> Option<u32> {
-        let is_it = |place: usize| at(&self.answers, place as u32).0 == identity;
-        self.index.find(identity.0, is_it).map(|place| place as u32) // `add` limits the number of places
+        let matches = |slot: usize| at(&self.answers, slot as u32).0 == identity;
+        self.index.find(identity.0, matches).map(|slot| slot as u32) // `add` limits the number of places
     }
 
     /// Adds an answer to the index and to its second.
-    fn enter(&mut self, identity: Identity, place: u32) {
-        self.index.insert(identity.0, place as usize);
+    fn add_to_indexes(&mut self, identity: Identity, slot: u32) {
+        self.index.insert(identity.0, slot as usize);
         let second = self.by_second.entry(identity.0.time_ms() / 1_000).or_default();
-        second.places.push(place);
+        second.slots.push(slot);
         second.sorted = false;
     }
 
-    fn leave(&mut self, identity: Identity, place: u32) {
-        self.index.remove(identity.0, place as usize);
+    fn remove_from_indexes(&mut self, identity: Identity, slot: u32) {
+        self.index.remove(identity.0, slot as usize);
         let time = identity.0.time_ms() / 1_000;
         let second = self.by_second.get_mut(&time).expect("every answer is in its second");
-        let found = second.places.iter().rposition(|found| *found == place);
-        second.places.remove(found.expect("every answer is in its second"));
-        if second.places.is_empty() {
+        let found = second.slots.iter().rposition(|found| *found == slot);
+        second.slots.remove(found.expect("every answer is in its second"));
+        if second.slots.is_empty() {
             self.by_second.remove(&time);
         }
     }
 
     /// The first empty place, if there is one.
-    fn vacant(&mut self) -> Option<u32> {
-        let mut free = core::iter::from_fn(|| self.free.pop()).map(|Reverse(place)| place);
-        free.find(|place| (*place as usize) < self.answers.len() && self.answers[*place as usize].is_none())
+    fn take_free_slot(&mut self) -> Option<u32> {
+        let mut free = core::iter::from_fn(|| self.free.pop()).map(|Reverse(slot)| slot);
+        free.find(|slot| (*slot as usize) < self.answers.len() && self.answers[*slot as usize].is_none())
     }
 
     /// Puts an answer into a place, or empties it.
-    fn put(&mut self, place: u32, answer: Option<Answered>) {
+    fn put(&mut self, slot: u32, answer: Option<Remembered>) {
         let next = answer.as_ref().map(|(identity, _)| *identity);
-        self.answers.mark(place as usize);
-        let old = core::mem::replace(self.answers.change(place as usize), answer);
+        self.answers.mark_changed(slot as usize);
+        let old = core::mem::replace(self.answers.record_mut(slot as usize), answer);
         let known = old.as_ref().map(|(identity, _)| *identity);
         if known != next {
-            known.into_iter().for_each(|identity| self.leave(identity, place));
-            next.into_iter().for_each(|identity| self.enter(identity, place));
+            known.into_iter().for_each(|identity| self.remove_from_indexes(identity, slot));
+            next.into_iter().for_each(|identity| self.add_to_indexes(identity, slot));
         }
         if next.is_none() {
-            self.free.push(Reverse(place));
+            self.free.push(Reverse(slot));
         }
-        if let Some((_, before)) = &mut self.before {
-            before.push((place, old));
+        if let Some((_, undo_log)) = &mut self.undo_log {
+            undo_log.push((slot, old));
         }
     }
 
     /// The requests whose answers the last entry has changed. Forgotten ones are not among them.
     pub fn changed(&self) -> impl Iterator<Item = Identity> {
-        let answers = self.answers.changed().iter().filter_map(|place| self.answers[*place].as_ref());
+        let answers = self.answers.changed().iter().filter_map(|slot| self.answers[*slot].as_ref());
         answers.map(|(identity, _)| *identity)
     }
 
     /// The answer to this request.
     pub fn get(&self, identity: Identity) -> Option<&RequestRecord> {
-        self.find(identity).map(|place| &at(&self.answers, place).1)
+        self.find(identity).map(|slot| &at(&self.answers, slot).1)
     }
 
     /// Reads the places of these ids in the index side by side, so that the processor has them at hand.
-    pub(crate) fn warm(&self, requests: impl Iterator<Item = RequestId>) {
-        core::hint::black_box(self.index.guess(requests));
+    pub(crate) fn prefetch(&self, requests: impl Iterator<Item = RequestId>) {
+        core::hint::black_box(self.index.probe(requests));
     }
 
     /// Remembers an answer.
     pub fn set(&mut self, identity: Identity, record: RequestRecord) {
         match self.find(identity) {
-            Some(place) => self.put(place, Some((identity, record))),
+            Some(slot) => self.put(slot, Some((identity, record))),
             None => self.add(identity, record),
         }
     }
@@ -204,48 +206,48 @@ impl Requests {
     /// Remembers the answer to a new request.
     pub(crate) fn add(&mut self, identity: Identity, record: RequestRecord) {
         debug_assert!(self.find(identity).is_none());
-        if let Some(place) = self.vacant() {
-            return self.put(place, Some((identity, record)));
+        if let Some(slot) = self.take_free_slot() {
+            return self.put(slot, Some((identity, record)));
         }
-        let place = u32::try_from(self.answers.len()).expect("there is room for four billion answers");
+        let slot = u32::try_from(self.answers.len()).expect("there is room for four billion answers");
         self.answers.push(Some((identity, record)));
-        self.enter(identity, place);
-        if let Some((_, before)) = &mut self.before {
-            before.push((place, None));
+        self.add_to_indexes(identity, slot);
+        if let Some((_, undo_log)) = &mut self.undo_log {
+            undo_log.push((slot, None));
         }
     }
 
     /// Forgets an answer.
     pub fn remove(&mut self, identity: Identity) {
-        if let Some(place) = self.find(identity) {
-            self.put(place, None);
+        if let Some(slot) = self.find(identity) {
+            self.put(slot, None);
         }
     }
 
     /// The oldest request, if its answer no longer counts. A request that was decided long
     /// after its id was made stays. Newer ones then wait behind it, for one window at most.
-    pub(crate) fn forgettable(&self, cutoff: u64) -> Option<Identity> {
+    pub(crate) fn oldest_expired(&self, cutoff: u64) -> Option<Identity> {
         let (_, second) = self.by_second.first_key_value()?;
-        let answers = || second.places.iter().map(|place| at(&self.answers, *place));
+        let answers = || second.slots.iter().map(|slot| at(&self.answers, *slot));
         let oldest =
             if second.sorted { answers().next_back() } else { answers().min_by_key(|answer| answer.0) };
         let (identity, record) = oldest?;
-        let counts = identity.0.time_ms() >= cutoff || record.is_remembered(identity.0, cutoff);
-        (!counts).then_some(*identity)
+        let is_live = identity.0.time_ms() >= cutoff || record.is_remembered(identity.0, cutoff);
+        (!is_live).then_some(*identity)
     }
 
     /// Forgets the oldest answers that no longer count, up to this number. Returns how many
     /// there were, and the id of the last one.
-    pub(crate) fn forget(&mut self, cutoff: u64, most: usize) -> (usize, Option<RequestId>) {
+    pub(crate) fn forget_expired(&mut self, cutoff: u64, most: usize) -> (usize, Option<RequestId>) {
         let mut forgotten = 0;
         let mut last = None;
         while forgotten < most {
             if let Some(mut first) = self.by_second.first_entry().filter(|first| !first.get().sorted) {
-                let Second { places, sorted } = first.get_mut();
-                places.sort_unstable_by_key(|place| Reverse(at(&self.answers, *place).0));
+                let SecondBucket { slots, sorted } = first.get_mut();
+                slots.sort_unstable_by_key(|slot| Reverse(at(&self.answers, *slot).0));
                 *sorted = true;
             }
-            let Some(identity) = self.forgettable(cutoff) else { break };
+            let Some(identity) = self.oldest_expired(cutoff) else { break };
             self.remove(identity);
             forgotten = forgotten + 1;
             last = Some(identity.0);
@@ -259,14 +261,14 @@ impl Requests {
     }
 
     /// The number of places for answers. Some are empty.
-    pub(crate) fn places(&self) -> usize {
+    pub(crate) fn slot_count(&self) -> usize {
         self.answers.len()
     }
 
     /// The answers in these places.
-    pub(crate) fn within(&self, places: Range<usize>) -> impl Iterator<Item = &Answered> {
-        self.answers.read_ahead(places.clone());
-        places.filter_map(|place| self.answers[place].as_ref())
+    pub(crate) fn within(&self, slots: Range<usize>) -> impl Iterator<Item = &Remembered> {
+        self.answers.prefetch(slots.clone());
+        slots.filter_map(|slot| self.answers[slot].as_ref())
     }
 
     /// The number of remembered answers.
@@ -280,16 +282,16 @@ impl Requests {
     }
 }
 
-impl Kept for Requests {
+impl Persistent for Requests {
     /// Adds the changed answers, and frees the memory of forgotten ones.
-    fn write_changes(&mut self, out: &mut Changes) {
+    fn hash_changes(&mut self, out: &mut ChangeHasher) {
         let changed = self.answers.changed().to_vec();
-        for place in &changed {
-            out.add(&(*place as u32, &self.answers[*place]));
+        for slot in &changed {
+            out.add(&(*slot as u32, &self.answers[*slot]));
         }
-        for place in changed {
-            if self.answers[place].is_none() {
-                self.answers.release(place);
+        for slot in changed {
+            if self.answers[slot].is_none() {
+                self.answers.release_if_empty(slot);
             }
         }
         let mut used = self.answers.len();
@@ -298,7 +300,7 @@ impl Kept for Requests {
         }
         if used < self.answers.len() {
             self.answers.truncate(used);
-            self.free.retain(|Reverse(place)| (*place as usize) < used);
+            self.free.retain(|Reverse(slot)| (*slot as usize) < used);
         }
     }
 
@@ -317,51 +319,51 @@ impl Kept for Requests {
     fn load(&mut self, name: &[u8], value: &[u8]) -> Result<usize, DecodeError> {
         let known = self.answers.len();
         let loaded = self.answers.load(name, value)?;
-        for place in known..self.answers.len() {
-            let identity = self.answers[place].as_ref().map(|(identity, _)| *identity);
-            let place = place as u32; // `add` limits the number of places
+        for slot in known..self.answers.len() {
+            let identity = self.answers[slot].as_ref().map(|(identity, _)| *identity);
+            let slot = slot as u32; // `add` limits the number of places
             match identity {
-                Some(identity) => self.enter(identity, place),
-                None => self.free.push(Reverse(place)),
+                Some(identity) => self.add_to_indexes(identity, slot),
+                None => self.free.push(Reverse(slot)),
             }
         }
-        self.answers.release(known);
+        self.answers.release_if_empty(known);
         Ok(loaded)
     }
 
     fn check(_name: &[u8], value: &[u8]) -> Result<(), DecodeError> {
-        Chunks::<Option<Answered>>::decode(value).map(drop)
+        Chunks::<Option<Remembered>>::decode(value).map(drop)
     }
 }
 
 impl Collection for Requests {
-    fn begin(&mut self, keeps_old: bool) {
-        self.answers.begin();
-        self.before = keeps_old.then(|| (self.answers.len(), Vec::new()));
+    fn begin_entry(&mut self, keep_undo_log: bool) {
+        self.answers.begin_entry();
+        self.undo_log = keep_undo_log.then(|| (self.answers.len(), Vec::new()));
     }
 
     fn undo(&mut self) {
-        let (len, before) = self.before.take().expect("a forecast keeps what was before");
-        before.into_iter().rev().for_each(|(place, answer)| self.put(place, answer));
+        let (len, undo_log) = self.undo_log.take().expect("a forecast keeps what was before");
+        undo_log.into_iter().rev().for_each(|(slot, answer)| self.put(slot, answer));
         if len < self.answers.len() {
             self.answers.truncate(len);
         }
     }
 
-    fn store_in(&mut self, storage: &Arc<dyn Storage>, table: u8) {
-        self.answers.store_in(storage.clone(), table);
+    fn attach_storage(&mut self, storage: &Arc<dyn Storage>, table: u8) {
+        self.answers.attach_storage(storage.clone(), table);
     }
 
     fn evict(&mut self) {
         self.answers.evict();
     }
 
-    fn is_unsettled(&self) -> bool {
-        self.answers.unsettled() > FETCHED_MAX
+    fn needs_trim(&self) -> bool {
+        self.answers.fetched_count() > MAX_FETCHED_CHUNKS
     }
 
-    fn settle(&mut self) {
-        self.answers.settle();
+    fn trim_fetched(&mut self) {
+        self.answers.trim_fetched();
     }
 
     fn keep_whole_chunks(&mut self, is_roomy: bool) {
@@ -370,6 +372,8 @@ impl Collection for Requests {
 
     fn resident_bytes(&self) -> usize {
         // Each answer has a place in its second, and each empty place one among the free ones.
-        self.answers.resident_bytes(LONGER) + self.index.bytes() + self.answers.len() * 2 * size_of::<u32>()
+        self.answers.resident_bytes(HEAP_BYTES_PER_ANSWER)
+            + self.index.bytes()
+            + self.answers.len() * 2 * size_of::<u32>()
     }
 }

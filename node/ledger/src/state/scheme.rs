@@ -14,8 +14,8 @@ use serde::{Deserialize, Serialize};
 
 /// Adds a value that applies from a date on. It comes after those of the same date.
 pub(crate) fn add_version<T>(versions: &mut Vec<(Stamp, T)>, from: Stamp, value: T) {
-    let place = versions.partition_point(|(date, _)| *date <= from);
-    versions.insert(place, (from, value));
+    let index = versions.partition_point(|(date, _)| *date <= from);
+    versions.insert(index, (from, value));
 }
 
 /// The last value that applies at this moment.
@@ -26,15 +26,16 @@ pub(super) fn in_force<T: Copy>(versions: &[(Stamp, T)], at: Stamp) -> Option<T>
 impl State {
     /// True if money may move between two areas now. Within a province it always may, and
     /// otherwise both areas must be open (rule 5b.4).
-    pub(crate) fn open_between(&self, one: Area, other: Area) -> bool {
-        let is_open =
-            |area| self.areas.get(self.area_now(area)).is_some_and(|record| record.open_at(self.now));
+    pub(crate) fn is_open_between(&self, one: Area, other: Area) -> bool {
+        let is_open = |area| {
+            self.areas.get(self.effective_area(area)).is_some_and(|record| record.is_open_at(self.now))
+        };
         one.province() == other.province() || is_open(one) && is_open(other)
     }
 
     /// The terms of an area that are in force.
     pub(crate) fn area_terms(&self, area: Area) -> AreaTerms {
-        self.areas.get(self.area_now(area)).map(|record| record.terms_at(self.now)).unwrap_or_default()
+        self.areas.get(self.effective_area(area)).map(|record| record.terms_at(self.now)).unwrap_or_default()
     }
 
     /// The terms of a province that are in force.
@@ -49,13 +50,13 @@ impl State {
 
     /// The same for the transaction at a position, which had this time. Later transactions never change the answer, even
     /// if they have the same time or, after time was set back, an earlier one.
-    pub(crate) fn kept_outside(&self, area: Area, at: Stamp, position: Position) -> bool {
+    pub(crate) fn was_kept_outside(&self, area: Area, at: Stamp, position: Position) -> bool {
         let versions = self.provinces.get(area.province()).and_then(|record| record.keeping.as_deref());
-        let known = versions
+        let version = versions
             .unwrap_or_default()
             .iter()
             .rfind(|(from, keeping)| *from <= at && keeping.set < position);
-        known.is_some_and(|(_, keeping)| keeping.outside)
+        version.is_some_and(|(_, keeping)| keeping.outside)
     }
 
     /// True if the person's account is kept outside the ledger now.
@@ -153,7 +154,7 @@ pub struct AreaRecord {
 impl AreaRecord {
     /// True if the area is open for cross-province aid at this moment. The opening that started
     /// last decides. So a later opening replaces an earlier one from its own start on.
-    pub fn open_at(&self, at: Stamp) -> bool {
+    pub fn is_open_at(&self, at: Stamp) -> bool {
         in_force(&self.openings, at).is_some_and(|until| until.is_none_or(|until| at < until))
     }
 
@@ -215,7 +216,7 @@ pub struct CalendarRecord {
 
 impl CalendarRecord {
     /// True if this day of the year is a working day.
-    pub fn is_worked(&self, day: Day) -> bool {
+    pub fn is_working_day(&self, day: Day) -> bool {
         if day.is_weekend() {
             self.workdays.binary_search(&day).is_ok()
         } else {

@@ -1,11 +1,11 @@
 //! The values in requests, and the parties that send them.
 
-pub use super::parameters::{AreaTerms, Keeping, Level, Policy, ProvinceTerms};
-pub use super::words::{
+pub use super::insurance::{
     CancellationStep, Credential, CredentialKind, CreditKind, DebitReason, DeclineReason, DirectLimits,
     DisputeReason, Expiry, InstitutionKind, Insurance, InsuranceStatus, Invoice, Kinship, KinshipScope,
     Party, PayoutReason, Premium, Spend, SuspensionReason, Tariff, Termination,
 };
+pub use super::parameters::{AreaTerms, FundLevel, Keeping, Policy, ProvinceTerms};
 
 use crate::id::{Area, Institution, Person, Province};
 use serde::{Deserialize, Serialize};

@@ -12,11 +12,11 @@ impl Digest {
     /// Hashes one record: the bytes of its key and of its value.
     pub fn of(key: &[u8], value: &[u8]) -> Digest {
         // In one piece, blake3 hashes all KiB side by side. That saves more than the copy costs.
-        let mut all = Vec::with_capacity(4 + key.len() + value.len());
-        all.extend_from_slice(&(key.len() as u32).to_le_bytes());
-        all.extend_from_slice(key);
-        codec::copy_into(value, &mut all);
-        Digest::from_bytes(blake3::hash(&all).as_bytes())
+        let mut input = Vec::with_capacity(4 + key.len() + value.len());
+        input.extend_from_slice(&(key.len() as u32).to_le_bytes());
+        input.extend_from_slice(key);
+        codec::copy_into(value, &mut input);
+        Digest::from_bytes(blake3::hash(&input).as_bytes())
     }
 
     /// The digest with these bytes.
@@ -38,7 +38,7 @@ impl Digest {
     }
 
     /// The digest without a part of it.
-    pub fn less(self, part: Digest) -> Digest {
+    pub fn minus(self, part: Digest) -> Digest {
         let mut lanes = self.0;
         for (sum, lane) in lanes.iter_mut().zip(part.0) {
             *sum = sum.wrapping_sub(lane);

@@ -89,8 +89,8 @@ impl fmt::Display for Area {
 pub struct Person(#[serde(with = "crate::codec::sixteen")] pub [u8; 16]);
 
 impl Hash for Person {
-    fn hash<H: Hasher>(&self, to: &mut H) {
-        to.write_u128(u128::from_le_bytes(self.0));
+    fn hash<H: Hasher>(&self, serializer: &mut H) {
+        serializer.write_u128(u128::from_le_bytes(self.0));
     }
 }
 
@@ -122,17 +122,17 @@ impl TryFrom<(u64, u32)> for Institution {
         let mut code = [0; 12];
         code[..8].copy_from_slice(&head.to_le_bytes());
         code[8..].copy_from_slice(&tail.to_le_bytes());
-        Institution::of(code).ok_or("not the form of an institution code")
+        Institution::from_bytes(code).ok_or("not the form of an institution code")
     }
 }
 
 impl Institution {
     /// The institution with this code, if the code is well-formed.
     pub fn new(code: &str) -> Option<Institution> {
-        Institution::of(code.as_bytes().try_into().ok()?)
+        Institution::from_bytes(code.as_bytes().try_into().ok()?)
     }
 
-    fn of(bytes: [u8; 12]) -> Option<Institution> {
+    fn from_bytes(bytes: [u8; 12]) -> Option<Institution> {
         let letter = matches!(bytes[0], b'H' | b'P');
         let digits = bytes[1..].iter().all(u8::is_ascii_digit);
         (letter && digits).then_some(Institution(bytes))
@@ -166,7 +166,7 @@ pub struct Position {
 
 impl Position {
     /// The next possible position.
-    pub fn following(self) -> Position {
+    pub fn next(self) -> Position {
         match self.offset.checked_add(1) {
             Some(offset) => Position { offset, ..self },
             None => Position { index: self.index.saturating_add(1), offset: 0 },
@@ -227,25 +227,25 @@ impl FileNumber {
     pub fn new(text: &str) -> Option<FileNumber> {
         let is_plain = (1..=Self::PLAIN_BYTES).contains(&text.len())
             && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-');
-        pad(text).filter(|_| is_plain || Self::official(text).is_some()).map(FileNumber)
+        pad(text).filter(|_| is_plain || Self::parse_official(text).is_some()).map(FileNumber)
     }
 
     /// Checks the form of an official number: up to 12 Chinese characters, the year, and up to 6 digits.
-    fn official(text: &str) -> Option<()> {
+    fn parse_official(text: &str) -> Option<()> {
         let (office, rest) = text.strip_suffix('号')?.split_once('〔')?;
         let (year, serial) = rest.split_once('〕')?;
         let serial = serial.strip_prefix('第').unwrap_or(serial);
-        let fits = (1..=12).contains(&office.chars().count())
+        let is_valid = (1..=12).contains(&office.chars().count())
             && office.chars().all(|letter| matches!(letter, '\u{4e00}'..='\u{9fff}'))
             && year.len() == 4
             && (1..=6).contains(&serial.len())
             && year.bytes().chain(serial.bytes()).all(|byte| byte.is_ascii_digit());
-        fits.then_some(())
+        is_valid.then_some(())
     }
 
     /// The number as text.
     pub fn as_str(&self) -> &str {
-        padded(&self.0)
+        unpad(&self.0)
     }
 
     /// The lowest level of the rules at which all nodes can read this number.
@@ -254,29 +254,29 @@ impl FileNumber {
     }
 
     /// The bytes that are stored. The first one says how many they are.
-    fn stored(bytes: &[u8; Self::OFFICIAL_BYTES]) -> &[u8] {
+    fn stored_bytes(bytes: &[u8; Self::OFFICIAL_BYTES]) -> &[u8] {
         if bytes[0].is_ascii() { &bytes[..Self::PLAIN_BYTES] } else { bytes }
     }
 }
 
 impl fmt::Debug for FileNumber {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_tuple("FileNumber").field(&Self::stored(&self.0)).finish()
+        f.debug_tuple("FileNumber").field(&Self::stored_bytes(&self.0)).finish()
     }
 }
 
 /// A tuple is stored without its length.
 impl Serialize for FileNumber {
-    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        let bytes = Self::stored(&self.0);
-        let mut tuple = to.serialize_tuple(bytes.len())?;
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let bytes = Self::stored_bytes(&self.0);
+        let mut tuple = serializer.serialize_tuple(bytes.len())?;
         bytes.iter().try_for_each(|byte| tuple.serialize_element(byte))?;
         tuple.end()
     }
 }
 
 impl<'de> Deserialize<'de> for FileNumber {
-    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<FileNumber, D::Error> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<FileNumber, D::Error> {
         struct Bytes;
         impl<'de> Visitor<'de> for Bytes {
             type Value = FileNumber;
@@ -288,16 +288,16 @@ impl<'de> Deserialize<'de> for FileNumber {
             fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<FileNumber, A::Error> {
                 let mut bytes = [0; FileNumber::OFFICIAL_BYTES];
                 let mut read = 0;
-                while read < FileNumber::stored(&bytes).len() {
+                while read < FileNumber::stored_bytes(&bytes).len() {
                     bytes[read] = items.next_element()?.ok_or_else(|| Error::invalid_length(read, &self))?;
                     read += 1;
                 }
-                FileNumber::new(padded(&bytes))
+                FileNumber::new(unpad(&bytes))
                     .filter(|number| number.0 == bytes)
                     .ok_or_else(|| Error::custom("not the form of a file number"))
             }
         }
-        from.deserialize_tuple(FileNumber::OFFICIAL_BYTES, Bytes)
+        deserializer.deserialize_tuple(FileNumber::OFFICIAL_BYTES, Bytes)
     }
 }
 
@@ -308,14 +308,14 @@ impl<'de> Deserialize<'de> for FileNumber {
 pub struct Reference([u8; 64]);
 
 impl Serialize for Reference {
-    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        to.serialize_str(self.as_str())
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_str(self.as_str())
     }
 }
 
 /// Reads the text in place. A `String` would allocate memory for the length that the bytes claim.
 impl<'de> Deserialize<'de> for Reference {
-    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Reference, D::Error> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Reference, D::Error> {
         struct Text;
         impl Visitor<'_> for Text {
             type Value = Reference;
@@ -328,20 +328,20 @@ impl<'de> Deserialize<'de> for Reference {
                 Reference::new(text).ok_or_else(|| E::custom("not the form of a reference"))
             }
         }
-        from.deserialize_str(Text)
+        deserializer.deserialize_str(Text)
     }
 }
 
 impl Reference {
     /// The reference, if it is well-formed.
     pub fn new(text: &str) -> Option<Reference> {
-        let fits = text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_./:".contains(&byte));
-        pad(text).filter(|_| fits && !text.is_empty()).map(Reference)
+        let is_valid = text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_./:".contains(&byte));
+        pad(text).filter(|_| is_valid && !text.is_empty()).map(Reference)
     }
 
     /// The reference as text.
     pub fn as_str(&self) -> &str {
-        padded(&self.0)
+        unpad(&self.0)
     }
 }
 
@@ -364,8 +364,8 @@ impl TryFrom<u64> for MedType {
     fn try_from(bytes: u64) -> Result<MedType, &'static str> {
         let bytes = bytes.to_le_bytes();
         let digits = bytes.iter().take_while(|byte| byte.is_ascii_digit()).count();
-        let fits = digits >= 2 && bytes[digits..].iter().all(|byte| *byte == 0);
-        fits.then_some(MedType(bytes)).ok_or("not the form of a med_type")
+        let is_valid = digits >= 2 && bytes[digits..].iter().all(|byte| *byte == 0);
+        is_valid.then_some(MedType(bytes)).ok_or("not the form of a med_type")
     }
 }
 
@@ -377,13 +377,13 @@ impl MedType {
 
     /// The kind of service, if it is well-formed.
     pub fn new(text: &str) -> Option<MedType> {
-        let fits = text.len() >= 2 && text.bytes().all(|byte| byte.is_ascii_digit());
-        pad(text).filter(|_| fits).map(MedType)
+        let is_valid = text.len() >= 2 && text.bytes().all(|byte| byte.is_ascii_digit());
+        pad(text).filter(|_| is_valid).map(MedType)
     }
 
     /// The kind as text.
     pub fn as_str(&self) -> &str {
-        padded(&self.0)
+        unpad(&self.0)
     }
 
     /// The national kind: the first two digits.
@@ -400,7 +400,7 @@ fn pad<const N: usize>(text: &str) -> Option<[u8; N]> {
 }
 
 /// The text before the padding, or an empty one if it is not UTF-8.
-fn padded(bytes: &[u8]) -> &str {
+fn unpad(bytes: &[u8]) -> &str {
     let end = bytes.iter().position(|byte| *byte == 0).unwrap_or(bytes.len());
     core::str::from_utf8(&bytes[..end]).unwrap_or_default()
 }
@@ -411,8 +411,8 @@ fn padded(bytes: &[u8]) -> &str {
 pub struct RequestId(#[serde(with = "crate::codec::sixteen")] pub [u8; 16]);
 
 impl Hash for RequestId {
-    fn hash<H: Hasher>(&self, to: &mut H) {
-        to.write_u128(u128::from_le_bytes(self.0));
+    fn hash<H: Hasher>(&self, serializer: &mut H) {
+        serializer.write_u128(u128::from_le_bytes(self.0));
     }
 }
 

@@ -61,13 +61,13 @@ pub const IDS_MAX: usize = 32;
 pub const PREDECESSORS_MAX: usize = 16;
 
 /// Other months or days whose use of a limit is kept, in case time is set back.
-pub const USES_KEPT: usize = 12;
+pub const USAGE_PERIODS_MAX: usize = 12;
 
 /// The most days after a death in which its last bills may be paid.
 pub const LAST_BILL_DAYS_MAX: u16 = 365;
 
 /// Relations of a donor that the refusal of a debit looks at.
-pub const FROZEN_FOR_MAX: usize = 256;
+pub const FROZEN_RELATIONS_MAX: usize = 256;
 
 /// Payments that are found by one reference. Of more, the newest are found. So many payments cannot be
 /// reversed by their reference.

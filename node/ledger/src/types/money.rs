@@ -83,17 +83,17 @@ impl Sum {
     }
 
     /// Adds another sum.
-    pub const fn and(self, other: Sum) -> Sum {
+    pub const fn plus_sum(self, other: Sum) -> Sum {
         Sum(self.0 + other.0)
     }
 
     /// Subtracts another sum. The result is 0 if that one is larger.
-    pub const fn less(self, other: Sum) -> Sum {
+    pub const fn saturating_sub(self, other: Sum) -> Sum {
         Sum(self.0.saturating_sub(other.0))
     }
 
     /// The sum as one amount, if it is not larger than [`Fen::MAX`].
-    pub fn amount(self) -> Option<Fen> {
+    pub fn to_fen(self) -> Option<Fen> {
         u64::try_from(self.0).ok().and_then(Fen::new)
     }
 

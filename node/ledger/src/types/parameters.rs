@@ -167,13 +167,13 @@ impl Policy {
     }
 
     /// The level of a fund's usage in percent.
-    pub fn level(&self, percent: u64) -> Level {
+    pub fn fund_level(&self, percent: u64) -> FundLevel {
         if percent >= u64::from(self.red_percent) {
-            Level::Red
+            FundLevel::Red
         } else if percent >= u64::from(self.yellow_percent) {
-            Level::Yellow
+            FundLevel::Yellow
         } else {
-            Level::Normal
+            FundLevel::Normal
         }
     }
 }
@@ -240,7 +240,7 @@ impl Default for Keeping {
 
 /// The level of a fund's usage.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Level {
+pub enum FundLevel {
     /// Below the yellow mark, or without a fund.
     Normal,
     /// From the yellow mark on.

@@ -44,12 +44,12 @@ impl Stamp {
     }
 
     /// The same date and time so many years later. 29 February becomes 1 March.
-    pub const fn years_on(self, years: u16) -> Stamp {
+    pub const fn plus_years(self, years: u16) -> Stamp {
         let day = self.day();
         let (year, month, date) = day.civil();
         let start = Day::first_of(year.saturating_add(years), month).0;
-        let passed = self.0.saturating_add(ZONE_MS) - day.0 as u64 * DAY_MS;
-        Day(start + date as u32 - 1).at_ms(passed)
+        let ms_of_day = self.0.saturating_add(ZONE_MS) - day.0 as u64 * DAY_MS;
+        Day(start + date as u32 - 1).at_ms(ms_of_day)
     }
 }
 

@@ -1,30 +1,30 @@
 //! Runs the rules and the simple model side by side. Both must give the same answers and hold the
 //! same records.
 
+mod coverage;
 mod outside;
 mod pairs;
 mod queries;
 mod replica;
-mod report;
 
+pub use coverage::Coverage;
 pub use replica::Replica;
-pub use report::Report;
 
-use crate::chance::{Dice, Sender, Start, Step};
 use crate::model::Model;
+use crate::random::{Rng, Sender, Start, Step};
 use ledger::rules::{DisputeClearing, LiftSuspension, Suspend};
 use ledger::{Answer, At, Call, Position, Stamp, Transaction, apply, audit, forecast};
 use std::io::Write;
 
 /// An error describes the difference.
-pub type Law = Result<(), String>;
+pub type CheckResult = Result<(), String>;
 
 /// The entries of a history, as they were in the log.
 pub type Log = Vec<(At, Vec<Transaction>)>;
 
 /// The thoroughness of the comparison.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Care {
+pub enum Thoroughness {
     /// Compares the changes of each entry, and everything now and then.
     Quick,
     /// Compares and audits everything after each entry.
@@ -32,11 +32,11 @@ pub enum Care {
 }
 
 /// Entries between two full comparisons in the quick mode.
-const EVERY: u64 = 400;
+const FULL_COMPARISON_INTERVAL: u64 = 400;
 /// Entries after which the states are stored.
-const STORED_EVERY: u64 = 23;
+const STORE_INTERVAL: u64 = 23;
 
-pub struct Pair {
+pub struct Checker {
     pub plain: Replica,
     /// A second state. It makes a forecast before each entry, and restarts whenever it is
     /// stored.
@@ -45,22 +45,22 @@ pub struct Pair {
     pub sender: Sender,
     pub log: Log,
     pub answers: Vec<Answer>,
-    care: Care,
+    thoroughness: Thoroughness,
 }
 
-impl Pair {
-    pub fn new(care: Care) -> Pair {
+impl Checker {
+    pub fn new(thoroughness: Thoroughness) -> Checker {
         let plain = Replica::default();
         let forecasting = Replica::default();
         let model = Model::new();
         let sender = Sender::new();
         let log = vec![];
         let answers = vec![];
-        Pair { plain, forecasting, model, sender, log, answers, care }
+        Checker { plain, forecasting, model, sender, log, answers, thoroughness }
     }
 
     /// Starts a history.
-    pub fn start(&mut self, start: Start, report: &mut Report) -> Law {
+    pub fn start(&mut self, start: Start, report: &mut Coverage) -> CheckResult {
         if start.bare {
             return Ok(());
         }
@@ -68,33 +68,34 @@ impl Pair {
         self.entry(prelude, report)
     }
 
-    pub fn step(&mut self, step: &Step, report: &mut Report) -> Law {
+    pub fn step(&mut self, step: &Step, report: &mut Coverage) -> CheckResult {
         match step {
             Step::Wait(span) => {
                 self.sender.stamp = self.sender.stamp.saturating_add_signed(*span);
                 Ok(())
             }
             Step::Focus(pick) => {
-                self.sender.focus = (pick % 5 > 0).then(|| crate::chance::world::person(*pick));
+                self.sender.focus = (pick % 5 > 0).then(|| crate::random::world::person(*pick));
                 Ok(())
             }
             Step::Flood(pick) => {
                 let flood = self.sender.flood(&self.model, *pick);
                 self.entry(flood, report)
             }
-            Step::Entry(asks) => {
+            Step::Entry(plans) => {
                 let sender = &mut self.sender;
-                let entry = asks.iter().map(|ask| sender.transaction(&self.model, ask)).collect();
+                let entry = plans.iter().map(|plan| sender.transaction(&self.model, plan)).collect();
                 self.entry(entry, report)
             }
         }
     }
 
-    fn entry(&mut self, transactions: Vec<Transaction>, report: &mut Report) -> Law {
+    fn entry(&mut self, transactions: Vec<Transaction>, report: &mut Coverage) -> CheckResult {
         let stamp = self.sender.stamp;
         let at = At { index: self.log.len() as u64 + 1, stamp: Stamp(stamp) };
-        let foreseen = transactions.first().map(|first| forecast(&mut self.forecasting.state, at, first));
-        if at.index.is_multiple_of(STORED_EVERY) {
+        let forecast_outcome =
+            transactions.first().map(|first| forecast(&mut self.forecasting.state, at, first));
+        if at.index.is_multiple_of(STORE_INTERVAL) {
             self.store()?;
         }
         self.log.push((at, transactions));
@@ -107,34 +108,37 @@ impl Pair {
             outside::check(&before, &answers[0], &self.plain.state)?;
         }
         let again = apply(&mut self.forecasting.state, at, transactions);
-        if again != answers || self.forecasting.state.root != self.plain.state.root {
+        if again != answers || self.forecasting.state.digest != self.plain.state.digest {
             return Err(format!("{at:?}: a forecast or a restart leaves a trace"));
         }
-        if foreseen.as_ref() != answers.first().map(|answer| &answer.outcome) {
-            return Err(format!("{at:?} {answers:?}\n  forecast: {foreseen:?}"));
+        if forecast_outcome.as_ref() != answers.first().map(|answer| &answer.outcome) {
+            return Err(format!("{at:?} {answers:?}\n  forecast: {forecast_outcome:?}"));
         }
-        self.model.open_entry(stamp);
-        for (place, (asked, is)) in transactions.iter().zip(&answers).enumerate() {
-            let position = Position { index: at.index, offset: place as u16 };
+        self.model.begin_entry(stamp);
+        for (offset, (transaction, actual)) in transactions.iter().zip(&answers).enumerate() {
+            let position = Position { index: at.index, offset: offset as u16 };
             if let Call::Suspend(Suspend { file, .. })
             | Call::LiftSuspension(LiftSuspension { file, .. })
-            | Call::DisputeClearing(DisputeClearing { file, .. }) = asked.call
-                && self.model.knows(file) != (asked.call.level() <= self.model.rule_level)
+            | Call::DisputeClearing(DisputeClearing { file, .. }) = transaction.call
+                && self.model.accepts_file_number(file) != (transaction.call.level() <= self.model.rule_level)
             {
-                return Err(format!("{position} {asked:?} needs another level"));
+                return Err(format!("{position} {transaction:?} needs another level"));
             }
-            if asked.call.level() >= 5 && self.model.rule_level < 5 {
-                return Err(format!("{position} {asked:?} would not be let into the log"));
+            if transaction.call.level() >= 5 && self.model.rule_level < 5 {
+                return Err(format!("{position} {transaction:?} would not be let into the log"));
             }
-            let should = self.model.answer(position, asked);
-            if *is != should {
-                return Err(format!("{position} {asked:?}\n  contract: {is:?}\n  naive:    {should:?}"));
+            let expected = self.model.answer(position, transaction);
+            if *actual != expected {
+                return Err(format!(
+                    "{position} {transaction:?}\n  contract: {actual:?}\n  naive:    {expected:?}"
+                ));
             }
-            report.note(&self.model, asked, is);
+            report.note(&self.model, transaction, actual);
         }
-        self.model.close_entry(at.index);
+        self.model.end_entry(at.index);
         self.answers.extend(answers);
-        match self.care == Care::Thorough || at.index.is_multiple_of(EVERY) {
+        match self.thoroughness == Thoroughness::Thorough || at.index.is_multiple_of(FULL_COMPARISON_INTERVAL)
+        {
             true => self.compare(),
             false => self.model.compare(&self.plain.state, false),
         }
@@ -142,7 +146,7 @@ impl Pair {
 
     /// Stores both states, and compares their parts. One state then restarts from what was
     /// stored.
-    fn store(&mut self) -> Law {
+    fn store(&mut self) -> CheckResult {
         self.plain.store()?;
         self.forecasting.store()?;
         let plain = &self.plain.stored();
@@ -156,7 +160,7 @@ impl Pair {
     }
 
     /// Compares and audits everything.
-    fn compare(&self) -> Law {
+    fn compare(&self) -> CheckResult {
         self.model.compare(&self.plain.state, true)?;
         self.compare_queries()?;
         let audit = audit(&self.plain.state);
@@ -164,107 +168,117 @@ impl Pair {
     }
 
     /// Makes the last comparison of a history.
-    pub fn end(&mut self) -> Law {
+    pub fn end(&mut self) -> CheckResult {
         self.store()?;
         self.compare()
     }
 }
 
 /// Plays a history on both ledgers.
-pub fn play(start: Start, steps: &[Step], care: Care, report: &mut Report) -> Result<Pair, String> {
-    let mut pair = Pair::new(care);
-    pair.start(start, report)?;
+pub fn play(
+    start: Start,
+    steps: &[Step],
+    thoroughness: Thoroughness,
+    report: &mut Coverage,
+) -> Result<Checker, String> {
+    let mut checker = Checker::new(thoroughness);
+    checker.start(start, report)?;
     for step in steps {
-        pair.step(step, report)?;
+        checker.step(step, report)?;
     }
-    pair.end()?;
-    Ok(pair)
+    checker.end()?;
+    Ok(checker)
 }
 
 /// Plays a random world until so many transactions were decided. If there is a difference, plays it
 /// again more thoroughly and shortens it.
-pub fn play_world(seed: u64, report: &mut Report) -> Result<u64, String> {
-    let mut dice = Dice::new(seed);
-    let start = dice.start();
-    let length = [400, 1_500, 3_000, 3_000, 6_000][(dice.throw() % 5) as usize];
+pub fn play_world(seed: u64, report: &mut Coverage) -> Result<u64, String> {
+    let mut rng = Rng::new(seed);
+    let start = rng.next_start();
+    let length = [400, 1_500, 3_000, 3_000, 6_000][(rng.next_u64() % 5) as usize];
     let length = if start.bare { 300 } else { length };
-    let mut pair = Pair::new(Care::Quick);
+    let mut checker = Checker::new(Thoroughness::Quick);
     let mut steps = vec![];
-    let mut law = pair.start(start, report);
-    while law.is_ok() && pair.answers.len() < length {
-        let step = dice.step();
-        law = pair.step(&step, report);
+    let mut result = checker.start(start, report);
+    while result.is_ok() && checker.answers.len() < length {
+        let step = rng.next_step();
+        result = checker.step(&step, report);
         steps.push(step);
     }
-    match law.and_then(|()| pair.end()) {
-        Ok(()) => Ok(pair.answers.len() as u64),
-        Err(what) => Err(cut_down(start, steps, what)),
+    match result.and_then(|()| checker.end()) {
+        Ok(()) => Ok(checker.answers.len() as u64),
+        Err(difference) => Err(shrink(start, steps, difference)),
     }
 }
 
 /// Plays a short world with a flood of this kind in the middle.
-pub fn play_flood(kind: u8, report: &mut Report) -> Result<u64, String> {
-    let mut dice = Dice::new(u64::from(kind));
+pub fn play_flood(kind: u8, report: &mut Coverage) -> Result<u64, String> {
+    let mut rng = Rng::new(u64::from(kind));
     let start = Start { bare: false, policy: kind };
-    let mut steps: Vec<Step> = (0..80).map(|_| dice.step()).collect();
+    let mut steps: Vec<Step> = (0..80).map(|_| rng.next_step()).collect();
     steps.push(Step::Flood(kind));
-    steps.extend((0..80).map(|_| dice.step()));
-    match play(start, &steps, Care::Quick, report) {
-        Ok(pair) => Ok(pair.answers.len() as u64),
-        Err(what) => Err(cut_down(start, steps, what)),
+    steps.extend((0..80).map(|_| rng.next_step()));
+    match play(start, &steps, Thoroughness::Quick, report) {
+        Ok(checker) => Ok(checker.answers.len() as u64),
+        Err(difference) => Err(shrink(start, steps, difference)),
     }
 }
 
 /// Shortens a history with a difference. It ends at the first difference, and no step can be left
 /// out.
-fn cut_down(start: Start, mut steps: Vec<Step>, mut what: String) -> String {
+fn shrink(start: Start, mut steps: Vec<Step>, mut difference: String) -> String {
     // Shortening takes minutes, and the test runner would hold back a printed line until then.
-    writeln!(std::io::stderr(), "a difference, whose history is being shortened: {what}").expect("written");
-    let differs = |steps: &[Step], care| -> Option<(usize, String)> {
-        let mut pair = Pair::new(care);
-        let mut silent = Report::new();
-        let mut law = pair.start(start, &mut silent);
+    writeln!(std::io::stderr(), "a difference, whose history is being shortened: {difference}")
+        .expect("written");
+    let differs = |steps: &[Step], thoroughness| -> Option<(usize, String)> {
+        let mut checker = Checker::new(thoroughness);
+        let mut silent = Coverage::new();
+        let mut result = checker.start(start, &mut silent);
         let mut done = 0;
-        while law.is_ok() && done < steps.len() {
-            law = pair.step(&steps[done], &mut silent);
+        while result.is_ok() && done < steps.len() {
+            result = checker.step(&steps[done], &mut silent);
             done += 1;
         }
-        let what = law.and_then(|()| pair.end()).err()?;
-        let last = &pair.log[pair.log.len().saturating_sub(8)..];
-        let last: String = last.iter().map(told).collect();
-        Some((done, format!("{what}\nthe last entries:\n{last}")))
+        let difference = result.and_then(|()| checker.end()).err()?;
+        let last = &checker.log[checker.log.len().saturating_sub(8)..];
+        let last: String = last.iter().map(describe_entry).collect();
+        Some((done, format!("{difference}\nthe last entries:\n{last}")))
     };
-    if let Some((done, again)) = differs(&steps, Care::Thorough) {
+    if let Some((done, again)) = differs(&steps, Thoroughness::Thorough) {
         steps.truncate(done);
-        what = again;
+        difference = again;
     }
-    let care = if differs(&steps, Care::Quick).is_some() { Care::Quick } else { Care::Thorough };
+    let thoroughness = if differs(&steps, Thoroughness::Quick).is_some() {
+        Thoroughness::Quick
+    } else {
+        Thoroughness::Thorough
+    };
     let mut size = steps.len() / 2;
     while size > 0 {
         let mut from = 0;
         while from < steps.len() {
             let mut fewer = steps.clone();
             fewer.drain(from..(from + size).min(steps.len()));
-            match differs(&fewer, care) {
+            match differs(&fewer, thoroughness) {
                 Some((done, again)) => {
                     steps = fewer;
                     steps.truncate(done);
-                    what = again;
+                    difference = again;
                 }
                 None => from += size,
             }
         }
         size /= 2;
     }
-    format!("after {} steps: {what}", steps.len())
+    format!("after {} steps: {difference}", steps.len())
 }
 
 /// Describes an entry in a few lines, and a long one by its length.
-fn told((at, asked): &(At, Vec<Transaction>)) -> String {
-    let mut told = format!("entry {} at {}, {} transactions\n", at.index, at.stamp.0, asked.len());
-    let shown = if asked.len() > 20 { 0 } else { asked.len() };
-    for Transaction { request, caller, not_after, call, .. } in asked.iter().take(shown) {
-        told += &format!("  {request:?} {caller:?} {call:?} until {not_after:?}\n");
+fn describe_entry((at, transactions): &(At, Vec<Transaction>)) -> String {
+    let mut text = format!("entry {} at {}, {} transactions\n", at.index, at.stamp.0, transactions.len());
+    let shown = if transactions.len() > 20 { 0 } else { transactions.len() };
+    for Transaction { request, caller, not_after, call, .. } in transactions.iter().take(shown) {
+        text += &format!("  {request:?} {caller:?} {call:?} until {not_after:?}\n");
     }
-    told
+    text
 }

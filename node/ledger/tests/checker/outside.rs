@@ -4,7 +4,7 @@
 //! Such an account grows only by fundings, refunds and transfers that arrive. Its available money falls only by debits
 //! and by undone refunds. So nothing else is spent than what the province has frozen for a quota.
 
-use super::Law;
+use super::CheckResult;
 use ledger::decision::LegRefunded;
 use ledger::state::Account;
 use ledger::{Answer, CaseId, Event, Outcome, PaymentId, Person, State};
@@ -20,7 +20,7 @@ pub fn accounts(state: &State) -> Vec<(Person, Account)> {
 }
 
 /// Checks the step of one transaction, which has led from these accounts to the state.
-pub fn check(before: &[(Person, Account)], answer: &Answer, state: &State) -> Law {
+pub fn check(before: &[(Person, Account)], answer: &Answer, state: &State) -> CheckResult {
     let events: &[Event] = match &answer.outcome {
         Outcome::Done(events) if !answer.repeated => events,
         _ => &[],
@@ -29,9 +29,10 @@ pub fn check(before: &[(Person, Account)], answer: &Answer, state: &State) -> La
     for (person, before) in before.iter().filter(|(_, account)| state.keeps_outside(account.area, state.now))
     {
         let after = state.persons.get(*person).and_then(|record| record.account).expect("accounts stay");
-        let came: u64 = events.iter().map(|event| arrived(state, *person, event)).sum();
-        let went: u64 = events.iter().map(|event| taken(state, *person, event)).sum();
-        if total(&after) > total(before) + came || after.available.get() + went < before.available.get() {
+        let inflow: u64 = events.iter().map(|event| inflow_of(state, *person, event)).sum();
+        let outflow: u64 = events.iter().map(|event| outflow_of(state, *person, event)).sum();
+        if total(&after) > total(before) + inflow || after.available.get() + outflow < before.available.get()
+        {
             return Err(format!(
                 "an account that is kept outside went from {before:?} to {after:?} by {answer:?}"
             ));
@@ -41,7 +42,7 @@ pub fn check(before: &[(Person, Account)], answer: &Answer, state: &State) -> La
 }
 
 /// The money that an event may add to the person's account.
-fn arrived(state: &State, person: Person, event: &Event) -> u64 {
+fn inflow_of(state: &State, person: Person, event: &Event) -> u64 {
     let moves =
         |case: &CaseId| state.cases.get(*case).is_some_and(|case| state.persons.key(case.person) == person);
     match event {
@@ -57,7 +58,7 @@ fn arrived(state: &State, person: Person, event: &Event) -> u64 {
 }
 
 /// The money that an event may take from what the person has available.
-fn taken(state: &State, person: Person, event: &Event) -> u64 {
+fn outflow_of(state: &State, person: Person, event: &Event) -> u64 {
     match event {
         Event::AccountDebited { person: owner, amount, .. } if state.is_same_person(*owner, person) => {
             amount.get()

@@ -1,15 +1,15 @@
 //! The relations that a transaction has touched, and the verbs that can follow one another on a
 //! relation.
 
-use crate::chance::Verb;
 use crate::model::Model;
+use crate::random::Verb;
 use ledger::command::Party;
 use ledger::decision::{LegPaid, LegRefunded};
 use ledger::rules::*;
 use ledger::{Call, Event, Person, RelationId};
 
 /// The verb as which a call counts in pairs. Those of level 5 do to a relation what an older one does, or count as none.
-pub fn kin(call: &Call) -> Verb {
+pub fn equivalent_verb(call: &Call) -> Verb {
     match call {
         Call::BookCredit(_) | Call::DebitAccount(_) => Verb::CreditAccount,
         Call::FundQuota(FundQuota { imported: true, .. }) => Verb::ImportQuota,
@@ -25,28 +25,31 @@ pub fn kin(call: &Call) -> Verb {
 }
 
 /// The relations that a transaction has changed, or whose parties it has changed.
-pub fn touched(model: &Model, call: &Call, events: &[Event]) -> Vec<RelationId> {
+pub fn touched_relations(model: &Model, call: &Call, events: &[Event]) -> Vec<RelationId> {
     let mut found: Vec<RelationId> = vec![];
     let moves = matches!(call, Call::EnrolPerson(_) | Call::MoveWithinProvince(_) | Call::ApplyTransfer(_));
     // Whoever moves may end a hold to which other donors are party. That changes nothing for them.
     for event in events.iter().filter(|event| !(moves && matches!(event, Event::HoldReleased { .. }))) {
-        named(event, &mut found);
+        collect_relations(event, &mut found);
     }
-    if let Some(person) = person(model, call).map(|id| model.whole(id)) {
-        let its =
-            model.bonds.iter().rev().filter(|(_, bond)| bond.donor == person || bond.beneficiary == person);
-        found.extend(its.take(12).map(|(id, _)| *id));
+    if let Some(person) = person(model, call).map(|id| model.first_id(id)) {
+        let relations = model
+            .relations
+            .iter()
+            .rev()
+            .filter(|(_, relation)| relation.donor == person || relation.beneficiary == person);
+        found.extend(relations.take(12).map(|(id, _)| *id));
     }
     if let Call::SetPriority(SetPriority { beneficiary, .. }) = call {
-        let donors = model.donors(model.whole(*beneficiary)).into_iter();
-        found.extend(donors.filter(|id| model.is_alive(&model.bonds[id])));
+        let donors = model.donors(model.first_id(*beneficiary)).into_iter();
+        found.extend(donors.filter(|id| model.is_active(&model.relations[id])));
     }
     found.sort();
     found.dedup();
     found
 }
 
-fn named(event: &Event, found: &mut Vec<RelationId>) {
+fn collect_relations(event: &Event, found: &mut Vec<RelationId>) {
     let mut paid = |legs: &[LegPaid]| found.extend(legs.iter().map(|leg| leg.relation));
     match event {
         Event::SpendAuthorised { legs, .. } | Event::Settled { legs, .. } => paid(legs),
@@ -103,21 +106,21 @@ fn person(model: &Model, call: &Call) -> Option<Person> {
 }
 
 /// The states of a relation.
-const WAITING: u8 = 1;
+const PROPOSED: u8 = 1;
 const FRESH: u8 = 2; // accepted, and never given a quota
-const LIVING: u8 = 4;
-const ENDED: u8 = 8;
-const DROPPED: u8 = 16;
+const FUNDED: u8 = 4;
+const RELEASED: u8 = 8;
+const CLOSED: u8 = 16;
 const UNDRAWN: u8 = 32; // accepted for direct aid, and nothing was spent yet
 const DIRECT: u8 = 64;
 const ANY: u8 = 127;
 
 /// The states of a relation before and after a verb, or none if the verb touches no relation.
-fn stands(verb: Verb) -> Option<(u8, u8)> {
+fn transition(verb: Verb) -> Option<(u8, u8)> {
     use Verb::*;
-    let over = ENDED | DROPPED;
-    let alive = FRESH | LIVING | UNDRAWN | DIRECT;
-    let spent = LIVING | DIRECT | ENDED;
+    let over = RELEASED | CLOSED;
+    let alive = FRESH | FUNDED | UNDRAWN | DIRECT;
+    let spent = FUNDED | DIRECT | RELEASED;
     Some(match verb {
         Genesis | RegisterProvince | RegisterArea | SetAreaOpen | SetPolicy | RegisterInstitution
         | SetTariff | SetCalendar | ClosePeriod | ConfirmClearing | DisputeClearing | PayClearing
@@ -129,23 +132,23 @@ fn stands(verb: Verb) -> Option<(u8, u8)> {
         BookCredit | DebitAccount | FundApplication | DeclineApplication | FundQuota | ImportRelation
         | ReplaceId | Recover | RecallImport | TrackCancellation => return None,
         // A lapsed proposal is closed when the new one comes. A donor may bind alone.
-        ProposeRelation => (WAITING, WAITING | DROPPED | FRESH | UNDRAWN),
-        AcceptRelation => (WAITING, FRESH | UNDRAWN),
-        DeclineRelation => (WAITING, DROPPED),
-        SetQuota | ImportQuota => (FRESH | LIVING, LIVING),
+        ProposeRelation => (PROPOSED, PROPOSED | CLOSED | FRESH | UNDRAWN),
+        AcceptRelation => (PROPOSED, FRESH | UNDRAWN),
+        DeclineRelation => (PROPOSED, CLOSED),
+        SetQuota | ImportQuota => (FRESH | FUNDED, FUNDED),
         SetPriority => (alive, alive),
-        AcceptOffer | DeclineOffer | ReduceQuota => (LIVING, LIVING),
+        AcceptOffer | DeclineOffer | ReduceQuota => (FUNDED, FUNDED),
         SetDirectLimits => (UNDRAWN | DIRECT, UNDRAWN | DIRECT),
-        Settle | AuthoriseSpend | PayPremium => (LIVING | UNDRAWN | DIRECT, LIVING | DIRECT),
+        Settle | AuthoriseSpend | PayPremium => (FUNDED | UNDRAWN | DIRECT, FUNDED | DIRECT),
         ConfirmSpend | VoidSpend | Refund | Reverse | ReversePayment => (spent, spent),
-        ReleaseRelation => (alive, ENDED),
-        Tick => (WAITING | spent, DROPPED | spent),
+        ReleaseRelation => (alive, RELEASED),
+        Tick => (PROPOSED | spent, CLOSED | spent),
         CreditAccount | SetInsuranceStatus | SetRetired | Payout | Suspend | LiftSuspension | EnrolPerson
         | MoveWithinProvince | ActivateWallet | DeactivateWallet => (ANY, ANY),
         // If there are many, some proposals wait until a tick drops them.
-        TerminateInsurance | RegisterDeath | ApplyTransfer => (ANY, over | WAITING),
-        AcceptTransfer | AbandonTransfer => (over | WAITING, over | WAITING),
-        SendTransfer => (over | WAITING, over),
+        TerminateInsurance | RegisterDeath | ApplyTransfer => (ANY, over | PROPOSED),
+        AcceptTransfer | AbandonTransfer => (over | PROPOSED, over | PROPOSED),
+        SendTransfer => (over | PROPOSED, over),
         ReceiveTransfer | CompleteTransfer | FailTransfer => (over, over),
     })
 }
@@ -157,7 +160,7 @@ pub const RARE: [(Verb, Verb); 1] = [(Verb::DeactivateWallet, Verb::AcceptOffer)
 /// True if the second verb can be the next one on a relation after the first.
 pub fn is_possible(first: Verb, second: Verb) -> bool {
     use Verb::*;
-    let (Some((_, after)), Some((before, _))) = (stands(first), stands(second)) else { return false };
+    let (Some((_, after)), Some((before, _))) = (transition(first), transition(second)) else { return false };
     let steps =
         [AcceptTransfer, SendTransfer, ReceiveTransfer, CompleteTransfer, AbandonTransfer, FailTransfer];
     let late = [ReceiveTransfer, CompleteTransfer, FailTransfer];

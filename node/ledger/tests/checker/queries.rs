@@ -1,7 +1,7 @@
 //! Compares the answers of queries with the sums of the simple model.
 
-use super::{Law, Pair};
-use crate::model::{Bond, PaymentRecord, Phase, owes};
+use super::{CheckResult, Checker};
+use crate::model::{PaymentRecord, Relation, RelationPhase, total_owed};
 use ledger::query::clearing::{self, Obligation, ProvincePosition};
 use ledger::query::history;
 use ledger::query::movements::{self, PageLimits};
@@ -9,11 +9,15 @@ use ledger::query::reconcile::{self, Reconciler};
 use ledger::query::relations;
 use ledger::query::statistics::{Figure, ReportLine, report};
 use ledger::state::{ObligationRecord, RelationNo, Scope, Use};
-use ledger::{Area, Level, Month, PaymentId, Position, Province, Sum};
+use ledger::{Area, FundLevel, Month, PaymentId, Position, Province, Sum};
 use std::collections::BTreeMap;
 
-fn same<T: PartialEq + std::fmt::Debug>(what: &str, is: T, should: T) -> Law {
-    if is == should { Ok(()) } else { Err(format!("{what}\n  is        {is:?}\n  should be {should:?}")) }
+fn expect_equal<T: PartialEq + std::fmt::Debug>(what: &str, actual: T, expected: T) -> CheckResult {
+    if actual == expected {
+        Ok(())
+    } else {
+        Err(format!("{what}\n  is        {actual:?}\n  should be {expected:?}"))
+    }
 }
 
 /// Reads all rows of a list, page by page.
@@ -29,9 +33,9 @@ fn paged<T, K>(page: impl Fn(Option<K>) -> Vec<T>, key: impl Fn(&T) -> K) -> Vec
     all
 }
 
-impl Pair {
+impl Checker {
     /// Checks all queries for the last months and for today.
-    pub(super) fn compare_queries(&self) -> Law {
+    pub(super) fn compare_queries(&self) -> CheckResult {
         let mut month = self.model.now.month();
         for _ in 0..4 {
             self.obligations(month)?;
@@ -50,60 +54,60 @@ impl Pair {
             .try_for_each(|area| self.day(area))
     }
 
-    fn obligations(&self, month: Month) -> Law {
+    fn obligations(&self, month: Month) -> CheckResult {
         let state = &self.plain.state;
         let model = &self.model;
-        let of_month = model.books.iter().filter(|((of, ..), _)| *of == month);
-        let should = of_month.map(|(&(_, payer, payee, usage), &(charged, refunded))| {
+        let of_month = model.obligations.iter().filter(|((of, ..), _)| *of == month);
+        let expected = of_month.map(|(&(_, payer, payee, usage), &(charged, refunded))| {
             let record = ObligationRecord { charged: Sum::new(charged), refunded: Sum::new(refunded) };
             Obligation { payer, payee, usage, record }
         });
-        let is = paged(
+        let actual = paged(
             |after| clearing::obligations(state, month, after, 3),
-            |one| (one.payer, one.payee, one.usage),
+            |row| (row.payer, row.payee, row.usage),
         );
-        same("obligations", is, should.collect())?;
+        expect_equal("obligations", actual, expected.collect())?;
         let closed = model.periods.get(&month).is_some_and(|period| period.closed.is_some());
         let of_month = model.lines.iter().filter(|((of, ..), _)| closed && *of == month);
-        let should = of_month.map(|(&(_, payer, payee), record)| clearing::ClearingLine {
+        let expected = of_month.map(|(&(_, payer, payee), record)| clearing::ClearingLine {
             payer,
             payee,
             record: record.clone(),
         });
-        let is = paged(|after| clearing::lines(state, month, after, 3), |one| (one.payer, one.payee));
-        same("lines", is, should.collect())
+        let actual = paged(|after| clearing::lines(state, month, after, 3), |row| (row.payer, row.payee));
+        expect_equal("lines", actual, expected.collect())
     }
 
     /// Checks the debts between provinces, and the usage of their funds.
-    fn positions(&self, month: Month) -> Law {
+    fn positions(&self, month: Month) -> CheckResult {
         let state = &self.plain.state;
         let model = &self.model;
         let debts = model.debts(month, &[]);
-        let mut should = vec![];
+        let mut expected = vec![];
         for province in Province::ALL.into_iter().filter_map(Province::new) {
             let owed: u128 =
                 debts.iter().filter(|((_, payee), _)| *payee == province).map(|(_, owed)| owed).sum();
-            let owes = owes(&debts, province);
+            let owes = total_owed(&debts, province);
             if owes + owed > 0 {
-                should.push(ProvincePosition { province, owes: Sum::new(owes), owed: Sum::new(owed) });
+                expected.push(ProvincePosition { province, owes: Sum::new(owes), owed: Sum::new(owed) });
             }
             let usage = clearing::fund_usage(state, month, province);
             let fund = model.funds.get(&province).copied().unwrap_or_default();
             let percent = (owes * 100).checked_div(fund.size.get().into());
             let level = match percent {
-                Some(percent) if percent >= model.policy().red_percent.into() => Level::Red,
-                Some(percent) if percent >= model.policy().yellow_percent.into() => Level::Yellow,
-                _ => Level::Normal,
+                Some(percent) if percent >= model.policy().red_percent.into() => FundLevel::Red,
+                Some(percent) if percent >= model.policy().yellow_percent.into() => FundLevel::Yellow,
+                _ => FundLevel::Normal,
             };
-            let is = (usage.used.get(), usage.fund, usage.percent.map(u128::from), usage.level);
-            same("the use of a fund", is, (owes, fund, percent, level))?;
+            let actual = (usage.used.get(), usage.fund, usage.percent.map(u128::from), usage.level);
+            expect_equal("the use of a fund", actual, (owes, fund, percent, level))?;
         }
         let lines = clearing::province_lines(state, month).into_iter();
-        same("province lines", lines.map(|(pair, line)| (pair, line.amount.get())).collect(), debts)?;
-        same("positions", clearing::positions(state, month).provinces, should)
+        expect_equal("province lines", lines.map(|(pair, line)| (pair, line.amount.get())).collect(), debts)?;
+        expect_equal("positions", clearing::positions(state, month).provinces, expected)
     }
 
-    fn recommended(&self) -> Law {
+    fn recommended(&self) -> CheckResult {
         let model = &self.model;
         if model.begun.is_none() {
             return Ok(());
@@ -113,24 +117,29 @@ impl Pair {
         let months: Vec<Month> =
             closed.map(|(month, _)| *month).take(policy.prepayment_months.into()).collect();
         for province in Province::ALL.into_iter().filter_map(Province::new) {
-            let cleared: u128 = months.iter().map(|month| owes(&model.debts(*month, &[]), province)).sum();
+            let cleared: u128 =
+                months.iter().map(|month| total_owed(&model.debts(*month, &[]), province)).sum();
             let parts = 200 * months.len() as u128;
             let doubled = 2 * cleared * u128::from(policy.prepayment_percent) + parts / 2;
-            let is = clearing::recommended_fund(&self.plain.state, province);
-            let is = (usize::from(is.months), is.cleared.get(), is.size.get());
-            same("a recommended fund", is, (months.len(), cleared, doubled.checked_div(parts).unwrap_or(0)))?;
+            let actual = clearing::recommended_fund(&self.plain.state, province);
+            let actual = (usize::from(actual.months), actual.cleared.get(), actual.size.get());
+            expect_equal(
+                "a recommended fund",
+                actual,
+                (months.len(), cleared, doubled.checked_div(parts).unwrap_or(0)),
+            )?;
         }
         Ok(())
     }
 
     /// Checks that movements add up to the obligations, and that small pages show the same as a
     /// large one.
-    fn movements(&self, month: Month) -> Law {
-        let read = |most: PageLimits| {
+    fn movements(&self, month: Month) -> CheckResult {
+        let read = |limits: PageLimits| {
             let mut rows = vec![];
             let mut after = None;
             loop {
-                let page = movements::page(&self.plain.state, month, None, after, most);
+                let page = movements::page(&self.plain.state, month, None, after, limits);
                 rows.extend(page.rows);
                 after = page.next;
                 if after.is_none() {
@@ -139,24 +148,32 @@ impl Pair {
             }
         };
         let rows = read(PageLimits { transactions: 7, rows: 5 });
-        same("pages of movements", &rows, &read(PageLimits { transactions: usize::MAX, rows: usize::MAX }))?;
+        expect_equal(
+            "pages of movements",
+            &rows,
+            &read(PageLimits { transactions: usize::MAX, rows: usize::MAX }),
+        )?;
         let mut sums: BTreeMap<(Month, Area, Area, Use), (u128, u128)> = BTreeMap::new();
         for row in rows {
             let (charged, refunded) = sums.entry((month, row.payer, row.payee, row.usage)).or_default();
             *(if row.fen > 0 { charged } else { refunded }) += u128::from(row.fen.unsigned_abs());
         }
-        let mut books = self.model.books.clone();
+        let mut books = self.model.obligations.clone();
         books.retain(|(of, ..), _| *of == month);
-        same("the sums of movements", sums, books)
+        expect_equal("the sums of movements", sums, books)
     }
 
-    fn report(&self, until: Month) -> Law {
+    fn report(&self, until: Month) -> CheckResult {
         let sum = |counts: &dyn Fn(Province, Scope, Use) -> bool| {
             let mut line = ReportLine::default();
-            for (&(month, giving, _, scope, usage), &[paid, refunded, count, back]) in &self.model.tallies {
-                if month.year == until.year && month <= until && counts(giving, scope, usage) {
-                    let sum =
-                        Figure { count: count as i128 - back as i128, fen: paid as i128 - refunded as i128 };
+            for (&(month, donor_province, _, scope, usage), &[paid, refunded, count, count_back]) in
+                &self.model.tallies
+            {
+                if month.year == until.year && month <= until && counts(donor_province, scope, usage) {
+                    let sum = Figure {
+                        count: count as i128 - count_back as i128,
+                        fen: paid as i128 - refunded as i128,
+                    };
                     line += ReportLine { sum, growth: if month == until { sum } else { Figure::default() } };
                 }
             }
@@ -165,7 +182,7 @@ impl Pair {
         let report = report(&self.plain.state, until);
         let by_scope = [report.same_area, report.in_province, report.cross_province];
         let scopes = [Scope::SameArea, Scope::InProvince, Scope::CrossProvince];
-        same("the report by scopes", by_scope, scopes.map(|of| sum(&|_, scope, _| scope == of)))?;
+        expect_equal("the report by scopes", by_scope, scopes.map(|of| sum(&|_, scope, _| scope == of)))?;
         let by_use = [report.institution, report.pharmacy, report.premium, report.other];
         let uses = [
             &[Use::Institution][..],
@@ -173,11 +190,15 @@ impl Pair {
             &[Use::ResidentPremium, Use::CarePremium],
             &[Use::Other],
         ];
-        same("the report by uses", by_use, uses.map(|of| sum(&|_, _, usage| of.contains(&usage))))?;
+        expect_equal("the report by uses", by_use, uses.map(|of| sum(&|_, _, usage| of.contains(&usage))))?;
         for (province, line) in report.provinces {
-            same("the report of a province", line, sum(&|giving, _, _| giving == province))?;
+            expect_equal(
+                "the report of a province",
+                line,
+                sum(&|donor_province, _, _| donor_province == province),
+            )?;
         }
-        same(
+        expect_equal(
             "the whole report",
             (report.total, report.residual),
             (sum(&|_, _, _| true), ReportLine::default()),
@@ -185,88 +206,110 @@ impl Pair {
     }
 
     /// Checks the active relations and proposals of each person.
-    fn relations(&self) -> Law {
+    fn relations(&self) -> CheckResult {
         let state = &self.plain.state;
         let model = &self.model;
         for person in state.persons.numbers() {
             let id = state.persons.key(person);
-            let stands = |bond: &Bond| matches!(bond.phase, Phase::Waiting | Phase::Living);
-            let given = |bond: &Bond| bond.donor == id && stands(bond);
-            let proposed = |bond: &Bond| bond.beneficiary == id && bond.phase == Phase::Waiting;
-            let of = |counts: &dyn Fn(&Bond) -> bool| -> Vec<RelationNo> {
-                let bonds = model.bonds.iter().filter(|(_, bond)| counts(bond));
+            let is_open = |relation: &Relation| {
+                matches!(relation.phase, RelationPhase::Proposed | RelationPhase::Active)
+            };
+            let given = |relation: &Relation| relation.donor == id && is_open(relation);
+            let proposed =
+                |relation: &Relation| relation.beneficiary == id && relation.phase == RelationPhase::Proposed;
+            let of = |counts: &dyn Fn(&Relation) -> bool| -> Vec<RelationNo> {
+                let bonds = model.relations.iter().filter(|(_, relation)| counts(relation));
                 bonds.filter_map(|(id, _)| state.relations.find(*id)).collect()
             };
             let given = of(&given);
             let proposed = of(&proposed);
-            same("relations given", relations::given(state, person, None).collect(), given.clone())?;
-            same("proposals", relations::proposed(state, person, None).collect(), proposed)?;
+            expect_equal("relations given", relations::given(state, person, None).collect(), given.clone())?;
+            expect_equal("proposals", relations::proposed(state, person, None).collect(), proposed)?;
             if let Some(second) = given.get(1) {
                 let rest = relations::given(state, person, Some(*second)).collect();
-                same("relations given from the second on", rest, given[1..].to_vec())?;
+                expect_equal("relations given from the second on", rest, given[1..].to_vec())?;
             }
         }
         Ok(())
     }
 
     /// Checks the areas of everybody who has moved: at the beginning, and before and after each move.
-    fn areas(&self) -> Law {
+    fn areas(&self) -> CheckResult {
         let state = &self.plain.state;
         let model = &self.model;
         for (at, (id, _)) in &model.moves {
             let person = state.persons.find(*id).ok_or("a person who has moved is missing")?;
-            for at in [Position { index: 0, offset: 0 }, *at, at.following()] {
-                same("the areas of a moment", state.areas_before(person, at), model.areas_before(*id, at))?;
+            for at in [Position { index: 0, offset: 0 }, *at, at.next()] {
+                expect_equal(
+                    "the areas of a moment",
+                    state.areas_before(person, at),
+                    model.areas_before(*id, at),
+                )?;
             }
         }
         Ok(())
     }
 
     /// Checks that a person who was joined from several has the payments of all, page by page.
-    fn histories(&self) -> Law {
+    fn histories(&self) -> CheckResult {
         let state = &self.plain.state;
         let model = &self.model;
         for (id, _) in model
-            .people
+            .persons
             .iter()
-            .filter(|(id, human)| !human.story.joined.is_empty() && model.whole(**id) == **id)
+            .filter(|(id, insured)| !insured.life.joined.is_empty() && model.first_id(**id) == **id)
         {
             let person = state.find_person(*id).ok_or("a person is missing")?;
-            let should = |counts: &dyn Fn(&PaymentRecord) -> bool| -> Vec<PaymentId> {
-                model.bills.iter().rev().filter(|(_, bill)| counts(bill)).map(|(id, _)| *id).collect()
+            let expected = |counts: &dyn Fn(&PaymentRecord) -> bool| -> Vec<PaymentId> {
+                model
+                    .payments
+                    .iter()
+                    .rev()
+                    .filter(|(_, payment)| counts(payment))
+                    .map(|(id, _)| *id)
+                    .collect()
             };
             let key = |payment| state.payments.key(payment);
-            let is =
+            let actual =
                 paged(|after| history::payments(state, person, after).take(2).map(key).collect(), |id| *id);
-            same("joined payments", is, should(&|bill| model.whole(bill.beneficiary) == *id))?;
-            let is = paged(|after| history::aid(state, person, after).take(2).map(key).collect(), |id| *id);
-            same(
+            expect_equal(
+                "joined payments",
+                actual,
+                expected(&|payment| model.first_id(payment.beneficiary) == *id),
+            )?;
+            let actual =
+                paged(|after| history::aid(state, person, after).take(2).map(key).collect(), |id| *id);
+            expect_equal(
                 "joined aid",
-                is,
-                should(&|bill| bill.legs.iter().any(|leg| model.whole(leg.donor) == *id)),
+                actual,
+                expected(&|payment| payment.legs.iter().any(|leg| model.first_id(leg.donor) == *id)),
             )?;
         }
         Ok(())
     }
 
     /// Checks the payments and refunds of the last day with any.
-    fn day(&self, area: Area) -> Law {
+    fn day(&self, area: Area) -> CheckResult {
         let model = &self.model;
         let Some((day, first)) = model.days.last_key_value() else { return Ok(()) };
-        let mut should: BTreeMap<Position, i128> = BTreeMap::new();
-        for (id, bill) in model.bills.iter().filter(|(id, bill)| id.0.index >= *first && bill.area == area) {
-            should.insert(id.0, bill.amount.get().into());
+        let mut expected: BTreeMap<Position, i128> = BTreeMap::new();
+        for (id, payment) in
+            model.payments.iter().filter(|(id, payment)| id.0.index >= *first && payment.area == area)
+        {
+            expected.insert(id.0, payment.amount.get().into());
         }
         for (id, refund) in model.refunds.iter().filter(|(id, _)| id.0.index >= *first) {
-            if self.plain.state.area_in(model.bills[&refund.payment].area, refund.at.month()) == area {
-                let back = i128::from(refund.amount.get());
-                should.insert(id.0, if refund.undoes.is_none() { -back } else { back });
+            if self.plain.state.effective_area_in(model.payments[&refund.payment].area, refund.at.month())
+                == area
+            {
+                let count_back = i128::from(refund.amount.get());
+                expected.insert(id.0, if refund.undoes.is_none() { -count_back } else { count_back });
             }
         }
-        let mut is = vec![];
+        let mut actual = vec![];
         reconcile::reconcile(&self.plain.state, Reconciler::Area(area), *day, 3, |row| {
-            is.push((row.position, row.parts.amount))
+            actual.push((row.position, row.parts.amount))
         });
-        same("a day's payments", is, should.into_iter().collect())
+        expect_equal("a day's payments", actual, expected.into_iter().collect())
     }
 }

@@ -1,14 +1,14 @@
 //! A state and its stored parts, as a node has them.
 
-use super::Law;
+use super::CheckResult;
 use ledger::State;
-use ledger::state::{ALIKE, Part, PartName, Storage, StoredKey};
+use ledger::state::{HASH_PREFIX_LEN, Part, PartName, Storage, StoredKey};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
 
 pub struct Replica {
     pub state: State,
-    disk: Arc<Disk>,
+    disk: Arc<MemoryStorage>,
     restarts: u32,
 }
 
@@ -17,35 +17,35 @@ pub type Parts = BTreeMap<Vec<u8>, Vec<u8>>;
 
 /// A storage in memory.
 #[derive(Default)]
-struct Disk {
+struct MemoryStorage {
     parts: Mutex<Parts>,
     keys: Mutex<BTreeSet<StoredKey>>,
 }
 
-impl Storage for Disk {
-    fn read(&self, names: &[PartName]) -> Vec<Vec<u8>> {
+impl Storage for MemoryStorage {
+    fn read_parts(&self, names: &[PartName]) -> Vec<Vec<u8>> {
         let parts = self.parts.lock().unwrap();
         names.iter().map(|name| parts[&name[..]].clone()).collect()
     }
 
-    fn record(&self, name: &[u8]) -> Option<Vec<u8>> {
+    fn find_part(&self, name: &[u8]) -> Option<Vec<u8>> {
         self.parts.lock().unwrap().get(name).cloned()
     }
 
-    fn names(&self, from: &[u8], until: &[u8], most: usize) -> Vec<Vec<u8>> {
+    fn part_names(&self, from: &[u8], until: &[u8], limit: usize) -> Vec<Vec<u8>> {
         let parts = self.parts.lock().unwrap();
-        parts.range(from.to_vec()..until.to_vec()).take(most).map(|(name, _)| name.clone()).collect()
+        parts.range(from.to_vec()..until.to_vec()).take(limit).map(|(name, _)| name.clone()).collect()
     }
 
-    fn keys(&self, from: &StoredKey, until: &StoredKey, most: usize) -> Vec<StoredKey> {
-        self.keys.lock().unwrap().range(*from..*until).take(most).copied().collect()
+    fn key_range(&self, from: &StoredKey, until: &StoredKey, limit: usize) -> Vec<StoredKey> {
+        self.keys.lock().unwrap().range(*from..*until).take(limit).copied().collect()
     }
 
-    fn alike(&self, keys: &[StoredKey]) -> Vec<Vec<StoredKey>> {
+    fn keys_with_same_hash(&self, keys: &[StoredKey]) -> Vec<Vec<StoredKey>> {
         let stored = self.keys.lock().unwrap();
         let like = |key: &StoredKey| {
             let later = stored.range(*key..).copied();
-            later.take_while(|other| other[..ALIKE] == key[..ALIKE]).collect()
+            later.take_while(|other| other[..HASH_PREFIX_LEN] == key[..HASH_PREFIX_LEN]).collect()
         };
         keys.iter().map(like).collect()
     }
@@ -64,14 +64,14 @@ fn put(parts: Vec<Part>, stored: &mut Parts) {
 
 impl Default for Replica {
     fn default() -> Replica {
-        let disk = Arc::new(Disk::default());
+        let disk = Arc::new(MemoryStorage::default());
         Replica { state: stored_in(&disk), disk, restarts: 0 }
     }
 }
 
-fn stored_in(disk: &Arc<Disk>) -> State {
+fn stored_in(disk: &Arc<MemoryStorage>) -> State {
     let storage: Arc<dyn Storage> = disk.clone();
-    State::stored_in(&storage)
+    State::with_storage(&storage)
 }
 
 impl Replica {
@@ -81,7 +81,7 @@ impl Replica {
     }
 
     /// Stores what has changed, and checks that the stored parts are the whole state.
-    pub fn store(&mut self) -> Law {
+    pub fn store(&mut self) -> CheckResult {
         self.state.begin_image(false);
         let parts = self.state.take_image(usize::MAX);
         let keys = self.state.take_keys(usize::MAX);
@@ -128,12 +128,12 @@ impl Replica {
         let parts = self.disk.parts.lock().unwrap().clone();
         for (name, part) in &parts {
             let is_last = parts.range(name.clone()..).nth(1).is_none_or(|(next, _)| next[0] != name[0]);
-            match is_lazy && State::opens(name[0]) {
-                true if is_last => self.state.take_over(name, part).expect("it was stored like this"),
+            match is_lazy && State::loads_lazily(name[0]) {
+                true if is_last => self.state.open_table(name, part).expect("it was stored like this"),
                 true => {}
-                false => _ = self.state.load(name, part).expect("it was stored like this"),
+                false => _ = self.state.load_part(name, part).expect("it was stored like this"),
             }
         }
-        self.state.loaded();
+        self.state.finish_loading();
     }
 }

@@ -25,11 +25,11 @@ impl ClearingTest {
             now: Month { year: 2026, month: 3 }.start().plus_ms(1),
             index: 0,
         };
-        test.done(Caller::National, Call::Genesis(Genesis { cluster: [7; 16], policy }));
+        test.expect_done(Caller::National, Call::Genesis(Genesis { cluster: [7; 16], policy }));
         for code in [32, 34, 41, 51] {
             let province = province(code);
             let kinship = KinshipScope::Wide;
-            test.done(
+            test.expect_done(
                 Caller::National,
                 Call::RegisterProvince(RegisterProvince { province, kinship, effective: None }),
             );
@@ -37,7 +37,7 @@ impl ClearingTest {
         test
     }
 
-    pub fn ask(&mut self, caller: Caller, call: Call) -> Outcome {
+    pub fn submit(&mut self, caller: Caller, call: Call) -> Outcome {
         self.index += 1;
         let mut request = RequestId::earliest_at(self.now.0);
         request.0[8..].copy_from_slice(&self.index.to_be_bytes());
@@ -46,15 +46,15 @@ impl ClearingTest {
         apply(&mut self.state, at, &[transaction]).remove(0).outcome
     }
 
-    pub fn done(&mut self, caller: Caller, call: Call) -> Vec<Event> {
-        match self.ask(caller, call.clone()) {
+    pub fn expect_done(&mut self, caller: Caller, call: Call) -> Vec<Event> {
+        match self.submit(caller, call.clone()) {
             Outcome::Done(events) => events.into_vec(),
             Outcome::Refused(refusal, _) => panic!("{call:?}: {refusal:?}"),
         }
     }
 
-    pub fn refused(&mut self, caller: Caller, call: Call, refusal: Refusal) {
-        let outcome = self.ask(caller, call.clone());
+    pub fn expect_refused(&mut self, caller: Caller, call: Call, refusal: Refusal) {
+        let outcome = self.submit(caller, call.clone());
         assert!(matches!(outcome, Outcome::Refused(given, _) if given == refusal), "{call:?}: {outcome:?}");
     }
 
@@ -65,36 +65,41 @@ impl ClearingTest {
     pub fn owe_all(&mut self, month: Month, debts: impl IntoIterator<Item = (Area, Area, Use, u128, u128)>) {
         for (payer, payee, usage, charged, refunded) in debts {
             let record = ObligationRecord { charged: Sum::new(charged), refunded: Sum::new(refunded) };
-            self.state.obligations.at((month, payer, payee))[usage as usize - 1] = record;
+            self.state.obligations.get_or_default((month, payer, payee))[usage as usize - 1] = record;
         }
         // Loading the parts rebuilds the indexes.
         let mut again = State::new();
         for part in self.state.parts() {
             let mut bytes = Vec::new();
             part.write(&mut bytes);
-            again.load(part.name(), &bytes).expect("a part");
+            again.load_part(part.name(), &bytes).expect("a part");
         }
-        again.loaded();
+        again.finish_loading();
         self.state = again;
     }
 
     /// The sum of the hashes of all obligations of a month.
     pub fn digest(&self, month: Month) -> Digest {
         let obligations = clearing::obligations(&self.state, month, None, usize::MAX).into_iter();
-        let digests = obligations.map(|one| one.record.digest(month, one.payer, one.payee, one.usage));
+        let digests = obligations.map(|obligation| {
+            obligation.record.digest(month, obligation.payer, obligation.payee, obligation.usage)
+        });
         digests.fold(Digest::default(), Digest::plus)
     }
 
     pub fn close(&mut self, month: Month) -> Vec<Event> {
-        self.done(Caller::National, Call::ClosePeriod(ClosePeriod { month }))
+        self.expect_done(Caller::National, Call::ClosePeriod(ClosePeriod { month }))
     }
 
     pub fn fund(&mut self, code: u8, size: u64, amount: u64) {
         let province = province(code);
-        self.done(Caller::National, Call::AdjustPrepayment(AdjustPrepayment { province, size: fen(size) }));
+        self.expect_done(
+            Caller::National,
+            Call::AdjustPrepayment(AdjustPrepayment { province, size: fen(size) }),
+        );
         if amount > 0 {
             let call = Call::FundPrepayment(FundPrepayment { province, amount: fen(amount) });
-            self.done(Caller::Province(province), call);
+            self.expect_done(Caller::Province(province), call);
         }
     }
 

@@ -28,16 +28,16 @@ pub trait Source {
 }
 
 /// Builds a value.
-pub fn build<'de, T: Deserialize<'de>>(from: &mut impl Source) -> Result<T> {
-    T::deserialize(Field { from, name: "", kind: "" })
+pub fn build<'de, T: Deserialize<'de>>(source: &mut impl Source) -> Result<T> {
+    T::deserialize(Field { source, name: "", kind: "" })
 }
 
-pub fn wrong(why: impl std::fmt::Display) -> Error {
-    de::Error::custom(why)
+pub fn error(error: impl std::fmt::Display) -> Error {
+    de::Error::custom(error)
 }
 
 struct Field<'s, S> {
-    from: &'s mut S,
+    source: &'s mut S,
     name: &'static str,
     kind: &'static str,
 }
@@ -45,8 +45,8 @@ struct Field<'s, S> {
 impl<S: Source> Field<'_, S> {
     fn number<T: TryFrom<u128>>(&mut self, kind: &'static str) -> Result<T> {
         let kind = if self.kind.is_empty() { kind } else { self.kind };
-        let number = self.from.number(self.name, kind)?;
-        T::try_from(number).map_err(|_| wrong(format!("{number} is too large for `{}`", self.name)))
+        let number = self.source.number(self.name, kind)?;
+        T::try_from(number).map_err(|_| error(format!("{number} is too large for `{}`", self.name)))
     }
 }
 
@@ -70,19 +70,19 @@ impl<'de, S: Source> Deserializer<'de> for Field<'_, S> {
     }
 
     fn deserialize_any<V: Visitor<'de>>(self, _: V) -> Result<V::Value> {
-        Err(wrong(format!("`{}` has a type that is not known here", self.name)))
+        Err(error(format!("`{}` has a type that is not known here", self.name)))
     }
 
     fn deserialize_bool<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value> {
-        visitor.visit_bool(self.from.number(self.name, "bool")? != 0)
+        visitor.visit_bool(self.source.number(self.name, "bool")? != 0)
     }
 
     fn deserialize_str<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value> {
-        visitor.visit_str(&self.from.text(self.name, self.kind)?)
+        visitor.visit_str(&self.source.text(self.name, self.kind)?)
     }
 
     fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value> {
-        if self.from.has(self.name) { visitor.visit_some(self) } else { visitor.visit_none() }
+        if self.source.has(self.name) { visitor.visit_some(self) } else { visitor.visit_none() }
     }
 
     fn deserialize_newtype_struct<V: Visitor<'de>>(self, kind: &'static str, visitor: V) -> Result<V::Value> {
@@ -103,21 +103,21 @@ impl<'de, S: Source> Deserializer<'de> for Field<'_, S> {
             SeqDeserializer::new([(number / unit) as u64, (number % unit) as u64].into_iter())
         };
         match name {
-            "Position" => visitor.visit_seq(pair(self.from.number(self.name, name)?, 1 << 16)),
+            "Position" => visitor.visit_seq(pair(self.source.number(self.name, name)?, 1 << 16)),
             "RawMonth" => {
-                let months = self.from.number(self.name, "Month")?;
+                let months = self.source.number(self.name, "Month")?;
                 visitor.visit_seq(pair(months / 12 * 100 + months % 12 + 1, 100))
             }
             _ => {
-                self.from.begin(name);
-                visitor.visit_seq(Items { from: self.from, names: fields.iter().copied() })
+                self.source.begin(name);
+                visitor.visit_seq(Items { source: self.source, names: fields.iter().copied() })
             }
         }
     }
 
     fn deserialize_seq<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value> {
-        let length = self.from.length(self.name);
-        visitor.visit_seq(Items { from: self.from, names: std::iter::repeat_n(self.name, length) })
+        let length = self.source.length(self.name);
+        visitor.visit_seq(Items { source: self.source, names: std::iter::repeat_n(self.name, length) })
     }
 
     /// Institutions are stored as two numbers, and other codes as their bytes.
@@ -127,10 +127,10 @@ impl<'de, S: Source> Deserializer<'de> for Field<'_, S> {
             .any(|name| name.eq_ignore_ascii_case("institution") || *name == "successor");
         if length == 2 && !is_institution {
             return visitor
-                .visit_seq(Items { from: self.from, names: std::iter::repeat_n(self.name, length) });
+                .visit_seq(Items { source: self.source, names: std::iter::repeat_n(self.name, length) });
         }
         let kind = if is_institution { "Institution" } else { self.kind };
-        let mut bytes = self.from.text(self.name, kind)?.into_bytes();
+        let mut bytes = self.source.text(self.name, kind)?.into_bytes();
         if !is_institution {
             bytes.resize(length, 0);
             return visitor.visit_seq(SeqDeserializer::new(bytes.into_iter()));
@@ -147,7 +147,7 @@ impl<'de, S: Source> Deserializer<'de> for Field<'_, S> {
         variants: &'static [&'static str],
         visitor: V,
     ) -> Result<V::Value> {
-        let chosen = self.from.choice(self.name, variants)?;
+        let chosen = self.source.choice(self.name, variants)?;
         visitor.visit_enum(Variant { chosen, field: Field { kind: variants[chosen], ..self } })
     }
 
@@ -158,7 +158,7 @@ impl<'de, S: Source> Deserializer<'de> for Field<'_, S> {
 
 /// The fields of a struct, or the items of a list.
 struct Items<'s, S, N> {
-    from: &'s mut S,
+    source: &'s mut S,
     names: N,
 }
 
@@ -167,7 +167,7 @@ impl<'de, S: Source, N: Iterator<Item = &'static str>> de::SeqAccess<'de> for It
 
     fn next_element_seed<T: DeserializeSeed<'de>>(&mut self, seed: T) -> Result<Option<T::Value>> {
         let Some(name) = self.names.next() else { return Ok(None) };
-        seed.deserialize(Field { from: &mut *self.from, name, kind: "" }).map(Some)
+        seed.deserialize(Field { source: &mut *self.source, name, kind: "" }).map(Some)
     }
 }
 
@@ -208,6 +208,6 @@ impl<'de, S: Source> de::VariantAccess<'de> for Variant<'_, S> {
         fields: &'static [&'static str],
         visitor: V,
     ) -> Result<V::Value> {
-        visitor.visit_seq(Items { from: self.field.from, names: fields.iter().copied() })
+        visitor.visit_seq(Items { source: self.field.source, names: fields.iter().copied() })
     }
 }

@@ -1,10 +1,10 @@
 //! The names of variants.
 
-use super::fields::{Result, Source, build, wrong};
+use super::fields::{Result, Source, build, error};
 use serde::Deserialize;
 
 /// The names of all variants of an enum.
-pub fn variants<'de, T: Deserialize<'de>>() -> &'static [&'static str] {
+pub fn variant_names<'de, T: Deserialize<'de>>() -> &'static [&'static str] {
     struct Names(&'static [&'static str]);
     impl Source for Names {
         fn number(&mut self, _: &str, _: &str) -> Result<u128> {
@@ -15,7 +15,7 @@ pub fn variants<'de, T: Deserialize<'de>>() -> &'static [&'static str] {
         }
         fn choice(&mut self, _: &str, variants: &'static [&'static str]) -> Result<usize> {
             self.0 = variants;
-            Err(wrong("only the names"))
+            Err(error("only the names"))
         }
         fn length(&mut self, _: &str) -> usize {
             0

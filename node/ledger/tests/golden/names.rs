@@ -8,7 +8,7 @@ use ledger::{
 
 pub const AT: Stamp = Stamp(1_772_323_200_000);
 pub const DONOR: Person = Person([0xd0; 16]);
-pub const USER: Person = Person([0xb0; 16]);
+pub const BENEFICIARY: Person = Person([0xb0; 16]);
 pub const RELATION: RelationId = RelationId(Position { index: 258, offset: 3 });
 pub const PAYMENT: PaymentId = PaymentId(Position { index: 259, offset: 0 });
 pub const OFFER: OfferId = OfferId(Position { index: 260, offset: 1 });
@@ -33,7 +33,7 @@ pub fn province(code: u8) -> Province {
     Province::new(code).expect("a province")
 }
 
-pub fn shop() -> Institution {
+pub fn hospital() -> Institution {
     Institution::new("H41010000001").expect("an institution")
 }
 

@@ -1,9 +1,9 @@
 //! One value of every verb and event. Those that the golden bytes have are read from there, so their bytes can never
 //! change. New ones are made from the names of their fields.
 
-use super::names::{AT, REQUEST, USER};
+use super::names::{AT, BENEFICIARY, REQUEST};
 use crate::fields::{self, Result, Source};
-use crate::variants::{name_of, variants};
+use crate::variants::{name_of, variant_names};
 use ledger::codec::decode;
 use ledger::{Call, Event, MedType};
 use serde::de::DeserializeOwned;
@@ -26,14 +26,14 @@ pub fn calls() -> Vec<Call> {
 }
 
 pub fn events() -> Vec<Event> {
-    samples("event", variants::<Event>())
+    samples("event", variant_names::<Event>())
 }
 
 fn samples<T: DeserializeOwned + Debug>(kind: &'static str, names: &[&str]) -> Vec<T> {
     let sample = |(number, name): (usize, &&str)| {
         let value = match golden(kind).find(|(stored, _)| stored == name) {
             Some((_, bytes)) => {
-                decode(&bytes).unwrap_or_else(|why| panic!("{name} is not read any more: {why}"))
+                decode(&bytes).unwrap_or_else(|error| panic!("{name} is not read any more: {error}"))
             }
             None => full(number),
         };
@@ -46,7 +46,7 @@ fn samples<T: DeserializeOwned + Debug>(kind: &'static str, names: &[&str]) -> V
 /// The variant with this number, with all its fields, also those that it got after a release.
 pub fn full<T: DeserializeOwned>(number: usize) -> T {
     fields::build(&mut Sample { chosen: Some(number) })
-        .unwrap_or_else(|why| panic!("variant {number}: {why}"))
+        .unwrap_or_else(|error| panic!("variant {number}: {error}"))
 }
 
 struct Sample {
@@ -57,7 +57,7 @@ struct Sample {
 impl Source for Sample {
     fn number(&mut self, field: &str, kind: &str) -> Result<u128> {
         Ok(match (kind, field) {
-            ("Person", _) => u128::from_le_bytes(USER.0),
+            ("Person", _) => u128::from_le_bytes(BENEFICIARY.0),
             ("RequestId", _) => u128::from_le_bytes(REQUEST.0),
             ("Stamp", _) => AT.0.into(),
             ("Day", _) => 20_513,

@@ -17,7 +17,7 @@ const MONTH: Month = Month { year: 2026, month: 3 };
 pub fn state() -> State {
     let mut state = State::new();
     state.position = Position { index: 300, offset: 2 };
-    state.root = [0xaa; 32];
+    state.digest = [0xaa; 32];
     registers(&mut state);
     let (donor, beneficiary) = persons(&mut state);
     let relation = relation(&mut state, donor, beneficiary);
@@ -28,7 +28,7 @@ pub fn state() -> State {
     spending(&mut state, beneficiary, relation, case);
     clearing(&mut state);
     books(&mut state, donor, relation);
-    state.requests.set((REQUEST, Caller::Institution(shop())), request());
+    state.requests.set((REQUEST, Caller::Institution(hospital())), request());
     state
 }
 
@@ -50,7 +50,7 @@ fn registers(state: &mut State) {
     });
     state.past = PastRecord { forgotten_until_ms: 1, latest: AT, since: 2 };
     state.policies.push((AT, Policy::PILOT_2024));
-    let record = state.provinces.at(province(32));
+    let record = state.provinces.get_or_default(province(32));
     record.scopes.push((AT, KinshipScope::Wide));
     record.terms.push((AT, province_terms()));
     let openings = vec![(Stamp(1), None), (Stamp(2), Some(Stamp(3)))];
@@ -59,8 +59,8 @@ fn registers(state: &mut State) {
     let suspended = Some(suspension());
     state
         .institutions
-        .add(shop(), InstitutionRecord { kind, area, wallet_open: true, suspended, lineage: None });
-    state.calendars.at(2026).holidays.push(Day(1));
+        .add(hospital(), InstitutionRecord { kind, area, wallet_open: true, suspended, lineage: None });
+    state.calendars.get_or_default(2026).holidays.push(Day(1));
     let versions = vec![(AT, Tariff::NotOffered), (AT, Tariff::Exactly(fen(1)))];
     state.tariffs.set((area, Premium::Care, 2026), TariffRecord { versions });
     state.days.set(Day(20_513), 258);
@@ -99,7 +99,7 @@ fn persons(state: &mut State) -> (PersonNo, PersonNo) {
         life: None,
     };
     let beneficiary = PersonRecord { suspended: None, releasing: None, account: None, ..donor.clone() };
-    (state.persons.add(DONOR, donor), state.persons.add(USER, beneficiary))
+    (state.persons.add(DONOR, donor), state.persons.add(BENEFICIARY, beneficiary))
 }
 
 /// A relation with an offer.
@@ -166,7 +166,7 @@ fn spending(state: &mut State, beneficiary: PersonNo, relation: RelationNo, case
         beneficiary,
         insurance: Insurance::Resident,
         home: area(410_300),
-        payee: Payee::Institution(shop(), MedType::PHARMACY),
+        payee: Payee::Institution(hospital(), MedType::PHARMACY),
         area: area(410_100),
         at: AT,
         authorised: Stamp(1),
@@ -192,7 +192,7 @@ fn spending(state: &mut State, beneficiary: PersonNo, relation: RelationNo, case
     state.premiums.set((beneficiary, Premium::Resident, 2026), payment);
     let hold = HoldRecord {
         beneficiary,
-        institution: shop(),
+        institution: hospital(),
         med_type: MedType::OUTPATIENT,
         area: area(410_100),
         usage: Use::Institution,
@@ -210,10 +210,10 @@ fn spending(state: &mut State, beneficiary: PersonNo, relation: RelationNo, case
     };
     let hold = state.holds.add(HOLD, hold);
     let reference = |text| Reference::new(text).expect("a reference");
-    state.invoices.at((shop(), reference("B-1"))).payments.push((payment, REQUEST));
-    state.invoices.at((shop(), reference("C-1"))).billed = Some(Spent::Held(hold));
+    state.invoices.get_or_default((hospital(), reference("B-1"))).payments.push((payment, REQUEST));
+    state.invoices.get_or_default((hospital(), reference("C-1"))).billed = Some(Spent::Held(hold));
     state.returns.set((AT, beneficiary), fen(6));
-    let part = |place, to| RefundPart { place, amount: fen(1), to };
+    let part = |leg_index, to| RefundPart { place: leg_index, amount: fen(1), to };
     let refund = RefundRecord {
         payment,
         at: AT,
@@ -263,9 +263,10 @@ fn clearing(state: &mut State) {
     state.funds.set(province, fund);
     let charged = sum(10_000);
     let refunded = sum(1_000);
-    state.obligations.at((MONTH, payer, payee))[0] = ObligationRecord { charged, refunded };
+    state.obligations.get_or_default((MONTH, payer, payee))[0] = ObligationRecord { charged, refunded };
     let tally = TallyRecord { paid: charged, refunded, count: 3, count_back: 1 };
-    *state.tallies.at((MONTH, province, province, Scope::CrossProvince, Use::CarePremium)) = tally;
+    *state.tallies.get_or_default((MONTH, province, province, Scope::CrossProvince, Use::CarePremium)) =
+        tally;
     state.usages.set((MONTH, province), charged);
 }
 

@@ -1,7 +1,7 @@
 //! Cancellations that a platform decides.
 
 use super::invoices::payee;
-use super::undo::left;
+use super::refunds::refundable;
 use super::{Model, PaymentRecord, RuleResult};
 use ledger::command::{CancellationStep as Step, Invoice, Spend};
 use ledger::rules::TrackCancellation;
@@ -9,19 +9,19 @@ use ledger::state::Cancellation;
 use ledger::{Caller, PaymentId, Position, RefundId, Refusal};
 
 /// The most cancellations of a payment.
-const KEPT: usize = 16;
+const MAX_CANCELLATIONS: usize = 16;
 
-pub(super) fn may_be_done(one: &Cancellation) -> bool {
-    one.confirmed || one.unanswered != 0
+pub(super) fn may_be_done(cancellation: &Cancellation) -> bool {
+    cancellation.confirmed || cancellation.unanswered != 0
 }
 
 /// A cancellation after a step.
-fn after(old: Cancellation, wish: &TrackCancellation) -> Cancellation {
+fn after_step(old: Cancellation, params: &TrackCancellation) -> Cancellation {
     let unanswered = old.unanswered.max(1) - 1;
     let possible = old.possible.max(1) - 1;
-    let number = wish.number;
-    let booked_on = wish.booked_on;
-    let new = match wish.step {
+    let number = params.number;
+    let booked_on = params.booked_on;
+    let new = match params.step {
         Step::Sent => Cancellation { unanswered: old.unanswered + 1, possible: old.possible + 1, ..old },
         Step::Failed => Cancellation { unanswered, possible, ..old },
         Step::Confirmed => Cancellation { unanswered, number, booked_on, confirmed: true, ..old },
@@ -36,36 +36,41 @@ fn after(old: Cancellation, wish: &TrackCancellation) -> Cancellation {
 
 impl Model {
     /// The payments and holds that keep a bill from being paid. A cancelled one comes last.
-    pub(super) fn in_the_way(&self, spend: &Spend) -> Vec<Position> {
-        let shop = spend.institution;
-        let noted = spend.invoice.as_deref();
-        let name = noted.and_then(|noted| noted.bill);
-        let is_cancelled = |bill: &PaymentRecord| {
-            bill.cancellations.iter().any(may_be_done)
-                && bill.invoice.as_ref().and_then(|its| its.bill) == name
+    pub(super) fn bill_conflicts(&self, spend: &Spend) -> Vec<Position> {
+        let institution = spend.institution;
+        let invoice = spend.invoice.as_deref();
+        let name = invoice.and_then(|noted| noted.bill);
+        let is_cancelled = |payment: &PaymentRecord| {
+            payment.cancellations.iter().any(may_be_done)
+                && payment.invoice.as_ref().and_then(|facts| facts.bill) == name
         };
-        let last = name.and_then(|name| self.claims.get(&(shop, name)).copied());
-        let cancelled = last.filter(|last| self.bills.get(&PaymentId(*last)).is_some_and(is_cancelled));
-        self.claimed(shop, noted).into_iter().chain(cancelled).collect()
+        let last = name.and_then(|name| self.billed.get(&(institution, name)).copied());
+        let cancelled = last.filter(|last| self.payments.get(&PaymentId(*last)).is_some_and(is_cancelled));
+        self.bill_claims(institution, invoice).into_iter().chain(cancelled).collect()
     }
 
     /// True if a payment is cancelled, and its money cannot be taken again.
-    pub fn stays_cancelled(&self, bill: &PaymentRecord) -> bool {
-        !bill.reversed && bill.cancelled_by.is_some_and(|refund| !self.is_there(&self.refunds[&refund]))
+    pub fn stays_cancelled(&self, payment: &PaymentRecord) -> bool {
+        !payment.reversed
+            && payment.cancelled_by.is_some_and(|refund| !self.can_be_debited_again(&self.refunds[&refund]))
     }
 
     pub(super) fn track_cancellation(
         &mut self,
         at: Position,
         caller: &Caller,
-        wish: &TrackCancellation,
+        params: &TrackCancellation,
     ) -> RuleResult {
-        let bill = self.bills.get(&wish.payment).ok_or(Refusal::PaymentUnknown)?.clone();
-        let mut all = bill.cancellations.clone();
-        let reference = wish.reference;
-        if all.iter().all(|one| one.reference != reference) {
-            if all.len() == KEPT {
-                all.remove(all.iter().position(|one| !may_be_done(one)).ok_or(Refusal::ReferenceAmbiguous)?);
+        let payment = self.payments.get(&params.payment).ok_or(Refusal::PaymentUnknown)?.clone();
+        let mut all = payment.cancellations.clone();
+        let reference = params.reference;
+        if all.iter().all(|cancellation| cancellation.reference != reference) {
+            if all.len() == MAX_CANCELLATIONS {
+                all.remove(
+                    all.iter()
+                        .position(|cancellation| !may_be_done(cancellation))
+                        .ok_or(Refusal::ReferenceAmbiguous)?,
+                );
             }
             all.push(Cancellation {
                 reference,
@@ -77,23 +82,25 @@ impl Model {
                 reversed: false,
             });
         }
-        let one = all.iter_mut().find(|one| one.reference == reference).expect("it is there");
-        *one = after(*one, wish);
-        let names = [Some(reference), one.number];
-        let (events, cancelled_by) = match (all.iter().any(may_be_done), left(&bill), bill.cancelled_by) {
-            (true, 0, refund) => (vec![], refund),
-            (true, ..) if self.is_old(&bill) => return Err(Refusal::RefundTooLate),
-            (true, rest, _) => (vec![self.give_back(at, wish.payment, rest)], Some(RefundId(at))),
-            (false, _, Some(refund)) => (self.undo_refund(at, caller, refund)?, None),
-            (false, _, None) => (vec![], None),
-        };
-        let noted = self.bills.get_mut(&wish.payment).expect("known");
-        noted.cancellations = all;
-        noted.cancelled_by = cancelled_by;
-        let shop = payee(&bill).expect("only institutions get here");
+        let cancellation =
+            all.iter_mut().find(|cancellation| cancellation.reference == reference).expect("it is there");
+        *cancellation = after_step(*cancellation, params);
+        let names = [Some(reference), cancellation.number];
+        let (events, cancelled_by) =
+            match (all.iter().any(may_be_done), refundable(&payment), payment.cancelled_by) {
+                (true, 0, refund) => (vec![], refund),
+                (true, ..) if self.is_past_refund_deadline(&payment) => return Err(Refusal::RefundTooLate),
+                (true, rest, _) => (vec![self.post_refund(at, params.payment, rest)], Some(RefundId(at))),
+                (false, _, Some(refund)) => (self.undo_refund(at, caller, refund)?, None),
+                (false, _, None) => (vec![], None),
+            };
+        let stored = self.payments.get_mut(&params.payment).expect("known");
+        stored.cancellations = all;
+        stored.cancelled_by = cancelled_by;
+        let institution = payee(&payment).expect("only institutions get here");
         for name in names.map(|bill| Invoice { bill, ..Invoice::default() }) {
-            if self.claimed(shop, Some(&name)).is_empty() {
-                self.claim(shop, Some(&name), wish.payment.0);
+            if self.bill_claims(institution, Some(&name)).is_empty() {
+                self.claim_bill(institution, Some(&name), params.payment.0);
             }
         }
         Ok(events)

@@ -1,6 +1,6 @@
 //! Closed months, their lines, and the funds of provinces.
 
-use super::verbs::Line;
+use super::verbs::LineKey;
 use super::{Model, Reasons, RuleResult, fen};
 use ledger::command::{Caller, DisputeReason};
 use ledger::digest::Digest;
@@ -10,9 +10,9 @@ use ledger::{Area, Event, FileNumber, Position, Province, Refusal, Sum};
 use std::collections::BTreeMap;
 
 /// The most disputes of a line.
-const DISPUTES: usize = 16;
+const MAX_DISPUTES: usize = 16;
 
-fn less(sum: Sum, part: Sum) -> Sum {
+fn minus(sum: Sum, part: Sum) -> Sum {
     Sum::new(sum.get() - part.get())
 }
 
@@ -24,10 +24,10 @@ impl Model {
     pub(super) fn close_period(&mut self, at: Position, month: Month) -> RuleResult {
         let mut reasons = Reasons::new();
         let known = self.periods.get(&month);
-        reasons.when(known.is_some_and(|period| period.closed.is_some()), Refusal::PeriodClosed);
-        reasons.when(month != self.clearing || known.is_some(), Refusal::PeriodOutOfOrder);
-        reasons.when(self.now.month() <= month, Refusal::PeriodNotOver);
-        reasons.end()?;
+        reasons.add_if(known.is_some_and(|period| period.closed.is_some()), Refusal::PeriodClosed);
+        reasons.add_if(month != self.first_open_month || known.is_some(), Refusal::PeriodOutOfOrder);
+        reasons.add_if(self.now.month() <= month, Refusal::PeriodNotOver);
+        reasons.check()?;
         let period = PeriodRecord {
             begun: at,
             closed: None,
@@ -43,7 +43,7 @@ impl Model {
         Ok(self.finish_closing(month))
     }
 
-    pub(super) fn go_on_closing(&mut self) -> Vec<Event> {
+    pub(super) fn continue_closing(&mut self) -> Vec<Event> {
         vec![]
     }
 
@@ -53,7 +53,7 @@ impl Model {
         let mut nets: BTreeMap<(Area, Area), i128> = BTreeMap::new();
         let mut digest = Digest::default();
         let mut obligations = 0;
-        for ((of, payer, payee, usage), (charged, refunded)) in &self.books {
+        for ((of, payer, payee, usage), (charged, refunded)) in &self.obligations {
             if *of != month {
                 continue;
             }
@@ -75,7 +75,7 @@ impl Model {
 
         let mut events = vec![];
         let mut positions: BTreeMap<Province, (u128, u128)> = BTreeMap::new();
-        let mut given: BTreeMap<Province, u64> = BTreeMap::new();
+        let mut advances: BTreeMap<Province, u64> = BTreeMap::new();
         let mut total = 0;
         for ((payer, payee), amount) in &amounts {
             let mut line = ClearingRecord { amount: Sum::new(*amount), ..ClearingRecord::default() };
@@ -90,12 +90,12 @@ impl Model {
                     fund.balance = fen(fund.balance.get() - part);
                     fund.drawn = plus(fund.drawn, u128::from(part));
                     line.advanced = Sum::new(u128::from(part));
-                    *given.entry(owing).or_default() += part;
+                    *advances.entry(owing).or_default() += part;
                 }
             }
             self.lines.insert((month, *payer, *payee), line);
         }
-        for (province, amount) in given.into_iter().filter(|(_, amount)| *amount > 0) {
+        for (province, amount) in advances.into_iter().filter(|(_, amount)| *amount > 0) {
             let balance = self.funds[&province].balance;
             events.push(Event::PrepaymentAdvanced { month, province, amount: fen(amount), balance });
         }
@@ -127,31 +127,31 @@ impl Model {
         for (province, (owes, owed)) in positions {
             period.provinces.push((province, Sum::new(owes), Sum::new(owed)));
         }
-        self.clearing = month.next();
+        self.first_open_month = month.next();
         events
     }
 
-    pub(super) fn line(&self, reasons: &mut Reasons, line: Line) -> Result<ClearingRecord, Refusal> {
+    pub(super) fn line(&self, reasons: &mut Reasons, line: LineKey) -> Result<ClearingRecord, Refusal> {
         let closed = self.periods.get(&line.0).is_some_and(|period| period.closed.is_some());
         if !closed {
-            return reasons.stop(Refusal::PeriodOpen);
+            return reasons.refuse(Refusal::PeriodOpen);
         }
         match self.lines.get(&line) {
             Some(record) => Ok(record.clone()),
-            None => reasons.stop(Refusal::LineUnknown),
+            None => reasons.refuse(Refusal::LineUnknown),
         }
     }
 
-    pub(super) fn confirm_line(&mut self, caller: &Caller, line: Line, amount: Sum) -> RuleResult {
+    pub(super) fn confirm_line(&mut self, caller: &Caller, line: LineKey, amount: Sum) -> RuleResult {
         let (month, payer, payee) = line;
         let by_payer = *caller == Caller::Province(payer.province());
         let by_payee = *caller == Caller::Province(payee.province());
         let mut reasons = Reasons::new();
         let record = self.line(&mut reasons, line)?;
-        reasons.when(record.amount != amount, Refusal::LineDiffers);
+        reasons.add_if(record.amount != amount, Refusal::LineDiffers);
         let done = (!by_payer || record.payer_confirmed) && (!by_payee || record.payee_confirmed);
-        reasons.when(done, Refusal::LineConfirmed);
-        reasons.end()?;
+        reasons.add_if(done, Refusal::LineConfirmed);
+        reasons.check()?;
         let record = self.lines.get_mut(&line).expect("known");
         record.payer_confirmed |= by_payer;
         record.payee_confirmed |= by_payee;
@@ -161,7 +161,7 @@ impl Model {
     pub(super) fn dispute_line(
         &mut self,
         caller: &Caller,
-        line: Line,
+        line: LineKey,
         reason: DisputeReason,
         file: FileNumber,
     ) -> RuleResult {
@@ -169,31 +169,31 @@ impl Model {
         let (month, payer, payee) = line;
         let mut reasons = Reasons::new();
         let record = self.line(&mut reasons, line)?;
-        reasons.when(record.disputes.len() >= DISPUTES, Refusal::DisputesFull);
-        reasons.end()?;
+        reasons.add_if(record.disputes.len() >= MAX_DISPUTES, Refusal::DisputesFull);
+        reasons.check()?;
         let now = self.now;
         self.lines.get_mut(&line).expect("known").disputes.push((now, province, reason, file));
         Ok(vec![Event::ClearingDisputed { month, payer, payee }])
     }
 
-    pub(super) fn pay_line(&mut self, line: Line, amount: u64) -> RuleResult {
+    pub(super) fn pay_line(&mut self, line: LineKey, amount: u64) -> RuleResult {
         let (month, payer, payee) = line;
         let mut reasons = Reasons::new();
-        reasons.when(amount == 0, Refusal::AmountZero);
+        reasons.add_if(amount == 0, Refusal::AmountZero);
         let record = self.line(&mut reasons, line)?;
         let both = record.payer_confirmed && record.payee_confirmed;
-        reasons.when(self.policy().confirm_before_payment && !both, Refusal::LineUnconfirmed);
-        let outstanding = less(record.amount, record.paid);
-        reasons.when(u128::from(amount) > outstanding.get(), Refusal::LineExceeded);
-        reasons.end()?;
-        let advanced = less(record.advanced, record.refilled).get();
+        reasons.add_if(self.policy().confirm_before_payment && !both, Refusal::LineUnconfirmed);
+        let outstanding = minus(record.amount, record.paid);
+        reasons.add_if(u128::from(amount) > outstanding.get(), Refusal::LineExceeded);
+        reasons.check()?;
+        let advanced = minus(record.advanced, record.refilled).get();
         let refilled = advanced.min(u128::from(amount)) as u64;
         let record = self.lines.get_mut(&line).expect("known");
         record.paid = plus(record.paid, u128::from(amount));
         record.refilled = plus(record.refilled, u128::from(refilled));
         if let Some(fund) = self.funds.get_mut(&payer.province()) {
             fund.balance = fen(fund.balance.get() + refilled);
-            fund.drawn = less(fund.drawn, Sum::new(u128::from(refilled)));
+            fund.drawn = minus(fund.drawn, Sum::new(u128::from(refilled)));
         }
         let outstanding = Sum::new(outstanding.get() - u128::from(amount));
         let amount = fen(amount);
@@ -203,12 +203,12 @@ impl Model {
 
     pub(super) fn pay_into_fund(&mut self, province: Province, amount: u64) -> RuleResult {
         let mut reasons = Reasons::new();
-        reasons.when(amount == 0, Refusal::AmountZero);
-        reasons.when(!self.provinces.contains_key(&province), Refusal::ProvinceUnknown);
+        reasons.add_if(amount == 0, Refusal::AmountZero);
+        reasons.add_if(!self.provinces.contains_key(&province), Refusal::ProvinceUnknown);
         let fund = self.funds.get(&province).copied().unwrap_or_default();
         let whole = u128::from(fund.balance.get()) + fund.drawn.get() + u128::from(amount);
-        reasons.when(fund.size.is_zero() || whole > u128::from(fund.size.get()), Refusal::FundExceeded);
-        reasons.end()?;
+        reasons.add_if(fund.size.is_zero() || whole > u128::from(fund.size.get()), Refusal::FundExceeded);
+        reasons.check()?;
         let fund = self.funds.get_mut(&province).expect("it has a size");
         fund.balance = fen(fund.balance.get() + amount);
         fund.funded = plus(fund.funded, u128::from(amount));
@@ -217,14 +217,14 @@ impl Model {
 
     pub(super) fn adjust_fund(&mut self, province: Province, size: u64) -> RuleResult {
         let mut reasons = Reasons::new();
-        reasons.when(!self.provinces.contains_key(&province), Refusal::ProvinceUnknown);
-        reasons.end()?;
+        reasons.add_if(!self.provinces.contains_key(&province), Refusal::ProvinceUnknown);
+        reasons.check()?;
         let fund: &mut PrepaymentRecord = self.funds.entry(province).or_default();
         let whole = u128::from(fund.balance.get()) + fund.drawn.get();
-        let above = whole.saturating_sub(u128::from(size)).min(u128::from(fund.balance.get())) as u64;
+        let excess = whole.saturating_sub(u128::from(size)).min(u128::from(fund.balance.get())) as u64;
         fund.size = fen(size);
-        fund.balance = fen(fund.balance.get() - above);
-        fund.returned = plus(fund.returned, u128::from(above));
-        Ok(vec![Event::PrepaymentAdjusted { province, size: fen(size), returned: fen(above) }])
+        fund.balance = fen(fund.balance.get() - excess);
+        fund.returned = plus(fund.returned, u128::from(excess));
+        Ok(vec![Event::PrepaymentAdjusted { province, size: fen(size), returned: fen(excess) }])
     }
 }

@@ -1,7 +1,7 @@
 //! The beginning, the status and the end of an insurance.
 
-use super::bonds::RELEASES;
-use super::{Human, Model, Reasons, RuleResult, Story};
+use super::relations::MAX_RELEASES_PER_STEP;
+use super::{Insured, LifeFacts, Model, Reasons, RuleResult};
 use ledger::command::{Insurance, InsuranceStatus, Termination};
 use ledger::decision::ReleaseCause;
 use ledger::state::Death;
@@ -22,129 +22,130 @@ impl Model {
         retired: bool,
     ) -> RuleResult {
         let mut reasons = Reasons::new();
-        reasons.when(!self.areas.contains_key(&area), Refusal::AreaUnknown);
-        reasons.end()?;
+        reasons.add_if(!self.areas.contains_key(&area), Refusal::AreaUnknown);
+        reasons.check()?;
         let new_account = (insurance == Insurance::Employee).then_some(area);
-        let said = Event::PersonEnrolled { person, insurance, area };
-        let Some(human) = self.people.get(&person).cloned() else {
-            let fresh = Human {
-                number: self.people.len(),
+        let enrolled = Event::PersonEnrolled { person, insurance, area };
+        let Some(insured) = self.persons.get(&person).cloned() else {
+            let fresh = Insured {
+                number: self.persons.len(),
                 insurance,
                 area,
                 status: InsuranceStatus::Normal,
                 retired,
-                wallet: false,
-                shut: false,
+                wallet_active: false,
+                wallet_closed: false,
                 suspended: None,
                 transfer: None,
-                failed: None,
+                failed_transfer: None,
                 releasing: None,
                 account: new_account,
                 raises: vec![],
-                preferred: vec![],
-                filed: (area, new_account),
-                story: Story::default(),
+                donor_order: vec![],
+                recorded_areas: (area, new_account),
+                life: LifeFacts::default(),
             };
-            self.people.insert(person, fresh);
-            return Ok(vec![said]);
+            self.persons.insert(person, fresh);
+            return Ok(vec![enrolled]);
         };
-        let moves = human.area != area;
-        let ended = human.status == InsuranceStatus::Terminated;
-        let money = human.account.is_some() && self.has_money(person);
-        reasons.when(human.status == InsuranceStatus::Deceased, Refusal::PersonDeceased);
-        reasons.when(human.transfer.is_some(), Refusal::CaseOpen);
-        reasons.when(human.releasing.is_some(), Refusal::ReleaseUnderWay);
-        reasons.when(self.is_held(person), Refusal::HoldOpen);
-        let stopped = human.insurance == Insurance::Employee && human.status == InsuranceStatus::Stopped;
-        let stands = if moves { !stopped } else { human.insurance == insurance };
-        reasons.when(!ended && stands, Refusal::PersonEnrolled);
+        let moves = insured.area != area;
+        let ended = insured.status == InsuranceStatus::Terminated;
+        let money = insured.account.is_some() && self.has_money(person);
+        reasons.add_if(insured.status == InsuranceStatus::Deceased, Refusal::PersonDeceased);
+        reasons.add_if(insured.transfer.is_some(), Refusal::CaseOpen);
+        reasons.add_if(insured.releasing.is_some(), Refusal::ReleaseUnderWay);
+        reasons.add_if(self.has_open_hold(person), Refusal::HoldOpen);
+        let stopped = insured.insurance == Insurance::Employee && insured.status == InsuranceStatus::Stopped;
+        let conflicts = if moves { !stopped } else { insured.insurance == insurance };
+        reasons.add_if(!ended && conflicts, Refusal::PersonEnrolled);
         // Money would be left in another area. That is allowed only if the old insurance is
         // terminated and the new one is 390.
-        let elsewhere = money && human.account != Some(area);
+        let elsewhere = money && insured.account != Some(area);
         let may_leave_it = insurance == Insurance::Resident && (ended || !moves);
         let stranded = elsewhere && !may_leave_it;
         // A province that keeps the account outside keeps the money, too. All of it must be free in this step.
-        let stays_in_its_book = self.is_outside(person) && self.standing(person).len() <= RELEASES;
-        reasons.when(stranded && !stays_in_its_book, Refusal::TransferNeeded);
-        reasons.end()?;
+        let money_stays_outside =
+            self.is_outside(person) && self.open_relations(person).len() <= MAX_RELEASES_PER_STEP;
+        reasons.add_if(stranded && !money_stays_outside, Refusal::TransferNeeded);
+        reasons.check()?;
 
-        let turns_to_resident = human.insurance == Insurance::Employee && insurance == Insurance::Resident;
-        let turns_to_employee = human.insurance == Insurance::Resident && insurance == Insurance::Employee;
+        let turns_to_resident = insured.insurance == Insurance::Employee && insurance == Insurance::Resident;
+        let turns_to_employee = insured.insurance == Insurance::Resident && insurance == Insurance::Employee;
         let mut events = self.sweep_holds_of(person);
         if moves || turns_to_resident || turns_to_employee && self.policy().change_releases {
             events.extend(self.release_all(person, ReleaseCause::InsuranceChange));
         }
         if stranded {
-            events.extend(self.leave_behind(at, person));
+            events.extend(self.return_to_province(at, person));
         }
-        let human = self.human_mut(person);
-        human.insurance = insurance;
-        human.area = area;
-        human.status = InsuranceStatus::Normal;
-        human.failed = None;
-        human.retired = retired;
-        human.account = new_account.or(human.account);
-        human.filed = (area, new_account.or(human.filed.1));
-        human.story.termination = None;
-        events.push(said);
+        let insured = self.insured_mut(person);
+        insured.insurance = insurance;
+        insured.area = area;
+        insured.status = InsuranceStatus::Normal;
+        insured.failed_transfer = None;
+        insured.retired = retired;
+        insured.account = new_account.or(insured.account);
+        insured.recorded_areas = (area, new_account.or(insured.recorded_areas.1));
+        insured.life.termination = None;
+        events.push(enrolled);
         Ok(events)
     }
 
     /// The person, with all reasons against a change of the insurance.
-    fn lasting(&self, person: Person) -> Result<(Reasons, Human), Refusal> {
+    fn check_still_insured(&self, person: Person) -> Result<(Reasons, Insured), Refusal> {
         let mut reasons = Reasons::new();
-        let Some(human) = self.people.get(&person).cloned() else {
-            return reasons.stop(Refusal::PersonUnknown);
+        let Some(insured) = self.persons.get(&person).cloned() else {
+            return reasons.refuse(Refusal::PersonUnknown);
         };
-        reasons.when(human.status == InsuranceStatus::Deceased, Refusal::PersonDeceased);
-        reasons.when(human.status == InsuranceStatus::Terminated, Refusal::InsuranceTerminated);
-        reasons.when(human.transfer.is_some(), Refusal::CaseOpen);
-        Ok((reasons, human))
+        reasons.add_if(insured.status == InsuranceStatus::Deceased, Refusal::PersonDeceased);
+        reasons.add_if(insured.status == InsuranceStatus::Terminated, Refusal::InsuranceTerminated);
+        reasons.add_if(insured.transfer.is_some(), Refusal::CaseOpen);
+        Ok((reasons, insured))
     }
 
     pub(super) fn set_status(&mut self, person: Person, status: InsuranceStatus) -> RuleResult {
-        let (mut reasons, human) = self.lasting(person)?;
-        reasons.when(human.status == status, Refusal::StatusUnchanged);
-        reasons.end()?;
-        let human = self.human_mut(person);
-        human.status = status;
+        let (mut reasons, insured) = self.check_still_insured(person)?;
+        reasons.add_if(insured.status == status, Refusal::StatusUnchanged);
+        reasons.check()?;
+        let insured = self.insured_mut(person);
+        insured.status = status;
         if status == InsuranceStatus::Normal {
-            human.failed = None;
+            insured.failed_transfer = None;
         }
         Ok(vec![Event::InsuranceStatusSet { person, status }])
     }
 
     pub(super) fn set_retired(&mut self, person: Person, retired: bool) -> RuleResult {
-        let (mut reasons, human) = self.lasting(person)?;
-        reasons.when(human.retired == retired, Refusal::StatusUnchanged);
-        reasons.end()?;
-        self.human_mut(person).retired = retired;
+        let (mut reasons, insured) = self.check_still_insured(person)?;
+        reasons.add_if(insured.retired == retired, Refusal::StatusUnchanged);
+        reasons.check()?;
+        self.insured_mut(person).retired = retired;
         Ok(vec![Event::RetiredSet { person, retired }])
     }
 
     pub(super) fn terminate(&mut self, person: Person, reason: Termination) -> RuleResult {
-        let (reasons, _) = self.lasting(person)?;
-        reasons.end()?;
+        let (reasons, _) = self.check_still_insured(person)?;
+        reasons.check()?;
         let mut events = self.release_all(person, ReleaseCause::Termination);
-        self.human_mut(person).status = InsuranceStatus::Terminated;
-        self.human_mut(person).story.termination = (self.rule_level >= 5).then_some(reason);
+        self.insured_mut(person).status = InsuranceStatus::Terminated;
+        self.insured_mut(person).life.termination = (self.rule_level >= 5).then_some(reason);
         events.push(Event::InsuranceTerminated { person });
         Ok(events)
     }
 
-    pub(super) fn death(&mut self, at: Position, person: Person) -> RuleResult {
+    pub(super) fn register_death(&mut self, at: Position, person: Person) -> RuleResult {
         let mut reasons = Reasons::new();
-        let Some(human) = self.people.get(&person) else { return reasons.stop(Refusal::PersonUnknown) };
-        reasons.when(human.status == InsuranceStatus::Deceased, Refusal::PersonDeceased);
-        reasons.end()?;
+        let Some(insured) = self.persons.get(&person) else { return reasons.refuse(Refusal::PersonUnknown) };
+        reasons.add_if(insured.status == InsuranceStatus::Deceased, Refusal::PersonDeceased);
+        reasons.check()?;
         let mut events = vec![];
-        if let Some(case) = human.transfer {
-            events.push(self.cut_short(at, case));
+        if let Some(case) = insured.transfer {
+            events.push(self.end_transfer_on_death(at, case));
         }
         events.extend(self.release_all(person, ReleaseCause::Death));
-        let death = Death { day: self.now.day(), before: self.human(person).status };
-        self.human_mut(person).story.death = (self.rule_level >= 5).then_some(death);
-        self.human_mut(person).status = InsuranceStatus::Deceased;
+        let death = Death { day: self.now.day(), before: self.insured(person).status };
+        self.insured_mut(person).life.death = (self.rule_level >= 5).then_some(death);
+        self.insured_mut(person).status = InsuranceStatus::Deceased;
         events.push(Event::DeathRegistered { person });
         Ok(events)
     }

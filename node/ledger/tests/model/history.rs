@@ -1,7 +1,7 @@
 //! The history of each person: the newest grants and payments, found by looking at all of them.
 
-use super::rights::office;
-use super::{Model, PaymentRecord, Phase};
+use super::rights::as_agency;
+use super::{Model, PaymentRecord, RelationPhase};
 use ledger::state::{End, GrantRecord, Last, RefundNo, State};
 use ledger::{Caller, Event, Fen, PaymentId, Person, Position, RefundId, RelationId, Stamp};
 
@@ -21,20 +21,20 @@ impl Model {
         | Event::OfferAccepted { relation, amount, .. }
         | Event::QuotaImported { relation, amount, .. } = *event
         {
-            let agency = if self.rule_level >= 5 { office(caller) } else { None };
+            let agency = if self.rule_level >= 5 { as_agency(caller) } else { None };
             self.grants.insert(at, Grant { relation, amount, at: self.now, agency });
         }
     }
 
     /// Notes the relations that a transaction has ended, and its refund.
     pub(super) fn note_ends_and_refund(&mut self, position: Position) {
-        let is_kept = self.rule_level >= 5;
-        for (id, _) in
-            self.bonds.iter().filter(|(_, bond)| matches!(bond.phase, Phase::Dropped | Phase::Over(_)))
-        {
-            self.ends.entry(*id).or_insert(is_kept.then_some(End { position, at: self.now }));
+        let is_recorded = self.rule_level >= 5;
+        for (id, _) in self.relations.iter().filter(|(_, relation)| {
+            matches!(relation.phase, RelationPhase::Closed | RelationPhase::Released(_))
+        }) {
+            self.ends.entry(*id).or_insert(is_recorded.then_some(End { position, at: self.now }));
         }
-        if is_kept && self.refunds.contains_key(&RefundId(position)) {
+        if is_recorded && self.refunds.contains_key(&RefundId(position)) {
             self.listed_refunds.push(RefundId(position));
         }
     }
@@ -46,10 +46,10 @@ impl Model {
         payment: PaymentId,
         before: Option<RefundId>,
     ) -> Option<RefundNo> {
-        let is_it = |id: &&RefundId| {
+        let matches = |id: &&RefundId| {
             self.refunds[*id].payment == payment && before.is_none_or(|before| **id < before)
         };
-        state.refunds.find(*self.listed_refunds.iter().rfind(is_it)?)
+        state.refunds.find(*self.listed_refunds.iter().rfind(matches)?)
     }
 
     /// All money that was added to a quota.
@@ -61,29 +61,33 @@ impl Model {
     /// The donor's last grant before this position.
     fn grant_before(&self, at: Position, donor: Person) -> Option<Position> {
         let mut earlier = self.grants.range(..at).rev();
-        earlier.find(|(_, grant)| self.bonds[&grant.relation].donor == donor).map(|(at, _)| *at)
+        earlier.find(|(_, grant)| self.relations[&grant.relation].donor == donor).map(|(at, _)| *at)
     }
 
     /// The last payment before this one for which the condition holds.
-    pub fn payment_before(&self, id: PaymentId, is_it: impl Fn(&PaymentRecord) -> bool) -> Option<PaymentId> {
-        self.bills.range(..id).rev().find(|(_, bill)| is_it(bill)).map(|(id, _)| *id)
+    pub fn payment_before(
+        &self,
+        id: PaymentId,
+        matches: impl Fn(&PaymentRecord) -> bool,
+    ) -> Option<PaymentId> {
+        self.payments.range(..id).rev().find(|(_, payment)| matches(payment)).map(|(id, _)| *id)
     }
 
-    pub fn last_in(&self, state: &State, person: Person) -> Last {
+    pub fn expected_last(&self, state: &State, person: Person) -> Last {
         let end = Position { index: u64::MAX, offset: u16::MAX };
-        let payment = |is_it: &dyn Fn(&PaymentRecord) -> bool| {
-            state.payments.find(self.payment_before(PaymentId(end), is_it)?)
+        let payment = |matches: &dyn Fn(&PaymentRecord) -> bool| {
+            state.payments.find(self.payment_before(PaymentId(end), matches)?)
         };
         Last {
-            payment: payment(&|bill| bill.beneficiary == person),
-            aid: payment(&|bill| bill.legs.iter().any(|leg| leg.donor == person)),
+            payment: payment(&|record| record.beneficiary == person),
+            aid: payment(&|payment| payment.legs.iter().any(|leg| leg.donor == person)),
             grant: self.grant_before(end, person).and_then(|at| state.grants.find(at)),
         }
     }
 
-    pub fn grant_in(&self, state: &State, at: Position) -> Option<GrantRecord> {
+    pub fn expected_grant(&self, state: &State, at: Position) -> Option<GrantRecord> {
         let Grant { relation, amount, at: moment, agency } = *self.grants.get(&at)?;
-        let previous = self.grant_before(at, self.bonds[&relation].donor);
+        let previous = self.grant_before(at, self.relations[&relation].donor);
         Some(GrantRecord {
             relation: state.relations.find(relation)?,
             amount,

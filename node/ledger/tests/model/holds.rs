@@ -6,19 +6,19 @@ use ledger::{Event, HoldId, Person, Stamp};
 
 impl Model {
     /// Releases the rest of a hold, to the quota if it can take it, and otherwise to the donor.
-    pub(super) fn give_back_hold(&mut self, hold: HoldId, amount: u64, state: HoldState) -> Vec<Event> {
+    pub(super) fn release_hold(&mut self, hold: HoldId, amount: u64, state: HoldState) -> Vec<Event> {
         let record = self.holds[&hold].clone();
-        let own = fen(self.pour(Pocket::HeldOwn(hold), Pocket::Available(record.beneficiary)));
+        let own = fen(self.move_all(Pocket::HeldOwn(hold), Pocket::Available(record.beneficiary)));
         let mut legs = vec![];
         for leg in &record.legs {
-            let to_quota = self.quota_lives(leg.relation);
+            let to_quota = self.quota_takes_refunds(leg.relation);
             let to = if to_quota { Pocket::Quota(leg.relation) } else { Pocket::Available(leg.donor) };
-            let amount = fen(self.pour(Pocket::HeldLeg(hold, leg.relation), to));
-            let bond = self.bond_mut(leg.relation);
+            let amount = fen(self.move_all(Pocket::HeldLeg(hold, leg.relation), to));
+            let relation = self.relation_mut(leg.relation);
             if to_quota {
-                self.limit_historic(leg.relation);
+                self.cap_imported_quota(leg.relation);
             } else {
-                bond.historic_until = bond.historic_until.saturating_sub(amount.get());
+                relation.historic_until = relation.historic_until.saturating_sub(amount.get());
             }
             if !amount.is_zero() {
                 legs.push(LegRefunded { relation: leg.relation, amount, to_quota });
@@ -33,7 +33,7 @@ impl Model {
 
     /// True if the person is party to a hold that stands in the way of a move. Before level 3, one past its time
     /// did so until a tick came.
-    pub(super) fn is_held(&self, person: Person) -> bool {
+    pub(super) fn has_open_hold(&self, person: Person) -> bool {
         let open = |hold: &HoldId| self.rule_level < 3 || self.now < self.holds[hold].expires;
         self.open_holds().any(|hold| open(&hold) && self.is_party(hold, person))
     }
@@ -54,13 +54,13 @@ impl Model {
     }
 
     fn sweep_some_holds(&mut self, chosen: impl Fn(&Model, HoldId) -> bool) -> Vec<Event> {
-        let over = self.open_holds().filter(|id| self.holds[id].expires <= self.now && chosen(self, *id));
-        let mut over: Vec<(Stamp, HoldId)> = over.map(|id| (self.holds[&id].expires, id)).collect();
-        over.sort();
+        let expired = self.open_holds().filter(|id| self.holds[id].expires <= self.now && chosen(self, *id));
+        let mut expired: Vec<(Stamp, HoldId)> = expired.map(|id| (self.holds[&id].expires, id)).collect();
+        expired.sort();
         let mut events = vec![];
-        for (_, id) in over {
+        for (_, id) in expired {
             let amount = self.holds[&id].amount.get();
-            events.extend(self.give_back_hold(id, amount, HoldState::TimedOut));
+            events.extend(self.release_hold(id, amount, HoldState::TimedOut));
         }
         events
     }

@@ -1,8 +1,8 @@
 //! Later ids, and persons who were enrolled twice. The model knows everybody by the first id, so it translates each
 //! request when it arrives, and each event when it leaves.
 
-use super::bonds::RELEASES;
-use super::{Model, Phase, Pocket, Reasons, RuleResult};
+use super::relations::MAX_RELEASES_PER_STEP;
+use super::{Model, Pocket, Reasons, RelationPhase, RuleResult};
 use ledger::command::{InsuranceStatus, Party, Termination};
 use ledger::decision::ReleaseCause;
 use ledger::rules::*;
@@ -10,11 +10,11 @@ use ledger::state::Death;
 use ledger::{Call, Caller, Day, Event, Fen, Person, Position, Refusal, Transaction};
 
 /// The most changes of id and joined records of one person.
-const CHANGES: usize = 32;
+const MAX_ID_CHANGES: usize = 32;
 
 /// The rare facts of a person.
 #[derive(Clone, Default)]
-pub struct Story {
+pub struct LifeFacts {
     pub ids: Vec<(Position, Person)>,
     pub joined: Vec<Person>,
     pub joined_to: Option<(Position, Person)>,
@@ -25,7 +25,7 @@ pub struct Story {
 }
 
 /// Replaces each person that a caller and a call name. A new id stays.
-pub fn each_person(caller: &mut Caller, call: &mut Call, other: impl Fn(Person) -> Person) {
+pub fn map_persons(caller: &mut Caller, call: &mut Call, replace: impl Fn(Person) -> Person) {
     let mut named: Vec<&mut Person> = match call {
         Call::EnrolPerson(EnrolPerson { person, .. })
         | Call::CreditAccount(CreditAccount { person, .. })
@@ -59,34 +59,34 @@ pub fn each_person(caller: &mut Caller, call: &mut Call, other: impl Fn(Person) 
         named.push(person);
     }
     for person in named {
-        *person = other(*person);
+        *person = replace(*person);
     }
 }
 
 impl Model {
     /// The first id of the person to whom an id leads. An unknown id stays.
-    pub fn whole(&self, id: Person) -> Person {
+    pub fn first_id(&self, id: Person) -> Person {
         let id = self.aliases.get(&id).copied().unwrap_or(id);
-        self.people
+        self.persons
             .get(&id)
-            .and_then(|human| human.story.joined_to)
-            .map_or(id, |(_, other)| self.whole(other))
+            .and_then(|insured| insured.life.joined_to)
+            .map_or(id, |(_, other)| self.first_id(other))
     }
 
     /// The id that a person has now.
-    pub fn present_id(&self, id: Person) -> Person {
-        let id = self.whole(id);
-        self.people.get(&id).and_then(|human| human.story.ids.last()).map_or(id, |(_, last)| *last)
+    pub fn current_id(&self, id: Person) -> Person {
+        let id = self.first_id(id);
+        self.persons.get(&id).and_then(|insured| insured.life.ids.last()).map_or(id, |(_, last)| *last)
     }
 
-    pub(super) fn by_first_ids(&self, asked: &Transaction) -> (Caller, Call) {
-        let mut caller = asked.caller;
-        let mut call = asked.call.clone();
-        each_person(&mut caller, &mut call, |id| self.whole(id));
+    pub(super) fn with_first_ids(&self, transaction: &Transaction) -> (Caller, Call) {
+        let mut caller = transaction.caller;
+        let mut call = transaction.call.clone();
+        map_persons(&mut caller, &mut call, |id| self.first_id(id));
         (caller, call)
     }
 
-    pub(super) fn name_persons(&self, event: &mut Event) {
+    pub(super) fn use_current_ids(&self, event: &mut Event) {
         use Event::*;
         let named = match event {
             RelationProposed { donor, beneficiary, .. } => vec![donor, beneficiary],
@@ -115,74 +115,80 @@ impl Model {
             _ => vec![],
         };
         for person in named {
-            *person = self.present_id(*person);
+            *person = self.current_id(*person);
         }
     }
 
     /// True if nothing would be lost if this record ended.
     pub fn is_idle(&self, id: Person) -> bool {
-        let human = self.human(id);
-        let bonds = self.standing(id);
-        let lives =
-            bonds.iter().any(|id| self.bonds[id].phase == Phase::Living || self.waits(&self.bonds[id]));
-        let is_busy = human.transfer.is_some() || human.releasing.is_some() || self.is_held(id);
-        !self.has_money(id) && !is_busy && !lives && bonds.len() <= RELEASES
+        let insured = self.insured(id);
+        let bonds = self.open_relations(id);
+        let has_open_relation = bonds.iter().any(|id| {
+            self.relations[id].phase == RelationPhase::Active || self.is_pending(&self.relations[id])
+        });
+        let is_busy = insured.transfer.is_some() || insured.releasing.is_some() || self.has_open_hold(id);
+        !self.has_money(id) && !is_busy && !has_open_relation && bonds.len() <= MAX_RELEASES_PER_STEP
     }
 
-    pub(super) fn replace_id(&mut self, at: Position, caller: &Caller, wish: &ReplaceId) -> RuleResult {
-        let &ReplaceId { person, new_id, file } = wish;
-        if !self.people.contains_key(&person) {
+    pub(super) fn replace_id(&mut self, at: Position, caller: &Caller, params: &ReplaceId) -> RuleResult {
+        let &ReplaceId { person, new_id, file } = params;
+        if !self.persons.contains_key(&person) {
             return Err(Refusal::PersonUnknown);
         }
-        let former = self.present_id(person);
-        let other = self.whole(new_id);
-        let joined = other != person && self.people.contains_key(&other);
-        let changes = |id| self.human(id).story.ids.len() + self.human(id).story.joined.len();
+        let former = self.current_id(person);
+        let other = self.first_id(new_id);
+        let joined = other != person && self.persons.contains_key(&other);
+        let changes = |id| self.insured(id).life.ids.len() + self.insured(id).life.joined.len();
         let mut reasons = Reasons::new();
-        reasons.when(former == new_id, Refusal::StatusUnchanged);
-        reasons.when(changes(person) + if joined { changes(other) } else { 0 } >= CHANGES, Refusal::IdsFull);
+        reasons.add_if(former == new_id, Refusal::StatusUnchanged);
+        reasons.add_if(
+            changes(person) + if joined { changes(other) } else { 0 } >= MAX_ID_CHANGES,
+            Refusal::IdsFull,
+        );
         let mut events = vec![];
         if joined {
-            if self.present_id(other) != new_id || *caller != Caller::National && !self.insures(caller, other)
+            if self.current_id(other) != new_id || *caller != Caller::National && !self.insures(caller, other)
             {
                 return Err(Refusal::PersonEnrolled);
             }
-            let (ends, stays) = if self.is_idle(other) { (other, person) } else { (person, other) };
-            let is_dead = |id| self.human(id).status == InsuranceStatus::Deceased;
-            reasons.when(is_dead(ends) || is_dead(stays), Refusal::PersonDeceased);
-            reasons.when(!self.is_idle(ends), Refusal::BothIdsInUse);
-            reasons
-                .when(self.credited(ends) + self.credited(stays) > Fen::MAX.get(), Refusal::AmountOverflow);
-            reasons.when(self.human(ends).suspended.is_some(), Refusal::PersonSuspended);
-            reasons.end()?;
-            events = self.join(at, ends, stays);
+            let (absorbed, survivor) = if self.is_idle(other) { (other, person) } else { (person, other) };
+            let is_dead = |id| self.insured(id).status == InsuranceStatus::Deceased;
+            reasons.add_if(is_dead(absorbed) || is_dead(survivor), Refusal::PersonDeceased);
+            reasons.add_if(!self.is_idle(absorbed), Refusal::BothIdsInUse);
+            reasons.add_if(
+                self.credited(absorbed) + self.credited(survivor) > Fen::MAX.get(),
+                Refusal::AmountOverflow,
+            );
+            reasons.add_if(self.insured(absorbed).suspended.is_some(), Refusal::PersonSuspended);
+            reasons.check()?;
+            events = self.join(at, absorbed, survivor);
         } else {
-            reasons.end()?;
+            reasons.check()?;
             if other != person {
                 self.aliases.insert(new_id, person);
             }
         }
-        if self.present_id(person) != new_id {
-            self.human_mut(self.whole(person)).story.ids.push((at, new_id));
+        if self.current_id(person) != new_id {
+            self.insured_mut(self.first_id(person)).life.ids.push((at, new_id));
         }
         events.push(Event::IdReplaced { person: new_id, former, joined, file });
         Ok(events)
     }
 
-    fn join(&mut self, at: Position, ends: Person, stays: Person) -> Vec<Event> {
-        let mut events = self.sweep_holds_of(ends);
-        events.extend(self.release_all(ends, ReleaseCause::InsuranceChange));
-        self.shift(self.credited(ends), Pocket::Income(stays), Pocket::Income(ends));
-        self.pour(Pocket::PaidOut(ends), Pocket::PaidOut(stays));
-        self.pour(Pocket::Debited(ends), Pocket::Debited(stays));
-        let ended = self.human_mut(ends);
-        ended.story.joined_to = Some((at, stays));
+    fn join(&mut self, at: Position, absorbed: Person, survivor: Person) -> Vec<Event> {
+        let mut events = self.sweep_holds_of(absorbed);
+        events.extend(self.release_all(absorbed, ReleaseCause::InsuranceChange));
+        self.move_money(self.credited(absorbed), Pocket::Income(survivor), Pocket::Income(absorbed));
+        self.move_all(Pocket::PaidOut(absorbed), Pocket::PaidOut(survivor));
+        self.move_all(Pocket::Debited(absorbed), Pocket::Debited(survivor));
+        let ended = self.insured_mut(absorbed);
+        ended.life.joined_to = Some((at, survivor));
         let ended = ended.clone();
-        let human = self.human_mut(stays);
-        human.story.joined.push(ends);
-        human.story.joined.extend(ended.story.joined);
-        human.account = human.account.or(ended.account);
-        human.filed.1 = human.filed.1.or(ended.filed.1);
+        let insured = self.insured_mut(survivor);
+        insured.life.joined.push(absorbed);
+        insured.life.joined.extend(ended.life.joined);
+        insured.account = insured.account.or(ended.account);
+        insured.recorded_areas.1 = insured.recorded_areas.1.or(ended.recorded_areas.1);
         events
     }
 }

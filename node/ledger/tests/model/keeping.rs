@@ -1,6 +1,6 @@
 //! The keepers of accounts, the entries that have a reference, and the areas in which persons have lived.
 
-use super::terms::{VERSIONS, kept_in};
+use super::terms::{MAX_VERSIONS, account_area};
 use super::{Model, Pocket, Reasons, RuleResult, fen, in_force};
 use ledger::command::{DebitReason, Keeping};
 use ledger::rules::{BookCredit, DebitAccount, SetAccountKeeping};
@@ -8,7 +8,7 @@ use ledger::state::{Areas, Booked};
 use ledger::{Area, Event, Person, Position, Reference, Refusal, Stamp};
 
 /// The last moves of a person through which references are followed.
-const FOLLOWED: usize = 16;
+const MAX_MOVES_FOLLOWED: usize = 16;
 
 /// A debit, a funding, or a credit with a reference.
 #[derive(Clone, Copy)]
@@ -22,16 +22,20 @@ pub struct Booking {
 }
 
 impl Model {
-    pub(super) fn set_keeping(&mut self, set: Position, wish: &SetAccountKeeping) -> RuleResult {
-        let &SetAccountKeeping { province, effective, outside, application_seconds } = wish;
+    pub(super) fn set_keeping(&mut self, set: Position, params: &SetAccountKeeping) -> RuleResult {
+        let &SetAccountKeeping { province, effective, outside, application_seconds } = params;
         let application_seconds = application_seconds.unwrap_or(10 * 60);
         let mut reasons = Reasons::new();
-        reasons.when(effective < self.now, Refusal::EffectiveInPast);
-        reasons.when(application_seconds == 0 || application_seconds > 24 * 3_600, Refusal::PolicyOutOfRange);
-        reasons.when(!self.provinces.contains_key(&province), Refusal::ProvinceUnknown);
-        reasons.when(self.keepers.get(&province).map_or(0, Vec::len) >= VERSIONS, Refusal::PoliciesFull);
-        reasons.end()?;
-        self.keepers
+        reasons.add_if(effective < self.now, Refusal::EffectiveInPast);
+        reasons
+            .add_if(application_seconds == 0 || application_seconds > 24 * 3_600, Refusal::PolicyOutOfRange);
+        reasons.add_if(!self.provinces.contains_key(&province), Refusal::ProvinceUnknown);
+        reasons.add_if(
+            self.account_keeping.get(&province).map_or(0, Vec::len) >= MAX_VERSIONS,
+            Refusal::PoliciesFull,
+        );
+        reasons.check()?;
+        self.account_keeping
             .entry(province)
             .or_default()
             .push((effective, Keeping { outside, application_seconds, set }));
@@ -39,25 +43,27 @@ impl Model {
     }
 
     /// The terms of the area's province, if it keeps its accounts outside now.
-    pub fn own_book(&self, area: Area) -> Option<Keeping> {
-        in_force(self.keepers.get(&area.province())?, self.now).copied().filter(|keeping| keeping.outside)
+    pub fn outside_keeping(&self, area: Area) -> Option<Keeping> {
+        in_force(self.account_keeping.get(&area.province())?, self.now)
+            .copied()
+            .filter(|keeping| keeping.outside)
     }
 
     /// True if the person has an account that is kept outside now.
     pub fn is_outside(&self, person: Person) -> bool {
-        let account = self.people.get(&person).and_then(|human| human.account);
-        account.is_some_and(|area| self.own_book(area).is_some())
+        let account = self.persons.get(&person).and_then(|insured| insured.account);
+        account.is_some_and(|area| self.outside_keeping(area).is_some())
     }
 
     /// The booking that has used a reference: one of the area that keeps the account, or one of this person in an area
     /// of the same province that the account has left, or in which it was before a merger or under another id.
-    pub(super) fn booked_as(&self, person: Person, reference: Reference) -> Option<Position> {
-        let person = self.whole(person);
-        let here = kept_in(self.human(person));
+    pub(super) fn booking_with_reference(&self, person: Person, reference: Reference) -> Option<Position> {
+        let person = self.first_id(person);
+        let here = account_area(self.insured(person));
         let named = || self.bookings.iter().filter(|(_, booking)| booking.reference == Some(reference));
         let mut known = vec![];
-        for id in [person].iter().chain(&self.human(person).story.joined) {
-            let moves = self.moves.values().rev().filter(|(mover, _)| mover == id).take(FOLLOWED);
+        for id in [person].iter().chain(&self.insured(person).life.joined) {
+            let moves = self.moves.values().rev().filter(|(mover, _)| mover == id).take(MAX_MOVES_FOLLOWED);
             for area in [self.areas_of(*id).account].into_iter().chain(moves.map(|(_, left)| left.account)) {
                 known.extend(std::iter::successors(Some(area), |area| {
                     self.mergers.get(area).map(|(pool, _)| *pool)
@@ -65,14 +71,15 @@ impl Model {
             }
         }
         let mut left = known.into_iter().filter(|left| left.province() == here.province());
-        let own =
-            |area| named().find(|(_, booking)| booking.area == area && self.whole(booking.person) == person);
+        let own = |area| {
+            named().find(|(_, booking)| booking.area == area && self.first_id(booking.person) == person)
+        };
         let found = named().find(|(_, booking)| booking.area == here).or_else(|| left.find_map(own));
         found.map(|(at, _)| *at)
     }
 
     /// Writes an entry into the book of the area that keeps the account, and returns that area.
-    pub(super) fn enter(
+    pub(super) fn add_booking(
         &mut self,
         at: Position,
         person: Person,
@@ -80,43 +87,43 @@ impl Model {
         amount: u64,
         reference: Option<Reference>,
     ) -> Area {
-        let area = kept_in(self.human(person));
+        let area = account_area(self.insured(person));
         self.bookings.insert(at, Booking { person, area, booked, amount, reference, at: self.now });
         area
     }
 
-    pub(super) fn book_credit(&mut self, at: Position, wish: &BookCredit) -> RuleResult {
-        let &BookCredit { person, amount, kind, reference, .. } = wish;
+    pub(super) fn book_credit(&mut self, at: Position, params: &BookCredit) -> RuleResult {
+        let &BookCredit { person, amount, kind, reference, .. } = params;
         let mut events = self.credit(person, amount.get(), Some(reference))?;
-        let area = self.enter(at, person, Booked::Credit(kind), amount.get(), Some(reference));
+        let area = self.add_booking(at, person, Booked::Credit(kind), amount.get(), Some(reference));
         events.push(Event::CreditBooked { person, area, kind, reference });
         Ok(events)
     }
 
-    pub(super) fn debit(&mut self, at: Position, wish: &DebitAccount) -> RuleResult {
-        let &DebitAccount { person, amount: asked, reason, reference } = wish;
+    pub(super) fn debit(&mut self, at: Position, params: &DebitAccount) -> RuleResult {
+        let &DebitAccount { person, amount: requested, reason, reference } = params;
         let available = self.available(person);
-        let amount = asked.map_or(available, |asked| asked.get());
+        let amount = requested.map_or(available, |requested| requested.get());
         let mut reasons = Reasons::new();
-        reasons.when(asked == Some(fen(0)), Refusal::AmountZero);
-        reasons.when(self.human(person).account.is_none(), Refusal::AccountMissing);
-        reasons.when(self.booked_as(person, reference).is_some(), Refusal::ReferenceUsed);
-        reasons.when(available == 0 || amount > available, Refusal::BalanceExceeded);
-        reasons.end()?;
-        Ok(vec![self.take_out(at, person, amount, reason, Some(reference))])
+        reasons.add_if(requested == Some(fen(0)), Refusal::AmountZero);
+        reasons.add_if(self.insured(person).account.is_none(), Refusal::AccountMissing);
+        reasons.add_if(self.booking_with_reference(person, reference).is_some(), Refusal::ReferenceUsed);
+        reasons.add_if(available == 0 || amount > available, Refusal::BalanceExceeded);
+        reasons.check()?;
+        Ok(vec![self.book_debit(at, person, amount, reason, Some(reference))])
     }
 
     /// Leaves the money of an account that is kept outside in its province's book.
-    pub(super) fn leave_behind(&mut self, at: Position, person: Person) -> Vec<Event> {
+    pub(super) fn return_to_province(&mut self, at: Position, person: Person) -> Vec<Event> {
         match self.available(person) {
             amount @ 1.. if self.is_outside(person) => {
-                vec![self.take_out(at, person, amount, DebitReason::Returned, None)]
+                vec![self.book_debit(at, person, amount, DebitReason::Returned, None)]
             }
             _ => vec![],
         }
     }
 
-    fn take_out(
+    fn book_debit(
         &mut self,
         at: Position,
         person: Person,
@@ -124,27 +131,27 @@ impl Model {
         reason: DebitReason,
         reference: Option<Reference>,
     ) -> Event {
-        self.shift(amount, Pocket::Available(person), Pocket::Debited(person));
-        let area = self.enter(at, person, Booked::Debit(reason), amount, reference);
+        self.move_money(amount, Pocket::Available(person), Pocket::Debited(person));
+        let area = self.add_booking(at, person, Booked::Debit(reason), amount, reference);
         let amount = fen(amount);
         let available = fen(self.available(person));
         Event::AccountDebited { person, area, amount, reason, reference, available }
     }
 
     fn areas_of(&self, person: Person) -> Areas {
-        let (insurance, account) = self.human(person).filed;
+        let (insurance, account) = self.insured(person).recorded_areas;
         Areas { insurance, account: account.unwrap_or(insurance) }
     }
 
     /// The areas of all persons, if the rules in force remember them.
-    pub(super) fn census(&self) -> Vec<(Person, Areas)> {
-        let people = self.people.keys().filter(|_| self.rule_level >= 5);
+    pub(super) fn areas_of_everybody(&self) -> Vec<(Person, Areas)> {
+        let people = self.persons.keys().filter(|_| self.rule_level >= 5);
         people.map(|person| (*person, self.areas_of(*person))).collect()
     }
 
     /// Notes everybody whose areas differ from those of the census.
-    pub(super) fn note_moves(&mut self, at: Position, census: Vec<(Person, Areas)>) {
-        for (person, left) in census {
+    pub(super) fn note_moves(&mut self, at: Position, areas_of_everybody: Vec<(Person, Areas)>) {
+        for (person, left) in areas_of_everybody {
             if self.areas_of(person) != left {
                 self.moves.insert(at, (person, left));
             }

@@ -6,7 +6,7 @@ use ledger::rules::{MergeArea, MoveInstitution, ReplaceInstitution};
 use ledger::{Area, Event, Institution, Refusal};
 
 /// The most predecessors of a code.
-const PREDECESSORS: usize = 16;
+const MAX_PREDECESSORS: usize = 16;
 
 impl Model {
     /// The area as which another one counts today.
@@ -18,35 +18,35 @@ impl Model {
     }
 
     /// Puts everybody into the areas of today.
-    pub(super) fn regroup(&mut self) {
+    pub(super) fn apply_mergers(&mut self) {
         if self.mergers.is_empty() {
             return;
         }
-        for id in self.people.keys().copied().collect::<Vec<_>>() {
-            let (area, account) = self.human(id).filed;
+        for id in self.persons.keys().copied().collect::<Vec<_>>() {
+            let (area, account) = self.insured(id).recorded_areas;
             let (area, account) = (self.counts_as(area), account.map(|area| self.counts_as(area)));
-            let human = self.human_mut(id);
-            human.area = area;
-            human.account = account;
+            let insured = self.insured_mut(id);
+            insured.area = area;
+            insured.account = account;
         }
     }
 
-    pub(super) fn merge_area(&mut self, wish: &MergeArea) -> RuleResult {
-        let &MergeArea { area, pool, month, file } = wish;
+    pub(super) fn merge_area(&mut self, params: &MergeArea) -> RuleResult {
+        let &MergeArea { area, pool, month, file } = params;
         let reached = self.now.max(self.past.latest);
         let withdraws = pool == area;
         let mut reasons = Reasons::new();
-        reasons.when(month.start() <= reached, Refusal::EffectiveInPast);
+        reasons.add_if(month.start() <= reached, Refusal::EffectiveInPast);
         reasons
-            .when(!self.areas.contains_key(&area) || !self.areas.contains_key(&pool), Refusal::AreaUnknown);
-        reasons.when(
+            .add_if(!self.areas.contains_key(&area) || !self.areas.contains_key(&pool), Refusal::AreaUnknown);
+        reasons.add_if(
             self.mergers.get(&area).is_some_and(|(_, month)| month.start() <= reached),
             Refusal::AreaMerged,
         );
-        reasons.when(!withdraws && self.mergers.contains_key(&pool), Refusal::AreaMerged);
-        reasons.when(withdraws && !self.mergers.contains_key(&area), Refusal::SameArea);
-        reasons.when(area.province() != pool.province(), Refusal::OtherProvince);
-        reasons.end()?;
+        reasons.add_if(!withdraws && self.mergers.contains_key(&pool), Refusal::AreaMerged);
+        reasons.add_if(withdraws && !self.mergers.contains_key(&area), Refusal::SameArea);
+        reasons.add_if(area.province() != pool.province(), Refusal::OtherProvince);
+        reasons.check()?;
         self.mergers.remove(&area);
         if !withdraws {
             self.mergers.insert(area, (pool, month));
@@ -54,58 +54,65 @@ impl Model {
         Ok(vec![Event::AreaMergerSet { area, pool, month, file }])
     }
 
-    pub(super) fn move_shop(&mut self, wish: &MoveInstitution) -> RuleResult {
-        let &MoveInstitution { institution, area, file } = wish;
+    pub(super) fn move_institution(&mut self, params: &MoveInstitution) -> RuleResult {
+        let &MoveInstitution { institution, area, file } = params;
         let mut reasons = Reasons::new();
-        reasons.when(!self.areas.contains_key(&area), Refusal::AreaUnknown);
-        let Some(shop) = self.shops.get(&institution) else {
-            return reasons.stop(Refusal::InstitutionUnknown);
+        reasons.add_if(!self.areas.contains_key(&area), Refusal::AreaUnknown);
+        let Some(code) = self.institutions.get(&institution) else {
+            return reasons.refuse(Refusal::InstitutionUnknown);
         };
-        let from = self.counts_as(shop.area);
+        let from = self.counts_as(code.area);
         let to = self.counts_as(area);
-        reasons.when(from == to, Refusal::SameArea);
-        reasons.end()?;
-        let shop = self.shops.get_mut(&institution).expect("known");
-        let left = &mut shop.lineage.get_or_insert_default().left;
-        if !left.contains(&shop.area) {
-            left.push(shop.area);
+        reasons.add_if(from == to, Refusal::SameArea);
+        reasons.check()?;
+        let code = self.institutions.get_mut(&institution).expect("known");
+        let left = &mut code.lineage.get_or_insert_default().left;
+        if !left.contains(&code.area) {
+            left.push(code.area);
         }
-        shop.area = to;
+        code.area = to;
         Ok(vec![Event::InstitutionMoved { institution, from, to, file }])
     }
 
     /// True if a code is another one, or has succeeded it.
-    pub(super) fn inherits(&self, heir: Institution, shop: Institution) -> bool {
-        let next = self.shops.get(&shop).and_then(|shop| shop.lineage.as_ref()?.successor);
-        heir == shop || next.is_some_and(|next| self.inherits(heir, next))
+    pub(super) fn succeeds(&self, successor_code: Institution, institution: Institution) -> bool {
+        let next = self
+            .institutions
+            .get(&institution)
+            .and_then(|institution| institution.lineage.as_ref()?.successor);
+        successor_code == institution || next.is_some_and(|next| self.succeeds(successor_code, next))
     }
 
     /// The codes that share their bills with one: the newest, and then those that it has succeeded.
-    pub(super) fn namesakes(&self, shop: Institution) -> Vec<Institution> {
-        let Some(lineage) = self.shops.get(&shop).and_then(|shop| shop.lineage.as_ref()) else {
-            return vec![shop];
+    pub(super) fn codes_sharing_bills(&self, institution: Institution) -> Vec<Institution> {
+        let Some(lineage) =
+            self.institutions.get(&institution).and_then(|institution| institution.lineage.as_ref())
+        else {
+            return vec![institution];
         };
-        lineage
-            .successor
-            .map_or_else(|| [&[shop], &lineage.predecessors[..]].concat(), |next| self.namesakes(next))
+        lineage.successor.map_or_else(
+            || [&[institution], &lineage.predecessors[..]].concat(),
+            |next| self.codes_sharing_bills(next),
+        )
     }
 
-    pub(super) fn replace_shop(&mut self, wish: &ReplaceInstitution) -> RuleResult {
-        let &ReplaceInstitution { institution, successor, file } = wish;
-        let (Some(old), Some(new)) = (self.shops.get(&institution), self.shops.get(&successor)) else {
+    pub(super) fn replace_institution(&mut self, params: &ReplaceInstitution) -> RuleResult {
+        let &ReplaceInstitution { institution, successor, file } = params;
+        let (Some(old), Some(new)) = (self.institutions.get(&institution), self.institutions.get(&successor))
+        else {
             return Err(Refusal::InstitutionUnknown);
         };
-        let before = self.namesakes(institution);
-        let after = self.namesakes(successor);
+        let before = self.codes_sharing_bills(institution);
+        let after = self.codes_sharing_bills(successor);
         let mut reasons = Reasons::new();
-        reasons.when(institution == successor || old.kind != new.kind, Refusal::InstitutionDiffers);
-        reasons.when(before[0] != institution || after[0] != successor, Refusal::InstitutionReplaced);
-        reasons.when(before.len() + after.len() > 1 + PREDECESSORS, Refusal::IdsFull);
-        reasons.end()?;
-        let old = self.shops.get_mut(&institution).expect("known");
+        reasons.add_if(institution == successor || old.kind != new.kind, Refusal::InstitutionDiffers);
+        reasons.add_if(before[0] != institution || after[0] != successor, Refusal::InstitutionReplaced);
+        reasons.add_if(before.len() + after.len() > 1 + MAX_PREDECESSORS, Refusal::IdsFull);
+        reasons.check()?;
+        let old = self.institutions.get_mut(&institution).expect("known");
         old.wallet_open = false;
         old.lineage.get_or_insert_default().successor = Some(successor);
-        self.shops
+        self.institutions
             .get_mut(&successor)
             .expect("known")
             .lineage

@@ -9,10 +9,7 @@
 //! then decides which one is given.
 
 mod applications;
-mod bonds;
-mod books;
 mod cancellations;
-mod cases;
 mod clearing;
 mod compare;
 mod corrections;
@@ -25,17 +22,20 @@ mod ids;
 mod invoices;
 mod keeping;
 mod mergers;
-mod people;
+mod obligations;
+mod persons;
 mod pockets;
 mod quotas;
 mod reasons;
 mod records;
+mod refunds;
 mod registers;
+mod relations;
 mod rights;
 mod spending;
 mod terms;
 mod tick;
-mod undo;
+mod transfers;
 mod verbs;
 
 use ledger::command::{
@@ -57,13 +57,13 @@ use ledger::{Caller, RequestId};
 use records::{CaseRecord, OfferRecord, PortabilityRecord, RefundRecord};
 use std::collections::BTreeMap;
 
-pub use books::{Books, Tallies, owes};
-pub use direct::Aid;
-pub use ids::{Story, each_person};
+pub use direct::DirectAid;
+pub use ids::{LifeFacts, map_persons};
+pub use obligations::{Obligations, Tallies, total_owed};
 pub use pockets::Pocket;
 pub use reasons::Reasons;
 pub use records::{HoldRecord, HoldState, Leg, PaymentRecord};
-pub use rights::at_counter;
+pub use rights::is_counter_verb;
 
 /// The result of a verb: its events, or the reason for a refusal.
 pub type RuleResult = Result<Vec<Event>, Refusal>;
@@ -73,54 +73,54 @@ pub fn fen(amount: u64) -> Fen {
 }
 
 #[derive(Clone)]
-pub struct Human {
+pub struct Insured {
     /// The number of persons who were enrolled before.
     pub number: usize,
     pub insurance: Insurance,
     pub area: Area,
     pub status: InsuranceStatus,
     pub retired: bool,
-    pub wallet: bool,
+    pub wallet_active: bool,
     /// True if the last thing that the owner did with the wallet was to close it.
-    pub shut: bool,
+    pub wallet_closed: bool,
     pub suspended: Option<Suspension>,
     pub transfer: Option<CaseId>,
-    pub failed: Option<CaseId>,
+    pub failed_transfer: Option<CaseId>,
     pub releasing: Option<ReleaseCause>,
     /// The area that keeps the account, for persons who ever had 310.
     pub account: Option<Area>,
     /// The days on which quotas were set or raised, with duplicates.
     pub raises: Vec<Day>,
     /// The last order of donors that the person has set.
-    pub preferred: Vec<RelationId>,
+    pub donor_order: Vec<RelationId>,
     /// The areas of the insurance and of the account as they were last set. After a merger, they count as others.
-    pub filed: (Area, Option<Area>),
-    pub story: Story,
+    pub recorded_areas: (Area, Option<Area>),
+    pub life: LifeFacts,
 }
 
-impl Human {
+impl Insured {
     /// True if the insurance is neither terminated nor ended by death.
-    pub fn lasts(&self) -> bool {
+    pub fn is_insured(&self) -> bool {
         !matches!(self.status, InsuranceStatus::Terminated | InsuranceStatus::Deceased)
     }
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Phase {
-    Waiting,
-    Living,
-    Dropped,
-    Over(ReleaseCause),
+pub enum RelationPhase {
+    Proposed,
+    Active,
+    Closed,
+    Released(ReleaseCause),
 }
 
 #[derive(Clone)]
-pub struct Bond {
+pub struct Relation {
     pub donor: Person,
     pub beneficiary: Person,
-    pub kin: Kinship,
-    pub by: Person,
+    pub kinship: Kinship,
+    pub proposer: Person,
     pub lapses: Stamp,
-    pub phase: Phase,
+    pub phase: RelationPhase,
     pub number: u64,
     pub expires: Option<Stamp>,
     /// True once a tick has released the expired quota, until the expiry is set again.
@@ -133,7 +133,7 @@ pub struct Bond {
     /// Money that was spent and did not return to the quota.
     pub used: u64,
     /// Set for direct aid, which has no quota.
-    pub aid: Option<Aid>,
+    pub direct: Option<DirectAid>,
     /// The agencies that have acted for the parties.
     pub counter: Counter,
     /// The months before the last one in which direct aid was used, as far as the ledger keeps their use.
@@ -145,7 +145,7 @@ pub type Openings = Vec<(Stamp, Option<Stamp>)>;
 
 /// A remembered request.
 #[derive(Clone)]
-pub struct Memo {
+pub struct RememberedRequest {
     /// The transaction, or none if it was reversed before it arrived.
     pub sent: Option<Transaction>,
     pub first: First,
@@ -153,7 +153,7 @@ pub struct Memo {
 }
 
 /// Remembered requests. Ticks remove them some time after they have stopped to count.
-pub type Memory = BTreeMap<(RequestId, Caller), Memo>;
+pub type RememberedRequests = BTreeMap<(RequestId, Caller), RememberedRequest>;
 
 #[derive(Clone)]
 pub struct Model {
@@ -163,18 +163,18 @@ pub struct Model {
     /// The leader's clock at the current entry.
     pub stamp: Stamp,
     pub past: PastRecord,
-    pub edge: u64,
+    pub request_cutoff_ms: u64,
     /// The level of the rules in force.
     pub rule_level: u16,
     pub day: Day,
     pub days: BTreeMap<Day, u64>,
-    pub clearing: Month,
+    pub first_open_month: Month,
     pub policies: Vec<(Stamp, Policy)>,
     pub provinces: BTreeMap<Province, Vec<(Stamp, KinshipScope)>>,
     pub areas: BTreeMap<Area, Openings>,
     pub area_terms: BTreeMap<Area, Vec<(Stamp, AreaTerms)>>,
     pub province_terms: BTreeMap<Province, Vec<(Stamp, ProvinceTerms)>>,
-    pub keepers: BTreeMap<Province, Vec<(Stamp, Keeping)>>,
+    pub account_keeping: BTreeMap<Province, Vec<(Stamp, Keeping)>>,
     pub bookings: BTreeMap<Position, keeping::Booking>,
     pub applications: BTreeMap<ApplicationId, applications::Application>,
     /// Persons whose areas have changed, with the areas that they have left.
@@ -183,27 +183,27 @@ pub struct Model {
     pub aliases: BTreeMap<Person, Person>,
     /// Areas with their pools, and the first month of the merger.
     pub mergers: BTreeMap<Area, (Area, Month)>,
-    pub shops: BTreeMap<Institution, InstitutionRecord>,
+    pub institutions: BTreeMap<Institution, InstitutionRecord>,
     pub tariffs: BTreeMap<(Area, Premium, u16), Vec<(Stamp, Tariff)>>,
     pub calendars: BTreeMap<u16, CalendarRecord>,
-    pub people: BTreeMap<Person, Human>,
-    pub bonds: BTreeMap<RelationId, Bond>,
+    pub persons: BTreeMap<Person, Insured>,
+    pub relations: BTreeMap<RelationId, Relation>,
     pub offers: BTreeMap<OfferId, OfferRecord>,
     pub holds: BTreeMap<HoldId, HoldRecord>,
-    pub bills: BTreeMap<PaymentId, PaymentRecord>,
+    pub payments: BTreeMap<PaymentId, PaymentRecord>,
     pub refunds: BTreeMap<RefundId, RefundRecord>,
     pub premiums: BTreeMap<(Person, Premium, u16), PaymentId>,
     /// The payment or hold that was the last to take an institution's bill.
-    pub claims: BTreeMap<(Institution, Reference), Position>,
+    pub billed: BTreeMap<(Institution, Reference), Position>,
     pub cases: BTreeMap<CaseId, CaseRecord>,
     pub portability: BTreeMap<Position, PortabilityRecord>,
     pub periods: BTreeMap<Month, PeriodRecord>,
     pub lines: BTreeMap<(Month, Area, Area), ClearingRecord>,
     pub funds: BTreeMap<Province, PrepaymentRecord>,
-    pub books: Books,
+    pub obligations: Obligations,
     pub tallies: Tallies,
     pub pockets: BTreeMap<Pocket, u64>,
-    pub accepted: u64,
+    pub accepted_count: u64,
     pub grants: BTreeMap<Position, history::Grant>,
     /// The relations that have ended, with the moment if it is kept.
     pub ends: BTreeMap<RelationId, Option<ledger::state::End>>,
@@ -211,7 +211,7 @@ pub struct Model {
     pub listed_refunds: Vec<RefundId>,
     /// The ids of all requests that were done.
     pub requests: BTreeMap<Position, RequestId>,
-    pub memory: Memory,
+    pub remembered: RememberedRequests,
 }
 
 impl Model {
@@ -222,72 +222,73 @@ impl Model {
             now: Stamp(0),
             stamp: Stamp(0),
             past: PastRecord::default(),
-            edge: 0,
+            request_cutoff_ms: 0,
             rule_level: 1,
             day: Day(0),
             days: BTreeMap::new(),
-            clearing: Month { year: 1970, month: 1 },
+            first_open_month: Month { year: 1970, month: 1 },
             policies: vec![],
             provinces: BTreeMap::new(),
             areas: BTreeMap::new(),
             area_terms: BTreeMap::new(),
             province_terms: BTreeMap::new(),
-            keepers: BTreeMap::new(),
+            account_keeping: BTreeMap::new(),
             bookings: BTreeMap::new(),
             applications: BTreeMap::new(),
             moves: BTreeMap::new(),
             aliases: BTreeMap::new(),
             mergers: BTreeMap::new(),
-            shops: BTreeMap::new(),
+            institutions: BTreeMap::new(),
             tariffs: BTreeMap::new(),
             calendars: BTreeMap::new(),
-            people: BTreeMap::new(),
-            bonds: BTreeMap::new(),
+            persons: BTreeMap::new(),
+            relations: BTreeMap::new(),
             offers: BTreeMap::new(),
             holds: BTreeMap::new(),
-            bills: BTreeMap::new(),
+            payments: BTreeMap::new(),
             refunds: BTreeMap::new(),
             premiums: BTreeMap::new(),
-            claims: BTreeMap::new(),
+            billed: BTreeMap::new(),
             cases: BTreeMap::new(),
             portability: BTreeMap::new(),
             periods: BTreeMap::new(),
             lines: BTreeMap::new(),
             funds: BTreeMap::new(),
-            books: Books::new(),
+            obligations: Obligations::new(),
             tallies: Tallies::new(),
             pockets: BTreeMap::new(),
-            accepted: 0,
+            accepted_count: 0,
             grants: BTreeMap::new(),
             ends: BTreeMap::new(),
             listed_refunds: vec![],
             requests: BTreeMap::new(),
-            memory: Memory::new(),
+            remembered: RememberedRequests::new(),
         }
     }
 
     /// Begins an entry: advances ledger time and the cutoff of request ids.
-    pub fn open_entry(&mut self, stamp: u64) {
+    pub fn begin_entry(&mut self, stamp: u64) {
         self.stamp = Stamp(stamp);
         if self.begun.is_some() {
             self.now = self.now.max(Stamp(stamp));
-            self.move_edge();
-            self.regroup();
+            self.advance_request_cutoff();
+            self.apply_mergers();
         } else {
             self.now = Stamp(stamp);
         }
     }
 
     /// Ends an entry: notes the first one of a day.
-    pub fn close_entry(&mut self, index: u64) {
+    pub fn end_entry(&mut self, index: u64) {
         if self.begun.is_some() && self.now.day() > self.day {
             self.day = self.now.day();
             self.days.insert(self.day, index);
         }
     }
 
-    fn move_edge(&mut self) {
-        self.edge = self.edge.max(self.now.0.saturating_sub(self.policy().request_window_ms));
+    fn advance_request_cutoff(&mut self) {
+        self.request_cutoff_ms =
+            self.request_cutoff_ms.max(self.now.0.saturating_sub(self.policy().request_window_ms));
     }
 
     pub fn policy(&self) -> Policy {
@@ -298,54 +299,61 @@ impl Model {
     }
 
     /// Decides one transaction.
-    pub fn answer(&mut self, position: Position, asked: &Transaction) -> Answer {
+    pub fn answer(&mut self, position: Position, transaction: &Transaction) -> Answer {
         let refused = |reason| Answer::new(position, Outcome::Refused(reason, None));
-        let id = (asked.request, asked.caller);
-        let known = self.memory.get(&id);
-        let told =
-            |reason| Answer { first: known.map(|memo| Box::new(memo.first.clone())), ..refused(reason) };
-        if let Some(memo) = known.filter(|_| self.remembers(&id)) {
-            let other = memo.sent.as_ref().is_some_and(|sent| {
+        let id = (transaction.request, transaction.caller);
+        let known = self.remembered.get(&id);
+        let refused_with_first = |reason| Answer {
+            first: known.map(|remembered_request| Box::new(remembered_request.first.clone())),
+            ..refused(reason)
+        };
+        if let Some(remembered_request) = known.filter(|_| self.remembers(&id)) {
+            let differs = remembered_request.sent.as_ref().is_some_and(|sent| {
                 // From level 2 on, a signature counts only if the answer was remembered with it.
                 let signed = self.rule_level < 2 || !sent.signature.is_empty();
-                let signature = if signed { &asked.signature } else { &sent.signature };
-                (&sent.call, &sent.not_after, &sent.signature) != (&asked.call, &asked.not_after, signature)
+                let signature = if signed { &transaction.signature } else { &sent.signature };
+                (&sent.call, &sent.not_after, &sent.signature)
+                    != (&transaction.call, &transaction.not_after, signature)
             });
-            return if other { told(Refusal::RequestReused) } else { memo.first.clone().into() };
+            return if differs {
+                refused_with_first(Refusal::RequestReused)
+            } else {
+                remembered_request.first.clone().into()
+            };
         }
         if self.begun.is_some() {
-            let sets_time_back = asked.call == Call::SetTimeBack(SetTimeBack);
-            if asked.request.time_ms() < self.edge && !sets_time_back {
-                return told(Refusal::RequestExpired);
+            let sets_time_back = transaction.call == Call::SetTimeBack(SetTimeBack);
+            if transaction.request.time_ms() < self.request_cutoff_ms && !sets_time_back {
+                return refused_with_first(Refusal::RequestExpired);
             }
-            if asked.request.time_ms() > self.now.0 + self.policy().request_ahead_ms {
+            if transaction.request.time_ms() > self.now.0 + self.policy().request_ahead_ms {
                 return refused(Refusal::RequestTooEarly);
             }
         }
-        let census = self.census();
-        let answer = match self.decide(position, asked) {
+        let areas_before = self.areas_of_everybody();
+        let answer = match self.decide(position, transaction) {
             Ok(mut events) => {
-                self.regroup();
-                events.iter_mut().for_each(|event| self.name_persons(event));
-                events.iter().for_each(|event| self.note_grant(position, &asked.caller, event));
-                self.note_moves(position, census);
+                self.apply_mergers();
+                events.iter_mut().for_each(|event| self.use_current_ids(event));
+                events.iter().for_each(|event| self.note_grant(position, &transaction.caller, event));
+                self.note_moves(position, areas_before);
                 self.note_ends_and_refund(position);
-                self.requests.insert(position, asked.request);
+                self.requests.insert(position, transaction.request);
                 Answer::new(position, Outcome::Done(events.into()))
             }
             Err(reason) => {
-                let (caller, call) = self.by_first_ids(asked);
+                let (caller, call) = self.with_first_ids(transaction);
                 let hint = self.hint(&caller, &call, reason);
                 Answer::new(position, Outcome::Refused(reason, hint))
             }
         };
         if self.begun.is_some() {
             let first = First { position, outcome: answer.outcome.clone(), reversed_by: None };
-            let mut sent = asked.clone();
+            let mut sent = transaction.clone();
             if self.rule_level >= 2 {
                 sent.signature.clear();
             }
-            self.memory.insert(id, Memo { sent: Some(sent), first, at: self.now });
+            self.remembered.insert(id, RememberedRequest { sent: Some(sent), first, at: self.now });
         }
         answer
     }
@@ -353,20 +361,22 @@ impl Model {
     /// True if the request was decided, and the decision or the time of its id is less than a
     /// window ago.
     pub fn remembers(&self, id: &(RequestId, Caller)) -> bool {
-        let lately = |time| time >= self.edge;
-        self.memory.get(id).is_some_and(|memo| lately(memo.at.0) || lately(id.0.time_ms()))
+        let in_window = |time| time >= self.request_cutoff_ms;
+        self.remembered
+            .get(id)
+            .is_some_and(|remembered_request| in_window(remembered_request.at.0) || in_window(id.0.time_ms()))
     }
 
-    pub fn human(&self, id: Person) -> &Human {
-        &self.people[&id]
+    pub fn insured(&self, id: Person) -> &Insured {
+        &self.persons[&id]
     }
 
-    fn human_mut(&mut self, id: Person) -> &mut Human {
-        self.people.get_mut(&id).expect("known")
+    fn insured_mut(&mut self, id: Person) -> &mut Insured {
+        self.persons.get_mut(&id).expect("known")
     }
 
-    fn bond_mut(&mut self, id: RelationId) -> &mut Bond {
-        self.bonds.get_mut(&id).expect("known")
+    fn relation_mut(&mut self, id: RelationId) -> &mut Relation {
+        self.relations.get_mut(&id).expect("known")
     }
 }
 

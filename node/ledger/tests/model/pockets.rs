@@ -1,6 +1,6 @@
 //! The places of money. It only moves from one pocket to another, so no fen comes from nowhere.
 
-use super::{HoldState, Model, Phase};
+use super::{HoldState, Model, RelationPhase};
 use ledger::state::OfferState;
 use ledger::{CaseId, Fen, HoldId, OfferId, PaymentId, Person, RelationId, Stamp};
 
@@ -38,7 +38,7 @@ impl Model {
         })
     }
 
-    pub(super) fn shift(&mut self, amount: u64, from: Pocket, to: Pocket) {
+    pub(super) fn move_money(&mut self, amount: u64, from: Pocket, to: Pocket) {
         if amount > 0 {
             let left = self.pocket(from).checked_sub(amount).expect("nobody pays what is not there");
             self.pockets.insert(from, left);
@@ -47,25 +47,25 @@ impl Model {
     }
 
     /// Moves everything from one pocket into another, and returns the amount.
-    pub(super) fn pour(&mut self, from: Pocket, to: Pocket) -> u64 {
+    pub(super) fn move_all(&mut self, from: Pocket, to: Pocket) -> u64 {
         let amount = self.pocket(from);
-        self.shift(amount, from, to);
+        self.move_money(amount, from, to);
         amount
     }
 
     /// Moves all unused money of a quota, and returns the amount.
-    pub(super) fn pour_quota(&mut self, id: RelationId, to: Pocket) -> u64 {
-        let amount = self.pour(Pocket::Quota(id), to);
-        self.limit_historic(id);
+    pub(super) fn move_unused_quota(&mut self, id: RelationId, to: Pocket) -> u64 {
+        let amount = self.move_all(Pocket::Quota(id), to);
+        self.cap_imported_quota(id);
         amount
     }
 
     /// Quota of the first wallet is never more than what was taken over, and than all that is unused.
-    pub(super) fn limit_historic(&mut self, id: RelationId) {
-        let bond = &self.bonds[&id];
-        let most = self.unused(id).min(bond.imported.unwrap_or(0)) + bond.used + self.held(id);
-        let bond = self.bond_mut(id);
-        bond.historic_until = bond.historic_until.min(most);
+    pub(super) fn cap_imported_quota(&mut self, id: RelationId) {
+        let relation = &self.relations[&id];
+        let cap = self.unused(id).min(relation.imported.unwrap_or(0)) + relation.used + self.held(id);
+        let relation = self.relation_mut(id);
+        relation.historic_until = relation.historic_until.min(cap);
     }
 
     /// Money that returns to donors later: the moment, the donor and the amount.
@@ -84,13 +84,13 @@ impl Model {
         Fen::MAX.get() - self.pocket(Pocket::Income(person))
     }
 
-    pub fn unused(&self, bond: RelationId) -> u64 {
-        self.pocket(Pocket::Quota(bond))
+    pub fn unused(&self, relation: RelationId) -> u64 {
+        self.pocket(Pocket::Quota(relation))
     }
 
     /// Money of a quota in open holds.
-    pub fn held(&self, bond: RelationId) -> u64 {
-        self.open_holds().map(|hold| self.pocket(Pocket::HeldLeg(hold, bond))).sum()
+    pub fn held(&self, relation: RelationId) -> u64 {
+        self.open_holds().map(|hold| self.pocket(Pocket::HeldLeg(hold, relation))).sum()
     }
 
     /// Money of the own account in open holds.
@@ -103,13 +103,13 @@ impl Model {
     pub fn reserved(&self, donor: Person) -> u64 {
         let late = self.returning().filter(|(_, owner, _)| *owner == donor);
         let mut sum = late.map(|(.., amount)| amount).sum();
-        for (id, bond) in &self.bonds {
-            if bond.donor == donor {
+        for (id, relation) in &self.relations {
+            if relation.donor == donor {
                 sum += self.unused(*id) + self.held(*id);
             }
         }
         for (id, offer) in &self.offers {
-            if offer.state == OfferState::Open && self.bonds[&offer.relation].donor == donor {
+            if offer.state == OfferState::Open && self.relations[&offer.relation].donor == donor {
                 sum += self.pocket(Pocket::Offer(*id));
             }
         }
@@ -133,23 +133,23 @@ impl Model {
     }
 
     /// The open offers of a relation, the oldest first.
-    pub fn open_offers(&self, bond: RelationId) -> Vec<OfferId> {
+    pub fn open_offers(&self, relation: RelationId) -> Vec<OfferId> {
         let open = self.offers.iter().filter(|(_, offer)| offer.state == OfferState::Open);
-        open.filter(|(_, offer)| offer.relation == bond).map(|(id, _)| *id).collect()
+        open.filter(|(_, offer)| offer.relation == relation).map(|(id, _)| *id).collect()
     }
 
     /// The active relations of a beneficiary, in the order of deduction.
     pub fn donors(&self, beneficiary: Person) -> Vec<RelationId> {
-        let living = self
-            .bonds
-            .iter()
-            .filter(|(_, bond)| bond.beneficiary == beneficiary && bond.phase == Phase::Living);
-        let mut living: Vec<(u64, RelationId)> = living.map(|(id, bond)| (bond.number, *id)).collect();
-        living.sort();
-        let Some(human) = self.people.get(&beneficiary) else { return vec![] };
-        let stands = |id: &RelationId| living.iter().any(|(_, one)| one == id);
-        let mut order: Vec<RelationId> = human.preferred.iter().copied().filter(stands).collect();
-        for (_, id) in living {
+        let active = self.relations.iter().filter(|(_, relation)| {
+            relation.beneficiary == beneficiary && relation.phase == RelationPhase::Active
+        });
+        let mut active: Vec<(u64, RelationId)> =
+            active.map(|(id, relation)| (relation.number, *id)).collect();
+        active.sort();
+        let Some(insured) = self.persons.get(&beneficiary) else { return vec![] };
+        let stands = |id: &RelationId| active.iter().any(|(_, one)| one == id);
+        let mut order: Vec<RelationId> = insured.donor_order.iter().copied().filter(stands).collect();
+        for (_, id) in active {
             if !order.contains(&id) {
                 order.push(id);
             }

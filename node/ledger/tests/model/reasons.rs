@@ -1,6 +1,6 @@
 //! Collects the reasons against a request, in any order.
 
-use super::Human;
+use super::Insured;
 use ledger::Refusal;
 use ledger::command::{InsuranceStatus, Policy};
 
@@ -14,54 +14,54 @@ impl Reasons {
     }
 
     /// Notes a reason if it applies.
-    pub fn when(&mut self, holds: bool, reason: Refusal) {
-        if holds {
+    pub fn add_if(&mut self, applies: bool, reason: Refusal) {
+        if applies {
             self.0.push(reason);
         }
     }
 
     /// Refuses with the first reason, if there is one.
-    pub fn end(&self) -> Result<(), Refusal> {
-        let place = |reason: &Refusal| Refusal::ALL.iter().position(|one| one == reason);
-        match self.0.iter().min_by_key(|reason| place(reason)) {
+    pub fn check(&self) -> Result<(), Refusal> {
+        let precedence = |reason: &Refusal| Refusal::ALL.iter().position(|listed| listed == reason);
+        match self.0.iter().min_by_key(|reason| precedence(reason)) {
             Some(reason) => Err(*reason),
             None => Ok(()),
         }
     }
 
     /// Refuses now, because nothing else can be checked after this reason.
-    pub fn stop<T>(&mut self, reason: Refusal) -> Result<T, Refusal> {
+    pub fn refuse<T>(&mut self, reason: Refusal) -> Result<T, Refusal> {
         self.0.push(reason);
-        self.end()?;
+        self.check()?;
         unreachable!("there is a reason")
     }
 
     /// Notes the reasons for which a person has no usable insurance.
-    pub fn insured(&mut self, human: &Human) {
-        self.when(human.status == InsuranceStatus::Deceased, Refusal::PersonDeceased);
-        self.when(human.status == InsuranceStatus::Terminated, Refusal::InsuranceTerminated);
-        self.when(human.transfer.is_some(), Refusal::CaseOpen);
-        self.when(human.releasing.is_some(), Refusal::ReleaseUnderWay);
+    pub fn check_insured(&mut self, insured: &Insured) {
+        self.add_if(insured.status == InsuranceStatus::Deceased, Refusal::PersonDeceased);
+        self.add_if(insured.status == InsuranceStatus::Terminated, Refusal::InsuranceTerminated);
+        self.add_if(insured.transfer.is_some(), Refusal::CaseOpen);
+        self.add_if(insured.releasing.is_some(), Refusal::ReleaseUnderWay);
     }
 
     /// Notes the reasons for which a person may not act.
-    pub fn acting(&mut self, human: &Human) {
-        self.free(human);
-        self.when(!human.wallet, Refusal::WalletInactive);
+    pub fn check_may_act(&mut self, insured: &Insured) {
+        self.check_unrestricted(insured);
+        self.add_if(!insured.wallet_active, Refusal::WalletInactive);
     }
 
     /// Notes the same reasons, except for a closed wallet.
-    pub fn free(&mut self, human: &Human) {
-        self.insured(human);
-        self.when(human.suspended.is_some(), Refusal::PersonSuspended);
+    pub fn check_unrestricted(&mut self, insured: &Insured) {
+        self.check_insured(insured);
+        self.add_if(insured.suspended.is_some(), Refusal::PersonSuspended);
     }
 
     /// Notes the reasons for which a donor cannot freeze more money.
-    pub fn giving(&mut self, human: &Human, policy: &Policy) {
-        self.insured(human);
-        self.when(human.status == InsuranceStatus::Arrears, Refusal::InArrears);
-        self.when(human.status == InsuranceStatus::Frozen, Refusal::AccountFrozen);
-        let stopped = human.status == InsuranceStatus::Stopped && !policy.stopped_may_offer;
-        self.when(stopped, Refusal::InsuranceStopped);
+    pub fn check_may_give(&mut self, insured: &Insured, policy: &Policy) {
+        self.check_insured(insured);
+        self.add_if(insured.status == InsuranceStatus::Arrears, Refusal::InArrears);
+        self.add_if(insured.status == InsuranceStatus::Frozen, Refusal::AccountFrozen);
+        let stopped = insured.status == InsuranceStatus::Stopped && !policy.stopped_may_offer;
+        self.add_if(stopped, Refusal::InsuranceStopped);
     }
 }

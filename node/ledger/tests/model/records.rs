@@ -107,7 +107,7 @@ pub struct RefundRecord {
 
 #[derive(Clone, Copy)]
 pub struct RefundPart {
-    pub place: u16,
+    pub leg_index: u16,
     pub amount: Fen,
     pub to: Destination,
 }

@@ -8,9 +8,9 @@ use ledger::state::{CalendarRecord, InstitutionRecord};
 use ledger::{Area, Event, Institution, Province, Refusal, Stamp};
 
 /// The most openings of an area, and the most versions of a setting.
-const VERSIONS: usize = 256;
+const MAX_VERSIONS: usize = 256;
 
-fn sound(policy: &Policy) -> bool {
+fn is_in_range(policy: &Policy) -> bool {
     let minutes = [policy.offer_return_minute, policy.closed_from_minute, policy.closed_until_minute];
     [
         policy.request_window_ms >= 1_000,
@@ -41,14 +41,14 @@ fn sound(policy: &Policy) -> bool {
 impl Model {
     pub(super) fn genesis(&mut self, cluster: [u8; 16], policy: Policy) -> RuleResult {
         let mut reasons = Reasons::new();
-        reasons.when(self.begun.is_some(), Refusal::AlreadyBegun);
-        reasons.when(!sound(&policy), Refusal::PolicyOutOfRange);
-        reasons.end()?;
+        reasons.add_if(self.begun.is_some(), Refusal::AlreadyBegun);
+        reasons.add_if(!is_in_range(&policy), Refusal::PolicyOutOfRange);
+        reasons.check()?;
         self.begun = Some(self.now);
         self.cluster = cluster;
-        self.clearing = self.now.month();
+        self.first_open_month = self.now.month();
         self.policies.push((self.now, policy));
-        self.move_edge();
+        self.advance_request_cutoff();
         Ok(vec![Event::LedgerBegun { cluster }])
     }
 
@@ -60,32 +60,34 @@ impl Model {
     ) -> RuleResult {
         let from = effective.unwrap_or(self.now);
         let mut reasons = Reasons::new();
-        reasons.when(from < self.now, Refusal::EffectiveInPast);
+        reasons.add_if(from < self.now, Refusal::EffectiveInPast);
         let known = self.provinces.get(&province).map_or(0, Vec::len);
-        reasons.when(known >= VERSIONS, Refusal::PoliciesFull);
-        reasons.end()?;
+        reasons.add_if(known >= MAX_VERSIONS, Refusal::PoliciesFull);
+        reasons.check()?;
         self.provinces.entry(province).or_default().push((from, kinship));
         Ok(vec![Event::ProvinceRegistered { province }])
     }
 
     pub(super) fn register_area(&mut self, area: Area) -> RuleResult {
         let mut reasons = Reasons::new();
-        reasons.when(!self.provinces.contains_key(&area.province()), Refusal::ProvinceUnknown);
-        reasons.when(self.areas.contains_key(&area), Refusal::AreaExists);
-        reasons.end()?;
+        reasons.add_if(!self.provinces.contains_key(&area.province()), Refusal::ProvinceUnknown);
+        reasons.add_if(self.areas.contains_key(&area), Refusal::AreaExists);
+        reasons.check()?;
         self.areas.insert(area, Openings::new());
         Ok(vec![Event::AreaRegistered { area }])
     }
 
     pub(super) fn open_area(&mut self, area: Area, from: Stamp, until: Option<Stamp>) -> RuleResult {
         let mut reasons = Reasons::new();
-        reasons.when(from < self.now, Refusal::EffectiveInPast);
-        reasons.when(until.is_some_and(|until| until <= from), Refusal::PeriodEmpty);
-        reasons.when(self.counts_as(area) != area, Refusal::AreaMerged);
-        reasons.when(!self.areas.contains_key(&area), Refusal::AreaUnknown);
-        reasons
-            .when(self.areas.get(&area).is_some_and(|known| known.len() >= VERSIONS), Refusal::OpeningsFull);
-        reasons.end()?;
+        reasons.add_if(from < self.now, Refusal::EffectiveInPast);
+        reasons.add_if(until.is_some_and(|until| until <= from), Refusal::PeriodEmpty);
+        reasons.add_if(self.counts_as(area) != area, Refusal::AreaMerged);
+        reasons.add_if(!self.areas.contains_key(&area), Refusal::AreaUnknown);
+        reasons.add_if(
+            self.areas.get(&area).is_some_and(|known| known.len() >= MAX_VERSIONS),
+            Refusal::OpeningsFull,
+        );
+        reasons.check()?;
         self.areas.get_mut(&area).expect("known").push((from, until));
         Ok(vec![Event::AreaOpeningSet { area, from, until }])
     }
@@ -100,19 +102,19 @@ impl Model {
     }
 
     /// True if money may move between two areas now.
-    pub fn passes(&self, one: Area, other: Area) -> bool {
+    pub fn are_open_between(&self, one: Area, other: Area) -> bool {
         let open = |area| self.is_open_at(area, self.now);
         one.province() == other.province() || open(one) && open(other)
     }
 
     pub(super) fn set_policy(&mut self, effective: Stamp, policy: Policy) -> RuleResult {
         let mut reasons = Reasons::new();
-        reasons.when(effective < self.now, Refusal::EffectiveInPast);
-        reasons.when(!sound(&policy), Refusal::PolicyOutOfRange);
-        reasons.when(self.policies.len() >= VERSIONS, Refusal::PoliciesFull);
-        reasons.end()?;
+        reasons.add_if(effective < self.now, Refusal::EffectiveInPast);
+        reasons.add_if(!is_in_range(&policy), Refusal::PolicyOutOfRange);
+        reasons.add_if(self.policies.len() >= MAX_VERSIONS, Refusal::PoliciesFull);
+        reasons.check()?;
         self.policies.push((effective, policy));
-        self.move_edge();
+        self.advance_request_cutoff();
         Ok(vec![Event::PolicySet { effective }])
     }
 
@@ -124,22 +126,22 @@ impl Model {
     ) -> RuleResult {
         let (area, premium, year) = key;
         let mut reasons = Reasons::new();
-        reasons.when(effective < self.now, Refusal::EffectiveInPast);
-        reasons.when(!self.areas.contains_key(&area), Refusal::AreaUnknown);
-        reasons.when(self.counts_as(area) != area, Refusal::AreaMerged);
-        reasons.when(self.tariffs.get(&key).map_or(0, Vec::len) >= VERSIONS, Refusal::PoliciesFull);
-        reasons.end()?;
+        reasons.add_if(effective < self.now, Refusal::EffectiveInPast);
+        reasons.add_if(!self.areas.contains_key(&area), Refusal::AreaUnknown);
+        reasons.add_if(self.counts_as(area) != area, Refusal::AreaMerged);
+        reasons.add_if(self.tariffs.get(&key).map_or(0, Vec::len) >= MAX_VERSIONS, Refusal::PoliciesFull);
+        reasons.check()?;
         self.tariffs.entry(key).or_default().push((effective, tariff));
         Ok(vec![Event::TariffSet { area, premium, year }])
     }
 
     pub fn tariff(&self, area: Area, premium: Premium, year: u16) -> Tariff {
         let versions = self.tariffs.get(&(area, premium, year));
-        let usual = match premium {
+        let default = match premium {
             Premium::Resident => Tariff::AnyAmount,
             Premium::Care => Tariff::NotOffered,
         };
-        versions.and_then(|versions| in_force(versions, self.now)).copied().unwrap_or(usual)
+        versions.and_then(|versions| in_force(versions, self.now)).copied().unwrap_or(default)
     }
 
     pub(super) fn set_calendar(&mut self, year: u16, holidays: Vec<Day>, workdays: Vec<Day>) -> RuleResult {
@@ -152,12 +154,12 @@ impl Model {
         let weekend = |day: &Day| matches!(day.0 % 7, 2 | 3);
         let mut reasons = Reasons::new();
         let stays = past(&present.holidays) == past(&holidays) && past(&present.workdays) == past(&workdays);
-        reasons.when(!stays, Refusal::EffectiveInPast);
-        reasons.when(!holidays.iter().chain(&workdays).all(belongs), Refusal::CalendarInvalid);
-        reasons.when(!ascends(&holidays) || !ascends(&workdays), Refusal::CalendarInvalid);
-        reasons.when(holidays.iter().any(weekend), Refusal::CalendarInvalid);
-        reasons.when(!workdays.iter().all(weekend), Refusal::CalendarInvalid);
-        reasons.end()?;
+        reasons.add_if(!stays, Refusal::EffectiveInPast);
+        reasons.add_if(!holidays.iter().chain(&workdays).all(belongs), Refusal::CalendarInvalid);
+        reasons.add_if(!ascends(&holidays) || !ascends(&workdays), Refusal::CalendarInvalid);
+        reasons.add_if(holidays.iter().any(weekend), Refusal::CalendarInvalid);
+        reasons.add_if(!workdays.iter().all(weekend), Refusal::CalendarInvalid);
+        reasons.check()?;
         self.calendars.insert(year, CalendarRecord { holidays, workdays });
         Ok(vec![Event::CalendarSet { year }])
     }
@@ -180,23 +182,23 @@ impl Model {
         day
     }
 
-    pub(super) fn register_shop(
+    pub(super) fn register_institution(
         &mut self,
         institution: Institution,
         kind: InstitutionKind,
         area: Area,
         wallet_open: bool,
     ) -> RuleResult {
-        let known = self.shops.get(&institution);
+        let known = self.institutions.get(&institution);
         let mut reasons = Reasons::new();
-        reasons.when(!self.areas.contains_key(&area), Refusal::AreaUnknown);
-        reasons.when(
-            known.is_some_and(|shop| shop.kind != kind || self.counts_as(shop.area) != area),
+        reasons.add_if(!self.areas.contains_key(&area), Refusal::AreaUnknown);
+        reasons.add_if(
+            known.is_some_and(|code| code.kind != kind || self.counts_as(code.area) != area),
             Refusal::InstitutionDiffers,
         );
-        reasons.end()?;
+        reasons.check()?;
         let new = InstitutionRecord { kind, area, wallet_open, suspended: None, lineage: None };
-        self.shops.entry(institution).or_insert(new).wallet_open = wallet_open;
+        self.institutions.entry(institution).or_insert(new).wallet_open = wallet_open;
         Ok(vec![Event::InstitutionRegistered { institution, kind, wallet_open }])
     }
 }

@@ -1,7 +1,7 @@
 //! The callers who may send each verb (rule 5b.26).
 
-use super::terms::kept_in;
-use super::{Bond, Model, Phase};
+use super::terms::account_area;
+use super::{Model, Relation, RelationPhase};
 use ledger::command::{InsuranceStatus, Party};
 use ledger::rules::*;
 use ledger::state::Payee;
@@ -16,17 +16,17 @@ fn acts_for(caller: &Caller, area: Area) -> bool {
     }
 }
 
-pub(super) fn is_office(caller: &Caller) -> bool {
+pub(super) fn is_agency(caller: &Caller) -> bool {
     matches!(caller, Caller::Agency(_) | Caller::Province(_))
 }
 
 /// The caller, if it is an agency or a province.
-pub(super) fn office(caller: &Caller) -> Option<Caller> {
-    is_office(caller).then_some(*caller)
+pub(super) fn as_agency(caller: &Caller) -> Option<Caller> {
+    is_agency(caller).then_some(*caller)
 }
 
 /// True for the requests of persons about wallets, relations and quotas. Agencies take them at their counters.
-pub fn at_counter(call: &Call) -> bool {
+pub fn is_counter_verb(call: &Call) -> bool {
     matches!(
         call,
         Call::ActivateWallet(_)
@@ -45,9 +45,9 @@ pub fn at_counter(call: &Call) -> bool {
 }
 
 /// True if this kind of caller may send the call, as far as the call itself shows.
-pub(super) fn kind_may(caller: &Caller, call: &Call) -> bool {
+pub(super) fn kind_may_send(caller: &Caller, call: &Call) -> bool {
     let is_person = matches!(caller, Caller::Person(_));
-    let is_shop = matches!(caller, Caller::Institution(_));
+    let is_institution = matches!(caller, Caller::Institution(_));
     match call {
         Call::Genesis(_)
         | Call::RegisterProvince(_)
@@ -69,7 +69,7 @@ pub(super) fn kind_may(caller: &Caller, call: &Call) -> bool {
             let Caller::Province(own) = caller else { return false };
             [institution, successor].iter().all(|code| code.as_str()[1..].starts_with(&own.to_string()))
         }
-        Call::ReplaceId(_) => is_office(caller) || *caller == Caller::National,
+        Call::ReplaceId(_) => is_agency(caller) || *caller == Caller::National,
         Call::RevokeDeath(_) => matches!(caller, Caller::Province(_)),
         Call::ConfirmRecall(ConfirmRecall { payee, .. }) => *caller == Caller::Province(payee.province()),
         Call::RecallPrepayment(RecallPrepayment { province, .. })
@@ -83,7 +83,7 @@ pub(super) fn kind_may(caller: &Caller, call: &Call) -> bool {
         }
         Call::EnrolPerson(EnrolPerson { area, .. }) => acts_for(caller, *area),
         Call::SetInsuranceStatus(SetInsuranceStatus { status, .. }) => {
-            is_office(caller) && !matches!(status, InsuranceStatus::Terminated | InsuranceStatus::Deceased)
+            is_agency(caller) && !matches!(status, InsuranceStatus::Terminated | InsuranceStatus::Deceased)
         }
         Call::CreditAccount(_)
         | Call::BookCredit(_)
@@ -106,11 +106,11 @@ pub(super) fn kind_may(caller: &Caller, call: &Call) -> bool {
         | Call::SendTransfer(_)
         | Call::ReceiveTransfer(_)
         | Call::CompleteTransfer(_)
-        | Call::FailTransfer(_) => is_office(caller),
+        | Call::FailTransfer(_) => is_agency(caller),
         Call::ApplyTransfer(ApplyTransfer { person, .. }) => {
-            is_office(caller) || *caller == Caller::Person(*person)
+            is_agency(caller) || *caller == Caller::Person(*person)
         }
-        Call::AbandonTransfer(_) => is_office(caller) || is_person,
+        Call::AbandonTransfer(_) => is_agency(caller) || is_person,
         Call::Suspend(_) | Call::LiftSuspension(_) => {
             matches!(caller, Caller::National | Caller::Province(_))
         }
@@ -133,9 +133,9 @@ pub(super) fn kind_may(caller: &Caller, call: &Call) -> bool {
             *caller == Caller::Institution(spend.institution)
         }
         Call::ConfirmSpend(_) | Call::VoidSpend(_) | Call::ReversePayment(_) | Call::TrackCancellation(_) => {
-            is_shop
+            is_institution
         }
-        Call::Refund(_) => is_shop || is_person,
+        Call::Refund(_) => is_institution || is_person,
         Call::Reverse(_) => !matches!(caller, Caller::Auditor | Caller::Node),
         Call::ConfirmClearing(ConfirmClearing { payer, payee, .. })
         | Call::DisputeClearing(DisputeClearing { payer, payee, .. }) => {
@@ -151,14 +151,14 @@ pub(super) fn kind_may(caller: &Caller, call: &Call) -> bool {
 impl Model {
     /// True if the person, relation, payment or case belongs to the caller. Ids that the log
     /// has not reached belong to anybody.
-    pub(super) fn concerns(&self, at: Position, caller: &Caller, call: &Call) -> bool {
+    pub(super) fn owns_subject(&self, at: Position, caller: &Caller, call: &Call) -> bool {
         match call {
             Call::CreditAccount(CreditAccount { person, .. })
             | Call::BookCredit(BookCredit { person, .. })
             | Call::DebitAccount(DebitAccount { person, .. })
             | Call::ReturnPayout(ReturnPayout { person, .. })
             | Call::Payout(Payout { person, .. }) => {
-                self.people.get(person).is_some_and(|human| acts_for(caller, kept_in(human)))
+                self.persons.get(person).is_some_and(|insured| acts_for(caller, account_area(insured)))
             }
             Call::SetInsuranceStatus(SetInsuranceStatus { person, .. })
             | Call::SetRetired(SetRetired { person, .. })
@@ -180,12 +180,16 @@ impl Model {
             Call::AcceptTransfer(AcceptTransfer { case })
             | Call::ReceiveTransfer(ReceiveTransfer { case })
             | Call::CompleteTransfer(CompleteTransfer { case }) => {
-                self.of_case(at, *case, caller, false, true, false)
+                self.acts_in_case(at, *case, caller, false, true, false)
             }
-            Call::SendTransfer(SendTransfer { case }) => self.of_case(at, *case, caller, true, false, false),
-            Call::FailTransfer(FailTransfer { case }) => self.of_case(at, *case, caller, true, true, false),
+            Call::SendTransfer(SendTransfer { case }) => {
+                self.acts_in_case(at, *case, caller, true, false, false)
+            }
+            Call::FailTransfer(FailTransfer { case }) => {
+                self.acts_in_case(at, *case, caller, true, true, false)
+            }
             Call::AbandonTransfer(AbandonTransfer { case }) => {
-                self.of_case(at, *case, caller, true, true, true)
+                self.acts_in_case(at, *case, caller, true, true, true)
             }
             Call::EnrolPerson(EnrolPerson { area, .. }) => {
                 *caller == Caller::National || acts_for(caller, self.counts_as(*area))
@@ -194,28 +198,32 @@ impl Model {
                 *caller == Caller::National || self.insures(caller, *person)
             }
             Call::Recover(Recover { payment, .. }) => self
-                .bills
+                .payments
                 .get(payment)
-                .map_or(payment.0 >= at, |bill| acts_for(caller, self.counts_as(bill.area))),
-            Call::LiftSuspension(LiftSuspension { party, .. }) if self.imposer(*party).is_some() => {
-                *caller == Caller::National || self.imposer(*party) == Some(*caller)
+                .map_or(payment.0 >= at, |payment| acts_for(caller, self.counts_as(payment.area))),
+            Call::LiftSuspension(LiftSuspension { party, .. }) if self.suspended_by(*party).is_some() => {
+                *caller == Caller::National || self.suspended_by(*party) == Some(*caller)
             }
             Call::Suspend(Suspend { party, .. }) | Call::LiftSuspension(LiftSuspension { party, .. }) => {
                 let area = match party {
-                    Party::Person(person) => self.people.get(person).map(|human| human.area),
-                    Party::Institution(shop) => self.shops.get(shop).map(|shop| shop.area),
+                    Party::Person(person) => self.persons.get(person).map(|insured| insured.area),
+                    Party::Institution(institution) => {
+                        self.institutions.get(institution).map(|institution| institution.area)
+                    }
                 };
                 *caller == Caller::National || area.is_some_and(|area| acts_for(caller, area))
             }
             Call::AcceptRelation(AcceptRelation { relation }) => {
-                self.of_bond(at, *relation, caller, |bond, who| {
-                    let answers = bond.phase != Phase::Waiting || bond.by != who;
-                    answers && (bond.donor == who || bond.beneficiary == who)
+                self.acts_in_relation(at, *relation, caller, |relation, who| {
+                    let answers = relation.phase != RelationPhase::Proposed || relation.proposer != who;
+                    answers && (relation.donor == who || relation.beneficiary == who)
                 })
             }
             Call::DeclineRelation(DeclineRelation { relation })
             | Call::ReleaseRelation(ReleaseRelation { relation }) => {
-                self.of_bond(at, *relation, caller, |bond, who| bond.donor == who || bond.beneficiary == who)
+                self.acts_in_relation(at, *relation, caller, |relation, who| {
+                    relation.donor == who || relation.beneficiary == who
+                })
             }
             Call::ImportQuota(ImportQuota { relation, .. })
             | Call::FundQuota(FundQuota { relation, .. })
@@ -223,85 +231,97 @@ impl Model {
             Call::FundApplication(FundApplication { application, .. })
             | Call::DeclineApplication(DeclineApplication { application, .. }) => {
                 match self.applications.get(application) {
-                    Some(one) => self.keeps_donor(at, one.relation, caller),
+                    Some(found) => self.keeps_donor(at, found.relation, caller),
                     None => application.0 >= at,
                 }
             }
             Call::SetQuota(SetQuota { relation, .. })
             | Call::SetDirectLimits(SetDirectLimits { relation, .. })
             | Call::ReduceQuota(ReduceQuota { relation, .. }) => {
-                self.of_bond(at, *relation, caller, |bond, who| bond.donor == who)
+                self.acts_in_relation(at, *relation, caller, |relation, who| relation.donor == who)
             }
             Call::AcceptOffer(AcceptOffer { offer }) => {
-                self.of_offer(at, *offer, caller, |bond, who| bond.beneficiary == who)
+                self.acts_in_offer(at, *offer, caller, |relation, who| relation.beneficiary == who)
             }
             Call::DeclineOffer(DeclineOffer { offer }) => {
-                self.of_offer(at, *offer, caller, |bond, who| bond.donor == who || bond.beneficiary == who)
+                self.acts_in_offer(at, *offer, caller, |relation, who| {
+                    relation.donor == who || relation.beneficiary == who
+                })
             }
             // A position cannot be both a hold and a payment, and either may be meant.
-            Call::ConfirmSpend(ConfirmSpend { hold: HoldId(place), .. })
-            | Call::VoidSpend(VoidSpend { hold: HoldId(place) })
-            | Call::TrackCancellation(TrackCancellation { payment: PaymentId(place), .. })
-            | Call::Refund(Refund { payment: PaymentId(place), .. }) => {
+            Call::ConfirmSpend(ConfirmSpend { hold: HoldId(position), .. })
+            | Call::VoidSpend(VoidSpend { hold: HoldId(position) })
+            | Call::TrackCancellation(TrackCancellation { payment: PaymentId(position), .. })
+            | Call::Refund(Refund { payment: PaymentId(position), .. }) => {
                 let held = self
                     .holds
-                    .get(&HoldId(*place))
+                    .get(&HoldId(*position))
                     .map(|hold| *caller == Caller::Institution(hold.institution));
-                let paid = self.bills.get(&PaymentId(*place)).map(|bill| match bill.payee {
-                    Payee::Institution(shop, _) => {
-                        matches!(*caller, Caller::Institution(heir) if self.inherits(heir, shop))
+                let paid = self.payments.get(&PaymentId(*position)).map(|payment| match payment.payee {
+                    Payee::Institution(institution, _) => {
+                        matches!(*caller, Caller::Institution(successor) if self.succeeds(successor, institution))
                     }
-                    Payee::Premium(..) => *caller == Caller::Person(self.whole(bill.beneficiary)),
+                    Payee::Premium(..) => *caller == Caller::Person(self.first_id(payment.beneficiary)),
                 });
-                held.or(paid).unwrap_or(*place >= at)
+                held.or(paid).unwrap_or(*position >= at)
             }
             _ => true,
         }
     }
 
     pub(super) fn insures(&self, caller: &Caller, person: Person) -> bool {
-        self.people.get(&person).is_some_and(|human| acts_for(caller, human.area))
+        self.persons.get(&person).is_some_and(|insured| acts_for(caller, insured.area))
     }
 
     /// True for the person, and for the agencies that insure the person.
     pub(super) fn speaks_for(&self, caller: &Caller, person: Person) -> bool {
-        let person = self.whole(person);
+        let person = self.first_id(person);
         *caller == Caller::Person(person) || self.insures(caller, person)
     }
 
     fn keeps_donor(&self, at: Position, id: RelationId, caller: &Caller) -> bool {
-        self.bonds
-            .get(&id)
-            .map_or(id.0 >= at, |bond| acts_for(caller, kept_in(self.human(self.whole(bond.donor)))))
+        self.relations.get(&id).map_or(id.0 >= at, |relation| {
+            acts_for(caller, account_area(self.insured(self.first_id(relation.donor))))
+        })
     }
 
-    fn of_case(&self, at: Position, id: CaseId, caller: &Caller, old: bool, new: bool, own: bool) -> bool {
+    fn acts_in_case(
+        &self,
+        at: Position,
+        id: CaseId,
+        caller: &Caller,
+        old: bool,
+        new: bool,
+        own: bool,
+    ) -> bool {
         let Some(case) = self.cases.get(&id) else { return id.0 >= at };
         old && acts_for(caller, self.counts_as(case.from))
             || new && acts_for(caller, self.counts_as(case.to))
-            || own && *caller == Caller::Person(self.whole(case.person))
+            || own && *caller == Caller::Person(self.first_id(case.person))
     }
 
-    fn of_bond(
+    fn acts_in_relation(
         &self,
         at: Position,
         id: RelationId,
         caller: &Caller,
-        may: impl Fn(&Bond, Person) -> bool,
+        may: impl Fn(&Relation, Person) -> bool,
     ) -> bool {
-        let Some(bond) = self.bonds.get(&id) else { return id.0 >= at };
-        [bond.donor, bond.beneficiary].into_iter().any(|who| self.speaks_for(caller, who) && may(bond, who))
+        let Some(relation) = self.relations.get(&id) else { return id.0 >= at };
+        [relation.donor, relation.beneficiary]
+            .into_iter()
+            .any(|who| self.speaks_for(caller, who) && may(relation, who))
     }
 
-    fn of_offer(
+    fn acts_in_offer(
         &self,
         at: Position,
         id: OfferId,
         caller: &Caller,
-        may: impl Fn(&Bond, Person) -> bool,
+        may: impl Fn(&Relation, Person) -> bool,
     ) -> bool {
         match self.offers.get(&id) {
-            Some(offer) => self.of_bond(at, offer.relation, caller, may),
+            Some(offer) => self.acts_in_relation(at, offer.relation, caller, may),
             None => id.0 >= at,
         }
     }

@@ -1,35 +1,35 @@
 //! Periodic housekeeping: expired records are released, and long work continues.
 
-use super::{Model, Phase, Pocket, RuleResult};
+use super::{Model, Pocket, RelationPhase, RuleResult};
 use ledger::{Event, Position, Refusal, RelationId, RequestId, Stamp};
 
 /// Answers that one tick forgets.
-const FORGOTTEN: usize = 10_000;
+const MAX_FORGOTTEN_PER_TICK: usize = 10_000;
 
 impl Model {
     pub(super) fn tick(&mut self) -> Vec<Event> {
-        let edge = self.edge.min(RequestId::TIME_MS_MAX);
+        let cutoff_ms = self.request_cutoff_ms.min(RequestId::TIME_MS_MAX);
         // Answers are forgotten in the order of their ids, up to the first that still
         // counts.
-        let old = self.memory.keys().take_while(|id| id.0.time_ms() < edge && !self.remembers(id));
-        let old: Vec<_> = old.take(FORGOTTEN).copied().collect();
+        let old = self.remembered.keys().take_while(|id| id.0.time_ms() < cutoff_ms && !self.remembers(id));
+        let old: Vec<_> = old.take(MAX_FORGOTTEN_PER_TICK).copied().collect();
         if let Some((newest, _)) = old.last() {
             let until = &mut self.past.forgotten_until_ms;
             *until = (*until).max(newest.time_ms() + 1);
         }
         for id in &old {
-            self.memory.remove(id);
+            self.remembered.remove(id);
         }
         let mut lapsed: Vec<(Stamp, RelationId)> = vec![];
-        for (id, bond) in &self.bonds {
-            if bond.phase == Phase::Waiting && bond.lapses <= self.now {
-                lapsed.push((bond.lapses, *id));
+        for (id, relation) in &self.relations {
+            if relation.phase == RelationPhase::Proposed && relation.lapses <= self.now {
+                lapsed.push((relation.lapses, *id));
             }
         }
         lapsed.sort();
         let mut events = vec![];
         for (_, relation) in lapsed {
-            self.bond_mut(relation).phase = Phase::Dropped;
+            self.relation_mut(relation).phase = RelationPhase::Closed;
             events.push(Event::ProposalLapsed { relation });
         }
         events.extend(self.sweep_quotas());
@@ -38,15 +38,15 @@ impl Model {
         let latest = now.month().next().next().start();
         let beyond: Vec<_> = self.returning().filter(|(at, ..)| *at > latest).collect();
         for (at, donor, _) in beyond {
-            self.pour(Pocket::Returning(at, donor), Pocket::Returning(latest, donor));
+            self.move_all(Pocket::Returning(at, donor), Pocket::Returning(latest, donor));
         }
-        events.extend(self.give_late(|at, _| at <= now));
+        events.extend(self.return_delayed(|at, _| at <= now));
         events.extend(self.sweep_offers());
         events.extend(self.sweep_applications());
         events.extend(self.sweep_holds());
-        events.extend(self.sweep_cases());
+        events.extend(self.sweep_transfers());
         events.extend(self.sweep_releases());
-        events.extend(self.go_on_closing());
+        events.extend(self.continue_closing());
         events.push(Event::Ticked { forgotten: old.len() as u32 });
         events
     }
@@ -56,7 +56,7 @@ impl Model {
         let was = self.now;
         let today = self.stamp.day();
         if self.stamp < was {
-            if self.clearing > self.stamp.month() || self.periods.contains_key(&self.stamp.month()) {
+            if self.first_open_month > self.stamp.month() || self.periods.contains_key(&self.stamp.month()) {
                 return Err(Refusal::PeriodClosed);
             }
             let taken = self.days.split_off(&today.next());
@@ -65,12 +65,12 @@ impl Model {
             let past = &mut self.past;
             past.since = if past.latest.0 > 0 { past.since.min(first) } else { first };
             past.latest = past.latest.max(was);
-            self.edge = past.forgotten_until_ms;
+            self.request_cutoff_ms = past.forgotten_until_ms;
             self.now = self.stamp;
             self.day = today;
             self.begun = self.begun.min(Some(self.stamp));
-            self.move_edge();
+            self.advance_request_cutoff();
         }
-        Ok(vec![Event::TimeSetBack { from: was, requests_from: Stamp(self.edge) }])
+        Ok(vec![Event::TimeSetBack { from: was, requests_from: Stamp(self.request_cutoff_ms) }])
     }
 }

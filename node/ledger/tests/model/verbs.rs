@@ -1,38 +1,39 @@
 //! Each verb, with the function that decides it. `rights` says who may send it.
 
-use super::rights::{at_counter, is_office, kind_may};
+use super::rights::{is_agency, is_counter_verb, kind_may_send};
 use super::{Model, RuleResult};
 use ledger::rules::*;
 use ledger::stamp::Month;
 use ledger::{Area, Call, Caller, Event, Fen, Position, Refusal, Transaction};
 
 /// A clearing line.
-pub type Line = (Month, Area, Area);
+pub type LineKey = (Month, Area, Area);
 
 impl Model {
     /// True if this caller may send the call now.
-    pub fn may(&self, caller: &Caller, call: &Call) -> bool {
-        self.admits(caller, call) && self.concerns(Position { index: u64::MAX, offset: 0 }, caller, call)
+    pub fn may_send(&self, caller: &Caller, call: &Call) -> bool {
+        self.admits(caller, call) && self.owns_subject(Position { index: u64::MAX, offset: 0 }, caller, call)
     }
 
     /// True if this kind of caller may send the call under the rules in force (rules 5g.5 and 5g.6).
     fn admits(&self, caller: &Caller, call: &Call) -> bool {
         let enrols = *caller == Caller::National && matches!(call, Call::EnrolPerson(_));
-        kind_may(caller, call) || self.rule_level >= 5 && (enrols || is_office(caller) && at_counter(call))
+        kind_may_send(caller, call)
+            || self.rule_level >= 5 && (enrols || is_agency(caller) && is_counter_verb(call))
     }
 
-    pub(super) fn decide(&mut self, at: Position, asked: &Transaction) -> RuleResult {
-        if asked.not_after.is_some_and(|end| self.now > end) {
+    pub(super) fn decide(&mut self, at: Position, transaction: &Transaction) -> RuleResult {
+        if transaction.not_after.is_some_and(|end| self.now > end) {
             return Err(Refusal::DeadlinePassed);
         }
-        if !self.admits(&asked.caller, &asked.call) {
+        if !self.admits(&transaction.caller, &transaction.call) {
             return Err(Refusal::NotPermitted);
         }
-        if self.begun.is_none() && !matches!(asked.call, Call::Genesis(_)) {
+        if self.begun.is_none() && !matches!(transaction.call, Call::Genesis(_)) {
             return Err(Refusal::NotBegun);
         }
-        let (caller, call) = self.by_first_ids(asked);
-        if !self.concerns(at, &caller, &call) {
+        let (caller, call) = self.with_first_ids(transaction);
+        if !self.owns_subject(at, &caller, &call) {
             return Err(Refusal::NotPermitted);
         }
         let caller = &caller;
@@ -51,7 +52,7 @@ impl Model {
                 self.set_calendar(year, holidays, workdays)
             }
             Call::RegisterInstitution(RegisterInstitution { institution, kind, area, wallet_open }) => {
-                self.register_shop(institution, kind, self.counts_as(area), wallet_open)
+                self.register_institution(institution, kind, self.counts_as(area), wallet_open)
             }
             Call::EnrolPerson(EnrolPerson { person, insurance, area, retired }) => {
                 self.enrol(at, person, insurance, self.counts_as(area), retired)
@@ -59,28 +60,28 @@ impl Model {
             Call::CreditAccount(CreditAccount { person, amount, .. }) => {
                 self.credit(person, amount.get(), None)
             }
-            Call::BookCredit(wish) => self.book_credit(at, &wish),
-            Call::DebitAccount(wish) => self.debit(at, &wish),
-            Call::SetAccountKeeping(wish) => self.set_keeping(at, &wish),
+            Call::BookCredit(params) => self.book_credit(at, &params),
+            Call::DebitAccount(params) => self.debit(at, &params),
+            Call::SetAccountKeeping(params) => self.set_keeping(at, &params),
             Call::FundApplication(FundApplication { application, reference }) => {
                 self.fund_application(at, application, reference)
             }
             Call::DeclineApplication(DeclineApplication { application, reason }) => {
                 self.decline_application(application, reason)
             }
-            Call::FundQuota(wish) => self.fund_quota(at, &wish),
-            Call::ImportRelation(wish) => self.import_bond(at, caller, &wish),
+            Call::FundQuota(params) => self.fund_quota(at, &params),
+            Call::ImportRelation(params) => self.import_relation(at, caller, &params),
             Call::SetInsuranceStatus(SetInsuranceStatus { person, status }) => {
                 self.set_status(person, status)
             }
             Call::SetRetired(SetRetired { person, retired }) => self.set_retired(person, retired),
             Call::TerminateInsurance(TerminateInsurance { person, reason }) => self.terminate(person, reason),
-            Call::RegisterDeath(RegisterDeath { person }) => self.death(at, person),
+            Call::RegisterDeath(RegisterDeath { person }) => self.register_death(at, person),
             Call::Payout(Payout { person, reason, amount }) => {
                 self.payout(person, reason, amount.map(Fen::get))
             }
             Call::MoveWithinProvince(MoveWithinProvince { person, to }) => {
-                self.relocate(person, self.counts_as(to))
+                self.move_within_province(person, self.counts_as(to))
             }
             Call::ApplyTransfer(ApplyTransfer { person, to }) => {
                 self.apply_transfer(at, person, self.counts_as(to))
@@ -92,13 +93,13 @@ impl Model {
             Call::AbandonTransfer(AbandonTransfer { case }) => self.abandon_transfer(at, case),
             Call::FailTransfer(FailTransfer { case }) => self.fail_transfer(at, case),
             Call::Suspend(Suspend { party, reason, file }) => self.suspend(caller, party, reason, file),
-            Call::LiftSuspension(LiftSuspension { party, .. }) => self.lift(party),
-            Call::ActivateWallet(ActivateWallet { person }) => self.activate(person),
-            Call::DeactivateWallet(DeactivateWallet { person }) => self.deactivate(person),
-            Call::ProposeRelation(wish) => self.propose(at, caller, &wish),
-            Call::AcceptRelation(AcceptRelation { relation }) => self.accept(caller, relation),
-            Call::DeclineRelation(DeclineRelation { relation }) => self.decline(caller, relation),
-            Call::SetQuota(wish) => self.set_quota(at, caller, &wish),
+            Call::LiftSuspension(LiftSuspension { party, .. }) => self.lift_suspension(party),
+            Call::ActivateWallet(ActivateWallet { person }) => self.activate_wallet(person),
+            Call::DeactivateWallet(DeactivateWallet { person }) => self.deactivate_wallet(person),
+            Call::ProposeRelation(params) => self.propose_relation(at, caller, &params),
+            Call::AcceptRelation(AcceptRelation { relation }) => self.accept_relation(caller, relation),
+            Call::DeclineRelation(DeclineRelation { relation }) => self.decline_relation(caller, relation),
+            Call::SetQuota(params) => self.set_quota(at, caller, &params),
             Call::AcceptOffer(AcceptOffer { offer }) => self.accept_offer(offer),
             Call::DeclineOffer(DeclineOffer { offer }) => self.decline_offer(offer),
             Call::ReduceQuota(ReduceQuota { relation, amount }) => self.reduce_quota(relation, amount.get()),
@@ -107,10 +108,12 @@ impl Model {
             Call::AuthoriseSpend(AuthoriseSpend(spend)) => self.authorise(at, &spend),
             Call::ConfirmSpend(ConfirmSpend { hold, amount }) => self.confirm(at, hold, amount.map(Fen::get)),
             Call::VoidSpend(VoidSpend { hold }) => self.void(hold),
-            Call::PayPremium(wish) => self.pay_premium(at, &wish),
+            Call::PayPremium(params) => self.pay_premium(at, &params),
             Call::Refund(Refund { payment, amount }) => self.refund(at, payment, amount.map(Fen::get)),
-            Call::Reverse(Reverse { original }) => self.reverse(at, &asked.caller, asked.request, original),
-            Call::ReleaseRelation(ReleaseRelation { relation }) => self.release(caller, relation),
+            Call::Reverse(Reverse { original }) => {
+                self.reverse(at, &transaction.caller, transaction.request, original)
+            }
+            Call::ReleaseRelation(ReleaseRelation { relation }) => self.release_relation(caller, relation),
             Call::ClosePeriod(ClosePeriod { month }) => self.close_period(at, month),
             Call::ConfirmClearing(ConfirmClearing { month, payer, payee, amount }) => {
                 self.confirm_line(caller, (month, payer, payee), amount)
@@ -138,19 +141,19 @@ impl Model {
                 self.set_direct_limits(relation, limits)
             }
             Call::ReversePayment(ReversePayment { reference }) => self.reverse_payment(at, caller, reference),
-            Call::ReplaceId(wish) => self.replace_id(at, caller, &wish),
-            Call::DateDeath(wish) => self.date_death(&wish),
-            Call::RevokeDeath(wish) => self.revoke_death(&wish),
-            Call::Recover(wish) => self.recover(at, caller, &wish),
-            Call::MoveInstitution(wish) => self.move_shop(&wish),
-            Call::ReplaceInstitution(wish) => self.replace_shop(&wish),
-            Call::MergeArea(wish) => self.merge_area(&wish),
-            Call::ReturnPayout(wish) => self.return_payout(&wish),
-            Call::RecallClearing(wish) => self.recall_clearing(&wish),
-            Call::ConfirmRecall(wish) => self.confirm_recall(&wish),
-            Call::RecallPrepayment(wish) => self.recall_prepayment(&wish),
-            Call::RecallImport(wish) => self.recall_import(&wish),
-            Call::TrackCancellation(wish) => self.track_cancellation(at, caller, &wish),
+            Call::ReplaceId(params) => self.replace_id(at, caller, &params),
+            Call::DateDeath(params) => self.date_death(&params),
+            Call::RevokeDeath(params) => self.revoke_death(&params),
+            Call::Recover(params) => self.recover(at, caller, &params),
+            Call::MoveInstitution(params) => self.move_institution(&params),
+            Call::ReplaceInstitution(params) => self.replace_institution(&params),
+            Call::MergeArea(params) => self.merge_area(&params),
+            Call::ReturnPayout(params) => self.return_payout(&params),
+            Call::RecallClearing(params) => self.recall_clearing(&params),
+            Call::ConfirmRecall(params) => self.confirm_recall(&params),
+            Call::RecallPrepayment(params) => self.recall_prepayment(&params),
+            Call::RecallImport(params) => self.recall_import(&params),
+            Call::TrackCancellation(params) => self.track_cancellation(at, caller, &params),
             Call::Tick(Tick) => Ok(self.tick()),
             Call::SetTimeBack(SetTimeBack) => self.set_time_back(at),
             Call::ActivateRules(ActivateRules { level }) => {

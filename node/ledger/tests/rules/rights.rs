@@ -1,7 +1,7 @@
 //! The table of permissions. It is found by sending every call as every kind of caller, in a ledger
 //! in which all records exist.
 
-use crate::stage::{Stage, read::kebab};
+use crate::stage::{Stage, read::kebab_case};
 use ledger::Call;
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -186,7 +186,7 @@ fn usual(stage: &Stage, verb: &str) -> String {
         ("institution", "hospital"),
         ("month", "2026-03"),
     ];
-    let mut line = kebab(verb);
+    let mut line = kebab_case(verb);
     // The stage says which field is missing.
     while let Err(why) = stage.clone().run(&[&line]) {
         let missing = why.rsplit_once("=` is missing").and_then(|(before, _)| before.rsplit_once('`'));
@@ -207,7 +207,7 @@ pub fn table() -> String {
     let mut cells: BTreeMap<(&str, &str), Vec<String>> = BTreeMap::new();
     let mut rows = rows();
     let known: Vec<&str> = rows.iter().map(|(line, _)| line.split(' ').next().expect("a word")).collect();
-    let others = Call::NAMES.iter().filter(|verb| !known.contains(&kebab(verb).as_str()));
+    let others = Call::NAMES.iter().filter(|verb| !known.contains(&kebab_case(verb).as_str()));
     let others: Vec<_> = others.map(|verb| (usual(&stage, verb), &[][..])).collect();
     rows.extend(others);
     for (line, roles) in rows {

@@ -1,7 +1,7 @@
 //! Describes all records of a table.
 
 use super::Stage;
-use super::print::{cause, clock, lower, made, name, place, span_of};
+use super::print::{area_name, cause, date_time, lowercase, month_name, person_name, record_name};
 use ledger::decision::CaseStep;
 use ledger::state::{CaseState, HoldState, ObligationRecord, OfferState, RelationState, Use};
 use ledger::{Day, Stamp};
@@ -14,15 +14,15 @@ pub const LISTS: &[&str] =
 
 pub fn list(stage: &Stage, what: &str, out: &mut String) {
     let lines = match what {
-        "owed" => owed(stage),
-        "lines" => clearing(stage),
+        "owed" => obligations(stage),
+        "lines" => clearing_lines(stage),
         "funds" => funds(stage),
         "periods" => periods(stage),
         "tallies" => tallies(stage),
         "usages" => usages(stage),
         "premiums" => premiums(stage),
         "remembered" => vec![format!("{} answers remembered", stage.state.requests.len())],
-        _ => waiting(stage),
+        _ => deadlines(stage),
     };
     for line in &lines {
         writeln!(out, "{line}").expect("strings take text");
@@ -32,7 +32,7 @@ pub fn list(stage: &Stage, what: &str, out: &mut String) {
     }
 }
 
-fn owed(stage: &Stage) -> Vec<String> {
+fn obligations(stage: &Stage) -> Vec<String> {
     let pairs: BTreeMap<_, _> = stage.state.obligations.iter().collect();
     let debts = pairs
         .into_iter()
@@ -41,18 +41,19 @@ fn owed(stage: &Stage) -> Vec<String> {
     let line = |(&(month, payer, payee), (usage, record)): (&_, (Use, &ObligationRecord))| {
         let charged = record.charged.get();
         let refunded = record.refunded.get();
-        let pair = format!("{} owes {}", place(payer), place(payee));
-        format!("{} {pair} ({usage:?}): {charged} - {refunded}", span_of(month))
+        let pair = format!("{} owes {}", area_name(payer), area_name(payee));
+        format!("{} {pair} ({usage:?}): {charged} - {refunded}", month_name(month))
     };
     debts.map(line).collect()
 }
 
-fn clearing(stage: &Stage) -> Vec<String> {
+fn clearing_lines(stage: &Stage) -> Vec<String> {
     let line = |(&(month, payer, payee), record): (&_, &ledger::state::ClearingRecord)| {
         let amount = record.amount.get();
         let paid = record.paid.get();
         let advanced = record.advanced.get();
-        let mut line = format!("{} {} owes {}: {amount}", span_of(month), place(payer), place(payee));
+        let mut line =
+            format!("{} {} owes {}: {amount}", month_name(month), area_name(payer), area_name(payee));
         line += &format!(", advanced {advanced}, paid {paid}, refilled {}", record.refilled.get());
         for (confirmed, side) in [(record.payer_confirmed, "payer"), (record.payee_confirmed, "payee")] {
             if confirmed {
@@ -60,7 +61,7 @@ fn clearing(stage: &Stage) -> Vec<String> {
             }
         }
         for (_, province, reason, file) in &record.disputes {
-            line += &format!(", disputed by {province} for {} ({})", lower(reason), file.as_str());
+            line += &format!(", disputed by {province} for {} ({})", lowercase(reason), file.as_str());
         }
         line
     };
@@ -86,7 +87,7 @@ fn periods(stage: &Stage) -> Vec<String> {
         let state = if record.closed.is_some() { "closed" } else { "being closed" };
         let lines = record.lines;
         let total = record.total.get();
-        let mut line = format!("{} {state}: {} obligations", span_of(*month), record.obligations);
+        let mut line = format!("{} {state}: {} obligations", month_name(*month), record.obligations);
         line += &format!(", {lines} lines, {total}");
         for (province, owes, owed) in &record.provinces {
             line += &format!(", {province} owes {} and is owed {}", owes.get(), owed.get());
@@ -98,14 +99,18 @@ fn periods(stage: &Stage) -> Vec<String> {
 
 fn tallies(stage: &Stage) -> Vec<String> {
     let tallies: BTreeMap<_, _> = stage.state.tallies.iter().collect();
-    let tallies = tallies.into_iter().map(|((month, giving, using, scope, usage), record)| {
-        let paid = record.paid.get();
-        let refunded = record.refunded.get();
-        let count = record.count;
-        let back = record.count_back;
-        let row = format!("{} {giving} for {using}, {scope:?}, {usage:?}", span_of(*month));
-        format!("{row}: {paid} - {refunded}, count {count} - {back}")
-    });
+    let tallies =
+        tallies.into_iter().map(|((month, donor_province, beneficiary_province, scope, usage), record)| {
+            let paid = record.paid.get();
+            let refunded = record.refunded.get();
+            let count = record.count;
+            let refund_count = record.count_back;
+            let row = format!(
+                "{} {donor_province} for {beneficiary_province}, {scope:?}, {usage:?}",
+                month_name(*month)
+            );
+            format!("{row}: {paid} - {refunded}, count {count} - {refund_count}")
+        });
     tallies.collect()
 }
 
@@ -113,25 +118,25 @@ fn usages(stage: &Stage) -> Vec<String> {
     let usages = stage.state.usages.iter();
     usages
         .map(|((month, province), owed)| {
-            format!("{} {province} owes other provinces {}", span_of(*month), owed.get())
+            format!("{} {province} owes other provinces {}", month_name(*month), owed.get())
         })
         .collect()
 }
 
 fn premiums(stage: &Stage) -> Vec<String> {
     let paid = stage.state.premiums.iter().map(|((person, premium, year), payment)| {
-        let payment = made(stage, stage.state.payments.key(payment).0);
+        let payment = record_name(stage, stage.state.payments.key(payment).0);
         ((stage.state.persons.key(person), premium, year), payment)
     });
     let paid: BTreeMap<_, _> = paid.collect();
     let line = |((person, premium, year), payment)| {
-        format!("{} {} of {year} paid by {payment}", name(person), premium as u16)
+        format!("{} {} of {year} paid by {payment}", person_name(person), premium as u16)
     };
     paid.into_iter().map(line).collect()
 }
 
 /// Everything that has a deadline, by kind and time.
-fn waiting(stage: &Stage) -> Vec<String> {
+fn deadlines(stage: &Stage) -> Vec<String> {
     let state = &stage.state;
     let lapsing = state.relations.iter().filter_map(|(id, record)| match record.state {
         RelationState::Proposed { lapses, .. } => Some((lapses, id.0, "lapses")),
@@ -146,16 +151,19 @@ fn waiting(stage: &Stage) -> Vec<String> {
     let mut lines = vec![];
     let mut add = |mut times: Vec<(Stamp, ledger::Position, &str)>| {
         times.sort();
-        lines
-            .extend(times.iter().map(|(at, id, what)| format!("{} {what} {}", made(stage, *id), clock(*at))));
+        lines.extend(
+            times
+                .iter()
+                .map(|(at, id, what)| format!("{} {what} {}", record_name(stage, *id), date_time(*at))),
+        );
     };
     add(lapsing.collect());
     add(expiring.collect());
     add(returning.collect());
     add(resolving.collect());
     let releasing = state.persons.iter().filter_map(|(person, record)| Some((*person, record.releasing?)));
-    for (person, why) in releasing.collect::<BTreeMap<_, _>>() {
-        lines.push(format!("{}'s relations are released {}", name(person), cause(why)));
+    for (person, release_cause) in releasing.collect::<BTreeMap<_, _>>() {
+        lines.push(format!("{}'s relations are released {}", person_name(person), cause(release_cause)));
     }
     let mut due = BTreeMap::new();
     for (id, record) in state.cases.iter() {
@@ -170,10 +178,8 @@ fn waiting(stage: &Stage) -> Vec<String> {
         note(record.source_due, sending && !sent_late, CaseStep::Send);
         note(record.due, running && !late, CaseStep::Complete);
     }
-    lines.extend(
-        due.into_iter().map(|((at, id), step)| {
-            format!("{} overdue to {} {}", made(stage, id.0), lower(step), clock(at))
-        }),
-    );
+    lines.extend(due.into_iter().map(|((at, id), step)| {
+        format!("{} overdue to {} {}", record_name(stage, id.0), lowercase(step), date_time(at))
+    }));
     lines
 }

@@ -57,9 +57,9 @@ mod show;
 mod views;
 
 use ledger::decision::Events;
-use ledger::query::feed::Occasion;
+use ledger::query::feed::EventContext;
 use ledger::{Answer, At, Caller, Outcome, Position, RequestId, Stamp, State, Transaction, apply, audit};
-use names::{Result, WORLD, area, institution, moment, person, position, span};
+use names::{Result, WORLD, area, duration_ms, institution, parse_moment, person, position};
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
@@ -69,19 +69,19 @@ pub struct Stage {
     pub state: State,
     pub now: Stamp,
     index: u64,
-    requests: u64,
-    ids: BTreeMap<String, RequestId>,
+    request_count: u64,
+    request_ids: BTreeMap<String, RequestId>,
     pub sent: BTreeMap<RequestId, Transaction>,
     /// The positions by name. The id of a record is the position of its transaction.
     pub named: BTreeMap<String, Position>,
     /// The transactions with a name that were done.
-    pub done: BTreeMap<Position, (Occasion, Events)>,
+    pub done: BTreeMap<Position, (EventContext, Events)>,
     /// True between the commands of `steps`. Only the last one is audited.
-    silent: bool,
+    skip_audit: bool,
 }
 
 /// A transaction, and the name for the record that it creates.
-struct Asked {
+struct NamedTransaction {
     transaction: Transaction,
     name: Option<String>,
 }
@@ -90,14 +90,14 @@ impl Stage {
     pub fn new() -> Stage {
         Stage {
             state: State::new(),
-            now: moment("2026-03-01", "08:00").expect("a date"),
+            now: parse_moment("2026-03-01", "08:00").expect("a date"),
             index: 0,
-            requests: 0,
-            ids: BTreeMap::new(),
+            request_count: 0,
+            request_ids: BTreeMap::new(),
             sent: BTreeMap::new(),
             named: BTreeMap::new(),
             done: BTreeMap::new(),
-            silent: false,
+            skip_audit: false,
         }
     }
 
@@ -105,62 +105,64 @@ impl Stage {
     pub fn run(&mut self, block: &[&str]) -> Result<String> {
         let mut out = String::new();
         if block.first() == Some(&"together") {
-            let asked = block[1..].iter().map(|line| self.ask(line)).collect::<Result<Vec<_>>>()?;
-            self.entry(asked, &mut out);
+            let pending =
+                block[1..].iter().map(|line| self.parse_transaction(line)).collect::<Result<Vec<_>>>()?;
+            self.apply_entry(pending, &mut out);
             return Ok(out);
         }
         for line in block {
-            self.command(line, &mut out).map_err(|why| format!("`{line}`: {why}"))?;
+            self.run_command(line, &mut out).map_err(|error| format!("`{line}`: {error}"))?;
         }
         Ok(out)
     }
 
-    fn command(&mut self, line: &str, out: &mut String) -> Result<()> {
+    fn run_command(&mut self, line: &str, out: &mut String) -> Result<()> {
         let words: Vec<&str> = line.split_whitespace().collect();
         match words.as_slice() {
-            ["at", date, time] => self.now = moment(date, time)?,
-            ["wait", duration] => self.now = self.now.plus_ms(span(duration)?),
+            ["at", date, time] => self.now = parse_moment(date, time)?,
+            ["wait", duration] => self.now = self.now.plus_ms(duration_ms(duration)?),
             ["world"] => {
-                let mut silent = String::new();
-                let asked = WORLD.iter().map(|line| self.ask(line)).collect::<Result<Vec<_>>>()?;
-                self.entry(asked, &mut silent);
-                if silent.contains("refused") {
-                    return Err(silent);
+                let mut output = String::new();
+                let pending =
+                    WORLD.iter().map(|line| self.parse_transaction(line)).collect::<Result<Vec<_>>>()?;
+                self.apply_entry(pending, &mut output);
+                if output.contains("refused") {
+                    return Err(output);
                 }
             }
             ["insure", person, insurance, area, credit] => {
-                self.step(&format!("enrol-person person={person} insurance={insurance} area={area}"), out)?;
+                self.submit(&format!("enrol-person person={person} insurance={insurance} area={area}"), out)?;
                 if *credit != "0" {
-                    self.step(&format!("credit-account person={person} amount={credit}"), out)?;
+                    self.submit(&format!("credit-account person={person} amount={credit}"), out)?;
                 }
-                self.step(&format!("activate-wallet person={person}"), out)?;
+                self.submit(&format!("activate-wallet person={person}"), out)?;
             }
             ["relate", name, donor, beneficiary, kinship, quota] => {
                 let parties = format!("donor={donor} beneficiary={beneficiary} kinship={kinship}");
-                self.step(&format!("propose-relation as={name} {parties}"), out)?;
-                self.step(&format!("accept-relation relation={name}"), out)?;
+                self.submit(&format!("propose-relation as={name} {parties}"), out)?;
+                self.submit(&format!("accept-relation relation={name}"), out)?;
                 if *quota != "0" {
-                    self.step(&format!("set-quota relation={name} amount={quota}"), out)?;
+                    self.submit(&format!("set-quota relation={name} amount={quota}"), out)?;
                 }
             }
             ["steps", times, ..] => {
                 let times: usize = times.parse().map_err(|_| "not a number")?;
                 let verb = words[2..].join(" ");
-                let outermost = !std::mem::replace(&mut self.silent, true);
+                let outermost = !std::mem::replace(&mut self.skip_audit, true);
                 for number in 1..=times {
-                    self.quietly(&numbered(&verb, number))?;
+                    self.run_quietly(&numbered(&verb, number))?;
                 }
-                self.silent = !outermost;
+                self.skip_audit = !outermost;
                 if outermost {
                     self.audit(out);
                 }
                 writeln!(out, "{times} times").expect("strings take text");
             }
-            ["quietly", ..] => self.quietly(&words[1..].join(" "))?,
+            ["quietly", ..] => self.run_quietly(&words[1..].join(" "))?,
             ["again", name] => {
-                let sent = self.ids.get(*name).and_then(|id| self.sent.get(id));
+                let sent = self.request_ids.get(*name).and_then(|id| self.sent.get(id));
                 let transaction = sent.ok_or("nothing was sent under this id")?.clone();
-                self.entry(vec![Asked { transaction, name: None }], out);
+                self.apply_entry(vec![NamedTransaction { transaction, name: None }], out);
             }
             ["show", name] => show::show(self, name, out)?,
             ["calendar", year] => show::calendar(self, year, out)?,
@@ -168,46 +170,49 @@ impl Stage {
                 views::view(self, &words, out)?
             }
             [list] if list::LISTS.contains(list) => list::list(self, list, out),
-            _ => self.step(line, out)?,
+            _ => self.submit(line, out)?,
         }
         Ok(())
     }
 
-    fn quietly(&mut self, line: &str) -> Result<()> {
-        let mut said = String::new();
-        self.command(line, &mut said)?;
-        if said.contains("refused") { Err(said) } else { Ok(()) }
+    fn run_quietly(&mut self, line: &str) -> Result<()> {
+        let mut output = String::new();
+        self.run_command(line, &mut output)?;
+        if output.contains("refused") { Err(output) } else { Ok(()) }
     }
 
-    fn step(&mut self, line: &str, out: &mut String) -> Result<()> {
-        let asked = self.ask(line)?;
+    fn submit(&mut self, line: &str, out: &mut String) -> Result<()> {
+        let pending = self.parse_transaction(line)?;
         // A node keeps such a request out of the log.
-        match asked.transaction.call.level() {
+        match pending.transaction.call.level() {
             level if level > self.state.rule_level().max(1) => {
                 writeln!(out, "refused before level {level}").expect("strings take text");
             }
-            _ => self.entry(vec![asked], out),
+            _ => self.apply_entry(vec![pending], out),
         }
         Ok(())
     }
 
     /// Applies an entry, names its records, audits the state, and describes the result.
-    fn entry(&mut self, asked: Vec<Asked>, out: &mut String) {
+    fn apply_entry(&mut self, pending: Vec<NamedTransaction>, out: &mut String) {
         self.index += 1;
         let at = At { index: self.index, stamp: self.now };
         let (transactions, names): (Vec<_>, Vec<_>) =
-            asked.into_iter().map(|asked| (asked.transaction, asked.name)).unzip();
+            pending.into_iter().map(|pending| (pending.transaction, pending.name)).unzip();
         let answers = apply(&mut self.state, at, &transactions);
-        for ((answer, name), asked) in answers.iter().zip(names).zip(&transactions) {
+        for ((answer, name), transaction) in answers.iter().zip(names).zip(&transactions) {
             if let (Some(name), Outcome::Done(events), false) = (name, &answer.outcome, answer.repeated) {
                 self.named.insert(name, answer.position);
-                let occasion =
-                    Occasion { position: answer.position, at: self.state.time(), caller: asked.caller };
+                let occasion = EventContext {
+                    position: answer.position,
+                    at: self.state.time(),
+                    caller: transaction.caller,
+                };
                 self.done.insert(answer.position, (occasion, events.clone()));
             }
-            self.say(answer, out);
+            self.write_answer(answer, out);
         }
-        if !self.silent {
+        if !self.skip_audit {
             self.audit(out);
         }
     }
@@ -217,28 +222,28 @@ impl Stage {
         assert!(audit.is_clean(), "{audit}\nafter\n{out}");
     }
 
-    fn say(&self, answer: &Answer, out: &mut String) {
+    fn write_answer(&self, answer: &Answer, out: &mut String) {
         if answer.repeated {
             write!(out, "again, from {}", answer.position).expect("strings take text");
-            self.say_reversed(answer.reversed_by, out);
+            self.write_reversed_by(answer.reversed_by, out);
             out.push_str(": ");
         }
-        self.say_outcome(&answer.outcome, out);
+        self.write_outcome(&answer.outcome, out);
         if let Some(first) = &answer.first {
             write!(out, "  the first, at {}", first.position).expect("strings take text");
-            self.say_reversed(first.reversed_by, out);
+            self.write_reversed_by(first.reversed_by, out);
             out.push_str(": ");
-            self.say_outcome(&first.outcome, out);
+            self.write_outcome(&first.outcome, out);
         }
     }
 
-    fn say_reversed(&self, by: Option<Position>, out: &mut String) {
+    fn write_reversed_by(&self, by: Option<Position>, out: &mut String) {
         if let Some(by) = by {
             write!(out, ", reversed at {by}").expect("strings take text");
         }
     }
 
-    fn say_outcome(&self, outcome: &Outcome, out: &mut String) {
+    fn write_outcome(&self, outcome: &Outcome, out: &mut String) {
         match outcome {
             Outcome::Done(events) => {
                 for event in events {
@@ -252,7 +257,7 @@ impl Stage {
         }
     }
 
-    fn ask(&mut self, line: &str) -> Result<Asked> {
+    fn parse_transaction(&mut self, line: &str) -> Result<NamedTransaction> {
         let mut words = line.split_whitespace();
         let verb = words.next().ok_or("an empty line")?;
         let mut args = BTreeMap::new();
@@ -261,41 +266,41 @@ impl Stage {
             args.insert(name, value);
         }
         let time = match (args.remove("age"), args.remove("ahead")) {
-            (Some(age), _) => self.now.0 - span(age)?,
-            (None, Some(ahead)) => self.now.0 + span(ahead)?,
+            (Some(age), _) => self.now.0 - duration_ms(age)?,
+            (None, Some(ahead)) => self.now.0 + duration_ms(ahead)?,
             (None, None) => self.now.0,
         };
-        let request = self.request(args.remove("id"), time);
-        let by = args.remove("by").map(|by| self.caller(by)).transpose()?;
-        let not_after = args.remove("deadline").map(|deadline| self.stamp(deadline)).transpose()?;
+        let request = self.request_id(args.remove("id"), time);
+        let by = args.remove("by").map(|by| self.parse_caller(by)).transpose()?;
+        let not_after = args.remove("deadline").map(|deadline| self.parse_stamp(deadline)).transpose()?;
         let name = args.remove("as").map(str::to_string);
-        let (usual, call) = read::read(self, verb, &mut args)?;
-        if let Some(left) = args.keys().next() {
-            return Err(format!("{verb} takes no `{left}`"));
+        let (default_caller, call) = read::read(self, verb, &mut args)?;
+        if let Some(unknown) = args.keys().next() {
+            return Err(format!("{verb} takes no `{unknown}`"));
         }
-        let caller = by.unwrap_or(usual);
+        let caller = by.unwrap_or(default_caller);
         let transaction = Transaction { request, caller, not_after, signature: vec![], call };
         self.sent.entry(request).or_insert_with(|| transaction.clone());
-        Ok(Asked { transaction, name })
+        Ok(NamedTransaction { transaction, name })
     }
 
-    pub fn request(&mut self, name: Option<&str>, time: u64) -> RequestId {
-        if let Some(id) = name.and_then(|name| self.ids.get(name)) {
+    pub fn request_id(&mut self, name: Option<&str>, time: u64) -> RequestId {
+        if let Some(id) = name.and_then(|name| self.request_ids.get(name)) {
             return *id;
         }
-        self.requests += 1;
+        self.request_count += 1;
         let mut id = RequestId::earliest_at(time);
         id.0[6] = 0x70; // a UUID of version 7
-        id.0[8..].copy_from_slice(&self.requests.to_be_bytes());
+        id.0[8..].copy_from_slice(&self.request_count.to_be_bytes());
         if let Some(name) = name {
-            self.ids.insert(name.to_string(), id);
+            self.request_ids.insert(name.to_string(), id);
         }
         id
     }
 
     /// A caller: `national`, `node`, `auditor`, a province's code, an area, an institution, or
     /// else a person.
-    fn caller(&self, name: &str) -> Result<Caller> {
+    fn parse_caller(&self, name: &str) -> Result<Caller> {
         if let Ok(code) = name.parse() {
             return Ok(Caller::Province(ledger::Province::new(code).ok_or("no such province")?));
         }
@@ -311,14 +316,14 @@ impl Stage {
         })
     }
 
-    pub fn stamp(&self, text: &str) -> Result<Stamp> {
+    pub fn parse_stamp(&self, text: &str) -> Result<Stamp> {
         Ok(match text.split_at_checked(1) {
-            Some(("+", span_text)) => self.now.plus_ms(span(span_text)?),
-            Some(("-", span_text)) => Stamp(self.now.0 - span(span_text)?),
+            Some(("+", span_text)) => self.now.plus_ms(duration_ms(span_text)?),
+            Some(("-", span_text)) => Stamp(self.now.0 - duration_ms(span_text)?),
             _ if text == "now" => self.now,
             _ if text.contains('T') => {
                 let (date, time) = text.split_once('T').ok_or("just seen")?;
-                moment(date, time)?
+                parse_moment(date, time)?
             }
             _ => return Err(format!("`{text}` is not a moment: now, +1d, -1s, 2026-03-01T08:00")),
         })

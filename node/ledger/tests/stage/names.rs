@@ -48,9 +48,9 @@ pub const WORLD: &[&str] = &[
 ];
 
 pub fn position(text: &str) -> Result<Position> {
-    let (index, place) = text.split_once('-').ok_or_else(|| format!("nothing is called `{text}`"))?;
-    let wrong = |_| format!("`{text}` is not a position");
-    Ok(Position { index: index.parse().map_err(wrong)?, offset: place.parse().map_err(wrong)? })
+    let (index, offset) = text.split_once('-').ok_or_else(|| format!("nothing is called `{text}`"))?;
+    let invalid = |_| format!("`{text}` is not a position");
+    Ok(Position { index: index.parse().map_err(invalid)?, offset: offset.parse().map_err(invalid)? })
 }
 
 pub fn person(name: &str) -> Person {
@@ -74,7 +74,7 @@ pub fn institution(name: &str) -> Result<Institution> {
     Institution::new(known.map_or(name, |(_, code)| *code)).ok_or_else(|| format!("no institution `{name}`"))
 }
 
-pub fn span(text: &str) -> Result<u64> {
+pub fn duration_ms(text: &str) -> Result<u64> {
     let (number, unit) = text.split_at(text.find(|c: char| !c.is_ascii_digit()).ok_or("a span has a unit")?);
     let unit = match unit {
         "ms" => 1,
@@ -96,7 +96,7 @@ pub fn month(text: &str) -> Result<Month> {
 
 /// Parses `2026-03-01`.
 pub fn day(text: &str) -> Result<Day> {
-    Ok(moment(text, "00:00")?.day())
+    Ok(parse_moment(text, "00:00")?.day())
 }
 
 /// Parses `06:00` as a minute of the day.
@@ -109,7 +109,7 @@ pub fn minute(text: &str) -> Result<u16> {
 
 /// Parses a date and time in +08:00. It counts the days one by one, to be independent of the
 /// ledger.
-pub fn moment(date: &str, time: &str) -> Result<Stamp> {
+pub fn parse_moment(date: &str, time: &str) -> Result<Stamp> {
     let parts: Vec<u64> =
         date.split('-').chain(time.split(':')).map(|part| part.parse().unwrap_or(u64::MAX)).collect();
     let [year, month, day, hour, minute] = parts[..] else {

@@ -2,28 +2,28 @@
 
 use super::Stage;
 use super::names::{AREAS, INSTITUTIONS};
-use super::read::kebab;
+use super::read::kebab_case;
 use ledger::command::{Party, Premium};
 use ledger::decision::{LegPaid, LegRefunded, ReleaseCause, Skipped};
 use ledger::{Area, Caller, Day, Event, Fen, Hint, Institution, Month, Person, Position, Refusal, Stamp};
 use std::fmt::Write;
 
-pub fn name(person: Person) -> String {
+pub fn person_name(person: Person) -> String {
     let bytes: Vec<u8> = person.0.iter().copied().take_while(|byte| *byte != 0).collect();
     String::from_utf8(bytes).expect("test persons are named in ASCII")
 }
 
-pub fn place(area: Area) -> String {
+pub fn area_name(area: Area) -> String {
     AREAS.iter().find(|(_, code)| *code == area.code()).map_or(area.to_string(), |(name, _)| name.to_string())
 }
 
-pub fn shop(institution: Institution) -> String {
+pub fn institution_name(institution: Institution) -> String {
     let known = INSTITUTIONS.iter().find(|(_, code)| *code == institution.as_str());
     known.map_or(institution.as_str(), |(name, _)| name).to_string()
 }
 
 /// The name of the record with this position, or the position.
-pub fn made(stage: &Stage, position: Position) -> String {
+pub fn record_name(stage: &Stage, position: Position) -> String {
     let known = stage.named.iter().find(|(_, known)| **known == position);
     known.map_or(position.to_string(), |(name, _)| name.clone())
 }
@@ -34,33 +34,33 @@ pub fn date(day: Day) -> String {
 }
 
 /// A moment in minutes, or in milliseconds if it is not a whole minute.
-pub fn clock(stamp: Stamp) -> String {
+pub fn date_time(stamp: Stamp) -> String {
     let past = stamp.0 % 60_000;
     let rest = if past == 0 { String::new() } else { format!(" and {past} ms") };
     format!("{} {:02}:{:02}{rest}", date(stamp.day()), stamp.minute() / 60, stamp.minute() % 60)
 }
 
-pub fn span_of(month: Month) -> String {
+pub fn month_name(month: Month) -> String {
     format!("{}-{:02}", month.year, month.month)
 }
 
 /// The name of a party.
 pub fn party(party: Party) -> String {
     match party {
-        Party::Person(person) => name(person),
-        Party::Institution(institution) => shop(institution),
+        Party::Person(person) => person_name(person),
+        Party::Institution(institution) => institution_name(institution),
     }
 }
 
 /// A variant in words: `OpeningBalance` is `opening balance`.
 pub fn words(what: impl std::fmt::Debug) -> String {
-    kebab(&format!("{what:?}")).replace('-', " ")
+    kebab_case(&format!("{what:?}")).replace('-', " ")
 }
 
 /// Describes the agency that has acted for a person, if one has: `, accepted by suzhou`.
-pub fn acted(what: &str, agency: Option<Caller>) -> String {
+pub fn acted_by(what: &str, agency: Option<Caller>) -> String {
     match agency {
-        Some(Caller::Agency(area)) => format!(", {what} by {}", place(area)),
+        Some(Caller::Agency(area)) => format!(", {what} by {}", area_name(area)),
         Some(Caller::Province(province)) => format!(", {what} by {province}"),
         Some(other) => panic!("{other:?} is no agency"),
         None => String::new(),
@@ -68,11 +68,11 @@ pub fn acted(what: &str, agency: Option<Caller>) -> String {
 }
 
 /// Describes an own account that did not pay: `, skipped own account (AccountOutside)`.
-pub fn own_passed_over(reason: Option<Refusal>) -> String {
+pub fn own_account_skipped(reason: Option<Refusal>) -> String {
     reason.map_or(String::new(), |reason| format!(", skipped own account ({})", reason.name()))
 }
 
-pub fn lower(what: impl std::fmt::Debug) -> String {
+pub fn lowercase(what: impl std::fmt::Debug) -> String {
     format!("{what:?}").to_lowercase()
 }
 
@@ -87,7 +87,7 @@ pub fn cause(cause: ReleaseCause) -> &'static str {
     }
 }
 
-fn moment(stage: &Stage, stamp: Stamp) -> String {
+fn relative_time(stage: &Stage, stamp: Stamp) -> String {
     match stamp.0.checked_sub(stage.now.0) {
         Some(0) => "now".to_string(),
         Some(ahead) => format!("+{}m", ahead / 60_000),
@@ -95,8 +95,8 @@ fn moment(stage: &Stage, stamp: Stamp) -> String {
     }
 }
 
-fn until(expires: Option<Stamp>) -> String {
-    expires.map_or(String::new(), |expires| format!(", expires {}", clock(expires)))
+fn expiry_suffix(expires: Option<Stamp>) -> String {
+    expires.map_or(String::new(), |expires| format!(", expires {}", date_time(expires)))
 }
 
 /// Describes a payment: `own 0, R1 10000 (left 0), cash 0, skipped R2 (AreaClosed)`.
@@ -105,34 +105,42 @@ fn split(stage: &Stage, own: Fen, legs: &[LegPaid], cash: Fen, skipped: &[Skippe
     for leg in legs {
         let amount = leg.amount.get();
         let unused = leg.unused.get();
-        write!(text, ", {} {amount} (left {unused})", made(stage, leg.relation.0)).expect("text");
+        write!(text, ", {} {amount} (left {unused})", record_name(stage, leg.relation.0)).expect("text");
     }
-    text + &format!(", cash {}{}", cash.get(), passed_over(stage, skipped))
+    text + &format!(", cash {}{}", cash.get(), skipped_relations(stage, skipped))
 }
 
 /// Describes relations that did not pay: `, skipped R2 (AreaClosed)`.
-pub fn passed_over(stage: &Stage, skipped: &[Skipped]) -> String {
-    let one = |one: &Skipped| format!(", skipped {} ({})", made(stage, one.relation.0), one.reason.name());
-    skipped.iter().map(one).collect()
+pub fn skipped_relations(stage: &Stage, skipped: &[Skipped]) -> String {
+    let skip = |skip: &Skipped| {
+        format!(", skipped {} ({})", record_name(stage, skip.relation.0), skip.reason.name())
+    };
+    skipped.iter().map(skip).collect()
 }
 
 /// Describes refunded legs: `, R2 2000 to quota, R1 1000 to account`.
-fn back(stage: &Stage, legs: &[LegRefunded], way: &str) -> String {
+fn refunded_legs(stage: &Stage, legs: &[LegRefunded], preposition: &str) -> String {
     let mut text = String::new();
     for leg in legs {
-        let place = if leg.to_quota { "quota" } else { "account" };
-        write!(text, ", {} {} {way} {place}", made(stage, leg.relation.0), leg.amount.get()).expect("text");
+        let destination = if leg.to_quota { "quota" } else { "account" };
+        write!(
+            text,
+            ", {} {} {preposition} {destination}",
+            record_name(stage, leg.relation.0),
+            leg.amount.get()
+        )
+        .expect("text");
     }
     text
 }
 
-fn kind(premium: &Option<(Premium, u16)>) -> String {
+fn premium_and_year(premium: &Option<(Premium, u16)>) -> String {
     premium.map_or(String::new(), |(premium, year)| format!(" {} of {year}", premium as u16))
 }
 
 /// Describes a clearing line: `suzhou owes zhengzhou for 2026-03`.
-fn line(month: Month, payer: Area, payee: Area) -> String {
-    format!("{} to {} for {}", place(payer), place(payee), span_of(month))
+fn clearing_line(month: Month, payer: Area, payee: Area) -> String {
+    format!("{} to {} for {}", area_name(payer), area_name(payee), month_name(month))
 }
 
 /// Describes a refusal: `refused BelowFloor, at most 300`.
@@ -142,15 +150,16 @@ pub fn refusal(stage: &Stage, refusal: Refusal, hint: Option<&Hint>) -> String {
         Some(Hint::AtMost(amount)) => format!(", at most {}", amount.get()),
         Some(Hint::Exactly(amount)) => format!(", exactly {}", amount.get()),
         Some(Hint::Missing(amount, skipped)) => {
-            format!(", {} missing{}", amount.get(), passed_over(stage, skipped))
+            format!(", {} missing{}", amount.get(), skipped_relations(stage, skipped))
         }
-        Some(Hint::From(stamp)) => format!(", from {}", clock(*stamp)),
+        Some(Hint::From(stamp)) => format!(", from {}", date_time(*stamp)),
         Some(Hint::Earlier(records)) => {
-            let records: Vec<String> = records.iter().map(|position| made(stage, *position)).collect();
+            let records: Vec<String> = records.iter().map(|position| record_name(stage, *position)).collect();
             format!(", see {}", records.join(" "))
         }
         Some(Hint::Frozen(amount, relations)) => {
-            let frozen = relations.iter().map(|relation| format!(", frozen for {}", made(stage, relation.0)));
+            let frozen =
+                relations.iter().map(|relation| format!(", frozen for {}", record_name(stage, relation.0)));
             format!(", at most {}{}", amount.get(), frozen.collect::<String>())
         }
     };
@@ -158,166 +167,193 @@ pub fn refusal(stage: &Stage, refusal: Refusal, hint: Option<&Hint>) -> String {
 }
 
 pub fn event(stage: &Stage, event: &Event) -> String {
-    let made = |position| made(stage, position);
+    let name_at = |position| record_name(stage, position);
 
     match event {
         Event::LedgerBegun { .. } => "ledger begun".to_string(),
         Event::ProvinceRegistered { province } => format!("province {province} registered"),
-        Event::AreaRegistered { area } => format!("area {} registered", place(*area)),
+        Event::AreaRegistered { area } => format!("area {} registered", area_name(*area)),
         Event::AreaOpeningSet { area, from, until } => {
-            let until = until.map_or("no end".to_string(), |until| moment(stage, until));
-            format!("area {} open from {} until {until}", place(*area), moment(stage, *from))
+            let until = until.map_or("no end".to_string(), |until| relative_time(stage, until));
+            format!("area {} open from {} until {until}", area_name(*area), relative_time(stage, *from))
         }
-        Event::PolicySet { effective } => format!("policy set from {}", moment(stage, *effective)),
+        Event::PolicySet { effective } => format!("policy set from {}", relative_time(stage, *effective)),
         Event::TariffSet { area, premium, year } => {
-            format!("tariff of {} for {} of {year} set", place(*area), *premium as u16)
+            format!("tariff of {} for {} of {year} set", area_name(*area), *premium as u16)
         }
         Event::CalendarSet { year } => format!("calendar of {year} set"),
         Event::InstitutionRegistered { institution, kind, wallet_open } => {
-            format!("{kind:?} {} registered, wallet {wallet_open}", shop(*institution))
+            format!("{kind:?} {} registered, wallet {wallet_open}", institution_name(*institution))
         }
         Event::PersonEnrolled { person, insurance, area } => {
-            format!("{} enrolled, {} in {}", name(*person), *insurance as u16, place(*area))
+            format!("{} enrolled, {} in {}", person_name(*person), *insurance as u16, area_name(*area))
         }
         Event::AccountCredited { person, amount, available } => {
-            format!("{} credited {}, available {}", name(*person), amount.get(), available.get())
+            format!("{} credited {}, available {}", person_name(*person), amount.get(), available.get())
         }
-        Event::WalletActivated { person } => format!("{} activated the wallet", name(*person)),
-        Event::WalletDeactivated { person } => format!("{} closed the wallet", name(*person)),
+        Event::WalletActivated { person } => format!("{} activated the wallet", person_name(*person)),
+        Event::WalletDeactivated { person } => format!("{} closed the wallet", person_name(*person)),
         Event::InsuranceStatusSet { person, status } => {
-            format!("{} is now {}", name(*person), lower(status))
+            format!("{} is now {}", person_name(*person), lowercase(status))
         }
         Event::RetiredSet { person, retired } => {
-            format!("{} is now {}", name(*person), if *retired { "retired" } else { "in work" })
+            format!("{} is now {}", person_name(*person), if *retired { "retired" } else { "in work" })
         }
-        Event::InsuranceTerminated { person } => format!("{}'s insurance is terminated", name(*person)),
-        Event::DeathRegistered { person } => format!("{} died", name(*person)),
+        Event::InsuranceTerminated { person } => {
+            format!("{}'s insurance is terminated", person_name(*person))
+        }
+        Event::DeathRegistered { person } => format!("{} died", person_name(*person)),
         Event::PaidOut { person, reason, amount } => {
-            format!("{} paid out {} ({})", name(*person), amount.get(), lower(reason))
+            format!("{} paid out {} ({})", person_name(*person), amount.get(), lowercase(reason))
         }
         Event::PersonMoved { person, from, to } => {
-            format!("{} moved from {} to {}", name(*person), place(*from), place(*to))
+            format!("{} moved from {} to {}", person_name(*person), area_name(*from), area_name(*to))
         }
         Event::TransferApplied { case, person, from, to } => {
-            format!("{} applied for: {} from {} to {}", made(case.0), name(*person), place(*from), place(*to))
+            format!(
+                "{} applied for: {} from {} to {}",
+                name_at(case.0),
+                person_name(*person),
+                area_name(*from),
+                area_name(*to)
+            )
         }
         Event::TransferAccepted { case, source_due, due } => {
-            format!("{} accepted, to be sent by {}, done by {}", made(case.0), date(*source_due), date(*due))
+            format!(
+                "{} accepted, to be sent by {}, done by {}",
+                name_at(case.0),
+                date(*source_due),
+                date(*due)
+            )
         }
-        Event::TransferSent { case, amount } => format!("{} sent {}", made(case.0), amount.get()),
-        Event::TransferReceived { case, amount } => format!("{} received {}", made(case.0), amount.get()),
-        Event::TransferCompleted { case } => format!("{} completed", made(case.0)),
-        Event::TransferAbandoned { case } => format!("{} abandoned", made(case.0)),
+        Event::TransferSent { case, amount } => format!("{} sent {}", name_at(case.0), amount.get()),
+        Event::TransferReceived { case, amount } => format!("{} received {}", name_at(case.0), amount.get()),
+        Event::TransferCompleted { case } => format!("{} completed", name_at(case.0)),
+        Event::TransferAbandoned { case } => format!("{} abandoned", name_at(case.0)),
         Event::TransferFailed { case, returned } => {
-            format!("{} failed, {} returned", made(case.0), returned.get())
+            format!("{} failed, {} returned", name_at(case.0), returned.get())
         }
-        Event::TransferOverdue { case, step } => format!("{} is overdue to {}", made(case.0), lower(step)),
+        Event::TransferOverdue { case, step } => {
+            format!("{} is overdue to {}", name_at(case.0), lowercase(step))
+        }
         Event::Suspended { party: who } => format!("{} suspended", party(*who)),
         Event::SuspensionLifted { party: who } => format!("{} suspended no more", party(*who)),
         Event::RelationProposed { relation, donor, beneficiary } => {
-            format!("{} proposed: {} for {}", made(relation.0), name(*donor), name(*beneficiary))
+            format!(
+                "{} proposed: {} for {}",
+                name_at(relation.0),
+                person_name(*donor),
+                person_name(*beneficiary)
+            )
         }
         Event::RelationAccepted { relation, sequence } => {
-            format!("{} accepted, the {sequence}. relation", made(relation.0))
+            format!("{} accepted, the {sequence}. relation", name_at(relation.0))
         }
-        Event::RelationDeclined { relation } => format!("{} declined", made(relation.0)),
-        Event::ProposalLapsed { relation } => format!("{} lapsed", made(relation.0)),
-        Event::RelationReleased { relation, returned, cause: why } => {
-            format!("{} released {}, {} returned", made(relation.0), cause(*why), returned.get())
+        Event::RelationDeclined { relation } => format!("{} declined", name_at(relation.0)),
+        Event::ProposalLapsed { relation } => format!("{} lapsed", name_at(relation.0)),
+        Event::RelationReleased { relation, returned, cause: release_cause } => {
+            format!("{} released {}, {} returned", name_at(relation.0), cause(*release_cause), returned.get())
         }
-        Event::ReleasesUnderWay { person } => format!("{}'s relations are being released", name(*person)),
+        Event::ReleasesUnderWay { person } => {
+            format!("{}'s relations are being released", person_name(*person))
+        }
         Event::QuotaSet { relation, amount, unused, available, expires } => {
             let amount = amount.get();
             let unused = unused.get();
             let available = available.get();
-            let until = until(*expires);
-            format!("{} quota +{amount}, unused {unused}, donor has {available}{until}", made(relation.0))
+            let until = expiry_suffix(*expires);
+            format!("{} quota +{amount}, unused {unused}, donor has {available}{until}", name_at(relation.0))
         }
         Event::OfferMade { offer, relation, amount, returns, available } => {
             let amount = amount.get();
             let available = available.get();
-            let returns = clock(*returns);
-            let relation = made(relation.0);
+            let returns = date_time(*returns);
+            let relation = name_at(relation.0);
             format!(
                 "{} offers {amount} for {relation}, returns {returns}, donor has {available}",
-                made(offer.0)
+                name_at(offer.0)
             )
         }
         Event::OfferAccepted { offer, relation, amount, unused, expires } => {
             let amount = amount.get();
             let unused = unused.get();
-            let until = until(*expires);
+            let until = expiry_suffix(*expires);
             format!(
                 "{} accepted: {} quota +{amount}, unused {unused}{until}",
-                made(offer.0),
-                made(relation.0)
+                name_at(offer.0),
+                name_at(relation.0)
             )
         }
         Event::OfferDeclined { offer, relation, amount } => {
-            format!("{} for {} declined, {} returned", made(offer.0), made(relation.0), amount.get())
+            format!("{} for {} declined, {} returned", name_at(offer.0), name_at(relation.0), amount.get())
         }
         Event::OfferReturned { offer, relation, amount } => {
-            format!("{} for {} not accepted, {} returned", made(offer.0), made(relation.0), amount.get())
+            format!(
+                "{} for {} not accepted, {} returned",
+                name_at(offer.0),
+                name_at(relation.0),
+                amount.get()
+            )
         }
         Event::QuotaExpired { relation, returned } => {
-            format!("{} quota expired, {} returned", made(relation.0), returned.get())
+            format!("{} quota expired, {} returned", name_at(relation.0), returned.get())
         }
         Event::QuotaReduced { relation, amount, unused, available } => {
             let amount = amount.get();
             let unused = unused.get();
             let available = available.get();
-            format!("{} quota -{amount}, unused {unused}, donor has {available}", made(relation.0))
+            format!("{} quota -{amount}, unused {unused}, donor has {available}", name_at(relation.0))
         }
-        Event::PrioritySet { beneficiary } => format!("{} ordered the donors", name(*beneficiary)),
+        Event::PrioritySet { beneficiary } => format!("{} ordered the donors", person_name(*beneficiary)),
         Event::SpendAuthorised { hold, own, legs, cash, skipped, expires, own_skipped } => {
-            let split = split(stage, *own, legs, *cash, skipped) + &own_passed_over(*own_skipped);
-            format!("{} holds: {split}, until {}", made(hold.0), clock(*expires))
+            let split = split(stage, *own, legs, *cash, skipped) + &own_account_skipped(*own_skipped);
+            format!("{} holds: {split}, until {}", name_at(hold.0), date_time(*expires))
         }
         Event::HoldReleased { hold, amount, own, legs } => {
-            let legs = back(stage, legs, "to");
-            format!("{} frees {}: own {}{legs}", made(hold.0), amount.get(), own.get())
+            let legs = refunded_legs(stage, legs, "to");
+            format!("{} frees {}: own {}{legs}", name_at(hold.0), amount.get(), own.get())
         }
         Event::Settled { payment, hold, premium, own, legs, cash, skipped, own_skipped } => {
-            let held = hold.map_or(String::new(), |hold| format!(" {}", made(hold.0)));
-            let split = split(stage, *own, legs, *cash, skipped) + &own_passed_over(*own_skipped);
-            format!("{} settled{held}{}: {split}", made(payment.0), kind(premium))
+            let held = hold.map_or(String::new(), |hold| format!(" {}", name_at(hold.0)));
+            let split = split(stage, *own, legs, *cash, skipped) + &own_account_skipped(*own_skipped);
+            format!("{} settled{held}{}: {split}", name_at(payment.0), premium_and_year(premium))
         }
         Event::Refunded { refund, payment, amount, cash, legs, own, late } => {
-            let legs = back(stage, legs, "to");
+            let legs = refunded_legs(stage, legs, "to");
             let late = if *late { ", late" } else { "" };
             let known = stage.named.values().any(|known| *known == refund.0);
-            let known = if known { format!("{}: ", made(refund.0)) } else { String::new() };
+            let known = if known { format!("{}: ", name_at(refund.0)) } else { String::new() };
             let amount = amount.get();
             let cash = cash.get();
             let own = own.get();
-            format!("{known}{} refunded {amount}: cash {cash}{legs}, own {own}{late}", made(payment.0))
+            format!("{known}{} refunded {amount}: cash {cash}{legs}, own {own}{late}", name_at(payment.0))
         }
         Event::RefundUndone { refund: _, undoes, payment, amount, cash, legs, own } => {
-            let legs = back(stage, legs, "from");
+            let legs = refunded_legs(stage, legs, "from");
             let amount = amount.get();
             let cash = cash.get();
             let own = own.get();
-            let undoes = made(undoes.0);
-            let payment = made(payment.0);
+            let undoes = name_at(undoes.0);
+            let payment = name_at(payment.0);
             format!("{undoes} undone: {payment} paid again {amount}: cash {cash}{legs}, own {own}")
         }
         Event::Reversed { original, found } => {
-            let known = stage.ids.iter().find(|(_, id)| *id == original);
+            let known = stage.request_ids.iter().find(|(_, id)| *id == original);
             let original = known.map_or(format!("{original:?}"), |(name, _)| name.clone());
-            format!("{original} reversed: {}", lower(found))
+            format!("{original} reversed: {}", lowercase(found))
         }
-        Event::PeriodClosing { month } => format!("{} is being closed", span_of(*month)),
+        Event::PeriodClosing { month } => format!("{} is being closed", month_name(*month)),
         Event::PeriodClosed { month, lines, total, digest: _ } => {
-            format!("{} closed: {lines} lines, {}", span_of(*month), total.get())
+            format!("{} closed: {lines} lines, {}", month_name(*month), total.get())
         }
         Event::PrepaymentAdvanced { month, province, amount, balance } => {
             let amount = amount.get();
             let balance = balance.get();
-            format!("fund of {province} advanced {amount} for {}, {balance} left", span_of(*month))
+            format!("fund of {province} advanced {amount} for {}, {balance} left", month_name(*month))
         }
         Event::PrepaymentAlarm { month, province, percent, red } => {
             let colour = if *red { "red" } else { "yellow" };
-            format!("fund of {province} {colour}: {percent} percent used by {}", span_of(*month))
+            format!("fund of {province} {colour}: {percent} percent used by {}", month_name(*month))
         }
         Event::ClearingConfirmed { month, payer, payee, by_payer, by_payee } => {
             let sides = match (by_payer, by_payee) {
@@ -326,16 +362,16 @@ pub fn event(stage: &Stage, event: &Event) -> String {
                 (false, true) => "the payee",
                 (false, false) => "nobody",
             };
-            format!("{} confirmed by {sides}", line(*month, *payer, *payee))
+            format!("{} confirmed by {sides}", clearing_line(*month, *payer, *payee))
         }
         Event::ClearingDisputed { month, payer, payee } => {
-            format!("{} disputed", line(*month, *payer, *payee))
+            format!("{} disputed", clearing_line(*month, *payer, *payee))
         }
         Event::ClearingPaid { month, payer, payee, amount, refilled, outstanding } => {
             let amount = amount.get();
             let refilled = refilled.get();
             let outstanding = outstanding.get();
-            let line = line(*month, *payer, *payee);
+            let line = clearing_line(*month, *payer, *payee);
             format!("{line} paid {amount}, {refilled} of it to the fund, {outstanding} outstanding")
         }
         Event::PrepaymentFunded { province, amount, balance } => {
@@ -345,71 +381,73 @@ pub fn event(stage: &Stage, event: &Event) -> String {
             format!("fund of {province} sized {}, {} returned", size.get(), returned.get())
         }
         Event::AreaTermsSet { area, effective } => {
-            format!("terms of {} set from {}", place(*area), moment(stage, *effective))
+            format!("terms of {} set from {}", area_name(*area), relative_time(stage, *effective))
         }
         Event::ProvinceTermsSet { province, effective } => {
-            format!("terms of {province} set from {}", moment(stage, *effective))
+            format!("terms of {province} set from {}", relative_time(stage, *effective))
         }
         Event::ReturnDelayed { relation, amount, returns } => {
-            format!("{}: {} returns on {}", made(relation.0), amount.get(), clock(*returns))
+            format!("{}: {} returns on {}", name_at(relation.0), amount.get(), date_time(*returns))
         }
-        Event::QuotaReturned { donor, amount } => format!("{} returned to {}", amount.get(), name(*donor)),
+        Event::QuotaReturned { donor, amount } => {
+            format!("{} returned to {}", amount.get(), person_name(*donor))
+        }
         Event::QuotaImported { relation, amount, unused, available } => {
             let amount = amount.get();
             let unused = unused.get();
             let available = available.get();
-            format!("{} imported {amount}, unused {unused}, donor has {available}", made(relation.0))
+            format!("{} imported {amount}, unused {unused}, donor has {available}", name_at(relation.0))
         }
-        Event::DirectLimitsSet { relation } => format!("limits of {} set", made(relation.0)),
+        Event::DirectLimitsSet { relation } => format!("limits of {} set", name_at(relation.0)),
         Event::PaymentReversed { payment, found } => {
-            format!("{} reversed by its reference: {}", made(payment.0), lower(found))
+            format!("{} reversed by its reference: {}", name_at(payment.0), lowercase(found))
         }
         Event::Ticked { forgotten } => format!("tick: {forgotten} forgotten"),
         Event::RulesActivated { level } => format!("rules of level {level} in force"),
         Event::TimeSetBack { from, requests_from } => {
-            format!("time set back from {}, requests from {}", clock(*from), clock(*requests_from))
+            format!("time set back from {}, requests from {}", date_time(*from), date_time(*requests_from))
         }
         Event::CreditBooked { area, kind, reference, .. } => {
-            format!("booked in {} as {} ({})", place(*area), reference.as_str(), words(kind))
+            format!("booked in {} as {} ({})", area_name(*area), reference.as_str(), words(kind))
         }
         Event::AccountDebited { person, area, amount, reason, reference, available } => {
             let named = reference.map_or(String::new(), |reference| format!(" as {}", reference.as_str()));
-            let who = name(*person);
+            let who = person_name(*person);
             let amount = amount.get();
             let available = available.get();
             format!(
                 "{who} debited {amount} in {}{named} ({}), available {available}",
-                place(*area),
+                area_name(*area),
                 words(reason)
             )
         }
         Event::AccountKeepingSet { province, effective, outside } => {
             let keeper = if *outside { "outside" } else { "in the ledger" };
-            format!("accounts of {province} kept {keeper} from {}", moment(stage, *effective))
+            format!("accounts of {province} kept {keeper} from {}", relative_time(stage, *effective))
         }
         Event::ApplicationMade { application, relation, donor, area, amount, lapses } => {
-            let asks = format!("{} asks {} for {}", name(*donor), place(*area), amount.get());
+            let asks = format!("{} asks {} for {}", person_name(*donor), area_name(*area), amount.get());
             format!(
                 "{} applied for {}: {asks}, until {}",
-                made(application.0),
-                made(relation.0),
-                clock(*lapses)
+                name_at(application.0),
+                name_at(relation.0),
+                date_time(*lapses)
             )
         }
         Event::ApplicationDeclined { application, relation, reason } => {
-            format!("{} for {} declined ({})", made(application.0), made(relation.0), words(reason))
+            format!("{} for {} declined ({})", name_at(application.0), name_at(relation.0), words(reason))
         }
         Event::ApplicationLapsed { application, relation } => {
-            format!("{} for {} lapsed", made(application.0), made(relation.0))
+            format!("{} for {} lapsed", name_at(application.0), name_at(relation.0))
         }
         Event::QuotaFunded { application, relation, donor, area, amount, reference } => {
-            let asked =
-                application.map_or(String::new(), |application| format!("{} for ", made(application.0)));
-            let money = format!("{} of {} in {}", amount.get(), name(*donor), place(*area));
-            format!("{asked}{} funded as {}: {money}", made(relation.0), reference.as_str())
+            let prefix =
+                application.map_or(String::new(), |application| format!("{} for ", name_at(application.0)));
+            let money = format!("{} of {} in {}", amount.get(), person_name(*donor), area_name(*area));
+            format!("{prefix}{} funded as {}: {money}", name_at(relation.0), reference.as_str())
         }
         Event::RelationImported { relation, since } => {
-            format!("{} imported, since {}", made(relation.0), date(*since))
+            format!("{} imported, since {}", name_at(relation.0), date(*since))
         }
         other => correction(stage, other),
     }
@@ -419,38 +457,47 @@ pub fn event(stage: &Stage, event: &Event) -> String {
 fn correction(stage: &Stage, event: &Event) -> String {
     let (text, file) = match *event {
         Event::IdReplaced { person, former, joined, file } => (
-            format!("{} is now {}{}", name(former), name(person), if joined { ", joined" } else { "" }),
+            format!(
+                "{} is now {}{}",
+                person_name(former),
+                person_name(person),
+                if joined { ", joined" } else { "" }
+            ),
             file,
         ),
-        Event::DeathDated { person, day, file } => (format!("{} died on {}", name(person), date(day)), file),
+        Event::DeathDated { person, day, file } => {
+            (format!("{} died on {}", person_name(person), date(day)), file)
+        }
         Event::DeathRevoked { person, status, file } => {
-            (format!("{} lives, and is {}", name(person), lower(status)), file)
+            (format!("{} lives, and is {}", person_name(person), lowercase(status)), file)
         }
-        Event::Recovered { payment, file } => (format!("{} recovered", made(stage, payment.0)), file),
-        Event::InstitutionMoved { institution, from, to, file } => {
-            (format!("{} moved from {} to {}", shop(institution), place(from), place(to)), file)
-        }
+        Event::Recovered { payment, file } => (format!("{} recovered", record_name(stage, payment.0)), file),
+        Event::InstitutionMoved { institution, from, to, file } => (
+            format!("{} moved from {} to {}", institution_name(institution), area_name(from), area_name(to)),
+            file,
+        ),
         Event::InstitutionReplaced { institution, successor, file } => {
-            (format!("{} succeeds {}", shop(successor), shop(institution)), file)
+            (format!("{} succeeds {}", institution_name(successor), institution_name(institution)), file)
         }
         Event::AreaMergerSet { area, pool, month, file } => {
-            (format!("{} counts as {} from {}", place(area), place(pool), span_of(month)), file)
+            (format!("{} counts as {} from {}", area_name(area), area_name(pool), month_name(month)), file)
         }
-        Event::PayoutReturned { person, amount, available, file } => {
-            (format!("{} got {} back, available {}", name(person), amount.get(), available.get()), file)
-        }
+        Event::PayoutReturned { person, amount, available, file } => (
+            format!("{} got {} back, available {}", person_name(person), amount.get(), available.get()),
+            file,
+        ),
         Event::RecallAsked { month, payer, payee, amount, file } => {
-            (format!("{}: {} asked back", line(month, payer, payee), amount.get()), file)
+            (format!("{}: {} asked back", clearing_line(month, payer, payee), amount.get()), file)
         }
         Event::ClearingRecalled { month, payer, payee, amount, outstanding, file } => {
-            let line = line(month, payer, payee);
+            let line = clearing_line(month, payer, payee);
             (format!("{line}: {} taken back, {} outstanding", amount.get(), outstanding.get()), file)
         }
         Event::PrepaymentRecalled { province, amount, balance, file } => {
             (format!("fund of {province} -{}, balance {}", amount.get(), balance.get()), file)
         }
         Event::ImportRecalled { relation, file } => {
-            (format!("import of {} taken back", made(stage, relation.0)), file)
+            (format!("import of {} taken back", record_name(stage, relation.0)), file)
         }
         _ => return format!("{event:?}"),
     };

@@ -2,9 +2,9 @@
 //! fields: `set-retired person=anna retired=yes`.
 
 use super::Stage;
-use super::fields::{self, Result, Source, wrong};
-use super::names::{area, day, institution, minute, month, person, span};
-use super::print::span_of;
+use super::fields::{self, Result, Source, error};
+use super::names::{area, day, duration_ms, institution, minute, month, person};
+use super::print::month_name;
 use ledger::command::{AreaTerms, Invoice, ProvinceTerms};
 use ledger::rules::{AuthoriseSpend, PayPremium, Settle};
 use ledger::state::Payee;
@@ -15,7 +15,7 @@ use ledger::{
 use std::collections::BTreeMap;
 
 /// The words of a command.
-struct Words<'a, 'b> {
+struct CommandReader<'a, 'b> {
     stage: &'a mut Stage,
     verb: &'a str,
     args: &'a mut BTreeMap<&'b str, &'b str>,
@@ -37,49 +37,49 @@ pub fn read<'b>(
     let items = vec![];
     let parties = vec![];
     let base = serde_json::Value::Null;
-    let mut words = Words { stage, verb, args, items, base, beneficiary: None, parties };
-    let mut call = fields::build(&mut words).map_err(|why| why.to_string())?;
-    if let Some(word) = words.items.pop() {
+    let mut reader = CommandReader { stage, verb, args, items, base, beneficiary: None, parties };
+    let mut call = fields::build(&mut reader).map_err(|error| error.to_string())?;
+    if let Some(word) = reader.items.pop() {
         return Err(format!("no such word `{word}`"));
     }
-    let parties = words.parties;
+    let parties = reader.parties;
     if let Call::Settle(Settle(spend)) | Call::AuthoriseSpend(AuthoriseSpend(spend)) = &mut call {
         spend.invoice.take_if(|invoice| **invoice == Invoice::default());
     }
     if let Call::PayPremium(PayPremium { invoice, .. }) = &mut call {
         invoice.take_if(|invoice| **invoice == Invoice::default());
     }
-    Ok((usual(stage, parties, &call), call))
+    Ok((default_caller(stage, parties, &call), call))
 }
 
 /// The first caller that may send the request: a party that its fields name, or else an office.
-fn usual(stage: &mut Stage, parties: Vec<Caller>, call: &Call) -> Caller {
-    let offices = ["suzhou", "32", "hospital"].map(|name| stage.caller(name).expect("a caller"));
+fn default_caller(stage: &mut Stage, parties: Vec<Caller>, call: &Call) -> Caller {
+    let agencies = ["suzhou", "32", "hospital"].map(|name| stage.parse_caller(name).expect("a caller"));
     let nobody = Caller::Person(person("nobody"));
-    let others = [Caller::National, Caller::Node].into_iter().chain(offices).chain([nobody]);
+    let others = [Caller::National, Caller::Node].into_iter().chain(agencies).chain([nobody]);
     let at = At { index: stage.index + 1, stamp: stage.now };
-    let may = |caller: &Caller| {
-        let request = stage.request(None, stage.now.0);
+    let is_permitted = |caller: &Caller| {
+        let request = stage.request_id(None, stage.now.0);
         let call = call.clone();
         let caller = *caller;
-        let asked = Transaction { request, caller, not_after: None, signature: vec![], call };
-        !matches!(forecast(&mut stage.state, at, &asked), Outcome::Refused(Refusal::NotPermitted, _))
+        let transaction = Transaction { request, caller, not_after: None, signature: vec![], call };
+        !matches!(forecast(&mut stage.state, at, &transaction), Outcome::Refused(Refusal::NotPermitted, _))
     };
-    parties.into_iter().chain(others).find(may).unwrap_or(nobody)
+    parties.into_iter().chain(others).find(is_permitted).unwrap_or(nobody)
 }
 
-impl Words<'_, '_> {
+impl CommandReader<'_, '_> {
     fn word(&mut self, field: &str) -> Result<String> {
         let name = field.replace('_', "-");
         let given = self.items.pop().or_else(|| self.args.remove(name.as_str()).map(str::to_owned));
-        let based = || match self.base.get(field)? {
+        let from_base = || match self.base.get(field)? {
             serde_json::Value::Bool(yes) => Some(if *yes { "yes" } else { "no" }.to_owned()),
             number => Some(number.to_string()),
         };
         given
-            .or_else(based)
+            .or_else(from_base)
             .or_else(|| self.default(field))
-            .ok_or_else(|| wrong(format!("`{name}=` is missing")))
+            .ok_or_else(|| error(format!("`{name}=` is missing")))
     }
 
     /// The usual value of a field. A patient shows the own electronic code, and gets the usual service.
@@ -93,10 +93,10 @@ impl Words<'_, '_> {
             "reason" => "other",
             "use_own_account" => "yes",
             "year" => "2026",
-            "period" => return Some(span_of(self.stage.now.month())),
+            "period" => return Some(month_name(self.stage.now.month())),
             "holder" => return self.beneficiary.clone(),
             "med_type" => match self.parties.last() {
-                Some(Caller::Institution(shop)) if shop.as_str().starts_with('P') => "41",
+                Some(Caller::Institution(institution)) if institution.as_str().starts_with('P') => "41",
                 _ => "11",
             },
             _ => return None,
@@ -106,10 +106,10 @@ impl Words<'_, '_> {
 
     /// The id of an earlier request, or of one that has not been sent.
     fn original(&mut self, name: &str) -> super::Result<RequestId> {
-        let mut moved = |word| self.args.remove(word).map_or(Ok(0), span);
-        let back = moved("original-age")?;
-        let on = moved("original-ahead")?;
-        let id = self.stage.request(Some(name), self.stage.now.0 + on - back);
+        let mut shift_ms = |word| self.args.remove(word).map_or(Ok(0), duration_ms);
+        let age_ms = shift_ms("original-age")?;
+        let ahead_ms = shift_ms("original-ahead")?;
+        let id = self.stage.request_id(Some(name), self.stage.now.0 + ahead_ms - age_ms);
         self.parties
             .push(self.stage.sent.get(&id).map_or(Caller::Person(person("nobody")), |sent| sent.caller));
         Ok(id)
@@ -118,31 +118,36 @@ impl Words<'_, '_> {
     /// Adds the parties to a record.
     fn add_parties(&mut self, field: &str, at: Position) {
         let state = &self.stage.state;
-        let who = |number| Caller::Person(state.persons.key(number));
+        let as_caller = |number| Caller::Person(state.persons.key(number));
         let relation = match field {
             "offer" => state.offers.get(OfferId(at)).map(|offer| &state.relations[offer.relation]),
-            "application" => {
-                state.applications.get(ApplicationId(at)).map(|one| &state.relations[one.relation])
-            }
+            "application" => state
+                .applications
+                .get(ApplicationId(at))
+                .map(|application| &state.relations[application.relation]),
             _ => state.relations.get(RelationId(at)),
         };
         let found = match field {
             "relation" | "order" | "application" => relation.map_or(vec![], |record| {
-                let agency = Caller::Agency(state.keeper(record.donor));
-                vec![who(record.donor), who(record.beneficiary), agency]
+                let agency = Caller::Agency(state.account_area(record.donor));
+                vec![as_caller(record.donor), as_caller(record.beneficiary), agency]
             }),
-            "offer" => relation.map_or(vec![], |record| vec![who(record.beneficiary), who(record.donor)]),
+            "offer" => {
+                relation.map_or(vec![], |record| vec![as_caller(record.beneficiary), as_caller(record.donor)])
+            }
             "case" => state.cases.get(CaseId(at)).map_or(vec![], |case| {
-                vec![who(case.person), Caller::Agency(case.to), Caller::Agency(case.from)]
+                vec![as_caller(case.person), Caller::Agency(case.to), Caller::Agency(case.from)]
             }),
             "hold" => {
                 state.holds.get(HoldId(at)).map_or(vec![], |hold| vec![Caller::Institution(hold.institution)])
             }
             "payment" => state.payments.get(PaymentId(at)).map_or(vec![], |paid| match paid.payee {
                 Payee::Institution(institution, _) => {
-                    vec![Caller::Institution(institution), Caller::Agency(state.area_now(paid.area))]
+                    vec![Caller::Institution(institution), Caller::Agency(state.effective_area(paid.area))]
                 }
-                Payee::Premium(..) => vec![who(paid.beneficiary), Caller::Agency(state.area_now(paid.area))],
+                Payee::Premium(..) => {
+                    vec![as_caller(paid.beneficiary), Caller::Agency(state.effective_area(paid.area))]
+                }
             }),
             _ => vec![],
         };
@@ -153,13 +158,13 @@ impl Words<'_, '_> {
         self.parties.push(Caller::Person(id));
         let state = &self.stage.state;
         if let Some(person) = state.find_person(id) {
-            self.parties.extend([state.home(person), state.keeper(person)].map(Caller::Agency));
+            self.parties.extend([state.home_area(person), state.account_area(person)].map(Caller::Agency));
         }
     }
 }
 
 /// A variant as a word: `PaternalGrandparent` is `paternal-grandparent`.
-pub fn kebab(name: &str) -> String {
+pub fn kebab_case(name: &str) -> String {
     let mut out = String::new();
     for letter in name.chars() {
         if letter.is_ascii_uppercase() && !out.is_empty() {
@@ -170,7 +175,7 @@ pub fn kebab(name: &str) -> String {
     out
 }
 
-impl Source for Words<'_, '_> {
+impl Source for CommandReader<'_, '_> {
     fn begin(&mut self, name: &str) {
         let base = match name {
             "Policy" => serde_json::to_value(match self.args.remove("base") {
@@ -191,7 +196,7 @@ impl Source for Words<'_, '_> {
             let known = ["no", "yes"].iter().position(|known| *known == word);
             return known
                 .map(|yes| yes as u128)
-                .ok_or_else(|| wrong(format!("`{word}` is neither yes nor no")));
+                .ok_or_else(|| error(format!("`{word}` is neither yes nor no")));
         }
         let word = self.word(field)?;
         let word = word.as_str();
@@ -206,7 +211,7 @@ impl Source for Words<'_, '_> {
                 Ok(u128::from_le_bytes(id.0))
             }
             ("RequestId", _) => self.original(word).map(|id| u128::from_le_bytes(id.0)),
-            ("Stamp", _) => self.stage.stamp(word).map(|stamp| stamp.0.into()),
+            ("Stamp", _) => self.stage.parse_stamp(word).map(|stamp| stamp.0.into()),
             ("Day", _) => day(word).map(|day| day.0.into()),
             ("Month", _) => {
                 month(word).map(|month| u128::from(month.year) * 12 + u128::from(month.month) - 1)
@@ -225,9 +230,11 @@ impl Source for Words<'_, '_> {
             ("u64", "med_type") => MedType::new(word)
                 .map(|kind| u64::from(kind).into())
                 .ok_or_else(|| format!("`{word}` is no kind")),
-            _ => plain.or_else(|_| minute(word).map(u128::from)).or_else(|_| span(word).map(u128::from)),
+            _ => {
+                plain.or_else(|_| minute(word).map(u128::from)).or_else(|_| duration_ms(word).map(u128::from))
+            }
         };
-        found.map_err(wrong)
+        found.map_err(error)
     }
 
     fn text(&mut self, field: &str, kind: &str) -> Result<String> {
@@ -235,18 +242,18 @@ impl Source for Words<'_, '_> {
         if kind != "Institution" {
             return Ok(word);
         }
-        let found = institution(&word).map_err(wrong)?;
+        let found = institution(&word).map_err(error)?;
         self.parties.push(Caller::Institution(found));
         Ok(found.as_str().to_owned())
     }
 
     fn choice(&mut self, field: &str, variants: &'static [&'static str]) -> Result<usize> {
         if variants == Call::NAMES {
-            let known = variants.iter().position(|name| kebab(name) == self.verb);
-            return known.ok_or_else(|| wrong(format!("no verb `{}`", self.verb)));
+            let known = variants.iter().position(|name| kebab_case(name) == self.verb);
+            return known.ok_or_else(|| error(format!("no verb `{}`", self.verb)));
         }
         let word = self.word(field)?;
-        if let Some(known) = variants.iter().position(|name| kebab(name) == word) {
+        if let Some(known) = variants.iter().position(|name| kebab_case(name) == word) {
             return Ok(known);
         }
         // The word is the value of a variant that has one.

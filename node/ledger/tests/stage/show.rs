@@ -3,7 +3,8 @@
 use super::Stage;
 use super::names::{Result, person};
 use super::print::{
-    acted, cause, clock, date, lower, made, name, own_passed_over, passed_over, place, shop, span_of, words,
+    acted_by, area_name, cause, date, date_time, institution_name, lowercase, month_name,
+    own_account_skipped, person_name, record_name, skipped_relations, words,
 };
 use ledger::command::{InsuranceStatus, Invoice};
 use ledger::state::{
@@ -25,18 +26,19 @@ pub fn show(stage: &Stage, what: &str, out: &mut String) -> Result<()> {
             .or_else(|| state.payments.get(PaymentId(at)).map(|record| payment(stage, record)))
             .or_else(|| state.refunds.get(RefundId(at)).map(|record| refund(stage, record)))
             .or_else(|| state.cases.get(CaseId(at)).map(|record| case(stage, record))),
-        Err(_) => state.find_person(person(what)).map(|person| insured(stage, &state.persons[person])),
+        Err(_) => state.find_person(person(what)).map(|person| insured_person(stage, &state.persons[person])),
     };
     writeln!(out, "{what}: {}", line.ok_or_else(|| format!("nothing is called `{what}`"))?)
         .expect("strings take text");
     Ok(())
 }
 
-fn insured(stage: &Stage, record: &PersonRecord) -> String {
-    let mut line = format!("{} in {}", record.insurance as u16, place(stage.state.area_now(record.area)));
+fn insured_person(stage: &Stage, record: &PersonRecord) -> String {
+    let mut line =
+        format!("{} in {}", record.insurance as u16, area_name(stage.state.effective_area(record.area)));
     let mut add = |text: String| line += &format!(", {text}");
     if record.status != InsuranceStatus::Normal {
-        add(lower(record.status));
+        add(lowercase(record.status));
     }
     if let Some(death) = record.life().death {
         add(format!("since {}", date(death.day)));
@@ -45,8 +47,8 @@ fn insured(stage: &Stage, record: &PersonRecord) -> String {
         add("retired".to_string());
     }
     if let Some(account) = &record.account {
-        if stage.state.area_now(account.area) != stage.state.area_now(record.area) {
-            add(format!("account in {}", place(account.area)));
+        if stage.state.effective_area(account.area) != stage.state.effective_area(record.area) {
+            add(format!("account in {}", area_name(account.area)));
         }
         add(format!("available {}, reserved {}", account.available.get(), account.reserved.get()));
         let debited = account.debited.unwrap_or_default();
@@ -63,19 +65,19 @@ fn insured(stage: &Stage, record: &PersonRecord) -> String {
         add(format!("party to {} holds", record.holds));
     }
     if let Some(suspension) = &record.suspended {
-        add(format!("suspended for {} ({})", lower(suspension.reason), suspension.file.as_str()));
+        add(format!("suspended for {} ({})", lowercase(suspension.reason), suspension.file.as_str()));
     }
     if let Some(case) = record.transfer {
-        add(format!("transfer {}", made(stage, stage.state.cases.key(case).0)));
+        add(format!("transfer {}", record_name(stage, stage.state.cases.key(case).0)));
     }
     if let Some(case) = record.failed_transfer {
-        add(format!("failed transfer {}", made(stage, stage.state.cases.key(case).0)));
+        add(format!("failed transfer {}", record_name(stage, stage.state.cases.key(case).0)));
     }
-    if let Some(why) = record.releasing {
-        add(format!("releasing {}", cause(why)));
+    if let Some(release_cause) = record.releasing {
+        add(format!("releasing {}", cause(release_cause)));
     }
     if !record.donors.is_empty() {
-        let donors: Vec<String> = record.donors.iter().map(|donor| through(stage, *donor)).collect();
+        let donors: Vec<String> = record.donors.iter().map(|donor| relation_name(stage, *donor)).collect();
         add(format!("donors {}", donors.join(" ")));
     }
     line
@@ -90,13 +92,13 @@ pub fn invoice(invoice: Option<&Invoice>) -> String {
 }
 
 /// The name of a relation.
-fn through(stage: &Stage, relation: RelationNo) -> String {
-    made(stage, stage.state.relations.key(relation).0)
+fn relation_name(stage: &Stage, relation: RelationNo) -> String {
+    record_name(stage, stage.state.relations.key(relation).0)
 }
 
 /// The name of a payment.
-fn paid(stage: &Stage, payment: PaymentNo) -> String {
-    made(stage, stage.state.payments.key(payment).0)
+fn payment_name(stage: &Stage, payment: PaymentNo) -> String {
+    record_name(stage, stage.state.payments.key(payment).0)
 }
 
 fn relation(stage: &Stage, record: &RelationRecord) -> String {
@@ -104,7 +106,7 @@ fn relation(stage: &Stage, record: &RelationRecord) -> String {
         RelationState::Proposed { .. } => "proposed".to_string(),
         RelationState::Active => "active".to_string(),
         RelationState::Closed => "closed".to_string(),
-        RelationState::Released { cause: why } => format!("released {}", cause(why)),
+        RelationState::Released { cause: release_cause } => format!("released {}", cause(release_cause)),
     };
     let limit = record.limit.get();
     let used = record.used.get();
@@ -115,13 +117,13 @@ fn relation(stage: &Stage, record: &RelationRecord) -> String {
         line += &format!(", {} of it from the first wallet", record.historic().get());
     }
     if let Some(direct) = &record.direct {
-        line += &format!(", direct, {} in {}", direct.spent.get(), span_of(direct.month));
+        line += &format!(", direct, {} in {}", direct.spent.get(), month_name(direct.month));
     }
     if let Some(expires) = record.expires {
-        line += &format!(", expires {}", clock(expires));
+        line += &format!(", expires {}", date_time(expires));
     }
     if !record.offers.is_empty() {
-        let offers = record.offers.iter().map(|offer| made(stage, stage.state.offers.key(*offer).0));
+        let offers = record.offers.iter().map(|offer| record_name(stage, stage.state.offers.key(*offer).0));
         let offers: Vec<String> = offers.collect();
         line += &format!(", offers {}", offers.join(" "));
     }
@@ -130,7 +132,7 @@ fn relation(stage: &Stage, record: &RelationRecord) -> String {
         for (what, agency) in
             [("proposed", counter.proposed), ("accepted", counter.accepted), ("ended", counter.ended)]
         {
-            line += &acted(what, agency);
+            line += &acted_by(what, agency);
         }
     }
     line
@@ -139,38 +141,38 @@ fn relation(stage: &Stage, record: &RelationRecord) -> String {
 fn application(stage: &Stage, record: &ApplicationRecord) -> String {
     let state = match record.state {
         ApplicationState::Declined(reason) => format!("declined ({})", words(reason)),
-        state => lower(state),
+        state => lowercase(state),
     };
     let amount = record.amount.get();
-    let relation = through(stage, record.relation);
+    let relation = relation_name(stage, record.relation);
     format!(
         "{state}, {amount} for {relation}, until {}{}",
-        clock(record.lapses),
-        acted("made", record.agency)
+        date_time(record.lapses),
+        acted_by("made", record.agency)
     )
 }
 
 fn offer(stage: &Stage, record: &OfferRecord) -> String {
-    let relation = through(stage, record.relation);
-    let returns = clock(record.returns);
-    format!("{} of {} for {relation}, returns {returns}", lower(record.state), record.amount.get())
+    let relation = relation_name(stage, record.relation);
+    let returns = date_time(record.returns);
+    format!("{} of {} for {relation}, returns {returns}", lowercase(record.state), record.amount.get())
 }
 
 fn hold(stage: &Stage, record: &HoldRecord) -> String {
     let state = match record.state {
         HoldState::Held => "held".to_string(),
-        HoldState::Confirmed(payment) => format!("confirmed as {}", paid(stage, payment)),
+        HoldState::Confirmed(payment) => format!("confirmed as {}", payment_name(stage, payment)),
         HoldState::Voided => "voided".to_string(),
         HoldState::TimedOut => "timed out".to_string(),
     };
-    let at = shop(record.institution);
+    let at = institution_name(record.institution);
     let amount = record.amount.get();
     let own = record.own.get();
     let mut line = format!("{state}, {amount} at {at} ({:?}), own {own}", record.usage);
     for leg in &record.legs {
-        write!(line, ", {} {}", through(stage, leg.relation), leg.amount.get()).expect("text");
+        write!(line, ", {} {}", relation_name(stage, leg.relation), leg.amount.get()).expect("text");
     }
-    write!(line, ", cash {}, until {}", record.cash.get(), clock(record.expires)).expect("text");
+    write!(line, ", cash {}, until {}", record.cash.get(), date_time(record.expires)).expect("text");
     line
 }
 
@@ -183,27 +185,32 @@ fn payment(stage: &Stage, record: &PaymentRecord) -> String {
     let mut line = format!("{} {kind}, {own}", record.amount.get());
     for leg in &record.legs {
         let amount = leg.amount.get();
-        let back = leg.refunded.get();
-        write!(line, ", {} {amount}-{back} of {}", through(stage, leg.relation), place(leg.area))
-            .expect("text");
+        let refunded = leg.refunded.get();
+        write!(
+            line,
+            ", {} {amount}-{refunded} of {}",
+            relation_name(stage, leg.relation),
+            area_name(leg.area)
+        )
+        .expect("text");
     }
     write!(line, ", cash {}-{}", record.cash.get(), record.cash_refunded.get()).expect("text");
     line += &invoice(record.invoice.as_deref());
-    line + &passed_over(stage, record.skipped.as_deref().unwrap_or_default())
-        + &own_passed_over(record.own_skipped)
+    line + &skipped_relations(stage, record.skipped.as_deref().unwrap_or_default())
+        + &own_account_skipped(record.own_skipped)
 }
 
 fn refund(stage: &Stage, record: &RefundRecord) -> String {
-    let paid = paid(stage, record.payment);
-    let undone = record.undoes.map(|undone| made(stage, stage.state.refunds.key(undone).0));
+    let paid = payment_name(stage, record.payment);
+    let undone = record.undoes.map(|undone| record_name(stage, stage.state.refunds.key(undone).0));
     let verb = undone.map_or(format!("refunds {paid}"), |undone| format!("undoes {undone} of {paid}"));
     let mut line = format!("{verb}, {}: cash {}", record.amount.get(), record.cash.get());
     let part = |part: &RefundPart| {
         let where_to = match part.to {
-            Destination::Quota(area) => format!("quota in {}", place(area)),
-            Destination::Account(area) => format!("account in {}", place(area)),
+            Destination::Quota(area) => format!("quota in {}", area_name(area)),
+            Destination::Account(area) => format!("account in {}", area_name(area)),
             Destination::Transit(case) => {
-                format!("balance of {}", made(stage, stage.state.cases.key(case).0))
+                format!("balance of {}", record_name(stage, stage.state.cases.key(case).0))
             }
         };
         format!("{} {where_to}", part.amount.get())
@@ -215,7 +222,7 @@ fn refund(stage: &Stage, record: &RefundRecord) -> String {
         write!(line, ", own: {}", part(own)).expect("text");
     }
     if let Some(recovery) = &record.recovery {
-        line += &format!("{} ({})", acted("recovered", Some(recovery.by)), recovery.file.as_str());
+        line += &format!("{} ({})", acted_by("recovered", Some(recovery.by)), recovery.file.as_str());
     }
     if record.undone {
         line += ", undone";
@@ -224,13 +231,13 @@ fn refund(stage: &Stage, record: &RefundRecord) -> String {
 }
 
 fn case(stage: &Stage, record: &CaseRecord) -> String {
-    let who = name(stage.state.persons.key(record.person));
-    let from = place(record.from);
-    let to = place(record.to);
+    let who = person_name(stage.state.persons.key(record.person));
+    let from = area_name(record.from);
+    let to = area_name(record.to);
     let mut line =
-        format!("{}, {who} from {from} to {to}, under way {}", lower(record.state), record.balance.get());
+        format!("{}, {who} from {from} to {to}, under way {}", lowercase(record.state), record.balance.get());
     for (area, usage, amount) in &record.waiting {
-        write!(line, ", {} of {} ({usage:?}) to post", amount.get(), place(*area)).expect("text");
+        write!(line, ", {} of {} ({usage:?}) to post", amount.get(), area_name(*area)).expect("text");
     }
     for (overdue, step) in record.overdue.iter().zip(["send", "complete"]) {
         if *overdue {

@@ -3,7 +3,7 @@
 
 use super::Stage;
 use super::names::{Result, area, day, institution, month, person, province};
-use super::print::{acted, clock, lower, made, name, place, span_of};
+use super::print::{acted_by, area_name, date_time, lowercase, month_name, person_name, record_name};
 use ledger::query::clearing::{fund_usage, positions, recommended_fund};
 use ledger::query::feed::concerned;
 use ledger::query::history;
@@ -30,16 +30,16 @@ pub fn view(stage: &Stage, words: &[&str], out: &mut String) -> Result<()> {
         ["areas", who, before] => {
             let person = stage.state.find_person(person(who)).ok_or("nobody has this name")?;
             let areas = stage.state.areas_before(person, stage.position(before)?);
-            let insurance = place(areas.insurance);
-            let account = place(areas.account);
+            let insurance = area_name(areas.insurance);
+            let account = area_name(areas.account);
             writeln!(out, "{who} before {before}: insured in {insurance}, account in {account}")
                 .expect("text");
             Ok(())
         }
         ["feed", of] => feed(stage, of, out),
-        ["movements", of] => moved(stage, of, out),
-        ["report", until] => published(stage, until, out),
-        ["reconcile", who, date] => reconciled(stage, who, date, out),
+        ["movements", of] => movements(stage, of, out),
+        ["report", until] => statistics_report(stage, until, out),
+        ["reconcile", who, date] => reconciliation(stage, who, date, out),
         ["positions", of] => {
             let found = positions(&stage.state, month(of)?);
             let state = if found.closed.is_some() { "closed" } else { "so far" };
@@ -55,14 +55,19 @@ pub fn view(stage: &Stage, words: &[&str], out: &mut String) -> Result<()> {
             writeln!(out, "{of} {state}: net of all {sum}").expect("text");
             Ok(())
         }
-        ["usage", of, span] => {
+        ["usage", of, month_text] => {
             let province = province(of)?;
-            let month = month(span)?;
+            let month = month(month_text)?;
             let usage = fund_usage(&stage.state, month, province);
             let recommended = recommended_fund(&stage.state, province);
             let percent = usage.percent.map_or("no fund".to_string(), |percent| format!("{percent} percent"));
-            write!(out, "{of} uses {} for {span}, {percent}, {}", usage.used.get(), lower(usage.level))
-                .expect("text");
+            write!(
+                out,
+                "{of} uses {} for {month_text}, {percent}, {}",
+                usage.used.get(),
+                lowercase(usage.level)
+            )
+            .expect("text");
             let size = recommended.size.get();
             let months = recommended.months;
             writeln!(out, "; recommended {size} after {months} months").expect("text");
@@ -80,15 +85,15 @@ fn feed(stage: &Stage, of: &str, out: &mut String) -> Result<()> {
         let parties = event
             .parties
             .iter()
-            .map(|party| format!("{} in {}", name(party.person), place(party.areas.account)));
+            .map(|party| format!("{} in {}", person_name(party.person), area_name(party.areas.account)));
         let postings = event.postings.iter().map(|posting| {
-            let kind = lower(posting.kind);
+            let kind = lowercase(posting.kind);
             let outside = if posting.outside { " outside" } else { "" };
             format!(
                 "; {kind} {} for {} in {}{outside}",
                 posting.amount.get(),
-                name(posting.person),
-                place(posting.area)
+                person_name(posting.person),
+                area_name(posting.area)
             )
         });
         writeln!(
@@ -102,18 +107,18 @@ fn feed(stage: &Stage, of: &str, out: &mut String) -> Result<()> {
     Ok(())
 }
 
-fn moved(stage: &Stage, of: &str, out: &mut String) -> Result<()> {
+fn movements(stage: &Stage, of: &str, out: &mut String) -> Result<()> {
     let all = PageLimits { transactions: usize::MAX, rows: usize::MAX };
     for row in page(&stage.state, month(of)?, None, None, all).rows {
-        let id = made(stage, row.position);
-        let kind = lower(row.kind);
-        writeln!(out, "{of} {id} {kind}: {} owes {} {}", place(row.payer), place(row.payee), row.fen)
+        let id = record_name(stage, row.position);
+        let kind = lowercase(row.kind);
+        writeln!(out, "{of} {id} {kind}: {} owes {} {}", area_name(row.payer), area_name(row.payee), row.fen)
             .expect("text");
     }
     Ok(())
 }
 
-fn published(stage: &Stage, until: &str, out: &mut String) -> Result<()> {
+fn statistics_report(stage: &Stage, until: &str, out: &mut String) -> Result<()> {
     let report = report(&stage.state, month(until)?);
     let lines = [
         ("total", report.total),
@@ -126,18 +131,18 @@ fn published(stage: &Stage, until: &str, out: &mut String) -> Result<()> {
         ("other", report.other),
         ("residual", report.residual),
     ];
-    writeln!(out, "until {}", span_of(report.until)).expect("text");
-    let say = |name: &str, line: &ReportLine, out: &mut String| {
+    writeln!(out, "until {}", month_name(report.until)).expect("text");
+    let write_line = |name: &str, line: &ReportLine, out: &mut String| {
         let sum = line.sum;
         let growth = line.growth;
         writeln!(out, "{name}: {} for {} (+{} for {})", sum.count, sum.fen, growth.count, growth.fen)
             .expect("text");
     };
     for (name, line) in &lines {
-        say(name, line, out);
+        write_line(name, line, out);
     }
     for (province, line) in &report.provinces {
-        say(&province.to_string(), line, out);
+        write_line(&province.to_string(), line, out);
     }
     let top = |provinces: &[ledger::Province]| {
         let codes: Vec<String> = provinces.iter().map(|province| province.to_string()).collect();
@@ -157,30 +162,30 @@ fn history(stage: &Stage, who: &str, out: &mut String) -> Result<()> {
     while let Some(grant) = history::grants(state, person, after).next() {
         let at = state.grants.key(grant);
         let record = &state.grants[grant];
-        let relation = made(stage, state.relations.key(record.relation).0);
-        let agency = acted("added", record.agency);
-        writeln!(out, "{who} gave {} for {relation}, {}{agency}", record.amount.get(), clock(record.at))
+        let relation = record_name(stage, state.relations.key(record.relation).0);
+        let agency = acted_by("added", record.agency);
+        writeln!(out, "{who} gave {} for {relation}, {}{agency}", record.amount.get(), date_time(record.at))
             .expect("text");
         after = Some(at);
     }
     let mut after = None;
     while let Some(payment) = history::aid(state, person, after).next() {
         let id = state.payments.key(payment);
-        writeln!(out, "{who} paid a part of {}", made(stage, id.0)).expect("text");
+        writeln!(out, "{who} paid a part of {}", record_name(stage, id.0)).expect("text");
         after = Some(id);
     }
     let mut after = None;
     while let Some(payment) = history::payments(state, person, after).next() {
         let id = state.payments.key(payment);
-        let left = state.payments[payment].left().get();
-        writeln!(out, "{who} was treated: {}, {left} after refunds", made(stage, id.0)).expect("text");
+        let left = state.payments[payment].unrefunded().get();
+        writeln!(out, "{who} was treated: {}, {left} after refunds", record_name(stage, id.0)).expect("text");
         after = Some(id);
     }
     Ok(())
 }
 
-fn reconciled(stage: &Stage, who: &str, date: &str, out: &mut String) -> Result<()> {
-    let asker = match (institution(who), area(who)) {
+fn reconciliation(stage: &Stage, who: &str, date: &str, out: &mut String) -> Result<()> {
+    let reconciler = match (institution(who), area(who)) {
         (Ok(institution), _) => Reconciler::Institution(institution),
         (Err(_), area) => Reconciler::Area(area?),
     };
@@ -188,13 +193,13 @@ fn reconciled(stage: &Stage, who: &str, date: &str, out: &mut String) -> Result<
         format!("{} = own {} + aid {} + cash {}", parts.amount, parts.own, parts.aid, parts.cash)
     };
     // Pages have two rows. The totals must not depend on this.
-    let totals = reconcile(&stage.state, asker, day(date)?, 2, |row| {
+    let totals = reconcile(&stage.state, reconciler, day(date)?, 2, |row| {
         let what = row.refund.map_or("settled".to_string(), |refund| {
             let verb = if row.group.refund { "refunded" } else { "paid again" };
-            format!("{verb} by {}", made(stage, refund.0))
+            format!("{verb} by {}", record_name(stage, refund.0))
         });
         let reference = super::show::invoice(row.invoice.as_ref());
-        writeln!(out, "{} {what}: {}{reference}", made(stage, row.payment.0), parts(&row.parts))
+        writeln!(out, "{} {what}: {}{reference}", record_name(stage, row.payment.0), parts(&row.parts))
             .expect("text");
     });
     for (group, total) in &totals {

@@ -3,21 +3,22 @@
 //! All entries of the newest log count, as they would under a new leader. Entries that are not known to be committed may
 //! have been acknowledged. A part or an entry that is damaged in one directory is taken from another.
 
-use super::{Founded, Founder, PAGE_BYTES, Restore, clear, found};
+use super::{Founder, NewCluster, PAGE_BYTES, Restore, bootstrap, clear};
 use crate::offline::data_dir::DataDir;
 use crate::raft::NodeId;
 use crate::raft::salvage::Salvage;
 use ledger::Stamp;
 use platform::fault::Fault;
-use state::renewal::Remnant;
-use state::{Entry, LogId, State, StateSettings, covered, files};
+use state::salvage::SalvagedSnapshot;
+use state::{Entry, LogId, State, StateSettings, files, journal_covered_index};
 use std::path::{Path, PathBuf};
 
-const ANOTHER: &str = "gongji recover with another node's data directory, or gongji restore with a backup";
+const RECOVERY_HINT: &str =
+    "gongji recover with another node's data directory, or gongji restore with a backup";
 
 /// The contents of the surviving data directories.
 #[derive(Clone, Debug)]
-pub struct Remains {
+pub struct RecoveryReport {
     /// The node with the newest log.
     pub node: NodeId,
     /// The id of its cluster, a UUID.
@@ -29,7 +30,7 @@ pub struct Remains {
     /// The last entry that is known to be committed.
     pub committed: u64,
     /// The nodes whose logs end in damage. They may have had later entries.
-    pub cut: Vec<NodeId>,
+    pub truncated: Vec<NodeId>,
 }
 
 struct Survivor {
@@ -44,8 +45,8 @@ struct Survivor {
 pub fn recover(
     old: &[PathBuf],
     founder: &Founder,
-    look_only: bool,
-) -> Result<(Remains, Option<Founded>), Fault> {
+    dry_run: bool,
+) -> Result<(RecoveryReport, Option<NewCluster>), Fault> {
     let mut survivors: Vec<Survivor> = Vec::new();
     for path in old {
         let dir = DataDir::open(path)?;
@@ -54,34 +55,35 @@ pub fn recover(
             return Err(Fault::wrong_directory(path, what, "give the directories of one cluster"));
         }
         let log = Salvage::read(&path.join("log"))?;
-        let covered = covered(&path.join("journal")).unwrap_or(0);
+        let covered = journal_covered_index(&path.join("journal")).unwrap_or(0);
         survivors.push(Survivor { dir, log, covered });
     }
     let data_dir = DataDir::reserve(&founder.data_dir, founder.node)?;
-    let recovered = recovered(&survivors, founder, &data_dir, look_only);
+    let recovered = recover_into(&survivors, founder, &data_dir, dry_run);
     if !matches!(recovered, Ok((_, Some(_)))) {
         clear(&data_dir.path);
     }
     recovered
 }
 
-fn recovered(
+fn recover_into(
     survivors: &[Survivor],
     founder: &Founder,
     data_dir: &DataDir,
-    look_only: bool,
-) -> Result<(Remains, Option<Founded>), Fault> {
-    let nobody = || Fault::config("no data directory is given", ANOTHER);
-    let newest = survivors.iter().max_by_key(|survivor| survivor.log.last()).ok_or_else(nobody)?;
-    let historian = survivors.iter().max_by_key(|survivor| survivor.covered).ok_or_else(nobody)?;
+    dry_run: bool,
+) -> Result<(RecoveryReport, Option<NewCluster>), Fault> {
+    let no_directory = || Fault::config("no data directory is given", RECOVERY_HINT);
+    let newest = survivors.iter().max_by_key(|survivor| survivor.log.last()).ok_or_else(no_directory)?;
+    let longest_journal =
+        survivors.iter().max_by_key(|survivor| survivor.covered).ok_or_else(no_directory)?;
     let old = &newest.dir.path;
     let new = &data_dir.path;
     let logs: Vec<&Salvage> = survivors.iter().map(|survivor| &survivor.log).collect();
     let snapshot =
-        Remnant::newest(&survivors.iter().map(|survivor| &*survivor.dir.path).collect::<Vec<_>>())?;
-    let begins = snapshot.as_ref().map_or(0, |found| found.applied.index());
-    let last = newest.log.last().into_iter().chain(snapshot.as_ref().and_then(|found| found.applied.log));
-    let Some(mut last) = last.max_by_key(|mark| mark.index) else {
+        SalvagedSnapshot::newest(&survivors.iter().map(|survivor| &*survivor.dir.path).collect::<Vec<_>>())?;
+    let snapshot_index = snapshot.as_ref().map_or(0, |remnant| remnant.applied.index());
+    let last = newest.log.last().into_iter().chain(snapshot.as_ref().and_then(|remnant| remnant.applied.log));
+    let Some(mut last) = last.max_by_key(|log_id| log_id.index) else {
         let hint = "gongji recover with another node's data directory";
         return Err(Fault::wrong_directory(old, "it holds no ledger yet", hint));
     };
@@ -89,32 +91,35 @@ fn recovered(
         Fault::corrupt(
             old.display(),
             format!("neither a whole snapshot nor a log has entry {index}"),
-            ANOTHER,
+            RECOVERY_HINT,
         )
     };
-    let entries = (begins + 1..=last.index).map(|index| (index, Salvage::entry_of(&logs, index)));
+    let entries = (snapshot_index + 1..=last.index).map(|index| (index, Salvage::entry_of(&logs, index)));
     if let Some((index, _)) =
-        entries.clone().find(|(index, entry)| entry.is_none() && *index > historian.covered)
+        entries.clone().find(|(index, entry)| entry.is_none() && *index > longest_journal.covered)
     {
         return Err(lost(index));
     }
     let newest_batch = entries.rev().map_while(|(_, entry)| entry).find_map(|entry| entry.batch().ok()?);
-    last.index = last.index.max(historian.covered);
-    let committed = logs.iter().map(|log| log.committed()).chain([begins, historian.covered]).max();
-    let cut = survivors.iter().filter(|survivor| survivor.log.is_damaged() && survivor.log.needs().is_none());
-    let remains = Remains {
+    last.index = last.index.max(longest_journal.covered);
+    let committed =
+        logs.iter().map(|log| log.committed()).chain([snapshot_index, longest_journal.covered]).max();
+    let truncated = survivors
+        .iter()
+        .filter(|survivor| survivor.log.is_damaged() && survivor.log.required_index().is_none());
+    let report = RecoveryReport {
         node: newest.dir.node,
         cluster: newest.dir.cluster().map(wire::cluster_to_proto).unwrap_or_default(),
         last,
         time: newest_batch.and_then(|batch| batch.content().ok().map(|(stamp, _)| stamp)),
         committed: committed.unwrap_or(0).min(last.index),
-        cut: cut.map(|survivor| survivor.dir.node).collect(),
+        truncated: truncated.map(|survivor| survivor.dir.node).collect(),
     };
-    if look_only {
-        return Ok((remains, None));
+    if dry_run {
+        return Ok((report, None));
     }
     snapshot.map(|snapshot| snapshot.load(new)).transpose()?;
-    let history = historian.dir.path.join("journal");
+    let history = longest_journal.dir.path.join("journal");
     let without_history = |fault| match fault {
         Fault::Corrupt { place, what, .. } => {
             let history = history.display();
@@ -127,7 +132,7 @@ fn recovered(
     };
     copy_files(&history, &new.join("journal"))?;
     let state = State::open(new, StateSettings::offline()).map_err(without_history)?;
-    let mut reached = begins;
+    let mut reached = snapshot_index;
     loop {
         if let Some(entry) = Salvage::entry_of(&logs, reached + 1) {
             state.apply(Entry { log: entry.id, membership: None, batch: entry.batch()? })?;
@@ -142,12 +147,12 @@ fn recovered(
     }
     let mut earlier = Vec::new();
     for survivor in survivors {
-        earlier = std::cmp::max_by_key(earlier, Restore::earlier(&survivor.dir.path)?, Vec::len);
+        earlier = std::cmp::max_by_key(earlier, Restore::read_earlier(&survivor.dir.path)?, Vec::len);
     }
-    earlier.extend(Restore::of(&remains.cluster));
-    Restore::keep(&earlier, new)?;
-    let founded = found(founder, data_dir, state, LogId { index: reached, ..last })?;
-    Ok((remains, Some(founded)))
+    earlier.extend(Restore::of(&report.cluster));
+    Restore::write_earlier(&earlier, new)?;
+    let founded = bootstrap(founder, data_dir, state, LogId { index: reached, ..last })?;
+    Ok((report, Some(founded)))
 }
 
 /// Applies a page of entries that only the journal has. Returns the last index in the state.
@@ -167,7 +172,7 @@ fn apply_journal(state: &State, reached: u64, last: LogId) -> Result<u64, Fault>
 fn copy_files(from: &Path, to: &Path) -> Result<(), Fault> {
     files::make_dir(to)?;
     for (name, path) in files::list(from)? {
-        std::fs::copy(&path, to.join(name)).map_err(|e| Fault::io("copy file", &path, e))?;
+        std::fs::copy(&path, to.join(name)).map_err(|error| Fault::io("copy file", &path, error))?;
     }
     files::sync_tree(to)
 }

@@ -9,7 +9,7 @@
 //!
 //! Earlier restores are in the file `RESTORES` of the first node. Only that node can have the journal from before them.
 
-use super::RATE_MAX;
+use super::MAX_ENTRIES_PER_MS;
 use ledger::Stamp;
 use platform::fault::Fault;
 use serde::{Deserialize, Serialize};
@@ -36,17 +36,17 @@ impl Restore {
         let id = Uuid::parse_str(cluster).ok()?.into_bytes();
         let number = |bytes: &[u8]| bytes.iter().fold(0_u64, |number, byte| (number << 8) | u64::from(*byte));
         let to = number(&id[10..]);
-        let begins = number(&id[..6]) * RATE_MAX;
-        (id == checked(id) && to < begins).then_some(Restore { to, begins })
+        let begins = number(&id[..6]) * MAX_ENTRIES_PER_MS;
+        (id == with_check_bits(id) && to < begins).then_some(Restore { to, begins })
     }
 
     /// True if somebody who goes on at this index has been past entries that were taken back.
-    pub fn has_lost(&self, next: u64) -> bool {
+    pub fn has_rolled_back(&self, next: u64) -> bool {
         self.to + 1 < next && next < self.begins
     }
 
     /// Reads the earlier restores of a data directory. Fails if their file is damaged or cannot be read.
-    pub(crate) fn earlier(data_dir: &Path) -> Result<Vec<Restore>, Fault> {
+    pub(crate) fn read_earlier(data_dir: &Path) -> Result<Vec<Restore>, Fault> {
         let path = data_dir.join(RESTORES);
         let Some(bytes) = files::read(&path)? else { return Ok(Vec::new()) };
         let read = serde_json::from_slice::<(Vec<Restore>, u32)>(&bytes).ok();
@@ -59,7 +59,7 @@ impl Restore {
     }
 
     /// Stores the earlier restores in a new data directory. Fails if they cannot be written.
-    pub fn keep(restores: &[Restore], data_dir: &Path) -> Result<(), Fault> {
+    pub fn write_earlier(restores: &[Restore], data_dir: &Path) -> Result<(), Fault> {
         if restores.is_empty() {
             return Ok(());
         }
@@ -74,15 +74,15 @@ fn checksum(restores: &[Restore]) -> u32 {
 }
 
 /// Returns the id of a cluster that is restored to an index at this time. Indexes fit into 48 bits until the year 2861.
-pub(super) fn cluster_of(now: Stamp, to: u64) -> [u8; 16] {
+pub(super) fn restored_cluster_id(now: Stamp, to: u64) -> [u8; 16] {
     let mut id = platform::random_id();
     id[..6].copy_from_slice(&now.0.to_be_bytes()[2..]);
     id[10..].copy_from_slice(&to.to_be_bytes()[2..]);
-    checked(id)
+    with_check_bits(id)
 }
 
 /// Sets the version, the variant, and the bits that tell this id from a random one.
-fn checked(mut id: [u8; 16]) -> [u8; 16] {
+fn with_check_bits(mut id: [u8; 16]) -> [u8; 16] {
     id[6] = 0;
     id[8] = 0;
     id[9] = 0;
@@ -102,24 +102,27 @@ mod tests {
         let now = Stamp(1_798_296_258_916);
         let begins = 17_982_962_589_160;
         for to in [0, 3, begins - 1] {
-            let id = cluster_of(now, to);
+            let id = restored_cluster_id(now, to);
             assert_eq!(Restore::of(&wire::cluster_to_proto(id)), Some(Restore { to, begins }));
             assert_eq!(super::super::first_index(id, begins), begins);
         }
         assert_eq!(Restore::of("01a28580-a207-7707-abdb-000000000003"), None);
         let restore = Restore { to: 3, begins };
-        assert_eq!([4, 5, begins - 1, begins].map(|next| restore.has_lost(next)), [false, true, true, false]);
+        assert_eq!(
+            [4, 5, begins - 1, begins].map(|next| restore.has_rolled_back(next)),
+            [false, true, true, false]
+        );
     }
 
     #[test]
     fn earlier_restores_are_kept_with_a_checksum() {
         let dir = tempfile::tempdir().expect("a folder");
-        assert_eq!(Restore::earlier(dir.path()).expect("no file"), []);
+        assert_eq!(Restore::read_earlier(dir.path()).expect("no file"), []);
         let restores = [Restore { to: 3, begins: 900 }];
-        Restore::keep(&restores, dir.path()).expect("written");
-        assert_eq!(Restore::earlier(dir.path()).expect("read"), restores);
+        Restore::write_earlier(&restores, dir.path()).expect("written");
+        assert_eq!(Restore::read_earlier(dir.path()).expect("read"), restores);
         let text = std::fs::read_to_string(dir.path().join(RESTORES)).expect("a file");
         std::fs::write(dir.path().join(RESTORES), text.replace(":3,", ":7,")).expect("written");
-        assert!(matches!(Restore::earlier(dir.path()), Err(Fault::Corrupt { .. })));
+        assert!(matches!(Restore::read_earlier(dir.path()), Err(Fault::Corrupt { .. })));
     }
 }

@@ -5,8 +5,8 @@ use ledger::command::{KinshipScope, Policy};
 use ledger::rules::{Genesis, RegisterProvince};
 use ledger::{Call, Caller, Province};
 use platform::clock::Clock;
-use platform::clock::unsigned;
-use state::backup::{ArchiveWriter, Outgoing, check};
+use platform::clock::unsigned_transaction;
+use state::backup::{ArchiveWriter, BackupStream, verify_backup};
 use std::collections::BTreeMap;
 use std::fs;
 
@@ -29,17 +29,17 @@ fn batch(index: u64, clock: &Clock) -> Batch {
         }),
     };
     let now = clock.now();
-    Batch::new(now, vec![unsigned(now, Caller::National, call)])
+    Batch::new(now, vec![unsigned_transaction(now, Caller::National, call)])
 }
 
 /// Creates a folder with backups at 3 and 10, an archive from 4 to 8 and one from 7 to 12. Returns
 /// the digest at every index.
 fn backups(folder: &Path) -> BTreeMap<u64, String> {
-    live(tempfile::tempdir().expect("a folder").path(), folder)
+    write_backups_from(tempfile::tempdir().expect("a folder").path(), folder)
 }
 
 /// Creates the same folder from a state that stays in a directory.
-fn live(dir: &Path, folder: &Path) -> BTreeMap<u64, String> {
+fn write_backups_from(dir: &Path, folder: &Path) -> BTreeMap<u64, String> {
     let clock = Clock::default();
     let state = State::open(dir, StateSettings::default()).expect("a new state");
     let mut digests = BTreeMap::new();
@@ -53,23 +53,24 @@ fn live(dir: &Path, folder: &Path) -> BTreeMap<u64, String> {
         if index == 3 || index == 10 {
             let snapshot = state.build_snapshot().expect("a snapshot");
             let mut backup =
-                Outgoing::open(&snapshot, None, CLUSTER.into(), NODE, Stamp(index)).expect("a backup");
+                BackupStream::open(&snapshot, None, CLUSTER.into(), NODE, Stamp(index)).expect("a backup");
             let length = backup.bytes();
             let mut bytes = Vec::new();
-            while let Some(piece) = backup.piece().expect("read") {
+            while let Some(piece) = backup.next_chunk().expect("read") {
                 bytes.extend(piece);
             }
             assert_eq!(bytes.len() as u64, length);
-            fs::write(folder.join(format!("{index}{BACKUP}")), bytes).expect("written");
+            fs::write(folder.join(format!("{index}{BACKUP_EXTENSION}")), bytes).expect("written");
         }
     }
     for (from, until) in [(4, 8), (7, LAST)] {
         let digest = digests[&until].clone();
-        let head = ArchiveHead { cluster: CLUSTER.into(), from, until, digest, program: PROGRAM.into() };
+        let head =
+            ArchiveHead { cluster: CLUSTER.into(), from, until, digest, program: PROGRAM_VERSION.into() };
         let mut archive =
-            ArchiveWriter::create(&folder.join(format!("{from}{ARCHIVE}")), &head).expect("made");
+            ArchiveWriter::create(&folder.join(format!("{from}{ARCHIVE_EXTENSION}")), &head).expect("made");
         for (index, batch) in batches.range(from..=until) {
-            archive.entry(*index, batch.bytes()).expect("written");
+            archive.append(*index, batch.bytes()).expect("written");
         }
         archive.finish().expect("written");
     }
@@ -82,25 +83,25 @@ fn live(dir: &Path, folder: &Path) -> BTreeMap<u64, String> {
 fn every_index_behind_a_backup_comes_back_with_its_digest() {
     let folder = tempfile::tempdir().expect("a folder");
     let digests = backups(folder.path());
-    let found = Folder::read(folder.path()).expect("read");
+    let found = BackupFolder::read(folder.path()).expect("read");
     assert!(found.damaged.is_empty() && found.backups.len() == 2 && found.archives.len() == 2, "{found:?}");
     for until in 3..=LAST {
-        let source = found.source(Some(until)).unwrap_or_else(|| panic!("nothing leads to {until}"));
+        let source = found.plan_restore(Some(until)).unwrap_or_else(|| panic!("nothing leads to {until}"));
         assert_eq!(source.backup.index, if until < 10 { 3 } else { 10 });
         let dir = tempfile::tempdir().expect("a folder");
         let state = rebuild(&source, dir.path()).expect("restored");
         assert_eq!(hex(&state.applied().digest), digests[&until], "index {until}");
         state.close();
     }
-    assert_eq!(found.source(None).map(|source| source.until), Some(LAST));
-    assert!(found.source(Some(2)).is_none() && found.source(Some(LAST + 1)).is_none());
-    assert_eq!(found.archived(CLUSTER), Some(LAST));
+    assert_eq!(found.plan_restore(None).map(|source| source.until), Some(LAST));
+    assert!(found.plan_restore(Some(2)).is_none() && found.plan_restore(Some(LAST + 1)).is_none());
+    assert_eq!(found.archived_until(CLUSTER), Some(LAST));
     // Without the first archive, there is a gap after the first backup.
-    let holed = Folder { archives: found.archives[1..].to_vec(), ..found.clone() };
-    assert!(holed.source(Some(8)).is_none() && holed.source(Some(11)).is_some());
+    let with_gap = BackupFolder { archives: found.archives[1..].to_vec(), ..found.clone() };
+    assert!(with_gap.plan_restore(Some(8)).is_none() && with_gap.plan_restore(Some(11)).is_some());
     // Without the second one, the first backup still reaches 8, and the log is archived from there on.
-    let behind = Folder { archives: found.archives[..1].to_vec(), ..found };
-    assert_eq!((behind.archived(CLUSTER), behind.archived("another")), (Some(8), None));
+    let shorter = BackupFolder { archives: found.archives[..1].to_vec(), ..found };
+    assert_eq!((shorter.archived_until(CLUSTER), shorter.archived_until("another")), (Some(8), None));
 }
 
 #[test]
@@ -116,14 +117,14 @@ fn a_hole_in_the_archived_log_is_named_and_filled() {
     archive(11, 12);
     archive(15, 20);
     archive(21, 30);
-    let found = Folder::list(folder.path()).expect("read");
-    let source = found.source(None).expect("a way");
-    assert_eq!((source.until, found.hole(&source)), (12, Some((13, 14))));
-    assert_eq!(found.archived(CLUSTER), Some(12));
+    let found = BackupFolder::list(folder.path()).expect("read");
+    let source = found.plan_restore(None).expect("a way");
+    assert_eq!((source.until, found.gap(&source)), (12, Some((13, 14))));
+    assert_eq!(found.archived_until(CLUSTER), Some(12));
     archive(13, 31);
-    let found = Folder::list(folder.path()).expect("read");
-    let source = found.source(None).expect("a way");
-    assert_eq!((source.until, found.hole(&source)), (31, None));
+    let found = BackupFolder::list(folder.path()).expect("read");
+    let source = found.plan_restore(None).expect("a way");
+    assert_eq!((source.until, found.gap(&source)), (31, None));
 }
 
 #[test]
@@ -136,7 +137,7 @@ fn entries_that_another_program_decided_are_no_damage() {
     let head = ArchiveHead { cluster: CLUSTER.into(), from: 11, until: 13, digest, program };
     let archive = ArchiveWriter::create(&folder.path().join("7.log"), &head).expect("made");
     archive.finish().expect("written");
-    let source = Folder::read(folder.path()).expect("read").source(None).expect("a way");
+    let source = BackupFolder::read(folder.path()).expect("read").plan_restore(None).expect("a way");
     let text = rebuild(&source, dir.path()).err().expect("another digest").to_string();
     assert!(text.contains("decided by gongji 0.0.9") && text.ends_with("--until 10"), "{text}");
 }
@@ -147,9 +148,9 @@ fn entries_that_only_the_journal_of_a_survivor_has_come_back_and_so_does_its_his
     let survivor = DataDir::reserve(old.path(), NODE).expect("an empty folder");
     survivor.set_cluster([7; 16]).expect("written");
     drop(survivor);
-    let digests = live(old.path(), folder.path());
+    let digests = write_backups_from(old.path(), folder.path());
     let log = LogId { term: 1, node: NODE, index: 10 };
-    LogStore::create_behind(&old.path().join("log"), NODE, log, LogSettings::default()).expect("a log");
+    LogStore::create_after(&old.path().join("log"), NODE, log, LogSettings::default()).expect("a log");
     let founder = Founder { data_dir: new.path().into(), node: NODE, member: Member::default() };
     let (remains, founded) = recover(&[old.path().into()], &founder, false).expect("recovered");
     let founded = founded.expect("a new cluster");
@@ -165,7 +166,7 @@ fn a_restored_directory_is_another_clusters_and_begins_behind_all_old_ids() {
     let folder = tempfile::tempdir().expect("a folder");
     let place = tempfile::tempdir().expect("a folder");
     backups(folder.path());
-    let source = Folder::read(folder.path()).expect("read").source(Some(7)).expect("a way");
+    let source = BackupFolder::read(folder.path()).expect("read").plan_restore(Some(7)).expect("a way");
     let member = Member { peer: "a:1".into(), api: "a:2".into(), ..Member::default() };
     let founder = Founder { data_dir: place.path().join("node"), node: NODE, member };
     let founded = restore(&source, &founder).expect("restored");
@@ -180,7 +181,7 @@ fn a_restored_directory_is_another_clusters_and_begins_behind_all_old_ids() {
 
 #[test]
 fn a_new_log_begins_where_no_cluster_with_the_same_past_can_have_been() {
-    let begins = |index, ms| beginning(index, Stamp(ms)).ok();
+    let begins = |index, ms| new_first_index(index, Stamp(ms)).ok();
     assert_eq!(begins(1_311, 1_000_000), Some(10_000_000));
     // Another cluster is created from the same backup a second later.
     assert_eq!(begins(1_311, 1_001_000), Some(10_010_000));
@@ -196,22 +197,26 @@ fn a_flipped_bit_is_told_and_a_failed_restore_leaves_the_directory_free() {
     let backup = folder.path().join("3.backup");
     let archive = folder.path().join("4.log");
     for path in [&backup, &archive] {
-        let whole = fs::read(path).expect("a file");
-        for at in 0..whole.len() {
-            let mut hurt = whole.clone();
-            hurt[at] ^= 1 << (at % 8);
-            fs::write(path, hurt).expect("written");
-            let read = if path == &backup { check(path).map(drop) } else { entries(path, |_, _| Ok(())) };
+        let intact = fs::read(path).expect("a file");
+        for at in 0..intact.len() {
+            let mut damaged = intact.clone();
+            damaged[at] ^= 1 << (at % 8);
+            fs::write(path, damaged).expect("written");
+            let read = if path == &backup {
+                verify_backup(path).map(drop)
+            } else {
+                read_archive(path, |_, _| Ok(()))
+            };
             assert!(matches!(read, Err(Fault::Corrupt { .. })), "{} at byte {at}: {read:?}", path.display());
         }
-        fs::write(path, &whole).expect("written");
+        fs::write(path, &intact).expect("written");
     }
-    let source = Folder::read(folder.path()).expect("read").source(Some(7)).expect("a way");
+    let source = BackupFolder::read(folder.path()).expect("read").plan_restore(Some(7)).expect("a way");
     let founder = Founder { data_dir: place.path().into(), node: NODE, member: Member::default() };
-    let whole = fs::read(&archive).expect("a file");
-    fs::write(&archive, &whole[..whole.len() - 9]).expect("written");
+    let intact = fs::read(&archive).expect("a file");
+    fs::write(&archive, &intact[..intact.len() - 9]).expect("written");
     assert!(restore(&source, &founder).is_err());
-    fs::write(&archive, &whole).expect("written");
+    fs::write(&archive, &intact).expect("written");
     restore(&source, &founder).expect("tried again in the same place");
 }
 
@@ -223,7 +228,7 @@ fn golden_archive() {
     let program = "0.1.0".into();
     let head = ArchiveHead { cluster: CLUSTER.into(), from: 3, until: 9, digest, program };
     let mut archive = ArchiveWriter::create(&path, &head).expect("made");
-    archive.entry(5, b"five").expect("written");
+    archive.append(5, b"five").expect("written");
     archive.finish().expect("written");
     let bytes = fs::read(&path).expect("a file");
     let head = r#"{"cluster":"01a28580-a207-7707-abdb-2f30b0179b92","from":3,"until":9,"digest":"ab","program":"0.1.0"}"#;

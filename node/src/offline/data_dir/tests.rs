@@ -23,7 +23,7 @@ fn a_directory_opens_again_as_what_it_was_and_as_nothing_else() {
     let instance = made.instance;
     assert_eq!(made.cluster(), None);
     drop(made);
-    let dir = DataDir::open_for(&path, 11_000_001, Expected::Kept).expect("opened");
+    let dir = DataDir::open_for(&path, 11_000_001, Expected::Existing).expect("opened");
     assert_eq!((dir.cluster(), dir.instance), (None, instance));
     dir.set_cluster(A).expect("bound");
     dir.set_cluster(A).expect("bound to the same");
@@ -32,17 +32,17 @@ fn a_directory_opens_again_as_what_it_was_and_as_nothing_else() {
     let dir = new(&path, 11_000_001);
     assert_eq!((dir.cluster(), dir.instance), (Some(A), instance), "nothing is made anew");
     drop(dir);
-    assert!(refused(&path, 31_000_001, Expected::Kept).contains("node 11000001"));
+    assert!(refused(&path, 31_000_001, Expected::Existing).contains("node 11000001"));
     let version = path.join(VERSION);
     let text = fs::read_to_string(&version).expect("VERSION");
     let lines: Vec<&str> = text.lines().map(|line| line.split(' ').next().unwrap_or_default()).collect();
     assert_eq!(lines, ["format", "node", "instance", "file", "cluster", "check"], "{text}");
     fs::write(&version, text.replace("cluster a1", "cluster b1")).expect("written");
-    assert!(refused(&path, 11_000_001, Expected::Kept).contains("checksum"));
+    assert!(refused(&path, 11_000_001, Expected::Existing).contains("checksum"));
     fs::write(&version, "format 6\nnode 11000001\nshape round\n").expect("written");
-    assert!(refused(&path, 11_000_001, Expected::Kept).contains("its format is 6, this binary reads 5"));
+    assert!(refused(&path, 11_000_001, Expected::Existing).contains("its format is 6, this binary reads 5"));
     fs::write(&version, "format 3\nnode 11000001\n").expect("written");
-    let old = refused(&path, 11_000_001, Expected::Kept);
+    let old = refused(&path, 11_000_001, Expected::Existing);
     assert!(old.contains("its format is 3, this binary reads 5") && old.contains("older gongji"), "{old}");
     for damage in [
         "",
@@ -61,7 +61,7 @@ fn a_directory_opens_again_as_what_it_was_and_as_nothing_else() {
 fn a_directory_is_made_for_a_new_node_only() {
     let temporary = tempfile::tempdir().expect("a temporary folder");
     let path = temporary.path().join("node");
-    for expected in [Expected::Kept, Expected::Copied] {
+    for expected in [Expected::Existing, Expected::Copied] {
         let text = refused(&path, 32_000_001, expected);
         assert!(text.contains("mounted") && text.contains("--new") && text.contains("32000002"), "{text}");
         assert!(!path.exists(), "nothing was made");
@@ -79,13 +79,13 @@ fn a_copy_is_refused_unless_it_is_said_to_be_the_newest() {
     for name in [VERSION, LOCK] {
         fs::copy(path.join(name), copy.join(name)).expect("copied");
     }
-    for expected in [Expected::Kept, Expected::New] {
+    for expected in [Expected::Existing, Expected::New] {
         let text = refused(&copy, 32_000_001, expected);
         assert!(text.contains("it is a copy") && text.contains("gongji cluster replace 32000001"), "{text}");
     }
     let open = |expected| DataDir::open_for(&copy, 32_000_001, expected).expect("opened").instance;
     assert_eq!(open(Expected::Copied), instance);
-    assert_eq!(open(Expected::Kept), instance, "from then on it is the node's own");
+    assert_eq!(open(Expected::Existing), instance, "from then on it is the node's own");
 }
 
 #[test]
@@ -97,13 +97,13 @@ fn a_backup_is_known_for_one_when_it_is_put_back_into_its_own_directory() {
     fs::copy(path.join(VERSION), &backup).expect("copied");
     let put_back = || {
         fs::copy(&backup, path.join(VERSION)).expect("written into the file that is there");
-        assert!(refused(&path, 32_000_001, Expected::Kept).contains("it is a copy"));
+        assert!(refused(&path, 32_000_001, Expected::Existing).contains("it is a copy"));
         DataDir::open_for(&path, 32_000_001, Expected::Copied).expect("the newest, as the operator says");
     };
-    dir.renew().expect("as a running node does");
+    dir.rewrite_version().expect("as a running node does");
     drop(dir);
     put_back();
-    drop(DataDir::open_for(&path, 32_000_001, Expected::Kept).expect("opened"));
+    drop(DataDir::open_for(&path, 32_000_001, Expected::Existing).expect("opened"));
     put_back();
 }
 
@@ -115,24 +115,38 @@ fn fuzz_version() {
     let words: &[&[u8]] =
         &[b"format ", b"node ", b"instance ", b"file ", b"cluster ", b"\n", b"+", b"18446744073709551615"];
     let test = "--lib fuzz_version";
-    let format =
-        fuzz::Format { name: "version", test, samples, words, seal: None, inputs: fuzz::INPUTS, per_byte: 0 };
+    let format = fuzz::Format {
+        name: "version",
+        test,
+        samples,
+        dictionary: words,
+        fix_checksums: None,
+        inputs: fuzz::INPUTS,
+        memory_per_byte: 0,
+    };
     let folder = tempfile::tempdir().expect("a temporary folder");
     let path = folder.path().join(VERSION);
     fuzz::run(&format, |bytes| {
         fs::write(&path, bytes).expect("written");
         match read_version(&path) {
             Ok(Some(Version { format, .. })) if format != FORMAT => {
-                fuzz::Read::Refused(format!("format {format}"))
+                fuzz::Decoded::Refused(format!("format {format}"))
             }
-            Ok(Some(Version { format, node, instance, file, found: _, cluster })) => {
+            Ok(Some(Version {
+                format,
+                node,
+                instance,
+                recorded_file_id: file,
+                actual_file_id: _,
+                cluster,
+            })) => {
                 let cluster =
                     cluster.map(|id| format!("cluster {}\n", Uuid::from_bytes(id))).unwrap_or_default();
                 let own = format!("instance {}\nfile {file}\n", Uuid::from_bytes(instance).simple());
-                fuzz::Read::Alike(format!("format {format}\nnode {node}\n{own}{cluster}").into())
+                fuzz::Decoded::Equivalent(format!("format {format}\nnode {node}\n{own}{cluster}").into())
             }
             Ok(None) => panic!("it is there"),
-            Err(Fault::Corrupt { what, .. }) => fuzz::Read::Refused(what),
+            Err(Fault::Corrupt { what, .. }) => fuzz::Decoded::Refused(what),
             Err(other) => panic!("damage is called something else: {other}"),
         }
     });
@@ -149,7 +163,7 @@ fn a_stopped_nodes_directory_is_opened_as_whosever_it_is_and_never_made() {
     let made = new(&path, 11_000_001);
     made.set_cluster(A).expect("bound");
     assert!(unopened(&path).contains("in use"));
-    assert!(refused(&path, 11_000_001, Expected::Kept).contains("in use"));
+    assert!(refused(&path, 11_000_001, Expected::Existing).contains("in use"));
     drop(made);
     let opened = DataDir::open(&path).expect("opened");
     assert_eq!((opened.node, opened.cluster()), (11_000_001, Some(A)));
@@ -183,7 +197,7 @@ fn only_the_nodes_user_reads_a_directory_an_old_one_too() {
     for (path, mode) in [(&path, 0o755), (&folder, 0o775), (&file, 0o644), (&version, 0o666)] {
         fs::set_permissions(path, fs::Permissions::from_mode(mode)).expect("opened to others");
     }
-    drop(DataDir::open_for(&path, 1, Expected::Kept).expect("opened"));
+    drop(DataDir::open_for(&path, 1, Expected::Existing).expect("opened"));
     for (path, mode) in [(&path, 0o700), (&folder, 0o700), (&file, 0o600), (&version, 0o600)] {
         let found = fs::metadata(path).expect("it is there").mode() & 0o777;
         assert_eq!(found, mode, "{found:o} {}", path.display());
@@ -212,14 +226,14 @@ fn a_copy_is_one_until_the_node_has_caught_up() {
     drop(new(&path, 1));
     fs::create_dir(&copy).expect("a folder");
     fs::copy(path.join(VERSION), copy.join(VERSION)).expect("copied");
-    assert!(refused(&copy, 1, Expected::Kept).contains("--copied"));
+    assert!(refused(&copy, 1, Expected::Existing).contains("--copied"));
     assert!(DataDir::open_for(&copy, 1, Expected::Copied).expect("accepted").is_copy());
-    let later = DataDir::open_for(&copy, 1, Expected::Kept).expect("it is in its place");
+    let later = DataDir::open_for(&copy, 1, Expected::Existing).expect("it is in its place");
     assert!(later.is_copy(), "nobody has caught up");
     later.set_caught_up().expect("written");
     drop(later);
     assert!(
-        !DataDir::open_for(&copy, 1, Expected::Kept).expect("opened").is_copy(),
+        !DataDir::open_for(&copy, 1, Expected::Existing).expect("opened").is_copy(),
         "it is no copy any more"
     );
     // A disk that was reverted as a whole has the same inodes.

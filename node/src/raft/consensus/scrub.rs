@@ -15,40 +15,40 @@ use std::time::Duration;
 use tokio::time::sleep;
 
 /// The bytes that are read in one step.
-const STEP: u64 = 256 << 10;
+const STEP_BYTES: u64 = 256 << 10;
 /// Records that fill a file before entries are appended again.
-const FILLED_AT_ONCE: usize = 500;
+const FILLER_RECORDS: usize = 500;
 /// The pause between two looks at the progress.
-const POLL: Duration = Duration::from_millis(200);
+const PURGE_POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// The number of such looks.
-const POLLS: usize = 50;
+const MAX_PURGE_POLLS: usize = 50;
 
 impl Consensus {
     /// The files of the log, with their sizes.
     pub(crate) fn log_files(&self) -> Vec<(PathBuf, u64)> {
-        let tell = |fault: &Fault| tracing::error!(%fault, "the Raft log cannot be scrubbed");
-        let found = log_files(&self.log.folder).inspect_err(tell).unwrap_or_default().into_iter();
-        found.filter_map(|(_, path)| path.metadata().ok().map(|about| (path, about.len()))).collect()
+        let log_error = |fault: &Fault| tracing::error!(%fault, "the Raft log cannot be scrubbed");
+        let found = log_files(&self.log.folder).inspect_err(log_error).unwrap_or_default().into_iter();
+        found.filter_map(|(_, path)| path.metadata().ok().map(|metadata| (path, metadata.len()))).collect()
     }
 
     /// Checks some records from a position on. Returns the next position, or none at the end.
     pub(crate) fn check_log(&self, path: &Path, from: u64) -> Result<Option<u64>, Fault> {
-        let mut at = from;
+        let mut offset = from;
         let mut read = || {
             let mut file = records_at(path, from)?;
-            while at < from + STEP && !file.fill_buf()?.is_empty() {
+            while offset < from + STEP_BYTES && !file.fill_buf()?.is_empty() {
                 Record::decode(&mut file)?;
-                at = file.stream_position()?;
+                offset = file.stream_position()?;
             }
             Ok::<(), io::Error>(())
         };
-        let is_written = || self.log_files().iter().rev().take(2).any(|(other, _)| other == path);
+        let is_being_written = || self.log_files().iter().rev().take(2).any(|(other, _)| other == path);
         match read().map_err(|error| (error.kind(), error)) {
-            Ok(()) => Ok((at > from).then_some(at)),
+            Ok(()) => Ok((offset > from).then_some(offset)),
             Err((io::ErrorKind::NotFound, _)) => Ok(None),
-            Err((io::ErrorKind::UnexpectedEof, _)) if is_written() => Ok(None),
+            Err((io::ErrorKind::UnexpectedEof, _)) if is_being_written() => Ok(None),
             Err((io::ErrorKind::InvalidData | io::ErrorKind::UnexpectedEof, _)) => {
-                Err(Fault::corrupt(format!("{} at byte {at}", path.display()), "a record is damaged", ""))
+                Err(Fault::corrupt(format!("{} at byte {offset}", path.display()), "a record is damaged", ""))
             }
             Err((_, error)) => Err(Fault::io("read the Raft log", path, error)),
         }
@@ -61,14 +61,14 @@ impl Consensus {
         platform::blocking(move || this.close_file(&file))
             .await?
             .map_err(|e| Fault::io("write the Raft log", path, e))?;
-        let last = self.log.last();
-        self.purge_early.fetch_max(last, Ordering::Relaxed);
-        for _ in 0..POLLS {
+        let last = self.log.last_index();
+        self.forced_purge_index.fetch_max(last, Ordering::Relaxed);
+        for _ in 0..MAX_PURGE_POLLS {
             let status = self.status();
             if status.applied >= last && status.snapshot < last {
-                self.snapshot().await?;
+                self.trigger_snapshot().await?;
             }
-            sleep(POLL).await;
+            sleep(PURGE_POLL_INTERVAL).await;
             if !path.exists() {
                 return Ok(true);
             }
@@ -82,7 +82,7 @@ impl Consensus {
         while is_last() {
             let mut log = self.log.log.write();
             let Some(vote) = log.log_state().vote().cloned() else { break };
-            (0..FILLED_AT_ONCE).try_for_each(|_| log.save_vote(vote.clone()).map(drop))?;
+            (0..FILLER_RECORDS).try_for_each(|_| log.save_vote(vote.clone()).map(drop))?;
             log.flush(false, None)?;
             log.wait_worker_idle()?;
         }
@@ -90,7 +90,7 @@ impl Consensus {
     }
 
     /// Writes the copy of the vote again if it is damaged. Returns that damage.
-    pub(crate) fn mend_vote(&self) -> Result<Option<Fault>, Fault> {
-        self.log.vote.mend()
+    pub(crate) fn repair_vote_copy(&self) -> Result<Option<Fault>, Fault> {
+        self.log.vote_copy.repair()
     }
 }

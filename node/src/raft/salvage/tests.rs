@@ -13,12 +13,12 @@ fn id(index: u64) -> LogId {
 
 fn stored(id: LogId) -> (StoredLogId, StoredEntry) {
     let payload = EntryPayload::Normal(Batch::from_bytes(Bytes::from(format!("{id:?}"))));
-    (StoredLogId(id), StoredEntry(Entry { log_id: types::log_id(id), payload }))
+    (StoredLogId(id), StoredEntry(Entry { log_id: types::to_raft_log_id(id), payload }))
 }
 
 /// A log in several files, whose last entry is not committed.
-fn written() -> (tempfile::TempDir, PathBuf) {
-    let root = memory();
+fn write_log() -> (tempfile::TempDir, PathBuf) {
+    let root = temp_dir();
     let dir = root.path().join("log");
     let store = LogStore::open(&dir, 1, SETTINGS).expect("a log");
     let mut log = store.log.write();
@@ -30,18 +30,18 @@ fn written() -> (tempfile::TempDir, PathBuf) {
         log.append([stored(id(index))]).expect("appended");
         log.commit(StoredLogId(id(index.min(LAST - 1)))).expect("committed");
     }
-    store.durable(log).expect("flushed").blocking_recv().expect("an answer").expect("synced");
-    store.vote.write(VOTE).expect("written");
+    store.sync(log).expect("flushed").blocking_recv().expect("an answer").expect("synced");
+    store.vote_copy.write(VOTE).expect("written");
     (root, dir)
 }
 
-fn memory() -> tempfile::TempDir {
+fn temp_dir() -> tempfile::TempDir {
     tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir()).expect("a folder")
 }
 
-fn flip(path: &Path, at: usize) {
+fn flip(path: &Path, offset: usize) {
     let mut bytes = std::fs::read(path).expect("read");
-    bytes[at] ^= 1 << (at % 8);
+    bytes[offset] ^= 1 << (offset % 8);
     std::fs::write(path, bytes).expect("written");
 }
 
@@ -54,36 +54,36 @@ fn ids(dir: &Path) -> (Option<VoteBytes>, u64, Vec<LogId>) {
 
 #[test]
 fn a_new_log_keeps_the_vote_and_every_entry_that_the_state_lacks_whichever_byte_is_damaged() {
-    let (_root, whole) = written();
-    let mut mended = 0;
+    let (_root, intact) = write_log();
+    let mut repaired = 0;
     let mut unknown = 0;
-    let found = log_files(&whole).expect("its files");
-    assert!(found.len() > 2 && !Salvage::read(&whole).expect("read").is_damaged());
+    let found = log_files(&intact).expect("its files");
+    assert!(found.len() > 2 && !Salvage::read(&intact).expect("read").is_damaged());
     for (number, (_, path)) in found.iter().enumerate() {
-        for at in (0..std::fs::read(path).expect("read").len()).step_by(5) {
-            let (_root, dir) = written();
-            flip(&log_files(&dir).expect("its files")[number].1, at);
+        for offset in (0..std::fs::read(path).expect("read").len()).step_by(5) {
+            let (_root, dir) = write_log();
+            flip(&log_files(&dir).expect("its files")[number].1, offset);
             let salvage = Salvage::read(&dir).expect("read");
-            let Some(needs) = salvage.needs() else {
+            let Some(required) = salvage.required_index() else {
                 assert!(salvage.last().is_some_and(|last| last.index >= LAST - 1), "only the end is unknown");
                 unknown += 1;
                 continue;
             };
-            salvage.rewrite(1, Some(id(needs)), SETTINGS).expect("written");
+            salvage.rewrite(1, Some(id(required)), SETTINGS).expect("written");
             assert_eq!(
                 ids(&dir),
-                (Some(VOTE), needs, (needs + 1..=LAST).map(id).collect()),
-                "{number} at {at}"
+                (Some(VOTE), required, (required + 1..=LAST).map(id).collect()),
+                "{number} at {offset}"
             );
-            mended += 1;
+            repaired += 1;
         }
     }
-    assert!(unknown > 0 && mended > 5 * unknown, "{mended} mended, {unknown} not");
+    assert!(unknown > 0 && repaired > 5 * unknown, "{repaired} mended, {unknown} not");
 }
 
 #[test]
 fn entries_behind_an_overruled_one_are_dropped_and_the_vote_never_goes_back() {
-    let (_root, dir) = written();
+    let (_root, dir) = write_log();
     let applied = LogId { term: 4, node: 3, index: 8 };
     Salvage::read(&dir).expect("read").rewrite(1, Some(applied), SETTINGS).expect("written");
     assert_eq!(ids(&dir), (Some(VoteBytes { term: 4, node: 3, committed: false }), 8, vec![]));
@@ -93,21 +93,24 @@ fn entries_behind_an_overruled_one_are_dropped_and_the_vote_never_goes_back() {
 
 #[test]
 fn damaged_logs_complete_one_another_without_an_overruled_entry() {
-    let (_root, whole) = written();
-    let found = log_files(&whole).expect("its files");
-    let damaged = |number: usize, at| {
-        let (root, dir) = written();
-        flip(&log_files(&dir).expect("its files")[number].1, at);
+    let (_root, intact) = write_log();
+    let found = log_files(&intact).expect("its files");
+    let damaged = |number: usize, offset| {
+        let (root, dir) = write_log();
+        flip(&log_files(&dir).expect("its files")[number].1, offset);
         (Salvage::read(&dir).expect("read"), root)
     };
     let (other, _root) = damaged(0, 0);
     for (number, (_, path)) in found.iter().enumerate().skip(1) {
-        for at in (0..std::fs::read(path).expect("read").len()).step_by(17) {
-            let (one, _root) = damaged(number, at);
+        for offset in (0..std::fs::read(path).expect("read").len()).step_by(17) {
+            let (first, _root) = damaged(number, offset);
             for index in 0..=LAST {
-                let of = |logs: &[&Salvage]| Salvage::entry_of(logs, index).map(|placed| placed.id);
-                assert!(of(&[&one]).is_none_or(|found| found == id(index)), "{number} at {at}: {index}");
-                assert_eq!(of(&[&one, &other]), Some(id(index)), "{number} at {at}");
+                let of = |logs: &[&Salvage]| Salvage::entry_of(logs, index).map(|location| location.id);
+                assert!(
+                    of(&[&first]).is_none_or(|found| found == id(index)),
+                    "{number} at {offset}: {index}"
+                );
+                assert_eq!(of(&[&first, &other]), Some(id(index)), "{number} at {offset}");
             }
         }
     }

@@ -4,7 +4,7 @@
 //! memory, and payments go on meanwhile.
 
 use super::{Answered, QueryCall, absent, bad};
-use crate::service::visibility::Parties;
+use crate::service::authorization::Parties;
 use crate::service::{fault_status, task_status};
 use crate::shared::{Shared, until_stop};
 use ::ledger::Caller;
@@ -21,34 +21,34 @@ use tonic::Status;
 use tonic::codegen::BoxStream;
 
 /// The persons that are examined in one step. A message has no more rows.
-const STEP: usize = 4_096;
+const PERSONS_PER_STEP: usize = 4_096;
 /// The longest time between two messages, once the first one is sent.
-const BEAT: Duration = Duration::from_secs(2);
+const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(2);
 /// The longest time that a client may take for one message. Others wait for its turn.
-const READING_MAX: Duration = Duration::from_secs(120);
+const SEND_TIMEOUT: Duration = Duration::from_secs(120);
 
-type Replies = mpsc::Sender<Answered<pb::ListAccountsResponse>>;
+type ResponseSender = mpsc::Sender<Answered<pb::ListAccountsResponse>>;
 
 impl QueryCall<'_> {
-    pub async fn get_booking(&self, asked: pb::GetBookingRequest) -> Answered<pb::GetBookingResponse> {
-        let area = wire::area_from_proto("area", &asked.area).map_err(bad)?;
-        let reference = wire::reference_from_proto("reference", &asked.reference).map_err(bad)?;
-        let (state, header) = self.state(asked.consistency).await?;
+    pub async fn get_booking(&self, request: pb::GetBookingRequest) -> Answered<pb::GetBookingResponse> {
+        let area = wire::area_from_proto("area", &request.area).map_err(bad)?;
+        let reference = wire::reference_from_proto("reference", &request.reference).map_err(bad)?;
+        let (state, header) = self.state(request.consistency).await?;
         // The reference stays the area's when the person has left.
-        let is_own = self.viewer.is_among(&state, &Parties::area(area));
+        let is_own = self.viewer.is_party(&state, &Parties::area(area));
         let record = state.bookings.get((area, BookingName::Reference(reference)));
-        let record = record.filter(|record| is_own || self.viewer.sees(&state, record.person));
+        let record = record.filter(|record| is_own || self.viewer.may_see(&state, record.person));
         let record = record.ok_or_else(|| absent("the area has not used this reference"))?;
-        self.note_look_at(&state, record.person);
+        self.note_access_to(&state, record.person);
         let booking = Some(wire::booking_to_proto(&state, area, Some(reference), record));
         Ok(pb::GetBookingResponse { header, booking })
     }
 
     pub async fn list_accounts(
         &self,
-        asked: pb::ListAccountsRequest,
+        request: pb::ListAccountsRequest,
     ) -> Answered<BoxStream<pb::ListAccountsResponse>> {
-        let keeper = match &asked.keeper {
+        let keeper = match &request.keeper {
             Some(list_accounts_request::Keeper::Area(code)) => {
                 Keeper::Area(wire::area_from_proto("area", code).map_err(bad)?)
             }
@@ -57,35 +57,35 @@ impl QueryCall<'_> {
             }
             None => return Err(status::bad_field("keeper", "is missing: give area or province")),
         };
-        self.shared.fresh(asked.consistency.as_ref()).await?;
+        self.shared.wait_until_fresh(request.consistency.as_ref()).await?;
         self.check_keeper(keeper)?;
-        self.note_look(&match keeper {
+        self.note_access(&match keeper {
             Keeper::Area(area) => format!("the accounts of {area}"),
             Keeper::Province(province) => format!("the accounts of {province}"),
         });
-        let turn = self.shared.account_lists.clone().try_acquire_owned();
-        let turn = turn
+        let permit = self.shared.account_lists.clone().try_acquire_owned();
+        let permit = permit
             .map_err(|_| status::status(Reason::Overloaded, "too many lists of accounts are being read"))?;
-        let (replies, answers) = mpsc::channel(1);
+        let (sender, receiver) = mpsc::channel(1);
         let shared = self.shared.clone();
         platform::spawn(async move {
-            let sent = tokio::select! {
-                sent = send_accounts(&shared, keeper, asked.totals_only, &replies) => sent,
+            let result = tokio::select! {
+                result = send_accounts(&shared, keeper, request.totals_only, &sender) => result,
                 () = until_stop(shared.stopping.clone()) => Err(status::status(Reason::NodeStopping, "")),
             };
-            drop((turn, shared));
-            if let Err(status) = sent {
+            drop((permit, shared));
+            if let Err(status) = result {
                 // The client may have gone.
-                replies.send(Err(status)).await.ok();
+                sender.send(Err(status)).await.ok();
             }
         });
-        Ok(ReceiverStream::new(answers).boxed())
+        Ok(ReceiverStream::new(receiver).boxed())
     }
 
     /// Refuses the accounts of others. Refuses unknown codes, too, because an empty list would hide a typing error.
     fn check_keeper(&self, keeper: Keeper) -> Answered<()> {
         let state = self.shared.reader()?;
-        let (caller, is_known, text) = match keeper {
+        let (caller, is_known, message) = match keeper {
             Keeper::Area(area) => {
                 (Caller::Agency(area), state.areas.get(area).is_some(), "the area is not registered")
             }
@@ -96,11 +96,11 @@ impl QueryCall<'_> {
             ),
         };
         if !self.viewer.reads_for(&state, &caller) {
-            let text =
+            let message =
                 "accounts are listed for the area that keeps them, its province, the nation and auditors";
-            return Err(status::status(Reason::CallerNotYours, text));
+            return Err(status::status(Reason::CallerNotYours, message));
         }
-        if is_known { Ok(()) } else { Err(absent(text)) }
+        if is_known { Ok(()) } else { Err(absent(message)) }
     }
 }
 
@@ -109,41 +109,42 @@ async fn send_accounts(
     shared: &Shared,
     keeper: Keeper,
     totals_only: bool,
-    replies: &Replies,
+    sender: &ResponseSender,
 ) -> Answered<()> {
     let state = shared.state.clone();
-    let mut still =
-        platform::blocking(move || state.still()).await.map_err(task_status)?.map_err(fault_status)?;
+    let mut view =
+        platform::blocking(move || state.read_view()).await.map_err(task_status)?.map_err(fault_status)?;
     let header = Some(pb::ReplyHeader {
-        index: still.applied.index(),
-        ledger_time: Some(wire::stamp_to_proto(still.applied.time)),
+        index: view.applied.index(),
+        ledger_time: Some(wire::stamp_to_proto(view.applied.time)),
         ..shared.reply_header(&shared.reader()?)
     });
     let send = async |rows, totals: Option<pb::AccountTotals>| {
         let message = pb::ListAccountsResponse { header, rows, last: totals.is_some(), totals };
-        match timeout(READING_MAX, replies.send(Ok(message))).await {
+        match timeout(SEND_TIMEOUT, sender.send(Ok(message))).await {
             Ok(sent) => sent.map_err(|_| Status::cancelled("the client has gone")),
             Err(_) => Err(status::status(Reason::AnswerLate, "the list was not read in time")),
         }
     };
     send(Vec::new(), None).await?;
-    let persons = still.read(|state| state.persons.len());
+    let persons = view.read(|state| state.persons.len());
     let mut sums = AccountSums::default();
     let mut sent = Instant::now();
-    for first in (0..persons).step_by(STEP) {
+    for first in (0..persons).step_by(PERSONS_PER_STEP) {
         let step = platform::blocking(move || {
             let mut rows = Vec::new();
-            still.read(|state| {
-                for (person, account) in accounts(state, keeper, first..persons.min(first + STEP)) {
+            view.read(|state| {
+                for (person, account) in accounts(state, keeper, first..persons.min(first + PERSONS_PER_STEP))
+                {
                     sums.add(&account);
                     rows.extend((!totals_only).then(|| wire::account_row_to_proto(person, &account)));
                 }
             });
-            (still, sums, rows)
+            (view, sums, rows)
         });
         let rows;
-        (still, sums, rows) = step.await.map_err(task_status)?;
-        if !rows.is_empty() || sent.elapsed() >= BEAT {
+        (view, sums, rows) = step.await.map_err(task_status)?;
+        if !rows.is_empty() || sent.elapsed() >= KEEP_ALIVE_INTERVAL {
             send(rows, None).await?;
             sent = Instant::now();
         }

@@ -1,7 +1,7 @@
 //! The query for what the ledger did lately.
 
 use super::{Answered, QueryCall, bad};
-use crate::health::activity::SECONDS;
+use crate::health::activity::ACTIVITY_SECONDS;
 use crate::service::fault_status;
 use ::ledger::state::{Payee, PaymentNo, PaymentRecord};
 use ::ledger::{Day, Fen, Institution, PaymentId, Position, State};
@@ -9,9 +9,9 @@ use proto::v1 as pb;
 
 /// The most payments that are listed, the most that are searched for them, and the most of one step. Entries are applied
 /// between two steps.
-const LISTED: usize = 100;
-const SEARCHED: usize = 10_000;
-const STEP: usize = 500;
+const MAX_LISTED_PAYMENTS: usize = 100;
+const MAX_SCANNED_PAYMENTS: usize = 10_000;
+const PAYMENTS_PER_STEP: usize = 500;
 
 /// The payments that are wanted.
 struct Filter {
@@ -22,7 +22,7 @@ struct Filter {
 }
 
 impl Filter {
-    fn fits(&self, payment: &PaymentRecord) -> bool {
+    fn matches(&self, payment: &PaymentRecord) -> bool {
         let is_payee =
             |code| matches!(payment.payee, Payee::Institution(institution, _) if institution == code);
         self.institution.is_none_or(is_payee)
@@ -42,72 +42,74 @@ impl Filter {
         let before = before.min(PaymentId(Position { index: until, offset: 0 }));
         state
             .payments
-            .before(before)
+            .numbers_before(before)
             .rev()
             .take_while(move |number| state.payments.key(*number).0.index >= from)
     }
 }
 
 /// Reads a field that may be empty.
-fn if_given<T>(text: &str, read: impl Fn(&str) -> Result<T, wire::BadField>) -> Answered<Option<T>> {
-    (!text.is_empty()).then(|| read(text)).transpose().map_err(bad)
+fn parse_optional<T>(text: &str, parse: impl Fn(&str) -> Result<T, wire::BadField>) -> Answered<Option<T>> {
+    (!text.is_empty()).then(|| parse(text)).transpose().map_err(bad)
 }
 
 impl QueryCall<'_> {
-    pub async fn get_activity(&self, asked: pb::GetActivityRequest) -> Answered<pb::GetActivityResponse> {
+    pub async fn get_activity(&self, request: pb::GetActivityRequest) -> Answered<pb::GetActivityResponse> {
         let filter = Filter {
-            institution: if_given(&asked.institution, |code| {
+            institution: parse_optional(&request.institution, |code| {
                 wire::institution_from_proto("institution", code)
             })?,
-            amount: if_given(&asked.amount, |amount| wire::amount_from_proto("amount", amount))?,
-            day: if_given(&asked.day, |day| wire::day_from_proto("day", day))?,
-            state: asked.state(),
+            amount: parse_optional(&request.amount, |amount| wire::amount_from_proto("amount", amount))?,
+            day: parse_optional(&request.day, |day| wire::day_from_proto("day", day))?,
+            state: request.state(),
         };
-        let before = if_given(&asked.before, |payment| wire::payment_from_proto("before", payment))?;
+        let before = parse_optional(&request.before, |payment| wire::payment_from_proto("before", payment))?;
         let before = before.unwrap_or(PaymentId(Position { index: u64::MAX, offset: 0 }));
-        let (latest, older) = self.latest(&filter, before, LISTED.min(asked.latest as usize))?;
-        let figures = if self.viewer.identity().is_watching() { self.figures()? } else { Default::default() };
+        let (latest, older) =
+            self.latest_payments(&filter, before, MAX_LISTED_PAYMENTS.min(request.latest as usize))?;
+        let figures =
+            if self.viewer.identity().may_monitor() { self.national_figures()? } else { Default::default() };
         let header = Some(self.shared.reply_header(&self.shared.reader()?));
         Ok(pb::GetActivityResponse { header, latest, older, ..figures })
     }
 
     /// The latest payments that the viewer may see, and the oldest one that was searched if there are older ones.
-    fn latest(
+    fn latest_payments(
         &self,
         filter: &Filter,
         mut before: PaymentId,
-        wanted: usize,
+        limit: usize,
     ) -> Answered<(Vec<pb::Payment>, String)> {
         let mut latest = Vec::new();
-        let mut searched = 0;
-        while latest.len() < wanted && searched < SEARCHED {
+        let mut scanned = 0;
+        while latest.len() < limit && scanned < MAX_SCANNED_PAYMENTS {
             let state = self.shared.reader()?;
-            for number in filter.candidates(&state, before).take(STEP) {
+            for number in filter.candidates(&state, before).take(PAYMENTS_PER_STEP) {
                 before = state.payments.key(number);
-                if filter.fits(&state.payments[number]) && self.shows(&state, number) {
-                    latest.push(self.payment(&state, number));
+                if filter.matches(&state.payments[number]) && self.shows(&state, number) {
+                    latest.push(self.payment_details(&state, number));
                 }
-                if latest.len() == wanted {
+                if latest.len() == limit {
                     break;
                 }
             }
             if filter.candidates(&state, before).next().is_none() {
                 return Ok((latest, String::new()));
             }
-            searched += STEP;
+            scanned += PAYMENTS_PER_STEP;
         }
-        Ok((latest, if searched == 0 { String::new() } else { before.0.to_string() }))
+        Ok((latest, if scanned == 0 { String::new() } else { before.0.to_string() }))
     }
 
     /// The figures of the whole nation.
-    fn figures(&self) -> Answered<pb::GetActivityResponse> {
+    fn national_figures(&self) -> Answered<pb::GetActivityResponse> {
         let shared = &self.shared;
         let now = shared.consensus.time();
         let recent = shared.activity.recent(&shared.state, now).map_err(fault_status)?;
         let refused = shared.state.decisions().refused_by_second;
         let until = now.0 / 1_000;
-        let refusals = until.saturating_sub(SECONDS)..until;
-        let sees_sums = self.viewer.check_is_province().is_ok();
+        let refusals = until.saturating_sub(ACTIVITY_SECONDS)..until;
+        let sees_sums = self.viewer.authorize_area_sums().is_ok();
         let flows = recent.flows.into_iter().filter(|_| sees_sums);
         let reader = shared.reader()?;
         let midnight = now.day().start();

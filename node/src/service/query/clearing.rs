@@ -1,22 +1,22 @@
 //! Queries for obligations, clearing lines, positions, prepayment funds and statistics.
 
-use super::pages::{page, page_rows, read_token};
+use super::pagination::{page_rows, read_token, scan_page};
 use super::{Answered, QueryCall, absent, bad};
-use crate::service::visibility::Parties;
+use crate::service::authorization::Parties;
 use ::ledger::query::{clearing, statistics};
 use ::ledger::{Area, Province};
 use proto::v1 as pb;
 
 /// A filter by the provinces of payer and payee. None matches all.
-struct Wanted {
+struct PartyFilter {
     payer: Option<Province>,
     payee: Option<Province>,
     either: Option<Province>,
     area: Option<Area>,
 }
 
-impl Wanted {
-    fn fits(&self, payer: Area, payee: Area) -> bool {
+impl PartyFilter {
+    fn matches(&self, payer: Area, payee: Area) -> bool {
         let has_area = self.area.is_none_or(|area| payer == area || payee == area);
         let payer = payer.province();
         let payee = payee.province();
@@ -34,79 +34,84 @@ impl QueryCall<'_> {
             return Ok((None, false));
         }
         let area = wire::area_from_proto("area", area).map_err(bad)?;
-        Ok((Some(area), self.viewer.is_among(&*self.shared.reader()?, &Parties::area(area))))
+        Ok((Some(area), self.viewer.is_party(&*self.shared.reader()?, &Parties::area(area))))
     }
 
     pub async fn list_obligations(
         &self,
-        asked: pb::ListObligationsRequest,
+        request: pb::ListObligationsRequest,
     ) -> Answered<pb::ListObligationsResponse> {
-        let month = wire::month_from_proto("month", &asked.month).map_err(bad)?;
-        let (area, is_own) = self.area_filter(&asked.area)?;
-        let wanted = Wanted {
+        let month = wire::month_from_proto("month", &request.month).map_err(bad)?;
+        let (area, is_own) = self.area_filter(&request.area)?;
+        let parties = PartyFilter {
             area,
-            payer: wire::province_if_given("payer_province", &asked.payer_province).map_err(bad)?,
-            payee: wire::province_if_given("payee_province", &asked.payee_province).map_err(bad)?,
+            payer: wire::province_if_given("payer_province", &request.payer_province).map_err(bad)?,
+            payee: wire::province_if_given("payee_province", &request.payee_province).map_err(bad)?,
             either: None,
         };
         if !is_own {
-            self.viewer.check_is_province()?;
+            self.viewer.authorize_area_sums()?;
         }
         let filter = format!(
             "obligations {} {} {}{}",
-            asked.month, asked.payer_province, asked.payee_province, asked.area
+            request.month, request.payer_province, request.payee_province, request.area
         );
-        let behind = read_token::<Option<_>>(&filter, &asked.page_token)?.flatten();
-        let (reader, header) = self.state(asked.consistency).await?;
-        let (obligations, next_page_token) = page(
+        let after = read_token::<Option<_>>(&filter, &request.page_token)?.flatten();
+        let (reader, header) = self.state(request.consistency).await?;
+        let (obligations, next_page_token) = scan_page(
             &filter,
-            behind,
-            page_rows(asked.page_size),
-            |behind, most| clearing::obligations(&reader, month, behind, most),
+            after,
+            page_rows(request.page_size),
+            |after, limit| clearing::obligations(&reader, month, after, limit),
             |row| (row.payer, row.payee, row.usage),
-            |row| wanted.fits(row.payer, row.payee).then(|| wire::obligation_to_proto(month, row)),
+            |row| parties.matches(row.payer, row.payee).then(|| wire::obligation_to_proto(month, row)),
         );
         Ok(pb::ListObligationsResponse { header, obligations, next_page_token })
     }
 
-    pub async fn list_clearing(&self, asked: pb::ListClearingRequest) -> Answered<pb::ListClearingResponse> {
-        let month = wire::month_from_proto("month", &asked.month).map_err(bad)?;
-        let (area, is_own) = self.area_filter(&asked.area)?;
-        let wanted = Wanted {
+    pub async fn list_clearing(
+        &self,
+        request: pb::ListClearingRequest,
+    ) -> Answered<pb::ListClearingResponse> {
+        let month = wire::month_from_proto("month", &request.month).map_err(bad)?;
+        let (area, is_own) = self.area_filter(&request.area)?;
+        let parties = PartyFilter {
             area,
-            payer: wire::province_if_given("payer_province", &asked.payer_province).map_err(bad)?,
-            payee: wire::province_if_given("payee_province", &asked.payee_province).map_err(bad)?,
-            either: wire::province_if_given("province", &asked.province).map_err(bad)?,
+            payer: wire::province_if_given("payer_province", &request.payer_province).map_err(bad)?,
+            payee: wire::province_if_given("payee_province", &request.payee_province).map_err(bad)?,
+            either: wire::province_if_given("province", &request.province).map_err(bad)?,
         };
         if !is_own {
-            self.viewer.check_is_province()?;
+            self.viewer.authorize_area_sums()?;
         }
-        let pb::ListClearingRequest { payer_province, payee_province, province, .. } = &asked;
-        let filter =
-            format!("clearing {} {payer_province} {payee_province} {province}{}", asked.month, asked.area);
-        let behind = read_token::<Option<_>>(&filter, &asked.page_token)?.flatten();
-        let (reader, header) = self.state(asked.consistency).await?;
+        let pb::ListClearingRequest { payer_province, payee_province, province, .. } = &request;
+        let filter = format!(
+            "clearing {} {payer_province} {payee_province} {province}{}",
+            request.month, request.area
+        );
+        let after = read_token::<Option<_>>(&filter, &request.page_token)?.flatten();
+        let (reader, header) = self.state(request.consistency).await?;
         if reader.periods.get(month).is_none_or(|period| period.closed.is_none()) {
             return Err(absent("the month is not closed: it has obligations, but no lines yet"));
         }
-        let (lines, next_page_token) = page(
+        let (lines, next_page_token) = scan_page(
             &filter,
-            behind,
-            page_rows(asked.page_size),
-            |behind, most| clearing::lines(&reader, month, behind, most),
+            after,
+            page_rows(request.page_size),
+            |after, limit| clearing::lines(&reader, month, after, limit),
             |row| (row.payer, row.payee),
-            |row| wanted.fits(row.payer, row.payee).then(|| wire::line_to_proto(month, row)),
+            |row| parties.matches(row.payer, row.payee).then(|| wire::line_to_proto(month, row)),
         );
         Ok(pb::ListClearingResponse { header, lines, next_page_token })
     }
 
     pub async fn list_province_clearing(
         &self,
-        asked: pb::ListProvinceClearingRequest,
+        request: pb::ListProvinceClearingRequest,
     ) -> Answered<pb::ListProvinceClearingResponse> {
-        let month = wire::month_from_proto("month", &asked.month).map_err(bad)?;
-        self.viewer.check_is_province()?;
-        let (reader, header) = self.state(asked.consistency).await?;
+        let month = wire::month_from_proto("month", &request.month).map_err(bad)?;
+        self.viewer.authorize_area_sums()?;
+        let (reader, header) = self.state(request.consistency).await?;
         let lines = clearing::province_lines(&reader, month);
         Ok(pb::ListProvinceClearingResponse {
             header,
@@ -116,10 +121,10 @@ impl QueryCall<'_> {
 
     pub async fn list_positions(
         &self,
-        asked: pb::ListPositionsRequest,
+        request: pb::ListPositionsRequest,
     ) -> Answered<pb::ListPositionsResponse> {
-        let month = wire::month_from_proto("month", &asked.month).map_err(bad)?;
-        let (reader, header) = self.state(asked.consistency).await?;
+        let month = wire::month_from_proto("month", &request.month).map_err(bad)?;
+        let (reader, header) = self.state(request.consistency).await?;
         let found = clearing::positions(&reader, month);
         Ok(pb::ListPositionsResponse {
             header,
@@ -128,14 +133,14 @@ impl QueryCall<'_> {
         })
     }
 
-    pub async fn get_fund(&self, asked: pb::GetFundRequest) -> Answered<pb::GetFundResponse> {
-        let province = wire::province_from_proto("province", &asked.province).map_err(bad)?;
-        self.viewer.check_provinces(&*self.shared.reader()?, &[Some(province)])?;
-        let month = match asked.month.as_str() {
+    pub async fn get_fund(&self, request: pb::GetFundRequest) -> Answered<pb::GetFundResponse> {
+        let province = wire::province_from_proto("province", &request.province).map_err(bad)?;
+        self.viewer.authorize_provinces(&*self.shared.reader()?, &[Some(province)])?;
+        let month = match request.month.as_str() {
             "" => None,
             month => Some(wire::month_from_proto("month", month).map_err(bad)?),
         };
-        let (reader, header) = self.state(asked.consistency).await?;
+        let (reader, header) = self.state(request.consistency).await?;
         let ledger = reader.ledger.as_ref().ok_or_else(|| absent("the ledger has not begun"))?;
         let month = month.unwrap_or(ledger.now.month());
         let usage = clearing::fund_usage(&reader, month, province);
@@ -146,17 +151,17 @@ impl QueryCall<'_> {
 
     pub async fn get_statistics(
         &self,
-        asked: pb::GetStatisticsRequest,
+        request: pb::GetStatisticsRequest,
     ) -> Answered<pb::GetStatisticsResponse> {
-        let until = wire::month_from_proto("until", &asked.until).map_err(bad)?;
-        let (reader, header) = self.state(asked.consistency).await?;
+        let until = wire::month_from_proto("until", &request.until).map_err(bad)?;
+        let (reader, header) = self.state(request.consistency).await?;
         let statistics = Some(wire::statistics_to_proto(&statistics::report(&reader, until)));
         Ok(pb::GetStatisticsResponse { header, statistics })
     }
 
-    pub async fn get_period(&self, asked: pb::GetPeriodRequest) -> Answered<pb::GetPeriodResponse> {
-        let month = wire::month_from_proto("month", &asked.month).map_err(bad)?;
-        let (reader, header) = self.state(asked.consistency).await?;
+    pub async fn get_period(&self, request: pb::GetPeriodRequest) -> Answered<pb::GetPeriodResponse> {
+        let month = wire::month_from_proto("month", &request.month).map_err(bad)?;
+        let (reader, header) = self.state(request.consistency).await?;
         let record = reader.periods.get(month);
         let record = record.ok_or_else(|| absent("the month is neither closed nor being closed"))?;
         let period = Some(wire::period_to_proto(month, record));

@@ -1,40 +1,40 @@
 //! Queries for the movements of a month.
 
-use super::pages::{make_token, page_rows, read_token};
+use super::pagination::{make_token, page_rows, read_token};
 use super::{Answered, QueryCall, bad};
 use ::ledger::query::movements::{MovementPage, PageLimits, page};
 use ::ledger::{Month, Position, Province};
 use proto::v1 as pb;
 
 /// The most transactions that are examined in one step, and the most steps of one call.
-const STEP: usize = 1_000;
-const STEPS_MAX: usize = 10;
+const TRANSACTIONS_PER_STEP: usize = 1_000;
+const MAX_STEPS: usize = 10;
 
 impl QueryCall<'_> {
     pub async fn list_movements(
         &self,
-        asked: pb::ListMovementsRequest,
+        request: pb::ListMovementsRequest,
     ) -> Answered<pb::ListMovementsResponse> {
-        let month = wire::month_from_proto("month", &asked.month).map_err(bad)?;
-        let province = wire::province_if_given("province", &asked.province).map_err(bad)?;
-        let (area, is_own) = self.area_filter(&asked.area)?;
+        let month = wire::month_from_proto("month", &request.month).map_err(bad)?;
+        let province = wire::province_if_given("province", &request.province).map_err(bad)?;
+        let (area, is_own) = self.area_filter(&request.area)?;
         if !is_own {
-            self.viewer.check_provinces(&*self.shared.reader()?, &[province])?;
+            self.viewer.authorize_provinces(&*self.shared.reader()?, &[province])?;
         }
         let province = province.or(area.map(|area| area.province()));
-        let filter = format!("movements {} {}{}", asked.month, asked.province, asked.area);
+        let filter = format!("movements {} {}{}", request.month, request.province, request.area);
         // The next page begins after a transaction, of whatever kind.
-        let after = read_token(&filter, &asked.page_token)?;
-        let most = page_rows(asked.page_size);
-        self.note_look(&format!("the payments between areas in {}", asked.month));
-        self.shared.fresh(asked.consistency.as_ref()).await?;
+        let after = read_token(&filter, &request.page_token)?;
+        let limit = page_rows(request.page_size);
+        self.note_access(&format!("the payments between areas in {}", request.month));
+        self.shared.wait_until_fresh(request.consistency.as_ref()).await?;
         let header = self.shared.reply_header(&self.shared.reader()?);
-        let mut found = self.filled(month, province, after, most)?;
+        let mut found = self.fill_page(month, province, after, limit)?;
         // New entries may have been applied meanwhile. They are behind the index in the header, so
         // they are left out.
-        let known = found.rows.partition_point(|row| row.position.index <= header.index);
-        if known < found.rows.len() {
-            found.rows.truncate(known);
+        let covered = found.rows.partition_point(|row| row.position.index <= header.index);
+        if covered < found.rows.len() {
+            found.rows.truncate(covered);
             found.next = None;
         }
         found.rows.retain(|row| area.is_none_or(|area| row.payer == area || row.payee == area));
@@ -48,21 +48,24 @@ impl QueryCall<'_> {
     }
 
     /// Fills a page in several steps, so that entries can be applied in between.
-    fn filled(
+    fn fill_page(
         &self,
         month: Month,
         province: Option<Province>,
         after: Option<Position>,
-        most: usize,
+        limit: usize,
     ) -> Answered<MovementPage> {
         let mut found = MovementPage { rows: Vec::new(), next: after };
-        for _ in 0..STEPS_MAX {
-            let left = PageLimits { transactions: STEP, rows: most.saturating_sub(found.rows.len()) };
+        for _ in 0..MAX_STEPS {
+            let limits = PageLimits {
+                transactions: TRANSACTIONS_PER_STEP,
+                rows: limit.saturating_sub(found.rows.len()),
+            };
             let MovementPage { rows, next } =
-                page(&*self.shared.reader()?, month, province, found.next, left);
+                page(&*self.shared.reader()?, month, province, found.next, limits);
             found.rows.extend(rows);
             found.next = next;
-            if next.is_none() || found.rows.len() >= most {
+            if next.is_none() || found.rows.len() >= limit {
                 break;
             }
         }

@@ -1,7 +1,7 @@
 //! Queries for single payments, and a payment with all that the viewer may know of it.
 
 use super::{Answered, QueryCall, absent, bad};
-use crate::service::visibility::Parties;
+use crate::service::authorization::Parties;
 use ::ledger::query::sources::{Obstacle, obstacles};
 use ::ledger::query::{history, movements};
 use ::ledger::state::{PaymentNo, RefundNo, Spent};
@@ -10,22 +10,22 @@ use proto::v1 as pb;
 use std::collections::BTreeSet;
 
 /// The most refunds of one payment that are read.
-const REFUNDS_MAX: usize = 1_000;
+const MAX_REFUNDS: usize = 1_000;
 
 impl QueryCall<'_> {
-    pub async fn get_payment(&self, asked: pb::GetPaymentRequest) -> Answered<pb::GetPaymentResponse> {
-        let id = wire::payment_from_proto("payment", &asked.payment).map_err(bad)?;
-        let (state, header) = self.state(asked.consistency).await?;
+    pub async fn get_payment(&self, request: pb::GetPaymentRequest) -> Answered<pb::GetPaymentResponse> {
+        let id = wire::payment_from_proto("payment", &request.payment).map_err(bad)?;
+        let (state, header) = self.state(request.consistency).await?;
         let payment = state.payments.find(id).filter(|payment| self.shows(&state, *payment));
         let payment = payment.ok_or_else(|| absent("there is no such settlement"))?;
-        Ok(pb::GetPaymentResponse { header, payment: Some(self.payment(&state, payment)) })
+        Ok(pb::GetPaymentResponse { header, payment: Some(self.payment_details(&state, payment)) })
     }
 
     /// Returns an institution's payments with a reference that the viewer may see, the newest first.
-    pub async fn find_payment(&self, asked: pb::FindPaymentRequest) -> Answered<pb::FindPaymentResponse> {
-        let institution = wire::institution_from_proto("institution", &asked.institution).map_err(bad)?;
-        let reference = wire::reference_from_proto("reference", &asked.reference).map_err(bad)?;
-        let (state, header) = self.state(asked.consistency).await?;
+    pub async fn find_payment(&self, request: pb::FindPaymentRequest) -> Answered<pb::FindPaymentResponse> {
+        let institution = wire::institution_from_proto("institution", &request.institution).map_err(bad)?;
+        let reference = wire::reference_from_proto("reference", &request.reference).map_err(bad)?;
+        let (state, header) = self.state(request.consistency).await?;
         // An empty list would hide a typing error in the code.
         state.institutions.find(institution).ok_or_else(|| absent("the institution is not registered"))?;
         let found = state.invoices.get((institution, reference));
@@ -35,54 +35,55 @@ impl QueryCall<'_> {
             Spent::Held(_) => None,
         });
         let payments = referred.chain(billed).collect::<BTreeSet<PaymentNo>>().into_iter().rev();
-        let seen = payments.filter(|payment| self.shows(&state, *payment));
-        let payments = seen.map(|payment| self.payment(&state, payment)).collect();
+        let visible = payments.filter(|payment| self.shows(&state, *payment));
+        let payments = visible.map(|payment| self.payment_details(&state, payment)).collect();
         Ok(pb::FindPaymentResponse { header, payments })
     }
 
     /// A payment with the reasons for its cash, its refunds, and its shares in the clearing.
-    pub fn payment(&self, state: &State, payment: PaymentNo) -> pb::Payment {
-        let refunds: Vec<RefundNo> = history::refunds(state, payment).take(REFUNDS_MAX).collect();
-        let sees_all_lines = self.viewer.check_is_province().is_ok();
-        let shares = movements::shares(state, payment, &refunds).into_iter().map(|(key, fen)| {
-            let is_own = |area| self.viewer.is_among(state, &Parties::area(area));
+    pub fn payment_details(&self, state: &State, payment_details: PaymentNo) -> pb::Payment {
+        let refunds: Vec<RefundNo> = history::refunds(state, payment_details).take(MAX_REFUNDS).collect();
+        let sees_all_lines = self.viewer.authorize_area_sums().is_ok();
+        let shares = movements::shares(state, payment_details, &refunds).into_iter().map(|(key, fen)| {
+            let is_own = |area| self.viewer.is_party(state, &Parties::area(area));
             wire::share_to_proto(state, key, fen, sees_all_lines || is_own(key.1) || is_own(key.2))
         });
         pb::Payment {
-            obstacles: self.obstacles(state, payment),
+            obstacles: self.obstacles(state, payment_details),
             refunds: refunds.iter().rev().map(|refund| wire::refund_to_proto(state, *refund)).collect(),
-            refunds_missing: !are_all(state, payment, &refunds),
+            refunds_missing: !refunds_are_complete(state, payment_details, &refunds),
             clearing: shares.collect(),
-            ..wire::payment_to_proto(state, payment)
+            ..wire::payment_to_proto(state, payment_details)
         }
     }
 
     /// The reasons for a payment's cash. Other relatives of the patient are no business of an institution or a donor.
     fn obstacles(&self, state: &State, payment: PaymentNo) -> Vec<pb::Obstacle> {
-        let shown = obstacles(state, payment).into_iter().filter_map(|(relation, obstacle)| {
-            let written = wire::obstacle_to_proto(state, relation, obstacle);
-            let is_seen = match relation {
-                Some(relation) => self.viewer.sees(state, relation),
-                None => self.viewer.sees(state, state.payments[payment].beneficiary),
+        let visible = obstacles(state, payment).into_iter().filter_map(|(relation, obstacle)| {
+            let message = wire::obstacle_to_proto(state, relation, obstacle);
+            let is_visible = match relation {
+                Some(relation) => self.viewer.may_see(state, relation),
+                None => self.viewer.may_see(state, state.payments[payment].beneficiary),
             };
             let is_on_receipt = matches!(obstacle, Obstacle::Rule(_) | Obstacle::NoOwnMoney);
-            if is_seen {
-                Some(written)
+            if is_visible {
+                Some(message)
             } else {
-                is_on_receipt.then_some(pb::Obstacle { kinship: 0, ..written })
+                is_on_receipt.then_some(pb::Obstacle { kinship: 0, ..message })
             }
         });
-        shown.collect()
+        visible.collect()
     }
 }
 
 /// True if these refunds and undoings explain all that is refunded of a payment.
-fn are_all(state: &State, payment: PaymentNo, refunds: &[RefundNo]) -> bool {
+fn refunds_are_complete(state: &State, payment: PaymentNo, refunds: &[RefundNo]) -> bool {
     let record = &state.payments[payment];
     let wide = |amount: Fen| i128::from(amount.get());
     let records = refunds.iter().map(|refund| &state.refunds[*refund]);
-    let listed: i128 =
-        records.map(|one| if one.undoes.is_none() { wide(one.amount) } else { -wide(one.amount) }).sum();
+    let listed: i128 = records
+        .map(|refund| if refund.undoes.is_none() { wide(refund.amount) } else { -wide(refund.amount) })
+        .sum();
     refunds.last().is_none_or(|first| state.refunds[*first].previous.is_none())
-        && listed == wide(record.amount) - wide(record.left())
+        && listed == wide(record.amount) - wide(record.unrefunded())
 }

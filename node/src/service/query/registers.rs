@@ -4,8 +4,8 @@ use super::{Answered, QueryCall, absent, bad};
 use proto::v1 as pb;
 
 impl QueryCall<'_> {
-    pub async fn get_policy(&self, asked: pb::GetPolicyRequest) -> Answered<pb::GetPolicyResponse> {
-        let (reader, header) = self.state(asked.consistency).await?;
+    pub async fn get_policy(&self, request: pb::GetPolicyRequest) -> Answered<pb::GetPolicyResponse> {
+        let (reader, header) = self.state(request.consistency).await?;
         if reader.ledger.is_none() {
             return Err(absent("the ledger has not begun"));
         }
@@ -14,28 +14,28 @@ impl QueryCall<'_> {
         Ok(pb::GetPolicyResponse { header, policy, versions })
     }
 
-    pub async fn get_province(&self, asked: pb::GetProvinceRequest) -> Answered<pb::GetProvinceResponse> {
-        let province = wire::province_from_proto("province", &asked.province).map_err(bad)?;
-        let (reader, header) = self.state(asked.consistency).await?;
+    pub async fn get_province(&self, request: pb::GetProvinceRequest) -> Answered<pb::GetProvinceResponse> {
+        let province = wire::province_from_proto("province", &request.province).map_err(bad)?;
+        let (reader, header) = self.state(request.consistency).await?;
         let record = reader.provinces.get(province);
         let record = record.ok_or_else(|| absent("the province is not registered"))?;
         let province = Some(wire::province_to_proto(province, record, reader.time()));
         Ok(pb::GetProvinceResponse { header, province })
     }
 
-    pub async fn get_area(&self, asked: pb::GetAreaRequest) -> Answered<pb::GetAreaResponse> {
-        let area = wire::area_from_proto("area", &asked.area).map_err(bad)?;
-        let (reader, header) = self.state(asked.consistency).await?;
+    pub async fn get_area(&self, request: pb::GetAreaRequest) -> Answered<pb::GetAreaResponse> {
+        let area = wire::area_from_proto("area", &request.area).map_err(bad)?;
+        let (reader, header) = self.state(request.consistency).await?;
         let record = reader.areas.get(area).ok_or_else(|| absent("the area is not registered"))?;
         let area = Some(wire::area_to_proto(area, record, reader.mergers.get(area), reader.time()));
         Ok(pb::GetAreaResponse { header, area })
     }
 
-    pub async fn get_tariff(&self, asked: pb::GetTariffRequest) -> Answered<pb::GetTariffResponse> {
-        let area = wire::area_from_proto("area", &asked.area).map_err(bad)?;
-        let premium = wire::premium_from_proto("premium", asked.premium).map_err(bad)?;
-        let year = wire::year_from_proto("year", asked.year).map_err(bad)?;
-        let (reader, header) = self.state(asked.consistency).await?;
+    pub async fn get_tariff(&self, request: pb::GetTariffRequest) -> Answered<pb::GetTariffResponse> {
+        let area = wire::area_from_proto("area", &request.area).map_err(bad)?;
+        let premium = wire::premium_from_proto("premium", request.premium).map_err(bad)?;
+        let year = wire::year_from_proto("year", request.year).map_err(bad)?;
+        let (reader, header) = self.state(request.consistency).await?;
         let record = reader.tariffs.get((area, premium, year));
         // A missing tariff is a valid answer, because it has a meaning for both premiums.
         let (current, versions) = match record {
@@ -45,9 +45,9 @@ impl QueryCall<'_> {
         Ok(pb::GetTariffResponse { header, current, versions })
     }
 
-    pub async fn get_calendar(&self, asked: pb::GetCalendarRequest) -> Answered<pb::GetCalendarResponse> {
-        let year = wire::year_from_proto("year", asked.year).map_err(bad)?;
-        let (reader, header) = self.state(asked.consistency).await?;
+    pub async fn get_calendar(&self, request: pb::GetCalendarRequest) -> Answered<pb::GetCalendarResponse> {
+        let year = wire::year_from_proto("year", request.year).map_err(bad)?;
+        let (reader, header) = self.state(request.consistency).await?;
         let unset = "no calendar of this year is set: Monday to Friday are working days";
         let record = reader.calendars.get(year).ok_or_else(|| absent(unset))?;
         let calendar = Some(wire::calendar_to_proto(year, record));

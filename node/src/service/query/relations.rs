@@ -1,6 +1,6 @@
 //! Queries for the relations and balances of a person.
 
-use super::pages::{cut, make_token, page_rows, read_token};
+use super::pagination::{make_token, page_rows, read_token, truncate_page};
 use super::{Answered, QueryCall, absent, bad};
 use ::ledger::query::history::{ended_as_beneficiary, ended_as_donor};
 use ::ledger::query::relations::{given, proposed};
@@ -10,13 +10,13 @@ use proto::status;
 use proto::v1::{self as pb, Side};
 
 /// The position in a list of relations. Active relations come first, then pending proposals.
-type Place = (bool, RelationId);
+type Cursor = (bool, RelationId);
 
 impl QueryCall<'_> {
-    pub async fn get_balances(&self, asked: pb::GetBalancesRequest) -> Answered<pb::GetBalancesResponse> {
-        let person = wire::person_from_proto("person", &asked.person).map_err(bad)?;
-        let (state, header) = self.state(asked.consistency).await?;
-        let person = self.seen(&state, person)?;
+    pub async fn get_balances(&self, request: pb::GetBalancesRequest) -> Answered<pb::GetBalancesResponse> {
+        let person = wire::person_from_proto("person", &request.person).map_err(bad)?;
+        let (state, header) = self.state(request.consistency).await?;
+        let person = self.find_visible_person(&state, person)?;
         let active = |relation: RelationNo| {
             let record = &state.relations[relation];
             record.is_active().then_some(record)
@@ -32,45 +32,53 @@ impl QueryCall<'_> {
 
     pub async fn list_relations(
         &self,
-        asked: pb::ListRelationsRequest,
+        request: pb::ListRelationsRequest,
     ) -> Answered<pb::ListRelationsResponse> {
-        let person = wire::person_from_proto("person", &asked.person).map_err(bad)?;
-        let filter =
-            format!("{} {} {}", if asked.ended { "ended" } else { "relations" }, asked.person, asked.side);
-        let from: Option<Place> = read_token(&filter, &asked.page_token)?;
-        let most = page_rows(asked.page_size);
-        let (state, header) = self.state(asked.consistency).await?;
-        if asked.side() == Side::Unspecified {
+        let person = wire::person_from_proto("person", &request.person).map_err(bad)?;
+        let filter = format!(
+            "{} {} {}",
+            if request.ended { "ended" } else { "relations" },
+            request.person,
+            request.side
+        );
+        let from: Option<Cursor> = read_token(&filter, &request.page_token)?;
+        let limit = page_rows(request.page_size);
+        let (state, header) = self.state(request.consistency).await?;
+        if request.side() == Side::Unspecified {
             return Err(status::bad_field("side", "must be SIDE_DONOR or SIDE_BENEFICIARY"));
         }
-        let person = match self.seen(&state, person) {
+        let person = match self.find_visible_person(&state, person) {
             Ok(person) => person,
             // A person who is not enrolled cannot be a donor, so the list is empty.
-            Err(_) if asked.side() == Side::Donor => {
+            Err(_) if request.side() == Side::Donor => {
                 return Ok(pb::ListRelationsResponse { header, ..Default::default() });
             }
             Err(absent) => return Err(absent),
         };
-        if asked.ended {
-            let ended = if asked.side() == Side::Donor { ended_as_donor } else { ended_as_beneficiary };
+        if request.ended {
+            let ended = if request.side() == Side::Donor { ended_as_donor } else { ended_as_beneficiary };
             let after = from.and_then(|(_, relation)| state.relations.find(relation));
-            let place = |last| -> Place { (false, state.relations.key(last)) };
-            let (found, next_page_token) = cut(ended(&state, person, after, most + 1), most, &filter, place);
-            let relations = found.into_iter().map(|one| wire::relation_to_proto(&state, one)).collect();
+            let cursor_of = |last| -> Cursor { (false, state.relations.key(last)) };
+            let (found, next_page_token) =
+                truncate_page(ended(&state, person, after, limit + 1), limit, &filter, cursor_of);
+            let relations =
+                found.into_iter().map(|relation| wire::relation_to_proto(&state, relation)).collect();
             return Ok(pb::ListRelationsResponse { header, relations, next_page_token });
         }
         // One relation more than the page holds shows that there is another page.
-        let mut found: Vec<(bool, RelationNo)> = match asked.side() {
+        let mut found: Vec<(bool, RelationNo)> = match request.side() {
             Side::Donor => {
                 let from = from.and_then(|(_, relation)| state.relations.find(relation));
-                given(&state, person, from).map(|relation| (false, relation)).take(most + 1).collect()
+                given(&state, person, from).map(|relation| (false, relation)).take(limit + 1).collect()
             }
-            Side::Beneficiary | Side::Unspecified => receiving(&state, person, from, most + 1),
+            Side::Beneficiary | Side::Unspecified => {
+                relations_of_beneficiary(&state, person, from, limit + 1)
+            }
         };
         let mut next_page_token = String::new();
-        if found.len() > most {
+        if found.len() > limit {
             let (pending, next) = found.pop().expect("more than the page holds");
-            let next: Place = (pending, state.relations.key(next));
+            let next: Cursor = (pending, state.relations.key(next));
             next_page_token = make_token(&filter, &next);
         }
         let relations =
@@ -79,7 +87,7 @@ impl QueryCall<'_> {
     }
 
     /// Finds a person whom the viewer may see.
-    pub fn seen(&self, state: &State, person: Person) -> Answered<PersonNo> {
+    pub fn find_visible_person(&self, state: &State, person: Person) -> Answered<PersonNo> {
         let found = state.find_person(person).filter(|person| self.shows(state, *person));
         found.ok_or_else(|| absent("the person is not enrolled"))
     }
@@ -87,11 +95,11 @@ impl QueryCall<'_> {
 
 /// Returns a beneficiary's active relations in their order of use, then the pending proposals, from
 /// a position on.
-fn receiving(
+fn relations_of_beneficiary(
     state: &State,
     beneficiary: PersonNo,
-    from: Option<Place>,
-    most: usize,
+    from: Option<Cursor>,
+    limit: usize,
 ) -> Vec<(bool, RelationNo)> {
     let (pending, from) = match from {
         Some((pending, relation)) => (pending, state.relations.find(relation)),
@@ -103,9 +111,9 @@ fn receiving(
         None => &donors[..],
         // The relation ended meanwhile, so the rest of the active ones was already shown.
         Some(from) => {
-            donors.iter().position(|donor| *donor == from).map_or(&[][..], |place| &donors[place..])
+            donors.iter().position(|donor| *donor == from).map_or(&[][..], |position| &donors[position..])
         }
     };
     let proposed = proposed(state, beneficiary, from.filter(|_| pending)).map(|relation| (true, relation));
-    active.iter().map(|relation| (false, *relation)).chain(proposed).take(most).collect()
+    active.iter().map(|relation| (false, *relation)).chain(proposed).take(limit).collect()
 }

@@ -10,16 +10,16 @@ use tonic::codegen::{Service, http};
 use tonic::{Code, Status};
 
 /// The longest time for an answer, as gRPC writes it. Many programs of hospitals wait for 20 seconds.
-const TIMEOUT: &str = "15S";
+const GRPC_TIMEOUT: &str = "15S";
 /// The header of a gRPC message: one byte for compression, and four for the length.
-const HEAD_BYTES: usize = 5;
+const FRAME_HEADER_BYTES: usize = 5;
 
 /// The messages of a response.
-pub(super) struct Messages {
+pub(super) struct ResponseMessages {
     body: Body,
     /// The bytes of messages that were not returned yet.
     bytes: BytesMut,
-    kind: MessageDescriptor,
+    descriptor: MessageDescriptor,
 }
 
 /// Sends a message to a service of this node. `asked` is the HTTP request: it says who asks.
@@ -27,8 +27,8 @@ pub(super) async fn call(
     mut services: LimitedRoutes,
     method: &MethodDescriptor,
     message: &DynamicMessage,
-    asked: http::request::Parts,
-) -> Result<Messages, Status> {
+    http_request: http::request::Parts,
+) -> Result<ResponseMessages, Status> {
     let mut frame = BytesMut::new();
     frame.put_u8(0); // not compressed
     frame.put_u32(u32::try_from(message.encoded_len()).expect("an HTTP request is far below 4 GiB"));
@@ -37,42 +37,42 @@ pub(super) async fn call(
     let path = format!("/{}/{}", method.parent_service().full_name(), method.name());
     *request.method_mut() = http::Method::POST;
     *request.uri_mut() = path.parse().expect("names of services and methods are plain");
-    *request.extensions_mut() = asked.extensions;
+    *request.extensions_mut() = http_request.extensions;
     let headers = request.headers_mut();
     headers.insert("content-type", http::HeaderValue::from_static("application/grpc"));
     if !method.is_server_streaming() {
-        headers.insert("grpc-timeout", http::HeaderValue::from_static(TIMEOUT));
+        headers.insert("grpc-timeout", http::HeaderValue::from_static(GRPC_TIMEOUT));
     }
     for name in [proto::PERSON, proto::FILTER] {
-        if let Some(value) = asked.headers.get(name) {
+        if let Some(value) = http_request.headers.get(name) {
             headers.insert(name, value.clone());
         }
     }
 
     std::future::poll_fn(|cx| services.poll_ready(cx)).await.unwrap_or_else(|never| match never {});
     let response = services.call(request).await.unwrap_or_else(|never| match never {});
-    ended(response.headers())?;
-    Ok(Messages { body: response.into_body(), bytes: BytesMut::new(), kind: method.output() })
+    check_status(response.headers())?;
+    Ok(ResponseMessages { body: response.into_body(), bytes: BytesMut::new(), descriptor: method.output() })
 }
 
-impl Messages {
+impl ResponseMessages {
     /// Returns the next message, or none at the end.
     pub(super) async fn next(&mut self) -> Result<Option<DynamicMessage>, Status> {
         loop {
-            if let Some(message) = self.whole() {
-                let message = DynamicMessage::decode(self.kind.clone(), message);
+            if let Some(message) = self.take_frame() {
+                let message = DynamicMessage::decode(self.descriptor.clone(), message);
                 return message.map(Some).map_err(|error| Status::internal(error.to_string()));
             }
             let Some(frame) = self.body.frame().await else { return Ok(None) };
             match frame?.into_data() {
                 Ok(bytes) => self.bytes.extend_from_slice(&bytes),
-                Err(frame) => frame.trailers_ref().map_or(Ok(()), ended)?,
+                Err(frame) => frame.trailers_ref().map_or(Ok(()), check_status)?,
             }
         }
     }
 
     /// Returns the only message.
-    pub(super) async fn only(mut self) -> Result<DynamicMessage, Status> {
+    pub(super) async fn single(mut self) -> Result<DynamicMessage, Status> {
         let first = self.next().await?;
         // The status comes behind the message.
         self.next().await?;
@@ -80,17 +80,17 @@ impl Messages {
     }
 
     /// Removes a message from the received bytes if it is complete.
-    fn whole(&mut self) -> Option<Bytes> {
-        let length = self.bytes.get(1..HEAD_BYTES)?.try_into().ok().map(u32::from_be_bytes)? as usize;
-        (self.bytes.len() >= HEAD_BYTES + length).then(|| {
-            self.bytes.advance(HEAD_BYTES);
+    fn take_frame(&mut self) -> Option<Bytes> {
+        let length = self.bytes.get(1..FRAME_HEADER_BYTES)?.try_into().ok().map(u32::from_be_bytes)? as usize;
+        (self.bytes.len() >= FRAME_HEADER_BYTES + length).then(|| {
+            self.bytes.advance(FRAME_HEADER_BYTES);
             self.bytes.split_to(length).freeze()
         })
     }
 }
 
 /// Returns the error in the headers or trailers of a response.
-fn ended(headers: &http::HeaderMap) -> Result<(), Status> {
+fn check_status(headers: &http::HeaderMap) -> Result<(), Status> {
     match Status::from_header_map(headers) {
         Some(status) if status.code() != Code::Ok => Err(status),
         _ => Ok(()),

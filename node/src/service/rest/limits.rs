@@ -8,7 +8,7 @@ use proto::counted::LIST_MAX;
 use proto::v1;
 use serde_json::{Map, Value, json};
 use std::collections::{BTreeMap, BTreeSet};
-use wire::json::{POOL, Shape};
+use wire::json::{JsonCodec, POOL};
 
 const UUID: &str = "[0-9A-Fa-f]{8}(-[0-9A-Fa-f]{4}){3}-[0-9A-Fa-f]{12}";
 const UUID_V7: &str = "[0-9A-Fa-f]{8}-[0-9A-Fa-f]{4}-7[0-9A-Fa-f]{3}-[89ABab][0-9A-Fa-f]{3}-[0-9A-Fa-f]{12}";
@@ -23,7 +23,7 @@ const PERSON: &str = "6f9619ff-8b86-d011-b42d-00c04fc964ff";
 
 /// A text of each kind, with the pattern of the kind. The first text that a field accepts tells its kind, so
 /// the more general kinds come first.
-const TEXTS: [(&str, &str); 15] = [
+const SAMPLES: [(&str, &str); 15] = [
     ("T7/2026:17_a", "[0-9A-Za-z._/:-]{1,64}"),
     ("SZ-2026-17a", "[0-9A-Za-z-]{1,24}"),
     (NIL, UUID),
@@ -42,17 +42,17 @@ const TEXTS: [(&str, &str); 15] = [
 ];
 
 /// A field of a message.
-type Name = (String, String);
+type FieldName = (String, String);
 
 /// The limits of everything that clients send.
 #[derive(Default)]
 pub(super) struct Limits {
     /// The schema of each field, without its description.
-    fields: BTreeMap<Name, Map<String, Value>>,
+    fields: BTreeMap<FieldName, Map<String, Value>>,
     /// Fields without which a message is refused.
-    required: BTreeSet<Name>,
+    required: BTreeSet<FieldName>,
     /// The values that some field accepts, for each enum.
-    words: BTreeMap<String, BTreeSet<String>>,
+    enum_values: BTreeMap<String, BTreeSet<String>>,
 }
 
 impl Limits {
@@ -89,8 +89,8 @@ impl Limits {
     }
 
     /// The values of an enum that some field accepts, or none if no transaction has the enum.
-    pub(super) fn words(&self, words: &str) -> Option<&BTreeSet<String>> {
-        self.words.get(words)
+    pub(super) fn enum_values(&self, enum_values: &str) -> Option<&BTreeSet<String>> {
+        self.enum_values.get(enum_values)
     }
 
     /// Finds the limits of all fields of a message, which stands at a path in an accepted transaction.
@@ -99,18 +99,18 @@ impl Limits {
             if self.fields.contains_key(&name_of(&field)) {
                 continue;
             }
-            let place = join(path, field.name());
-            let accepts = |value: Value| complete(with(accepted, &field, path, value), &place);
+            let field_path = join(path, field.name());
+            let accepts = |value: Value| complete(with_field(accepted, &field, path, value), &field_path);
             let values = candidates(&field);
             let found = values.iter().find_map(|value| Some((value, accepts(value.clone())?)));
-            let (value, found) = found.unwrap_or_else(|| panic!("no value is accepted for {place}"));
+            let (value, found) = found.unwrap_or_else(|| panic!("no value is accepted for {field_path}"));
             let limits = match field.kind() {
                 _ if field.is_list() => {
-                    let most = last(LIST_MAX as u64, |count| {
+                    let max = largest_accepted(LIST_MAX as u64, |count| {
                         accepts(vec![value[0].clone(); count as usize].into()).is_some()
                     });
                     let pattern = value[0].as_str().map(|text| json!({"pattern": pattern(text, false)}));
-                    json!({"maxItems": most, "items": pattern.unwrap_or_default()})
+                    json!({"maxItems": max, "items": pattern.unwrap_or_default()})
                 }
                 Kind::String => {
                     let text = value.as_str().expect("a text");
@@ -121,31 +121,34 @@ impl Limits {
                     limits
                 }
                 Kind::Uint32 => {
-                    let some = value.as_u64().expect("a number");
-                    let least = some - last(some, |less| accepts((some - less).into()).is_some());
-                    let most = some
-                        + last(u64::from(u32::MAX) - some, |more| accepts((some + more).into()).is_some());
-                    json!({"minimum": least, "maximum": most})
+                    let sample = value.as_u64().expect("a number");
+                    let min =
+                        sample - largest_accepted(sample, |less| accepts((sample - less).into()).is_some());
+                    let max = sample
+                        + largest_accepted(u64::from(u32::MAX) - sample, |more| {
+                            accepts((sample + more).into()).is_some()
+                        });
+                    json!({"minimum": min, "maximum": max})
                 }
-                Kind::Enum(words) => {
+                Kind::Enum(enum_values) => {
                     let accepted = values.iter().filter(|value| accepts((*value).clone()).is_some());
                     let accepted = accepted.filter_map(|value| Some(value.as_str()?.to_owned()));
-                    self.words.entry(words.name().into()).or_default().extend(accepted);
+                    self.enum_values.entry(enum_values.name().into()).or_default().extend(accepted);
                     json!({})
                 }
                 _ => json!({}),
             };
             self.fields.insert(name_of(&field), limits.as_object().cloned().unwrap_or_default());
             let mut without = found.clone();
-            holder(&mut without, path).remove(field.name());
+            object_at(&mut without, path).remove(field.name());
             let is_choice = field.containing_oneof().is_some_and(|choice| !choice.is_synthetic());
-            if !is_choice && refused(&without).is_some() {
+            if !is_choice && refused_field(&without).is_some() {
                 self.required.insert(name_of(&field));
             }
             if let Kind::Message(inner) = field.kind()
                 && value.is_object()
             {
-                self.visit(&inner, &place, &found);
+                self.visit(&inner, &field_path, &found);
             }
         }
     }
@@ -155,7 +158,7 @@ fn transaction_message() -> MessageDescriptor {
     POOL.get_message_by_name("gongji.v1.Transaction").expect("the message")
 }
 
-fn name_of(field: &FieldDescriptor) -> Name {
+fn name_of(field: &FieldDescriptor) -> FieldName {
     (field.parent_message().name().into(), field.name().into())
 }
 
@@ -164,16 +167,16 @@ fn join(path: &str, name: &str) -> String {
 }
 
 fn pattern(text: &str, may_be_empty: bool) -> String {
-    let (_, pattern) = TEXTS.iter().find(|(sample, _)| *sample == text).expect("a text of the table");
+    let (_, pattern) = SAMPLES.iter().find(|(sample, _)| *sample == text).expect("a text of the table");
     let provinces = ledger::Province::ALL.map(|code| code.to_string()).join("|");
     let pattern = pattern.replace(PROVINCE, &format!("({provinces})"));
     if may_be_empty { format!("^({pattern})?$") } else { format!("^{pattern}$") }
 }
 
 /// The largest number up to `most` that is accepted, if all smaller ones are.
-fn last(most: u64, accepts: impl Fn(u64) -> bool) -> u64 {
+fn largest_accepted(max: u64, accepts: impl Fn(u64) -> bool) -> u64 {
     let mut good = 0;
-    let mut bad = most + 1;
+    let mut bad = max + 1;
     while bad - good > 1 {
         let middle = good + (bad - good) / 2;
         *(if accepts(middle) { &mut good } else { &mut bad }) = middle;
@@ -183,9 +186,9 @@ fn last(most: u64, accepts: impl Fn(u64) -> bool) -> u64 {
 
 /// Values that a field may accept.
 fn candidates(field: &FieldDescriptor) -> Vec<Value> {
-    let one: Vec<Value> = match field.kind() {
-        Kind::String => TEXTS.iter().map(|(text, _)| (*text).into()).collect(),
-        Kind::Enum(words) => words.values().map(|word| word.name().into()).collect(),
+    let values: Vec<Value> = match field.kind() {
+        Kind::String => SAMPLES.iter().map(|(text, _)| (*text).into()).collect(),
+        Kind::Enum(enum_values) => enum_values.values().map(|word| word.name().into()).collect(),
         Kind::Message(time) if time.full_name() == "google.protobuf.Timestamp" => {
             vec!["2026-12-22T00:00:00Z".into()]
         }
@@ -196,19 +199,19 @@ fn candidates(field: &FieldDescriptor) -> Vec<Value> {
         Kind::Uint64 => vec!["1".into()],
         other => panic!("requests have no fields of kind {other:?} yet"),
     };
-    if field.is_list() { one.into_iter().map(|value| json!([value])).collect() } else { one }
+    if field.is_list() { values.into_iter().map(|value| json!([value])).collect() } else { values }
 }
 
 /// The object at a path such as `settle.credential`.
-fn holder<'a>(transaction: &'a mut Value, path: &str) -> &'a mut Map<String, Value> {
+fn object_at<'a>(transaction: &'a mut Value, path: &str) -> &'a mut Map<String, Value> {
     let names = path.split('.').filter(|name| !name.is_empty());
     names.fold(transaction, |value, name| &mut value[name]).as_object_mut().expect("an object")
 }
 
 /// A copy of a transaction with another value for a field, and without the fields that exclude it.
-fn with(transaction: &Value, field: &FieldDescriptor, path: &str, value: Value) -> Value {
+fn with_field(transaction: &Value, field: &FieldDescriptor, path: &str, value: Value) -> Value {
     let mut copy = transaction.clone();
-    let object = holder(&mut copy, path);
+    let object = object_at(&mut copy, path);
     for other in field.containing_oneof().iter().flat_map(OneofDescriptor::fields) {
         object.remove(other.name());
     }
@@ -217,13 +220,13 @@ fn with(transaction: &Value, field: &FieldDescriptor, path: &str, value: Value) 
 }
 
 /// The path of the field for which a transaction is refused.
-fn refused(transaction: &Value) -> Option<String> {
+fn refused_field(transaction: &Value) -> Option<String> {
     let mut transaction = transaction.clone();
     // The id may stand in the header instead.
     if transaction.get("request_id").is_none() {
         transaction["request_id"] = "01a29e01-ec02-722b-bd63-d78bb38cb814".into();
     }
-    match Shape::of("Transaction").read::<v1::Transaction>(&transaction.to_string()) {
+    match JsonCodec::of("Transaction").read::<v1::Transaction>(&transaction.to_string()) {
         Ok(message) => wire::transaction_from_proto(&message).err().map(|bad| bad.field),
         Err(malformed) => Some(malformed.field),
     }
@@ -232,36 +235,42 @@ fn refused(transaction: &Value) -> Option<String> {
 /// Adds whatever a transaction still needs. Returns none if the value of `fixed` itself is refused.
 fn complete(mut transaction: Value, fixed: &str) -> Option<Value> {
     for _ in 0..99 {
-        let Some(problem) = refused(&transaction) else { return Some(transaction) };
-        let given = problem.split(['.', '[']).try_fold(&transaction, |value, name| value.get(name));
-        if problem.trim_end_matches("[0]") == fixed && given.is_some_and(|value| !value.is_object()) {
+        let Some(field_path) = refused_field(&transaction) else { return Some(transaction) };
+        let given = field_path.split(['.', '[']).try_fold(&transaction, |value, name| value.get(name));
+        if field_path.trim_end_matches("[0]") == fixed && given.is_some_and(|value| !value.is_object()) {
             return None;
         }
-        transaction = filled(&transaction, &problem)?;
+        transaction = with_missing_field(&transaction, &field_path)?;
     }
     panic!("{fixed} leads to {transaction}, which is never accepted");
 }
 
 /// A copy of a transaction with a value for the field that was missing.
-fn filled(transaction: &Value, problem: &str) -> Option<Value> {
+fn with_missing_field(transaction: &Value, field_path: &str) -> Option<Value> {
     let mut path = String::new();
     let mut message = transaction_message();
-    for name in problem.split('.') {
+    for name in field_path.split('.') {
         let Some(field) = message.get_field_by_name(name) else { break };
-        let is_there = holder(&mut transaction.clone(), &path).get(name).is_some_and(Value::is_object);
+        let is_present = object_at(&mut transaction.clone(), &path).get(name).is_some_and(Value::is_object);
         match field.kind() {
-            Kind::Message(inner) if is_there => (path, message) = (join(&path, name), inner),
-            _ => return first_accepted(transaction, &field, &path, problem),
+            Kind::Message(inner) if is_present => (path, message) = (join(&path, name), inner),
+            _ => return first_accepted(transaction, &field, &path, field_path),
         }
     }
     // A choice is missing: the problem names it, or the message that it belongs to.
     let choice = message.oneofs().find(|choice| !choice.is_synthetic())?;
-    first_accepted(transaction, &choice.fields().next()?, &path, problem)
+    first_accepted(transaction, &choice.fields().next()?, &path, field_path)
 }
 
-fn first_accepted(transaction: &Value, field: &FieldDescriptor, path: &str, problem: &str) -> Option<Value> {
-    let tried = candidates(field).into_iter().map(|value| with(transaction, field, path, value));
-    let mut tried = tried
-        .filter(|tried| field.kind().as_message().is_some() || refused(tried).as_deref() != Some(problem));
+fn first_accepted(
+    transaction: &Value,
+    field: &FieldDescriptor,
+    path: &str,
+    field_path: &str,
+) -> Option<Value> {
+    let tried = candidates(field).into_iter().map(|value| with_field(transaction, field, path, value));
+    let mut tried = tried.filter(|tried| {
+        field.kind().as_message().is_some() || refused_field(tried).as_deref() != Some(field_path)
+    });
     tried.next()
 }

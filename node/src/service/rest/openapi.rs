@@ -1,8 +1,8 @@
 //! Writes `docs/openapi.json` from the routes and the descriptors of the API, and checks that it is current.
 
-use super::form::{self, Form};
+use super::compatibility::{self, ResponseForm};
 use super::limits::Limits;
-use super::{KEY, paths};
+use super::{IDEMPOTENCY_KEY, paths};
 use prost_reflect::{
     EnumDescriptor, FieldDescriptor, FileDescriptor, Kind, MessageDescriptor, MethodDescriptor,
 };
@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::{env, fs};
 
 const PATH: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/openapi.json");
-const ABOUT: &str = "Submits transactions to the ledger and reads it, with JSON. docs/http.md shows the first steps. \
+const DESCRIPTION: &str = "Submits transactions to the ledger and reads it, with JSON. docs/http.md shows the first steps. \
     Every connection needs a client certificate. Status 200 means that the answer is final, also if it is a refusal. \
     After any other status, or without an answer, send the same transaction again with the same request id: it is \
     never done twice. Later versions add fields and enum values to answers: ignore what you do not know.";
@@ -20,8 +20,8 @@ const ABOUT: &str = "Submits transactions to the ledger and reads it, with JSON.
 /// The comment of an element in a proto file, on one line.
 fn comment(file: &FileDescriptor, path: &[i32]) -> String {
     let info = file.file_descriptor_proto().source_code_info.as_ref().expect("the descriptors have comments");
-    let place = info.location.iter().find(|location| location.path == path);
-    let text = place.and_then(|place| place.leading_comments.as_deref()).unwrap_or_default();
+    let found = info.location.iter().find(|location| location.path == path);
+    let text = found.and_then(|found| found.leading_comments.as_deref()).unwrap_or_default();
     text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
@@ -68,9 +68,9 @@ impl Schemas {
             Kind::Message(message) if side == Side::Answer && message.name() == "Transaction" => {
                 return json!({"type": "object", "additionalProperties": true});
             }
-            Kind::Enum(words) => {
-                let key = (words.name().to_owned(), side);
-                self.enums.insert(key.clone(), words.clone());
+            Kind::Enum(enumeration) => {
+                let key = (enumeration.name().to_owned(), side);
+                self.enums.insert(key.clone(), enumeration.clone());
                 key
             }
             Kind::Message(message) => {
@@ -102,14 +102,18 @@ impl Schemas {
         let mut properties = Map::new();
         for field in message.fields() {
             properties.insert(field.name().into(), self.field(&field, side));
-            if field.kind().as_enum().is_some_and(|words| words.name() == "Reason") && !field.is_list() {
+            if field.kind().as_enum().is_some_and(|enumeration| enumeration.name() == "Reason")
+                && !field.is_list()
+            {
                 properties.insert("reason_text".into(), json!({"$ref": "#/components/schemas/ReasonText"}));
             }
         }
         let is_required = |field: &FieldDescriptor| match side {
             Side::Request => self.limits.is_required(field),
             // Older nodes do not send what was added later.
-            Side::Answer => !field.supports_presence() && form::was_released(message.name(), field.name()),
+            Side::Answer => {
+                !field.supports_presence() && compatibility::was_released(message.name(), field.name())
+            }
         };
         let required: Vec<Value> =
             message.fields().filter(is_required).map(|field| field.name().into()).collect();
@@ -135,24 +139,24 @@ impl Schemas {
     }
 
     /// The schema of an enum.
-    fn words(&self, words: &EnumDescriptor, side: Side) -> Value {
-        let accepted = self.limits.words(words.name()).filter(|_| side == Side::Request);
-        let is_accepted = |word: &str| match accepted {
-            Some(words) => words.contains(word),
-            None => side == Side::Answer || !word.ends_with("_UNSPECIFIED"),
+    fn enumeration(&self, enumeration: &EnumDescriptor, side: Side) -> Value {
+        let accepted = self.limits.enum_values(enumeration.name()).filter(|_| side == Side::Request);
+        let is_accepted = |variant: &str| match accepted {
+            Some(words) => words.contains(variant),
+            None => side == Side::Answer || !variant.ends_with("_UNSPECIFIED"),
         };
-        let words_of = || words.values().filter(|word| is_accepted(word.name()));
+        let variants = || enumeration.values().filter(|variant| is_accepted(variant.name()));
         // `values` is sorted by number, and the comments explain each.
-        let about = words_of().map(|word| {
-            let text = comment(&words.parent_file(), word.path());
-            format!("{}: {text}", word.name())
+        let about = variants().map(|variant| {
+            let text = comment(&enumeration.parent_file(), variant.path());
+            format!("{}: {text}", variant.name())
         });
-        let description = comment(&words.parent_file(), words.path());
+        let description = comment(&enumeration.parent_file(), enumeration.path());
         let more = if side == Side::Answer { " Later versions may add values." } else { "" };
         let about = about.collect::<Vec<_>>().join("\n");
         let mut schema = json!({"type": "string", "description": format!("{description}{more}\n\n{about}")});
         if side == Side::Request {
-            schema["enum"] = words_of().map(|word| Value::from(word.name())).collect();
+            schema["enum"] = variants().map(|variant| Value::from(variant.name())).collect();
         }
         schema
     }
@@ -166,8 +170,8 @@ fn extend(schema: &mut Value, more: Option<Value>) {
 
 /// The content of an answer in both forms. Generated clients ask for the first one.
 fn both_forms(schema: &Value) -> Value {
-    let forms =
-        [Form::Open, Form::Closed].map(|form| (form.media_type().to_owned(), json!({"schema": schema})));
+    let forms = [ResponseForm::Open, ResponseForm::Closed]
+        .map(|form| (form.media_type().to_owned(), json!({"schema": schema})));
     Map::from_iter(forms).into()
 }
 
@@ -175,15 +179,15 @@ fn both_forms(schema: &Value) -> Value {
 fn parameters(
     schemas: &mut Schemas,
     message: &MessageDescriptor,
-    before: &str,
+    prefix: &str,
     path: &str,
     found: &mut Vec<Value>,
 ) {
     for field in message.fields().filter(|field| !field.is_list()) {
-        let name = format!("{before}{}", field.name());
+        let name = format!("{prefix}{}", field.name());
         let is_in_path = path.contains(&format!("{{{name}}}"));
         match field.kind() {
-            Kind::Message(inner) if inner.fields().len() > 0 && before.is_empty() => {
+            Kind::Message(inner) if inner.fields().len() > 0 && prefix.is_empty() => {
                 parameters(schemas, &inner, &format!("{name}."), path, found);
             }
             kind => {
@@ -231,7 +235,7 @@ fn operation(schemas: &mut Schemas, path: &str, method: &MethodDescriptor, is_po
             "name": "Idempotency-Key", "in": "header", "required": false, "schema": schema,
             "description": "The request id, if the body has none.",
         }));
-        assert_eq!(KEY, "idempotency-key");
+        assert_eq!(IDEMPOTENCY_KEY, "idempotency-key");
     }
     let content = |kind: &str, schema: Value| json!({kind: {"schema": schema}});
     // Tools differ in whether this schema is that of the stream or of an event, so it has no type.
@@ -310,8 +314,8 @@ fn document(routes: &[Route]) -> Value {
     for (key, message) in schemas.messages.clone() {
         all.insert(schemas.name(&key), schemas.message(&message, key.1));
     }
-    for (key, words) in &schemas.enums {
-        all.insert(schemas.name(key), schemas.words(words, key.1));
+    for (key, enumeration) in &schemas.enums {
+        all.insert(schemas.name(key), schemas.enumeration(enumeration, key.1));
     }
     all.insert(
         "ReasonText".into(),
@@ -336,7 +340,7 @@ fn document(routes: &[Route]) -> Value {
     let result = json!({"$ref": "#/components/schemas/Result"});
     json!({
         "openapi": "3.1.0",
-        "info": {"title": "gongji", "version": env!("CARGO_PKG_VERSION"), "description": ABOUT, "license": {"name": "Apache-2.0", "identifier": "Apache-2.0"}},
+        "info": {"title": "gongji", "version": env!("CARGO_PKG_VERSION"), "description": DESCRIPTION, "license": {"name": "Apache-2.0", "identifier": "Apache-2.0"}},
         "security": [{"certificate": []}],
         "paths": paths,
         "components": {

@@ -1,8 +1,8 @@
 //! Responses of several messages: server-sent events, and one long list.
 
-use super::answer::{error, explain};
-use super::call::Messages;
-use super::form::Form;
+use super::call::ResponseMessages;
+use super::compatibility::ResponseForm;
+use super::response::{add_reason_texts, error_to_json};
 use axum::body::Body;
 use axum::response::{IntoResponse, Response};
 use futures::StreamExt;
@@ -26,15 +26,15 @@ pub(super) struct LastEvent {
 
 impl LastEvent {
     /// Reads a log index, or for a feed also the id of an event.
-    pub(super) fn read(id: &HeaderValue, is_feed: bool) -> Result<LastEvent, Status> {
+    pub(super) fn parse(id: &HeaderValue, is_feed: bool) -> Result<LastEvent, Status> {
         let id = id.to_str().unwrap_or_default();
         if let Some(from_index) = id.parse::<u64>().ok().and_then(|index| index.checked_add(1)) {
             return Ok(LastEvent { from_index, within: None });
         }
         let within = event_id(id).filter(|_| is_feed);
-        let problem =
+        let message =
             if is_feed { "is neither a log index nor the id of an event" } else { "is no log index" };
-        let [from_index, ..] = within.ok_or_else(|| status::bad_field("Last-Event-ID", problem))?;
+        let [from_index, ..] = within.ok_or_else(|| status::bad_field("Last-Event-ID", message))?;
         Ok(LastEvent { from_index, within })
     }
 }
@@ -47,86 +47,87 @@ fn event_id(id: &str) -> Option<[u64; 3]> {
 
 /// Sends the entries of a watch as server-sent events, each with its log index as id. If there is nothing
 /// new, the id alone is sent, so that a client goes on from there after a lost connection.
-pub(super) async fn watch(form: Form, messages: Messages) -> Result<Response, Status> {
-    events(form, messages, move |message| entry(form, message)).await
+pub(super) async fn watch(form: ResponseForm, messages: ResponseMessages) -> Result<Response, Status> {
+    server_sent_events(form, messages, move |message| watch_event(form, message)).await
 }
 
 /// Sends each event of a feed as a server-sent event with its own id. The index of the last whole entry follows as an
 /// id alone. The feed is younger than the closed form, so it always has everything.
-pub(super) async fn feed(messages: Messages, last: Option<LastEvent>) -> Result<Response, Status> {
-    let known = last.and_then(|last| last.within);
-    events(Form::Open, messages, move |message| feed_events(message, known)).await
+pub(super) async fn feed(messages: ResponseMessages, last: Option<LastEvent>) -> Result<Response, Status> {
+    let last_seen = last.and_then(|last| last.within);
+    server_sent_events(ResponseForm::Open, messages, move |message| feed_events(message, last_seen)).await
 }
 
 /// Sends a text for each message, and an error as the last event.
-async fn events(
-    form: Form,
-    mut messages: Messages,
+async fn server_sent_events(
+    form: ResponseForm,
+    mut messages: ResponseMessages,
     write: impl Fn(&DynamicMessage) -> String + Copy + Send + Sync + 'static,
 ) -> Result<Response, Status> {
     let first = messages.next().await;
     first.as_ref().map_err(Status::clone)?;
-    let events = unfold((Some(first), messages), move |(next, mut messages): (_, Messages)| async move {
-        let next = match next {
-            Some(next) => next,
-            None => messages.next().await,
-        };
-        match next {
-            Ok(message) => Some((write(&message?), (None, messages))),
-            // The next call ends the response.
-            Err(status) => {
-                let mut text = json!({"error": error(&status).1});
-                form.fit("ErrorAnswer", &mut text);
-                Some((format!("event: error\ndata: {text}\n\n"), (Some(Ok(None)), messages)))
+    let events =
+        unfold((Some(first), messages), move |(next, mut messages): (_, ResponseMessages)| async move {
+            let next = match next {
+                Some(next) => next,
+                None => messages.next().await,
+            };
+            match next {
+                Ok(message) => Some((write(&message?), (None, messages))),
+                // The next call ends the response.
+                Err(status) => {
+                    let mut text = json!({"error": error_to_json(&status).1});
+                    form.restrict("ErrorAnswer", &mut text);
+                    Some((format!("event: error\ndata: {text}\n\n"), (Some(Ok(None)), messages)))
+                }
             }
-        }
-    });
+        });
     let headers = [("content-type", "text/event-stream"), ("cache-control", "no-store")];
     Ok((headers, Body::from_stream(events.map(Ok::<_, io::Error>))).into_response())
 }
 
 /// A number of 64 bits, which JSON has as a text.
-fn number(value: &Value) -> u64 {
+fn parse_u64(value: &Value) -> u64 {
     value.as_str().and_then(|text| text.parse().ok()).unwrap_or(0)
 }
 
 /// Writes the events of a `FeedResponse` behind the one that the client knows.
-fn feed_events(message: &DynamicMessage, known: Option<[u64; 3]>) -> String {
+fn feed_events(message: &DynamicMessage, last_seen: Option<[u64; 3]>) -> String {
     let mut message = json::write(message, false);
-    explain(&mut message);
+    add_reason_texts(&mut message);
     let mut text = String::new();
     for event in message["events"].as_array().into_iter().flatten() {
         let id = event["id"].as_str().unwrap_or_default();
-        if known.is_none() || event_id(id) > known {
+        if last_seen.is_none() || event_id(id) > last_seen {
             text += &format!("id: {id}\ndata: {event}\n\n");
         }
     }
     // The id of an earlier entry would take the client back behind events that it has.
-    let next = number(&message["next"]);
-    match message["more"] == true || known.is_some_and(|[index, ..]| next <= index) {
+    let next = parse_u64(&message["next"]);
+    match message["more"] == true || last_seen.is_some_and(|[index, ..]| next <= index) {
         true => text + ":\n\n",
         false => text + &format!("id: {}\n\n", next.saturating_sub(1)),
     }
 }
 
 /// Writes a `WatchResponse` as an event.
-fn entry(form: Form, message: &DynamicMessage) -> String {
+fn watch_event(form: ResponseForm, message: &DynamicMessage) -> String {
     let mut message = json::write(message, false);
     if let Some(next) = message["heartbeat"].get("next") {
-        return format!("id: {}\n\n", number(next).saturating_sub(1));
+        return format!("id: {}\n\n", parse_u64(next).saturating_sub(1));
     }
-    explain(&mut message);
+    add_reason_texts(&mut message);
     let entry = &mut message["entry"];
-    form.fit("Entry", entry);
-    format!("id: {}\ndata: {entry}\n\n", number(&entry["index"]))
+    form.restrict("Entry", entry);
+    format!("id: {}\ndata: {entry}\n\n", parse_u64(&entry["index"]))
 }
 
 /// Sends the rows of a long list as one message, while they are read. If it breaks off, the response
 /// ends in the middle of its JSON, and not as HTTP wants it.
-pub(super) async fn rows(form: Form, mut messages: Messages) -> Result<Response, Status> {
+pub(super) async fn rows(form: ResponseForm, mut messages: ResponseMessages) -> Result<Response, Status> {
     let first = messages.next().await?;
     let parts = unfold(Some((Ok(first), messages, "{\"rows\":[")), move |state| async move {
-        let (message, mut messages, mut before) = state?;
+        let (message, mut messages, mut separator) = state?;
         let message = message.and_then(|message: Option<DynamicMessage>| {
             message.ok_or_else(|| Status::internal("a list without totals"))
         });
@@ -134,18 +135,18 @@ pub(super) async fn rows(form: Form, mut messages: Messages) -> Result<Response,
             Ok(message) => (json::write(&message, false), message.descriptor()),
             Err(status) => return Some((Err(io::Error::other(status)), None)),
         };
-        form.fit(kind.name(), &mut message);
+        form.restrict(kind.name(), &mut message);
         let mut text = String::new();
         for row in message["rows"].take().as_array().into_iter().flatten() {
-            text += &format!("{before}{row}");
-            before = ",";
+            text += &format!("{separator}{row}");
+            separator = ",";
         }
         if message["last"] != true {
             let next = messages.next().await;
-            return Some((Ok(text), Some((next, messages, before))));
+            return Some((Ok(text), Some((next, messages, separator))));
         }
-        if before != "," {
-            text += before;
+        if separator != "," {
+            text += separator;
         }
         message.as_object_mut()?.remove("rows");
         text += &format!("],{}", &message.to_string()[1..]);

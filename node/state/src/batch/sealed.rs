@@ -22,20 +22,22 @@ pub struct Seal {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SealedTransactions {
     /// The transactions.
-    #[serde(deserialize_with = "transactions")]
+    #[serde(deserialize_with = "deserialize_transactions")]
     pub transactions: Vec<Transaction>,
     /// The seals. Messages without a seal have none.
     pub seals: Vec<Seal>,
 }
 
 /// The most transactions for which room is made before they are decoded: a full batch of the API.
-const ROOM_MAX: usize = 8 << 10;
+const MAX_PREALLOCATED_TRANSACTIONS: usize = 8 << 10;
 
 /// Decodes the transactions of an entry. serde has room for a megabyte at first, so it would copy those of a full one.
-fn transactions<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<Transaction>, D::Error> {
-    struct All;
+fn deserialize_transactions<'de, D: Deserializer<'de>>(
+    deserializer: D,
+) -> Result<Vec<Transaction>, D::Error> {
+    struct TransactionsVisitor;
 
-    impl<'de> Visitor<'de> for All {
+    impl<'de> Visitor<'de> for TransactionsVisitor {
         type Value = Vec<Transaction>;
 
         fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -43,15 +45,16 @@ fn transactions<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<Transaction>, 
         }
 
         fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<Vec<Transaction>, A::Error> {
-            let mut all = Vec::with_capacity(items.size_hint().unwrap_or(0).min(ROOM_MAX));
+            let mut transactions =
+                Vec::with_capacity(items.size_hint().unwrap_or(0).min(MAX_PREALLOCATED_TRANSACTIONS));
             while let Some(transaction) = items.next_element()? {
-                all.push(transaction);
+                transactions.push(transaction);
             }
-            Ok(all)
+            Ok(transactions)
         }
     }
 
-    from.deserialize_seq(All)
+    deserializer.deserialize_seq(TransactionsVisitor)
 }
 
 impl From<Vec<Transaction>> for SealedTransactions {

@@ -1,7 +1,7 @@
 //! Keys on disk against a plain set.
 
 use super::*;
-use crate::tests::memory;
+use crate::tests::memory_dir;
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
 use std::collections::BTreeSet;
@@ -18,34 +18,34 @@ fn manifest(file: u64) -> Manifest {
     Manifest { file, ..Manifest::default() }
 }
 
-fn open(dir: &Path, checkpoint: u64) -> (KeyFiles, bool) {
+fn open(dir: &Path, checkpoint: u64) -> (KeyStore, bool) {
     // Larger merges take several checkpoints.
-    let keys = KeyFiles { pace: (500, 3), ..KeyFiles::open(dir).expect("a folder") };
-    let is_whole = keys.load(&manifest(checkpoint)).expect("readable");
-    (keys, is_whole)
+    let keys = KeyStore { pace: (500, 3), ..KeyStore::open(dir).expect("a folder") };
+    let is_complete = keys.load(&manifest(checkpoint)).expect("readable");
+    (keys, is_complete)
 }
 
 /// Everything in the files.
-fn all(keys: &KeyFiles) -> Result<BTreeSet<StoredKey>, Fault> {
+fn all_keys(keys: &KeyStore) -> Result<BTreeSet<StoredKey>, Fault> {
     Ok(keys.runs().range(&[0; 20], &[u8::MAX; 20], usize::MAX)?.into_iter().collect())
 }
 
 #[test]
 fn keys_are_found_after_merges_and_restarts() {
-    let dir = memory();
+    let dir = memory_dir();
     let mut rng = SmallRng::seed_from_u64(3);
     let mut model = BTreeSet::new();
-    let (mut keys, is_whole) = open(dir.path(), 0);
-    assert!(!is_whole, "there is nothing yet");
-    keys.is_built();
-    let mut most = 0;
+    let (mut keys, is_complete) = open(dir.path(), 0);
+    assert!(!is_complete, "there is nothing yet");
+    keys.mark_complete();
+    let mut max_runs = 0;
     let mut merging = 0;
     for checkpoint in 1..=120 {
         let mut changes = std::collections::BTreeMap::new();
         for _ in 0..rng.random_range(0..1_500) {
             let number = rng.random_range(0..3_000);
             match rng.random_range(0..4) {
-                0 => changes.insert(key(HASHED | 6, number << 40, rng.random_range(0..2)), true),
+                0 => changes.insert(key(HASHED_SET_BIT | 6, number << 40, rng.random_range(0..2)), true),
                 1 => changes.insert(key(68, number, 0), false),
                 _ => changes.insert(key(68, number, 0), true),
             };
@@ -57,36 +57,40 @@ fn keys_are_found_after_merges_and_restarts() {
                 model.remove(key)
             };
         }
-        keys.change(changes.into_iter().collect(), &Steps::default()).expect("written");
+        keys.write_changes(changes.into_iter().collect(), &Steps::default()).expect("written");
         keys.commit(&manifest(checkpoint)).expect("listed");
-        most = most.max(keys.runs().0.len());
+        max_runs = max_runs.max(keys.runs().0.len());
         merging += keys.merges.lock().len();
         if checkpoint % 9 == 0 {
-            let (again, is_whole) = open(dir.path(), checkpoint);
-            assert!(is_whole, "checkpoint {checkpoint}");
-            keys = again;
+            let (reopened, is_complete) = open(dir.path(), checkpoint);
+            assert!(is_complete, "checkpoint {checkpoint}");
+            keys = reopened;
         }
-        assert!(all(&keys).expect("whole") == model, "checkpoint {checkpoint}");
+        assert!(all_keys(&keys).expect("whole") == model, "checkpoint {checkpoint}");
         let from = key(rng.random_range(60..70), rng.random_range(0..3_000), 0);
         let found = keys.runs().range(&from, &key(69, 0, 0), 7).expect("whole");
         let until = key(69, 0, 0).max(from);
         assert!(found.iter().eq(model.range(from..until).take(7)), "checkpoint {checkpoint}");
-        let hash = key(HASHED | 6, rng.random_range(0..3_000) << 40, 0);
-        let alike = model.range(hash..).take_while(|other| other[..ALIKE] == hash[..ALIKE]);
-        assert!(keys.runs().alike(&hash).expect("whole").iter().eq(alike), "checkpoint {checkpoint}");
+        let hash = key(HASHED_SET_BIT | 6, rng.random_range(0..3_000) << 40, 0);
+        let same_hash =
+            model.range(hash..).take_while(|other| other[..HASH_PREFIX_LEN] == hash[..HASH_PREFIX_LEN]);
+        assert!(
+            keys.runs().keys_with_same_hash(&hash).expect("whole").iter().eq(same_hash),
+            "checkpoint {checkpoint}"
+        );
     }
-    assert!((2..=12).contains(&most) && merging > 20, "{most} runs, {merging} merges went on");
+    assert!((2..=12).contains(&max_runs) && merging > 20, "{max_runs} runs, {merging} merges went on");
     let files = files::list(dir.path()).expect("a folder");
-    assert!(files.len() <= 4 + 2 * most, "{} files are left", files.len());
+    assert!(files.len() <= 4 + 2 * max_runs, "{} files are left", files.len());
 }
 
 #[test]
 fn damage_that_a_merge_meets_is_not_opened_again() {
-    let dir = memory();
+    let dir = memory_dir();
     let (keys, _) = open(dir.path(), 0);
-    keys.is_built();
+    keys.mark_complete();
     let add = |place| {
-        keys.change((0..100).map(|number| (key(68, number, place), true)).collect(), &Steps::default())
+        keys.write_changes((0..100).map(|number| (key(68, number, place), true)).collect(), &Steps::default())
     };
     add(0).and_then(|()| keys.commit(&manifest(1))).expect("listed");
     let mut bytes = std::fs::read(keys.run_path(1)).expect("a run");
@@ -99,33 +103,33 @@ fn damage_that_a_merge_meets_is_not_opened_again() {
 
 #[test]
 fn any_damage_is_found_or_harmless() {
-    let dir = memory();
+    let dir = memory_dir();
     let mut rng = SmallRng::seed_from_u64(5);
     let (keys, _) = open(dir.path(), 0);
-    keys.is_built();
-    let added =
-        (0..900).map(|number| (key(if number % 2 == 0 { 68 } else { HASHED | 6 }, number << 40, 0), true));
-    keys.change(added.collect(), &Steps::default()).expect("written");
+    keys.mark_complete();
+    let added = (0..900)
+        .map(|number| (key(if number % 2 == 0 { 68 } else { HASHED_SET_BIT | 6 }, number << 40, 0), true));
+    keys.write_changes(added.collect(), &Steps::default()).expect("written");
     keys.commit(&manifest(1)).expect("listed");
-    let whole = all(&keys).expect("whole");
+    let expected = all_keys(&keys).expect("whole");
     let mut found = 0;
     for (_, path) in files::list(dir.path()).expect("a folder") {
         let bytes = std::fs::read(&path).expect("a file");
         for round in 0..150 {
-            let mut hurt = bytes.clone();
+            let mut damaged = bytes.clone();
             let at = rng.random_range(0..bytes.len());
             match round {
-                0..10 => hurt.truncate(at),
-                _ => hurt[at] ^= 1 << rng.random_range(0..8),
+                0..10 => damaged.truncate(at),
+                _ => damaged[at] ^= 1 << rng.random_range(0..8),
             }
-            std::fs::write(&path, &hurt).expect("written");
-            let hurt = KeyFiles::open(dir.path()).expect("a folder");
-            let read = hurt.runs_of(&manifest(1)).and_then(|runs| {
-                *hurt.runs.write() = runs;
-                all(&hurt)
+            std::fs::write(&path, &damaged).expect("written");
+            let damaged = KeyStore::open(dir.path()).expect("a folder");
+            let read = damaged.runs_of(&manifest(1)).and_then(|runs| {
+                *damaged.runs.write() = runs;
+                all_keys(&damaged)
             });
             match read {
-                Ok(read) => assert!(read == whole, "{} at {at}: other keys", path.display()),
+                Ok(read) => assert!(read == expected, "{} at {at}: other keys", path.display()),
                 Err(Fault::Corrupt { .. }) => found += 1,
                 Err(other) => panic!("{other}"),
             }
@@ -138,20 +142,21 @@ fn any_damage_is_found_or_harmless() {
 #[test]
 fn keys_count_only_for_their_own_checkpoint_and_with_their_own_runs() {
     let written = |number: u64| {
-        let dir = memory();
+        let dir = memory_dir();
         let (keys, _) = open(dir.path(), 0);
-        keys.is_built();
-        keys.change(vec![(key(HASHED | 6, number, 0), true)], &Steps::default()).expect("written");
+        keys.mark_complete();
+        keys.write_changes(vec![(key(HASHED_SET_BIT | 6, number, 0), true)], &Steps::default())
+            .expect("written");
         keys.commit(&manifest(1)).expect("listed");
         (dir, keys)
     };
     let log = Some(crate::LogId { term: 1, node: 1, index: 7 });
     let later = Manifest { applied: crate::Applied { log, ..Default::default() }, ..manifest(1) };
     let other = Manifest { digest: ledger::digest::Digest::of(b"other", b""), ..manifest(1) };
-    for stranger in [later, other] {
+    for foreign in [later, other] {
         let (dir, keys) = written(1);
         assert!(open(dir.path(), 1).1);
-        assert!(!keys.load(&stranger).expect("readable"), "{stranger:?}");
+        assert!(!keys.load(&foreign).expect("readable"), "{foreign:?}");
     }
     let (dir, keys) = written(1);
     let (_other, others) = written(2);
@@ -161,12 +166,12 @@ fn keys_count_only_for_their_own_checkpoint_and_with_their_own_runs() {
 
 #[test]
 fn version_0_2_0_reads_our_lists_and_we_read_its_own() {
-    let dir = memory();
+    let dir = memory_dir();
     let (keys, _) = open(dir.path(), 0);
-    keys.is_built();
-    keys.change(vec![(key(68, 1, 0), true)], &Steps::default()).expect("written");
+    keys.mark_complete();
+    keys.write_changes(vec![(key(68, 1, 0), true)], &Steps::default()).expect("written");
     keys.commit(&manifest(1)).expect("listed");
-    assert_eq!(std::fs::read(keys.list_path(1)).expect("a list"), sealed(codec::encode(&vec![1u64])));
+    assert_eq!(std::fs::read(keys.list_path(1)).expect("a list"), with_checksum(codec::encode(&vec![1u64])));
     std::fs::remove_file(keys.owner_path(1)).expect("removed");
     assert!(open(dir.path(), 1).1, "an upgrade builds no indexes");
 }

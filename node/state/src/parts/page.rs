@@ -9,15 +9,15 @@ use ledger::digest::Digest;
 use serde::{Deserialize, Serialize};
 
 /// The most rows in a page.
-pub(super) const ROWS_MAX: usize = 128;
+pub(super) const MAX_ROWS_PER_PAGE: usize = 128;
 /// The bytes of a row behind its name.
-const ROW: usize = 56;
+const ROW_BYTES: usize = 56;
 
 /// The place of a part on disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Place {
+pub(crate) struct PartLocation {
     pub(crate) file: u64,
-    pub(crate) at: u64,
+    pub(crate) offset: u64,
     /// The length as it is stored.
     pub(crate) length: u32,
     /// The digest of its name and of its bytes before they were compressed.
@@ -27,37 +27,41 @@ pub(crate) struct Place {
 /// The facts that a page has about a part.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Row {
-    pub(crate) place: Place,
+    pub(crate) location: PartLocation,
     /// The part has not changed after this log index.
-    pub(crate) changed: u64,
+    pub(crate) changed_at: u64,
 }
 
 impl Row {
     pub(super) fn append(&self, name: &[u8], out: &mut Vec<u8>) {
         out.push(u8::try_from(name.len()).expect("a name has at most 41 bytes"));
         out.extend_from_slice(name);
-        out.extend_from_slice(&u32::try_from(self.place.file).expect("one file a checkpoint").to_le_bytes());
-        out.extend_from_slice(&self.place.at.to_le_bytes());
-        out.extend_from_slice(&self.place.length.to_le_bytes());
-        out.extend_from_slice(&self.changed.to_le_bytes());
-        out.extend_from_slice(&self.place.digest.bytes());
+        out.extend_from_slice(
+            &u32::try_from(self.location.file).expect("one file a checkpoint").to_le_bytes(),
+        );
+        out.extend_from_slice(&self.location.offset.to_le_bytes());
+        out.extend_from_slice(&self.location.length.to_le_bytes());
+        out.extend_from_slice(&self.changed_at.to_le_bytes());
+        out.extend_from_slice(&self.location.digest.bytes());
     }
 }
 
-impl From<&[u8; ROW]> for Row {
-    fn from(bytes: &[u8; ROW]) -> Row {
-        let word = |at: usize| u32::from_le_bytes(bytes[at..at + 4].try_into().expect("four bytes"));
-        let long = |at: usize| u64::from_le_bytes(bytes[at..at + 8].try_into().expect("eight bytes"));
+impl From<&[u8; ROW_BYTES]> for Row {
+    fn from(bytes: &[u8; ROW_BYTES]) -> Row {
+        let u32_at =
+            |offset: usize| u32::from_le_bytes(bytes[offset..offset + 4].try_into().expect("four bytes"));
+        let u64_at =
+            |offset: usize| u64::from_le_bytes(bytes[offset..offset + 8].try_into().expect("eight bytes"));
         let digest = Digest::from_bytes(bytes[24..].try_into().expect("32 bytes"));
         Row {
-            place: Place { file: word(0).into(), at: long(4), length: word(12), digest },
-            changed: long(16),
+            location: PartLocation { file: u32_at(0).into(), offset: u64_at(4), length: u32_at(12), digest },
+            changed_at: u64_at(16),
         }
     }
 }
 
 /// The names in a page, each with the rest of its row.
-pub(super) fn rows(mut page: &[u8]) -> impl Iterator<Item = (&[u8], &[u8; ROW])> {
+pub(super) fn rows(mut page: &[u8]) -> impl Iterator<Item = (&[u8], &[u8; ROW_BYTES])> {
     std::iter::from_fn(move || {
         let (length, rest) = page.split_first()?;
         let (name, rest) = rest.split_at_checked(usize::from(*length))?;
@@ -71,9 +75,9 @@ pub(super) fn rows(mut page: &[u8]) -> impl Iterator<Item = (&[u8], &[u8; ROW])>
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Page {
     /// Empty for the first page. No part needs to have this name.
-    pub(crate) first: Vec<u8>,
+    pub(crate) first_name: Vec<u8>,
     pub(crate) file: u64,
-    pub(super) at: u64,
+    pub(super) offset: u64,
     pub(super) length: u32,
     crc: [u8; 4],
     /// The sum of the digests of its parts.
@@ -82,15 +86,22 @@ pub(crate) struct Page {
 
 impl Page {
     /// Describes the bytes of a page at a position in a file.
-    pub(crate) fn of(first: &[u8], bytes: &[u8], file: u64, at: u64) -> Page {
+    pub(crate) fn describe(first_name: &[u8], bytes: &[u8], file: u64, offset: u64) -> Page {
         let digest =
-            rows(bytes).fold(Digest::default(), |sum, (_, row)| sum.plus(Row::from(row).place.digest));
+            rows(bytes).fold(Digest::default(), |sum, (_, row)| sum.plus(Row::from(row).location.digest));
         let length = bytes.len() as u32; // a block is much smaller than 4 GiB
-        Page { first: first.to_vec(), file, at, length, crc: crc_of(&[first, bytes]), digest }
+        Page {
+            first_name: first_name.to_vec(),
+            file,
+            offset,
+            length,
+            crc: crc_of(&[first_name, bytes]),
+            digest,
+        }
     }
 
     /// True if these are its bytes.
-    pub(super) fn has(&self, bytes: &[u8]) -> bool {
-        crc_of(&[&self.first, bytes]) == self.crc
+    pub(super) fn matches(&self, bytes: &[u8]) -> bool {
+        crc_of(&[&self.first_name, bytes]) == self.crc
     }
 }

@@ -4,10 +4,11 @@
 //! an undamaged one begins. A head follows from the segment before it, and MARK from all segments.
 
 use super::{
-    HEAD, JournalFiles, MARK, Mark, Records, Segment, Step, add_gap, corrupt, head, read_head, walk,
+    JournalFiles, MARK_FILE, Mark, NextRecord, RecordReader, SEGMENT_HEAD_BYTES, Segment, add_gap, corrupt,
+    encode_head, read_head, scan,
 };
-use crate::files::{self, sealed};
-use crate::mending::{Mending, Scrubbed, Want};
+use crate::files::{self, with_checksum};
+use crate::mending::{RepairRequest, Repairs, ScrubStep};
 use ledger::codec;
 use platform::fault::Fault;
 use std::fs::File;
@@ -17,10 +18,10 @@ use std::path::Path;
 use std::sync::Arc;
 
 /// The bytes that are read in one step.
-const STEP: u64 = 256 << 10;
+const SCRUB_STEP_BYTES: u64 = 256 << 10;
 
 /// The first index and the length of the segment before another one, if there is one.
-type Before = Option<(u64, u64)>;
+type PreviousSegment = Option<(u64, u64)>;
 
 /// The scrubbing of a segment.
 pub(crate) struct SegmentScrub {
@@ -36,65 +37,71 @@ impl SegmentScrub {
         SegmentScrub { first, next: (0, first), damaged: None }
     }
 
-    pub(crate) fn step(&mut self, shared: &JournalFiles, mending: &Mending) -> Result<Scrubbed, Fault> {
-        let found = shared.with_earlier(self.first).filter(|_| self.damaged.is_none());
-        let Some((segment, before)) = found else { return Ok(Scrubbed::Done) };
-        let read = self.read(shared, segment, before, mending);
+    pub(crate) fn step(&mut self, journal: &JournalFiles, repairs: &Repairs) -> Result<ScrubStep, Fault> {
+        let found = journal.segment_with_previous(self.first).filter(|_| self.damaged.is_none());
+        let Some((segment, previous)) = found else { return Ok(ScrubStep::Done) };
+        let read = self.read(journal, segment, previous, repairs);
         // An old segment may be removed meanwhile.
-        read.or_else(|fault| shared.with_earlier(self.first).map_or(Ok(Scrubbed::Done), |_| Err(fault)))
+        read.or_else(|fault| {
+            journal.segment_with_previous(self.first).map_or(Ok(ScrubStep::Done), |_| Err(fault))
+        })
     }
 
     fn read(
         &mut self,
-        shared: &JournalFiles,
+        journal: &JournalFiles,
         segment: Arc<Segment>,
-        before: Before,
-        mending: &Mending,
-    ) -> Result<Scrubbed, Fault> {
+        previous: PreviousSegment,
+        repairs: &Repairs,
+    ) -> Result<ScrubStep, Fault> {
         let length = segment.length();
         if self.next.0 == 0 {
             if read_head(&segment.path, length)?.is_none() {
-                mending.repaired(&mend_head(&segment.path, self.first, before)?, "written again");
+                repairs.record(&repair_head(&segment.path, self.first, previous)?, "written again");
             }
-            self.next.0 = HEAD as u64;
+            self.next.0 = SEGMENT_HEAD_BYTES as u64;
         }
         let from = self.next.0;
-        let mut records = Records::open(&segment.path, from, length)?;
-        while self.next.0 < from + STEP {
+        let mut records = RecordReader::open(&segment.path, from, length)?;
+        while self.next.0 < from + SCRUB_STEP_BYTES {
             match records.next()? {
-                Step::End if self.next.0 == from => return Ok(Scrubbed::Done),
-                Step::End => break,
-                Step::Record { index, .. } => self.next = (records.at, index + 1),
-                Step::Damage(what) => {
-                    let damage = super::damaged(shared, &segment, self.next.0, what);
-                    self.next.1 = shared.gap_at(self.next.1).map_or(self.next.1, |last| last + 1);
+                NextRecord::End if self.next.0 == from => return Ok(ScrubStep::Done),
+                NextRecord::End => break,
+                NextRecord::Record { index, .. } => self.next = (records.offset, index + 1),
+                NextRecord::Damage(what) => {
+                    let damage = super::damaged(journal, &segment, self.next.0, what);
+                    self.next.1 = journal.gap_end(self.next.1).map_or(self.next.1, |last| last + 1);
                     self.damaged = Some(segment);
-                    return Ok(Scrubbed::Wanted(Want::Records(self.next.1), damage));
+                    return Ok(ScrubStep::NeedsPeer(RepairRequest::JournalRecords(self.next.1), damage));
                 }
             }
         }
-        Ok(Scrubbed::Read(self.next.0 - from))
+        Ok(ScrubStep::Read(self.next.0 - from))
     }
 
     /// Writes the first of another node's records over the damage. Returns false if they do not fit.
-    pub(crate) fn mend(&mut self, theirs: &[u8]) -> Result<bool, Fault> {
+    pub(crate) fn repair(&mut self, peer_bytes: &[u8]) -> Result<bool, Fault> {
         let Some(segment) = self.damaged.clone() else { return Ok(false) };
-        let (at, mut lowest) = self.next;
+        let (offset, mut lowest) = self.next;
         let length = segment.length();
-        let mut records =
-            Records::of(Cursor::new(theirs), &segment.path, 0, (length - at).min(theirs.len() as u64));
-        while let Step::Record { index, .. } = records.next()? {
+        let mut records = RecordReader::new(
+            Cursor::new(peer_bytes),
+            &segment.path,
+            0,
+            (length - offset).min(peer_bytes.len() as u64),
+        );
+        while let NextRecord::Record { index, .. } = records.next()? {
             if index < lowest {
                 break;
             }
             lowest = index + 1;
-            let fits = match Records::open(&segment.path, at + records.at, length)?.next()? {
-                Step::Record { index, .. } => index >= lowest,
-                Step::End => true,
-                Step::Damage(_) => false,
+            let fits = match RecordReader::open(&segment.path, offset + records.offset, length)?.next()? {
+                NextRecord::Record { index, .. } => index >= lowest,
+                NextRecord::End => true,
+                NextRecord::Damage(_) => false,
             };
             if fits {
-                files::overwrite(&segment.path, at, &theirs[..records.at as usize])?;
+                files::overwrite(&segment.path, offset, &peer_bytes[..records.offset as usize])?;
                 self.damaged = None;
                 return Ok(true);
             }
@@ -105,39 +112,39 @@ impl SegmentScrub {
 
 impl JournalFiles {
     /// A segment, and the one before it.
-    fn with_earlier(&self, first: u64) -> Option<(Arc<Segment>, Before)> {
+    fn segment_with_previous(&self, first: u64) -> Option<(Arc<Segment>, PreviousSegment)> {
         let segments = self.segments.read();
-        let place = segments.binary_search_by_key(&first, |segment| segment.first).ok()?;
-        let before = segments[..place].last().map(|before| (before.first, before.length()));
-        Some((segments[place].clone(), before))
+        let position = segments.binary_search_by_key(&first, |segment| segment.first).ok()?;
+        let previous = segments[..position].last().map(|previous| (previous.first, previous.length()));
+        Some((segments[position].clone(), previous))
     }
 
     /// The end of the gap in which an index lies.
-    fn gap_at(&self, index: u64) -> Option<u64> {
+    fn gap_end(&self, index: u64) -> Option<u64> {
         self.gaps.read().iter().find(|(from, to)| (*from..=*to).contains(&index)).map(|(_, to)| *to)
     }
 
     /// The stored records from an index on, about so many bytes. They end before a gap, and before damage.
-    pub(crate) fn stored(&self, from: u64, most: usize) -> Result<Vec<u8>, Fault> {
+    pub(crate) fn read_for_peer(&self, from: u64, max_bytes: usize) -> Result<Vec<u8>, Fault> {
         let until = self.gaps.read().iter().find(|(_, to)| *to >= from).map_or(u64::MAX, |(first, _)| *first);
         let segments = self.segments.read().clone();
         let start = segments.partition_point(|segment| segment.first <= from).saturating_sub(1);
         let mut stored = Vec::new();
         for segment in &segments[start..] {
-            let at = super::offset_of(segment, from)?;
-            let mut records = Records::open(&segment.path, at, segment.length())?;
+            let offset = super::seek_offset(segment, from)?;
+            let mut records = RecordReader::open(&segment.path, offset, segment.length())?;
             loop {
-                let at = records.at;
+                let offset = records.offset;
                 match records.next()? {
-                    Step::End => break,
-                    Step::Record { index, .. } if index < from => {}
-                    Step::Record { index, .. } if index < until && stored.len() < most => {
-                        let known = stored.len();
-                        stored.resize(known + (records.at - at) as usize, 0); // a record is far below 4 GiB
-                        let read = records.file.get_ref().read_exact_at(&mut stored[known..], at);
+                    NextRecord::End => break,
+                    NextRecord::Record { index, .. } if index < from => {}
+                    NextRecord::Record { index, .. } if index < until && stored.len() < max_bytes => {
+                        let start = stored.len();
+                        stored.resize(start + (records.offset - offset) as usize, 0); // a record is far below 4 GiB
+                        let read = records.file.get_ref().read_exact_at(&mut stored[start..], offset);
                         read.map_err(|e| Fault::io("read journal", &segment.path, e))?;
                     }
-                    Step::Record { .. } | Step::Damage(_) => return Ok(stored),
+                    NextRecord::Record { .. } | NextRecord::Damage(_) => return Ok(stored),
                 }
             }
         }
@@ -146,32 +153,33 @@ impl JournalFiles {
 }
 
 /// Writes the head of a segment again. Returns the damage.
-pub(super) fn mend_head(path: &Path, first: u64, before: Before) -> Result<Fault, Fault> {
-    files::overwrite(path, 0, &head(first, before.unwrap_or_default()))?;
+pub(super) fn repair_head(path: &Path, first: u64, previous: PreviousSegment) -> Result<Fault, Fault> {
+    files::overwrite(path, 0, &encode_head(first, previous.unwrap_or_default()))?;
     Ok(corrupt(format!("{} at byte 0", path.display()), "its head is damaged", path))
 }
 
 /// Writes MARK from the segments. Only MARK knew which of the indexes without a record are gaps, so all count as such.
-pub(super) fn mend_mark(dir: &Path) -> Result<Mark, Fault> {
+pub(super) fn rebuild_mark(dir: &Path) -> Result<Mark, Fault> {
     // The first entry of a cluster has no transactions.
     let mut mark = Mark { covered: 1, ..Mark::default() };
     for (name, path) in files::list(dir)? {
         let Some(first) = name.strip_suffix(".seg").and_then(|digits| digits.parse().ok()) else { continue };
         let file = File::open(&path).and_then(|file| platform::sync_data(&file, &path).and(file.metadata()));
         let length = file.map_err(|e| Fault::io("sync journal", &path, e))?.len();
-        let walked = walk(&path, (HEAD as u64, length.max(HEAD as u64)), &mut |index| {
-            if index > mark.covered + 1 {
-                add_gap(&mut mark.gaps, mark.covered + 1, index - 1);
-            }
-            mark.covered = mark.covered.max(index);
-        })?;
-        if walked.last > 0 {
+        let scanned =
+            scan(&path, (SEGMENT_HEAD_BYTES as u64, length.max(SEGMENT_HEAD_BYTES as u64)), &mut |index| {
+                if index > mark.covered + 1 {
+                    add_gap(&mut mark.gaps, mark.covered + 1, index - 1);
+                }
+                mark.covered = mark.covered.max(index);
+            })?;
+        if scanned.last > 0 {
             mark.oldest = if mark.segment == 0 { first } else { mark.oldest };
             mark.segment = first;
-            mark.length = walked.length;
+            mark.length = scanned.length;
         }
     }
     mark.covered = if mark.segment == 0 { 0 } else { mark.covered };
-    files::replace(&dir.join(MARK), &sealed(codec::encode(&mark)))?;
+    files::replace(&dir.join(MARK_FILE), &with_checksum(codec::encode(&mark)))?;
     Ok(mark)
 }

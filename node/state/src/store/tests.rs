@@ -2,8 +2,8 @@
 
 use super::*;
 use crate::LogId;
-use crate::parts::FILES_MAX;
-use crate::tests::{copy_dir, memory};
+use crate::parts::MAX_SMALL_FILES;
+use crate::tests::{copy_dir, memory_dir};
 use ledger::digest::Digest;
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
@@ -22,36 +22,37 @@ fn open(dir: &Path) -> Store {
             opened => break opened.expect("open"),
         }
     };
-    if store.index.get(END).expect("read").is_some() {
-        held(&store).expect("whole");
+    if store.index.get(END_NAME).expect("read").is_some() {
+        stored_parts(&store).expect("whole");
     }
     store
 }
 
 /// The parts in a store. The digests must be right.
-fn held(store: &Store) -> Result<Rows, Fault> {
-    let mut held = Rows::new();
+fn stored_parts(store: &Store) -> Result<Rows, Fault> {
+    let mut found = Rows::new();
     store.recover(&Steps::default())?;
-    store.parts().each(&mut |name, bytes| {
-        held.insert(name.to_vec(), bytes.to_vec());
+    store.parts().for_each(&mut |name, bytes| {
+        found.insert(name.to_vec(), bytes.to_vec());
         Ok(())
     })?;
-    Ok(held)
+    Ok(found)
 }
 
 /// Writes these parts as the next checkpoint, and notes them in a map.
 fn write(store: &Store, rows: &mut Rows, parts: &[(u8, Option<Vec<u8>>)]) {
-    let last = store.older_manifest().unwrap_or_default();
+    let last = store.legacy_manifest().unwrap_or_default();
     let log = Some(LogId { term: 1, node: 1, index: last.applied.index() + 1 });
-    let mut checkpoint = store.begin(&last, &Applied { log, ..Applied::default() }).expect("begun");
+    let mut checkpoint =
+        store.begin_checkpoint(&last, &Applied { log, ..Applied::default() }).expect("begun");
     for (name, bytes) in parts {
-        checkpoint.part(&[*name], bytes.as_deref()).expect("written");
+        checkpoint.write_part(&[*name], bytes.as_deref()).expect("written");
         match bytes {
             Some(bytes) => rows.insert(vec![*name], bytes.clone()),
             None => rows.remove(&vec![*name]),
         };
     }
-    let manifest = checkpoint.end(&Steps::default()).expect("entered");
+    let manifest = checkpoint.finish(&Steps::default()).expect("entered");
     store.compact(manifest, &Steps::default()).expect("compacted");
 }
 
@@ -62,68 +63,68 @@ fn files(dir: &Path) -> BTreeSet<u64> {
 
 #[test]
 fn what_was_written_last_is_held_and_files_without_it_are_removed() {
-    let dir = memory();
+    let dir = memory_dir();
     let mut rows = Rows::new();
     let mut rng = SmallRng::seed_from_u64(1);
     let mut store = open(dir.path());
-    let mut most = 0;
+    let mut max_files = 0;
     for round in 1..=300 {
         let names: BTreeSet<u8> = (0..rng.random_range(1..5)).map(|_| rng.random_range(0..250)).collect();
         let mut bytes =
             || (rng.random_range(0..4) > 0).then(|| vec![rng.random(); rng.random_range(1..20_000)]);
         let parts: Vec<_> = names.into_iter().map(|name| (name, bytes())).collect();
         write(&store, &mut rows, &parts);
-        most = most.max(files(dir.path()).len());
+        max_files = max_files.max(files(dir.path()).len());
         if round % 20 == 0 {
             drop(store);
             store = open(dir.path());
-            assert!(held(&store).expect("whole") == rows, "round {round}");
+            assert!(stored_parts(&store).expect("whole") == rows, "round {round}");
         }
         let known = store.parts().summary().live;
         assert!(known.iter().map(|(number, _)| *number).eq(files(dir.path())), "round {round}: other files");
         let live: u64 = known.iter().map(|(_, live)| live).sum();
         assert_eq!(live, rows.values().map(|bytes| bytes.len() as u64).sum::<u64>(), "round {round}");
     }
-    assert!((FILES_MAX / 2..=FILES_MAX + 1).contains(&most), "{most} files");
+    assert!((MAX_SMALL_FILES / 2..=MAX_SMALL_FILES + 1).contains(&max_files), "{max_files} files");
 }
 
 #[test]
 fn a_lost_row_and_a_claim_that_lies_are_found() {
-    let dir = memory();
+    let dir = memory_dir();
     let mut rows = Rows::new();
     let store = open(dir.path());
     write(&store, &mut rows, &[(1, Some(vec![1; 100])), (2, Some(vec![2; 100]))]);
-    let manifest = store.older_manifest().expect("a manifest");
+    let manifest = store.legacy_manifest().expect("a manifest");
     let row = store.index.get(&[1]).expect("read");
     let put =
-        |name: &[u8], row: Option<Vec<u8>>| store.index.change(vec![(name.to_vec(), row)]).expect("put");
-    let refused = || held(&store).expect_err("it is not whole").to_string();
+        |name: &[u8], row: Option<Vec<u8>>| store.index.write_batch(vec![(name.to_vec(), row)]).expect("put");
+    let refused = || stored_parts(&store).expect_err("it is not whole").to_string();
     put(&PAGES.0, None);
     put(&[1], None);
     assert!(refused().contains("do not have the digest of index 1"), "{}", refused());
     put(&[1], row);
-    assert!(held(&store).expect("the rows of older programs make the page again") == rows);
+    assert!(stored_parts(&store).expect("the rows of older programs make the page again") == rows);
     let other = Manifest { digest: manifest.digest.plus(Digest::of(b"more", b"")), ..manifest };
     let bytes = codec::encode(&other);
-    put(END, Some(bytes.clone()));
+    put(END_NAME, Some(bytes.clone()));
     assert!(refused().contains("manifest: its checksum"), "{}", refused());
-    put(END, Some(sealed(bytes)));
+    put(END_NAME, Some(with_checksum(bytes)));
     assert!(refused().contains("do not have the digest of index 1"), "{}", refused());
 }
 
 #[test]
 fn a_list_of_keys_without_an_owner_counts_only_if_the_checkpoint_has_its_head() {
     for (has_owner, has_head) in [(true, false), (false, true), (false, false)] {
-        let dir = memory();
+        let dir = memory_dir();
         let store = open(dir.path());
-        store.keys.is_built();
+        store.keys.mark_complete();
         write(&store, &mut Rows::new(), &[(1, Some(vec![1; 100]))]);
         if !has_owner {
             std::fs::remove_file(dir.path().join("keys/0000000001.owner")).expect("removed");
         }
         if !has_head {
             // Version 0.1.0 writes neither heads nor keys.
-            store.index.change(vec![(HEAD.to_vec(), None)]).expect("removed");
+            store.index.write_batch(vec![(HEAD_KEY.to_vec(), None)]).expect("removed");
         }
         // The first start may crash before it looks at the keys.
         store.recover(&Steps::default()).expect("whole");
@@ -133,7 +134,7 @@ fn a_list_of_keys_without_an_owner_counts_only_if_the_checkpoint_has_its_head() 
 }
 
 /// The ledger's own record at a level of the rules.
-fn own(level: u16) -> Vec<u8> {
+fn own_record(level: u16) -> Vec<u8> {
     let mut ledger = ledger::State::new();
     let mut bytes = Vec::new();
     let genesis = ledger::rules::Genesis { cluster: [1; 16], policy: ledger::Policy::default() };
@@ -142,7 +143,7 @@ fn own(level: u16) -> Vec<u8> {
     ledger::apply(
         &mut ledger,
         ledger::At { index: 1, stamp },
-        &[platform::clock::unsigned(stamp, caller, genesis.into())],
+        &[platform::clock::unsigned_transaction(stamp, caller, genesis.into())],
     );
     ledger.ledger.as_mut().expect("begun").rule_level = level;
     ledger.parts()[0].write(&mut bytes);
@@ -151,14 +152,15 @@ fn own(level: u16) -> Vec<u8> {
 
 #[test]
 fn pages_find_thousands_of_parts_and_from_level_4_on_sled_has_only_them() {
-    let dir = memory();
+    let dir = memory_dir();
     let mut rows = Rows::new();
     let mut rng = SmallRng::seed_from_u64(2);
     let mut store = open(dir.path());
     let mut last = Manifest::default();
     for round in 0..30 {
-        let mut checkpoint = store.begin(&last, &Applied::default()).expect("begun");
-        let mut changes = BTreeMap::from([(vec![OWN], Some(own(if round < 10 { 3 } else { 4 })))]);
+        let mut checkpoint = store.begin_checkpoint(&last, &Applied::default()).expect("begun");
+        let mut changes =
+            BTreeMap::from([(vec![LEDGER_TABLE], Some(own_record(if round < 10 { 3 } else { 4 })))]);
         for _ in 0..rng.random_range(0..600) {
             let name = vec![rng.random_range(5..8), rng.random_range(0..8), rng.random()];
             // Table 7 has no parts at the end.
@@ -168,12 +170,12 @@ fn pages_find_thousands_of_parts_and_from_level_4_on_sled_has_only_them() {
             );
         }
         for (name, bytes) in changes {
-            checkpoint.part(&name, bytes.as_deref()).expect("written");
+            checkpoint.write_part(&name, bytes.as_deref()).expect("written");
             rows.remove(&name);
             rows.extend(bytes.map(|bytes| (name, bytes)));
         }
         last = checkpoint
-            .end(&Steps::default())
+            .finish(&Steps::default())
             .and_then(|last| store.compact(last, &Steps::default()))
             .expect("entered");
         if round % 4 == 0 {
@@ -186,7 +188,7 @@ fn pages_find_thousands_of_parts_and_from_level_4_on_sled_has_only_them() {
         for table in 0..9 {
             let last = rows.keys().rfind(|name| name[0] == table);
             assert_eq!(
-                parts.last_of(table).expect("whole").map(|(name, _)| name).as_ref(),
+                parts.last_part_of(table).expect("whole").map(|(name, _)| name).as_ref(),
                 last,
                 "round {round}"
             );
@@ -196,9 +198,9 @@ fn pages_find_thousands_of_parts_and_from_level_4_on_sled_has_only_them() {
             in_sled += 1;
             Ok(())
         };
-        store.index.each(&[], END, &mut count).expect("read");
+        store.index.scan(&[], END_NAME, &mut count).expect("read");
         assert_eq!(in_sled, if round < 10 { rows.len() } else { 1 }, "round {round}");
-        assert!(held(&store).expect("whole") == rows, "round {round}");
+        assert!(stored_parts(&store).expect("whole") == rows, "round {round}");
     }
     let pages = store.parts().pages().len();
     let bytes = store.parts().bytes() as usize;
@@ -206,20 +208,20 @@ fn pages_find_thousands_of_parts_and_from_level_4_on_sled_has_only_them() {
         (rows.len() / 128..rows.len() / 40).contains(&pages) && bytes < rows.len() * 500,
         "{pages} pages, {bytes} bytes"
     );
-    store.index.change(vec![(PAGES.0.to_vec(), None)]).expect("lost");
-    assert!(held(&store).expect_err("a page is lost").to_string().contains("do not have its digest"));
+    store.index.write_batch(vec![(PAGES.0.to_vec(), None)]).expect("lost");
+    assert!(stored_parts(&store).expect_err("a page is lost").to_string().contains("do not have its digest"));
 }
 
 /// Puts the index back to what it was in a copy.
-fn forget(dir: &Path, copy: &Path) {
+fn revert_index(dir: &Path, copy: &Path) {
     std::fs::remove_dir_all(dir.join("index")).expect("removed");
     copy_dir(copy, &dir.join("index"));
 }
 
 #[test]
 fn files_that_sled_has_forgotten_are_entered_again() {
-    let dir = memory();
-    let old = memory();
+    let dir = memory_dir();
+    let old = memory_dir();
     let mut rows = Rows::new();
     let store = open(dir.path());
     write(&store, &mut rows, &[(1, Some(vec![1; 100])), (2, Some(vec![2; 100]))]);
@@ -229,16 +231,16 @@ fn files_that_sled_has_forgotten_are_entered_again() {
     write(&store, &mut rows, &[(1, None), (3, Some(vec![3; 100]))]);
     write(&store, &mut rows, &[(4, Some(vec![4; 100]))]);
     drop(store);
-    forget(dir.path(), old.path());
+    revert_index(dir.path(), old.path());
     let store = open(dir.path());
-    assert_eq!(store.older_manifest().expect("a manifest").applied.index(), 3);
-    assert!(held(&store).expect("whole") == rows);
+    assert_eq!(store.legacy_manifest().expect("a manifest").applied.index(), 3);
+    assert!(stored_parts(&store).expect("whole") == rows);
 }
 
 #[test]
 fn files_behind_a_gap_do_not_come_back() {
-    let dir = memory();
-    let old = memory();
+    let dir = memory_dir();
+    let old = memory_dir();
     let mut rows = Rows::new();
     let store = open(dir.path());
     write(&store, &mut rows, &[(1, Some(vec![1; 100]))]);
@@ -251,30 +253,30 @@ fn files_behind_a_gap_do_not_come_back() {
     }
     assert_eq!(files(dir.path()), [1, 3].into());
     drop(store);
-    forget(dir.path(), old.path());
+    revert_index(dir.path(), old.path());
     let mut store = open(dir.path());
     for byte in [4, 5, 6] {
-        assert!(held(&store).expect("whole") == rows);
+        assert!(stored_parts(&store).expect("whole") == rows);
         write(&store, &mut rows, &[(byte, Some(vec![byte; 100]))]);
         drop(store);
         store = open(dir.path());
     }
-    assert!(held(&store).expect("whole") == rows);
+    assert!(stored_parts(&store).expect("whole") == rows);
 }
 
 #[test]
 fn damage_in_a_part_that_nobody_needs_does_no_harm() {
-    let dir = memory();
+    let dir = memory_dir();
     let mut rows = Rows::new();
     let store = open(dir.path());
     write(&store, &mut rows, &[(1, Some(vec![1; 100])), (2, Some(vec![2; 100]))]);
-    let stale = store.parts().place(&[1]).expect("read").expect("it is there");
+    let stale = store.parts().locate(&[1]).expect("read").expect("it is there");
     write(&store, &mut rows, &[(1, Some(vec![3; 100]))]);
     let file = File::options().write(true).open(store.path("parts", stale.file)).expect("a file");
-    file.write_all_at(&[0; 100], stale.at).expect("hurt");
-    for name in 3..3 + FILES_MAX as u8 {
+    file.write_all_at(&[0; 100], stale.offset).expect("hurt");
+    for name in 3..3 + MAX_SMALL_FILES as u8 {
         write(&store, &mut rows, &[(name, Some(vec![name]))]);
     }
     assert!(!files(dir.path()).contains(&stale.file), "it was never compacted");
-    assert!(held(&store).expect("whole") == rows);
+    assert!(stored_parts(&store).expect("whole") == rows);
 }

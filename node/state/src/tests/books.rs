@@ -14,8 +14,8 @@ use ledger::{ApplicationId, Area, Call, Caller, Fen, Person, Position, Reference
 const DONORS: u8 = 150;
 
 /// Appends an entry with one request for each donor. Returns its index.
-fn for_all(log: &mut TestLog, author: &mut Author, by: Caller, call: impl Fn(u8) -> Call) -> u64 {
-    (0..DONORS).for_each(|donor| author.ask(by, call(donor)));
+fn for_all(log: &mut TestLog, author: &mut EntryBuilder, by: Caller, call: impl Fn(u8) -> Call) -> u64 {
+    (0..DONORS).for_each(|donor| author.push(by, call(donor)));
     log.push(Some((author.now, author.finish())));
     log.entries.len() as u64
 }
@@ -23,14 +23,14 @@ fn for_all(log: &mut TestLog, author: &mut Author, by: Caller, call: impl Fn(u8)
 /// Each donor applies three times. One application is funded, and the others lapse with their time or their relation.
 fn log() -> TestLog {
     let mut log = TestLog { entries: Vec::new(), ledger: ledger::State::new() };
-    let mut author = Author::new(0);
+    let mut author = EntryBuilder::new(0);
     let [area, to] = [320_500, 320_700].map(|code| Area::new(code).expect("an area"));
     let province = area.province();
     let effective = author.now;
     author.begin();
-    author.ask(Caller::National, RegisterArea { area: to });
-    author.ask(Caller::National, ActivateRules { level: 5 });
-    author.ask(
+    author.push(Caller::National, RegisterArea { area: to });
+    author.push(Caller::National, ActivateRules { level: 5 });
+    author.push(
         Caller::National,
         SetAccountKeeping { province, effective, outside: true, application_seconds: None },
     );
@@ -44,34 +44,34 @@ fn log() -> TestLog {
     let insurance = Insurance::Employee;
     let kinship = Kinship::Spouse;
     let since = effective.day();
-    all(0, &|one| EnrolPerson { person: person(one), insurance, area, retired: false }.into());
-    let bound = all(0, &|one| {
-        ImportRelation { donor: person(one), beneficiary: person(one + 1), kinship, since, direct: None }
+    all(0, &|nth| EnrolPerson { person: person(nth), insurance, area, retired: false }.into());
+    let bound = all(0, &|nth| {
+        ImportRelation { donor: person(nth), beneficiary: person(nth + 1), kinship, since, direct: None }
             .into()
     });
-    let relation = |one| RelationId(at(bound, one));
+    let relation = |nth| RelationId(at(bound, nth));
     let amount = Fen::new(100).expect("an amount");
-    let apply = |one: u8| Call::from(SetQuota { relation: relation(one), amount, expiry: Expiry::Keep });
+    let apply = |nth: u8| Call::from(SetQuota { relation: relation(nth), amount, expiry: Expiry::Keep });
     let applied = all(0, &apply);
-    let fund = |one: u8| {
-        let application = ApplicationId(at(applied, one));
-        Call::from(FundApplication { application, reference: reference("F", one) })
+    let fund = |nth: u8| {
+        let application = ApplicationId(at(applied, nth));
+        Call::from(FundApplication { application, reference: reference("F", nth) })
     };
     all(0, &apply);
     all(5, &apply);
     all(0, &fund);
-    all(0, &|one| MoveWithinProvince { person: person(one), to }.into());
+    all(0, &|nth| MoveWithinProvince { person: person(nth), to }.into());
     // The refusals name the first fundings, which were booked in the old area.
     all(0, &fund);
     author.now = author.now.plus_ms(5 * MINUTE_MS);
-    author.ask(Caller::Node, Tick);
-    for_all(&mut log, &mut author, Caller::Province(province), |one| {
-        ReleaseRelation { relation: relation(one) }.into()
+    author.push(Caller::Node, Tick);
+    for_all(&mut log, &mut author, Caller::Province(province), |nth| {
+        ReleaseRelation { relation: relation(nth) }.into()
     });
-    for_all(&mut log, &mut author, Caller::Agency(to), |one| {
+    for_all(&mut log, &mut author, Caller::Agency(to), |nth| {
         let reason = DebitReason::Returned;
-        let reference = reference("D", one);
-        DebitAccount { person: person(one), amount: None, reason, reference }.into()
+        let reference = reference("D", nth);
+        DebitAccount { person: person(nth), amount: None, reason, reference }.into()
     });
     log
 }
@@ -80,20 +80,20 @@ fn log() -> TestLog {
 fn bookings_applications_and_moves_are_found_after_a_restart_at_every_entry() {
     let log = log();
     let donors = usize::from(DONORS);
-    let lapsed = log.ledger.applications.iter().filter(|(_, one)| one.state == ApplicationState::Lapsed);
+    let lapsed = log.ledger.applications.iter().filter(|(_, nth)| nth.state == ApplicationState::Lapsed);
     assert_eq!(
         (log.ledger.bookings.len(), log.ledger.moves.len(), lapsed.count()),
         (2 * donors, donors, 2 * donors)
     );
-    let mut root = memory();
+    let mut root = memory_dir();
     for index in 1..=log.entries.len() as u64 {
-        let state = State::open(root.path(), small()).expect("open");
+        let state = State::open(root.path(), small_settings()).expect("open");
         log.replay(&state, index).expect("apply");
         state.checkpoint().expect("checkpoint");
-        log.must_be_whole(&state, &format!("index {index}"));
+        log.assert_consistent(&state, &format!("index {index}"));
         state.close();
         drop(state);
-        let next = memory();
+        let next = memory_dir();
         copy_dir(root.path(), next.path());
         root = next;
     }

@@ -1,9 +1,9 @@
 //! Copies of a state that have only what is lacking: for another node, and as a backup.
 
-use super::crash::Photographer;
+use super::crash::CrashRecorder;
 use super::*;
-use crate::backup::{self, Outgoing};
-use crate::parts::END;
+use crate::backup::{self, BackupStream};
+use crate::parts::END_NAME;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
 const SHAPE: Shape = Shape { entries: 120, persons: 100, steps: 6 };
@@ -24,37 +24,38 @@ fn collect(
     to: &State,
     sent: &Snapshot,
     from: &[&State],
-    most: usize,
+    max_parts: usize,
 ) -> Result<(Vec<usize>, Option<Snapshot>), Fault> {
-    let (list, _) = sent.by_parts()?;
-    let incoming = to.incoming(&list)?.expect("nothing else is received");
-    assert!(to.incoming(&list)?.is_none(), "one at a time");
-    collect_into(incoming, sent, from, most)
+    let (list, _) = sent.open_parts()?;
+    let incoming = to.receive_snapshot(&list)?.expect("nothing else is received");
+    assert!(to.receive_snapshot(&list)?.is_none(), "one at a time");
+    collect_into(incoming, sent, from, max_parts)
 }
 
 pub(super) fn collect_into(
-    mut incoming: Incoming,
+    mut incoming: IncomingSnapshot,
     sent: &Snapshot,
     from: &[&State],
-    most: usize,
+    max_parts: usize,
 ) -> Result<(Vec<usize>, Option<Snapshot>), Fault> {
-    let parts = sent.by_parts()?.1;
+    let parts = sent.open_parts()?.1;
     let mut counts = vec![0; from.len()];
     while let Some(std::ops::Range { start: first, end: until }) = incoming.next_range()? {
-        let mut wanted = incoming.lacking(&first, &until, parts.names(&first, &until, usize::MAX)?)?;
-        let left = most - counts.iter().sum::<usize>();
-        let is_cut = wanted.len() > left;
-        wanted.truncate(left);
-        for (place, node) in from.iter().enumerate() {
-            let is_leader = place + 1 == from.len();
-            let found = node.parts_for(&wanted, &[parts.clone()][..usize::from(is_leader)], usize::MAX);
-            let asked = wanted.len();
-            wanted = incoming.take(wanted.into_iter().zip(found.into_iter().map(Into::into)).collect())?;
-            counts[place] += asked - wanted.len();
+        let mut wanted = incoming.missing_parts(&first, &until, parts.names(&first, &until, usize::MAX)?)?;
+        let remaining = max_parts - counts.iter().sum::<usize>();
+        let is_cut = wanted.len() > remaining;
+        wanted.truncate(remaining);
+        for (position, node) in from.iter().enumerate() {
+            let is_leader = position + 1 == from.len();
+            let found = node.parts_for_peer(&wanted, &[parts.clone()][..usize::from(is_leader)], usize::MAX);
+            let requested = wanted.len();
+            wanted =
+                incoming.store_parts(wanted.into_iter().zip(found.into_iter().map(Into::into)).collect())?;
+            counts[position] += requested - wanted.len();
         }
         assert!(wanted.is_empty(), "the leader has all parts");
         if is_cut {
-            return incoming.keep().map(|()| (counts, None));
+            return incoming.persist().map(|()| (counts, None));
         }
     }
     Ok((counts, Some(incoming.finish()?)))
@@ -69,20 +70,20 @@ fn install(to: &State, sent: &Snapshot, from: &[&State]) -> Vec<usize> {
 }
 
 fn count_of(snapshot: &Snapshot) -> usize {
-    snapshot.by_parts().and_then(|(_, parts)| parts.names(&[], END, usize::MAX)).expect("parts").len()
+    snapshot.open_parts().and_then(|(_, parts)| parts.names(&[], END_NAME, usize::MAX)).expect("parts").len()
 }
 
 #[test]
 fn a_node_gets_only_the_parts_that_it_lacks_and_others_spare_the_leader() {
     let log = log(61);
     // Before the level that leaves older programs behind, over it, and behind it.
-    for (has, sent) in [(10, 40), (40, 100), (100, 125)] {
+    for (own_index, sent) in [(10, 40), (40, 100), (100, 125)] {
         let (_leader, leader) = replayed(&log, sent);
-        let (root, state) = replayed(&log, has);
+        let (root, state) = replayed(&log, own_index);
         state.checkpoint().expect("checkpoint");
         install(&state, &leader.build_snapshot().expect("snapshot"), &[&leader]);
         assert!(!root.path().join("snap/incoming").exists());
-        log.must_lead_to_the_end(&state, &format!("from {has} to {sent}"));
+        log.assert_replays_to_end(&state, &format!("from {own_index} to {sent}"));
     }
     let (_leader, leader) = replayed(&log, 130);
     let (_near, near) = replayed(&log, 122);
@@ -93,17 +94,17 @@ fn a_node_gets_only_the_parts_that_it_lacks_and_others_spare_the_leader() {
     assert!(counts[0] > 1_000 && counts[1] < 15 && counts[0] + counts[1] == count_of(&sent), "{counts:?}");
     assert_eq!(install(&near, &sent, &[&leader]), [counts[1]]);
     for state in [new, near] {
-        log.must_lead_to_the_end(&state, "with parts of two nodes");
+        log.assert_replays_to_end(&state, "with parts of two nodes");
     }
 }
 
 /// A state at an index with a checkpoint, which counts how often it has taken over its indexes.
 fn counting(log: &TestLog, upto: u64) -> (tempfile::TempDir, State, Arc<AtomicUsize>) {
-    let root = folder();
+    let root = temp_dir();
     let count = Arc::new(AtomicUsize::new(0));
     let counted = count.clone();
     let steps = Steps::new(move |step| _ = counted.fetch_add((step == "keys taken over").into(), Relaxed));
-    let state = State::open(root.path(), StateSettings { steps, ..small() }).expect("open");
+    let state = State::open(root.path(), StateSettings { steps, ..small_settings() }).expect("open");
     log.replay(&state, upto).and_then(|()| state.checkpoint()).expect("checkpoint");
     (root, state, count)
 }
@@ -117,12 +118,12 @@ fn a_node_that_was_away_keeps_its_indexes_and_a_new_one_builds_them() {
     let log = TestLog::random(66, SHAPE);
     let (_leader, leader) = replayed(&log, 118);
     let sent = leader.build_snapshot().expect("snapshot");
-    for (has, taken_over) in [(0, 0), (80, 1), (100, 1), (117, 1)] {
-        let (root, state, count) = counting(&log, has);
+    for (own_index, taken_over) in [(0, 0), (80, 1), (100, 1), (117, 1)] {
+        let (root, state, count) = counting(&log, own_index);
         install(&state, &sent, &[&leader]);
-        assert_eq!(count.load(Relaxed), taken_over, "from {has}");
-        assert!(keys_of(&state) == keys_of(&leader), "from {has}");
-        next_life_must_reach_the_end(&log, root.path(), &format!("from {has}"));
+        assert_eq!(count.load(Relaxed), taken_over, "from {own_index}");
+        assert!(keys_of(&state) == keys_of(&leader), "from {own_index}");
+        assert_recovers_after_restart(&log, root.path(), &format!("from {own_index}"));
     }
 }
 
@@ -132,10 +133,11 @@ fn indexes_are_built_if_the_old_state_is_damaged_or_of_another_history() {
     let other = TestLog::random(68, SHAPE);
     let (_leader, leader) = replayed(&log, 118);
     let sent = leader.build_snapshot().expect("snapshot");
-    for (own, hurt) in [(&log, Some("keys")), (&log, Some("parts")), (&other, None)] {
+    for (own, damaged_folder) in [(&log, Some("keys")), (&log, Some("parts")), (&other, None)] {
         let (root, state, count) = counting(own, 100);
-        for (_, file) in
-            hurt.iter().flat_map(|hurt| files_named(&root.path().join("sm/gen-1").join(hurt), ""))
+        for (_, file) in damaged_folder
+            .iter()
+            .flat_map(|damaged_folder| files_named(&root.path().join("sm/gen-1").join(damaged_folder), ""))
         {
             std::fs::write(&file, b"damaged").expect("hurt");
         }
@@ -143,9 +145,9 @@ fn indexes_are_built_if_the_old_state_is_damaged_or_of_another_history() {
         let whole = root.path().join("whole");
         copy_dir(&sent.path, &whole);
         state.install_snapshot(&whole).expect("installed");
-        assert_eq!(count.load(Relaxed), 0, "{hurt:?}");
-        assert!(keys_of(&state) == keys_of(&leader), "{hurt:?}");
-        log.must_lead_to_the_end(&state, &format!("{hurt:?}"));
+        assert_eq!(count.load(Relaxed), 0, "{damaged_folder:?}");
+        assert!(keys_of(&state) == keys_of(&leader), "{damaged_folder:?}");
+        log.assert_replays_to_end(&state, &format!("{damaged_folder:?}"));
     }
 }
 
@@ -154,17 +156,17 @@ fn what_has_arrived_stays_for_the_next_start_and_a_newer_snapshot() {
     let log = log(62);
     let (_leader, leader) = replayed(&log, 122);
     let (root, state) = replayed(&log, 0);
-    let next = folder();
+    let next = temp_dir();
     let (_, whole) =
         collect(&state, &leader.build_snapshot().expect("snapshot"), &[&leader], 900).expect("begun");
     assert!(whole.is_none());
     copy_dir(root.path(), next.path());
-    let state = State::open(next.path(), small()).expect("open");
+    let state = State::open(next.path(), small_settings()).expect("open");
     log.replay(&leader, 131).expect("apply");
     let newer = leader.build_snapshot().expect("snapshot");
     let counts = install(&state, &newer, &[&leader]);
     assert!(counts[0] < count_of(&newer) - 890, "{counts:?} of {}", count_of(&newer));
-    log.must_lead_to_the_end(&state, "in two goes");
+    log.assert_replays_to_end(&state, "in two goes");
 }
 
 #[test]
@@ -200,29 +202,29 @@ fn a_small_gap_is_filled_without_reading_the_parts_that_the_node_has() {
 fn a_crash_while_parts_are_collected_and_installed_loses_nothing() {
     let log = log(65);
     let (_leader, leader) = replayed(&log, 125);
-    let root = folder();
+    let root = temp_dir();
     let sent = leader.build_snapshot().expect("snapshot");
-    let photographer = Photographer::new(root.path(), 2, "parts received");
+    let photographer = CrashRecorder::new(root.path(), 2, "parts received");
     let state = State::open(root.path(), photographer.settings()).expect("open");
     log.replay(&state, 70).and_then(|()| state.checkpoint()).expect("checkpoint");
     collect(&state, &sent, &[&leader], 300).expect("begun");
     install(&state, &sent, &[&leader]);
     let steps = ["parts received", "snapshot renamed", "index synced", "install loaded", "install current"];
-    for (name, image) in photographer.album(&steps) {
-        let state = State::open(&image, small()).unwrap_or_else(|fault| panic!("{name}: {fault}"));
+    for (name, image) in photographer.images(&steps) {
+        let state = State::open(&image, small_settings()).unwrap_or_else(|fault| panic!("{name}: {fault}"));
         if state.applied() != sent.applied {
             assert_eq!(state.applied(), log.at(70), "{name}");
             install(&state, &sent, &[&leader]);
         }
-        log.must_lead_to_the_end(&state, &name);
+        log.assert_replays_to_end(&state, &name);
     }
 }
 
 /// Saves a backup of a state, or its changes since an index. Returns the file and its length.
 fn save(state: &State, since: Option<u64>, folder: &Path) -> (PathBuf, u64) {
     let snapshot = state.build_snapshot().expect("snapshot");
-    let mut backup = Outgoing::open(&snapshot, since, "cluster".into(), 1, Stamp(0)).expect("a backup");
-    let bytes: Vec<u8> = std::iter::from_fn(|| backup.piece().expect("read")).flatten().collect();
+    let mut backup = BackupStream::open(&snapshot, since, "cluster".into(), 1, Stamp(0)).expect("a backup");
+    let bytes: Vec<u8> = std::iter::from_fn(|| backup.next_chunk().expect("read")).flatten().collect();
     let path = folder.join(format!("{}.{}", snapshot.id, if since.is_some() { "changes" } else { "backup" }));
     std::fs::write(&path, bytes).expect("written");
     (path, backup.bytes())
@@ -233,7 +235,7 @@ fn the_changes_of_any_node_continue_the_backup_of_any_other() {
     let log = log(66);
     let mut rng = SmallRng::seed_from_u64(66);
     for base in [5, 33, 70, 101, 122] {
-        let backups = folder();
+        let backups = temp_dir();
         let (_first, first) = replayed(&log, base);
         let (_other, other) = replayed(&log, 0);
         save(&first, None, backups.path());
@@ -248,10 +250,10 @@ fn the_changes_of_any_node_continue_the_backup_of_any_other() {
         install(&new, &other.build_snapshot().expect("snapshot"), &[&other]);
         for node in [other, new] {
             let (changes, _) = save(&node, Some(base), backups.path());
-            let restored = folder();
-            assert_eq!(backup::check(&changes).expect("whole").index, until);
-            backup::load(&changes, restored.path()).expect("restored");
-            let state = State::open(restored.path(), small()).expect("open");
+            let restored = temp_dir();
+            assert_eq!(backup::verify_backup(&changes).expect("whole").index, until);
+            backup::restore_backup(&changes, restored.path()).expect("restored");
+            let state = State::open(restored.path(), small_settings()).expect("open");
             assert!(
                 model::parts(&state.reader().expect("read")) == model::parts(&node.reader().expect("read"))
             );
@@ -262,7 +264,7 @@ fn the_changes_of_any_node_continue_the_backup_of_any_other() {
 #[test]
 fn changes_are_small_and_need_their_own_backup() {
     let mut log = TestLog::random(67, Shape { entries: 100, persons: 600, steps: 60 });
-    let backups = folder();
+    let backups = temp_dir();
     log.register_areas(321_000..321_001);
     let (_root, state) = replayed(&log, 100);
     let (base, whole) = save(&state, None, backups.path());
@@ -270,28 +272,29 @@ fn changes_are_small_and_need_their_own_backup() {
     let (changes, bytes) = save(&state, Some(100), backups.path());
     assert!(bytes < whole / 10, "{bytes} of {whole} bytes");
     let snapshot = state.build_snapshot().expect("snapshot");
-    let [all, few] = [None, Some(100)].map(|since| Outgoing::room_needed(&snapshot, since).expect("read"));
+    let [all, few] =
+        [None, Some(100)].map(|since| BackupStream::disk_bytes_needed(&snapshot, since).expect("read"));
     assert!(all > whole / 2 && (bytes / 2..all / 4).contains(&few), "room for {few} and {all} bytes");
     std::fs::remove_file(&base).expect("removed");
-    let alone = backup::check(&changes).expect_err("its backup is gone").to_string();
+    let alone = backup::verify_backup(&changes).expect_err("its backup is gone").to_string();
     assert!(alone.contains("the backup of log index 100, which is not in its folder"), "{alone}");
     let (_other, other) = replayed(&TestLog::random(68, SHAPE), 100);
     save(&other, None, backups.path());
-    let wrong = backup::check(&changes).expect_err("another history").to_string();
+    let wrong = backup::verify_backup(&changes).expect_err("another history").to_string();
     assert!(wrong.contains("it does not fit the backup that it continues"), "{wrong}");
 }
 
 #[test]
 fn no_copy_of_the_ledger_stays_on_the_node() {
     let log = TestLog::random(69, SHAPE);
-    let backups = folder();
+    let backups = temp_dir();
     let (root, state) = replayed(&log, 20);
     let copies = || [".snap", ".tmp"].map(|end| files_named(&root.path().join("snap"), end)).concat();
     save(&state, None, backups.path());
     save(&state, Some(10), backups.path());
     assert!(copies().is_empty(), "{:?}", copies());
     // The file for an older program gets its name after its snapshot was removed.
-    let late = state.build_snapshot().and_then(|built| built.in_one_file()).expect("a file").path;
+    let late = state.build_snapshot().and_then(|built| built.as_single_file()).expect("a file").path;
     let bytes = std::fs::read(&late).expect("read");
     for upto in [30, 40, 50] {
         std::fs::write(&late, &bytes).expect("written");
@@ -303,7 +306,7 @@ fn no_copy_of_the_ledger_stays_on_the_node() {
         let length = std::fs::read(&path).expect("a file").len();
         std::fs::write(&path, vec![0; length]).expect("hurt");
     }
-    assert!(Outgoing::open(&snapshot, None, "cluster".into(), 1, Stamp(0)).is_err());
-    assert!(snapshot.in_one_file().is_err());
+    assert!(BackupStream::open(&snapshot, None, "cluster".into(), 1, Stamp(0)).is_err());
+    assert!(snapshot.as_single_file().is_err());
     assert!(copies().is_empty(), "{:?}", copies());
 }

@@ -5,73 +5,74 @@ use super::*;
 use std::sync::atomic::AtomicBool;
 
 /// Copies the directory at the steps it is told of, at most so many times per name.
-pub(super) struct Photographer {
+pub(super) struct CrashRecorder {
     dir: PathBuf,
-    album: tempfile::TempDir,
-    taken: Mutex<BTreeMap<&'static str, usize>>,
-    most: usize,
+    images_dir: tempfile::TempDir,
+    counts: Mutex<BTreeMap<&'static str, usize>>,
+    max_per_step: usize,
     /// Nothing is copied before the first step of this name.
     from: &'static str,
-    begun: AtomicBool,
+    is_recording: AtomicBool,
 }
 
-impl Photographer {
-    pub(super) fn new(dir: &Path, most: usize, from: &'static str) -> Arc<Photographer> {
+impl CrashRecorder {
+    pub(super) fn new(dir: &Path, max_per_step: usize, from: &'static str) -> Arc<CrashRecorder> {
         let dir = dir.to_path_buf();
-        let taken = Mutex::default();
-        let begun = AtomicBool::new(false);
-        Arc::new(Photographer { dir, album: memory(), taken, most, from, begun })
+        let counts = Mutex::default();
+        let is_recording = AtomicBool::new(false);
+        Arc::new(CrashRecorder { dir, images_dir: memory_dir(), counts, max_per_step, from, is_recording })
     }
 
     /// Settings under which it is told.
     pub(super) fn settings(self: &Arc<Self>) -> StateSettings {
         let this = self.clone();
-        StateSettings { steps: Steps::new(move |step| this.take(step)), ..small() }
+        StateSettings { steps: Steps::new(move |step| this.record(step)), ..small_settings() }
     }
 
-    fn take(&self, step: &'static str) {
+    fn record(&self, step: &'static str) {
         // The journal's thread is at work while others write: a copy then is of no one moment.
-        if step == "journal order" || !(self.begun.load(Ordering::Relaxed) || step == self.from) {
+        if step == "journal order" || !(self.is_recording.load(Ordering::Relaxed) || step == self.from) {
             return;
         }
-        self.begun.store(true, Ordering::Relaxed);
-        let mut taken = self.taken.lock();
-        let count = taken.entry(step).or_default();
-        if *count < self.most {
+        self.is_recording.store(true, Ordering::Relaxed);
+        let mut counts = self.counts.lock();
+        let count = counts.entry(step).or_default();
+        if *count < self.max_per_step {
             *count += 1;
-            copy_dir(&self.dir, &self.album.path().join(format!("{}-{count}", step.replace(' ', "-"))));
+            copy_dir(&self.dir, &self.images_dir.path().join(format!("{}-{count}", step.replace(' ', "-"))));
         }
     }
 
     /// All copies, which must be of these steps at least.
-    pub(super) fn album(&self, steps: &[&str]) -> Vec<(String, PathBuf)> {
-        let taken = self.taken.lock();
-        let missing: Vec<&&str> = steps.iter().filter(|step| !taken.contains_key(**step)).collect();
-        assert!(missing.is_empty(), "no crash at {missing:?}, but at {taken:?}");
-        files::list(self.album.path()).expect("an album")
+    pub(super) fn images(&self, steps: &[&str]) -> Vec<(String, PathBuf)> {
+        let counts = self.counts.lock();
+        let missing: Vec<&&str> = steps.iter().filter(|step| !counts.contains_key(**step)).collect();
+        assert!(missing.is_empty(), "no crash at {missing:?}, but at {counts:?}");
+        files::list(self.images_dir.path()).expect("an album")
     }
 }
 
 /// Opens what an ordinary crash has left: nothing is rebuilt, and nothing is lost.
-fn must_go_on(log: &TestLog, album: Vec<(String, PathBuf)>) {
-    for (name, image) in album {
-        let state = State::open(&image, small()).unwrap_or_else(|fault| panic!("{name}: {fault}"));
+fn assert_all_recover(log: &TestLog, images: Vec<(String, PathBuf)>) {
+    for (name, image) in images {
+        let state = State::open(&image, small_settings()).unwrap_or_else(|fault| panic!("{name}: {fault}"));
         assert_eq!(state.recovery_notes(), Vec::<String>::new(), "{name}: a crash needs no rebuilding");
-        log.must_lead_to_the_end(&state, &name);
-        log.must_be_told_by(&state, &name).unwrap_or_else(|fault| panic!("{name}: {fault}"));
+        log.assert_replays_to_end(&state, &name);
+        log.assert_journal_matches(&state, &name).unwrap_or_else(|fault| panic!("{name}: {fault}"));
     }
 }
 
 const SHAPE: Shape = Shape { entries: 120, persons: 100, steps: 6 };
 /// The steps by which a file of parts becomes the newest.
-const ENTERED: [&str; 4] = ["checkpoint written", "checkpoint renamed", "index synced", "manifest synced"];
+const COMMIT_STEPS: [&str; 4] =
+    ["checkpoint written", "checkpoint renamed", "index synced", "manifest synced"];
 
 #[test]
 fn a_crash_at_any_step_of_checkpoint_and_snapshot_loses_nothing() {
     let log = TestLog::random(21, SHAPE);
-    let root = folder();
-    let photographer = Photographer::new(root.path(), 3, "image begun");
-    let state = State::open(root.path(), photographer.settings()).expect("open");
+    let root = temp_dir();
+    let recorder = CrashRecorder::new(root.path(), 3, "image begun");
+    let state = State::open(root.path(), recorder.settings()).expect("open");
     for (round, upto) in [40, 70, 95, 110].into_iter().enumerate() {
         log.replay(&state, upto).expect("apply");
         match round % 2 {
@@ -80,8 +81,8 @@ fn a_crash_at_any_step_of_checkpoint_and_snapshot_loses_nothing() {
         }
     }
     let snapshot = ["keys written", "keys listed", "snapshot part", "snapshot written", "snapshot renamed"];
-    let steps = [&["image begun", "journal synced", "part written"], &ENTERED[..], &snapshot].concat();
-    must_go_on(&log, photographer.album(&steps));
+    let steps = [&["image begun", "journal synced", "part written"], &COMMIT_STEPS[..], &snapshot].concat();
+    assert_all_recover(&log, recorder.images(&steps));
 }
 
 #[test]
@@ -90,19 +91,19 @@ fn a_crash_while_many_parts_are_entered_or_files_are_compacted_loses_nothing() {
     let mut log = TestLog::at_level(26, Shape { entries: 20, ..SHAPE }, 1);
     log.register_areas(321_000..325_200);
     (326_000..326_070).for_each(|code| log.register_areas(code..code + 1));
-    let root = folder();
+    let root = temp_dir();
     let [large, compact] =
-        ["parts entered", "compacting"].map(|from| Photographer::new(root.path(), 1, from));
+        ["parts entered", "compacting"].map(|from| CrashRecorder::new(root.path(), 1, from));
     let both = [large.clone(), compact.clone()];
-    let steps = Steps::new(move |step| both.iter().for_each(|one| one.take(step)));
-    let state = State::open(root.path(), StateSettings { steps, ..small() }).expect("open");
+    let steps = Steps::new(move |step| both.iter().for_each(|one| one.record(step)));
+    let state = State::open(root.path(), StateSettings { steps, ..small_settings() }).expect("open");
     for upto in 20..=log.entries.len() as u64 {
         log.replay(&state, upto).expect("apply");
         state.checkpoint().expect("checkpoint");
     }
-    log.must_be_whole(&state, "after files were compacted");
-    must_go_on(&log, large.album(&["parts entered"]));
-    must_go_on(&log, compact.album(&ENTERED));
+    log.assert_consistent(&state, "after files were compacted");
+    assert_all_recover(&log, large.images(&["parts entered"]));
+    assert_all_recover(&log, compact.images(&COMMIT_STEPS));
     let left = files::list(&root.path().join("sm/gen-1/parts")).expect("parts").len();
     assert!(left < 64, "{left} files");
 }
@@ -116,29 +117,29 @@ fn a_crash_while_a_crash_is_repaired_loses_nothing() {
 }
 
 fn crash_twice(log: &TestLog, first: u64) {
-    let root = folder();
-    let photographer = Photographer::new(root.path(), 2, "image begun");
-    let state = State::open(root.path(), photographer.settings()).expect("open");
+    let root = temp_dir();
+    let recorder = CrashRecorder::new(root.path(), 2, "image begun");
+    let state = State::open(root.path(), recorder.settings()).expect("open");
     for upto in [first, first + 30] {
         log.replay(&state, upto).expect("apply");
         state.checkpoint().expect("checkpoint");
     }
-    let image = photographer.album.path().join("checkpoint-renamed-2");
-    let again = Photographer::new(&image, 2, "index synced");
+    let image = recorder.images_dir.path().join("checkpoint-renamed-2");
+    let again = CrashRecorder::new(&image, 2, "index synced");
     drop(State::open(&image, again.settings()).expect("open"));
-    let album = again.album(&["index synced", "manifest synced"]);
-    for (name, image) in &album {
-        let state = State::open(image, small()).unwrap_or_else(|fault| panic!("{name}: {fault}"));
+    let images = again.images(&["index synced", "manifest synced"]);
+    for (name, image) in &images {
+        let state = State::open(image, small_settings()).unwrap_or_else(|fault| panic!("{name}: {fault}"));
         assert_eq!(state.applied().index(), first + 30, "{name}: the file of parts was complete");
     }
-    must_go_on(log, album);
+    assert_all_recover(log, images);
 }
 
 #[test]
 fn a_crash_while_a_state_is_rebuilt_loses_nothing() {
     // The parts are copied for older programs, and linked otherwise.
-    crash_while_rebuilt(&TestLog::at_level(27, SHAPE, 1), &ENTERED);
-    crash_while_rebuilt(&TestLog::random(27, SHAPE), &ENTERED[2..]);
+    crash_while_rebuilt(&TestLog::at_level(27, SHAPE, 1), &COMMIT_STEPS);
+    crash_while_rebuilt(&TestLog::random(27, SHAPE), &COMMIT_STEPS[2..]);
 }
 
 fn crash_while_rebuilt(log: &TestLog, steps: &[&'static str]) {
@@ -147,13 +148,13 @@ fn crash_while_rebuilt(log: &TestLog, steps: &[&'static str]) {
     state.close();
     drop(state);
     std::fs::remove_dir_all(root.path().join("sm")).expect("removed");
-    let photographer = Photographer::new(root.path(), 1, steps[0]);
-    let state = State::open(root.path(), photographer.settings()).expect("open");
+    let recorder = CrashRecorder::new(root.path(), 1, steps[0]);
+    let state = State::open(root.path(), recorder.settings()).expect("open");
     assert!(state.recovery_notes().concat().contains("sm/ is gone"), "{:?}", state.recovery_notes());
-    for (name, image) in photographer.album(&[steps, &["generation built", "generation current"]].concat()) {
-        let state = State::open(&image, small()).unwrap_or_else(|fault| panic!("{name}: {fault}"));
+    for (name, image) in recorder.images(&[steps, &["generation built", "generation current"]].concat()) {
+        let state = State::open(&image, small_settings()).unwrap_or_else(|fault| panic!("{name}: {fault}"));
         assert_eq!(state.applied().index(), 60, "{name}");
-        log.must_lead_to_the_end(&state, &name);
+        log.assert_replays_to_end(&state, &name);
     }
 }
 
@@ -162,12 +163,12 @@ fn crash_while_rebuilt(log: &TestLog, steps: &[&'static str]) {
 fn an_installed_snapshot_replaces_the_state_and_names_the_gap() {
     let log = TestLog::random(23, SHAPE);
     let (_leader, source) = replayed(&log, 100);
-    let (behind, state) = replayed(&log, 30);
+    let (follower_dir, state) = replayed(&log, 30);
     let sent = source.build_snapshot().expect("snapshot");
     state.checkpoint().expect("checkpoint");
     log.replay(&state, 35).expect("apply");
     let part = state.receive_path(&sent.id);
-    std::fs::copy(sent.in_one_file().expect("a file").path, &part).expect("received");
+    std::fs::copy(sent.as_single_file().expect("a file").path, &part).expect("received");
     let installed = state.install_snapshot(&part).expect("install");
     assert_eq!((&installed.applied, &state.applied()), (&sent.applied, &sent.applied));
     assert!(!part.exists() && installed.path.exists());
@@ -177,6 +178,10 @@ fn an_installed_snapshot_replaces_the_state_and_names_the_gap() {
     assert_eq!(page.entries, log.records(30, 35));
     let page = state.journal_read(36, 1 << 20).expect("journal");
     assert_eq!((page.missing, page.next), (Some((36, 100)), 101));
-    log.must_lead_to_the_end(&state, "the installed state");
-    assert_eq!(files::list(&behind.path().join("sm")).expect("sm").len(), 2, "the old generation is gone");
+    log.assert_replays_to_end(&state, "the installed state");
+    assert_eq!(
+        files::list(&follower_dir.path().join("sm")).expect("sm").len(),
+        2,
+        "the old generation is gone"
+    );
 }

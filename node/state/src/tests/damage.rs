@@ -9,18 +9,18 @@ const SHAPE: Shape = Shape { entries: 100, persons: 100, steps: 6 };
 /// A directory with a bit of everything: two snapshots, files of parts, journal segments. It is as it was at this step
 /// of the last checkpoint.
 fn at_rest(log: &TestLog, copied_at: &'static str) -> tempfile::TempDir {
-    let root = folder();
-    let image = memory();
+    let root = temp_dir();
+    let image = memory_dir();
     let from = root.path().to_path_buf();
     let to = image.path().to_path_buf();
     let armed = Arc::new(AtomicBool::new(false));
-    let told = armed.clone();
+    let trigger = armed.clone();
     let steps = Steps::new(move |step| {
-        if step == copied_at && told.swap(false, Ordering::Relaxed) {
+        if step == copied_at && trigger.swap(false, Ordering::Relaxed) {
             copy_dir(&from, &to);
         }
     });
-    let state = State::open(root.path(), StateSettings { steps, ..small() }).expect("open");
+    let state = State::open(root.path(), StateSettings { steps, ..small_settings() }).expect("open");
     for upto in [30, 60, 80] {
         log.replay(&state, upto).expect("apply");
         if upto == 80 {
@@ -42,8 +42,8 @@ pub(super) fn all_files(dir: &Path) -> Vec<PathBuf> {
 }
 
 /// Opens a hurt directory. Whatever is served must be right. Returns true if something was rebuilt.
-fn judge(log: &TestLog, dir: &Path, what: &str) -> bool {
-    let state = match State::open(dir, small()) {
+fn check_damaged_dir(log: &TestLog, dir: &Path, what: &str) -> bool {
+    let state = match State::open(dir, small_settings()) {
         Ok(state) => state,
         Err(fault) => {
             let text = fault.to_string();
@@ -52,8 +52,8 @@ fn judge(log: &TestLog, dir: &Path, what: &str) -> bool {
             return false;
         }
     };
-    log.must_lead_to_the_end(&state, what);
-    if let Err(fault) = log.must_be_told_by(&state, what) {
+    log.assert_replays_to_end(&state, what);
+    if let Err(fault) = log.assert_journal_matches(&state, what) {
         assert!(matches!(fault, Fault::Corrupt { .. }), "{what}: {fault}");
     }
     !state.recovery_notes().is_empty()
@@ -69,17 +69,17 @@ fn a_lost_file_and_any_damage_to_sled_are_reported_or_harmless() {
         let image = at_rest(&log, copied_at);
         for path in all_files(image.path()) {
             let relative = path.strip_prefix(image.path()).expect("within");
-            let whole = std::fs::read(&path).expect("a file");
-            let is_sled = relative.starts_with("sm/gen-1/index") && !whole.is_empty();
+            let original = std::fs::read(&path).expect("a file");
+            let is_sled = relative.starts_with("sm/gen-1/index") && !original.is_empty();
             for round in 0..if is_sled { 12 } else { 1 } {
-                let hurt = memory();
-                copy_dir(image.path(), hurt.path());
-                let victim = hurt.path().join(relative);
+                let damaged = memory_dir();
+                copy_dir(image.path(), damaged.path());
+                let victim = damaged.path().join(relative);
                 if round == 0 {
                     std::fs::remove_file(victim).expect("removed");
                 } else {
-                    let mut bytes = whole.clone();
-                    let at = rng.random_range(0..whole.len());
+                    let mut bytes = original.clone();
+                    let at = rng.random_range(0..original.len());
                     match round {
                         1 => bytes.truncate(at),
                         _ => bytes[at] ^= 1 << rng.random_range(0..8),
@@ -87,7 +87,7 @@ fn a_lost_file_and_any_damage_to_sled_are_reported_or_harmless() {
                     std::fs::write(victim, bytes).expect("written");
                 }
                 let what = format!("{copied_at}: {}, round {round}", relative.display());
-                rebuilt += usize::from(judge(&log, hurt.path(), &what));
+                rebuilt += usize::from(check_damaged_dir(&log, damaged.path(), &what));
             }
         }
     }
@@ -104,8 +104,8 @@ fn damage_that_a_checkpoint_meets_is_rebuilt_at_the_next_start() {
         std::fs::write(path, b"damaged").expect("hurt");
     }
     assert!(matches!(state.checkpoint(), Err(Fault::Corrupt { .. })));
-    assert!(state.inner.store.read().is_condemned());
-    next_life_must_reach_the_end(&log, root.path(), "rebuilt");
+    assert!(state.inner.store.read().is_marked_damaged());
+    assert_recovers_after_restart(&log, root.path(), "rebuilt");
 }
 
 #[test]
@@ -113,13 +113,13 @@ fn a_lost_folder_is_rebuilt() {
     let log = TestLog::random(32, SHAPE);
     let image = at_rest(&log, "manifest synced");
     let lose = |what: &dyn Fn(&Path)| {
-        let hurt = memory();
-        copy_dir(image.path(), hurt.path());
-        what(hurt.path());
-        let state = State::open(hurt.path(), small()).expect("open");
+        let damaged = memory_dir();
+        copy_dir(image.path(), damaged.path());
+        what(damaged.path());
+        let state = State::open(damaged.path(), small_settings()).expect("open");
         let notes = state.recovery_notes();
         let index = state.applied().index();
-        log.must_lead_to_the_end(&state, "rebuilt");
+        log.assert_replays_to_end(&state, "rebuilt");
         (notes.join("\n"), index)
     };
     let remove = |path: PathBuf| std::fs::remove_dir_all(path).expect("removed");
@@ -155,18 +155,18 @@ fn a_lost_folder_is_rebuilt() {
 fn a_node_whose_snapshot_shares_the_damage_does_not_open_alone() {
     let log = TestLog::random(38, SHAPE);
     let (root, state) = replayed(&log, 100);
-    let next = folder();
+    let next = temp_dir();
     state.build_snapshot().expect("snapshot");
     let (_, path) = files_named(&root.path().join("sm/gen-1/parts"), "").pop().expect("a file");
     let mut bytes = std::fs::read(&path).expect("read");
     let half = bytes.len() / 2;
     bytes[half..].fill(0);
     std::fs::write(&path, bytes).expect("hurt");
-    assert!(state.reread(&|_| true).is_err());
+    assert!(state.check_disk(&|_| true).is_err());
     copy_dir(root.path(), next.path());
     for _ in 0..2 {
-        let fault = State::open(next.path(), small()).err().expect("nothing whole is left");
-        assert_eq!(fault.hint(), snapshot::REPLACE, "{fault}");
+        let fault = State::open(next.path(), small_settings()).err().expect("nothing whole is left");
+        assert_eq!(fault.hint(), snapshot::DAMAGED_SNAPSHOT_HINT, "{fault}");
         assert!(!next.path().join("sm/gen-2").exists(), "a start leaves nothing behind");
     }
 }
@@ -175,34 +175,39 @@ fn a_node_whose_snapshot_shares_the_damage_does_not_open_alone() {
 fn a_snapshot_that_is_damaged_or_of_another_cluster_is_not_installed() {
     let log = TestLog::random(33, SHAPE);
     let (_leader, source) = replayed(&log, 50);
-    let (behind, state) = replayed(&log, 10);
+    let (follower_dir, state) = replayed(&log, 10);
     let sent = source.build_snapshot().expect("snapshot");
-    let bytes = std::fs::read(sent.in_one_file().expect("a file").path).expect("snapshot");
+    let bytes = std::fs::read(sent.as_single_file().expect("a file").path).expect("snapshot");
     let mut rng = SmallRng::seed_from_u64(9);
     let part = state.receive_path("../../../etc/passwd");
-    assert_eq!(part.parent(), Some(behind.path().join("snap").as_path()), "an id never leaves the folder");
+    assert_eq!(
+        part.parent(),
+        Some(follower_dir.path().join("snap").as_path()),
+        "an id never leaves the folder"
+    );
     for _ in 0..300 {
-        let mut hurt = bytes.clone();
+        let mut damaged = bytes.clone();
         match rng.random_range(0..4) {
-            0 => hurt.truncate(rng.random_range(0..bytes.len())),
-            1 => hurt.push(0),
+            0 => damaged.truncate(rng.random_range(0..bytes.len())),
+            1 => damaged.push(0),
             _ => {
                 let at = rng.random_range(0..bytes.len());
-                hurt[at] ^= 1 << rng.random_range(0..8);
+                damaged[at] ^= 1 << rng.random_range(0..8);
             }
         }
-        std::fs::write(&part, hurt).expect("received");
+        std::fs::write(&part, damaged).expect("received");
         let fault = state.install_snapshot(&part).expect_err("a damaged snapshot");
         assert!(matches!(fault, Fault::Corrupt { .. }), "{fault}");
     }
     std::fs::write(&part, &bytes).expect("received");
-    let stranger =
-        State::open(folder().path(), StateSettings { cluster: Some([8; 16]), ..small() }).expect("open");
-    let fault = stranger.install_snapshot(&part).expect_err("another cluster's");
+    let foreign =
+        State::open(temp_dir().path(), StateSettings { cluster: Some([8; 16]), ..small_settings() })
+            .expect("open");
+    let fault = foreign.install_snapshot(&part).expect_err("another cluster's");
     assert!(matches!(fault, Fault::WrongDirectory { .. }), "{fault}");
     assert_eq!(state.applied(), log.at(10), "nothing was changed");
     state.install_snapshot(&part).expect("the whole one");
-    log.must_lead_to_the_end(&state, "installed");
+    log.assert_replays_to_end(&state, "installed");
 }
 
 #[test]
@@ -224,7 +229,7 @@ fn after_a_write_fault_nothing_more_is_accepted() {
     ] {
         assert_eq!(again.to_string(), first.to_string());
     }
-    next_life_must_reach_the_end(&log, root.path(), "after a restart");
+    assert_recovers_after_restart(&log, root.path(), "after a restart");
 }
 
 /// Needs the right to mount: `cargo test --workspace --lib a_full_disk -- --ignored`.
@@ -232,7 +237,7 @@ fn after_a_write_fault_nothing_more_is_accepted() {
 #[ignore = "needs root, to mount a small disk"]
 fn a_full_disk_is_reported_and_loses_nothing() {
     let log = TestLog::random(35, Shape { entries: 100, persons: 2000, steps: 300 });
-    let root = folder();
+    let root = temp_dir();
     let mounted = std::process::Command::new("mount")
         .args(["-t", "tmpfs", "-o", "size=2m", "tmpfs"])
         .arg(root.path())
@@ -240,7 +245,7 @@ fn a_full_disk_is_reported_and_loses_nothing() {
     assert!(mounted.is_ok_and(|status| status.success()), "no right to mount");
     let mut filled = None;
     {
-        let state = State::open(root.path(), small()).expect("open");
+        let state = State::open(root.path(), small_settings()).expect("open");
         for upto in (10..=100).step_by(10) {
             let done = log.replay(&state, upto).and_then(|()| state.build_snapshot().map(drop));
             if let Err(fault) = done {
@@ -251,15 +256,15 @@ fn a_full_disk_is_reported_and_loses_nothing() {
         let again = state.checkpoint().expect_err("poisoned");
         assert_eq!(filled.as_ref().map(ToString::to_string), Some(again.to_string()));
     }
-    let next = folder();
+    let next = temp_dir();
     copy_dir(root.path(), next.path());
     drop(std::process::Command::new("umount").arg(root.path()).status());
     let text = filled.expect("2 MiB are not enough").to_string();
     assert!(text.contains("next: df -h"), "{text}");
     println!("{text}");
-    let state = State::open(next.path(), small()).expect("open with room");
+    let state = State::open(next.path(), small_settings()).expect("open with room");
     println!("stands at {}, {:?}", state.applied().index(), state.recovery_notes());
-    log.must_lead_to_the_end(&state, "with room again");
+    log.assert_replays_to_end(&state, "with room again");
 }
 
 #[test]
@@ -273,6 +278,6 @@ fn the_keys_of_an_earlier_checkpoint_decide_nothing() {
             let found = files_named(&root.path().join("sm/gen-1/keys"), end);
             std::fs::copy(&found[0].1, &found[1].1).expect("copied");
         }
-        next_life_must_reach_the_end(&log, root.path(), &format!("{ends:?}"));
+        assert_recovers_after_restart(&log, root.path(), &format!("{ends:?}"));
     }
 }

@@ -3,7 +3,7 @@
 use super::*;
 use ledger::rules::{ActivateRules, Tick};
 use ledger::{Call, Caller};
-use platform::clock::unsigned;
+use platform::clock::unsigned_transaction;
 use std::sync::atomic::AtomicBool;
 
 const SHAPE: Shape = Shape { entries: 60, persons: 80, steps: 6 };
@@ -11,42 +11,42 @@ const SHAPE: Shape = Shape { entries: 60, persons: 80, steps: 6 };
 /// Panics at this step, once armed.
 fn panicking(at: &'static str) -> (Arc<AtomicBool>, Steps) {
     let armed = Arc::new(AtomicBool::new(false));
-    let told = armed.clone();
+    let trigger = armed.clone();
     let steps = Steps::new(move |step| {
-        assert!(step != at || !told.load(Ordering::Relaxed), "struck at {step}");
+        assert!(step != at || !trigger.load(Ordering::Relaxed), "struck at {step}");
     });
     (armed, steps)
 }
 
 /// Waits until the watcher is told.
-fn told(watcher: &watch::Receiver<Option<Fault>>) -> Fault {
-    until("a fault is told", || watcher.borrow().is_some());
+fn wait_for_fault(watcher: &watch::Receiver<Option<Fault>>) -> Fault {
+    wait_until("a fault is told", || watcher.borrow().is_some());
     watcher.borrow().clone().expect("just seen")
 }
 
 /// An entry of the log without transactions, behind the last one.
-fn blank(state: &State) -> Result<(), Fault> {
+fn apply_blank(state: &State) -> Result<(), Fault> {
     let log = LogId { term: 9, node: 11_000_001, index: state.applied().index() + 1 };
     state.apply(Entry { log, membership: None, batch: None }).map(drop)
 }
 
 /// After a fault every way in gives it, the directory opens, and the log's end is reached.
-fn must_be_over(log: &TestLog, state: &State, dir: &Path, fault: &Fault, what: &str) {
-    let tick = unsigned(Stamp(0), Caller::Node, Call::Tick(Tick));
+fn assert_poisoned(log: &TestLog, state: &State, dir: &Path, fault: &Fault, what: &str) {
+    let tick = unsigned_transaction(Stamp(0), Caller::Node, Call::Tick(Tick));
     for again in [
-        blank(state).expect_err(what),
+        apply_blank(state).expect_err(what),
         state.checkpoint().expect_err(what),
         state.checkpoint().expect_err(what),
         state.build_snapshot().expect_err(what),
         state.current_snapshot().expect_err(what),
         state.reader().err().expect(what),
         state.forecast(Stamp(0), &tick).expect_err(what),
-        state.reread(&|_| true).err().expect(what),
+        state.check_disk(&|_| true).err().expect(what),
     ] {
         assert_eq!(again.to_string(), fault.to_string(), "{what}");
     }
     assert!(state.fault().has_changed().expect("the state lives"), "{what}: who watches late is told too");
-    next_life_must_reach_the_end(log, dir, what);
+    assert_recovers_after_restart(log, dir, what);
 }
 
 #[test]
@@ -61,9 +61,9 @@ fn a_panic_in_the_checkpoint_thread_ends_the_state() {
         "index synced",
         "manifest synced",
     ] {
-        let root = folder();
+        let root = temp_dir();
         let (armed, steps) = panicking(at);
-        let settings = StateSettings { steps, checkpoint_transactions: 20, ..small() };
+        let settings = StateSettings { steps, checkpoint_transactions: 20, ..small_settings() };
         let state = State::open(root.path(), settings).expect("open");
         let watcher = state.fault();
         log.replay(&state, 5).expect("apply");
@@ -71,12 +71,12 @@ fn a_panic_in_the_checkpoint_thread_ends_the_state() {
         armed.store(true, Ordering::Relaxed);
         // It may end meanwhile.
         let refused = log.replay(&state, 50).err();
-        let fault = told(&watcher);
+        let fault = wait_for_fault(&watcher);
         assert_eq!(refused.unwrap_or_else(|| fault.clone()).to_string(), fault.to_string(), "{at}");
         let text = fault.to_string();
         assert!(text.contains("write checkpoint") && text.contains(&format!("struck at {at}")), "{text}");
         armed.store(false, Ordering::Relaxed);
-        must_be_over(&log, &state, root.path(), &fault, at);
+        assert_poisoned(&log, &state, root.path(), &fault, at);
     }
 }
 
@@ -94,13 +94,13 @@ fn a_panic_in_an_entry_ends_the_state_and_nobody_sees_half_of_it() {
     let text = fault.to_string();
     assert!(text.contains("apply entry") && text.contains("it panicked"), "{text}");
     assert_eq!(state.applied(), log.at(30));
-    must_be_over(&log, &state, root.path(), &fault, "panicked");
+    assert_poisoned(&log, &state, root.path(), &fault, "panicked");
 }
 
 #[test]
 fn a_checkpoint_that_is_stuck_ends_the_state() {
     let log = TestLog::random(43, SHAPE);
-    let root = folder();
+    let root = temp_dir();
     let [reached, released] = [(); 2].map(|()| Arc::new(AtomicBool::new(false)));
     let here = reached.clone();
     let wait = released.clone();
@@ -110,14 +110,15 @@ fn a_checkpoint_that_is_stuck_ends_the_state() {
             std::thread::sleep(Duration::from_millis(5));
         }
     });
-    let write_stall = Duration::from_millis(300);
-    let settings = StateSettings { steps, write_stall, checkpoint_transactions: 1, ..small() };
+    let checkpoint_timeout = Duration::from_millis(300);
+    let settings =
+        StateSettings { steps, checkpoint_timeout, checkpoint_transactions: 1, ..small_settings() };
     let state = State::open(root.path(), settings).expect("open");
     log.replay(&state, 1).expect("apply");
-    until("it is stuck", || reached.load(Ordering::Relaxed));
+    wait_until("it is stuck", || reached.load(Ordering::Relaxed));
     let mut applied = log.replay(&state, 60);
     while applied.is_ok() {
-        applied = blank(&state);
+        applied = apply_blank(&state);
     }
     let text = applied.expect_err("stuck").to_string();
     let begun = Instant::now();
@@ -125,16 +126,17 @@ fn a_checkpoint_that_is_stuck_ends_the_state() {
     assert!(begun.elapsed() < Duration::from_secs(60), "closing does not hang either");
     released.store(true, Ordering::Relaxed);
     assert!(text.contains("write checkpoint") && text.contains("last step: journal synced"), "{text}");
-    must_be_over(&log, &state, root.path(), &told(&state.fault()), "stuck");
+    assert_poisoned(&log, &state, root.path(), &wait_for_fault(&state.fault()), "stuck");
 }
 
 #[test]
 fn a_checkpoint_that_is_no_longer_due_is_not_taken_for_one_that_is_stuck() {
     let log = TestLog::random(52, SHAPE);
-    let root = folder();
-    let write_stall = Duration::from_secs(3_600);
+    let root = temp_dir();
+    let checkpoint_timeout = Duration::from_secs(3_600);
     let checkpoint_transactions = 8_000;
-    let settings = StateSettings { write_stall, checkpoint_transactions, memory_bytes: None, ..small() };
+    let settings =
+        StateSettings { checkpoint_timeout, checkpoint_transactions, memory_bytes: None, ..small_settings() };
     let state = State::open(root.path(), settings).expect("open");
     let inner = &state.inner;
     // The thread for checkpoints gets its turn only when none is due any more.
@@ -144,31 +146,31 @@ fn a_checkpoint_that_is_no_longer_due_is_not_taken_for_one_that_is_stuck() {
     assert!(inner.stall.lock().is_some());
     inner.pending.store(1, Ordering::Relaxed);
     drop(writing);
-    until("nobody waits for progress", || inner.stall.lock().is_none());
+    wait_until("nobody waits for progress", || inner.stall.lock().is_none());
     assert_eq!(state.sizes().checkpoint_index, 0);
 }
 
 #[test]
 fn a_panic_in_the_journal_thread_ends_the_state() {
     let log = TestLog::random(44, SHAPE);
-    for asked in [false, true] {
-        let root = folder();
+    for has_reader in [false, true] {
+        let root = temp_dir();
         let (armed, steps) = panicking("journal order");
-        let state = State::open(root.path(), StateSettings { steps, ..small() }).expect("open");
+        let state = State::open(root.path(), StateSettings { steps, ..small_settings() }).expect("open");
         let watcher = state.fault();
         log.replay(&state, 20).expect("apply");
         state.checkpoint().expect("checkpoint");
         armed.store(true, Ordering::Relaxed);
-        let first = match asked {
+        let first = match has_reader {
             true => Some(state.journal_read(1, 10).expect_err("nobody to ask")),
             false => log.replay(&state, 50).err(),
         };
-        let fault = told(&watcher);
+        let fault = wait_for_fault(&watcher);
         assert!(fault.to_string().contains("write journal"), "{fault}");
         assert!(fault.to_string().contains("struck at journal order"), "{fault}");
         assert_eq!(first.map_or(fault.to_string(), |first| first.to_string()), fault.to_string());
         assert!(state.applied().index() < 60);
-        must_be_over(&log, &state, root.path(), &fault, "journal");
+        assert_poisoned(&log, &state, root.path(), &fault, "journal");
     }
 }
 
@@ -177,7 +179,7 @@ fn whoever_reads_damage_from_the_disk_ends_the_state() {
     let log = TestLog::random(45, SHAPE);
     for is_read_by_rules in [false, true] {
         let (root, state) = replayed(&log, 50);
-        let copy = folder();
+        let copy = temp_dir();
         let snapshot = state.build_snapshot().expect("snapshot");
         copy_dir(root.path(), copy.path());
         for (_, path) in files_named(&root.path().join("sm/gen-1/parts"), "") {
@@ -185,16 +187,16 @@ fn whoever_reads_damage_from_the_disk_ends_the_state() {
             std::fs::write(&path, vec![0; length]).expect("hurt");
         }
         let watcher = state.fault();
-        let unsent = snapshot.in_one_file().expect_err("a part is gone").to_string();
+        let unsent = snapshot.as_single_file().expect_err("a part is gone").to_string();
         assert!(unsent.contains("not the part that was written"), "{unsent}");
         let fault = match is_read_by_rules {
-            false => state.reread(&|_| true).map(drop),
+            false => state.check_disk(&|_| true).map(drop),
             true => log.replay(&state, 60),
         };
         let fault = fault.expect_err("a part is gone");
         assert!(fault.to_string().contains("not the part that was written"), "{fault}");
-        assert_eq!(told(&watcher).to_string(), fault.to_string());
-        must_be_over(&log, &state, copy.path(), &fault, "read");
+        assert_eq!(wait_for_fault(&watcher).to_string(), fault.to_string());
+        assert_poisoned(&log, &state, copy.path(), &fault, "read");
     }
 }
 
@@ -211,7 +213,7 @@ fn an_audit_finds_a_state_in_memory_that_is_not_the_one_on_disk() {
         ledger.begin_image(false);
         ledger.take_image(usize::MAX);
     }
-    assert_eq!(state.reread(&|_| true).expect("read").expect("not ended").different, 1);
+    assert_eq!(state.check_disk(&|_| true).expect("read").expect("not ended").different, 1);
 }
 
 #[test]
@@ -220,14 +222,14 @@ fn an_audit_with_little_memory_counts_what_one_in_memory_does_while_the_node_goe
     let (_root, state) = replayed(&log, 100);
     let mut plain = ledger::State::new();
     log.entries[..100].iter().for_each(|entry| entry.decide(&mut plain));
-    let mut ledger = state.reread(&|_| true).expect("read").expect("not ended").ledger;
-    let goes_on = |_| {
+    let mut ledger = state.check_disk(&|_| true).expect("read").expect("not ended").ledger;
+    let should_continue = |_| {
         let next = (state.applied().index() + 2).min(120);
         log.replay(&state, next).and_then(|()| state.checkpoint()).is_ok()
     };
-    let audit = state.audit(&mut ledger, &goes_on).expect("read").expect("not ended");
+    let audit = state.audit(&mut ledger, &should_continue).expect("read").expect("not ended");
     assert!(audit.is_clean() && state.applied().index() == 120, "{audit}");
-    assert_eq!(audit.counted, ledger::audit(&plain).counted);
+    assert_eq!(audit.checks, ledger::audit(&plain).checks);
     assert!(ledger.resident_bytes() < plain.resident_bytes() / 3, "{} bytes", ledger.resident_bytes());
 }
 
@@ -240,8 +242,8 @@ fn whoever_finds_a_fault_can_end_the_state() {
     let found = Fault::Stopped { reason: "found by a query".into() };
     state.poison(found.clone());
     state.poison(Fault::Stopped { reason: "a later one".into() });
-    assert_eq!(told(&watcher).to_string(), found.to_string());
-    must_be_over(&log, &state, root.path(), &found, "found");
+    assert_eq!(wait_for_fault(&watcher).to_string(), found.to_string());
+    assert_poisoned(&log, &state, root.path(), &found, "found");
 }
 
 #[test]
@@ -262,10 +264,10 @@ fn partly_received_snapshots_do_not_outlive_the_process() {
     std::fs::remove_file(elsewhere).expect("removed");
     state.close();
     drop(state);
-    let state = State::open(root.path(), small()).expect("open");
+    let state = State::open(root.path(), small_settings()).expect("open");
     assert!(!parts[1].exists() && kept.path.exists(), "a torn file would be taken for a good beginning");
     assert_eq!(state.recovery_notes(), Vec::<String>::new());
-    log.must_lead_to_the_end(&state, "without parts");
+    log.assert_replays_to_end(&state, "without parts");
 }
 
 #[test]
@@ -275,25 +277,25 @@ fn an_older_snapshot_is_not_installed() {
     let old = state.build_snapshot().expect("snapshot");
     log.replay(&state, 21).expect("apply");
     let part = state.receive_path("old");
-    std::fs::copy(old.in_one_file().expect("a file").path, &part).expect("received");
+    std::fs::copy(old.as_single_file().expect("a file").path, &part).expect("received");
     let fault = state.install_snapshot(&part).expect_err("older");
     assert!(matches!(fault, Fault::Corrupt { .. }), "{fault}");
     assert!(fault.to_string().contains("a snapshot at 20, but entries up to 21"), "{fault}");
     assert_eq!(state.applied(), log.at(21), "nothing was changed");
     let same = state.build_snapshot().expect("snapshot");
-    std::fs::copy(same.in_one_file().expect("a file").path, &part).expect("received");
+    std::fs::copy(same.as_single_file().expect("a file").path, &part).expect("received");
     state.install_snapshot(&part).expect("the same state once more");
     // As new as ours, but of another history.
     let other_log = TestLog::random(49, SHAPE);
     let (_other_root, other) = replayed(&other_log, 21);
     std::fs::copy(
-        other.build_snapshot().and_then(|built| built.in_one_file()).expect("snapshot").path,
+        other.build_snapshot().and_then(|built| built.as_single_file()).expect("snapshot").path,
         &part,
     )
     .expect("received");
     let fault = state.install_snapshot(&part).expect_err("another history");
     assert!(matches!(fault, Fault::Diverged { index: 21, .. }), "{fault}");
-    log.must_lead_to_the_end(&state, "after refusals");
+    log.assert_replays_to_end(&state, "after refusals");
 }
 
 #[test]
@@ -302,8 +304,8 @@ fn rules_that_this_program_does_not_know_end_the_state_before_they_count() {
     let (root, state) = replayed(&log, SHAPE.entries);
     let before = state.applied();
     let level = ActivateRules::KNOWN + 1;
-    let mut author = Author::new(47);
-    author.ask(Caller::National, ActivateRules { level });
+    let mut author = EntryBuilder::new(47);
+    author.push(Caller::National, ActivateRules { level });
     let transactions = author.finish();
     let at = before.log.expect("entries were applied");
     let batch = Batch::new(before.time, transactions);
@@ -312,6 +314,6 @@ fn rules_that_this_program_does_not_know_end_the_state_before_they_count() {
     assert!(matches!(fault, Fault::Outdated { level: found } if found == level), "{fault}");
     drop(state);
     // Nothing of the entry was kept, so a newer program decides it.
-    let state = State::open(root.path(), small()).expect("open");
-    log.must_lead_to_the_end(&state, "after the fault");
+    let state = State::open(root.path(), small_settings()).expect("open");
+    log.assert_replays_to_end(&state, "after the fault");
 }

@@ -3,23 +3,23 @@
 use super::*;
 use crate::manifest::Manifest;
 use crate::{blocks, journal};
-use ::fuzz::{Format, INPUTS, Read};
+use ::fuzz::{Decoded, Format, INPUTS};
 
 fn format<'a>(name: &'static str, test: &'static str, samples: Vec<Vec<u8>>) -> Format<'a> {
     let words: &[&[u8]] = &[&[0xff; 4], &[1, 0, 0, 0], &[0x28, 0xb5, 0x2f, 0xfd]];
-    Format { name, test, samples, words, seal: None, inputs: INPUTS, per_byte: 0 }
+    Format { name, test, samples, dictionary: words, fix_checksums: None, inputs: INPUTS, memory_per_byte: 0 }
 }
 
-fn read<T>(result: Result<T, Fault>, again: impl FnOnce(T) -> Read) -> Read {
+fn read<T>(result: Result<T, Fault>, again: impl FnOnce(T) -> Decoded) -> Decoded {
     match result {
         Ok(value) => again(value),
-        Err(Fault::Corrupt { what, .. } | Fault::WrongDirectory { what, .. }) => Read::Refused(what),
+        Err(Fault::Corrupt { what, .. } | Fault::WrongDirectory { what, .. }) => Decoded::Refused(what),
         Err(fault) => panic!("damage is called something else: {fault}"),
     }
 }
 
 /// A checksum over everything before it, at the end.
-fn seal_end(bytes: &mut [u8]) {
+fn fix_trailing_checksum(bytes: &mut [u8]) {
     if let Some(body) = bytes.len().checked_sub(4) {
         let crc = files::crc_of(&[&bytes[..body]]);
         bytes[body..].copy_from_slice(&crc);
@@ -31,7 +31,7 @@ fn word(bytes: &[u8], at: usize) -> Option<usize> {
 }
 
 /// Makes every checksum and the hash of a container fit, as far as its lengths lead.
-fn seal_container(bytes: &mut [u8]) {
+fn fix_container_checksums(bytes: &mut [u8]) {
     fn parts(bytes: &mut [u8]) -> Option<()> {
         let head = 16..16usize.checked_add(word(bytes, 8)?)?;
         let crc = files::crc_of(&[bytes.get(head.clone())?]);
@@ -47,7 +47,7 @@ fn seal_container(bytes: &mut [u8]) {
             let hash = blake3::hash(&bytes[..at]);
             bytes[at + 9..at + 41].copy_from_slice(hash.as_bytes());
         }
-        seal_end(&mut bytes[at..at + 45]);
+        fix_trailing_checksum(&mut bytes[at..at + 45]);
         Some(())
     }
     // If a length leads nowhere, the rest cannot be made to fit.
@@ -55,10 +55,10 @@ fn seal_container(bytes: &mut [u8]) {
 }
 
 /// Makes every checksum of a segment fit.
-fn seal_segment(bytes: &mut [u8]) {
+fn fix_segment_checksums(bytes: &mut [u8]) {
     fn parts(bytes: &mut [u8]) -> Option<()> {
-        seal_end(bytes.get_mut(..segment::HEAD)?);
-        let mut at = segment::HEAD;
+        fix_trailing_checksum(bytes.get_mut(..segment::SEGMENT_HEAD_BYTES)?);
+        let mut at = segment::SEGMENT_HEAD_BYTES;
         loop {
             let end = (at + 8).checked_add(word(bytes, at)?)?;
             let crc = files::crc_of(&[&bytes[at..at + 4], bytes.get(at + 8..end)?]);
@@ -72,11 +72,11 @@ fn seal_segment(bytes: &mut [u8]) {
 /// The directory of a small state.
 fn written() -> tempfile::TempDir {
     let log = TestLog::random(41, Shape { entries: 12, persons: 8, steps: 4 });
-    let root = folder();
-    let state = State::open(root.path(), small()).expect("open");
+    let root = temp_dir();
+    let state = State::open(root.path(), small_settings()).expect("open");
     for upto in [4, 12] {
         log.replay(&state, upto).expect("apply");
-        state.build_snapshot().and_then(|built| built.in_one_file()).expect("snapshot");
+        state.build_snapshot().and_then(|built| built.as_single_file()).expect("snapshot");
     }
     root
 }
@@ -86,7 +86,7 @@ fn all(folder: &Path, end: &str) -> Vec<Vec<u8>> {
     files_named(folder, end).iter().map(|(_, path)| std::fs::read(path).expect("a file")).collect()
 }
 
-fn sealed_is_itself(seal: &dyn Fn(&mut [u8]), sample: &[u8]) {
+fn assert_checksums_unchanged(seal: &dyn Fn(&mut [u8]), sample: &[u8]) {
     let mut sealed = sample.to_vec();
     seal(&mut sealed);
     assert!(sealed == sample, "the seal is the format's");
@@ -97,41 +97,46 @@ fn fuzz_snapshots_and_files_of_parts() {
     let root = written();
     let snapshots = all(&root.path().join("snap"), ".snap");
     let parts = all(&root.path().join("sm/gen-1/parts"), "");
-    let dir = memory();
-    let place = dir.path().join("file");
+    let dir = memory_dir();
+    let path = dir.path().join("file");
     let test = "--lib fuzz_snapshots_and_files_of_parts";
-    snapshots.iter().chain(&parts).for_each(|sample| sealed_is_itself(&seal_container, sample));
-    let format1 = Format { seal: Some(&seal_container), ..format("snapshot", test, snapshots) };
-    ::fuzz::run(&format1, |bytes| {
-        std::fs::write(&place, bytes).expect("written");
-        read(snapshot::verify(&place, None), |_| Read::Alike(bytes.to_vec()))
+    snapshots
+        .iter()
+        .chain(&parts)
+        .for_each(|sample| assert_checksums_unchanged(&fix_container_checksums, sample));
+    let snapshot_format =
+        Format { fix_checksums: Some(&fix_container_checksums), ..format("snapshot", test, snapshots) };
+    ::fuzz::run(&snapshot_format, |bytes| {
+        std::fs::write(&path, bytes).expect("written");
+        read(snapshot::verify(&path, None), |_| Decoded::Equivalent(bytes.to_vec()))
     });
-    let format2 = Format { seal: Some(&seal_container), ..format("parts", test, parts) };
-    ::fuzz::run(&format2, |bytes| {
-        std::fs::write(&place, bytes).expect("written");
-        read(written_again(&place, &dir.path().join("copy")), Read::Alike)
+    let parts_format =
+        Format { fix_checksums: Some(&fix_container_checksums), ..format("parts", test, parts) };
+    ::fuzz::run(&parts_format, |bytes| {
+        std::fs::write(&path, bytes).expect("written");
+        read(rewrite(&path, &dir.path().join("copy")), Decoded::Equivalent)
     });
 }
 
 #[test]
 fn fuzz_lists_of_pages() {
     let root = written();
-    let dir = memory();
+    let dir = memory_dir();
     let (_, snapshot) = files_named(&root.path().join("snap"), ".pages").pop().expect("a snapshot");
     copy_dir(&snapshot, dir.path());
     let lists = format("pages", "--lib fuzz_lists_of_pages", all(&snapshot, "LIST"));
-    ::fuzz::run(&Format { seal: Some(&seal_container), ..lists }, |bytes| {
+    ::fuzz::run(&Format { fix_checksums: Some(&fix_container_checksums), ..lists }, |bytes| {
         std::fs::write(dir.path().join("LIST"), bytes).expect("written");
-        read(snapshot::verify(dir.path(), None), |_| Read::Alike(bytes.to_vec()))
+        read(snapshot::verify(dir.path(), None), |_| Decoded::Equivalent(bytes.to_vec()))
     });
 }
 
 /// Reads a file of parts, and writes another one of them.
-fn written_again(place: &Path, copy: &Path) -> Result<Vec<u8>, Fault> {
-    let mut reader = blocks::BlockReader::open(place, b"GJPART01", false, String::new())?;
+fn rewrite(path: &Path, copy: &Path) -> Result<Vec<u8>, Fault> {
+    let mut reader = blocks::BlockReader::open(path, b"GJPART01", false, String::new())?;
     let mut writer = blocks::BlockWriter::create(copy, b"GJPART01", &reader.head, false).expect("made");
-    while let Some(block) = reader.block()? {
-        block.changes().iter().for_each(|(name, value)| writer.record(name, *value).expect("written"));
+    while let Some(block) = reader.next_block()? {
+        block.records().iter().for_each(|(name, value)| writer.append(name, *value).expect("written"));
     }
     writer.finish().expect("finished");
     Ok(std::fs::read(copy).expect("read"))
@@ -140,23 +145,25 @@ fn written_again(place: &Path, copy: &Path) -> Result<Vec<u8>, Fault> {
 #[test]
 fn fuzz_marks() {
     let root = written();
-    let dir = memory();
+    let dir = memory_dir();
     let marks = all(&root.path().join("journal"), "MARK");
     let currents = all(&root.path().join("sm"), "CURRENT");
     let test = "--lib fuzz_marks";
-    let mark = Format { seal: Some(&seal_end), ..format("journal-mark", test, marks) };
+    let mark = Format { fix_checksums: Some(&fix_trailing_checksum), ..format("journal-mark", test, marks) };
     ::fuzz::run(&mark, |bytes| {
         std::fs::write(dir.path().join("MARK"), bytes).expect("written");
-        read(segment::read_mark(dir.path()), |mark| Read::Same(files::sealed(codec::encode(&mark))))
+        read(segment::read_mark(dir.path()), |mark| {
+            Decoded::Canonical(files::with_checksum(codec::encode(&mark)))
+        })
     });
     std::fs::create_dir_all(dir.path().join("sm").join("gen-1")).expect("a generation");
     let current = format("current", test, currents.clone());
     ::fuzz::run(&current, |bytes| {
         std::fs::write(dir.path().join("sm").join("CURRENT"), bytes).expect("written");
-        match recover::current(dir.path()).expect("it can be read") {
-            recover::Current::Generation(1) => Read::Same(currents[0].clone()),
+        match recover::read_current(dir.path()).expect("it can be read") {
+            recover::Current::Generation(1) => Decoded::Canonical(currents[0].clone()),
             recover::Current::Generation(number) => panic!("generation {number} is not there"),
-            recover::Current::Damaged(what) => Read::Refused(what.into()),
+            recover::Current::Damaged(what) => Decoded::Refused(what.into()),
             recover::Current::None => panic!("it is there"),
         }
     });
@@ -170,8 +177,8 @@ fn fuzz_manifests() {
     let manifests = [Manifest::default(), state.inner.writing.lock().manifest.clone()];
     let format = format("manifest", "--lib fuzz_manifests", manifests.iter().map(codec::encode).collect());
     ::fuzz::run(&format, |bytes| match codec::decode::<Manifest>(bytes) {
-        Ok(manifest) => Read::Same(codec::encode(&manifest)),
-        Err(why) => Read::Refused(why.to_string()),
+        Ok(manifest) => Decoded::Canonical(codec::encode(&manifest)),
+        Err(error) => Decoded::Refused(error.to_string()),
     });
 }
 
@@ -179,52 +186,54 @@ fn fuzz_manifests() {
 fn fuzz_journals() {
     let segments = all(&written().path().join("journal"), ".seg");
     let test = "--lib fuzz_journals";
-    let dir = memory();
-    let place = segment::segment_path(dir.path(), 1);
+    let dir = memory_dir();
+    let path = segment::segment_path(dir.path(), 1);
     let sample = segments[0].clone();
-    sealed_is_itself(&seal_segment, &sample);
-    let segment = Format { seal: Some(&seal_segment), ..format("segment", test, vec![sample]) };
+    assert_checksums_unchanged(&fix_segment_checksums, &sample);
+    let segment =
+        Format { fix_checksums: Some(&fix_segment_checksums), ..format("segment", test, vec![sample]) };
     ::fuzz::run(&segment, |bytes| {
-        std::fs::write(&place, bytes).expect("written");
+        std::fs::write(&path, bytes).expect("written");
         let mut notes = Vec::new();
         read(segment::open_all(dir.path(), &mut notes, &mut Vec::new()), |opened| match notes.pop() {
             // Nothing of it is synced, so whatever is wrong is a torn end.
-            Some(note) => Read::Refused(note.replace(&*dir.path().to_string_lossy(), "")),
-            None => Read::Alike(match opened.segments.is_empty() {
+            Some(note) => Decoded::Refused(note.replace(&*dir.path().to_string_lossy(), "")),
+            None => Decoded::Equivalent(match opened.segments.is_empty() {
                 true => Vec::new(),
-                false => std::fs::read(&place).expect("read"),
+                false => std::fs::read(&path).expect("read"),
             }),
         })
     });
     let bodies: Vec<Vec<u8>> = [10usize, 5_000]
         .map(|length| {
             let raw = vec![7; length];
-            let packed = zstd::bulk::compress(&raw, 1).expect("packed");
-            let body = if packed.len() < raw.len() { packed } else { raw };
+            let compressed = zstd::bulk::compress(&raw, 1).expect("packed");
+            let body = if compressed.len() < raw.len() { compressed } else { raw };
             [&(length as u32).to_le_bytes()[..], &body].concat()
         })
         .to_vec();
     ::fuzz::run(&format("journal-body", test, bodies), |bytes| {
         let Some((length, body)) = bytes.split_first_chunk::<4>() else {
-            return Read::Refused("short".into());
+            return Decoded::Refused("short".into());
         };
         let length = u32::from_le_bytes(*length) as usize;
         // `Records::next` refuses longer bodies before. A few hundred bytes can really stand for more than
         // a decoder may take here.
-        if length > ::fuzz::ALLOCATED_MAX as usize || body.len() > length {
-            return Read::Refused("length".into());
+        if length > ::fuzz::MAX_ALLOCATED_BYTES as usize || body.len() > length {
+            return Decoded::Refused("length".into());
         }
-        match blocks::unpacked(body.to_vec(), length) {
-            Some(raw) => Read::Alike([&(raw.len() as u32).to_le_bytes()[..], &raw].concat()),
-            None => Read::Refused("it does not decompress".into()),
+        match blocks::decompress_block(body.to_vec(), length) {
+            Some(raw) => Decoded::Equivalent([&(raw.len() as u32).to_le_bytes()[..], &raw].concat()),
+            None => Decoded::Refused("it does not decompress".into()),
         }
     });
     let log = TestLog::random(41, Shape { entries: 3, persons: 3, steps: 3 });
-    let raw = vec![journal::pack(&[1, 2, 3], &log.records(1, 1)[0].answers), journal::pack(&[], &[])];
+    let raw =
+        vec![journal::encode_body(&[1, 2, 3], &log.records(1, 1)[0].answers), journal::encode_body(&[], &[])];
     ::fuzz::run(&format("journal-record", test, raw), |bytes| {
-        let blob = segment::Blob { index: 1, stamp: 1, raw: bytes.to_vec() };
-        read(journal::unpack(dir.path(), blob), |record| {
-            Read::Same(journal::pack(record.batch.bytes(), &record.answers))
+        let raw_record = segment::RawRecord { index: 1, stamp: 1, raw: bytes.to_vec() };
+        read(journal::decode_record(dir.path(), raw_record), |record| {
+            Decoded::Canonical(journal::encode_body(record.batch.bytes(), &record.answers))
         })
     });
 }

@@ -8,7 +8,8 @@ use bytes::Bytes;
 
 /// The journal of a state that stands there.
 fn open(dir: &Path, applied: u64) -> Journal {
-    Journal::open(dir, applied, &small(), Arc::new(Poison::default()), &mut Vec::new()).expect("open")
+    Journal::open(dir, applied, &small_settings(), Arc::new(Poison::default()), &mut Vec::new())
+        .expect("open")
 }
 
 fn append(journal: &Journal, from: u64, to: u64) {
@@ -29,11 +30,11 @@ fn indexes(page: &JournalPage) -> Vec<u64> {
 
 #[test]
 fn a_state_that_is_rebuilt_behind_its_journal_takes_nothing_back() {
-    let root = folder();
+    let root = temp_dir();
     let journal = open(root.path(), 0);
     append(&journal, 1, 10);
     // A snapshot was installed.
-    journal.gap(12).expect("gap");
+    journal.mark_missing(12).expect("gap");
     drop(journal);
     // The state has lost its checkpoint: it begins again, and makes one on the way.
     let journal = open(root.path(), 0);
@@ -44,13 +45,13 @@ fn a_state_that_is_rebuilt_behind_its_journal_takes_nothing_back() {
     assert_eq!(journal.covered(), 12, "the mark went back");
     append(&journal, 5, 14);
     assert_eq!(indexes(&read(&journal, 1)), (1..=10).collect::<Vec<u64>>());
-    let behind = read(&journal, 11);
-    assert_eq!((behind.missing, indexes(&behind)), (Some((11, 12)), vec![13, 14]));
+    let after_gap = read(&journal, 11);
+    assert_eq!((after_gap.missing, indexes(&after_gap)), (Some((11, 12)), vec![13, 14]));
 }
 
 #[test]
 fn a_journal_that_begins_late_names_what_it_lacks_after_a_crash_too() {
-    let root = folder();
+    let root = temp_dir();
     let journal = open(root.path(), 20);
     append(&journal, 21, 21);
     // Written out, and no checkpoint.
@@ -62,10 +63,10 @@ fn a_journal_that_begins_late_names_what_it_lacks_after_a_crash_too() {
 
 #[test]
 fn a_page_names_one_gap_and_ends_before_the_next() {
-    let root = folder();
+    let root = temp_dir();
     let journal = open(root.path(), 5);
     append(&journal, 6, 8);
-    journal.gap(12).expect("gap");
+    journal.mark_missing(12).expect("gap");
     append(&journal, 13, 15);
     let first = read(&journal, 1);
     assert_eq!((first.missing, indexes(&first), first.next), (Some((1, 5)), vec![6, 7, 8], 9));

@@ -1,7 +1,7 @@
 //! A random log of real transactions, and what must come of each entry.
 
 use super::*;
-use country::{Family, Habits, Kind, Mix, Plan, Traffic};
+use country::{Family, Kind, Mix, Plan, Traffic, TrafficProfile};
 use ledger::rules::{ActivateRules, ClosePeriod, RegisterArea, Tick};
 use ledger::stamp::{HOUR_MS, MINUTE_MS};
 use ledger::{Area, Call, Caller, Month, Policy, RequestId};
@@ -30,7 +30,7 @@ pub(super) struct TestEntry {
     log: LogId,
     membership: Option<Vec<u8>>,
     /// The leader's stamp and the transactions, if it has any.
-    asked: Option<(Stamp, Vec<Transaction>)>,
+    content: Option<(Stamp, Vec<Transaction>)>,
     /// The journal's record of it.
     record: Option<JournalRecord>,
     applied: Applied,
@@ -47,28 +47,28 @@ impl TestEntry {
     }
 
     /// Tells the people what it has created.
-    fn created(&self, traffic: &mut Traffic) {
-        let transactions = self.asked.iter().flat_map(|(_, transactions)| transactions);
+    fn report_created(&self, traffic: &mut Traffic) {
+        let transactions = self.content.iter().flat_map(|(_, transactions)| transactions);
         let answers = self.record.iter().flat_map(|record| &record.answers);
         for (transaction, answer) in transactions.zip(answers) {
             if matches!(answer.outcome, Outcome::Done(_)) && !answer.repeated {
                 let index = answer.position.index;
                 let place = answer.position.offset.into();
-                traffic.done(&wire::transaction_to_proto(transaction), index, place);
+                traffic.record_done(&wire::transaction_to_proto(transaction), index, place);
             }
         }
     }
 
     /// Applies it to a plain ledger.
     pub(super) fn decide(&self, ledger: &mut ledger::State) {
-        if let Some((stamp, transactions)) = &self.asked {
+        if let Some((stamp, transactions)) = &self.content {
             ledger::apply(ledger, At { index: self.log.index, stamp: *stamp }, transactions);
         }
     }
 
     /// Its first transaction with the outcome, if it has one that was not decided before.
     pub(super) fn first(&self) -> Option<(Stamp, &Transaction, &Outcome)> {
-        let ((stamp, transactions), record) = self.asked.as_ref().zip(self.record.as_ref())?;
+        let ((stamp, transactions), record) = self.content.as_ref().zip(self.record.as_ref())?;
         let answer = record.answers.first().filter(|answer| !answer.repeated)?;
         Some((*stamp, transactions.first()?, &answer.outcome))
     }
@@ -97,49 +97,56 @@ impl TestLog {
 
     /// A log whose second half has this level of the rules.
     pub(super) fn at_level(seed: u64, shape: Shape, level: u16) -> TestLog {
-        let mut author = Author::new(seed);
+        let mut builder = EntryBuilder::new(seed);
         let mut sent = Vec::new();
         let areas = AREAS.to_vec();
         let families = shape.persons.div_ceil(2) as usize;
-        let plan = Plan { areas, families, credit: CREDIT, quota: 0, with_account: 0.3, seed };
-        let habits = Habits { mix: Mix(MIX.to_vec()), amount_max: AMOUNT_MAX, all_or_nothing: 0.0, odd: 0.5 };
+        let plan = Plan { areas, families, credit: CREDIT, quota: 0, account_ratio: 0.3, seed };
+        let habits = TrafficProfile {
+            mix: Mix(MIX.to_vec()),
+            max_amount: AMOUNT_MAX,
+            all_or_nothing_ratio: 0.0,
+            unusual_ratio: 0.5,
+        };
         let mut traffic = Traffic::new(plan.families().into(), habits, seed);
         let mut log = TestLog { entries: Vec::new(), ledger: ledger::State::new() };
-        author.begin();
+        builder.begin();
         for index in 1..=shape.entries {
-            for _ in 0..author.rng.random_range(0..=shape.steps) {
-                match author.rng.random_range(0..12) {
+            for _ in 0..builder.rng.random_range(0..=shape.steps) {
+                match builder.rng.random_range(0..12) {
                     0 | 1 => {
-                        let family: &Family = traffic.families.choose(&mut author.rng).expect("families");
-                        family.enrol(CREDIT, author.time()).into_iter().for_each(|ask| author.add(ask));
+                        let family: &Family = traffic.families.choose(&mut builder.rng).expect("families");
+                        family.enrol(CREDIT, builder.time()).into_iter().for_each(|ask| builder.add(ask));
                     }
-                    2 => author.ask(Caller::National, ClosePeriod { month: author.now.month().previous() }),
-                    3 => author.entry.extend(sent.choose(&mut author.rng).cloned()),
-                    4 => author.ask(Caller::Node, Tick),
-                    _ => author.add(traffic.ask(author.time())),
+                    2 => {
+                        builder.push(Caller::National, ClosePeriod { month: builder.now.month().previous() })
+                    }
+                    3 => builder.entry.extend(sent.choose(&mut builder.rng).cloned()),
+                    4 => builder.push(Caller::Node, Tick),
+                    _ => builder.add(traffic.next_request(builder.time())),
                 }
             }
             // Some entries are a new leader's, or change members.
-            let is_blank = index > 1 && (index.is_multiple_of(40) || author.rng.random_range(0..8) == 0);
+            let is_blank = index > 1 && (index.is_multiple_of(40) || builder.rng.random_range(0..8) == 0);
             let is_blank = is_blank && index != shape.entries / 2;
             if index == shape.entries / 2 {
-                author.ask(Caller::National, ActivateRules { level });
+                builder.push(Caller::National, ActivateRules { level });
             }
-            let transactions = author.finish();
+            let transactions = builder.finish();
             sent.truncate(40);
             sent.splice(0..0, transactions.iter().take(10).cloned());
-            log.push((!is_blank).then_some((author.now, transactions)));
-            log.entries.last().expect("it was added").created(&mut traffic);
-            author.now = author.now.plus_ms(author.rng.random_range(0..40) * MINUTE_MS);
+            log.push((!is_blank).then_some((builder.now, transactions)));
+            log.entries.last().expect("it was added").report_created(&mut traffic);
+            builder.now = builder.now.plus_ms(builder.rng.random_range(0..40) * MINUTE_MS);
         }
         log
     }
 
     /// Appends an entry, and decides it.
-    pub(super) fn push(&mut self, asked: Option<(Stamp, Vec<Transaction>)>) {
+    pub(super) fn push(&mut self, content: Option<(Stamp, Vec<Transaction>)>) {
         let index = self.entries.len() as u64 + 1;
         let membership = index.is_multiple_of(40).then(|| format!("members at {index}").into_bytes());
-        let record = asked.as_ref().map(|(stamp, transactions)| {
+        let record = content.as_ref().map(|(stamp, transactions)| {
             let batch = Batch::new(*stamp, transactions.clone());
             let answers = ledger::apply(&mut self.ledger, At { index, stamp: *stamp }, transactions);
             JournalRecord { index, stamp: self.ledger.now.0, batch, answers: answers.into() }
@@ -148,20 +155,23 @@ impl TestLog {
         let applied = Applied {
             log: Some(log),
             membership: membership.clone().unwrap_or_else(|| self.at(index - 1).membership),
-            digest: self.ledger.root,
+            digest: self.ledger.digest,
             time: self.ledger.time(),
         };
-        self.entries.push(TestEntry { log, membership, asked, record, applied });
+        self.entries.push(TestEntry { log, membership, content, record, applied });
     }
 
     /// Appends an entry that registers areas: each is a part of its own.
     pub(super) fn register_areas(&mut self, codes: std::ops::Range<u32>) {
-        let mut author =
-            Author { now: self.ledger.now, made: (self.entries.len() as u64) << 32, ..Author::new(0) };
+        let mut builder = EntryBuilder {
+            now: self.ledger.now,
+            request_count: (self.entries.len() as u64) << 32,
+            ..EntryBuilder::new(0)
+        };
         for area in codes.filter_map(Area::new) {
-            author.ask(Caller::National, RegisterArea { area });
+            builder.push(Caller::National, RegisterArea { area });
         }
-        self.push(Some((author.now, author.finish())));
+        self.push(Some((builder.now, builder.finish())));
     }
 
     /// The position and the digest of a state there.
@@ -177,33 +187,33 @@ impl TestLog {
     }
 
     /// The state, wherever it stands, must be one that the log leads to; and after the rest of the log, the last one.
-    pub(super) fn must_lead_to_the_end(&self, state: &State, what: &str) {
-        self.must_be_whole(state, what);
+    pub(super) fn assert_replays_to_end(&self, state: &State, what: &str) {
+        self.assert_consistent(state, what);
         self.replay(state, self.entries.len() as u64).unwrap_or_else(|fault| panic!("{what}: {fault}"));
-        self.must_be_whole(state, what);
+        self.assert_consistent(state, what);
         assert_eq!(state.applied().index(), self.entries.len() as u64, "{what}");
     }
 
     /// The state must be the log's at its index, in memory and on disk.
-    pub(super) fn must_be_whole(&self, state: &State, what: &str) {
+    pub(super) fn assert_consistent(&self, state: &State, what: &str) {
         let applied = state.applied();
         assert_eq!(applied, self.at(applied.index()), "{what}: a state that never was");
-        let reread = state.reread(&|_| true).unwrap_or_else(|fault| panic!("{what}: {fault}"));
-        let Reread { applied: stored, mut ledger, same, different } = reread.expect("nobody ended it");
+        let reread = state.check_disk(&|_| true).unwrap_or_else(|fault| panic!("{what}: {fault}"));
+        let DiskCheck { applied: stored, mut ledger, same, different } = reread.expect("nobody ended it");
         assert!(same > 0 && different == 0, "{what}: {different} parts differ on disk, {same} do not");
-        assert_eq!((&stored, ledger.root), (&applied, applied.digest), "{what}: another state on disk");
+        assert_eq!((&stored, ledger.digest), (&applied, applied.digest), "{what}: another state on disk");
         let audit = state.audit(&mut ledger, &|_| true).expect("it can be read").expect("nobody ended it");
         assert!(audit.is_clean(), "{what}: {audit}");
     }
 
     /// Every entry that the journal says it covers must read as it was decided.
-    pub(super) fn must_be_told_by(&self, state: &State, what: &str) -> Result<(), Fault> {
+    pub(super) fn assert_journal_matches(&self, state: &State, what: &str) -> Result<(), Fault> {
         let mut next = 1;
-        let mut told = Vec::new();
+        let mut entries = Vec::new();
         loop {
             let page = state.journal_read(next, 20_000)?;
             assert_eq!(page.missing, None, "{what}");
-            told.extend(page.entries);
+            entries.extend(page.entries);
             assert!(page.next > next, "{what}: no progress at {next}");
             next = page.next;
             if next > page.covered {
@@ -211,7 +221,7 @@ impl TestLog {
             }
         }
         let expected = self.records(1, next - 1);
-        assert!(told == expected, "{what}: {} entries told, {} expected", told.len(), expected.len());
+        assert!(entries == expected, "{what}: {} entries told, {} expected", entries.len(), expected.len());
         Ok(())
     }
 
@@ -223,18 +233,18 @@ impl TestLog {
 }
 
 /// Writes the transactions of one entry after the other.
-pub(super) struct Author {
+pub(super) struct EntryBuilder {
     pub(super) rng: SmallRng,
     pub(super) now: Stamp,
-    made: u64,
+    request_count: u64,
     entry: Vec<Transaction>,
 }
 
-impl Author {
+impl EntryBuilder {
     /// Begins in the last hours of a month.
-    pub(super) fn new(seed: u64) -> Author {
+    pub(super) fn new(seed: u64) -> EntryBuilder {
         let now = Stamp(Month { year: 2026, month: 4 }.start().0 - 12 * HOUR_MS);
-        Author { rng: SmallRng::seed_from_u64(seed), now, made: 0, entry: Vec::new() }
+        EntryBuilder { rng: SmallRng::seed_from_u64(seed), now, request_count: 0, entry: Vec::new() }
     }
 
     pub(super) fn time(&self) -> SystemTime {
@@ -246,19 +256,19 @@ impl Author {
         std::mem::take(&mut self.entry)
     }
 
-    pub(super) fn ask(&mut self, caller: Caller, call: impl Into<Call>) {
-        self.made += 1;
+    pub(super) fn push(&mut self, caller: Caller, call: impl Into<Call>) {
+        self.request_count += 1;
         let mut request = RequestId::earliest_at(self.now.0);
-        request.0[8..].copy_from_slice(&self.made.to_be_bytes());
+        request.0[8..].copy_from_slice(&self.request_count.to_be_bytes());
         let not_after = None;
         let signature = Vec::new();
         self.entry.push(Transaction { request, caller, not_after, signature, call: call.into() });
     }
 
     /// Adds a request of the people.
-    pub(super) fn add(&mut self, ask: country::Ask) {
-        let asked = wire::transaction_from_proto(&country::transaction(ask)).expect("well-formed");
-        self.ask(asked.caller, asked.call);
+    pub(super) fn add(&mut self, ask: country::Request) {
+        let transaction = wire::transaction_from_proto(&country::transaction(ask)).expect("well-formed");
+        self.push(transaction.caller, transaction.call);
     }
 
     /// Begins the ledger. Answers are forgotten and proposals lapse soon.

@@ -19,12 +19,12 @@ fn digests_answers_and_reopenings_are_those_of_a_plain_ledger() {
     let shape = Shape { entries: 220, persons: 150, steps: 8 };
     for seed in 0..4 {
         let log = TestLog::random(seed, shape);
-        let root = memory();
+        let root = memory_dir();
         let mut generation = 0;
         let mut dir = root.path().join("0");
         std::fs::create_dir(&dir).expect("a folder");
         let checkpoint_transactions = if seed % 2 == 0 { 100 } else { u64::MAX };
-        let settings = || StateSettings { checkpoint_transactions, ..small() };
+        let settings = || StateSettings { checkpoint_transactions, ..small_settings() };
         let mut state = State::open(&dir, settings()).expect("open");
         let mut rng = SmallRng::seed_from_u64(seed ^ 77);
         let mut plain = ledger::State::new();
@@ -41,12 +41,12 @@ fn digests_answers_and_reopenings_are_those_of_a_plain_ledger() {
             match rng.random_range(0..14) {
                 0 => state.checkpoint().expect("checkpoint"),
                 1 => {
-                    let held = parts(&state.reader().expect("read"));
-                    let should = parts(&plain);
-                    assert!(held == should, "{what}: other records");
-                    seen.extend(held.into_keys());
+                    let actual = parts(&state.reader().expect("read"));
+                    let expected = parts(&plain);
+                    assert!(actual == expected, "{what}: other records");
+                    seen.extend(actual.into_keys());
                 }
-                2 => log.must_be_whole(&state, &what),
+                2 => log.assert_consistent(&state, &what),
                 3 => {
                     let built = state.build_snapshot().expect("snapshot");
                     assert_eq!(built.applied, state.applied(), "{what}");
@@ -67,8 +67,8 @@ fn digests_answers_and_reopenings_are_those_of_a_plain_ledger() {
                 _ => {}
             }
         }
-        log.must_be_told_by(&state, "at the end").expect("journal");
-        log.must_lead_to_the_end(&state, &format!("seed {seed}"));
+        log.assert_journal_matches(&state, "at the end").expect("journal");
+        log.assert_replays_to_end(&state, &format!("seed {seed}"));
         let last = parts(&log.ledger);
         assert!(parts(&state.reader().expect("read")) == last);
         let removed = seen.iter().filter(|name| !last.contains_key(*name)).count();
@@ -80,9 +80,9 @@ fn digests_answers_and_reopenings_are_those_of_a_plain_ledger() {
 #[test]
 fn many_read_while_one_applies_and_checkpoints_run() {
     let log = TestLog::random(5, Shape { entries: 300, persons: 60, steps: 6 });
-    let root = folder();
-    let state =
-        State::open(root.path(), StateSettings { checkpoint_transactions: 60, ..small() }).expect("open");
+    let root = temp_dir();
+    let state = State::open(root.path(), StateSettings { checkpoint_transactions: 60, ..small_settings() })
+        .expect("open");
     let done = AtomicBool::new(false);
     let read = Mutex::new(BTreeMap::new());
     std::thread::scope(|scope| {
@@ -102,8 +102,8 @@ fn many_read_while_one_applies_and_checkpoints_run() {
         done.store(true, Ordering::Relaxed);
     });
     // On a busy machine, the first checkpoint may end after the last entry.
-    until("a checkpoint runs by itself", || state.sizes().checkpoint_index > 0);
-    log.must_lead_to_the_end(&state, "with readers");
+    wait_until("a checkpoint runs by itself", || state.sizes().checkpoint_index > 0);
+    log.assert_replays_to_end(&state, "with readers");
     let mut plain = ledger::State::new();
     let read = read.into_inner();
     for (index, entry) in (1..).zip(&log.entries) {

@@ -3,7 +3,7 @@
 //! Most chunks of a large table are history, and nobody reads them. So chunks come in groups, and a group without a
 //! record in memory takes sixteen bytes.
 
-use super::{ALL, Offsets, Records};
+use super::{ALL_RECORDS, RecordMask, Records};
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 use core::fmt;
@@ -11,47 +11,47 @@ use core::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use once_cell::race::OnceBox;
 
 /// Chunks in a group.
-pub(super) const GROUP: usize = 16;
+pub(super) const CHUNKS_PER_GROUP: usize = 16;
 
 /// Marks of a chunk's records that have changed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct Marks {
+pub(super) struct ChangeMarks {
     /// Changed in this entry.
-    pub(super) changed: Offsets,
+    pub(super) changed: RecordMask,
     /// Changed since the last image, or since the one before while the current image has not
     /// reached the chunk.
-    pub(super) unstored: Offsets,
+    pub(super) dirty: RecordMask,
 }
 
-impl Marks {
+impl ChangeMarks {
     /// Marks a record as changed. Returns true for its first change in this entry.
-    pub(super) fn change(&mut self, offset: usize) -> bool {
+    pub(super) fn mark_changed(&mut self, offset: usize) -> bool {
         let is_first = self.changed & 1 << offset == 0;
         self.changed |= 1 << offset;
-        self.unstored |= 1 << offset;
+        self.dirty |= 1 << offset;
         is_first
     }
 }
 
 /// The records that were used since the last eviction. Several readers may note them at once.
 #[derive(Default)]
-pub(super) struct Used(pub(super) AtomicU64);
+pub(super) struct UsedBits(pub(super) AtomicU64);
 
-impl Used {
-    pub(super) fn note(&self, offset: usize) {
+impl UsedBits {
+    pub(super) fn mark_used(&self, offset: usize) {
         if self.0.load(Relaxed) & 1 << offset == 0 {
             self.0.fetch_or(1 << offset, Relaxed);
         }
     }
 
-    pub(super) fn get(&self) -> Offsets {
+    pub(super) fn get(&self) -> RecordMask {
         self.0.load(Relaxed)
     }
 }
 
-impl Clone for Used {
-    fn clone(&self) -> Used {
-        Used(AtomicU64::new(self.get()))
+impl Clone for UsedBits {
+    fn clone(&self) -> UsedBits {
+        UsedBits(AtomicU64::new(self.get()))
     }
 }
 
@@ -59,23 +59,28 @@ impl Clone for Used {
 #[derive(Clone)]
 pub(super) struct Chunk<T> {
     /// The records that are in memory.
-    pub(super) resident: Offsets,
+    pub(super) resident: RecordMask,
     /// Those records, in order.
     pub(super) records: Records<T>,
-    pub(super) marks: Marks,
-    pub(super) used: Used,
+    pub(super) marks: ChangeMarks,
+    pub(super) used: UsedBits,
 }
 
 impl<T> Default for Chunk<T> {
     fn default() -> Chunk<T> {
-        Chunk { resident: 0, records: Records::default(), marks: Marks::default(), used: Used::default() }
+        Chunk {
+            resident: 0,
+            records: Records::default(),
+            marks: ChangeMarks::default(),
+            used: UsedBits::default(),
+        }
     }
 }
 
 impl<T> Chunk<T> {
     /// The position of a record among those in memory.
-    pub(super) fn find(&self, offset: usize) -> Option<usize> {
-        if self.resident == ALL {
+    pub(super) fn position_of(&self, offset: usize) -> Option<usize> {
+        if self.resident == ALL_RECORDS {
             return Some(offset);
         }
         let bit = 1 << offset;
@@ -84,21 +89,21 @@ impl<T> Chunk<T> {
 
     /// A record, if it is in memory.
     pub(super) fn get(&self, offset: usize) -> Option<&T> {
-        self.records.get(self.find(offset)?)
+        self.records.get(self.position_of(offset)?)
     }
 }
 
 /// A whole chunk that was read from storage. Its records count where the chunk has none in memory.
-pub(super) struct Fetched<T> {
+pub(super) struct FetchedChunk<T> {
     pub(super) records: Vec<T>,
-    pub(super) used: Used,
+    pub(super) used: UsedBits,
 }
 
 /// Chunks that follow one another.
 pub(super) struct Group<T> {
-    pub(super) chunks: Option<Box<[Chunk<T>; GROUP]>>,
+    pub(super) chunks: Option<Box<[Chunk<T>; CHUNKS_PER_GROUP]>>,
     /// Readers share the state, so what they fetch has a place of its own.
-    pub(super) fetched: OnceBox<[OnceBox<Fetched<T>>; GROUP]>,
+    pub(super) fetched: OnceBox<[OnceBox<FetchedChunk<T>>; CHUNKS_PER_GROUP]>,
 }
 
 impl<T> Default for Group<T> {
@@ -121,8 +126,8 @@ impl<T> fmt::Debug for Group<T> {
 
 impl<T> Group<T> {
     /// True if no chunk has a record in memory, or a mark.
-    pub(super) fn is_blank(&self) -> bool {
+    pub(super) fn is_unused(&self) -> bool {
         let mut chunks = self.chunks.iter().flat_map(|chunks| chunks.iter());
-        chunks.all(|chunk| chunk.resident == 0 && chunk.marks == Marks::default())
+        chunks.all(|chunk| chunk.resident == 0 && chunk.marks == ChangeMarks::default())
     }
 }

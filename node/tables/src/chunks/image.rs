@@ -1,11 +1,11 @@
 //! Images of a table: its chunks as they were at one moment, while the table goes on to change.
 //!
 //! [`Chunks::begin_image`] only notes the chunks to collect. [`Chunks::take_image`] then collects them, a
-//! few at a time. If a chunk is to change before that, [`Chunks::save`] collects it first.
+//! few at a time. If a chunk is to change before that, [`Chunks::save_for_image`] collects it first.
 
-use super::{ALL, CHUNK, Chunks, GROUP, Offsets, Records, Stored};
+use super::{ALL_RECORDS, CHUNK_LEN, CHUNKS_PER_GROUP, ChunkReader, Chunks, RecordMask, Records};
 use crate::codec;
-use crate::part::{Part, Shared};
+use crate::part::{Part, SharedChunk};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::fmt;
@@ -13,39 +13,39 @@ use serde::Serialize;
 
 /// A full chunk as it was when the image began.
 #[derive(Clone)]
-pub(super) struct Image<T> {
-    resident: Offsets,
+pub(super) struct ChunkImage<T> {
+    resident: RecordMask,
     records: Records<T>,
     number: usize,
-    storage: Option<Stored<T>>,
+    storage: Option<ChunkReader<T>>,
     /// True if the chunk has changed since the image before.
     has_changed: bool,
 }
 
 impl<T> Chunks<T> {
     /// The image of a full chunk that has these records in memory.
-    pub(super) fn image(&self, number: usize, records: Records<T>, has_changed: bool) -> Image<T> {
+    pub(super) fn image(&self, number: usize, records: Records<T>, has_changed: bool) -> ChunkImage<T> {
         let resident = self.chunk(number).map_or(0, |chunk| chunk.resident);
-        Image { resident, records, number, storage: self.storage.clone(), has_changed }
+        ChunkImage { resident, records, number, storage: self.storage.clone(), has_changed }
     }
 }
 
-impl<T: Serialize + Send + Sync + 'static> Image<T> {
-    fn part(self, table: u8) -> Part {
-        Part::chunk(table, self.number, self.has_changed, Arc::new(self))
+impl<T: Serialize + Send + Sync + 'static> ChunkImage<T> {
+    fn into_part(self, table: u8) -> Part {
+        Part::full_chunk(table, self.number, self.has_changed, Arc::new(self))
     }
 }
 
-impl<T> fmt::Debug for Image<T> {
+impl<T> fmt::Debug for ChunkImage<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "Image({})", self.number)
     }
 }
 
-impl<T: Serialize + Send + Sync> Shared for Image<T> {
+impl<T: Serialize + Send + Sync> SharedChunk for ChunkImage<T> {
     fn encode(&self, out: &mut Vec<u8>) {
         let mut resident = self.records.iter();
-        if self.resident == ALL {
+        if self.resident == ALL_RECORDS {
             return codec::append_all(resident, out);
         }
         // The other records have not changed since they were stored, perhaps in a shorter chunk.
@@ -55,53 +55,56 @@ impl<T: Serialize + Send + Sync> Shared for Image<T> {
             let record = if is_stored { stored.get(offset) } else { resident.next() };
             record.expect("a record is in memory or stored")
         };
-        codec::append_all((0..CHUNK).map(record).collect::<Vec<_>>().into_iter(), out);
+        codec::append_all((0..CHUNK_LEN).map(record).collect::<Vec<_>>().into_iter(), out);
     }
 }
 
 impl<T: Clone + Serialize + Send + Sync + 'static> Chunks<T> {
     /// Begins an image of the chunks that have changed since the last one, or of all with records in memory.
-    pub fn begin_image(&mut self, table: u8, all: bool) {
+    pub fn begin_image(&mut self, table: u8, include_resident: bool) {
         // A walk over all chunks would keep entries waiting.
-        core::mem::swap(&mut self.unstored, &mut self.awaited);
-        if all {
-            for (first, group) in (0..).step_by(GROUP).zip(&self.groups) {
+        core::mem::swap(&mut self.dirty, &mut self.image_pending);
+        if include_resident {
+            for (first, group) in (0..).step_by(CHUNKS_PER_GROUP).zip(&self.groups) {
                 let chunks = (first..).zip(group.chunks.iter().flat_map(|chunks| chunks.iter()));
                 chunks
                     .filter(|(_, chunk)| chunk.resident != 0)
-                    .for_each(|(number, _)| self.awaited.add(number));
+                    .for_each(|(number, _)| self.image_pending.insert(number));
             }
         }
-        self.taken = 0;
-        let full = self.full;
-        let has_changed = core::mem::take(&mut self.last_marks.unstored) != 0;
-        if !self.last.is_empty() && (all || has_changed) {
-            self.begun.push(Part::begun(table, full, &self.last, has_changed));
+        self.image_cursor = 0;
+        let full_chunks = self.full_chunks;
+        let has_changed = core::mem::take(&mut self.tail_marks.dirty) != 0;
+        if !self.tail.is_empty() && (include_resident || has_changed) {
+            self.image_parts.push(Part::tail_chunk(table, full_chunks, &self.tail, has_changed));
         }
-        let chunks = self.len().div_ceil(CHUNK);
-        self.begun.extend((chunks..self.stored).map(|number| Part::gone(table, number)));
-        self.stored = chunks;
+        let chunks = self.len().div_ceil(CHUNK_LEN);
+        self.image_parts
+            .extend((chunks..self.imaged_chunks).map(|number| Part::removed_chunk(table, number)));
+        self.imaged_chunks = chunks;
     }
 
     /// Appends parts of the image until there are so many.
-    pub fn take_image(&mut self, table: u8, most: usize, parts: &mut Vec<Part>) {
-        while parts.len() + self.saved.len() < most
-            && let Some(number) = self.awaited.next(self.taken)
+    pub fn take_image(&mut self, table: u8, max_parts: usize, parts: &mut Vec<Part>) {
+        while parts.len() + self.image_saved.len() < max_parts
+            && let Some(number) = self.image_pending.first_from(self.image_cursor)
         {
-            self.save(number);
-            self.taken = number + 1;
+            self.save_for_image(number);
+            self.image_cursor = number + 1;
         }
-        parts.extend(self.saved.drain(..).map(|image| image.part(table)));
-        parts.append(&mut self.begun);
+        parts.extend(self.image_saved.drain(..).map(|image| image.into_part(table)));
+        parts.append(&mut self.image_parts);
     }
 
     /// Appends copies of all chunks.
     pub fn parts(&self, table: u8, parts: &mut Vec<Part>) {
         // A chunk that is not in memory has no records here. Its image reads them from storage.
         let copy = |number| self.chunk(number).map(|chunk| chunk.records.clone()).unwrap_or_default();
-        parts.extend((0..self.full).map(|number| self.image(number, copy(number), true).part(table)));
-        if !self.last.is_empty() {
-            parts.push(Part::begun(table, self.full, &self.last, true));
+        parts.extend(
+            (0..self.full_chunks).map(|number| self.image(number, copy(number), true).into_part(table)),
+        );
+        if !self.tail.is_empty() {
+            parts.push(Part::tail_chunk(table, self.full_chunks, &self.tail, true));
         }
     }
 }

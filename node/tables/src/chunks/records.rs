@@ -9,13 +9,13 @@ use core::ops::Deref;
 
 #[derive(Clone)]
 pub(super) enum Records<T> {
-    Own(Box<[T]>),
+    Owned(Box<[T]>),
     Shared(Arc<Box<[T]>>),
 }
 
 impl<T> Default for Records<T> {
     fn default() -> Records<T> {
-        Records::Own(Box::default())
+        Records::Owned(Box::default())
     }
 }
 
@@ -24,7 +24,7 @@ impl<T> Deref for Records<T> {
 
     fn deref(&self) -> &[T] {
         match self {
-            Records::Own(records) => records,
+            Records::Owned(records) => records,
             Records::Shared(records) => records,
         }
     }
@@ -34,7 +34,7 @@ impl<T> Records<T> {
     /// The records as they are now. Later changes do not reach them.
     pub(super) fn share(&mut self) -> Records<T> {
         let shared = match core::mem::take(self) {
-            Records::Own(records) => Arc::new(records),
+            Records::Owned(records) => Arc::new(records),
             Records::Shared(records) => records,
         };
         *self = Records::Shared(shared.clone());
@@ -44,11 +44,11 @@ impl<T> Records<T> {
 
 impl<T: Clone> Records<T> {
     /// The records, for a change. They are copied if somebody else still has them.
-    pub(super) fn own(&mut self) -> &mut [T] {
+    pub(super) fn make_mut(&mut self) -> &mut [T] {
         if let Records::Shared(shared) = self {
-            *self = Records::Own(core::mem::take(Arc::make_mut(shared)));
+            *self = Records::Owned(core::mem::take(Arc::make_mut(shared)));
         }
-        let Records::Own(records) = self else { unreachable!("they were just taken over") };
+        let Records::Owned(records) = self else { unreachable!("they were just taken over") };
         records
     }
 }

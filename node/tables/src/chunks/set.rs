@@ -18,7 +18,7 @@ impl Clone for ChunkSet {
 }
 
 /// The word of a chunk, and its bit there.
-fn split(number: usize) -> (usize, u64) {
+fn word_and_bit(number: usize) -> (usize, u64) {
     (number / 64, 1 << (number % 64))
 }
 
@@ -31,8 +31,8 @@ impl ChunkSet {
     }
 
     /// Adds a chunk for which there is room. Several readers may do so at once.
-    pub(super) fn add(&self, number: usize) {
-        let (word, bit) = split(number);
+    pub(super) fn insert(&self, number: usize) {
+        let (word, bit) = word_and_bit(number);
         let word = &self.words[word];
         if word.load(Relaxed) & bit == 0 && word.fetch_or(bit, Relaxed) & bit == 0 {
             self.len.fetch_add(1, Relaxed);
@@ -48,22 +48,22 @@ impl ChunkSet {
         if *self.len.get_mut() == 0 {
             return false;
         }
-        let (word, bit) = split(number);
+        let (word, bit) = word_and_bit(number);
         let Some(word) = self.words.get_mut(word).map(AtomicU64::get_mut) else { return false };
-        let was_there = *word & bit != 0;
+        let was_present = *word & bit != 0;
         *word &= !bit;
-        *self.len.get_mut() -= usize::from(was_there);
-        was_there
+        *self.len.get_mut() -= usize::from(was_present);
+        was_present
     }
 
     /// The first chunk from this one on.
-    pub(super) fn next(&mut self, from: usize) -> Option<usize> {
-        let (first, bit) = split(from);
-        let mut above = !(bit - 1);
-        for (word, place) in self.words.iter_mut().skip(first).zip(first..) {
-            let found = *word.get_mut() & core::mem::replace(&mut above, u64::MAX);
+    pub(super) fn first_from(&mut self, from: usize) -> Option<usize> {
+        let (first, bit) = word_and_bit(from);
+        let mut mask = !(bit - 1);
+        for (word, word_index) in self.words.iter_mut().skip(first).zip(first..) {
+            let found = *word.get_mut() & core::mem::replace(&mut mask, u64::MAX);
             if found != 0 {
-                return Some(place * 64 + found.trailing_zeros() as usize);
+                return Some(word_index * 64 + found.trailing_zeros() as usize);
             }
         }
         None

@@ -68,7 +68,7 @@ fn all() -> Vec<third::Record> {
 }
 
 /// Checks that these bytes are refused, or that they are the only ones of their value.
-fn only_form<T: Serialize + DeserializeOwned>(bytes: &[u8]) {
+fn assert_canonical<T: Serialize + DeserializeOwned>(bytes: &[u8]) {
     if let Ok(value) = decode::<T>(bytes) {
         assert_eq!(encode(&value), bytes);
     }
@@ -86,7 +86,7 @@ fn a_value_without_later_fields_keeps_its_bytes() {
 fn later_fields_come_back_and_old_programs_refuse_them() {
     for record in &all()[1..] {
         let bytes = encode(record);
-        assert_eq!(bytes[0], GROWN);
+        assert_eq!(bytes[0], EXTENDED_VERSION);
         assert_eq!(decode(&bytes).as_ref(), Ok(record));
         assert_eq!(decode::<first::Record>(&bytes), Err(DecodeError::Layout));
     }
@@ -97,7 +97,7 @@ fn later_fields_are_stored_in_these_bytes() {
     let done = [&[2, 0, 0, 0, 2, 7, 0][..], &[1, 9, 0, 0, 0, 0, 0, 0, 0]].concat(); // its number, two fields
     let parts = [&[2, 0, 0, 0, 0, 0, 0, 0][..], &done, &[0, 0, 0, 0]].concat();
     let record = [&[5, 5, 0, 0, 0, 0, 0, 0, 0][..], &parts, &[1, 0, 1, 3, 0]].concat(); // five fields
-    assert_eq!(encode(&new(Some(3), None, Some(9))), [&[GROWN][..], &record].concat());
+    assert_eq!(encode(&new(Some(3), None, Some(9))), [&[EXTENDED_VERSION][..], &record].concat());
 }
 
 #[test]
@@ -118,13 +118,13 @@ fn every_value_has_one_encoding() {
     all.push(encode(&third::Record { parts: vec![deep], ..new(None, None, None) }));
     for bytes in all {
         for at in 0..bytes.len() {
-            only_form::<third::Record>(&bytes[..at]);
+            assert_canonical::<third::Record>(&bytes[..at]);
             for byte in 0..=u8::MAX {
                 let mut other = bytes.clone();
                 other[at] = byte;
-                only_form::<third::Record>(&other);
+                assert_canonical::<third::Record>(&other);
                 other.insert(at, byte);
-                only_form::<third::Record>(&other);
+                assert_canonical::<third::Record>(&other);
             }
         }
     }
@@ -135,12 +135,12 @@ fn a_list_has_one_form_for_all_its_records() {
     for records in [&all()[..1], &all()[..], &all()[1..]] {
         let mut bytes = Vec::new();
         append_all(records.iter(), &mut bytes);
-        assert_eq!(bytes[0], if records.len() == 1 { VERSION } else { GROWN });
+        assert_eq!(bytes[0], if records.len() == 1 { VERSION } else { EXTENDED_VERSION });
         assert_eq!(decode_all(&bytes, records.len()).as_deref(), Ok(records));
         assert!(decode_all::<third::Record>(&bytes, records.len() - 1).is_err());
     }
-    let mut old = vec![GROWN];
-    grown::append(&new(None, None, None), &mut old);
+    let mut old = vec![EXTENDED_VERSION];
+    extended::append(&new(None, None, None), &mut old);
     assert_eq!(decode_all::<third::Record>(&old, 1), Err(DecodeError::Layout));
 }
 

@@ -4,7 +4,7 @@
 //! order, nothing may be answered before an earlier call was sent. An attempt without an answer
 //! proves nothing until the log shows its effect.
 
-use super::{Identity, Position, Violations, is_kept_out, position};
+use super::{Identity, Position, Violations, is_reversed_before_arrival, position};
 use crate::history::Op;
 use client::RequestId;
 use std::collections::{BTreeMap, HashMap};
@@ -43,9 +43,9 @@ pub fn real_time(ops: &[Op], reads: &[ReadTime]) -> Violations {
             request: None,
         })
         .collect();
-    let mut same: HashMap<Identity, Vec<&Op>> = HashMap::new();
+    let mut ops_by_identity: HashMap<Identity, Vec<&Op>> = HashMap::new();
     for op in ops {
-        same.entry((op.caller.clone(), op.request)).or_default().push(op);
+        ops_by_identity.entry((op.caller.clone(), op.request)).or_default().push(op);
     }
     for op in ops {
         // A refusal that the ledger does not remember stands where that attempt was decided.
@@ -56,14 +56,14 @@ pub fn real_time(ops: &[Op], reads: &[ReadTime]) -> Violations {
                 *times = (times.0.min(attempt.invoked), times.1.min(attempt.returned));
             }
         }
-        let is_alone = answers.len() == 1;
+        let has_one_position = answers.len() == 1;
         for (position, (invoked, returned)) in answers {
-            let invoked = if op.answers().any(is_kept_out) {
+            let invoked = if op.answers().any(is_reversed_before_arrival) {
                 // Its position is that of its reversal, and so does not limit later ones.
                 Duration::ZERO
-            } else if is_alone {
+            } else if has_one_position {
                 // The first attempt may have been decided, even if another client sent it.
-                let same = same[&(op.caller.clone(), op.request)].iter();
+                let same = ops_by_identity[&(op.caller.clone(), op.request)].iter();
                 let same = same.filter(|other| other.transaction == op.transaction);
                 let sent = same.flat_map(|other| &other.attempts).map(|attempt| attempt.invoked);
                 sent.min().unwrap_or(invoked)
@@ -77,23 +77,24 @@ pub fn real_time(ops: &[Op], reads: &[ReadTime]) -> Violations {
     let mut violations = Violations::new();
     let mut latest: Option<&Effect> = None;
     // All reads at one index have the same position.
-    for together in effects.chunk_by(|one, other| one.position == other.position) {
-        for Effect { position, returned, request, .. } in together {
+    for same_position in effects.chunk_by(|left, right| left.position == right.position) {
+        for Effect { position, returned, request, .. } in same_position {
             if let Some(earlier) = latest.filter(|earlier| *returned < earlier.invoked) {
                 violations.push(format!(
                     "{} at {position:?} was answered at {returned:?}, but stands after {}, which was sent later, at {:?}",
-                    name(*request),
-                    name(earlier.request),
+                    describe(*request),
+                    describe(earlier.request),
                     earlier.invoked
                 ));
             }
         }
-        let last = together.last().filter(|last| latest.is_none_or(|latest| last.invoked > latest.invoked));
+        let last =
+            same_position.last().filter(|last| latest.is_none_or(|latest| last.invoked > latest.invoked));
         latest = last.or(latest);
     }
     violations
 }
 
-fn name(request: Option<RequestId>) -> String {
+fn describe(request: Option<RequestId>) -> String {
     request.map_or_else(|| "a read".into(), |request| request.to_string())
 }

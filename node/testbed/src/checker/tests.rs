@@ -64,7 +64,7 @@ fn not_sent() -> Result<Outcome, Error> {
 }
 
 /// Three transactions done, one refused, one sent again, one never sent, and one id used twice.
-fn good() -> (Vec<Op>, Vec<Entry>) {
+fn good_history() -> (Vec<Op>, Vec<Entry>) {
     let ops = vec![
         op(1, Expect::Done, vec![(0, 10, Ok(done(1, 5, 0)))]),
         op(
@@ -89,13 +89,16 @@ fn status(node: u64, index: u64, digest: &str) -> NodeStatus {
 }
 
 #[track_caller]
-fn assert_violation(violations: Violations, about: &str) {
-    assert!(violations.iter().any(|violation| violation.contains(about)), "no {about:?} in {violations:?}");
+fn assert_violation(violations: Violations, expected_text: &str) {
+    assert!(
+        violations.iter().any(|violation| violation.contains(expected_text)),
+        "no {expected_text:?} in {violations:?}"
+    );
 }
 
 #[test]
 fn a_good_history_has_no_violations() {
-    let (ops, entries) = good();
+    let (ops, entries) = good_history();
     assert_eq!(stream_in_order("a", &entries), Violations::new());
     assert_eq!(streams_equal(("a", &entries), ("b", &entries), 0), Violations::new());
     assert_eq!(acknowledged_once(&ops, &entries), Violations::new());
@@ -110,7 +113,7 @@ fn a_good_history_has_no_violations() {
 #[test]
 fn every_broken_promise_is_found() {
     type Change = fn(&mut Vec<Op>, &mut Vec<Entry>);
-    let table: [(Change, &str); 7] = [
+    let cases: [(Change, &str); 7] = [
         // An acknowledged transaction is lost, or done twice.
         (|_, entries| drop(entries[0].decisions.remove(1)), "the ledger has None"),
         (|_, entries| entries.push(entry(11, vec![done(2, 11, 0)])), "decided twice"),
@@ -126,16 +129,16 @@ fn every_broken_promise_is_found() {
             "was answered",
         ),
     ];
-    for (change, about) in table {
-        let (mut ops, mut entries) = good();
+    for (change, expected_text) in cases {
+        let (mut ops, mut entries) = good_history();
         change(&mut ops, &mut entries);
-        assert_violation(acknowledged_once(&ops, &entries), about);
+        assert_violation(acknowledged_once(&ops, &entries), expected_text);
     }
 }
 
 #[test]
 fn a_transaction_that_nobody_sent_is_found() {
-    let (ops, mut entries) = good();
+    let (ops, mut entries) = good_history();
     entries.push(entry(11, vec![done(77, 11, 0)]));
     assert_violation(only_client_requests(&ops, &entries), "no client sent");
     let foreign = Decision { caller: Caller::National, outcome: done(1, 12, 0), transaction: None };
@@ -146,23 +149,23 @@ fn a_transaction_that_nobody_sent_is_found() {
 #[test]
 fn a_stream_out_of_order_is_found() {
     type Change = fn(&mut Vec<Entry>);
-    let table: [(Change, &str); 5] = [
+    let cases: [(Change, &str); 5] = [
         (|entries| entries.swap(0, 1), "comes after"),
         (|entries| entries.insert(1, entries[0].clone()), "comes after"),
         (|entries| entries[0].time += Duration::from_millis(1), "backwards"),
         (|entries| entries[0].decisions.swap(0, 1), "has the position Some((5, 0))"),
         (|entries| entries.push(entry(11, vec![repeated(done(1, 5, 0))])), "is repeated"),
     ];
-    for (change, about) in table {
-        let (_, mut entries) = good();
+    for (change, expected_text) in cases {
+        let (_, mut entries) = good_history();
         change(&mut entries);
-        assert_violation(stream_in_order("a", &entries), about);
+        assert_violation(stream_in_order("a", &entries), expected_text);
     }
 }
 
 #[test]
 fn a_gap_in_one_nodes_stream_is_found() {
-    let (_, entries) = good();
+    let (_, entries) = good_history();
     let mut gap = entries.clone();
     gap.remove(1);
     assert_violation(streams_equal(("a", &entries), ("b", &gap), 0), "streams");
@@ -174,25 +177,25 @@ fn a_gap_in_one_nodes_stream_is_found() {
 
 #[test]
 fn an_attempt_that_was_reported_as_not_done_must_not_be_the_one_that_was() {
-    let (mut ops, entries) = good();
+    let (mut ops, entries) = good_history();
     // Not sent at first. Another client knew entry 7 at 20 ms.
-    let again = |at: u64| op(1, Expect::Done, vec![(0, 1, not_sent()), (at, at + 5, Ok(done(1, 5, 0)))]);
-    ops[0] = again(4);
+    let retried_at = |at: u64| op(1, Expect::Done, vec![(0, 1, not_sent()), (at, at + 5, Ok(done(1, 5, 0)))]);
+    ops[0] = retried_at(4);
     assert_eq!(acknowledged_once(&ops, &entries), Violations::new());
-    ops[0] = again(25);
+    ops[0] = retried_at(25);
     assert_violation(acknowledged_once(&ops, &entries), "reported as not done");
 }
 
 /// A transaction, number 9, that was reversed in entry 8 before it arrived.
 fn reversed_before_arrival() -> (Vec<Op>, Vec<Entry>) {
-    let (mut ops, mut entries) = good();
+    let (mut ops, mut entries) = good_history();
     let reversed = v1::Reversed { original: id(9).to_string(), found: Original::NotArrived.into() };
     let events = vec![Event { kind: Some(Kind::Reversed(reversed)) }];
     let receipt = Receipt { request_id: id(8), index: 8, place: 0, repeated: false, events };
     entries.insert(2, entry(8, vec![Outcome::Done(receipt.clone())]));
     ops.push(op(8, Expect::Done, vec![(20, 30, Ok(Outcome::Done(receipt)))]));
-    let kept_out = repeated(refused(9, Reason::ReversedBeforeArrival, 8, 0));
-    ops.push(op(9, Expect::Refused(Reason::ReversedBeforeArrival), vec![(90, 95, Ok(kept_out))]));
+    let blocked = repeated(refused(9, Reason::ReversedBeforeArrival, 8, 0));
+    ops.push(op(9, Expect::Refused(Reason::ReversedBeforeArrival), vec![(90, 95, Ok(blocked))]));
     (ops, entries)
 }
 
@@ -211,7 +214,7 @@ fn a_transaction_that_arrives_after_its_reversal_is_not_decided() {
 
 #[test]
 fn an_outcome_that_stays_unknown_is_found() {
-    let (mut ops, _) = good();
+    let (mut ops, _) = good_history();
     ops[1].attempts.pop();
     assert_violation(all_known(&ops), "still unknown");
 }
@@ -283,7 +286,7 @@ fn states_that_differ_are_found() {
 
 #[test]
 fn a_load_that_did_nothing_is_found() {
-    let (_, entries) = good();
+    let (_, entries) = good_history();
     assert_eq!(not_vacuous(&entries, 0, 4, &["Settled", "Refused"]), Violations::new());
     assert_violation(not_vacuous(&entries, 0, 100, &[]), "only 4");
     assert_violation(not_vacuous(&entries, 0, 1, &["Refunded"]), "never happened");
@@ -291,7 +294,7 @@ fn a_load_that_did_nothing_is_found() {
 
 #[test]
 fn decisions_before_the_load_or_by_nodes_do_not_count() {
-    let (_, mut entries) = good();
+    let (_, mut entries) = good_history();
     // Both done transactions stand in entry 5, so none was settled after it.
     assert_eq!(not_vacuous(&entries, 5, 2, &["Refused"]), Violations::new());
     assert_violation(not_vacuous(&entries, 5, 3, &[]), "only 2");

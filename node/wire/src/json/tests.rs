@@ -5,7 +5,7 @@ use prost_reflect as reflect;
 use proto::v1;
 
 fn read(text: &str) -> Result<v1::Transaction, Malformed> {
-    Shape::of("Transaction").read(text)
+    JsonCodec::of("Transaction").read(text)
 }
 
 #[test]
@@ -75,14 +75,21 @@ fn fuzz_json() {
         b"\"settle\":{",
     ];
     let test = "--lib fuzz_json";
-    let format =
-        fuzz::Format { name: "json", test, samples, words, seal: None, inputs: fuzz::INPUTS, per_byte: 0 };
-    let shape = Shape::of("Transaction");
+    let format = fuzz::Format {
+        name: "json",
+        test,
+        samples,
+        dictionary: words,
+        fix_checksums: None,
+        inputs: fuzz::INPUTS,
+        memory_per_byte: 0,
+    };
+    let codec = JsonCodec::of("Transaction");
     fuzz::run(&format, |bytes| {
-        let Ok(text) = std::str::from_utf8(bytes) else { return fuzz::Read::Refused("not UTF-8".into()) };
-        match shape.read::<v1::Transaction>(text) {
-            Ok(transaction) => fuzz::Read::Alike(shape.write_short(&transaction).to_string().into()),
-            Err(malformed) => fuzz::Read::Refused(malformed.problem),
+        let Ok(text) = std::str::from_utf8(bytes) else { return fuzz::Decoded::Refused("not UTF-8".into()) };
+        match codec.read::<v1::Transaction>(text) {
+            Ok(transaction) => fuzz::Decoded::Equivalent(codec.write_short(&transaction).to_string().into()),
+            Err(malformed) => fuzz::Decoded::Refused(malformed.problem),
         }
     });
 }
@@ -157,16 +164,16 @@ fn sample(kind: &Kind) -> reflect::Value {
 
 #[test]
 fn every_call_is_read_back_from_its_line() {
-    let shape = Shape::of("Transaction");
-    let calls = shape.descriptor.oneofs().find(|oneof| oneof.name() == "call").expect("the calls");
+    let codec = JsonCodec::of("Transaction");
+    let calls = codec.descriptor.oneofs().find(|oneof| oneof.name() == "call").expect("the calls");
     let mut tried = 0;
     for call in calls.fields() {
-        let mut message = filled(&shape.descriptor);
+        let mut message = filled(&codec.descriptor);
         message.set_field(&call, sample(&call.kind()));
         let transaction: v1::Transaction = message.transcode_to().expect("our own message");
-        let line = shape.write_short(&transaction).to_string();
+        let line = codec.write_short(&transaction).to_string();
         assert!(line.contains(&format!("\"{}\":{{", call.name())), "{line}");
-        assert_eq!(shape.read::<v1::Transaction>(&line), Ok(transaction), "{line}");
+        assert_eq!(codec.read::<v1::Transaction>(&line), Ok(transaction), "{line}");
         tried += 1;
     }
     assert!(tried > 40, "all calls");
@@ -175,7 +182,7 @@ fn every_call_is_read_back_from_its_line() {
 #[test]
 fn sixty_four_bit_numbers_are_strings() {
     let status = v1::NodeStatus { node: 32_000_001, applied_index: u64::MAX, ..Default::default() };
-    let json = Shape::of("NodeStatus").write(&status);
+    let json = JsonCodec::of("NodeStatus").write(&status);
     assert_eq!(json["applied_index"], "18446744073709551615");
     assert_eq!(json["lag"], "0");
     assert_eq!(json["role"], "ROLE_UNSPECIFIED");

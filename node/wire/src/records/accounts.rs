@@ -2,7 +2,7 @@
 
 use super::super::enums::{of_credit_kind, of_debit_reason};
 use super::super::stamp_to_proto;
-use super::super::text::{of_area, of_person, of_position, of_reference, of_sum, of_yuan};
+use super::super::text::{format_person, of_area, of_position, of_reference, of_sum, of_yuan};
 use ledger::query::accounts::AccountSums;
 use ledger::state::{Account, Booked, BookingRecord};
 use ledger::{Area, Person, Reference, State};
@@ -11,7 +11,7 @@ use proto::v1 as pb;
 /// An account in a list.
 pub fn account_row_to_proto(person: Person, account: &Account) -> pb::AccountRow {
     pb::AccountRow {
-        person: of_person(person),
+        person: format_person(person),
         area: of_area(account.area),
         available: of_yuan(account.available),
         reserved: of_yuan(account.reserved),
@@ -48,7 +48,7 @@ pub fn booking_to_proto(
     pb::Booking {
         area: of_area(area),
         reference: of_reference(reference),
-        person: of_person(state.id_of(record.person)),
+        person: format_person(state.current_id(record.person)),
         kind: kind as i32,
         credit_kind,
         debit_reason,

@@ -7,14 +7,14 @@ use ledger::query::clearing::{
     ClearingLine, FundUsage, Obligation, ProvinceLine, ProvincePosition, Recommended,
 };
 use ledger::state::PeriodRecord;
-use ledger::{Level, Month, Province, Sum};
+use ledger::{FundLevel, Month, Province, Sum};
 use proto::v1 as pb;
 
 /// The obligation of a payer's area to a payee's area for a month and a use.
 pub fn obligation_to_proto(month: Month, obligation: &Obligation) -> pb::Obligation {
     let Obligation { payer, payee, usage, record } = *obligation;
     pb::Obligation {
-        month: of_month(month),
+        month: format_month(month),
         payer: of_area(payer),
         payee: of_area(payee),
         usage: of_use(usage),
@@ -27,13 +27,13 @@ pub fn obligation_to_proto(month: Month, obligation: &Obligation) -> pb::Obligat
 /// A month that is closed or being closed.
 pub fn period_to_proto(month: Month, record: &PeriodRecord) -> pb::Period {
     pb::Period {
-        month: of_month(month),
+        month: format_month(month),
         begun: of_position(record.begun),
         closed_at: record.closed.map(stamp_to_proto),
         obligations: record.obligations,
         lines: record.lines,
         total: of_sum(record.total),
-        digest: of_hash(record.digest),
+        digest: format_digest(record.digest),
     }
 }
 
@@ -47,7 +47,7 @@ pub fn line_to_proto(month: Month, line: &ClearingLine) -> pb::ClearingLine {
         file: of_file(*file),
     });
     pb::ClearingLine {
-        month: of_month(month),
+        month: format_month(month),
         payer: of_area(*payer),
         payee: of_area(*payee),
         amount: of_sum(record.amount),
@@ -71,7 +71,7 @@ pub fn province_line_to_proto(line: ((Province, Province), ProvinceLine)) -> pb:
         payee: of_province(payee),
         amount: of_sum(amount),
         paid: of_sum(paid),
-        outstanding: of_sum(amount.less(paid)),
+        outstanding: of_sum(amount.saturating_sub(paid)),
         lines,
         payer_confirmed,
         payee_confirmed,
@@ -95,7 +95,7 @@ pub fn position_to_proto(position: &ProvincePosition) -> pb::ProvincePosition {
         province: of_province(position.province),
         owes: of_sum(position.owes),
         is_owed: of_sum(position.owed),
-        net: of_fen(position.net()),
+        net: format_fen(position.net()),
     }
 }
 
@@ -107,9 +107,9 @@ pub fn fund_to_proto(
     recommended: &Recommended,
 ) -> pb::Fund {
     let level = match usage.level {
-        Level::Normal => pb::FundLevel::Normal,
-        Level::Yellow => pb::FundLevel::Yellow,
-        Level::Red => pb::FundLevel::Red,
+        FundLevel::Normal => pb::FundLevel::Normal,
+        FundLevel::Yellow => pb::FundLevel::Yellow,
+        FundLevel::Red => pb::FundLevel::Red,
     };
     pb::Fund {
         province: of_province(province),
@@ -118,7 +118,7 @@ pub fn fund_to_proto(
         drawn: of_sum(usage.fund.drawn),
         funded: of_sum(usage.fund.funded),
         returned: of_sum(usage.fund.returned),
-        month: of_month(month),
+        month: format_month(month),
         used: of_sum(usage.used),
         percent: usage.percent,
         level: level as i32,

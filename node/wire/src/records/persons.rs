@@ -17,12 +17,12 @@ use std::collections::BTreeSet;
 /// An insured person.
 pub fn person_to_proto(state: &State, person: PersonNo) -> pb::Person {
     let record = &state.persons[person];
-    let former: BTreeSet<_> = state.ids_of(person).filter(|id| *id != state.id_of(person)).collect();
+    let former: BTreeSet<_> = state.ids_of(person).filter(|id| *id != state.current_id(person)).collect();
     let case = |case: Option<CaseNo>| case.map(|case| of_case(state.cases.key(case))).unwrap_or_default();
     pb::Person {
-        person: of_person(state.id_of(person)),
+        person: format_person(state.current_id(person)),
         insurance: of_insurance(record.insurance),
-        area: of_area(state.home(person)),
+        area: of_area(state.home_area(person)),
         wallet_active: record.wallet_active,
         account: record.account.as_ref().map(|account| account_to_proto(state, account)),
         donors: record.donors.iter().map(|relation| of_relation(state.relations.key(*relation))).collect(),
@@ -35,7 +35,7 @@ pub fn person_to_proto(state: &State, person: PersonNo) -> pb::Person {
         holds: record.holds,
         returning: returning(state, person),
         died_on: record.life().death.map(|death| death.day).write(),
-        former_ids: former.into_iter().map(of_person).collect(),
+        former_ids: former.into_iter().map(format_person).collect(),
     }
 }
 
@@ -60,10 +60,10 @@ fn account_to_proto(state: &State, account: &Account) -> pb::Account {
         available: of_yuan(account.available),
         reserved: of_yuan(account.reserved),
         credited: of_yuan(account.credited),
-        area: of_area(state.area_now(account.area)),
+        area: of_area(state.effective_area(account.area)),
         held: of_yuan(account.held),
         paid_out: of_yuan(account.paid_out),
-        raised_on: raised_on.map(of_day).unwrap_or_default(),
+        raised_on: raised_on.map(format_day).unwrap_or_default(),
         raises: account.raises.into(),
         offers: account.offers.into(),
         debited: of_yuan(account.debited.unwrap_or_default()),
@@ -86,7 +86,7 @@ pub fn institution_to_proto(state: &State, institution: RecordNo<InstitutionReco
     pb::Institution {
         institution: of_institution(state.institutions.key(institution)),
         kind: of_institution_kind(record.kind),
-        area: of_area(state.area_now(record.area)),
+        area: of_area(state.effective_area(record.area)),
         successor: record.successor().write(),
         predecessors: record.predecessors().iter().copied().map(of_institution).collect(),
         wallet_open: record.wallet_open,
@@ -117,7 +117,7 @@ pub fn balances_to_proto<'a>(
         received_relations += 1;
     }
     pb::Balances {
-        person: of_person(state.id_of(person)),
+        person: format_person(state.current_id(person)),
         available: of_yuan(available),
         reserved: of_yuan(reserved),
         total: of_sum([available, reserved, held, in_transit].into_iter().fold(Sum::ZERO, Sum::plus)),
@@ -146,11 +146,11 @@ pub fn relation_to_proto(state: &State, relation: RelationNo) -> pb::Relation {
         state.applications_of(relation).map(|open| of_application(state.applications.key(open)));
     pb::Relation {
         relation: of_relation(state.relations.key(relation)),
-        donor: of_person(state.id_of(record.donor)),
-        beneficiary: of_person(state.id_of(record.beneficiary)),
+        donor: format_person(state.current_id(record.donor)),
+        beneficiary: format_person(state.current_id(record.beneficiary)),
         kinship: of_kinship(record.kinship),
         state: relation_state as i32,
-        proposed_by: proposed.map(|(by, _)| of_person(state.id_of(by))).unwrap_or_default(),
+        proposed_by: proposed.map(|(by, _)| format_person(state.current_id(by))).unwrap_or_default(),
         lapses_at: proposed.map(|(_, lapses)| stamp_to_proto(lapses)),
         sequence: record.sequence,
         limit: of_yuan(record.limit),
@@ -165,7 +165,7 @@ pub fn relation_to_proto(state: &State, relation: RelationNo) -> pb::Relation {
         returned: of_sum(record.returned),
         direct: record.direct.as_deref().map(|direct| direct_to_proto(direct, state.time().month())),
         applications: applications.collect(),
-        since: counter.since.map(of_day).unwrap_or_default(),
+        since: counter.since.map(format_day).unwrap_or_default(),
         proposed_at_counter: counter.proposed.map(caller_to_proto),
         accepted_at_counter: counter.accepted.map(caller_to_proto),
         ended_at_counter: counter.ended.map(caller_to_proto),
@@ -245,15 +245,15 @@ pub fn case_to_proto(state: &State, case: CaseNo) -> pb::Case {
     });
     pb::Case {
         case: of_case(state.cases.key(case)),
-        person: of_person(state.id_of(record.person)),
+        person: format_person(state.current_id(record.person)),
         from: of_area(record.from),
         to: of_area(record.to),
         state: of_case_state(record.state),
         balance: of_yuan(record.balance),
         applied_at: Some(stamp_to_proto(record.applied)),
         accepted_at: record.accepted.map(stamp_to_proto),
-        source_due: record.source_due.map(of_day).unwrap_or_default(),
-        due: record.due.map(of_day).unwrap_or_default(),
+        source_due: record.source_due.map(format_day).unwrap_or_default(),
+        due: record.due.map(format_day).unwrap_or_default(),
         ended_at: record.ended.map(stamp_to_proto),
         overdue: overdue.collect(),
         waiting: waiting.collect(),

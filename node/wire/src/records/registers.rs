@@ -56,7 +56,7 @@ pub fn area_to_proto(area: Area, record: &AreaRecord, merger: Option<&MergerReco
     });
     pb::Area {
         area: of_area(area),
-        open: record.open_at(now),
+        open: record.is_open_at(now),
         pool: merger.map(|merger| merger.pool).write(),
         merged_from: merger.map(|merger| merger.month).write(),
         openings: openings.collect(),
@@ -86,7 +86,7 @@ pub fn tariffs_to_proto(
 pub fn calendar_to_proto(year: u16, record: &CalendarRecord) -> pb::Calendar {
     pb::Calendar {
         year: year.into(),
-        holidays: record.holidays.iter().copied().map(of_day).collect(),
-        workdays: record.workdays.iter().copied().map(of_day).collect(),
+        holidays: record.holidays.iter().copied().map(format_day).collect(),
+        workdays: record.workdays.iter().copied().map(format_day).collect(),
     }
 }

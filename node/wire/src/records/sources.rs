@@ -1,6 +1,6 @@
 //! Writes the sources of a person's money, their obstacles, and the shares of a payment in the clearing.
 
-use super::super::text::{of_area, of_fen, of_month, of_person, of_yuan};
+use super::super::text::{format_fen, format_month, format_person, of_area, of_yuan};
 use super::super::twin::Write;
 use super::persons::relation_to_proto;
 use ledger::query::sources::{Obstacle, Source, Spendable};
@@ -16,7 +16,7 @@ pub fn spendable_to_proto(state: &State, person: PersonNo, spendable: &Spendable
         obstacle: obstacle.map(|obstacle| obstacle_to_proto(state, relation, obstacle)),
     };
     pb::Spendable {
-        person: of_person(state.id_of(person)),
+        person: format_person(state.current_id(person)),
         area: of_area(spendable.area),
         amount: of_yuan(spendable.amount),
         refusal: spendable.refusal.write(),
@@ -60,5 +60,11 @@ pub fn share_to_proto(
     };
     let payer = of_area(payer);
     let payee = of_area(payee);
-    pb::ClearingShare { month: of_month(month), payer, payee, amount: of_fen(fen), stage: stage.into() }
+    pb::ClearingShare {
+        month: format_month(month),
+        payer,
+        payee,
+        amount: format_fen(fen),
+        stage: stage.into(),
+    }
 }

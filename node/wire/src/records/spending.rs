@@ -43,10 +43,10 @@ impl From<&Payee> for PayeeFields {
 pub fn payment_to_proto(state: &State, payment: PaymentNo) -> pb::Payment {
     let record = &state.payments[payment];
     let PayeeFields { institution, med_type, premium, premium_year } = (&record.payee).into();
-    let refunded = record.amount.checked_sub(record.left()).unwrap_or(Fen::ZERO);
+    let refunded = record.amount.checked_sub(record.unrefunded()).unwrap_or(Fen::ZERO);
     pb::Payment {
         payment: of_payment(state.payments.key(payment)),
-        beneficiary: of_person(state.id_of(record.beneficiary)),
+        beneficiary: format_person(state.current_id(record.beneficiary)),
         institution,
         area: of_area(record.area),
         at: Some(stamp_to_proto(record.at)),
@@ -62,7 +62,7 @@ pub fn payment_to_proto(state: &State, payment: PaymentNo) -> pb::Payment {
             .iter()
             .map(|leg| pb::Leg {
                 relation: of_relation(state.relations.key(leg.relation)),
-                donor: of_person(state.id_of(state.relations[leg.relation].donor)),
+                donor: format_person(state.current_id(state.relations[leg.relation].donor)),
                 area: of_area(leg.area),
                 amount: of_yuan(leg.amount),
                 refunded: of_yuan(leg.refunded),
@@ -80,13 +80,13 @@ pub fn payment_to_proto(state: &State, payment: PaymentNo) -> pb::Payment {
         reinstated: record.reinstated,
         refunded: of_yuan(refunded),
         reversed: record.reversed,
-        request_id: paid_by(state, payment).map_or_else(String::new, request_id_to_proto),
+        request_id: paying_request(state, payment).map_or_else(String::new, request_id_to_proto),
         skipped: skipped_to_proto(&record.skipped),
         own_skipped: record.own_skipped.write(),
         cancellations: record
             .cancellations
             .iter()
-            .flat_map(|noted| &noted.all)
+            .flat_map(|cancellations| &cancellations.all)
             .map(cancellation_to_proto)
             .collect(),
         state: payment_state(record).into(),
@@ -109,7 +109,7 @@ fn cancellation_to_proto(cancellation: &Cancellation) -> pb::Cancellation {
 
 /// The state of a settlement.
 pub fn payment_state(record: &PaymentRecord) -> pb::PaymentState {
-    match record.left() {
+    match record.unrefunded() {
         _ if record.reversed => pb::PaymentState::Reversed,
         left if left == record.amount => pb::PaymentState::Paid,
         left if left.is_zero() => pb::PaymentState::Refunded,
@@ -118,7 +118,7 @@ pub fn payment_state(record: &PaymentRecord) -> pb::PaymentState {
 }
 
 /// The request that paid. Only payments with a reference remember it.
-fn paid_by(state: &State, payment: PaymentNo) -> Option<RequestId> {
+fn paying_request(state: &State, payment: PaymentNo) -> Option<RequestId> {
     let record = &state.payments[payment];
     let Payee::Institution(institution, _) = record.payee else { return None };
     let found = state.invoices.get((institution, record.invoice.as_deref()?.reference?))?;
@@ -166,7 +166,7 @@ pub fn hold_to_proto(state: &State, hold: HoldNo) -> pb::Hold {
     };
     pb::Hold {
         hold: of_hold(state.holds.key(hold)),
-        beneficiary: of_person(state.id_of(record.beneficiary)),
+        beneficiary: format_person(state.current_id(record.beneficiary)),
         institution: of_institution(record.institution),
         med_type: of_med_type(record.med_type),
         area: of_area(record.area),
@@ -180,7 +180,7 @@ pub fn hold_to_proto(state: &State, hold: HoldNo) -> pb::Hold {
             .iter()
             .map(|leg| pb::HeldLeg {
                 relation: of_relation(state.relations.key(leg.relation)),
-                donor: of_person(state.id_of(state.relations[leg.relation].donor)),
+                donor: format_person(state.current_id(state.relations[leg.relation].donor)),
                 amount: of_yuan(leg.amount),
             })
             .collect(),

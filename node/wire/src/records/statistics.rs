@@ -7,7 +7,7 @@ use super::super::stamp_to_proto;
 use super::super::text::*;
 use super::spending::PayeeFields;
 use ledger::Month;
-use ledger::query::reconcile::{ClearingType, Detail, Group, Parts, Total};
+use ledger::query::reconcile::{ClearingType, Group, Parts, ReconcileRow, Total};
 use ledger::query::statistics::{Figure, Report, ReportLine};
 use proto::v1 as pb;
 
@@ -19,8 +19,8 @@ pub fn statistics_to_proto(report: &Report) -> pb::Statistics {
         line: line(figures),
     });
     pb::Statistics {
-        from: of_month(Month { month: 1, ..report.until }),
-        until: of_month(report.until),
+        from: format_month(Month { month: 1, ..report.until }),
+        until: format_month(report.until),
         total: line(&report.total),
         same_area: line(&report.same_area),
         in_province: line(&report.in_province),
@@ -44,7 +44,7 @@ fn figure_to_proto(figure: &Figure) -> pb::Figure {
     pb::Figure {
         // Real counts are far smaller. A number that does not fit becomes the largest possible one.
         count: i64::try_from(figure.count).unwrap_or(if figure.count < 0 { i64::MIN } else { i64::MAX }),
-        amount: of_fen(figure.fen),
+        amount: format_fen(figure.fen),
         count_in_wan: figure.count_in_wan().to_string(),
         count_in_yi: figure.count_in_yi().to_string(),
         amount_in_wan: figure.amount_in_wan().to_string(),
@@ -53,26 +53,26 @@ fn figure_to_proto(figure: &Figure) -> pb::Figure {
 }
 
 /// A row of the reconciliation.
-pub fn detail_to_proto(detail: &Detail) -> pb::ReconcileRow {
-    let PayeeFields { institution, med_type, premium, premium_year } = (&detail.payee).into();
+pub fn reconcile_row_to_proto(row: &ReconcileRow) -> pb::ReconcileRow {
+    let PayeeFields { institution, med_type, premium, premium_year } = (&row.payee).into();
     pb::ReconcileRow {
-        position: of_position(detail.position),
-        payment: of_payment(detail.payment),
-        refund: detail.refund.map(of_refund).unwrap_or_default(),
-        at: Some(stamp_to_proto(detail.at)),
+        position: of_position(row.position),
+        payment: of_payment(row.payment),
+        refund: row.refund.map(of_refund).unwrap_or_default(),
+        at: Some(stamp_to_proto(row.at)),
         institution,
         med_type,
         premium,
         premium_year,
-        insurance: of_insurance(detail.group.insurance),
-        clearing_type: of_clearing_type(detail.group.clearing),
-        is_refund: detail.group.refund,
-        parts: Some(parts_to_proto(&detail.parts)),
-        skipped: skipped_to_proto(&detail.skipped),
-        file: detail.file.map(of_file),
+        insurance: of_insurance(row.group.insurance),
+        clearing_type: of_clearing_type(row.group.clearing),
+        is_refund: row.group.refund,
+        parts: Some(parts_to_proto(&row.parts)),
+        skipped: skipped_to_proto(&row.skipped),
+        file: row.file.map(of_file),
         ..Default::default()
     }
-    .with_invoice(detail.invoice.as_ref())
+    .with_invoice(row.invoice.as_ref())
 }
 
 /// A total of the reconciliation.
@@ -88,10 +88,10 @@ pub fn total_to_proto(group: &Group, total: &Total) -> pb::ReconcileTotal {
 
 fn parts_to_proto(parts: &Parts) -> pb::ReconcileParts {
     pb::ReconcileParts {
-        amount: of_fen(parts.amount),
-        own: of_fen(parts.own),
-        aid: of_fen(parts.aid),
-        cash: of_fen(parts.cash),
+        amount: format_fen(parts.amount),
+        own: format_fen(parts.own),
+        aid: format_fen(parts.aid),
+        cash: format_fen(parts.cash),
     }
 }
 

@@ -4,14 +4,14 @@ use super::*;
 use ledger::command::Invoice;
 use ledger::decision::{First, LegPaid, Skipped};
 use ledger::query::clearing::Obligation;
-use ledger::query::movements::{Kind as Moved, Movement};
+use ledger::query::movements::{Movement, MovementKind as Moved};
 use ledger::state::{ObligationRecord, Use};
 use ledger::{Answer, Hint, Outcome, Reference};
 use proto::v1::event::Kind;
 
 #[test]
 fn the_catalogue_and_the_contract_name_the_same_refusals_in_the_same_order() {
-    let shouted = |name: &str| {
+    let screaming_case = |name: &str| {
         name.chars().fold(String::from("REASON"), |mut text, letter| {
             if letter.is_uppercase() {
                 text.push('_');
@@ -20,8 +20,10 @@ fn the_catalogue_and_the_contract_name_the_same_refusals_in_the_same_order() {
             text
         })
     };
-    let contract: Vec<(i32, String)> =
-        Refusal::ALL.iter().map(|refusal| (i32::from(refusal.number()), shouted(refusal.name()))).collect();
+    let contract: Vec<(i32, String)> = Refusal::ALL
+        .iter()
+        .map(|refusal| (i32::from(refusal.number()), screaming_case(refusal.name())))
+        .collect();
     let catalogue: Vec<(i32, String)> = proto::catalogue::CATALOGUE
         .iter()
         .filter(|text| text.number < 9000)
@@ -134,8 +136,8 @@ fn more_refunded_than_charged_is_owed_below_zero() {
     assert_eq!(row.refunded, "299999999999999.97");
     assert_eq!(row.owed, "-99999999999999.99");
     assert_eq!((row.month.as_str(), row.payer.as_str(), row.payee.as_str()), ("2026-10", "320500", "410100"));
-    let (told, back) = obligation_from_proto(&row).expect("what was written reads back");
-    assert_eq!((told, back.payer, back.usage, back.record), (month, payer, usage, record));
+    let (message, back) = obligation_from_proto(&row).expect("what was written reads back");
+    assert_eq!((message, back.payer, back.usage, back.record), (month, payer, usage, record));
 }
 
 #[test]
@@ -167,13 +169,13 @@ fn a_movement_reads_back_and_a_wrong_one_names_its_field() {
                     [Skipped { relation, reason: Refusal::BelowFloor }].into()
                 }),
             };
-            let told = movement_to_proto(&movement);
-            assert_eq!(movement_from_proto(&told), Ok(movement));
-            let field = |told| movement_from_proto(&told).expect_err("malformed").field;
-            assert_eq!(field(pb::Movement { amount: "--1.00".into(), ..told.clone() }), "amount");
-            assert_eq!(field(pb::Movement { line: 65_536, ..told.clone() }), "line");
-            assert_eq!(field(pb::Movement { at: None, ..told.clone() }), "at");
-            assert_eq!(field(pb::Movement { payer: String::new(), ..told }), "payer");
+            let message = movement_to_proto(&movement);
+            assert_eq!(movement_from_proto(&message), Ok(movement));
+            let field = |message| movement_from_proto(&message).expect_err("malformed").field;
+            assert_eq!(field(pb::Movement { amount: "--1.00".into(), ..message.clone() }), "amount");
+            assert_eq!(field(pb::Movement { line: 65_536, ..message.clone() }), "line");
+            assert_eq!(field(pb::Movement { at: None, ..message.clone() }), "at");
+            assert_eq!(field(pb::Movement { payer: String::new(), ..message }), "payer");
         }
     }
 }

@@ -42,9 +42,9 @@ fn the_defaults_for_senders_are_those_of_the_ledger() {
                 call: Some(call),
                 ..Default::default()
             };
-            let kept = transaction_to_proto(&transaction_from_proto(&sent).expect("well-formed"));
+            let stored = transaction_to_proto(&transaction_from_proto(&sent).expect("well-formed"));
             proto::defaults::fill(&mut sent);
-            assert_eq!(sent, kept);
+            assert_eq!(sent, stored);
         }
     }
 }
@@ -84,8 +84,8 @@ proptest! {
             let (not_after, signature) = Random::random(from);
             let sent = Transaction { request, caller, not_after, signature, call };
             let bytes = transaction_to_proto(&sent).encode_to_vec();
-            let heard = pb::Transaction::decode(bytes.as_slice()).expect("decodes");
-            prop_assert_eq!(transaction_from_proto(&heard), Ok(sent));
+            let decoded = pb::Transaction::decode(bytes.as_slice()).expect("decodes");
+            prop_assert_eq!(transaction_from_proto(&decoded), Ok(sent));
         }
     }
 
@@ -111,7 +111,7 @@ proptest! {
     #[test]
     fn no_text_is_read_as_a_day_unless_it_is_one(text in "[0-9]{3,5}-[0-9]{1,2}-[0-9]{1,3}") {
         if let Ok(day) = text::day(&text) {
-            prop_assert_eq!(of_day(day), text);
+            prop_assert_eq!(format_day(day), text);
         }
     }
 
@@ -123,6 +123,6 @@ let minus = refunded.get();
         let sign = if plus < minus { "-" } else { "" };
         let expected = format!("{sign}{}.{:02}", fen / 100, fen % 100);
         prop_assert_eq!(of_difference(Sum::ZERO.plus(charged), Sum::ZERO.plus(refunded)), expected.clone());
-        prop_assert_eq!(of_fen(i128::from(plus) - i128::from(minus)), expected);
+        prop_assert_eq!(format_fen(i128::from(plus) - i128::from(minus)), expected);
     }
 }

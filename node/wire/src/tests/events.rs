@@ -42,8 +42,8 @@ proptest! {
             let written = event_to_proto(one);
 let second = event_to_proto(other);
             prop_assert_eq!(one == other, written == second, "{:?} and {:?}", one, other);
-            let heard = pb::Event::decode(written.encode_to_vec().as_slice()).expect("decodes");
-            prop_assert_eq!(heard, written);
+            let decoded = pb::Event::decode(written.encode_to_vec().as_slice()).expect("decodes");
+            prop_assert_eq!(decoded, written);
         }
     }
 }

@@ -4,7 +4,7 @@
 use super::calls::calls;
 use super::values::Chance;
 use super::*;
-use ::fuzz::{Format, INPUTS, Read};
+use ::fuzz::{Decoded, Format, INPUTS};
 use prost::Message;
 
 #[test]
@@ -18,8 +18,8 @@ fn fuzz_messages() {
     };
     let sent = |transaction: &Transaction| transaction_to_proto(transaction).encode_to_vec();
     let read = |bytes: &[u8]| match pb::Transaction::decode(bytes) {
-        Ok(message) => transaction_from_proto(&message).map_err(|bad| bad.to_string()),
-        Err(why) => Err(why.to_string()),
+        Ok(message) => transaction_from_proto(&message).map_err(|error| error.to_string()),
+        Err(error) => Err(error.to_string()),
     };
     let calls = calls(&mut Chance::wide(1)).into_iter();
     let samples: Vec<Vec<u8>> = calls.map(|call| sent(&transaction(call))).collect();
@@ -28,9 +28,17 @@ fn fuzz_messages() {
     let words: &[&[u8]] =
         &[b"98.60", b"-1", b"99999999999999999999.99", b"H41010000001", b"2026-02-29", &[0xff; 10]];
     let test = "--lib fuzz_messages";
-    let format = Format { name: "message", test, samples, words, seal: None, inputs: INPUTS, per_byte: 0 };
+    let format = Format {
+        name: "message",
+        test,
+        samples,
+        dictionary: words,
+        fix_checksums: None,
+        inputs: INPUTS,
+        memory_per_byte: 0,
+    };
     ::fuzz::run(&format, |bytes| match read(bytes) {
-        Ok(transaction) => Read::Alike(sent(&transaction)),
-        Err(why) => Read::Refused(why),
+        Ok(transaction) => Decoded::Equivalent(sent(&transaction)),
+        Err(error) => Decoded::Refused(error),
     });
 }

@@ -24,8 +24,8 @@ fn good() -> pb::Transaction {
 fn problem(change: impl FnOnce(&mut pb::Transaction)) -> (String, String) {
     let mut transaction = good();
     change(&mut transaction);
-    let bad = transaction_from_proto(&transaction).expect_err("malformed");
-    (bad.field, bad.problem)
+    let error = transaction_from_proto(&transaction).expect_err("malformed");
+    (error.field, error.problem)
 }
 
 fn with(call: PbCall) -> (String, String) {
@@ -126,38 +126,44 @@ fn malformed_amounts_are_named() {
 fn malformed_envelopes_are_named() {
     type Change = fn(&mut pb::Transaction);
     let table: Vec<(&str, &str, Change)> = vec![
-        ("request_id", "is empty", |it| it.request_id.clear()),
-        ("request_id", "is not a UUIDv7", |it| it.request_id = SOMEBODY.into()),
-        ("request_id", "is not a UUID of 36 characters", |it| it.request_id = "17".into()),
-        ("request_id", "is not a UUID of 36 characters", |it| it.request_id = REQUEST.replace('-', "")),
-        ("request_id", "is not a UUID of 36 characters", |it| it.request_id = REQUEST.replace('f', "g")),
-        ("caller", "is missing", |it| it.caller = None),
-        ("caller", "is missing", |it| it.caller = Some(pb::Caller { who: None })),
-        ("caller.province", "is not a province of the scheme", |it| {
-            it.caller = Some(pb::Caller { who: Some(Who::Province("71".into())) })
+        ("request_id", "is empty", |message| message.request_id.clear()),
+        ("request_id", "is not a UUIDv7", |message| message.request_id = SOMEBODY.into()),
+        ("request_id", "is not a UUID of 36 characters", |message| message.request_id = "17".into()),
+        ("request_id", "is not a UUID of 36 characters", |message| {
+            message.request_id = REQUEST.replace('-', "")
         }),
-        ("caller.province", "is not a province of two digits, such as \"32\"", |it| {
-            it.caller = Some(pb::Caller { who: Some(Who::Province("江苏".into())) })
+        ("request_id", "is not a UUID of 36 characters", |message| {
+            message.request_id = REQUEST.replace('f', "g")
         }),
-        ("caller.agency", "does not start with a province of the scheme", |it| {
-            it.caller = Some(pb::Caller { who: Some(Who::Agency("990000".into())) })
+        ("caller", "is missing", |message| message.caller = None),
+        ("caller", "is missing", |message| message.caller = Some(pb::Caller { who: None })),
+        ("caller.province", "is not a province of the scheme", |message| {
+            message.caller = Some(pb::Caller { who: Some(Who::Province("71".into())) })
         }),
-        ("caller.institution", "is not an institution code: H or P and eleven digits", |it| {
-            it.caller = Some(pb::Caller { who: Some(Who::Institution("X41010000001".into())) })
+        ("caller.province", "is not a province of two digits, such as \"32\"", |message| {
+            message.caller = Some(pb::Caller { who: Some(Who::Province("江苏".into())) })
         }),
-        ("caller.person", "is the empty UUID", |it| {
-            it.caller =
+        ("caller.agency", "does not start with a province of the scheme", |message| {
+            message.caller = Some(pb::Caller { who: Some(Who::Agency("990000".into())) })
+        }),
+        ("caller.institution", "is not an institution code: H or P and eleven digits", |message| {
+            message.caller = Some(pb::Caller { who: Some(Who::Institution("X41010000001".into())) })
+        }),
+        ("caller.person", "is the empty UUID", |message| {
+            message.caller =
                 Some(pb::Caller { who: Some(Who::Person("00000000-0000-0000-0000-000000000000".into())) })
         }),
-        ("not_after", "is before 1970", |it| it.not_after = Some(Timestamp { seconds: -1, nanos: 0 })),
-        ("not_after", "is after the year 9999", |it| {
-            it.not_after = Some(Timestamp { seconds: 253_402_300_800, nanos: 0 })
+        ("not_after", "is before 1970", |message| {
+            message.not_after = Some(Timestamp { seconds: -1, nanos: 0 })
         }),
-        ("not_after", "has nanoseconds outside 0 to 999999999", |it| {
-            it.not_after = Some(Timestamp { seconds: 0, nanos: 1_000_000_000 })
+        ("not_after", "is after the year 9999", |message| {
+            message.not_after = Some(Timestamp { seconds: 253_402_300_800, nanos: 0 })
         }),
-        ("signature", "is longer than 512 bytes", |it| it.signature = vec![0; 513].into()),
-        ("call", "is missing", |it| it.call = None),
+        ("not_after", "has nanoseconds outside 0 to 999999999", |message| {
+            message.not_after = Some(Timestamp { seconds: 0, nanos: 1_000_000_000 })
+        }),
+        ("signature", "is longer than 512 bytes", |message| message.signature = vec![0; 513].into()),
+        ("call", "is missing", |message| message.call = None),
     ];
     for (field, expected, change) in table {
         assert_eq!(problem(change), (field.to_owned(), expected.to_owned()));
@@ -257,8 +263,8 @@ fn malformed_calls_are_named() {
             "is above 65535",
         ),
     ];
-    for (bad, field, expected) in table {
-        assert_eq!(bad, (field.to_owned(), expected.to_owned()));
+    for (error, field, expected) in table {
+        assert_eq!(error, (field.to_owned(), expected.to_owned()));
     }
 }
 
@@ -407,8 +413,8 @@ fn malformed_calls_of_the_whole_rule_book_are_named() {
             "is negative",
         ),
     ];
-    for (bad, field, expected) in table {
-        assert_eq!(bad, (field.to_owned(), expected.to_owned()));
+    for (error, field, expected) in table {
+        assert_eq!(error, (field.to_owned(), expected.to_owned()));
     }
     // A case number may have 18 digits, unless its last digit is the check digit of an identity
     // number.
@@ -426,9 +432,11 @@ fn a_reference_is_no_identity_number() {
             ..pb::Settle::default()
         };
         let call = PbCall::Settle(settle);
-        transaction_from_proto(&pb::Transaction { call: Some(call), ..good() }).map(|asked| {
-            match asked.call {
-                Call::Settle(Settle(spend)) => of_reference(spend.invoice.and_then(|noted| noted.reference)),
+        transaction_from_proto(&pb::Transaction { call: Some(call), ..good() }).map(|transaction| {
+            match transaction.call {
+                Call::Settle(Settle(spend)) => {
+                    of_reference(spend.invoice.and_then(|invoice| invoice.reference))
+                }
                 other => panic!("{other:?}"),
             }
         })
@@ -440,13 +448,13 @@ fn a_reference_is_no_identity_number() {
     for number in
         ["11010519491231002X", "110105194912310021", "No.11010519491231002x", "41-410100202612171234"]
     {
-        let bad = reference(number).expect_err("an identity number");
-        assert_eq!(bad.field, "settle.reference");
-        assert!(bad.problem.starts_with("looks like an identity number"), "{}", bad.problem);
+        let error = reference(number).expect_err("an identity number");
+        assert_eq!(error.field, "settle.reference");
+        assert!(error.problem.starts_with("looks like an identity number"), "{}", error.problem);
     }
     for other in [" 1", "张三", "a b", &"7".repeat(65)] {
-        let bad = reference(other).expect_err("no reference");
-        assert_eq!(bad.problem, "is not a reference: 1 to 64 letters, digits and any of -_./:");
+        let error = reference(other).expect_err("no reference");
+        assert_eq!(error.problem, "is not a reference: 1 to 64 letters, digits and any of -_./:");
     }
 }
 
@@ -455,8 +463,8 @@ fn a_malformed_field_reaches_the_client_by_name_and_without_its_value() {
     let mut transaction = good();
     let person = "320502199001011234";
     transaction.call = Some(PbCall::ActivateWallet(pb::ActivateWallet { person: person.into() }));
-    let bad = transaction_from_proto(&transaction).expect_err("malformed").within("transactions[3]");
-    let status = tonic::Status::from(bad);
+    let error = transaction_from_proto(&transaction).expect_err("malformed").within("transactions[3]");
+    let status = tonic::Status::from(error);
     assert_eq!(status.code(), tonic::Code::InvalidArgument);
     let (field, problem) = proto::status::field_of(&status).expect("names the field");
     assert_eq!(field, "transactions[3].activate_wallet.person");

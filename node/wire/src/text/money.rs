@@ -13,7 +13,7 @@ const FORM: Problem = "is not an amount in yuan with exactly two decimals, such 
 /// Reads an amount: "98.60".
 pub fn yuan(text: &str) -> Result<Fen, Problem> {
     const LARGE: Problem = "is above 99999999999999.99, the largest amount";
-    let (whole, decimals) = parts(text)?;
+    let (whole, decimals) = split_digits(text)?;
     if whole.len() > YUAN_DIGITS_MAX {
         return Err(LARGE);
     }
@@ -24,7 +24,7 @@ pub fn yuan(text: &str) -> Result<Fen, Problem> {
 
 /// Reads a sum, which may be larger than an amount.
 pub fn sum(text: &str) -> Result<Sum, Problem> {
-    let (whole, decimals) = parts(text)?;
+    let (whole, decimals) = split_digits(text)?;
     if whole.len() > SUM_DIGITS_MAX {
         return Err("is longer than any sum");
     }
@@ -33,7 +33,7 @@ pub fn sum(text: &str) -> Result<Sum, Problem> {
 }
 
 /// Returns the digits before and after the point.
-fn parts(text: &str) -> Result<(&[u8], &[u8; 2]), Problem> {
+fn split_digits(text: &str) -> Result<(&[u8], &[u8; 2]), Problem> {
     let bytes = text.as_bytes();
     match bytes {
         [] => return Err("is empty"),
@@ -86,11 +86,11 @@ pub fn of_difference(sum: Sum, less: Sum) -> String {
 }
 
 /// Writes an amount in fen, which may be negative.
-pub fn of_fen(fen: i128) -> String {
+pub fn format_fen(fen: i128) -> String {
     signed(fen < 0, fen.unsigned_abs())
 }
 
-fn signed(below_zero: bool, fen: u128) -> String {
-    let sign = if below_zero { "-" } else { "" };
+fn signed(is_negative: bool, fen: u128) -> String {
+    let sign = if is_negative { "-" } else { "" };
     format!("{sign}{}.{:02}", fen / 100, fen % 100)
 }

@@ -32,7 +32,7 @@ pub fn month(text: &str) -> Result<Month, Problem> {
 }
 
 /// Writes a month.
-pub fn of_month(month: Month) -> String {
+pub fn format_month(month: Month) -> String {
     format!("{:04}-{:02}", month.year, month.month)
 }
 
@@ -73,7 +73,7 @@ pub fn day(text: &str) -> Result<Day, Problem> {
 }
 
 /// Writes a day.
-pub fn of_day(day: Day) -> String {
+pub fn format_day(day: Day) -> String {
     let (year, month, date) = day.civil();
     format!("{year:04}-{month:02}-{date:02}")
 }

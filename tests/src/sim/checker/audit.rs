@@ -5,13 +5,13 @@ use crate::sim::checker::Violations;
 use ledger::State;
 
 /// The number of entries between two audits.
-const INTERVAL: u64 = 100;
+const AUDIT_INTERVAL_ENTRIES: u64 = 100;
 
 /// Audits a state.
 pub fn check(name: &str, state: &State) -> Violations {
     let audit = ledger::audit(state);
-    let said = (!audit.is_clean()).then(|| format!("{name}: {}", audit.to_string().replace('\n', "; ")));
-    said.into_iter().collect()
+    let violation = (!audit.is_clean()).then(|| format!("{name}: {}", audit.to_string().replace('\n', "; ")));
+    violation.into_iter().collect()
 }
 
 /// Audits the reference ledger at intervals.
@@ -23,9 +23,9 @@ pub struct PeriodicAudit {
 
 impl PeriodicAudit {
     /// Takes the state before the entry at this index.
-    pub fn before(&mut self, index: u64, state: &State) {
+    pub fn before_entry(&mut self, index: u64, state: &State) {
         self.entries += 1;
-        if self.entries.is_multiple_of(INTERVAL) {
+        if self.entries.is_multiple_of(AUDIT_INTERVAL_ENTRIES) {
             self.violations.extend(check(&format!("the ledger before entry {index}"), state));
         }
     }
@@ -45,10 +45,10 @@ mod tests {
         // An obligation without a payment.
         let [payer, payee] = [320_500, 410_100].map(|code| ledger::Area::new(code).expect("a code"));
         let month = ledger::Stamp(1_796_090_400_000).month();
-        state.obligations.at((month, payer, payee))[0].charged = Sum::new(500);
+        state.obligations.get_or_default((month, payer, payee))[0].charged = Sum::new(500);
         assert_eq!(check("it", &state).len(), 1);
-        let mut intervals = PeriodicAudit::default();
-        (1..=INTERVAL).for_each(|index| intervals.before(index, &state));
-        assert_eq!(intervals.violations.len(), 1);
+        let mut periodic = PeriodicAudit::default();
+        (1..=AUDIT_INTERVAL_ENTRIES).for_each(|index| periodic.before_entry(index, &state));
+        assert_eq!(periodic.violations.len(), 1);
     }
 }

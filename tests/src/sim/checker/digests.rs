@@ -11,39 +11,39 @@ pub type Root = [u8; 32];
 #[derive(Clone, Debug, Default)]
 pub struct Digests {
     /// The reference ledger's digest before the entry at each index.
-    second: BTreeMap<u64, Root>,
-    seen: BTreeMap<(u64, NodeId), Root>,
+    reference: BTreeMap<u64, Root>,
+    reported: BTreeMap<(u64, NodeId), Root>,
 }
 
 impl Digests {
     /// Adds a node's digest at an index.
-    pub fn node(&mut self, node: NodeId, index: u64, root: Root) -> Violations {
-        match self.seen.insert((index, node), root) {
-            Some(before) if before != root => {
-                vec![format!("node {node} had two digests at index {index}")]
+    pub fn record_node(&mut self, record_node: NodeId, index: u64, root: Root) -> Violations {
+        match self.reported.insert((index, record_node), root) {
+            Some(previous) if previous != root => {
+                vec![format!("node {record_node} had two digests at index {index}")]
             }
             _ => Violations::new(),
         }
     }
 
     /// Adds the reference ledger's digest before the entry at this index.
-    pub fn second(&mut self, until: u64, root: Root) {
-        self.second.insert(until, root);
+    pub fn record_reference(&mut self, next_index: u64, root: Root) {
+        self.reference.insert(next_index, root);
     }
 
     /// The number of digests of nodes.
     pub fn count(&self) -> usize {
-        self.seen.len()
+        self.reported.len()
     }
 
     /// Compares all digests.
     pub fn check(&self) -> Violations {
         let mut violations = Violations::new();
-        for ((index, node), root) in &self.seen {
-            let Some((until, second)) = self.second.range(index + 1..).next() else { continue };
-            if second != root {
+        for ((index, node), root) in &self.reported {
+            let Some((next_index, expected)) = self.reference.range(index + 1..).next() else { continue };
+            if expected != root {
                 violations.push(format!(
-                    "node {node} at index {index} differs from the reference ledger before entry {until}"
+                    "node {node} at index {index} differs from the reference ledger before entry {next_index}"
                 ));
             }
         }
@@ -58,16 +58,16 @@ mod tests {
     #[test]
     fn another_digest_is_found() {
         let mut digests = Digests::default();
-        for (until, root) in [(1, 0), (4, 1), (u64::MAX, 4)] {
-            digests.second(until, [root; 32]);
+        for (next_index, root) in [(1, 0), (4, 1), (u64::MAX, 4)] {
+            digests.record_reference(next_index, [root; 32]);
         }
         for (node, index, root) in [(8, 0, 0), (7, 1, 1), (7, 3, 1), (8, 4, 4), (7, 9, 4)] {
-            assert_eq!(digests.node(node, index, [root; 32]), Violations::new());
+            assert_eq!(digests.record_node(node, index, [root; 32]), Violations::new());
         }
         assert_eq!(digests.check(), Violations::new());
-        assert_eq!(digests.node(7, 3, [9; 32]).len(), 1);
+        assert_eq!(digests.record_node(7, 3, [9; 32]).len(), 1);
         assert_eq!(digests.check().len(), 1);
-        digests.node(9, 4, [1; 32]);
+        digests.record_node(9, 4, [1; 32]);
         assert_eq!(digests.check().len(), 2);
     }
 }

@@ -9,11 +9,11 @@ use std::collections::BTreeSet;
 /// Gaps that a journal may have.
 pub struct AllowedGaps<'a> {
     /// Returns true if the node received a snapshot at this index. A gap may end there.
-    pub was_sent: &'a dyn Fn(u64) -> bool,
+    pub received_snapshot: &'a dyn Fn(u64) -> bool,
     /// The last index that the journal may lack since damage was mended, or 0.
-    pub removed_until: u64,
+    pub repaired_until: u64,
     /// True if the journal may contain a flipped bit.
-    pub damaged: bool,
+    pub is_damaged: bool,
     /// Entries that the node has streamed since its last start. They cannot be missing.
     pub streamed: BTreeSet<u64>,
 }
@@ -32,21 +32,21 @@ pub fn check(
         let page = match read(next) {
             Ok(page) => page,
             // The node reports the damage, which is all that it can do.
-            Err(Fault::Corrupt { place, .. }) if allowed.damaged && place.contains("journal") => {
+            Err(Fault::Corrupt { place, .. }) if allowed.is_damaged && place.contains("journal") => {
                 return Violations::new();
             }
             Err(fault) => return vec![format!("{name} cannot read its journal at {next}: {fault}")],
         };
-        if let Some(problem) = missing(next, &page, allowed) {
-            return vec![format!("{name} {problem}")];
+        if let Some(violation) = check_gap(next, &page, allowed) {
+            return vec![format!("{name} {violation}")];
         }
-        let missing = page.missing.map_or(0, |(_, to)| to);
-        let due = log.range(next.max(missing + 1)..page.next.max(next));
-        let due: Vec<u64> = due.map(|(index, _)| *index).collect();
+        let gap_end = page.missing.map_or(0, |(_, to)| to);
+        let expected = log.range(next.max(gap_end + 1)..page.next.max(next));
+        let expected: Vec<u64> = expected.map(|(index, _)| *index).collect();
         let streamed: Vec<u64> = page.entries.iter().map(|record| record.index).collect();
-        if due != streamed {
+        if expected != streamed {
             return vec![format!(
-                "{name} has the entries {streamed:?} between {next} and {}, the log has {due:?}",
+                "{name} has the entries {streamed:?} between {next} and {}, the log has {expected:?}",
                 page.next
             )];
         }
@@ -54,10 +54,10 @@ pub fn check(
             return vec![format!("{name} has another entry {} than other nodes", other.index)];
         }
         if page.next > page.covered {
-            let short = page.covered < applied;
-            let said =
+            let is_short = page.covered < applied;
+            let violation =
                 format!("{name} has journal entries up to {}, but has applied {applied}", page.covered);
-            return short.then_some(said).into_iter().collect();
+            return is_short.then_some(violation).into_iter().collect();
         }
         if page.next <= next {
             return vec![format!(
@@ -70,17 +70,20 @@ pub fn check(
 }
 
 /// Returns a violation if the gap that a page names is not allowed.
-fn missing(asked: u64, page: &JournalPage, allowed: &AllowedGaps<'_>) -> Option<String> {
+fn check_gap(from_index: u64, page: &JournalPage, allowed: &AllowedGaps<'_>) -> Option<String> {
     let (from, to) = page.missing?;
     let what = format!("names {from} to {to} as missing");
-    if from != asked || to < from || to > page.covered {
-        return Some(format!("{what}, but was asked from {asked} on and has entries up to {}", page.covered));
+    if from != from_index || to < from || to > page.covered {
+        return Some(format!(
+            "{what}, but was asked from {from_index} on and has entries up to {}",
+            page.covered
+        ));
     }
     if let Some(index) = allowed.streamed.range(from..=to).next() {
         return Some(format!("{what}, but streamed {index} before"));
     }
-    let explained = to <= allowed.removed_until || (allowed.was_sent)(to);
-    (!explained).then(|| format!("{what}, but received no snapshot that ends there"))
+    let is_explained = to <= allowed.repaired_until || (allowed.received_snapshot)(to);
+    (!is_explained).then(|| format!("{what}, but received no snapshot that ends there"))
 }
 
 #[cfg(test)]
@@ -91,8 +94,13 @@ mod tests {
     use std::path::Path;
 
     /// Allows no gaps.
-    fn nothing() -> AllowedGaps<'static> {
-        AllowedGaps { was_sent: &|_| false, removed_until: 0, damaged: false, streamed: BTreeSet::new() }
+    fn no_gaps() -> AllowedGaps<'static> {
+        AllowedGaps {
+            received_snapshot: &|_| false,
+            repaired_until: 0,
+            is_damaged: false,
+            streamed: BTreeSet::new(),
+        }
     }
 
     /// A page with two entries.
@@ -107,7 +115,7 @@ mod tests {
     fn missing_repeated_and_changed_entries_are_found() {
         let log = fixtures::log(5);
         let streamed = |change: &dyn Fn(&mut JournalPage)| {
-            check("it", &log, 5, &nothing(), |from| {
+            check("it", &log, 5, &no_gaps(), |from| {
                 let mut page = page(&log, from, 0);
                 change(&mut page);
                 Ok(page)
@@ -124,7 +132,7 @@ mod tests {
     fn a_journal_that_ends_early_or_goes_nowhere_is_found() {
         let log = fixtures::log(5);
         let ends_at = |covered: u64, applied: u64| {
-            check("it", &log, applied, &nothing(), |from| {
+            check("it", &log, applied, &no_gaps(), |from| {
                 let mut page = page(&log, from, 0);
                 page.entries.retain(|record| record.index <= covered);
                 page.next = page.next.min(covered + 1).max(from);
@@ -136,7 +144,7 @@ mod tests {
         assert_eq!(ends_at(4, 5).len(), 1);
         assert_eq!(ends_at(0, 5).len(), 1);
         let stuck = |from| Ok(JournalPage { next: from, covered: 5, ..JournalPage::default() });
-        assert_eq!(check("it", &log, 5, &nothing(), stuck).len(), 1);
+        assert_eq!(check("it", &log, 5, &no_gaps(), stuck).len(), 1);
     }
 
     #[test]
@@ -144,21 +152,24 @@ mod tests {
         let log = fixtures::log(5);
         let gap_to_3 =
             |allowed: &AllowedGaps<'_>| check("it", &log, 5, allowed, |from| Ok(page(&log, from, 3)));
-        assert_eq!(gap_to_3(&nothing()).len(), 1);
-        assert_eq!(gap_to_3(&AllowedGaps { was_sent: &|index| index == 3, ..nothing() }), Violations::new());
-        assert_eq!(gap_to_3(&AllowedGaps { was_sent: &|index| index == 4, ..nothing() }).len(), 1);
-        assert_eq!(gap_to_3(&AllowedGaps { removed_until: 3, ..nothing() }), Violations::new());
-        assert_eq!(gap_to_3(&AllowedGaps { removed_until: 2, ..nothing() }).len(), 1);
+        assert_eq!(gap_to_3(&no_gaps()).len(), 1);
+        assert_eq!(
+            gap_to_3(&AllowedGaps { received_snapshot: &|index| index == 3, ..no_gaps() }),
+            Violations::new()
+        );
+        assert_eq!(gap_to_3(&AllowedGaps { received_snapshot: &|index| index == 4, ..no_gaps() }).len(), 1);
+        assert_eq!(gap_to_3(&AllowedGaps { repaired_until: 3, ..no_gaps() }), Violations::new());
+        assert_eq!(gap_to_3(&AllowedGaps { repaired_until: 2, ..no_gaps() }).len(), 1);
         // A flipped bit explains an error, but no gap.
-        assert_eq!(gap_to_3(&AllowedGaps { damaged: true, ..nothing() }).len(), 1);
+        assert_eq!(gap_to_3(&AllowedGaps { is_damaged: true, ..no_gaps() }).len(), 1);
         // Entries that were streamed since the start cannot be missing.
         let streamed =
-            |index| AllowedGaps { removed_until: 3, streamed: BTreeSet::from([index]), ..nothing() };
+            |index| AllowedGaps { repaired_until: 3, streamed: BTreeSet::from([index]), ..no_gaps() };
         assert_eq!((gap_to_3(&streamed(3)).len(), gap_to_3(&streamed(4)).len()), (1, 0));
         // A gap must begin at the requested index, and end before the last entry.
         for missing in [(2, 3), (1, 6), (1, 0)] {
             let named = |from| Ok(JournalPage { missing: Some(missing), ..page(&log, from, 3) });
-            let allowed = AllowedGaps { removed_until: 9, ..nothing() };
+            let allowed = AllowedGaps { repaired_until: 9, ..no_gaps() };
             assert_eq!(check("it", &log, 5, &allowed, named).len(), 1, "{missing:?}");
         }
     }
@@ -171,8 +182,8 @@ mod tests {
             what: "a record's checksum does not match".into(),
             hint: "mv it".into(),
         };
-        let ends = |damaged: bool, fault: &dyn Fn() -> Fault| {
-            check("it", &log, 5, &AllowedGaps { damaged, ..nothing() }, |from| match from {
+        let ends = |is_damaged: bool, fault: &dyn Fn() -> Fault| {
+            check("it", &log, 5, &AllowedGaps { is_damaged, ..no_gaps() }, |from| match from {
                 3 => Err(fault()),
                 _ => Ok(page(&log, from, 0)),
             })

@@ -2,7 +2,7 @@
 
 use super::FaultInjector;
 use crate::note;
-use crate::sim::clients::SharedClientState;
+use crate::sim::clients::SimClients;
 use crate::sim::coverage::FaultEffect;
 use crate::sim::machine::DiskPart;
 use futures::future::join_all;
@@ -19,7 +19,7 @@ use tokio::time::sleep;
 /// The number of callers that send a batch at the same time.
 const BULK_CALLERS: usize = 6;
 /// The most attempts of such a caller.
-const BULK_ATTEMPTS: usize = 40;
+const MAX_BULK_ATTEMPTS: usize = 40;
 
 /// A fault that lasts until it is ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -49,28 +49,28 @@ impl FaultInjector {
     }
 
     /// Injects one lasting fault after another, beside all other faults, until the fault phase is over.
-    pub async fn run_lasting(self: Arc<Self>, clients: Arc<SharedClientState>, mut rng: SmallRng) {
+    pub async fn run_lasting(self: Arc<Self>, clients: Arc<SimClients>, mut rng: SmallRng) {
         loop {
             sleep(Duration::from_millis(rng.random_range(1_000..6_000))).await;
-            if self.over.load(Ordering::Relaxed) {
+            if self.is_over.load(Ordering::Relaxed) {
                 return;
             }
             let Some(fault) = self.pick_lasting(&mut rng) else { continue };
             let tenths = rng.random_range(5..100);
-            let lasts = async {
-                for _ in (0..tenths).take_while(|_| !self.over.load(Ordering::Relaxed)) {
+            let duration = async {
+                for _ in (0..tenths).take_while(|_| !self.is_over.load(Ordering::Relaxed)) {
                     sleep(Duration::from_millis(100)).await;
                 }
             };
-            self.during(fault, &clients, &mut rng, lasts).await;
+            self.with_fault(fault, &clients, &mut rng, duration).await;
         }
     }
 
     /// Runs `work` under a lasting fault.
-    pub async fn during(
+    pub async fn with_fault(
         &self,
         (fault, node): (LastingFault, NodeId),
-        clients: &SharedClientState,
+        clients: &SimClients,
         rng: &mut SmallRng,
         work: impl Future<Output = ()>,
     ) {
@@ -78,15 +78,16 @@ impl FaultInjector {
         match fault {
             LastingFault::Hang(part) => {
                 let Some((_, machine)) = self.nodes.node(node) else { return };
-                machine.hanging(part, work).await;
+                machine.hang_during(part, work).await;
             }
             LastingFault::Uncallable | LastingFault::CannotCall => {
                 let others = self.nodes.all().into_iter().filter(|other| *other != node);
-                let inward = fault == LastingFault::Uncallable;
-                self.net
-                    .bar(others.map(|other| if inward { (other, node) } else { (node, other) }).collect());
+                let is_inbound = fault == LastingFault::Uncallable;
+                self.net.set_blocked_calls(
+                    others.map(|other| if is_inbound { (other, node) } else { (node, other) }).collect(),
+                );
                 work.await;
-                self.net.bar(BTreeSet::new());
+                self.net.set_blocked_calls(BTreeSet::new());
             }
             LastingFault::Overload => {
                 let callers = (0..BULK_CALLERS).map(|_| self.send_bulk(clients, SmallRng::from_rng(rng)));
@@ -97,11 +98,11 @@ impl FaultInjector {
     }
 
     /// Sends a batch until it is answered.
-    async fn send_bulk(&self, clients: &SharedClientState, mut rng: SmallRng) {
+    async fn send_bulk(&self, clients: &SimClients, mut rng: SmallRng) {
         let phase = self.coverage.phase();
         let next = |_| clients.begin(clients.workload.lock().next(clients.now()));
         let ops: Vec<usize> = (0..rng.random_range(20..60)).map(next).collect();
-        if clients.submit_until_known(&mut rng, &ops, BULK_ATTEMPTS).await {
+        if clients.submit_until_known(&mut rng, &ops, MAX_BULK_ATTEMPTS).await {
             self.coverage.hit_in(FaultEffect::Overload, phase);
         }
     }

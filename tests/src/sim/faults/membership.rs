@@ -12,9 +12,9 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 /// The most nodes, without lost ones.
-const NODES_MAX: usize = 9;
+const MAX_NODES: usize = 9;
 /// The time limit of a membership change.
-const CHANGE_MAX: Duration = Duration::from_secs(12);
+const CHANGE_TIMEOUT: Duration = Duration::from_secs(12);
 
 impl FaultInjector {
     /// Starts a membership change or a leadership transfer in the background.
@@ -22,63 +22,63 @@ impl FaultInjector {
         let Some((node, machine)) = self.nodes.leader().and_then(|leader| self.nodes.node(leader)) else {
             return;
         };
-        let others = self.changing.load(Ordering::Relaxed) > 0;
-        let phase = if others { Phase::Changing } else { self.coverage.phase() };
-        let standing = node.consensus().status();
+        let is_concurrent = self.running_changes.load(Ordering::Relaxed) > 0;
+        let phase = if is_concurrent { Phase::Changing } else { self.coverage.phase() };
+        let status = node.consensus().status();
         let learners: Vec<NodeId> =
-            standing.members.keys().copied().filter(|member| !standing.voters.contains(member)).collect();
+            status.members.keys().copied().filter(|member| !status.voters.contains(member)).collect();
         let is_lost = |node: &NodeId| self.nodes.with_node(*node, |sim_node| sim_node.lost) != Some(false);
         let (lost, learners): (Vec<NodeId>, Vec<NodeId>) = learners.into_iter().partition(is_lost);
-        let there = standing.members.len() - lost.len();
-        let lost_voter = standing.voters.iter().copied().find(is_lost);
-        let (who, fault) = match action {
-            FaultAction::Add if there < NODES_MAX => {
+        let live_members = status.members.len() - lost.len();
+        let lost_voter = status.voters.iter().copied().find(is_lost);
+        let (target, fault) = match action {
+            FaultAction::Add if live_members < MAX_NODES => {
                 (Some(self.nodes.create_node()), FaultEffect::LearnerAdded)
             }
-            FaultAction::Promote if standing.voters.len() < 7 => {
+            FaultAction::Promote if status.voters.len() < 7 => {
                 (learners.choose(rng).copied(), FaultEffect::Promoted)
             }
             FaultAction::Demote if lost_voter.is_some() => (lost_voter, FaultEffect::Demoted),
-            FaultAction::Demote if standing.voters.len() > 3 => {
-                (standing.voters.iter().copied().choose(rng), FaultEffect::Demoted)
+            FaultAction::Demote if status.voters.len() > 3 => {
+                (status.voters.iter().copied().choose(rng), FaultEffect::Demoted)
             }
             FaultAction::Remove => (lost.first().or(learners.choose(rng)).copied(), FaultEffect::Removed),
-            FaultAction::HandOver => (Some(standing.node), FaultEffect::HandOver),
+            FaultAction::HandOver => (Some(status.node), FaultEffect::HandOver),
             _ => (None, FaultEffect::Removed),
         };
-        let Some(who) = who else { return };
-        note!(self.trace, "{action:?} of node {who} is requested at node {}", standing.node);
+        let Some(target) = target else { return };
+        note!(self.trace, "{action:?} of node {target} is requested at node {}", status.node);
         let this = self.clone();
-        self.changing.fetch_add(1, Ordering::Relaxed);
+        self.running_changes.fetch_add(1, Ordering::Relaxed);
         self.coverage.enter(Phase::Changing);
         node::platform::spawn(async move {
             match action {
                 FaultAction::Add => {
-                    this.nodes.start(who).await;
+                    this.nodes.start(target).await;
                 }
                 FaultAction::Remove => {
-                    this.nodes.with_node(who, |sim_node| sim_node.leaving = true).unwrap_or_default()
+                    this.nodes.with_node(target, |sim_node| sim_node.leaving = true).unwrap_or_default()
                 }
                 _ => {}
             }
             let consensus = node.consensus().clone();
-            let member = this.nodes.member(who);
+            let member = this.nodes.member(target);
             drop(node);
-            let led = consensus.clone();
+            let old_leader = consensus.clone();
             let change = machine.run(async move {
                 match action {
                     FaultAction::Add if member.instance == Instance::default() => {
                         Err("it was never up".into())
                     }
-                    FaultAction::Add => consensus.add_learner(who, member, &consensus.status()).await,
-                    FaultAction::Promote => consensus.promote(who, &consensus.status()).await,
-                    FaultAction::Demote => consensus.demote(who, &consensus.status()).await,
-                    FaultAction::Remove => consensus.remove(who, &consensus.status()).await,
-                    _ => consensus.hand_over(None, Duration::from_secs(2)).await,
+                    FaultAction::Add => consensus.add_learner(target, member, &consensus.status()).await,
+                    FaultAction::Promote => consensus.promote(target, &consensus.status()).await,
+                    FaultAction::Demote => consensus.demote(target, &consensus.status()).await,
+                    FaultAction::Remove => consensus.remove(target, &consensus.status()).await,
+                    _ => consensus.transfer_leadership(None, Duration::from_secs(2)).await,
                 }
             });
-            let changed = tokio::time::timeout(CHANGE_MAX, change).await.ok().flatten();
-            let handed_over = || led.status().leader.is_some_and(|leader| leader != who);
+            let changed = tokio::time::timeout(CHANGE_TIMEOUT, change).await.ok().flatten();
+            let handed_over = || old_leader.status().leader.is_some_and(|leader| leader != target);
             let took_effect = match (&changed, action) {
                 (Some(Ok(_)), FaultAction::HandOver) => handed_over(),
                 (Some(Ok(_)), _) => true,
@@ -86,20 +86,20 @@ impl FaultInjector {
             };
             note!(
                 this.trace,
-                "{action:?} of node {who}: {}",
+                "{action:?} of node {target}: {}",
                 match changed {
                     Some(Ok(_)) => "done".to_string(),
-                    Some(Err(problem)) => this.nodes.without_folder(&problem),
+                    Some(Err(error)) => this.nodes.strip_folder(&error),
                     None => "no answer".to_string(),
                 }
             );
             if took_effect {
                 this.coverage.hit_in(fault, phase);
             }
-            this.changing.fetch_sub(1, Ordering::Relaxed);
+            this.running_changes.fetch_sub(1, Ordering::Relaxed);
             if took_effect && action == FaultAction::Remove {
-                this.nodes.with_node(who, |sim_node| sim_node.lost = true);
-                this.nodes.crash(who, true).await;
+                this.nodes.with_node(target, |sim_node| sim_node.lost = true);
+                this.nodes.crash(target, true).await;
             }
         });
     }

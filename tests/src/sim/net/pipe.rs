@@ -1,6 +1,6 @@
 //! One direction of a stream. All frames arrive, in order.
 
-use super::{Delivery, Net, SEND_AGAIN};
+use super::{Delivery, Net, RETRANSMISSION_DELAY};
 use crate::sim::coverage::FaultEffect;
 use bytes::Bytes;
 use futures::FutureExt;
@@ -18,7 +18,7 @@ use tonic::Status;
 use tonic::body::Body;
 
 /// The time after which a silent stream breaks.
-const BROKEN_AFTER: Duration = Duration::from_secs(8);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(8);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 impl Net {
@@ -31,67 +31,67 @@ impl Net {
         mut body: Body,
         snapshot: bool,
     ) -> Body {
-        let (sender, pieces) = mpsc::unbounded_channel();
+        let (sender, frames) = mpsc::unbounded_channel();
         let net = self.clone();
         node::platform::spawn(async move {
-            let mut last = Instant::now();
+            let mut arrival = Instant::now();
             loop {
-                let piece: Piece = tokio::select! {
+                let item: FrameResult = tokio::select! {
                     biased;
                     () = sender.closed() => return,
                     frame = body.frame() => frame.transpose(),
                 };
-                if net.is_barred(call) {
-                    return tokio::time::sleep(BROKEN_AFTER).await;
+                if net.is_blocked(call) {
+                    return tokio::time::sleep(IDLE_TIMEOUT).await;
                 }
-                let ends = !matches!(piece, Ok(Some(_)));
+                let is_last = !matches!(item, Ok(Some(_)));
                 if snapshot
-                    && let Ok(Some(frame)) = &piece
-                    && let Some(index) = snapshot_in(frame)
+                    && let Ok(Some(frame)) = &item
+                    && let Some(index) = snapshot_index(frame)
                 {
                     net.inner.lock().snapshots.insert((to, index));
                 }
-                let (after, late) = match net.draw_delivery(from, to) {
-                    Delivery::Arrives(way) => (way.after, way.late),
-                    Delivery::Lost => (SEND_AGAIN, false),
+                let (delay, is_late) = match net.draw_delivery(from, to) {
+                    Delivery::Arrives(transit) => (transit.delay, transit.is_late),
+                    Delivery::Lost => (RETRANSMISSION_DELAY, false),
                 };
-                last = last.max(Instant::now() + after);
-                if sender.send((last, late, piece)).is_err() || ends {
+                arrival = arrival.max(Instant::now() + delay);
+                if sender.send((arrival, is_late, item)).is_err() || is_last {
                     return;
                 }
             }
         });
-        let first = next_piece(self.clone(), pieces, from, to).boxed();
+        let first = next_frame(self.clone(), frames, from, to).boxed();
         Body::new(StreamBody::new(unfold(first, from, to)))
     }
 }
 
 /// A frame of a body, or none at its end.
-type Piece = Result<Option<Frame<Bytes>>, Status>;
+type FrameResult = Result<Option<Frame<Bytes>>, Status>;
 /// Frames with their arrival time, and whether they are late.
-type Pieces = mpsc::UnboundedReceiver<(Instant, bool, Piece)>;
+type FrameReceiver = mpsc::UnboundedReceiver<(Instant, bool, FrameResult)>;
 /// A frame, and the receiver of the following ones.
-type NextPiece = Option<(Result<Frame<Bytes>, Status>, Option<(Arc<Net>, Pieces)>)>;
+type NextFrame = Option<(Result<Frame<Bytes>, Status>, Option<(Arc<Net>, FrameReceiver)>)>;
 
 /// The frames in the order of their arrival.
 fn unfold(
-    first: BoxFuture<'static, NextPiece>,
+    first: BoxFuture<'static, NextFrame>,
     from: NodeId,
     to: NodeId,
 ) -> impl futures::Stream<Item = Result<Frame<Bytes>, Status>> + Send + 'static {
     futures::stream::unfold(Some(first), move |step| async move {
-        let (piece, rest) = step?.await?;
-        let next = rest.map(|(net, pieces)| next_piece(net, pieces, from, to).boxed());
-        Some((piece, next))
+        let (item, rest) = step?.await?;
+        let next = rest.map(|(net, frames)| next_frame(net, frames, from, to).boxed());
+        Some((item, next))
     })
 }
 
-async fn next_piece(net: Arc<Net>, mut pieces: Pieces, from: NodeId, to: NodeId) -> NextPiece {
-    let Some((due, late, piece)) = pieces.recv().await else {
+async fn next_frame(net: Arc<Net>, mut frames: FrameReceiver, from: NodeId, to: NodeId) -> NextFrame {
+    let Some((due, is_late, item)) = frames.recv().await else {
         return Some((Err(Status::unavailable("connection reset")), None));
     };
     tokio::time::sleep_until(due).await;
-    let mut remaining = BROKEN_AFTER;
+    let mut remaining = IDLE_TIMEOUT;
     while net.is_cut(from, to) {
         if remaining.is_zero() {
             return Some((Err(Status::unavailable("connection broken")), None));
@@ -99,23 +99,23 @@ async fn next_piece(net: Arc<Net>, mut pieces: Pieces, from: NodeId, to: NodeId)
         tokio::time::sleep(POLL_INTERVAL).await;
         remaining = remaining.saturating_sub(POLL_INTERVAL);
     }
-    if late {
+    if is_late {
         net.coverage.hit(FaultEffect::Delay);
     }
-    match piece {
-        Ok(Some(frame)) => Some((Ok(frame), Some((net, pieces)))),
+    match item {
+        Ok(Some(frame)) => Some((Ok(frame), Some((net, frames)))),
         Ok(None) => None,
         Err(status) => Some((Err(status), None)),
     }
 }
 
 /// The index of the snapshot that this frame belongs to.
-fn snapshot_in(frame: &Frame<Bytes>) -> Option<u64> {
+fn snapshot_index(frame: &Frame<Bytes>) -> Option<u64> {
     // gRPC puts a flag and the length before each message. The nodes' checksum follows it.
     let (length, message) = frame.data_ref()?.get(1..)?.split_first_chunk::<4>()?;
     let message = message.get(..(u32::from_be_bytes(*length) as usize).checked_sub(4)?)?;
-    let piece = InstallSnapshotRequest::decode(message).ok()?;
-    piece.snapshot.split('-').next()?.parse().ok()
+    let request = InstallSnapshotRequest::decode(message).ok()?;
+    request.snapshot.split('-').next()?.parse().ok()
 }
 
 #[cfg(test)]
@@ -123,16 +123,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_piece_of_a_snapshot_names_its_index() {
+    fn a_frame_of_a_snapshot_names_its_index() {
         let name = "00000000000000000042-3-32000001-a1b2c3d4";
-        let piece = InstallSnapshotRequest { snapshot: name.into(), ..InstallSnapshotRequest::default() };
-        let mut message = piece.encode_to_vec();
+        let request = InstallSnapshotRequest { snapshot: name.into(), ..InstallSnapshotRequest::default() };
+        let mut message = request.encode_to_vec();
         message.extend([0; 4]);
         let mut frame = vec![0];
         frame.extend((message.len() as u32).to_be_bytes());
         frame.extend(&message);
-        assert_eq!(snapshot_in(&Frame::data(Bytes::from(frame.clone()))), Some(42));
+        assert_eq!(snapshot_index(&Frame::data(Bytes::from(frame.clone()))), Some(42));
         frame.truncate(20);
-        assert_eq!(snapshot_in(&Frame::data(Bytes::from(frame))), None);
+        assert_eq!(snapshot_index(&Frame::data(Bytes::from(frame))), None);
     }
 }

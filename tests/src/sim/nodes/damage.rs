@@ -14,11 +14,11 @@ use std::path::{Path, PathBuf};
 impl SimNode {
     /// Returns true if there is an older copy of its files.
     pub fn has_copy(&self) -> bool {
-        self.copy.is_some()
+        self.old_copy.is_some()
     }
 
     /// Returns true if it runs, is to stay, and has no damage that could still stop it or keep it from voting.
-    pub fn is_sound(&self) -> bool {
+    pub fn is_healthy(&self) -> bool {
         self.node.is_some()
             && !(self.lost || self.leaving || self.lost_data || self.damaged)
             && self.flips.is_empty()
@@ -41,7 +41,7 @@ pub struct FlippedBit {
     /// The path within the node's folder.
     pub file: PathBuf,
     /// The offset of the byte.
-    pub at: usize,
+    pub offset: usize,
     /// The changed byte.
     pub byte: u8,
 }
@@ -49,7 +49,7 @@ pub struct FlippedBit {
 impl FlippedBit {
     /// Returns true if the byte is still there.
     pub(super) fn is_in(&self, folder: &Path) -> bool {
-        std::fs::read(folder.join(&self.file)).is_ok_and(|bytes| bytes.get(self.at) == Some(&self.byte))
+        std::fs::read(folder.join(&self.file)).is_ok_and(|bytes| bytes.get(self.offset) == Some(&self.byte))
     }
 }
 
@@ -64,9 +64,9 @@ pub fn read_state<T>(state: &State, read: impl FnOnce(&Reader<'_>) -> T) -> Resu
 /// sync has failed because the disk was full. `flips`: flipped bits at the last start; each
 /// explains damage in its own folder only. `lost_data`: the disk was lost or replaced by an older
 /// copy.
-fn is_explained(fault: &Fault, full: bool, flips: &[FlippedBit], lost_data: bool) -> bool {
-    let why = fault.to_string();
-    let no_room = why.contains("no storage space") || why.contains("StorageFull");
+fn is_explained(fault: &Fault, was_full: bool, flips: &[FlippedBit], lost_data: bool) -> bool {
+    let message = fault.to_string();
+    let is_out_of_space = message.contains("no storage space") || message.contains("StorageFull");
     let damaged = |place: &str| {
         // A snapshot has second names of the checkpoint's files.
         let mut parts =
@@ -77,18 +77,18 @@ fn is_explained(fault: &Fault, full: bool, flips: &[FlippedBit], lost_data: bool
         Fault::Corrupt { place, .. } => damaged(place),
         // A flipped bit can cut off the end of the log.
         Fault::WrongDirectory { .. } => lost_data || damaged("log"),
-        _ => full && no_room,
+        _ => was_full && is_out_of_space,
     }
 }
 
 impl SimNodes {
     /// Records a violation if a node stops, or does not start, without damage that explains it.
     pub fn check_fault(&self, id: NodeId, machine: &Machine, fault: &Fault, what: &str) {
-        let why = self.without_folder(&fault.to_string());
-        let full = machine.was_full();
+        let message = self.strip_folder(&fault.to_string());
+        let was_full = machine.was_full();
         self.with_node(id, |sim_node| {
-            if !is_explained(fault, full, &sim_node.flips, sim_node.lost_data) {
-                sim_node.unexplained.push(format!("node {id} {what} without damage to its disk: {why}"));
+            if !is_explained(fault, was_full, &sim_node.flips, sim_node.lost_data) {
+                sim_node.unexplained.push(format!("node {id} {what} without damage to its disk: {message}"));
             }
         });
     }
@@ -101,20 +101,20 @@ impl SimNodes {
             return false;
         };
         let copy = self.folder.join(format!("{id}-copy"));
-        if fault == coverage::FaultEffect::OldCopy && sim_node.copy.is_none() {
+        if fault == coverage::FaultEffect::OldCopy && sim_node.old_copy.is_none() {
             copy_folder(&sim_node.folder, &copy);
-            sim_node.copy = Some(copy);
+            sim_node.old_copy = Some(copy);
             return false;
         }
         std::fs::remove_dir_all(&sim_node.folder).expect("the disk is deleted");
-        match sim_node.copy.take().filter(|_| fault == coverage::FaultEffect::OldCopy) {
+        match sim_node.old_copy.take().filter(|_| fault == coverage::FaultEffect::OldCopy) {
             Some(copy) => std::fs::rename(copy, &sim_node.folder).expect("the copy is put back"),
             None => std::fs::create_dir(&sim_node.folder).expect("an empty disk"),
         }
-        sim_node.disk += 1;
+        sim_node.disk_id += 1;
         sim_node.lost_data = true;
         sim_node.damaged = true;
-        sim_node.damage.push((fault, phase));
+        sim_node.pending_damage.push((fault, phase));
         true
     }
 
@@ -126,7 +126,7 @@ impl SimNodes {
             sim_node.lost = true;
             note!(self.trace, "node {id} is lost, because it has forgotten its promises");
         }
-        if matches!(fault, Fault::Corrupt { .. }) && !fault.needs_a_start() {
+        if matches!(fault, Fault::Corrupt { .. }) && !fault.is_repaired_by_restart() {
             sim_node.lost = true;
             note!(self.trace, "node {id} is lost");
             // A node mends a flipped bit by itself, unless the end of its log was cut off with its vote, or it has only
@@ -139,7 +139,7 @@ impl SimNodes {
             {
                 sim_node
                     .unexplained
-                    .push(format!("node {id} needs a person: {}", self.without_folder(&fault.to_string())));
+                    .push(format!("node {id} needs a person: {}", self.strip_folder(&fault.to_string())));
             }
         }
     }
@@ -159,20 +159,20 @@ mod tests {
             hint: "replace it".into(),
         };
         let stopped = |reason: &str| Fault::Stopped { reason: reason.into() };
-        let no_room = stopped(&io(io::ErrorKind::StorageFull).to_string());
+        let is_out_of_space = stopped(&io(io::ErrorKind::StorageFull).to_string());
         let none = &[][..];
-        let flip = &[FlippedBit { file: "log/r-1.wal".into(), at: 1, byte: b'x' }][..];
-        for (fault, full, flips) in [
+        let flip = &[FlippedBit { file: "log/r-1.wal".into(), offset: 1, byte: b'x' }][..];
+        for (fault, was_full, flips) in [
             (io(io::ErrorKind::StorageFull), true, none),
-            (no_room.clone(), true, flip),
+            (is_out_of_space.clone(), true, flip),
             (corrupt("/d/1-2/log"), false, flip),
             (corrupt("log entry 5"), false, flip),
         ] {
-            assert!(is_explained(&fault, full, flips, false), "{fault}");
+            assert!(is_explained(&fault, was_full, flips, false), "{fault}");
         }
-        for (fault, full, flips) in [
+        for (fault, was_full, flips) in [
             (io(io::ErrorKind::StorageFull), false, flip),
-            (no_room, false, none),
+            (is_out_of_space, false, none),
             (corrupt("/d/1-2/log"), true, none),
             (corrupt("/d/1-2/sm, page 07"), true, flip),
             (corrupt("/d/1-2/snap/5.snap at byte 7"), true, flip),
@@ -180,7 +180,7 @@ mod tests {
             (stopped("the tick_interval: it panicked: index out of range"), true, flip),
             (Fault::Diverged { index: 1, ours: [1; 32], theirs: [2; 32] }, true, flip),
         ] {
-            assert!(!is_explained(&fault, full, flips, false), "{fault}");
+            assert!(!is_explained(&fault, was_full, flips, false), "{fault}");
         }
         let path = "/d".into();
         let what = "it is a copy".into();
@@ -194,7 +194,7 @@ mod tests {
     fn a_flipped_bit_is_there_until_its_file_is_rewritten() {
         let folder = tempfile::tempdir().expect("a folder");
         let path = folder.path().join("log");
-        let flip = FlippedBit { file: "log".into(), at: 1, byte: b'x' };
+        let flip = FlippedBit { file: "log".into(), offset: 1, byte: b'x' };
         assert!(!flip.is_in(folder.path()));
         for (bytes, there) in [("axc", true), ("abc", false), ("a", false)] {
             std::fs::write(&path, bytes).expect("written");

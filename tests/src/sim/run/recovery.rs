@@ -1,6 +1,6 @@
 //! The phase after the last fault: the cluster recovers, and open transactions are settled.
 
-use super::{ANSWER_MAX, RECOVERY_MAX, Simulation};
+use super::{READ_TIMEOUT, RECOVERY_TIMEOUT, Simulation};
 use crate::note;
 use crate::sim::scheduler::rng;
 use node::raft::{Member, NodeId};
@@ -12,16 +12,20 @@ use tokio::time::Instant;
 impl Simulation {
     /// Waits until all nodes that are not lost are up and follow one leader.
     pub(super) async fn wait_for_recovery(&self) {
-        let begun = Instant::now();
+        let started = Instant::now();
         loop {
             if self.is_recovered() {
-                note!(self.trace(), "recovered after {} ms", begun.elapsed().as_millis());
+                note!(self.trace(), "recovered after {} ms", started.elapsed().as_millis());
                 return;
             }
-            if begun.elapsed() > RECOVERY_MAX {
+            if started.elapsed() > RECOVERY_TIMEOUT {
                 self.report_violation(
                     "recovery",
-                    &format!("not recovered after {} s: {}", RECOVERY_MAX.as_secs(), self.describe_nodes()),
+                    &format!(
+                        "not recovered after {} s: {}",
+                        RECOVERY_TIMEOUT.as_secs(),
+                        self.describe_nodes()
+                    ),
                 );
                 return;
             }
@@ -32,14 +36,14 @@ impl Simulation {
     /// Settles the membership as an operator does. Adds nodes that should have joined, and switches
     /// off those that should have left.
     pub(super) async fn settle_membership(&self) {
-        let begun = Instant::now();
+        let started = Instant::now();
         loop {
-            if begun.elapsed() > RECOVERY_MAX {
+            if started.elapsed() > RECOVERY_TIMEOUT {
                 self.report_violation(
                     "recovery",
                     &format!(
                         "the membership is not settled after {} s: {}",
-                        RECOVERY_MAX.as_secs(),
+                        RECOVERY_TIMEOUT.as_secs(),
                         self.describe_nodes()
                     ),
                 );
@@ -53,7 +57,8 @@ impl Simulation {
             };
             let consensus = leader.consensus().clone();
             let members = consensus.status().members;
-            let Some(who) = self.nodes().up().into_iter().find(|node| !members.contains_key(node)) else {
+            let Some(outsider) = self.nodes().up().into_iter().find(|node| !members.contains_key(node))
+            else {
                 // A deposed leader may know of members that were never committed.
                 if self
                     .nodes()
@@ -66,47 +71,48 @@ impl Simulation {
                 tokio::time::sleep(Duration::from_millis(200)).await;
                 continue;
             };
-            if self.nodes().with_node(who, |sim_node| sim_node.leaving) == Some(true) {
-                note!(self.trace(), "node {who} has left");
-                self.nodes().with_node(who, |sim_node| sim_node.lost = true);
-                self.nodes().crash(who, true).await;
+            if self.nodes().with_node(outsider, |sim_node| sim_node.leaving) == Some(true) {
+                note!(self.trace(), "node {outsider} has left");
+                self.nodes().with_node(outsider, |sim_node| sim_node.lost = true);
+                self.nodes().crash(outsider, true).await;
                 continue;
             }
-            let member = self.nodes().member(who);
+            let member = self.nodes().member(outsider);
             let added = machine
-                .run(async move { consensus.add_learner(who, member, &consensus.status()).await })
+                .run(async move { consensus.add_learner(outsider, member, &consensus.status()).await })
                 .await;
-            note!(self.trace(), "node {who} is added again: {added:?}");
+            note!(self.trace(), "node {outsider} is added again: {added:?}");
             tokio::time::sleep(Duration::from_millis(200)).await;
         }
     }
 
     /// Checks that every node answers a linearizable read. Other checks look at the answers.
     pub(super) async fn check_reads(self: &Arc<Self>) {
-        let there = |node: &NodeId| self.nodes().with_node(*node, |sim_node| !sim_node.lost) == Some(true);
-        let nodes: Vec<NodeId> = self.nodes().all().into_iter().filter(there).collect();
-        let asked = nodes.into_iter().map(|node| {
+        let is_alive = |node: &NodeId| self.nodes().with_node(*node, |sim_node| !sim_node.lost) == Some(true);
+        let nodes: Vec<NodeId> = self.nodes().all().into_iter().filter(is_alive).collect();
+        let reader = nodes.into_iter().map(|node| {
             let this = self.clone();
             node::platform::spawn(async move {
-                let begun = Instant::now();
+                let started = Instant::now();
                 loop {
-                    let record = this.client_state.workload.lock().pick_record();
-                    if this.client_state.read(node, record).await {
+                    let record = this.clients.workload.lock().pick_record();
+                    if this.clients.read(node, record).await {
                         return;
                     }
-                    if begun.elapsed() > ANSWER_MAX {
-                        let most = ANSWER_MAX.as_secs();
-                        let at = this.describe_nodes();
-                        let said = format!("node {node} answers no linearizable read within {most} s: {at}");
-                        this.report_violation("reads", &said);
+                    if started.elapsed() > READ_TIMEOUT {
+                        let seconds = READ_TIMEOUT.as_secs();
+                        let nodes = this.describe_nodes();
+                        let violation =
+                            format!("node {node} answers no linearizable read within {seconds} s: {nodes}");
+                        this.report_violation("reads", &violation);
                         return;
                     }
                     tokio::time::sleep(Duration::from_millis(100)).await;
                 }
             })
         });
-        for asked in asked.collect::<Vec<_>>() {
-            asked.await.unwrap_or_else(|problem| panic!("a reader: {problem}"));
+        for reader in reader.collect::<Vec<_>>() {
+            reader.await.unwrap_or_else(|error| panic!("a reader: {error}"));
         }
     }
 
@@ -121,45 +127,45 @@ impl Simulation {
         let Some((leader, _)) = self.nodes().leader().and_then(|leader| self.nodes().node(leader)) else {
             return false;
         };
-        let standing = leader.consensus().status();
-        standing.members.keys().all(|member| {
+        let leader_status = leader.consensus().status();
+        leader_status.members.keys().all(|member| {
             let lost = self.nodes().with_node(*member, |sim_node| sim_node.lost) != Some(false);
             let follows = self.nodes().node(*member).is_some_and(|(node, _)| {
-                let theirs = node.consensus().status();
-                theirs.leader == Some(standing.node) && theirs.applied + 50 >= standing.applied
+                let status = node.consensus().status();
+                status.leader == Some(leader_status.node) && status.applied + 50 >= leader_status.applied
             });
             lost || follows
         })
     }
 
     pub(super) fn describe_nodes(&self) -> String {
-        let each = self.nodes().all().into_iter().map(|id| match self.nodes().node(id) {
+        let descriptions = self.nodes().all().into_iter().map(|id| match self.nodes().node(id) {
             None => format!("{id} is not up"),
             Some((node, _)) => {
-                let at = node.consensus().status();
+                let status = node.consensus().status();
                 format!(
                     "{id} {:?} term {} leader {:?} log {} applied {} voters {:?}",
-                    at.role, at.term, at.leader, at.last_log, at.applied, at.voters
+                    status.role, status.term, status.leader, status.last_log, status.applied, status.voters
                 )
             }
         });
-        each.collect::<Vec<_>>().join("; ")
+        descriptions.collect::<Vec<_>>().join("; ")
     }
 
     /// Sends open transactions until their outcome is known, and waits until all nodes have applied
     /// all entries. Returns the last index.
-    pub(super) async fn settle_transactions(&self) -> u64 {
+    pub(super) async fn resolve_transactions(&self) -> u64 {
         let mut random = rng(self.injector.config.seed, 13);
-        let open: Vec<usize> = self.trace().history(|history| {
+        let unresolved: Vec<usize> = self.trace().history(|history| {
             let ops = history.ops.iter().enumerate();
             ops.filter(|(_, op)| op.answers().next().is_none()).map(|(number, _)| number).collect()
         });
-        note!(self.trace(), "{} transactions are open", open.len());
+        note!(self.trace(), "{} transactions are open", unresolved.len());
         // A cluster that has not recovered gives no answers.
-        let recovered = !self.violations.lock().iter().any(|said| said.starts_with("[recovery]"));
-        let asks = if recovered { 40 } else { 3 };
-        for op in open {
-            if !self.client_state.submit_until_known(&mut random, &[op], asks).await {
+        let recovered = !self.violations.lock().iter().any(|violation| violation.starts_with("[recovery]"));
+        let max_attempts = if recovered { 40 } else { 3 };
+        for op in unresolved {
+            if !self.clients.submit_until_known(&mut random, &[op], max_attempts).await {
                 self.report_violation(
                     "recovery",
                     &format!("the outcome of op {op} is unknown although all faults are over"),
@@ -167,7 +173,7 @@ impl Simulation {
                 break;
             }
         }
-        let begun = Instant::now();
+        let started = Instant::now();
         loop {
             tokio::time::sleep(Duration::from_millis(150)).await;
             let (up, applied) = self.applied();
@@ -177,11 +183,14 @@ impl Simulation {
                 note!(self.trace(), "{up} nodes are at {last}");
                 return last;
             }
-            if begun.elapsed() > RECOVERY_MAX {
+            if started.elapsed() > RECOVERY_TIMEOUT {
                 let nodes = self.describe_nodes();
                 self.report_violation(
                     "recovery",
-                    &format!("not all nodes have all entries after {} s: {nodes}", RECOVERY_MAX.as_secs()),
+                    &format!(
+                        "not all nodes have all entries after {} s: {nodes}",
+                        RECOVERY_TIMEOUT.as_secs()
+                    ),
                 );
                 return last;
             }

@@ -1,51 +1,55 @@
 //! Chooses the node from which a backup is taken. A node that is cut off must not pass for current.
 
 use crate::cli_error::{CliError, Exit};
-use crate::remote::connect::{Nodes, Reached, plain, reach, reach_one};
+use crate::remote::connect::{Connection, Nodes, connect, connect_one, host_and_port};
 use crate::show;
 use client::trust::Purpose;
 use proto::v1::{self, Role};
 
 /// The most log entries that a node may lack to be asked first.
-const BEHIND_MAX: u64 = 1_000;
+const MAX_LAG_ENTRIES: u64 = 1_000;
 
 /// Asks one node after the other until one succeeds. Nodes that are least important for payments come first.
 ///
 /// Also returns how the command ends. If no node reaches a leader, what they have is saved, and the command fails.
-pub(super) async fn from_any<T>(
+pub(super) async fn try_each_node<T>(
     nodes: &Nodes,
-    mut ask: impl AsyncFnMut(&Reached) -> Result<T, CliError>,
+    mut request: impl AsyncFnMut(&Connection) -> Result<T, CliError>,
 ) -> Result<(T, Result<Exit, CliError>), CliError> {
-    let (node, status) = best_informed(nodes).await?;
-    let mut last = None;
-    for address in in_order(&status, plain(&node.address)) {
-        let asked = async {
-            ask(&reach_one(&node.other(&address), node.keyring.as_ref(), &Purpose::Operate).await?).await
+    let (node, status) = connect_to_fresh_node(nodes).await?;
+    let mut last_error = None;
+    for address in addresses_by_preference(&status, host_and_port(&node.address)) {
+        let attempt = async {
+            request(
+                &connect_one(&node.address_like_own(&address), node.keyring.as_ref(), &Purpose::Operate)
+                    .await?,
+            )
+            .await
         };
-        let others = [Exit::Unreachable, Exit::NotFound, Exit::NotAllowed].map(Exit::code);
-        match asked.await {
-            Err(problem) if others.contains(&problem.exit) => {
-                show::warning(&problem.what);
-                last = Some(problem);
+        let node_errors = [Exit::Unreachable, Exit::NotFound, Exit::NotAllowed].map(Exit::code);
+        match attempt.await {
+            Err(error) if node_errors.contains(&error.exit) => {
+                show::warning(&error.what);
+                last_error = Some(error);
             }
             // The other nodes would return the same error.
-            ended => return Ok((ended?, currency(&status))),
+            result => return Ok((result?, check_fresh(&status))),
         }
     }
-    Err(last.unwrap_or_else(|| {
+    Err(last_error.unwrap_or_else(|| {
         CliError::new(Exit::Unreachable, tr!("no node can be asked")).next("gongji status")
     }))
 }
 
 /// The addresses to ask, in order: learners that are up to date, followers, the leader, and last
 /// the node that returned this list.
-fn in_order(status: &v1::StatusResponse, asked: &str) -> Vec<String> {
+fn addresses_by_preference(status: &v1::StatusResponse, connected: &str) -> Vec<String> {
     let mut nodes: Vec<_> = status
         .nodes
         .iter()
         .filter_map(|node| {
             let rank = match node.role() {
-                _ if node.lag > BEHIND_MAX => 3,
+                _ if node.lag > MAX_LAG_ENTRIES => 3,
                 Role::Learner => 0,
                 Role::Follower | Role::Candidate => 1,
                 Role::Leader => 2,
@@ -56,20 +60,20 @@ fn in_order(status: &v1::StatusResponse, asked: &str) -> Vec<String> {
         })
         .collect();
     nodes.sort();
-    let is_listed = nodes.iter().any(|(_, _, address)| address == asked);
-    let last = (!is_listed).then(|| asked.to_owned());
+    let is_listed = nodes.iter().any(|(_, _, address)| address == connected);
+    let last = (!is_listed).then(|| connected.to_owned());
     nodes.into_iter().map(|(_, _, address)| address).chain(last).collect()
 }
 
 /// The first node that reaches a leader with a quorum, with its list of the nodes. If there is none, the first that answers.
-async fn best_informed(nodes: &Nodes) -> Result<(Reached, v1::StatusResponse), CliError> {
-    let first = reach(nodes, Purpose::Operate).await?;
+async fn connect_to_fresh_node(nodes: &Nodes) -> Result<(Connection, v1::StatusResponse), CliError> {
+    let first = connect(nodes, Purpose::Operate).await?;
     let status = first.status().await?;
-    if currency(&status).is_err() {
+    if check_fresh(&status).is_err() {
         for address in nodes.addresses.iter().filter(|address| **address != first.address) {
-            if let Ok(other) = reach_one(address, first.keyring.as_ref(), &Purpose::Operate).await
+            if let Ok(other) = connect_one(address, first.keyring.as_ref(), &Purpose::Operate).await
                 && let Ok(status) = other.status().await
-                && currency(&status).is_ok()
+                && check_fresh(&status).is_ok()
             {
                 return Ok((other, status));
             }
@@ -79,11 +83,11 @@ async fn best_informed(nodes: &Nodes) -> Result<(Reached, v1::StatusResponse), C
 }
 
 /// Fails unless the nodes in this list have a leader and a quorum.
-fn currency(status: &v1::StatusResponse) -> Result<Exit, CliError> {
+fn check_fresh(status: &v1::StatusResponse) -> Result<Exit, CliError> {
     let has_quorum = status.margin.is_some_and(|margin| margin.spare >= 0);
     if has_quorum && status.nodes.iter().any(|node| node.role() == Role::Leader) {
         return Ok(Exit::Done);
     }
-    let what = tr!("no node reaches a leader, so the backups may lack the newest entries");
-    Err(CliError::new(Exit::Unreachable, what).next("gongji status"))
+    let message = tr!("no node reaches a leader, so the backups may lack the newest entries");
+    Err(CliError::new(Exit::Unreachable, message).next("gongji status"))
 }

@@ -14,8 +14,8 @@ impl Mask {
         let mut masked = String::with_capacity(text.len());
         let mut rest = text;
         while let Some(next) = rest.chars().next() {
-            let run = rest.bytes().take_while(u8::is_ascii_hexdigit).count();
-            let taken = match secret_length(rest, run) {
+            let hex_digits = rest.bytes().take_while(u8::is_ascii_hexdigit).count();
+            let consumed = match secret_length(rest, hex_digits) {
                 Some(length) => {
                     let count = self.numbers.len();
                     let id = rest[..length].to_ascii_lowercase().replace('-', "");
@@ -28,16 +28,16 @@ impl Mask {
                     next.len_utf8()
                 }
             };
-            rest = &rest[taken..];
+            rest = &rest[consumed..];
         }
         masked
     }
 }
 
 /// The length of the id or key with which a text begins. It begins with `run` hexadecimal digits.
-fn secret_length(text: &str, run: usize) -> Option<usize> {
-    let fits = |form: &str| {
-        let fit = |(byte, wanted): (u8, u8)| match wanted {
+fn secret_length(text: &str, hex_digits: usize) -> Option<usize> {
+    let match_pattern = |pattern: &str| {
+        let matches_byte = |(byte, wanted): (u8, u8)| match wanted {
             b'h' => byte.is_ascii_hexdigit(),
             b'y' => matches!(byte, b'1' | b'2'),
             b'm' => matches!(byte, b'0' | b'1'),
@@ -45,16 +45,17 @@ fn secret_length(text: &str, run: usize) -> Option<usize> {
             b'0' => byte.is_ascii_digit(),
             _ => byte == wanted,
         };
-        (text.len() >= form.len() && text.bytes().zip(form.bytes()).all(fit)).then_some(form.len())
+        (text.len() >= pattern.len() && text.bytes().zip(pattern.bytes()).all(matches_byte))
+            .then_some(pattern.len())
     };
     if text.starts_with("-----BEGIN") {
         return Some(text.find("-----END").unwrap_or(text.len()));
     }
     // An identity number has the year and the month of birth in its middle.
-    (run >= 32)
-        .then_some(run)
-        .or_else(|| fits("hhhhhhhh-hhhh-hhhh-hhhh-hhhhhhhhhhhh"))
-        .or_else(|| fits("000000y000m000000x"))
+    (hex_digits >= 32)
+        .then_some(hex_digits)
+        .or_else(|| match_pattern("hhhhhhhh-hhhh-hhhh-hhhh-hhhhhhhhhhhh"))
+        .or_else(|| match_pattern("000000y000m000000x"))
 }
 
 #[cfg(test)]

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 /// An export, and the part of it that the ledger still has.
 #[derive(Debug)]
-pub struct Link<'a> {
+pub struct ChainedExport<'a> {
     pub file: &'a Path,
     pub check: CheckLine,
     /// The restore that has created its cluster.
@@ -15,59 +15,70 @@ pub struct Link<'a> {
     from: u64,
     pub until: u64,
     /// The last index that counts. It is before `until` if a restore has taken back the rest.
-    pub kept: u64,
+    pub valid_until: u64,
 }
 
-impl Link<'_> {
-    fn new(file: &Path, check: CheckLine) -> Result<Link<'_>, CliError> {
+impl ChainedExport<'_> {
+    fn new(file: &Path, check: CheckLine) -> Result<ChainedExport<'_>, CliError> {
         let (Ok(from), Ok(until)) = (check.from.parse(), check.until.parse()) else {
-            let what = tr!("{path} was changed or cut off: its last line does not fit", file.display());
-            return Err(CliError::new(Exit::Differs, what).next("gongji ledger export"));
+            let message = tr!("{path} was changed or cut off: its last line does not fit", file.display());
+            return Err(CliError::new(Exit::Differs, message).next("gongji ledger export"));
         };
-        Ok(Link { file, restore: Restore::of(&check.cluster), check, from, until, kept: until })
+        Ok(ChainedExport {
+            file,
+            restore: Restore::of(&check.cluster),
+            check,
+            from,
+            until,
+            valid_until: until,
+        })
     }
 }
 
 /// Checks that no line of the files is missing or changed. Returns them in the order of the ledger.
-pub fn check(files: &[PathBuf]) -> Result<Vec<Link<'_>>, CliError> {
-    let links = files.iter().map(|file| Link::new(file, check_by_caller(file)?));
-    let mut links = links.collect::<Result<Vec<_>, _>>()?;
+pub fn check(files: &[PathBuf]) -> Result<Vec<ChainedExport<'_>>, CliError> {
+    let exports = files.iter().map(|file| ChainedExport::new(file, check_by_caller(file)?));
+    let mut exports = exports.collect::<Result<Vec<_>, _>>()?;
     // By their names, the exports of lost entries come after the first one of the restored cluster.
-    links.sort_by_key(|link| link.restore.map(|restore| restore.begins));
+    exports.sort_by_key(|export| export.restore.map(|restore| restore.begins));
     let mut limit = u64::MAX;
-    for place in (1..links.len()).rev() {
-        let before = &links[place - 1];
-        let link = &links[place];
-        if before.check.cluster != link.check.cluster {
-            let begins = before.restore.map_or(0, |restore| restore.begins);
-            limit =
-                link.restore.filter(|restore| begins <= restore.to).ok_or_else(|| foreign(before, link))?.to;
+    for index in (1..exports.len()).rev() {
+        let previous = &exports[index - 1];
+        let export = &exports[index];
+        if previous.check.cluster != export.check.cluster {
+            let begins = previous.restore.map_or(0, |restore| restore.begins);
+            limit = export
+                .restore
+                .filter(|restore| begins <= restore.to)
+                .ok_or_else(|| foreign_cluster_error(previous, export))?
+                .to;
         }
-        links[place - 1].kept = links[place - 1].until.min(limit);
+        exports[index - 1].valid_until = exports[index - 1].until.min(limit);
     }
-    let mut reached = 0;
-    for link in links.iter().filter(|link| link.from <= link.kept) {
-        let begins = reached + 1;
+    let mut last_index = 0;
+    for export in exports.iter().filter(|export| export.from <= export.valid_until) {
+        let begins = last_index + 1;
         // No entries lie between the two ends of a restore.
-        let jumps =
-            |restore: Restore| restore.to <= reached && (begins..=restore.begins + 1).contains(&link.from);
-        if link.from != begins && !link.restore.is_some_and(jumps) {
-            let what =
-                tr!("{} begins at log index {}, not at {begins}", link.file.display(), link.from, begins);
-            return Err(CliError::usage(what).next(tr!("give all exports of the ledger, in order")));
+        let jumps = |restore: Restore| {
+            restore.to <= last_index && (begins..=restore.begins + 1).contains(&export.from)
+        };
+        if export.from != begins && !export.restore.is_some_and(jumps) {
+            let message =
+                tr!("{} begins at log index {}, not at {begins}", export.file.display(), export.from, begins);
+            return Err(CliError::usage(message).next(tr!("give all exports of the ledger, in order")));
         }
-        reached = link.kept;
+        last_index = export.valid_until;
     }
-    Ok(links)
+    Ok(exports)
 }
 
-fn foreign(before: &Link<'_>, link: &Link<'_>) -> CliError {
-    let what = tr!(
+fn foreign_cluster_error(previous: &ChainedExport<'_>, export: &ChainedExport<'_>) -> CliError {
+    let message = tr!(
         "{} is from cluster {}, which is not known to continue cluster {} of {}",
-        link.file.display(),
-        link.check.cluster,
-        before.check.cluster,
-        before.file.display()
+        export.file.display(),
+        export.check.cluster,
+        previous.check.cluster,
+        previous.file.display()
     );
-    CliError::usage(what).next(tr!("give all exports of the ledger, in order"))
+    CliError::usage(message).next(tr!("give all exports of the ledger, in order"))
 }

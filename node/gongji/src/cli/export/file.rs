@@ -2,7 +2,7 @@
 
 use super::line::{CheckLine, Selection};
 use crate::cli_error::CliError;
-use crate::files::{Part, exists, folder_of, unwritten, with_ending};
+use crate::files::{PartialFile, already_exists, folder_of, with_suffix, write_error};
 use node::platform::fault::hex;
 use ring::digest::{Context, SHA256};
 use std::fs;
@@ -53,37 +53,50 @@ impl Target {
 }
 
 /// An export that is being written. If it is dropped before its end, nothing is left of it.
-pub struct Export<'a> {
+pub struct ExportWriter<'a> {
     target: &'a Target,
     from: u64,
     path: PathBuf,
-    part: Part,
+    part: PartialFile,
     hash: Context,
     /// The number of lines.
     pub lines: u64,
     /// The index of the last written entry.
-    pub reached: u64,
+    pub last_index: u64,
 }
 
-impl<'a> Export<'a> {
+impl<'a> ExportWriter<'a> {
     /// Creates the file and its folder. Fails if the file exists.
-    pub fn begin(target: &'a Target, by: Selection, from: u64, until: u64) -> Result<Export<'a>, CliError> {
+    pub fn create(
+        target: &'a Target,
+        by: Selection,
+        from: u64,
+        until: u64,
+    ) -> Result<ExportWriter<'a>, CliError> {
         if let Target::Folder(folder) = target {
-            fs::create_dir_all(folder).map_err(|why| unwritten(folder, &why))?;
+            fs::create_dir_all(folder).map_err(|error| write_error(folder, &error))?;
         }
         let path = target.path(by, from, until);
         if fs::symlink_metadata(&path).is_ok() {
-            return Err(exists(&path));
+            return Err(already_exists(&path));
         }
-        let part = Part::begin(with_ending(&path, ".part"))?;
-        Ok(Export { target, from, path, part, hash: Context::new(&SHA256), lines: 0, reached: from - 1 })
+        let part = PartialFile::create(with_suffix(&path, ".part"))?;
+        Ok(ExportWriter {
+            target,
+            from,
+            path,
+            part,
+            hash: Context::new(&SHA256),
+            lines: 0,
+            last_index: from - 1,
+        })
     }
 
     /// Writes the lines of an entry.
     pub fn write(&mut self, index: u64, lines: &str) -> Result<(), CliError> {
         self.hash.update(lines.as_bytes());
         self.lines += lines.lines().count() as u64;
-        self.reached = index;
+        self.last_index = index;
         self.part.write(lines.as_bytes())
     }
 
@@ -136,11 +149,11 @@ mod tests {
         let folder = tempfile::tempdir().expect("a folder");
         let path = folder.path().join("a.jsonl");
         let target = Target::new(&path).expect("a file");
-        let mut export = Export::begin(&target, Selection::Caller, 3, 9).expect("made");
+        let mut export = ExportWriter::create(&target, Selection::Caller, 3, 9).expect("made");
         export.write(3, "one\ntwo\n").expect("written");
-        assert_eq!((export.lines, export.reached), (2, 3));
+        assert_eq!((export.lines, export.last_index), (2, 3));
         assert_eq!(names(folder.path()), ["a.jsonl.part"]);
-        let other = Export::begin(&target, Selection::Caller, 3, 9).map(drop).expect_err("taken");
+        let other = ExportWriter::create(&target, Selection::Caller, 3, 9).map(drop).expect_err("taken");
         assert!(other.what.contains("another export"), "{other}");
         assert_eq!(export.finish(check(9), None).expect("finished"), path);
         assert_eq!(names(folder.path()), ["a.jsonl"]);
@@ -150,7 +163,8 @@ mod tests {
         // printf 'one\ntwo\n' | sha256sum
         let sha256 = "c3f9c8c283a2b1f2f1896f27a01cbe3cddc0c9d93f752e4639035a0f5b36f6e8".into();
         assert_eq!(text, format!("one\ntwo\n{}", CheckLine { lines: "2".into(), sha256, ..check(9) }));
-        let again = Export::begin(&target, Selection::Caller, 3, 9).map(drop).expect_err("there already");
+        let again =
+            ExportWriter::create(&target, Selection::Caller, 3, 9).map(drop).expect_err("there already");
         assert!(again.exit == 2 && again.what.contains("already exists"), "{again}");
     }
 
@@ -158,11 +172,11 @@ mod tests {
     fn in_a_folder_the_name_tells_how_far_it_goes() {
         let folder = tempfile::tempdir().expect("a folder");
         let target = Target::new(folder.path()).expect("a folder");
-        let mut export = Export::begin(&target, Selection::Caller, 3, 9).expect("made");
+        let mut export = ExportWriter::create(&target, Selection::Caller, 3, 9).expect("made");
         export.write(5, "one\n").expect("written");
         export.finish(check(5), Some(5)).expect("finished");
         assert_eq!(names(folder.path()), ["journal-000000000003-000000000005.jsonl"]);
-        drop(Export::begin(&target, Selection::Caller, 6, 9).expect("made"));
+        drop(ExportWriter::create(&target, Selection::Caller, 6, 9).expect("made"));
         assert_eq!(names(folder.path()).len(), 1, "nothing is left of one that was not finished");
     }
 
@@ -170,12 +184,12 @@ mod tests {
     fn a_file_that_ends_early_keeps_its_temporary_name() {
         let folder = tempfile::tempdir().expect("a folder");
         let target = Target::new(&folder.path().join("a.jsonl")).expect("a file");
-        let mut export = Export::begin(&target, Selection::Caller, 3, 9).expect("made");
+        let mut export = ExportWriter::create(&target, Selection::Caller, 3, 9).expect("made");
         export.write(5, "one\n").expect("written");
         export.finish(check(5), Some(5)).expect("finished");
         assert_eq!(names(folder.path()), ["a.jsonl.part"]);
         let target = Target::new(&folder.path().join("a.jsonl")).expect("a file");
-        let export = Export::begin(&target, Selection::Caller, 3, 9).expect("begun anew");
+        let export = ExportWriter::create(&target, Selection::Caller, 3, 9).expect("begun anew");
         assert_eq!(fs::metadata(folder.path().join("a.jsonl.part")).expect("a file").len(), 0);
         drop(export);
         assert!(names(folder.path()).is_empty());
@@ -187,9 +201,9 @@ mod tests {
         let out = folder.path().join("not/there/");
         let target = Target::new(&out).expect("a folder to be");
         assert!(!out.exists());
-        drop(Export::begin(&target, Selection::Caller, 3, 9).expect("made"));
+        drop(ExportWriter::create(&target, Selection::Caller, 3, 9).expect("made"));
         assert!(out.is_dir());
-        let problem = Target::new(&folder.path().join("no/file")).expect_err("refused");
-        assert!(problem.next.starts_with("mkdir -p ") && problem.next.ends_with("/no"), "{problem}");
+        let error = Target::new(&folder.path().join("no/file")).expect_err("refused");
+        assert!(error.next.starts_with("mkdir -p ") && error.next.ends_with("/no"), "{error}");
     }
 }

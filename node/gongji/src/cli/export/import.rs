@@ -3,9 +3,9 @@
 //! Every transaction is decided again, at its old place in the log and at its old time. So all ids stay the
 //! same. Each answer must be the one in the export.
 
-use super::chain::{self, Link};
-use super::line::{Line, LineError, malformed, read};
-use crate::cli::restore::{First, check_owner};
+use super::chain::{self, ChainedExport};
+use super::line::{ExportLine, LineError, malformed, read};
+use crate::cli::restore::{FirstNode, check_owner};
 use crate::cli_error::{CliError, Exit};
 use crate::json;
 use crate::show;
@@ -20,11 +20,13 @@ use proto::v1;
 use serde_json::{Value, json};
 use std::path::PathBuf;
 
-pub fn run(files: &[PathBuf], first: &First) -> Result<Exit, CliError> {
+pub fn run(files: &[PathBuf], first: &FirstNode) -> Result<Exit, CliError> {
     check_owner(&first.data_dir)?;
-    let links = chain::check(files)?;
-    let last = links.last().ok_or_else(|| CliError::usage(tr!("there is no export")))?;
-    for Link { file, kept, .. } in links.iter().filter(|link| link.kept < link.until) {
+    let exports = chain::check(files)?;
+    let last = exports.last().ok_or_else(|| CliError::usage(tr!("there is no export")))?;
+    for ChainedExport { file, valid_until: kept, .. } in
+        exports.iter().filter(|export| export.valid_until < export.until)
+    {
         let file = file.display();
         show::warning(tr!(
             "{file}: the ledger was restored to log index {kept}, so later entries are left out",
@@ -34,13 +36,13 @@ pub fn run(files: &[PathBuf], first: &First) -> Result<Exit, CliError> {
     }
     let founded = create(&first.founder(), |state| -> Result<LogId, CliError> {
         let mut import = Import::new(state);
-        for link in &links {
-            read(link.file, |line| import.take(line, link.kept))?;
+        for export in &exports {
+            read(export.file, |line| import.add_line(line, export.valid_until))?;
         }
         import.decide()?;
-        let mut earlier: Vec<Restore> = links.iter().filter_map(|link| link.restore).collect();
+        let mut earlier: Vec<Restore> = exports.iter().filter_map(|export| export.restore).collect();
         earlier.dedup();
-        Restore::keep(&earlier, &first.data_dir)?;
+        Restore::write_earlier(&earlier, &first.data_dir)?;
         // The last entries of an export may have no lines.
         Ok(LogId { index: last.until, ..import.log() })
     })?;
@@ -63,16 +65,16 @@ struct Import<'a> {
     /// The transactions of that entry.
     transactions: Vec<Transaction>,
     /// Their lines, without the transactions.
-    lines: Vec<Line>,
+    lines: Vec<ExportLine>,
     /// The last transaction that was done.
-    done: Option<Transaction>,
+    last_done: Option<Transaction>,
 }
 
 impl Import<'_> {
     fn new(state: &State) -> Import<'_> {
         let transactions = Vec::new();
         let lines = Vec::new();
-        Import { state, index: 0, stamp: Stamp(0), transactions, lines, done: None }
+        Import { state, index: 0, stamp: Stamp(0), transactions, lines, last_done: None }
     }
 
     /// The position of the entry. The first node of the new cluster has a higher term.
@@ -81,7 +83,7 @@ impl Import<'_> {
     }
 
     /// Takes a line, unless it comes after the index `last`.
-    fn take(&mut self, mut line: Line, last: u64) -> Result<(), LineError> {
+    fn add_line(&mut self, mut line: ExportLine, last: u64) -> Result<(), LineError> {
         let index: u64 = line.index.parse().map_err(|_| malformed("index"))?;
         if index > last {
             return Ok(());
@@ -94,14 +96,16 @@ impl Import<'_> {
         let time = time.and_then(|time| wire::stamp_from_proto("stamp", &time).ok());
         self.stamp = time.ok_or_else(|| malformed("stamp"))?;
         let transaction: v1::Transaction = json::read(&line.transaction.take().to_string())?;
-        let transaction = wire::transaction_from_proto(&transaction)
-            .map_err(|bad| Malformed { field: format!("transaction.{}", bad.field), problem: bad.problem })?;
+        let transaction = wire::transaction_from_proto(&transaction).map_err(|error| Malformed {
+            field: format!("transaction.{}", error.field),
+            problem: error.problem,
+        })?;
         // An export leaves out repeated requests. Others take their places, and are repeated as well.
         while self.transactions.len() < line.place as usize {
-            self.transactions.push(self.done.clone().ok_or_else(|| malformed("place"))?);
+            self.transactions.push(self.last_done.clone().ok_or_else(|| malformed("place"))?);
         }
         if line.outcome == "OUTCOME_DONE" {
-            self.done = Some(transaction.clone());
+            self.last_done = Some(transaction.clone());
         }
         self.transactions.push(transaction);
         self.lines.push(line);
@@ -116,13 +120,13 @@ impl Import<'_> {
         let batch = Some(Batch::new(self.stamp, std::mem::take(&mut self.transactions)));
         let answers = self.state.apply(Entry { log: self.log(), membership: None, batch })?;
         for line in std::mem::take(&mut self.lines) {
-            let now = outcome(&answers[line.place as usize]);
-            let then = json!({ "outcome": line.outcome, "events": line.events.unwrap_or_default() });
-            if !has_all(&now, &then) {
-                let what = tr!("this version decides {}-{} in another way", self.index, line.place);
-                return Err(CliError::new(Exit::Differs, what)
-                    .because(tr!("in the export: {then}", then))
-                    .because(tr!("now: {now}", now))
+            let actual = outcome(&answers[line.place as usize]);
+            let expected = json!({ "outcome": line.outcome, "events": line.events.unwrap_or_default() });
+            if !contains_all(&actual, &expected) {
+                let message = tr!("this version decides {}-{} in another way", self.index, line.place);
+                return Err(CliError::new(Exit::Differs, message)
+                    .because(tr!("in the export: {then}", expected))
+                    .because(tr!("now: {now}", actual))
                     .next(tr!("use the version that wrote the export")));
             }
         }
@@ -134,20 +138,21 @@ impl Import<'_> {
 fn outcome(answer: &Answer) -> Value {
     let result = wire::answer_to_proto(RequestId([0; 16]), answer);
     let outcome = if matches!(answer.outcome, Outcome::Done(_)) { "OUTCOME_DONE" } else { "OUTCOME_REFUSED" };
-    json!({ "outcome": outcome, "events": result.events.iter().map(json::short).collect::<Vec<_>>() })
+    json!({ "outcome": outcome, "events": result.events.iter().map(json::without_defaults).collect::<Vec<_>>() })
 }
 
 /// True if everything in `then` is also in `now`. Events may have got more fields since.
-fn has_all(now: &Value, then: &Value) -> bool {
-    match (now, then) {
+fn contains_all(actual: &Value, expected: &Value) -> bool {
+    match (actual, expected) {
         // Once, the events named skipped relations without the reason.
-        (Value::Object(now), Value::String(relation)) => now.get("relation") == Some(&json!(relation)),
-        (Value::Object(now), Value::Object(then)) => {
-            then.iter().all(|(name, then)| now.get(name).is_some_and(|now| has_all(now, then)))
+        (Value::Object(actual), Value::String(relation)) => actual.get("relation") == Some(&json!(relation)),
+        (Value::Object(actual), Value::Object(expected)) => expected
+            .iter()
+            .all(|(name, expected)| actual.get(name).is_some_and(|actual| contains_all(actual, expected))),
+        (Value::Array(actual), Value::Array(expected)) => {
+            actual.len() == expected.len()
+                && actual.iter().zip(expected).all(|(actual, expected)| contains_all(actual, expected))
         }
-        (Value::Array(now), Value::Array(then)) => {
-            now.len() == then.len() && now.iter().zip(then).all(|(now, then)| has_all(now, then))
-        }
-        _ => now == then,
+        _ => actual == expected,
     }
 }

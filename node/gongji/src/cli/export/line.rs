@@ -3,7 +3,7 @@
 use crate::cli_error::{CliError, Exit};
 use crate::json;
 use crate::language::relayed::FIELD;
-use crate::statement::facts::clock;
+use crate::statement::data::day_and_time;
 use client::{Caller, Decision, Entry, Outcome, Refused};
 use ledger::Stamp;
 use node::platform::fault::hex;
@@ -20,7 +20,7 @@ use std::time::UNIX_EPOCH;
 /// A decided transaction.
 #[derive(Debug, Default, Deserialize, Serialize)]
 #[serde(default)]
-pub struct Line {
+pub struct ExportLine {
     pub index: String,
     pub place: u32,
     pub stamp: String,
@@ -79,30 +79,31 @@ impl fmt::Display for CheckLine {
 /// Formats the decisions of an entry, one per line.
 pub fn lines(entry: &Entry, by: Selection) -> Result<String, CliError> {
     let ms = entry.time.duration_since(UNIX_EPOCH).map_or(0, |time| time.as_millis());
-    let stamp = moment(Stamp(u64::try_from(ms).unwrap_or(u64::MAX)));
+    let stamp = format_stamp(Stamp(u64::try_from(ms).unwrap_or(u64::MAX)));
     let mut text = String::new();
     for (place, decision) in entry.decisions.iter().enumerate() {
         let line = line(decision, by).ok_or_else(|| incomplete(entry.index, place))?;
-        let seals = if place == 0 { entry.seals.iter().map(json::short).collect() } else { Vec::new() };
-        text += &format!("{}\n", json!(Line { stamp: stamp.clone(), seals, ..line }));
+        let seals =
+            if place == 0 { entry.seals.iter().map(json::without_defaults).collect() } else { Vec::new() };
+        text += &format!("{}\n", json!(ExportLine { stamp: stamp.clone(), seals, ..line }));
     }
     Ok(text)
 }
 
 /// Describes a decision. Returns none if the node has left out a part of it.
-fn line(decision: &Decision, by: Selection) -> Option<Line> {
+fn line(decision: &Decision, by: Selection) -> Option<ExportLine> {
     let hidden = (by == Selection::Party && decision.caller == Caller::Node).then_some(Value::Null);
-    let transaction = decision.transaction.as_ref().map(json::short).or(hidden)?;
-    let line = Line { caller: caller(&decision.caller), transaction, ..Line::default() };
+    let transaction = decision.transaction.as_ref().map(json::without_defaults).or(hidden)?;
+    let line = ExportLine { caller: caller(&decision.caller), transaction, ..ExportLine::default() };
     Some(match &decision.outcome {
-        Outcome::Done(receipt) | Outcome::Reversed { receipt, .. } => Line {
+        Outcome::Done(receipt) | Outcome::Reversed { receipt, .. } => ExportLine {
             index: receipt.index.to_string(),
             place: receipt.place,
             outcome: "OUTCOME_DONE".into(),
-            events: Some(receipt.events.iter().map(json::short).collect()),
+            events: Some(receipt.events.iter().map(json::without_defaults).collect()),
             ..line
         },
-        Outcome::Refused(refused) => Line {
+        Outcome::Refused(refused) => ExportLine {
             index: refused.index.to_string(),
             place: refused.place,
             outcome: "OUTCOME_REFUSED".into(),
@@ -142,8 +143,8 @@ pub fn caller(caller: &Caller) -> String {
 }
 
 /// Formats a ledger time in the scheme's time zone: "2026-10-03T08:00:00.123+08:00".
-pub fn moment(stamp: Stamp) -> String {
-    let (day, time) = clock(stamp);
+pub fn format_stamp(stamp: Stamp) -> String {
+    let (day, time) = day_and_time(stamp);
     format!("{day}T{time}.{:03}+08:00", stamp.0 % 1_000)
 }
 
@@ -186,34 +187,35 @@ pub fn check_by_caller(path: &Path) -> Result<CheckLine, CliError> {
 /// Passes on every decided transaction of a file, in order. Returns the check line, which fits.
 pub fn read<E: Into<LineError>>(
     path: &Path,
-    mut take: impl FnMut(Line) -> Result<(), E>,
+    mut visit: impl FnMut(ExportLine) -> Result<(), E>,
 ) -> Result<CheckLine, CliError> {
     let file = File::open(path);
     let path = path.display();
-    let unreadable = |why: &dyn std::fmt::Display| {
-        CliError::new(Exit::InputOutput, tr!("cannot read {path}", path)).because(why)
+    let read_error = |cause: &dyn std::fmt::Display| {
+        CliError::new(Exit::InputOutput, tr!("cannot read {path}", path)).because(cause)
     };
-    let mut file = BufReader::new(file.map_err(|why| unreadable(&why))?);
+    let mut file = BufReader::new(file.map_err(|error| read_error(&error))?);
     let mut text = String::new();
     let mut number = 0_u64;
     let mut hash = Context::new(&SHA256);
     let check = loop {
         text.clear();
-        if file.read_line(&mut text).map_err(|why| unreadable(&why))? == 0 {
+        if file.read_line(&mut text).map_err(|error| read_error(&error))? == 0 {
             break None;
         }
         number += 1;
-        let not_an_export = |why: String| {
+        let not_an_export = |cause: String| {
             CliError::new(Exit::Differs, tr!("{path}, line {number} is not from an export", path, number))
-                .because(why)
+                .because(cause)
         };
-        let line: Line = serde_json::from_str(&text).map_err(|why| not_an_export(why.to_string()))?;
+        let line: ExportLine =
+            serde_json::from_str(&text).map_err(|error| not_an_export(error.to_string()))?;
         if line.check.is_some() {
             break line.check;
         }
-        take(line).map_err(|problem| match problem.into() {
-            LineError::Malformed(why) => {
-                not_an_export(format!("{} {}", why.field, FIELD.translate(&why.problem)))
+        visit(line).map_err(|error| match error.into() {
+            LineError::Malformed(cause) => {
+                not_an_export(format!("{} {}", cause.field, FIELD.translate(&cause.problem)))
             }
             LineError::Other(error) => error,
         })?;
@@ -221,8 +223,8 @@ pub fn read<E: Into<LineError>>(
     };
     let hash = hex(hash.finish().as_ref());
     check.filter(|check| check.sha256 == hash && check.lines == (number - 1).to_string()).ok_or_else(|| {
-        let what = tr!("{path} was changed or cut off: its last line does not fit", path);
-        CliError::new(Exit::Differs, what).next("gongji ledger export")
+        let message = tr!("{path} was changed or cut off: its last line does not fit", path);
+        CliError::new(Exit::Differs, message).next("gongji ledger export")
     })
 }
 
@@ -271,7 +273,7 @@ mod tests {
         let check = CheckLine { digest: "d1".into(), ..CheckLine::default() };
         let text = lines(&entry, Selection::Caller).expect("whole") + &check.to_string();
         let read = text.lines().map(|line| serde_json::from_str(line).expect("JSON"));
-        published::check("export", crate::names::fields(read));
+        published::check("export", crate::published_names::fields(read));
 
         entry.decisions[1].transaction = None;
         assert!(lines(&entry, Selection::Caller).expect_err("not whole").what.contains("7-1"));
@@ -280,7 +282,7 @@ mod tests {
     #[test]
     fn the_check_line_has_no_digest_that_is_not_known() {
         let text = r#"{"check":{"cluster":"c","from":"1","until":"9","lines":"12","sha256":"ab"}}"#;
-        let line: Line = serde_json::from_str(text).expect("a check line");
+        let line: ExportLine = serde_json::from_str(text).expect("a check line");
         let named = text.replace(r#","sha256""#, r#","by":"caller","sha256""#);
         assert_eq!(
             line.check.expect("it is one").to_string().trim_end(),

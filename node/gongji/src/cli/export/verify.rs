@@ -1,6 +1,6 @@
 //! `gongji ledger verify`: checks the signatures of the senders in an export, without any network.
 
-use super::line::{Line, check_by_caller, malformed, read};
+use super::line::{ExportLine, check_by_caller, malformed, read};
 use crate::cli_error::{CliError, Exit};
 use crate::json;
 use crate::language::relayed::CONNECTION;
@@ -16,7 +16,7 @@ use std::path::Path;
 use std::time::SystemTime;
 
 /// The most transactions without a valid signature that are listed.
-const SHOWN_MAX: usize = 20;
+const MAX_LISTED_PROBLEMS: usize = 20;
 
 /// A message that was signed by its sender.
 struct SealedMessage {
@@ -63,7 +63,7 @@ impl Verifier {
     }
 
     /// Checks a decided transaction.
-    fn check(&mut self, line: Line) -> Result<(), Malformed> {
+    fn check(&mut self, line: ExportLine) -> Result<(), Malformed> {
         if self.index != line.index {
             self.is_genesis = line.transaction.get("genesis").is_some() && line.outcome == "OUTCOME_DONE";
             self.index = line.index;
@@ -107,7 +107,7 @@ impl Verifier {
                 });
             }
         }
-        self.report.problems.truncate(SHOWN_MAX);
+        self.report.problems.truncate(MAX_LISTED_PROBLEMS);
         Ok(())
     }
 }
@@ -124,10 +124,10 @@ pub fn run(file: &Path, certs: &Path) -> Result<Exit, CliError> {
         println!("{transactions:>12}  {}", tr!("transactions, all signed by their senders"));
         return Ok(Exit::Done);
     }
-    let what = tr!(
+    let message = tr!(
         "{unsigned} of {transactions} transactions have no valid signature of their sender",
         unsigned,
         transactions
     );
-    Err(CliError::new(Exit::Differs, what).because(problems.join("\n")))
+    Err(CliError::new(Exit::Differs, message).because(problems.join("\n")))
 }

@@ -2,8 +2,8 @@
 //! part ends. A run cuts off the rest, and writes it again.
 
 use crate::cli_error::{CliError, Exit};
-use crate::files::{failed, replace, unwritten, with_ending};
-use crate::remote::events::restored;
+use crate::files::{io_error, replace, with_suffix, write_error};
+use crate::remote::events::restored_error;
 use node::offline::backup::Restore;
 use serde::{Deserialize, Serialize};
 use std::fs::{self, File, TryLockError};
@@ -45,7 +45,7 @@ pub struct FeedFile {
     file: File,
     cursor: Cursor,
     /// The time of the last sync, and its `next`.
-    kept: (Instant, u64),
+    last_sync: (Instant, u64),
 }
 
 impl FeedFile {
@@ -54,46 +54,59 @@ impl FeedFile {
         path: &Path,
         source: FeedSource,
         from: Option<u64>,
-        head: &str,
+        headings: &str,
     ) -> Result<FeedFile, CliError> {
         let place = path.display();
-        let beside = with_ending(path, ".cursor");
+        let cursor_path = with_suffix(path, ".cursor");
         let mut options = File::options();
         options.create(true).truncate(false).read(true).write(true).mode(0o600);
-        let file = options.open(path).map_err(|why| unwritten(path, &why))?;
+        let file = options.open(path).map_err(|error| write_error(path, &error))?;
         if matches!(file.try_lock(), Err(TryLockError::WouldBlock)) {
             return Err(CliError::usage(tr!("{place} is being written by another gongji feed", place))
                 .next(tr!("wait for it: fuser -v {place}", place)));
         }
-        let refused = |why: String, next: u64| {
-            let what = tr!("the feed cannot go on in {place}", place);
-            CliError::new(Exit::Differs, what)
-                .because(why)
+        let cannot_continue = |cause: String, next: u64| {
+            let message = tr!("the feed cannot go on in {place}", place);
+            CliError::new(Exit::Differs, message)
+                .because(cause)
                 .next(tr!("another --out, with --from {next}", next))
         };
-        let cursor = match fs::read(&beside) {
+        let cursor = match fs::read(&cursor_path) {
             Ok(text) => serde_json::from_slice::<Cursor>(&text).map_err(|_| {
-                refused(
-                    tr!("{}: {}", beside.display(), tr!("it is damaged, or another version has written it")),
+                cannot_continue(
+                    tr!(
+                        "{}: {}",
+                        cursor_path.display(),
+                        tr!("it is damaged, or another version has written it")
+                    ),
                     1,
                 )
             })?,
-            Err(why) if why.kind() != io::ErrorKind::NotFound => return Err(failed("read", &beside, &why)),
+            Err(error) if error.kind() != io::ErrorKind::NotFound => {
+                return Err(io_error("read", &cursor_path, &error));
+            }
             Err(_) if file.metadata().is_ok_and(|found| found.len() == 0) => {
                 let from = from.unwrap_or(1);
                 let cursor = Cursor { source, from, next: from, bytes: 0, tail: String::new() };
-                let mut new = FeedFile { path: path.to_owned(), file, cursor, kept: (Instant::now(), from) };
-                new.keep()?;
-                return new.append(head, from).map(|()| new);
+                let mut new =
+                    FeedFile { path: path.to_owned(), file, cursor, last_sync: (Instant::now(), from) };
+                new.sync()?;
+                return new.append(headings, from).map(|()| new);
             }
-            Err(_) => return Err(crate::files::exists(path).because(tr!("there is no {}", beside.display()))),
+            Err(_) => {
+                return Err(
+                    crate::files::already_exists(path).because(tr!("there is no {}", cursor_path.display()))
+                );
+            }
         };
         let next = cursor.next;
-        if let Some(restore) = Restore::of(&source.cluster).filter(|restore| restore.has_lost(next)) {
-            return Err(restored(restore.to).next(tr!("another --out, with --from {next}", restore.to + 1)));
+        if let Some(restore) = Restore::of(&source.cluster).filter(|restore| restore.has_rolled_back(next)) {
+            return Err(
+                restored_error(restore.to).next(tr!("another --out, with --from {next}", restore.to + 1))
+            );
         }
         if cursor.source != source {
-            return Err(refused(
+            return Err(cannot_continue(
                 tr!("it has another format, or is from another cluster or certificate"),
                 next,
             ));
@@ -103,12 +116,12 @@ impl FeedFile {
                 .next(tr!("leave out --from")));
         }
         if tail(&file, cursor.bytes).ok().as_ref() != Some(&cursor.tail) {
-            return Err(refused(tr!("it was changed, moved or cut off"), next));
+            return Err(cannot_continue(tr!("it was changed, moved or cut off"), next));
         }
-        file.set_len(cursor.bytes).map_err(|why| unwritten(path, &why))?;
-        let head = if cursor.bytes == 0 { head } else { "" };
-        let mut old = FeedFile { path: path.to_owned(), file, cursor, kept: (Instant::now(), next) };
-        old.append(head, next).map(|()| old)
+        file.set_len(cursor.bytes).map_err(|error| write_error(path, &error))?;
+        let headings = if cursor.bytes == 0 { headings } else { "" };
+        let mut old = FeedFile { path: path.to_owned(), file, cursor, last_sync: (Instant::now(), next) };
+        old.append(headings, next).map(|()| old)
     }
 
     /// The log index at which the file goes on.
@@ -120,20 +133,20 @@ impl FeedFile {
     pub fn append(&mut self, lines: &str, next: u64) -> Result<(), CliError> {
         self.file
             .write_all_at(lines.as_bytes(), self.cursor.bytes)
-            .map_err(|why| unwritten(&self.path, &why))?;
+            .map_err(|error| write_error(&self.path, &error))?;
         self.cursor.bytes = self.cursor.bytes + lines.len() as u64;
         self.cursor.next = next;
-        let (at, kept) = self.kept;
-        if next > kept && at.elapsed() >= SYNC_INTERVAL { self.keep() } else { Ok(()) }
+        let (at, last_sync) = self.last_sync;
+        if next > last_sync && at.elapsed() >= SYNC_INTERVAL { self.sync() } else { Ok(()) }
     }
 
     /// Syncs the file, and then moves the cursor.
-    pub fn keep(&mut self) -> Result<(), CliError> {
+    pub fn sync(&mut self) -> Result<(), CliError> {
         let tail = self.file.sync_data().and_then(|()| tail(&self.file, self.cursor.bytes));
-        self.cursor.tail = tail.map_err(|why| unwritten(&self.path, &why))?;
+        self.cursor.tail = tail.map_err(|error| write_error(&self.path, &error))?;
         let text = serde_json::to_string(&self.cursor).expect("it has numbers and texts") + "\n";
-        self.kept = (Instant::now(), self.cursor.next);
-        replace(&with_ending(&self.path, ".cursor"), &text)
+        self.last_sync = (Instant::now(), self.cursor.next);
+        replace(&with_suffix(&self.path, ".cursor"), &text)
     }
 }
 

@@ -2,8 +2,8 @@
 
 use crate::cli_error::{CliError, Exit};
 use crate::language::{hint, reason};
-use crate::remote::connect::{Nodes, reach};
-use crate::remote::scope::{Scope, present};
+use crate::remote::connect::{Nodes, connect};
+use crate::remote::scope::{Scope, current_index};
 use crate::show;
 use client::trust::Purpose;
 use client::v1::event::Kind;
@@ -18,14 +18,14 @@ use std::time::{Duration, Instant, SystemTime};
 use uuid::Uuid;
 
 /// The most queries of a batch that are under way.
-const QUERIES_MAX: usize = 32;
+const MAX_CONCURRENT_QUERIES: usize = 32;
 /// The most rows for which each person is looked up. For more, the list of accounts says who may be known.
-const LOOKED_UP_MAX: u64 = 10_000;
+const MAX_ROWS_WITHOUT_FILTER: u64 = 10_000;
 /// The size of the filter of known persons, in bits: 32 MiB. With ten million, it errs for one person in 190.
 const FILTER_BITS: u64 = 1 << 28;
 
 /// The place of a row in its batch, and the answer to its call.
-pub type PlacedAnswer = (usize, Result<Receipt, Refused>);
+pub type IndexedAnswer = (usize, Result<Receipt, Refused>);
 
 pub struct Agency {
     client: Client,
@@ -39,16 +39,16 @@ pub struct Agency {
     time: (SystemTime, Instant),
     deadline: Duration,
     /// The highest log index of an answer.
-    seen: Cell<u64>,
+    last_index: Cell<u64>,
     /// A Bloom filter of the persons whom the ledger may know. None stands for all.
-    known: Option<Vec<u8>>,
+    known_persons: Option<Vec<u8>>,
 }
 
 impl Agency {
     pub async fn connect(nodes: &Nodes, scope: Scope, deadline: Duration) -> Result<Agency, CliError> {
-        let node = reach(nodes, Purpose::Caller(scope.caller())).await?;
+        let node = connect(nodes, Purpose::Caller(scope.caller())).await?;
         let info =
-            node.cluster().server_info(v1::ServerInfoRequest {}).await.map_err(node.refused("load"))?;
+            node.cluster().server_info(v1::ServerInfoRequest {}).await.map_err(node.call_error("load"))?;
         let v1::ServerInfoResponse { cluster, time, .. } = info.into_inner();
         let time = (
             time.and_then(|time| SystemTime::try_from(time).ok()).unwrap_or_else(time_of_day),
@@ -57,7 +57,7 @@ impl Agency {
         let client = nodes.client()?.acting_as(scope.caller()).within(deadline).attempting(deadline / 4);
         let Read { value: province, index, .. } = client.province(scope.province()).await?;
         let is_outside = province.accounts_outside;
-        let seen = Cell::new(index);
+        let last_index = Cell::new(index);
         Ok(Agency {
             client,
             scope,
@@ -66,59 +66,60 @@ impl Agency {
             allow_credited: false,
             time,
             deadline,
-            seen,
-            known: None,
+            last_index,
+            known_persons: None,
         })
     }
 
     /// A log index that was decided before now.
-    pub fn seen(&self) -> u64 {
-        self.seen.get()
+    pub fn last_index(&self) -> u64 {
+        self.last_index.get()
     }
 
     /// A client that reads everything that this load has done.
     pub fn reader(&self) -> Client {
-        self.client.reading(Consistency::AtLeast(self.seen()))
+        self.client.reading(Consistency::AtLeast(self.last_index()))
     }
 
     /// Notes the owners of some accounts, so that a load of many rows need not look up the others.
-    pub async fn list_known(
+    pub async fn load_known_persons(
         &mut self,
         rows: u64,
-        counts: impl Fn(&v1::AccountRow) -> bool,
+        include: impl Fn(&v1::AccountRow) -> bool,
     ) -> Result<(), CliError> {
-        if rows <= LOOKED_UP_MAX {
+        if rows <= MAX_ROWS_WITHOUT_FILTER {
             return Ok(());
         }
         let mut filter = vec![0_u8; (FILTER_BITS / 8) as usize];
         let mut list = self.client.accounts(self.scope.keeper()).await?;
         while let Some(accounts) = list.next().await? {
-            let persons = accounts.iter().filter(|row| counts(row)).filter_map(|row| row.person.parse().ok());
-            persons.flat_map(places).for_each(|(byte, bit)| filter[byte] |= bit);
+            let persons =
+                accounts.iter().filter(|row| include(row)).filter_map(|row| row.person.parse().ok());
+            persons.flat_map(filter_bits).for_each(|(byte, bit)| filter[byte] |= bit);
         }
-        self.known = Some(filter);
+        self.known_persons = Some(filter);
         Ok(())
     }
 
-    /// False if the person was not among those of [`Agency::list_known`].
+    /// False if the person was not among those of [`Agency::load_known_persons`].
     pub fn may_know(&self, person: Uuid) -> bool {
-        self.known
+        self.known_persons
             .as_ref()
-            .is_none_or(|filter| places(person).iter().all(|(byte, bit)| filter[*byte] & bit != 0))
+            .is_none_or(|filter| filter_bits(person).iter().all(|(byte, bit)| filter[*byte] & bit != 0))
     }
 
     /// A person. None if the ledger has none that this agency may see.
     pub async fn person(&self, person: Uuid) -> Result<Option<v1::Person>, CliError> {
-        found(self.reader().person(person).await)
+        optional(self.reader().person(person).await)
     }
 
     /// The entry that has a reference in an area.
     pub async fn booking(&self, area: &str, reference: &str) -> Result<Option<v1::Booking>, CliError> {
-        found(self.reader().booking(area, reference).await)
+        optional(self.reader().booking(area, reference).await)
     }
 
     /// True if a call would be refused, because its reference was used.
-    pub async fn is_used(&self, call: Call) -> Result<bool, CliError> {
+    pub async fn is_reference_used(&self, call: Call) -> Result<bool, CliError> {
         let outcome = self.reader().forecast(&self.prepare(call)).await?.value;
         Ok(matches!(outcome, Outcome::Refused(refused) if refused.reason == client::Reason::ReferenceUsed))
     }
@@ -131,9 +132,9 @@ impl Agency {
     }
 
     /// Sends the calls of some rows in their order. Returns the answer for each of these places.
-    pub async fn submit(&self, calls: Vec<(usize, Call)>) -> Result<Vec<PlacedAnswer>, CliError> {
-        let prepare = |(place, call)| (place, self.prepare(call));
-        let (places, batch): (Vec<usize>, Vec<Prepared>) = calls.into_iter().map(prepare).unzip();
+    pub async fn submit(&self, calls: Vec<(usize, Call)>) -> Result<Vec<IndexedAnswer>, CliError> {
+        let prepare = |(row, call)| (row, self.prepare(call));
+        let (indexes, batch): (Vec<usize>, Vec<Prepared>) = calls.into_iter().map(prepare).unzip();
         let answers = self.client.submit_batch(&batch).await.into_iter().map(|outcome| {
             let answer = match outcome? {
                 Outcome::Done(receipt) | Outcome::Reversed { receipt, .. } => Ok(receipt),
@@ -149,10 +150,10 @@ impl Agency {
                 }
             };
             let index = answer.as_ref().map_or_else(|refused| refused.index, |receipt| receipt.index);
-            self.seen.set(self.seen().max(index));
+            self.last_index.set(self.last_index().max(index));
             Ok(answer)
         });
-        places.into_iter().zip(answers).map(|(place, answer)| Ok((place, answer?))).collect()
+        indexes.into_iter().zip(answers).map(|(row, answer)| Ok((row, answer?))).collect()
     }
 
     /// Those of some persons and relations for which this agency has loaded nothing behind a log index. The journal
@@ -165,10 +166,10 @@ impl Agency {
         if ids.is_empty() {
             return Ok(ids);
         }
-        let last = present(&self.client).await?;
+        let last = current_index(&self.client).await?;
         let mut watch = self.client.watch(index + 1);
         while !ids.is_empty() {
-            let before = watch.next_index();
+            let previous_index = watch.next_index();
             let entry = match tokio::time::timeout(self.deadline, watch.next_until(last)).await {
                 Ok(Ok(Some(entry))) => entry,
                 Ok(Ok(None)) => break,
@@ -179,7 +180,7 @@ impl Agency {
                     break;
                 }
                 Ok(Err(error)) => return Err(error.into()),
-                Err(_) if watch.next_index() > before => continue,
+                Err(_) if watch.next_index() > previous_index => continue,
                 Err(_) => {
                     return Err(CliError::new(
                         Exit::Unreachable,
@@ -206,7 +207,7 @@ impl Agency {
 }
 
 /// The two bytes of a person in the filter, each with its bit.
-fn places(person: Uuid) -> [(usize, u8); 2] {
+fn filter_bits(person: Uuid) -> [(usize, u8); 2] {
     let mut hasher = DefaultHasher::new();
     person.hash(&mut hasher);
     let hash = hasher.finish();
@@ -214,7 +215,7 @@ fn places(person: Uuid) -> [(usize, u8); 2] {
 }
 
 /// The record of an answer, if there is one.
-pub fn found<T>(answer: Result<Read<T>, Error>) -> Result<Option<T>, CliError> {
+pub fn optional<T>(answer: Result<Read<T>, Error>) -> Result<Option<T>, CliError> {
     match answer {
         Ok(read) => Ok(Some(read.value)),
         Err(Error::Absent { .. }) => Ok(None),
@@ -223,13 +224,13 @@ pub fn found<T>(answer: Result<Read<T>, Error>) -> Result<Option<T>, CliError> {
 }
 
 /// The results of queries, in their order. Several are under way at a time.
-pub async fn each<T>(
+pub async fn run_concurrently<T>(
     queries: impl IntoIterator<Item = impl Future<Output = Result<T, CliError>>>,
 ) -> Result<Vec<T>, CliError> {
-    stream::iter(queries).buffered(QUERIES_MAX).try_collect().await
+    stream::iter(queries).buffered(MAX_CONCURRENT_QUERIES).try_collect().await
 }
 
 /// A refusal in the words of the catalogue.
-pub fn explained(refused: &Refused) -> String {
+pub fn describe_refusal(refused: &Refused) -> String {
     format!("{} ({})", reason(refused.reason), refused.text().name.trim_start_matches("REASON_"))
 }

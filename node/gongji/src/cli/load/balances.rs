@@ -1,6 +1,6 @@
 //! A row of balances: a credit whose reference follows from the person.
 
-use super::agency::{Agency, each, explained};
+use super::agency::{Agency, describe_refusal, run_concurrently};
 use super::row::{LoadRow, Verdict};
 use crate::book::BookRows;
 use crate::book::cells::PERSON;
@@ -18,14 +18,14 @@ pub struct BalanceRow {
 
 impl LoadRow for BalanceRow {
     const NAME: &str = "balances";
-    const TABLES: &[&[&str]] =
+    const LAYOUTS: &[&[&str]] =
         &[&["certno", "balance"], &["person", "balance"], &["certno", "amount"], &["person", "amount"]];
-    const AMOUNTS: &[&str] = &["balance", "amount"];
-    const IN_FLIGHT: usize = 4;
+    const AMOUNT_COLUMNS: &[&str] = &["balance", "amount"];
+    const MAX_BATCHES_IN_FLIGHT: usize = 4;
 
     fn read(rows: &BookRows) -> Result<BalanceRow, String> {
-        let column = rows.first_of(Self::AMOUNTS).expect("each table has one");
-        Ok(BalanceRow { person: rows.person(PERSON)?, fen: rows.money(column)? })
+        let column = rows.first_of(Self::AMOUNT_COLUMNS).expect("each table has one");
+        Ok(BalanceRow { person: rows.person(PERSON)?, fen: rows.non_negative_fen(column)? })
     }
 
     fn key(&self) -> u128 {
@@ -33,7 +33,7 @@ impl LoadRow for BalanceRow {
     }
 
     fn loaded_before(fen: i64) -> Verdict {
-        if fen == 0 { Verdict::Zero } else { Verdict::There(String::new()) }
+        if fen == 0 { Verdict::Zero } else { Verdict::AlreadyPresent(String::new()) }
     }
 
     async fn prepare(agency: &mut Agency, rows: u64) -> Result<(), CliError> {
@@ -46,31 +46,36 @@ impl LoadRow for BalanceRow {
                 .because(tr!("the ledger gets no balances from it, only the money that is frozen for quotas"))
                 .next("gongji load bindings --help"));
         }
-        agency.list_known(rows, |account| yuan::parse(&account.credited) != Some(0)).await
+        agency.load_known_persons(rows, |account| yuan::parse(&account.credited) != Some(0)).await
     }
 
     async fn load(agency: &Agency, rows: &[BalanceRow]) -> Result<Vec<Verdict>, CliError> {
-        let looks = rows.iter().map(|row| row.known(agency, agency.may_know(row.person)));
-        let mut verdicts = each(looks).await?;
-        let open = rows.iter().enumerate().filter(|(place, _)| verdicts[*place].is_none());
-        let mut booked = Vec::new();
-        for (place, answer) in agency.submit(open.map(|(place, row)| (place, row.credit())).collect()).await?
+        let lookups = rows.iter().map(|row| row.verdict_from_ledger(agency, agency.may_know(row.person)));
+        let mut verdicts = run_concurrently(lookups).await?;
+        let pending = rows.iter().enumerate().filter(|(index, _)| verdicts[*index].is_none());
+        let mut already_booked = Vec::new();
+        for (index, answer) in
+            agency.submit(pending.map(|(index, row)| (index, row.credit())).collect()).await?
         {
-            verdicts[place] = Some(match answer {
+            verdicts[index] = Some(match answer {
                 Ok(_) => Verdict::Loaded,
                 Err(refused) if refused.reason == Reason::NotPermitted => Verdict::Rejected(tr!(
                     "the ledger has no such person in {}: load the persons first, with the same key",
                     agency.scope.0
                 )),
                 Err(refused) => {
-                    booked.extend((refused.reason == Reason::ReferenceUsed).then_some(place));
-                    Verdict::Rejected(explained(&refused))
+                    already_booked.extend((refused.reason == Reason::ReferenceUsed).then_some(index));
+                    Verdict::Rejected(describe_refusal(&refused))
                 }
             });
         }
-        let found = each(booked.iter().map(|place| rows[*place].known(agency, true))).await?;
-        for (place, verdict) in booked.into_iter().zip(found).filter(|(_, verdict)| verdict.is_some()) {
-            verdicts[place] = verdict;
+        let found = run_concurrently(
+            already_booked.iter().map(|index| rows[*index].verdict_from_ledger(agency, true)),
+        )
+        .await?;
+        for (index, verdict) in already_booked.into_iter().zip(found).filter(|(_, verdict)| verdict.is_some())
+        {
+            verdicts[index] = verdict;
         }
         Ok(verdicts.into_iter().map(|verdict| verdict.expect("it was answered")).collect())
     }
@@ -93,26 +98,34 @@ impl BalanceRow {
     }
 
     /// The verdict, if the row must not be sent. `look` is true if the account may have had credits.
-    async fn known(&self, agency: &Agency, look: bool) -> Result<Option<Verdict>, CliError> {
+    async fn verdict_from_ledger(
+        &self,
+        agency: &Agency,
+        may_have_credits: bool,
+    ) -> Result<Option<Verdict>, CliError> {
         let zero = (self.fen == 0).then_some(Verdict::Zero);
-        let person = if look { agency.person(self.person).await? } else { None };
+        let person = if may_have_credits { agency.person(self.person).await? } else { None };
         let account = person.and_then(|person| person.account);
         let is_credited = |account: &v1::Account| yuan::parse(&account.credited) != Some(0);
-        let Some(account) = account.filter(|account| agency.scope.has(&account.area) && is_credited(account))
+        let Some(account) =
+            account.filter(|account| agency.scope.contains(&account.area) && is_credited(account))
         else {
             return Ok(zero);
         };
         let mut booking = agency.booking(&account.area, &self.reference()).await?;
-        if booking.is_none() && agency.is_used(self.credit()).await? {
+        if booking.is_none() && agency.is_reference_used(self.credit()).await? {
             // The person has moved within the province.
-            let others = areas().map(|(area, _)| area).filter(|area| agency.scope.has(area));
+            let others = areas().map(|(area, _)| area).filter(|area| agency.scope.contains(area));
             let reference = self.reference();
-            booking =
-                each(others.map(|area| agency.booking(area, &reference))).await?.into_iter().flatten().next();
+            booking = run_concurrently(others.map(|area| agency.booking(area, &reference)))
+                .await?
+                .into_iter()
+                .flatten()
+                .next();
         }
         Ok(match booking.filter(|booking| booking.person == self.person.to_string()) {
             Some(booking) if yuan::parse(&booking.amount) == Some(self.fen.into()) => {
-                Some(Verdict::There(booking.person))
+                Some(Verdict::AlreadyPresent(booking.person))
             }
             Some(booking) => Some(Verdict::Rejected(tr!(
                 "the person has another opening balance in the ledger: {} yuan. Book the difference as a correction",

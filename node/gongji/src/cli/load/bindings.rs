@@ -1,6 +1,6 @@
 //! A row of bindings: a relation, and then its quota if it has one.
 
-use super::agency::{Agency, each, explained, found};
+use super::agency::{Agency, describe_refusal, optional, run_concurrently};
 use super::row::{LoadRow, Verdict};
 use crate::book::BookRows;
 use crate::book::cells::{BENEFICIARY, DONOR, YES_OR_NO};
@@ -44,7 +44,7 @@ pub struct BindingRow {
 }
 
 /// A relation that the ledger has.
-struct Bound {
+struct ImportedRelation {
     relation: String,
     /// True if it was imported just now.
     is_new: bool,
@@ -52,27 +52,30 @@ struct Bound {
 
 impl LoadRow for BindingRow {
     const NAME: &str = "bindings";
-    const TABLES: &[&[&str]] = &[
+    const LAYOUTS: &[&[&str]] = &[
         &["donor_certno", "beneficiary_certno", "kinship", "since"],
         &["donor", "beneficiary", "kinship", "since"],
         &["donor", "beneficiary_certno", "kinship", "since"],
         &["donor_certno", "beneficiary", "kinship", "since"],
     ];
-    const AMOUNTS: &[&str] = &["quota", "frozen", "amount"];
+    const AMOUNT_COLUMNS: &[&str] = &["quota", "frozen", "amount"];
     // The order of a beneficiary's relations is the order in which they pay.
-    const IN_FLIGHT: usize = 1;
+    const MAX_BATCHES_IN_FLIGHT: usize = 1;
 
     fn read(rows: &BookRows) -> Result<BindingRow, String> {
         let donor = rows.person(DONOR)?;
         let beneficiary = rows.person(BENEFICIARY)?;
         let kinship =
             rows.word("kinship", || tr!("the kinship in words, such as spouse, parent or child"), KINSHIPS)?;
-        let since = rows.value("since", || tr!("a day with the year first, such as 2025-03-01"), day)?;
-        let given = |name: Option<&str>| {
-            name.filter(|name| !rows.text(name).is_empty()).map(|name| rows.money(name)).transpose()
+        let since =
+            rows.value("since", || tr!("a day with the year first, such as 2025-03-01"), parse_day)?;
+        let optional_amount = |name: Option<&str>| {
+            name.filter(|name| !rows.text(name).is_empty())
+                .map(|name| rows.non_negative_fen(name))
+                .transpose()
         };
-        let quota = given(rows.first_of(Self::AMOUNTS))?.unwrap_or_default();
-        let limit = |name| Ok::<_, String>(given(Some(name))?.map(|fen| yuan::text(fen.into())));
+        let quota = optional_amount(rows.first_of(Self::AMOUNT_COLUMNS))?.unwrap_or_default();
+        let limit = |name| Ok::<_, String>(optional_amount(Some(name))?.map(|fen| yuan::text(fen.into())));
         let limits = v1::DirectLimits { payment_max: limit("payment_max")?, month_max: limit("month_max")? };
         let direct = rows.word("direct", || tr!("yes or no"), YES_OR_NO)?;
         if direct && quota > 0 || !direct && limits != v1::DirectLimits::default() {
@@ -80,10 +83,10 @@ impl LoadRow for BindingRow {
         }
         let freeze = if quota > 0 { rows.text("freeze") } else { String::new() };
         if !freeze.is_empty() {
-            let forms = || tr!("a text of 1 to 64 letters, digits and -_./: that is no identity number");
-            let is_whole = rows.is_whole("freeze");
-            rows.value("freeze", forms, |text| {
-                node::wire::reference_from_proto("", text).ok().filter(|_| is_whole)
+            let expected = || tr!("a text of 1 to 64 letters, digits and -_./: that is no identity number");
+            let is_intact = rows.is_intact("freeze");
+            rows.value("freeze", expected, |text| {
+                node::wire::reference_from_proto("", text).ok().filter(|_| is_intact)
             })?;
         }
         Ok(BindingRow { donor, beneficiary, kinship, since, direct: direct.then_some(limits), quota, freeze })
@@ -99,41 +102,44 @@ impl LoadRow for BindingRow {
     }
 
     async fn load(agency: &Agency, rows: &[BindingRow]) -> Result<Vec<Verdict>, CliError> {
-        let mut verdicts = each(rows.iter().map(|row| row.barred(agency))).await?;
-        let open = rows.iter().enumerate().filter(|(place, _)| verdicts[*place].is_none());
-        let answers = agency.submit(open.map(|(place, row)| (place, row.import())).collect()).await?;
-        let relations = answers.into_iter().map(|(place, answer)| async move {
-            let bound = match answer {
-                Ok(receipt) => {
-                    Ok(Bound { relation: receipt.relation().unwrap_or_default().to_owned(), is_new: true })
-                }
-                Err(refused) => rows[place].standing(agency, &refused).await?,
+        let mut verdicts = run_concurrently(rows.iter().map(|row| row.rejection(agency))).await?;
+        let pending = rows.iter().enumerate().filter(|(index, _)| verdicts[*index].is_none());
+        let answers = agency.submit(pending.map(|(index, row)| (index, row.import())).collect()).await?;
+        let relations = answers.into_iter().map(|(index, answer)| async move {
+            let imported = match answer {
+                Ok(receipt) => Ok(ImportedRelation {
+                    relation: receipt.relation().unwrap_or_default().to_owned(),
+                    is_new: true,
+                }),
+                Err(refused) => rows[index].existing_relation(agency, &refused).await?,
             };
-            Ok((place, bound))
+            Ok((index, imported))
         });
         let mut quotas = Vec::new();
         let mut waiting = Vec::new();
-        for (place, bound) in each(relations).await? {
-            match bound {
-                Ok(bound) if rows[place].quota > 0 => {
-                    quotas.push((place, rows[place].funding(&bound.relation)));
-                    waiting.push(bound.relation);
+        for (index, imported) in run_concurrently(relations).await? {
+            match imported {
+                Ok(imported) if rows[index].quota > 0 => {
+                    quotas.push((index, rows[index].funding(&imported.relation)));
+                    waiting.push(imported.relation);
                 }
-                Ok(Bound { is_new: true, .. }) => verdicts[place] = Some(Verdict::Loaded),
-                Ok(Bound { relation, .. }) => verdicts[place] = Some(Verdict::There(relation)),
-                Err(reason) => verdicts[place] = Some(Verdict::Rejected(reason)),
+                Ok(ImportedRelation { is_new: true, .. }) => verdicts[index] = Some(Verdict::Loaded),
+                Ok(ImportedRelation { relation, .. }) => {
+                    verdicts[index] = Some(Verdict::AlreadyPresent(relation))
+                }
+                Err(reason) => verdicts[index] = Some(Verdict::Rejected(reason)),
             }
         }
         let answers = agency.submit(quotas).await?.into_iter().zip(waiting);
-        let ended = answers.map(|((place, answer), relation)| async move {
+        let verdicts_of_quotas = answers.map(|((index, answer), relation)| async move {
             let verdict = match answer {
                 Ok(_) => Verdict::Loaded,
-                Err(refused) => rows[place].unfunded(agency, relation, &refused).await?,
+                Err(refused) => rows[index].refused_quota_verdict(agency, relation, &refused).await?,
             };
-            Ok((place, verdict))
+            Ok((index, verdict))
         });
-        for (place, verdict) in each(ended).await? {
-            verdicts[place] = Some(verdict);
+        for (index, verdict) in run_concurrently(verdicts_of_quotas).await? {
+            verdicts[index] = Some(verdict);
         }
         Ok(verdicts.into_iter().map(|verdict| verdict.expect("it was answered")).collect())
     }
@@ -141,7 +147,7 @@ impl LoadRow for BindingRow {
 
 impl BindingRow {
     /// The verdict on a row whose quota cannot be loaded. Its relation is not sent either.
-    async fn barred(&self, agency: &Agency) -> Result<Option<Verdict>, CliError> {
+    async fn rejection(&self, agency: &Agency) -> Result<Option<Verdict>, CliError> {
         let is_released = |grant: &v1::Grant| grant.state() == v1::RelationState::Released;
         let reason = match (agency.is_outside, self.freeze.is_empty()) {
             _ if self.quota == 0 => return Ok(None),
@@ -194,10 +200,14 @@ impl BindingRow {
     }
 
     /// The relation for which the import was refused, if it is that of the row. Otherwise, the reason of the reject.
-    async fn standing(&self, agency: &Agency, refused: &Refused) -> Result<Result<Bound, String>, CliError> {
-        let standing = match (refused.reason, refused.hint.as_ref().and_then(|hint| hint.kind.as_ref())) {
+    async fn existing_relation(
+        &self,
+        agency: &Agency,
+        refused: &Refused,
+    ) -> Result<Result<ImportedRelation, String>, CliError> {
+        let existing = match (refused.reason, refused.hint.as_ref().and_then(|hint| hint.kind.as_ref())) {
             (Reason::RelationExists, Some(Kind::Earlier(earlier))) if !earlier.ids.is_empty() => {
-                found(agency.reader().relation(&earlier.ids[0]).await)?
+                optional(agency.reader().relation(&earlier.ids[0]).await)?
             }
             (Reason::NotPermitted, _) => {
                 let scope = &agency.scope.0;
@@ -213,14 +223,14 @@ impl BindingRow {
             }
             _ => None,
         };
-        let Some(standing) = standing else { return Ok(Err(explained(refused))) };
+        let Some(existing) = existing else { return Ok(Err(describe_refusal(refused))) };
         // A relation that the parties have made in the ledger has no such day.
-        let is_same = standing.state() == v1::RelationState::Active
-            && standing.kinship() == self.kinship
-            && (standing.since.is_empty() || standing.since == self.since)
-            && standing.direct.map(|direct| direct.limits.unwrap_or_default()) == self.direct;
+        let is_same = existing.state() == v1::RelationState::Active
+            && existing.kinship() == self.kinship
+            && (existing.since.is_empty() || existing.since == self.since)
+            && existing.direct.map(|direct| direct.limits.unwrap_or_default()) == self.direct;
         Ok(match is_same {
-            true => Ok(Bound { relation: standing.relation, is_new: false }),
+            true => Ok(ImportedRelation { relation: existing.relation, is_new: false }),
             false => {
                 Err(tr!("the two have a relation in the ledger with another kinship, day, kind or state"))
             }
@@ -228,7 +238,7 @@ impl BindingRow {
     }
 
     /// The verdict on a row whose quota was refused.
-    async fn unfunded(
+    async fn refused_quota_verdict(
         &self,
         agency: &Agency,
         relation: String,
@@ -237,18 +247,18 @@ impl BindingRow {
         // An earlier copy of the row is refused for its reference, if it has one.
         let repeated = if self.freeze.is_empty() { Reason::QuotaImported } else { Reason::ReferenceUsed };
         if refused.reason == repeated {
-            let is_it = |grant: &v1::Grant| {
+            let is_same_grant = |grant: &v1::Grant| {
                 grant.relation == relation && yuan::parse(&grant.amount) == Some(self.quota.into())
             };
-            if self.grants(agency).await?.iter().any(is_it) && self.owns_freeze(agency).await? {
-                return Ok(Verdict::There(relation));
+            if self.grants(agency).await?.iter().any(is_same_grant) && self.owns_freeze(agency).await? {
+                return Ok(Verdict::AlreadyPresent(relation));
             }
         }
-        let why = match refused.reason {
+        let cause = match refused.reason {
             Reason::QuotaImported => tr!("its quota was imported before, with another amount or freeze"),
-            _ => explained(refused),
+            _ => describe_refusal(refused),
         };
-        Ok(Verdict::Partly(tr!("the relation is in the ledger, but not this quota: {}", why)))
+        Ok(Verdict::PartlyLoaded(tr!("the relation is in the ledger, but not this quota: {}", cause)))
     }
 
     /// True unless the row's freeze has funded something else.
@@ -267,11 +277,11 @@ impl BindingRow {
 }
 
 /// A day, also as databases write it: with a time, or as eight digits.
-fn day(cell: &str) -> Option<String> {
+fn parse_day(cell: &str) -> Option<String> {
     let date = cell.split([' ', 'T']).next().unwrap_or_default();
     let is_digits = matches!(date.len(), 8 | 14) && date.bytes().all(|byte| byte.is_ascii_digit());
     match is_digits {
-        true => text::day(&format!("{}-{}-{}", &date[..4], &date[4..6], &date[6..8])),
-        false => text::day(cell).or_else(|| text::day(date)),
+        true => text::parse_day(&format!("{}-{}-{}", &date[..4], &date[4..6], &date[6..8])),
+        false => text::parse_day(cell).or_else(|| text::parse_day(date)),
     }
 }

@@ -1,6 +1,6 @@
 //! A row of persons: an enrolment, and then the status if it is not normal.
 
-use super::agency::{Agency, each, explained};
+use super::agency::{Agency, describe_refusal, run_concurrently};
 use super::row::{LoadRow, Verdict};
 use crate::book::BookRows;
 use crate::book::cells::{PERSON, YES_OR_NO};
@@ -42,24 +42,25 @@ enum Step {
     Enrol,
     /// The status is missing. True if the enrolment was done just now.
     SetStatus(bool),
-    Ended(Verdict),
+    Finished(Verdict),
 }
 
 impl LoadRow for PersonRow {
     const NAME: &str = "persons";
-    const TABLES: &[&[&str]] = &[&["certno", "insurance", "area"], &["person", "insurance", "area"]];
-    const AMOUNTS: &[&str] = &[];
-    const IN_FLIGHT: usize = 4;
+    const LAYOUTS: &[&[&str]] = &[&["certno", "insurance", "area"], &["person", "insurance", "area"]];
+    const AMOUNT_COLUMNS: &[&str] = &[];
+    const MAX_BATCHES_IN_FLIGHT: usize = 4;
 
     fn read(rows: &BookRows) -> Result<PersonRow, String> {
         let person = rows.person(PERSON)?;
         let insurance =
             rows.word("insurance", || tr!("310 for employees, or 390 for residents"), INSURANCES)?;
-        let area = rows.value("area", || tr!("the six digits of a pooling area, such as 320500"), area)?;
+        let area =
+            rows.value("area", || tr!("the six digits of a pooling area, such as 320500"), parse_area)?;
         let status = || rows.word("status", || tr!("normal, stopped, arrears or frozen"), STATUSES);
         let status = rows.has("status").then(status).transpose()?;
         if status == Some(Status::Terminated) {
-            return Err(rows.wrong("status", &tr!("an insurance that has ended is not loaded")));
+            return Err(rows.cell_error("status", &tr!("an insurance that has ended is not loaded")));
         }
         let retired = match rows.first_of(&["retired", "psn_type"]) {
             Some("psn_type") => Some(is_retired(&rows.text("psn_type"))),
@@ -74,53 +75,55 @@ impl LoadRow for PersonRow {
     }
 
     async fn prepare(agency: &mut Agency, rows: u64) -> Result<(), CliError> {
-        agency.list_known(rows, |_| true).await
+        agency.load_known_persons(rows, |_| true).await
     }
 
     async fn load(agency: &Agency, rows: &[PersonRow]) -> Result<Vec<Verdict>, CliError> {
-        let mut steps = each(rows.iter().map(|row| row.first_step(agency))).await?;
-        let open = rows.iter().enumerate().filter(|(place, _)| matches!(steps[*place], Step::Enrol));
-        let mut known = Vec::new();
-        for (place, answer) in
-            agency.submit(open.map(|(place, row)| (place, row.enrolment())).collect()).await?
+        let mut steps = run_concurrently(rows.iter().map(|row| row.first_step(agency))).await?;
+        let pending = rows.iter().enumerate().filter(|(index, _)| matches!(steps[*index], Step::Enrol));
+        let mut already_enrolled = Vec::new();
+        for (index, answer) in
+            agency.submit(pending.map(|(index, row)| (index, row.enrolment())).collect()).await?
         {
             match answer {
-                Ok(_) if rows[place].is_normal() => steps[place] = Step::Ended(Verdict::Loaded),
-                Ok(_) => steps[place] = Step::SetStatus(true),
-                Err(refused) if refused.reason == Reason::PersonEnrolled => known.push(place),
+                Ok(_) if rows[index].is_normal() => steps[index] = Step::Finished(Verdict::Loaded),
+                Ok(_) => steps[index] = Step::SetStatus(true),
+                Err(refused) if refused.reason == Reason::PersonEnrolled => already_enrolled.push(index),
                 Err(refused) if refused.reason == Reason::TransferNeeded => {
-                    steps[place] = rejected(tr!(
+                    steps[index] = rejected(tr!(
                         "the person's account has money in another area: it must be transferred, or debited there"
                     ));
                 }
-                Err(refused) => steps[place] = rejected(explained(&refused)),
+                Err(refused) => steps[index] = rejected(describe_refusal(&refused)),
             }
         }
-        let persons = each(known.iter().map(|place| agency.person(rows[*place].person))).await?;
-        for (place, person) in known.into_iter().zip(persons) {
-            steps[place] = match person.filter(|person| person.area == rows[place].area) {
-                Some(person) => rows[place].compared(&person),
+        let persons =
+            run_concurrently(already_enrolled.iter().map(|index| agency.person(rows[*index].person))).await?;
+        for (index, person) in already_enrolled.into_iter().zip(persons) {
+            steps[index] = match person.filter(|person| person.area == rows[index].area) {
+                Some(person) => rows[index].step_for_enrolled(&person),
                 None => rejected(tr!("the person is insured in another area")),
             };
         }
-        let open = rows.iter().enumerate().filter(|(place, _)| matches!(steps[*place], Step::SetStatus(_)));
-        for (place, answer) in
-            agency.submit(open.map(|(place, row)| (place, row.setting())).collect()).await?
+        let pending =
+            rows.iter().enumerate().filter(|(index, _)| matches!(steps[*index], Step::SetStatus(_)));
+        for (index, answer) in
+            agency.submit(pending.map(|(index, row)| (index, row.status_change())).collect()).await?
         {
-            steps[place] = Step::Ended(match answer {
+            steps[index] = Step::Finished(match answer {
                 Ok(_) => Verdict::Loaded,
                 Err(refused) if refused.reason == Reason::StatusUnchanged => {
-                    Verdict::There(rows[place].person.to_string())
+                    Verdict::AlreadyPresent(rows[index].person.to_string())
                 }
-                Err(refused) if matches!(steps[place], Step::SetStatus(true)) => Verdict::Partly(tr!(
+                Err(refused) if matches!(steps[index], Step::SetStatus(true)) => Verdict::PartlyLoaded(tr!(
                     "the person is enrolled, but not with this status: {}",
-                    explained(&refused)
+                    describe_refusal(&refused)
                 )),
-                Err(refused) => Verdict::Rejected(explained(&refused)),
+                Err(refused) => Verdict::Rejected(describe_refusal(&refused)),
             });
         }
         let verdict =
-            |step| if let Step::Ended(verdict) = step { verdict } else { unreachable!("it was answered") };
+            |step| if let Step::Finished(verdict) = step { verdict } else { unreachable!("it was answered") };
         Ok(steps.into_iter().map(verdict).collect())
     }
 }
@@ -132,7 +135,7 @@ impl PersonRow {
 
     /// Looks up a person who may be known. An enrolment would change the insurance, and end the relations.
     async fn first_step(&self, agency: &Agency) -> Result<Step, CliError> {
-        if !agency.scope.has(&self.area) {
+        if !agency.scope.contains(&self.area) {
             return Ok(rejected(tr!("the area {} does not belong to {}", self.area, agency.scope.0)));
         }
         // Residents have no account, so the list of accounts lacks them.
@@ -141,14 +144,14 @@ impl PersonRow {
             return Ok(Step::Enrol);
         }
         Ok(match agency.person(self.person).await? {
-            Some(person) if person.area == self.area => self.compared(&person),
+            Some(person) if person.area == self.area => self.step_for_enrolled(&person),
             Some(_) if !self.is_normal() => rejected(tr!("the person is insured in another area")),
             _ => Step::Enrol,
         })
     }
 
     /// The step for a person whom the ledger has in the row's area.
-    fn compared(&self, person: &v1::Person) -> Step {
+    fn step_for_enrolled(&self, person: &v1::Person) -> Step {
         let status = person.status();
         if matches!(status, Status::Terminated | Status::Deceased) {
             rejected(tr!("in the ledger, the person's insurance has ended"))
@@ -157,7 +160,7 @@ impl PersonRow {
         } else if self.retired.is_some_and(|retired| retired != person.retired) {
             rejected(tr!("the ledger differs in whether the person is retired"))
         } else if self.status.is_none_or(|wanted| wanted == status) {
-            Step::Ended(Verdict::There(self.person.to_string()))
+            Step::Finished(Verdict::AlreadyPresent(self.person.to_string()))
         } else if status == Status::Normal {
             Step::SetStatus(false)
         } else {
@@ -172,18 +175,18 @@ impl PersonRow {
         Call::EnrolPerson(v1::EnrolPerson { person, insurance: self.insurance.into(), area, retired })
     }
 
-    fn setting(&self) -> Call {
+    fn status_change(&self) -> Call {
         let status = self.status.unwrap_or(Status::Normal).into();
         Call::SetInsuranceStatus(v1::SetInsuranceStatus { person: self.person.to_string(), status })
     }
 }
 
 fn rejected(reason: String) -> Step {
-    Step::Ended(Verdict::Rejected(reason))
+    Step::Finished(Verdict::Rejected(reason))
 }
 
 /// The code of an area, from the code or the name.
-fn area(text: &str) -> Option<String> {
+fn parse_area(text: &str) -> Option<String> {
     if node::wire::area_from_proto("", text).is_ok() {
         return Some(text.to_owned());
     }

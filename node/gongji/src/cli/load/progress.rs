@@ -3,7 +3,7 @@
 
 use super::row::LoadTally;
 use crate::cli_error::{CliError, Exit};
-use crate::files::{failed, replace, with_ending};
+use crate::files::{io_error, replace, with_suffix};
 use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
 use std::fs::File;
@@ -12,11 +12,11 @@ use std::path::{Path, PathBuf};
 
 /// The version of the file. It also stands for the size and the number of the batches that are under way.
 const VERSION: u32 = 1;
-const END: &str = "\"end\"\n";
+const END_LINE: &str = "\"end\"\n";
 
 /// The first line.
 #[derive(Debug, Deserialize, Serialize)]
-pub struct Beginning {
+pub struct LoadHeader {
     version: u32,
     /// The fingerprint of the table and of the key for persons.
     file: String,
@@ -29,13 +29,13 @@ pub struct Beginning {
     pub only: Option<Vec<u64>>,
 }
 
-impl Beginning {
-    pub fn new(file: String, cluster: String, scope: String, index: u64) -> Beginning {
-        Beginning { version: VERSION, file, cluster, scope, index, only: None }
+impl LoadHeader {
+    pub fn new(file: String, cluster: String, scope: String, index: u64) -> LoadHeader {
+        LoadHeader { version: VERSION, file, cluster, scope, index, only: None }
     }
 
     /// The reason why an earlier load cannot go on as this one.
-    fn differs_from(&self, earlier: &Beginning) -> Option<String> {
+    fn differs_from(&self, earlier: &LoadHeader) -> Option<String> {
         if self.file != earlier.file {
             Some(tr!("the file or the key for persons has changed since"))
         } else if self.cluster != earlier.cluster {
@@ -60,7 +60,7 @@ pub struct FinishedBatch {
 pub struct LoadProgress {
     path: PathBuf,
     file: File,
-    pub beginning: Beginning,
+    pub header: LoadHeader,
     pub tally: LoadTally,
     /// A log index before all transactions of the unfinished rows.
     pub index: u64,
@@ -73,20 +73,20 @@ impl LoadProgress {
     pub fn open(
         table: &Path,
         kind: &str,
-        mut now: Beginning,
+        mut header: LoadHeader,
         restart: bool,
-        obstacle: Option<CliError>,
+        start_error: Option<CliError>,
     ) -> Result<LoadProgress, CliError> {
-        let path = with_ending(table, &format!(".{kind}.load"));
+        let path = with_suffix(table, &format!(".{kind}.load"));
         if !restart && path.exists() {
-            let (mut record, earlier) = LoadRecord::open(&path)?;
+            let (mut reader, earlier) = ProgressReader::open(&path)?;
             let mut last = FinishedBatch { index: earlier.index, ..Default::default() };
             let mut rejected = Vec::new();
-            while let Some(batch) = record.batch()? {
+            while let Some(batch) = reader.batch()? {
                 rejected.extend(batch.rejects.iter().map(|(line, _)| *line));
                 last = batch;
             }
-            match (now.differs_from(&earlier), record.has_ended) {
+            match (header.differs_from(&earlier), reader.has_ended) {
                 (None, true) => {
                     let count = rejected.len();
                     let text = tr!(
@@ -94,64 +94,68 @@ impl LoadProgress {
                         count
                     );
                     eprintln!("{text}");
-                    now.only = Some(rejected);
+                    header.only = Some(rejected);
                 }
                 (Some(_), true) => {}
                 (None, false) => {
                     eprintln!("{}", tr!("going on with an earlier load, after {} rows", last.tally.rows()));
-                    return LoadProgress::at(path, record.bytes, earlier, &last, true);
+                    return LoadProgress::open_at(path, reader.bytes, earlier, &last, true);
                 }
-                (Some(why), false) => {
+                (Some(cause), false) => {
                     let what =
                         tr!("an earlier load of {} is not finished; nothing was sent", table.display());
-                    return Err(CliError::new(Exit::Differs, what).because(why).next(restart_hint()));
+                    return Err(CliError::new(Exit::Differs, what).because(cause).next(restart_hint()));
                 }
             }
         }
-        obstacle.map_or(Ok(()), Err)?;
-        let line = line(&now);
+        start_error.map_or(Ok(()), Err)?;
+        let line = json_line(&header);
         replace(&path, &line)?;
-        let last = FinishedBatch { index: now.index, ..Default::default() };
-        LoadProgress::at(path, line.len() as u64, now, &last, false)
+        let last = FinishedBatch { index: header.index, ..Default::default() };
+        LoadProgress::open_at(path, line.len() as u64, header, &last, false)
     }
 
     /// Opens the file behind its last whole line.
-    fn at(
+    fn open_at(
         path: PathBuf,
         bytes: u64,
-        beginning: Beginning,
+        header: LoadHeader,
         last: &FinishedBatch,
         is_resumed: bool,
     ) -> Result<LoadProgress, CliError> {
         let file =
             File::options().append(true).open(&path).and_then(|file| file.set_len(bytes).map(|()| file));
-        let file = file.map_err(|why| failed("write", &path, &why))?;
-        Ok(LoadProgress { path, file, beginning, tally: last.tally, index: last.index, is_resumed })
+        let file = file.map_err(|error| io_error("write", &path, &error))?;
+        Ok(LoadProgress { path, file, header, tally: last.tally, index: last.index, is_resumed })
     }
 
     pub fn add(&mut self, batch: &FinishedBatch) -> Result<(), CliError> {
-        self.append(&line(batch))?;
+        self.append(&json_line(batch))?;
         self.tally = batch.tally;
         self.index = batch.index;
         Ok(())
     }
 
     pub fn finish(&mut self) -> Result<(), CliError> {
-        self.append(END)
+        self.append(END_LINE)
     }
 
     fn append(&mut self, line: &str) -> Result<(), CliError> {
         let written = self.file.write_all(line.as_bytes()).and_then(|()| self.file.sync_data());
-        written.map_err(|why| failed("write", &self.path, &why))
+        written.map_err(|error| io_error("write", &self.path, &error))
     }
 
     /// Reads the reasons of the rejected rows.
-    pub fn reasons(&self) -> Result<Reasons, CliError> {
-        Ok(Reasons { record: LoadRecord::open(&self.path)?.0, next: VecDeque::new(), is_read: false })
+    pub fn reasons(&self) -> Result<RejectReasons, CliError> {
+        Ok(RejectReasons {
+            reader: ProgressReader::open(&self.path)?.0,
+            next: VecDeque::new(),
+            is_exhausted: false,
+        })
     }
 }
 
-fn line(value: &impl Serialize) -> String {
+fn json_line(value: &impl Serialize) -> String {
     serde_json::to_string(value).expect("it has numbers and texts") + "\n"
 }
 
@@ -160,7 +164,7 @@ fn restart_hint() -> String {
 }
 
 /// Reads the file, a line at a time.
-struct LoadRecord {
+struct ProgressReader {
     path: PathBuf,
     file: BufReader<File>,
     /// The length of the whole lines that were read.
@@ -168,19 +172,19 @@ struct LoadRecord {
     has_ended: bool,
 }
 
-impl LoadRecord {
-    fn open(path: &Path) -> Result<(LoadRecord, Beginning), CliError> {
-        let file = BufReader::new(File::open(path).map_err(|why| failed("read", path, &why))?);
-        let mut record = LoadRecord { path: path.to_owned(), file, bytes: 0, has_ended: false };
-        let first = serde_json::from_slice::<Beginning>(&record.line()?.unwrap_or_default()).ok();
-        let first = first.filter(|first| first.version == VERSION).ok_or_else(|| record.damaged())?;
-        Ok((record, first))
+impl ProgressReader {
+    fn open(path: &Path) -> Result<(ProgressReader, LoadHeader), CliError> {
+        let file = BufReader::new(File::open(path).map_err(|error| io_error("read", path, &error))?);
+        let mut reader = ProgressReader { path: path.to_owned(), file, bytes: 0, has_ended: false };
+        let first = serde_json::from_slice::<LoadHeader>(&reader.line()?.unwrap_or_default()).ok();
+        let first = first.filter(|first| first.version == VERSION).ok_or_else(|| reader.damaged())?;
+        Ok((reader, first))
     }
 
     /// The next line. One without its end was cut off by a crash, and does not count.
     fn line(&mut self) -> Result<Option<Vec<u8>>, CliError> {
         let mut line = Vec::new();
-        self.file.read_until(b'\n', &mut line).map_err(|why| failed("read", &self.path, &why))?;
+        self.file.read_until(b'\n', &mut line).map_err(|error| io_error("read", &self.path, &error))?;
         let line = Some(line).filter(|line| line.ends_with(b"\n"));
         self.bytes += line.as_ref().map_or(0, |line| line.len() as u64);
         Ok(line)
@@ -188,7 +192,7 @@ impl LoadRecord {
 
     fn batch(&mut self) -> Result<Option<FinishedBatch>, CliError> {
         let Some(line) = self.line()? else { return Ok(None) };
-        self.has_ended = line == END.as_bytes();
+        self.has_ended = line == END_LINE.as_bytes();
         if self.has_ended {
             return Ok(None);
         }
@@ -203,20 +207,20 @@ impl LoadRecord {
 }
 
 /// The reasons of the rejected rows, in their order.
-pub struct Reasons {
-    record: LoadRecord,
+pub struct RejectReasons {
+    reader: ProgressReader,
     next: VecDeque<(u64, String)>,
     /// True once the file has no further batch.
-    is_read: bool,
+    is_exhausted: bool,
 }
 
-impl Reasons {
+impl RejectReasons {
     /// The reason of a line, if it was rejected. Each line is asked for, in order.
-    pub fn of(&mut self, line: u64) -> Result<Option<String>, CliError> {
-        while self.next.is_empty() && !self.is_read {
-            match self.record.batch()? {
+    pub fn take(&mut self, line: u64) -> Result<Option<String>, CliError> {
+        while self.next.is_empty() && !self.is_exhausted {
+            match self.reader.batch()? {
                 Some(batch) => self.next = batch.rejects.into(),
-                None => self.is_read = true,
+                None => self.is_exhausted = true,
             }
         }
         let is_next = self.next.front().is_some_and(|(rejected, _)| *rejected == line);

@@ -10,11 +10,11 @@ pub trait LoadRow: Sized + Send + 'static {
     /// The name of the command.
     const NAME: &str;
     /// The sets of columns of which a file must have one.
-    const TABLES: &[&[&str]];
+    const LAYOUTS: &[&[&str]];
     /// The columns that may have the amount. The first one that the file has counts.
-    const AMOUNTS: &[&str];
+    const AMOUNT_COLUMNS: &[&str];
     /// The most batches that are under way.
-    const IN_FLIGHT: usize;
+    const MAX_BATCHES_IN_FLIGHT: usize;
 
     /// Reads the current row. The error is the reason for which it is rejected.
     fn read(rows: &BookRows) -> Result<Self, String>;
@@ -24,7 +24,7 @@ pub trait LoadRow: Sized + Send + 'static {
 
     /// The verdict on a row with this amount that an earlier load has not rejected.
     fn loaded_before(_fen: i64) -> Verdict {
-        Verdict::There(String::new())
+        Verdict::AlreadyPresent(String::new())
     }
 
     /// Prepares the load of so many rows, or refuses all of them.
@@ -35,8 +35,8 @@ pub trait LoadRow: Sized + Send + 'static {
 }
 
 /// The amount of the current row, also of one that is rejected. None if it cannot be read.
-pub fn fen<R: LoadRow>(rows: &BookRows) -> Option<i64> {
-    let column = rows.first_of(R::AMOUNTS).filter(|column| !rows.text(column).is_empty());
+pub fn row_amount<R: LoadRow>(rows: &BookRows) -> Option<i64> {
+    let column = rows.first_of(R::AMOUNT_COLUMNS).filter(|column| !rows.text(column).is_empty());
     column.map_or(Some(0), |column| rows.fen(column).ok())
 }
 
@@ -45,13 +45,13 @@ pub enum Verdict {
     /// The load has changed the ledger, which now has the row.
     Loaded,
     /// The ledger had the row as it is. This is the id of its person or its relation.
-    There(String),
+    AlreadyPresent(String),
     /// The balance is zero, which needs no entry.
     Zero,
     /// The row has changed nothing, for this reason.
     Rejected(String),
     /// The ledger has the first step of the row, and has refused the second one.
-    Partly(String),
+    PartlyLoaded(String),
 }
 
 /// A number of rows, and the sum of their amounts.
@@ -81,12 +81,12 @@ pub struct LoadTally {
 
 impl LoadTally {
     pub fn count(&mut self, verdict: &Verdict, fen: i64) {
-        self.partly += u64::from(matches!(verdict, Verdict::Partly(_)));
+        self.partly += u64::from(matches!(verdict, Verdict::PartlyLoaded(_)));
         let sum = match verdict {
             Verdict::Loaded => &mut self.loaded,
-            Verdict::There(_) => &mut self.there,
+            Verdict::AlreadyPresent(_) => &mut self.there,
             Verdict::Zero => &mut self.zero,
-            Verdict::Rejected(_) | Verdict::Partly(_) => &mut self.rejected,
+            Verdict::Rejected(_) | Verdict::PartlyLoaded(_) => &mut self.rejected,
         };
         sum.add(RowSum { rows: 1, fen: fen.into() });
     }

@@ -1,12 +1,12 @@
 //! The second pass: a thread reads batches of rows, while several of them are under way.
 
 use super::agency::Agency;
-use super::check::Checked;
+use super::check::CheckedFile;
 use super::progress::{FinishedBatch, LoadProgress};
-use super::row::{LoadRow, Verdict, fen};
+use super::row::{LoadRow, Verdict, row_amount};
 use crate::book::Book;
 use crate::cli_error::CliError;
-use crate::show::RowMeter;
+use crate::show::RowProgress;
 use futures::{StreamExt, stream};
 use std::collections::{HashSet, VecDeque};
 use std::pin::pin;
@@ -29,9 +29,9 @@ struct RowBatch<R> {
 }
 
 /// Loads the rows that are not finished.
-pub async fn all<R: LoadRow>(
+pub async fn send_all<R: LoadRow>(
     book: &Book,
-    checked: &Checked,
+    checked: &CheckedFile,
     agency: &Agency,
     progress: &mut LoadProgress,
 ) -> Result<(), CliError> {
@@ -40,30 +40,30 @@ pub async fn all<R: LoadRow>(
         let book = book.clone();
         let checked = checked.clone();
         let done = progress.tally.rows();
-        let only = progress.beginning.only.take();
-        std::thread::spawn(move || read::<R>(&book, &checked, done, only.as_deref(), &sender))
+        let retry_lines = progress.header.only.take();
+        std::thread::spawn(move || read_batches::<R>(&book, &checked, done, retry_lines.as_deref(), &sender))
     };
-    // A batch begins only when the one `IN_FLIGHT` before it is noted. So an earlier run has sent at most so many more.
-    let doubtful = if progress.is_resumed { R::IN_FLIGHT } else { 0 };
+    // A batch begins only when the one `MAX_BATCHES_IN_FLIGHT` before it is noted. So an earlier run has sent at most so many more.
+    let uncertain_batches = if progress.is_resumed { R::MAX_BATCHES_IN_FLIGHT } else { 0 };
     let since = progress.index;
     let finished =
         stream::poll_fn(|context| batches.poll_recv(context)).enumerate().map(|(number, batch)| {
-            let since = (number < doubtful).then_some(since);
-            load(agency, batch, since)
+            let since = (number < uncertain_batches).then_some(since);
+            load_batch(agency, batch, since)
         });
-    let mut finished = pin!(finished.buffered(R::IN_FLIGHT));
+    let mut finished = pin!(finished.buffered(R::MAX_BATCHES_IN_FLIGHT));
     // For each of the next batches, a log index before its transactions.
-    let mut floors = VecDeque::from(vec![since; R::IN_FLIGHT]);
-    let mut meter = RowMeter::new(tr!("loading"), Some(checked.count));
-    meter.begin_at(progress.tally.rows());
+    let mut start_indexes = VecDeque::from(vec![since; R::MAX_BATCHES_IN_FLIGHT]);
+    let mut meter = RowProgress::new(tr!("loading"), Some(checked.count));
+    meter.start_at(progress.tally.rows());
     while let Some(lines) = finished.next().await {
-        floors.pop_front();
-        floors.push_back(agency.seen());
-        let mut batch = FinishedBatch { tally: progress.tally, index: floors[0], rejects: Vec::new() };
+        start_indexes.pop_front();
+        start_indexes.push_back(agency.last_index());
+        let mut batch = FinishedBatch { tally: progress.tally, index: start_indexes[0], rejects: Vec::new() };
         for BatchLine { line, fen, verdict } in lines? {
             let verdict = verdict.expect("every row has a verdict");
             batch.tally.count(&verdict, fen);
-            if let Verdict::Rejected(reason) | Verdict::Partly(reason) = verdict {
+            if let Verdict::Rejected(reason) | Verdict::PartlyLoaded(reason) = verdict {
                 batch.rejects.push((line, reason));
             }
         }
@@ -74,11 +74,11 @@ pub async fn all<R: LoadRow>(
 }
 
 /// Reads the rows behind the first `done` ones. With `only`, all other lines are in the ledger already.
-fn read<R: LoadRow>(
+fn read_batches<R: LoadRow>(
     book: &Book,
-    checked: &Checked,
+    checked: &CheckedFile,
     done: u64,
-    only: Option<&[u64]>,
+    retry_lines: Option<&[u64]>,
     batches: &mpsc::Sender<RowBatch<R>>,
 ) -> Result<(), CliError> {
     let mut rows = book.rows()?;
@@ -89,11 +89,12 @@ fn read<R: LoadRow>(
         let mut batch = RowBatch { lines: Vec::with_capacity(BATCH_ROWS), rows: Vec::new() };
         while batch.lines.len() < BATCH_ROWS && rows.advance()? {
             let line = rows.line();
-            let fen = fen::<R>(&rows).unwrap_or_default();
-            let verdict = match only.is_some_and(|only| only.binary_search(&line).is_err()) {
-                true => Some(R::loaded_before(fen)),
-                false => checked.row(&rows).map(|row| batch.rows.push(row)).err().map(Verdict::Rejected),
-            };
+            let fen = row_amount::<R>(&rows).unwrap_or_default();
+            let verdict =
+                match retry_lines.is_some_and(|retry_lines| retry_lines.binary_search(&line).is_err()) {
+                    true => Some(R::loaded_before(fen)),
+                    false => checked.row(&rows).map(|row| batch.rows.push(row)).err().map(Verdict::Rejected),
+                };
             batch.lines.push(BatchLine { line, fen, verdict });
         }
         // Only rows that were checked are sent.
@@ -105,18 +106,20 @@ fn read<R: LoadRow>(
 }
 
 /// Loads a batch. If an earlier run may have sent it behind the log index `since`, its work counts as that of this one.
-async fn load<R: LoadRow>(
+async fn load_batch<R: LoadRow>(
     agency: &Agency,
     RowBatch { mut lines, rows }: RowBatch<R>,
     since: Option<u64>,
 ) -> Result<Vec<BatchLine>, CliError> {
     let mut verdicts = R::load(agency, &rows).await?;
     if let Some(since) = since {
-        let id = |verdict: &Verdict| if let Verdict::There(id) = verdict { Some(id.clone()) } else { None };
-        let there: HashSet<String> = verdicts.iter().filter_map(id).collect();
-        let older = agency.unchanged_since(since, there).await?;
+        let id = |verdict: &Verdict| {
+            if let Verdict::AlreadyPresent(id) = verdict { Some(id.clone()) } else { None }
+        };
+        let present: HashSet<String> = verdicts.iter().filter_map(id).collect();
+        let unchanged = agency.unchanged_since(since, present).await?;
         for verdict in
-            verdicts.iter_mut().filter(|verdict| id(verdict).is_some_and(|id| !older.contains(&id)))
+            verdicts.iter_mut().filter(|verdict| id(verdict).is_some_and(|id| !unchanged.contains(&id)))
         {
             *verdict = Verdict::Loaded;
         }

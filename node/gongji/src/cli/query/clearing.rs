@@ -1,13 +1,13 @@
 //! Shows the clearing lines of a month.
 
 use crate::show;
-use crate::statement::facts::ClearingLine;
+use crate::statement::data::ClearingLine;
 use crate::yuan;
 use serde_json::Value;
 
 /// Reads a month such as `2026-10` or `2026年10月`.
 pub fn month(text: &str) -> Result<String, String> {
-    crate::text::month(text).ok_or_else(|| tr!("write {}", tr!("month such as 2026-10")))
+    crate::text::parse_month(text).ok_or_else(|| tr!("write {}", tr!("month such as 2026-10")))
 }
 
 /// The lines with what is left for the payee and for the fund, and below them their disputes.
@@ -19,7 +19,7 @@ pub fn table(lines: &[Value]) -> String {
     let mut disputes = Vec::new();
     for row in &mut rows {
         let fen = |name: &str| row[name].as_str().and_then(yuan::parse).unwrap_or_default();
-        let fund = ClearingLine::unreturned(fen("advanced"), fen("paid"));
+        let fund = ClearingLine::unreturned_advance(fen("advanced"), fen("paid"));
         let outstanding = fen("outstanding");
         row["to the fund"] = yuan::text(fund).into();
         row["to the payee"] = yuan::text(outstanding - fund).into();
@@ -29,12 +29,12 @@ pub fn table(lines: &[Value]) -> String {
             disputes.push(dispute);
         }
     }
-    let heads =
+    let headings =
         ["payer", "payee", "amount", "payer_confirmed", "payee_confirmed", "advanced", "paid", "outstanding"];
-    let shown = show::rows(&rows, &[&heads[..], &["to the payee", "to the fund"]].concat());
+    let text = show::rows(&rows, &[&headings[..], &["to the payee", "to the fund"]].concat());
     if disputes.is_empty() {
-        return shown;
+        return text;
     }
-    let heads = ["payer", "payee", "province", "reason", "file", "at"];
-    format!("{shown}\n\n{}\n{}", tr!("Disputes:"), show::rows(&disputes, &heads))
+    let headings = ["payer", "payee", "province", "reason", "file", "at"];
+    format!("{text}\n\n{}\n{}", tr!("Disputes:"), show::rows(&disputes, &headings))
 }

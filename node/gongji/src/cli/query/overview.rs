@@ -3,7 +3,7 @@
 use super::records::Record;
 use super::{GRANT, PAGE_ROWS, QueryRunner, RelationSide, What, rows, table, with_sums};
 use crate::book::read_key;
-use crate::cli::person::certificate_of;
+use crate::cli::person::parse_identity;
 use crate::cli_error::CliError;
 use crate::language::relayed::FIELD;
 use crate::show;
@@ -51,7 +51,7 @@ const BOOKING: [&str; 6] = ["at", "kind", "credit_kind", "debit_reason", "amount
 const APPLICATION: [&str; 6] = ["application", "made_at", "relation", "amount", "state", "reason"];
 
 /// Finds the id for an identity number on the standard input. Refuses a number in the place of an id, before a node is asked.
-pub(super) fn name_person(what: &mut What) -> Result<(), CliError> {
+pub(super) fn resolve_person(what: &mut What) -> Result<(), CliError> {
     let person = match what {
         What::Overview(OverviewArgs { person, person_key: Some(key), .. }) => {
             let key = read_key(key)?;
@@ -59,7 +59,7 @@ pub(super) fn name_person(what: &mut What) -> Result<(), CliError> {
             if io::stdin().is_terminal() {
                 eprint!("{}", tr!("identity number: "));
             }
-            let certificate = io::stdin().read_line(&mut line).ok().and_then(|_| certificate_of(&line));
+            let certificate = io::stdin().read_line(&mut line).ok().and_then(|_| parse_identity(&line));
             let (kind, number) = certificate.ok_or_else(|| {
                 CliError::usage(tr!(
                     "write NUMBER for an identity card, or TYPE,NUMBER with a type of two digits"
@@ -74,9 +74,9 @@ pub(super) fn name_person(what: &mut What) -> Result<(), CliError> {
         | What::Grants { person } => person,
         _ => return Ok(()),
     };
-    node::wire::person_from_proto("person", person).map(drop).map_err(|bad| {
+    node::wire::person_from_proto("person", person).map(drop).map_err(|error| {
         CliError::usage(tr!("this is not the id of a person"))
-            .because(FIELD.translate(&bad.problem))
+            .because(FIELD.translate(&error.problem))
             .next("gongji query overview --person-key FILE")
     })
 }
@@ -85,7 +85,7 @@ pub(super) fn name_person(what: &mut What) -> Result<(), CliError> {
 pub(super) fn parts_of(donor: &str, payments: &[Value]) -> Vec<Value> {
     let is_own = |leg: &&Value| leg["donor"].as_str().is_some_and(|id| id.eq_ignore_ascii_case(donor));
     let parts = payments.iter().flat_map(|payment| {
-        rows(&payment["legs"]).iter().filter(is_own).map(|leg| with(payment.clone(), leg.clone()))
+        rows(&payment["legs"]).iter().filter(is_own).map(|leg| merge(payment.clone(), leg.clone()))
     });
     parts.collect()
 }
@@ -102,16 +102,16 @@ pub(super) async fn relations(
         for (ended, found) in [false, true].into_iter().zip(&mut lists) {
             let person = person.to_owned();
             let side = side.to_proto();
-            let question = v1::ListRelationsRequest { person, side, ended, ..Default::default() };
-            let (newest, more) = pages!(runner.list_relations(question) -> "relations");
+            let request = v1::ListRelationsRequest { person, side, ended, ..Default::default() };
+            let (newest, more) = pages!(runner.list_relations(request) -> "relations");
             header = newest;
             // An older node does not know the question, and lists the present ones again.
-            found.extend(more.into_iter().filter(|one| one["finished_at"].is_null() != ended));
+            found.extend(more.into_iter().filter(|entry| entry["finished_at"].is_null() != ended));
         }
     }
     let [present, ended] = lists;
-    let shown = table(&present, &RELATION) + &part(&tr!("Relations that have ended"), &ended, &ENDED);
-    Ok((json!({"header": header, "relations": present, "ended": ended}), shown))
+    let rendered = table(&present, &RELATION) + &section(&tr!("Relations that have ended"), &ended, &ENDED);
+    Ok((json!({"header": header, "relations": present, "ended": ended}), rendered))
 }
 
 /// The whole page, as JSON and as text.
@@ -143,48 +143,48 @@ let page_token = String::new();
         ("applications", "applications", newest!(list_applications(ListApplicationsRequest {}))),
         ("bookings", "bookings", newest!(list_bookings(ListBookingsRequest {}))),
     ];
-    let mut whole = json!({
+    let mut overview = json!({
         "header": now["header"], "person": first["person"], "spendable": now["spendable"],
         "relations": related["relations"], "ended": related["ended"],
     });
-    whole["more"] = pages.iter().any(|(.., page)| page["next_page_token"] != "").into();
+    overview["more"] = pages.iter().any(|(.., page)| page["next_page_token"] != "").into();
     for (name, field, page) in pages {
-        whole[name] = page[field].clone();
+        overview[name] = page[field].clone();
     }
-    let shown = text(&whole, &relations);
-    Ok((whole, shown))
+    let rendered = text(&overview, &relations);
+    Ok((overview, rendered))
 }
 
-fn text(whole: &Value, relations: &str) -> String {
-    let spendable = &whole["spendable"];
-    let list = |name: &str| rows(&whole[name]);
+fn text(overview: &Value, relations: &str) -> String {
+    let spendable = &overview["spendable"];
+    let list = |name: &str| rows(&overview[name]);
     let [amount, area, refusal] =
-        ["amount", "area", "refusal"].map(|field| show::plain(field, &spendable[field]));
+        ["amount", "area", "refusal"].map(|field| show::format_value(field, &spendable[field]));
     let first = match refusal.is_empty() {
         true => tr!("{amount} yuan would pay a bill in {area} now", amount, area),
         false => tr!("a bill would be refused now: {refusal}", refusal),
     };
     let sources: Vec<Value> = rows(&spendable["sources"]).iter().map(source).collect();
     let payment = |payment: &Value| {
-        let reasons = rows(&payment["obstacles"]).iter().map(|one| {
-            let relation = show::plain("relation", &one["relation"]);
-            format!("{relation} {}", obstacle(one)).trim_start().to_owned()
+        let reasons = rows(&payment["obstacles"]).iter().map(|entry| {
+            let relation = show::format_value("relation", &entry["relation"]);
+            format!("{relation} {}", obstacle(entry)).trim_start().to_owned()
         });
-        with(with_sums(payment), json!({"obstacles": reasons.collect::<Vec<_>>().join(&tr!("; "))}))
+        merge(with_sums(payment), json!({"obstacles": reasons.collect::<Vec<_>>().join(&tr!("; "))}))
     };
     let payments: Vec<Value> = list("payments").iter().map(payment).collect();
-    let parts = parts_of(whole["person"]["person"].as_str().unwrap_or_default(), list("aid"));
+    let parts = parts_of(overview["person"]["person"].as_str().unwrap_or_default(), list("aid"));
     [
         first,
-        part(&tr!("Sources, in the order of deduction"), &sources, &SOURCE),
-        format!("\n\n{}", show::record(&whole["person"])),
+        section(&tr!("Sources, in the order of deduction"), &sources, &SOURCE),
+        format!("\n\n{}", show::record(&overview["person"])),
         format!("\n\n{}\n{relations}", tr!("Relations")),
-        part(&tr!("Payments for the person"), &payments, &PAYMENT),
-        part(&tr!("Paid for relatives"), &parts, &AID),
-        part(&tr!("Added to quotas"), list("grants"), &GRANT),
-        part(&tr!("Applications for quota"), list("applications"), &APPLICATION),
-        part(&tr!("Credits with a reference, and debits"), list("bookings"), &BOOKING),
-        if whole["more"] == true {
+        section(&tr!("Payments for the person"), &payments, &PAYMENT),
+        section(&tr!("Paid for relatives"), &parts, &AID),
+        section(&tr!("Added to quotas"), list("grants"), &GRANT),
+        section(&tr!("Applications for quota"), list("applications"), &APPLICATION),
+        section(&tr!("Credits with a reference, and debits"), list("bookings"), &BOOKING),
+        if overview["more"] == true {
             format!("\n\n{}", tr!("there are older rows: raise --rows"))
         } else {
             String::new()
@@ -195,12 +195,12 @@ fn text(whole: &Value, relations: &str) -> String {
 }
 
 /// A list under its heading. An empty one is left out.
-fn part(heading: &str, found: &[Value], fields: &[&str]) -> String {
+fn section(heading: &str, found: &[Value], fields: &[&str]) -> String {
     if found.is_empty() { String::new() } else { format!("\n\n{heading}\n{}", show::rows(found, fields)) }
 }
 
 /// A record with these fields added or replaced.
-fn with(record: Value, more: Value) -> Value {
+fn merge(record: Value, more: Value) -> Value {
     let fields = [record, more]
         .into_iter()
         .filter_map(|value| if let Value::Object(map) = value { Some(map) } else { None });
@@ -213,13 +213,13 @@ fn source(source: &Value) -> Value {
     } else {
         source["relation"].clone()
     };
-    with(relation, json!({"amount": source["amount"], "obstacle": obstacle(&source["obstacle"])}))
+    merge(relation, json!({"amount": source["amount"], "obstacle": obstacle(&source["obstacle"])}))
 }
 
 /// The words for an obstacle: its rule, or else its kind.
 fn obstacle(obstacle: &Value) -> String {
     let [kind, reason, cause] =
-        ["kind", "reason", "release_cause"].map(|field| show::plain(field, &obstacle[field]));
+        ["kind", "reason", "release_cause"].map(|field| show::format_value(field, &obstacle[field]));
     match obstacle["kind"].as_str() {
         Some("OBSTACLE_KIND_RULE") => reason,
         Some("OBSTACLE_KIND_ENDED") => format!("{kind} ({cause})"),

@@ -4,12 +4,12 @@
 mod totals;
 
 use super::super::submit;
-use crate::cli_error::{CliError, Exit, exit_of, told};
+use crate::cli_error::{CliError, Exit, describe_client_error, exit_of};
 use crate::language;
 use crate::language::relayed::FIELD;
 use crate::remote::connect::Nodes;
 use crate::show::{self, Output};
-use crate::statement::facts::ClearingLine;
+use crate::statement::data::ClearingLine;
 use crate::statement::marks::{self, Mark, MarkedLine, MarkedLines};
 use crate::statement::words;
 use crate::yuan;
@@ -27,7 +27,7 @@ use std::time::SystemTime;
 use totals::Sums;
 
 /// The number of lines that are checked at once.
-const AT_ONCE: usize = 16;
+const MAX_CONCURRENT_FORECASTS: usize = 16;
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
@@ -55,9 +55,9 @@ A file can be approved again whenever it was interrupted: nothing is done twice.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum MarkState {
     /// It can be sent.
-    Open,
+    Pending,
     /// The ledger has it already.
-    Before,
+    DoneBefore,
     /// It was done now.
     Done,
     /// It cannot be done, for this reason.
@@ -72,26 +72,28 @@ pub async fn run(args: SubmitMarks) -> Result<Exit, CliError> {
     let place = args.file.display();
     if let Some(approved) = args.approve.as_deref().filter(|approved| *approved != code) {
         let what = tr!("the marks in {place} are not those with the code {approved}", place, approved);
-        let problem = CliError::new(Exit::Differs, what).because(tr!("nothing was sent"));
-        return Err(problem.next(tr!("gongji statement submit {place}, and compare the list again", place)));
+        let error = CliError::new(Exit::Differs, what).because(tr!("nothing was sent"));
+        return Err(error.next(tr!("gongji statement submit {place}, and compare the list again", place)));
     }
     let caller = Caller::province(marked.province.to_string());
     let client = args.nodes.client()?.acting_as(caller.clone());
     let (mut states, sums) = check(&client, &marked).await?;
     let refused =
         |states: &[MarkState]| states.iter().filter(|state| matches!(state, MarkState::Refused(_))).count();
-    let sends = args.approve.is_some() && refused(&states) == 0;
-    if sends {
-        let open: Vec<usize> = (0..states.len()).filter(|place| states[*place] == MarkState::Open).collect();
-        let lines = open.iter().map(|place| &marked.lines[*place]);
-        let transactions = lines.map(|line| (transaction(&marked, line, &caller), cause(line))).collect();
+    let will_send = args.approve.is_some() && refused(&states) == 0;
+    if will_send {
+        let pending: Vec<usize> =
+            (0..states.len()).filter(|index| states[*index] == MarkState::Pending).collect();
+        let lines = pending.iter().map(|index| &marked.lines[*index]);
+        let transactions =
+            lines.map(|line| (transaction(&marked, line, &caller), discriminator(line))).collect();
         let results = submit::send(&args.nodes, &args.file, transactions).await?;
-        for (place, result) in open.into_iter().zip(results) {
-            states[place] = state(result, MarkState::Done)?;
+        for (index, result) in pending.into_iter().zip(results) {
+            states[index] = state_after(result, MarkState::Done)?;
         }
     }
     match args.output {
-        Output::Json => show::line(marks_json(&marked, &states, &sums, sends)),
+        Output::Json => show::line(marks_json(&marked, &states, &sums, will_send)),
         Output::Table => show::line(marks_table(&marked, &states, &sums)),
     }
     let unknown = states.iter().filter(|state| **state == MarkState::Unknown).count();
@@ -103,12 +105,12 @@ pub async fn run(args: SubmitMarks) -> Result<Exit, CliError> {
     let refused = refused(&states);
     if refused > 0 {
         let what = tr!("{refused} of {} marked lines are refused", refused, states.len());
-        let problem = CliError::new(Exit::Refused, what);
-        let problem = if sends { problem } else { problem.because(tr!("nothing was sent")) };
+        let error = CliError::new(Exit::Refused, what);
+        let error = if will_send { error } else { error.because(tr!("nothing was sent")) };
         let next = tr!("correct the marks, or build the statement again if the ledger has changed");
-        return Err(problem.next(next));
+        return Err(error.next(next));
     }
-    if states.contains(&MarkState::Open) && args.output == Output::Table {
+    if states.contains(&MarkState::Pending) && args.output == Output::Table {
         show::line(tr!(
             "Nothing was sent. The second person compares this list with the signed statement, then:"
         ));
@@ -121,16 +123,14 @@ pub async fn run(args: SubmitMarks) -> Result<Exit, CliError> {
 async fn check(client: &Client, marked: &MarkedLines) -> Result<(Vec<MarkState>, Vec<Sums>), CliError> {
     let province = &*marked.province.to_string();
     let lines = client.clearing(&*marked.month).province(province).page_size(1_000).all().await;
-    let lines =
-        lines.map_err(unanswered).map_err(|problem| match problem.exit == Exit::NotAllowed.code() {
-            true => problem.because(tr!(
-                "marks are submitted with the certificate of the province {province}",
-                province
-            )),
-            false => problem,
-        })?;
-    let lines =
-        lines.iter().filter_map(|line| ClearingLine::read(line).map(|read| ((read.payer, read.payee), line)));
+    let lines = lines.map_err(call_error).map_err(|error| match error.exit == Exit::NotAllowed.code() {
+        true => error
+            .because(tr!("marks are submitted with the certificate of the province {province}", province)),
+        false => error,
+    })?;
+    let lines = lines
+        .iter()
+        .filter_map(|line| ClearingLine::from_proto(line).map(|read| ((read.payer, read.payee), line)));
     let lines: HashMap<_, &v1::ClearingLine> = lines.collect();
     // This machine's clock may be wrong.
     let info = ClusterClient::new(client.channel()).server_info(v1::ServerInfoRequest {}).await;
@@ -138,28 +138,28 @@ async fn check(client: &Client, marked: &MarkedLines) -> Result<(Vec<MarkState>,
     let time = time.unwrap_or_else(time_of_day);
     let found = |line: &MarkedLine| lines.get(&(line.payer, line.payee)).copied();
     let advanced =
-        |line: &MarkedLine| found(line).and_then(ClearingLine::read).map_or(0, |line| line.advanced);
+        |line: &MarkedLine| found(line).and_then(ClearingLine::from_proto).map_or(0, |line| line.advanced);
     let sums = marked.lines.iter().map(|line| Sums::of(line, advanced(line))).collect();
     let states = marked.lines.iter().map(|line| {
         let found = found(line);
         async move {
             match compare(line, found, province) {
-                MarkState::Open => {}
+                MarkState::Pending => {}
                 state => return Ok(state),
             }
             let caller = client.caller().expect("the client has one");
-            let asked = Transaction {
+            let request = Transaction {
                 request_id: RequestId::at(time).to_string(),
                 ..transaction(marked, line, caller)
             };
-            let forecast = match Prepared::new(&asked) {
+            let forecast = match Prepared::new(&request) {
                 Ok(prepared) => client.forecast(&prepared).await.map(|read| read.value),
                 Err(error) => Err(error),
             };
-            state(forecast, MarkState::Open)
+            state_after(forecast, MarkState::Pending)
         }
     });
-    Ok((stream::iter(states).buffered(AT_ONCE).try_collect().await?, sums))
+    Ok((stream::iter(states).buffered(MAX_CONCURRENT_FORECASTS).try_collect().await?, sums))
 }
 
 /// Compares a marked line with the ledger's.
@@ -169,8 +169,8 @@ fn compare(line: &MarkedLine, found: Option<&v1::ClearingLine>, province: &str) 
     let amount = fen(&found.amount);
     let outstanding = fen(&found.outstanding);
     let differs = |what: String, ours, theirs| {
-        let ours = yuan::grouped(ours);
-        let theirs = yuan::grouped(theirs);
+        let ours = yuan::format_grouped(ours);
+        let theirs = yuan::format_grouped(theirs);
         MarkState::Refused(tr!(
             "{what} is {ours} in the workbook and {theirs} in the ledger",
             what,
@@ -180,8 +180,8 @@ fn compare(line: &MarkedLine, found: Option<&v1::ClearingLine>, province: &str) 
     };
     match line.mark {
         _ if line.amount != amount => differs(tr!("the amount"), line.amount, amount),
-        Mark::Pay if outstanding == 0 => MarkState::Before,
-        Mark::PayPart if outstanding == line.outstanding - line.paid => MarkState::Before,
+        Mark::Pay if outstanding == 0 => MarkState::DoneBefore,
+        Mark::PayPart if outstanding == line.outstanding - line.paid => MarkState::DoneBefore,
         Mark::Pay | Mark::PayPart if line.outstanding != outstanding => {
             differs(tr!("the outstanding amount"), line.outstanding, outstanding)
         }
@@ -189,9 +189,9 @@ fn compare(line: &MarkedLine, found: Option<&v1::ClearingLine>, province: &str) 
             let same = |dispute: &v1::Dispute| {
                 (&*dispute.province, dispute.reason(), &*dispute.file) == (province, reason, &*line.number)
             };
-            if found.disputes.iter().any(same) { MarkState::Before } else { MarkState::Open }
+            if found.disputes.iter().any(same) { MarkState::DoneBefore } else { MarkState::Pending }
         }
-        Mark::Confirm | Mark::Pay | Mark::PayPart => MarkState::Open,
+        Mark::Confirm | Mark::Pay | Mark::PayPart => MarkState::Pending,
     }
 }
 
@@ -219,16 +219,16 @@ fn transaction(marked: &MarkedLines, line: &MarkedLine, caller: &Caller) -> Tran
 }
 
 /// Sets a payment apart from one of the same amount, which an earlier statement with the same name may have had.
-fn cause(line: &MarkedLine) -> String {
+fn discriminator(line: &MarkedLine) -> String {
     if line.mark.is_payment() { format!("{} {}", line.outstanding, line.number) } else { String::new() }
 }
 
 /// The state of a line after an answer of the ledger. `done` is the state after success.
-fn state(answer: Result<Outcome, Error>, done: MarkState) -> Result<MarkState, CliError> {
+fn state_after(answer: Result<Outcome, Error>, done: MarkState) -> Result<MarkState, CliError> {
     Ok(match answer {
-        Ok(Outcome::Done(receipt)) if receipt.repeated => MarkState::Before,
+        Ok(Outcome::Done(receipt)) if receipt.repeated => MarkState::DoneBefore,
         Ok(Outcome::Done(_)) => done,
-        Ok(Outcome::Refused(refused)) if refused.reason == Reason::LineConfirmed => MarkState::Before,
+        Ok(Outcome::Refused(refused)) if refused.reason == Reason::LineConfirmed => MarkState::DoneBefore,
         Ok(Outcome::Refused(refused)) => {
             let reason = language::reason(refused.reason);
             let hint = language::hint(refused.reason);
@@ -239,26 +239,27 @@ fn state(answer: Result<Outcome, Error>, done: MarkState) -> Result<MarkState, C
         Err(Error::Malformed { field, problem }) => {
             MarkState::Refused(format!("{field} {}", FIELD.translate(&problem)))
         }
-        Err(error) => return Err(unanswered(error)),
+        Err(error) => return Err(call_error(error)),
     })
 }
 
-fn unanswered(error: Error) -> CliError {
+fn call_error(error: Error) -> CliError {
     match error {
         Error::Rejected { code, reason, .. } => {
-            CliError::new(exit_of(reason.unwrap_or_default(), code), told(&error)).next("gongji cert show")
+            CliError::new(exit_of(reason.unwrap_or_default(), code), describe_client_error(&error))
+                .next("gongji cert show")
         }
         error => error.into(),
     }
 }
 
 impl MarkState {
-    fn words(&self) -> String {
+    fn label(&self) -> String {
         match self {
-            MarkState::Open => tr!("can be sent"),
-            MarkState::Before => tr!("done before"),
+            MarkState::Pending => tr!("can be sent"),
+            MarkState::DoneBefore => tr!("done before"),
             MarkState::Done => tr!("done"),
-            MarkState::Refused(why) => why.clone(),
+            MarkState::Refused(cause) => cause.clone(),
             MarkState::Unknown => tr!("unknown"),
         }
     }
@@ -278,7 +279,7 @@ fn marks_table(marked: &MarkedLines, states: &[MarkState], sums: &[Sums]) -> Str
     ]);
     for ((line, state), sums) in marked.lines.iter().zip(states).zip(sums) {
         let [amount, payee, fund] = sums.cells(line.mark);
-        let area = |area| format!("{area} {}", words::place(area, marked.province));
+        let area = |area| format!("{area} {}", words::area_seen_from(area, marked.province));
         table.add_row(vec![
             show::number(line.row),
             Cell::new(line.mark.word()),
@@ -288,20 +289,20 @@ fn marks_table(marked: &MarkedLines, states: &[MarkState], sums: &[Sums]) -> Str
             payee,
             fund,
             Cell::new(&line.number),
-            Cell::new(state.words()),
+            Cell::new(state.label()),
         ]);
     }
     let province = words::province(marked.province);
-    let whose = format!("{} {province} ({})", marked.month, marked.province);
+    let title = format!("{} {province} ({})", marked.month, marked.province);
     let mut text = format!(
         "{}\n{}\n\n{}",
-        tr!("{whose}, code {}", whose, marked.code()),
-        show::text(&table),
+        tr!("{whose}, code {}", title, marked.code()),
+        show::render(&table),
         totals::table(marked, sums)
     );
     // The ledger keeps no reference of the bank, so it cannot tell two equal parts from one.
     let mut lines = marked.lines.iter().zip(states);
-    if lines.any(|(line, state)| line.mark == Mark::PayPart && *state == MarkState::Before) {
+    if lines.any(|(line, state)| line.mark == Mark::PayPart && *state == MarkState::DoneBefore) {
         text += &tr!(
             "\nA part payment of this amount is booked already. Mark a further one in a statement that was built after it."
         );
@@ -325,7 +326,7 @@ fn marks_json(marked: &MarkedLines, states: &[MarkState], sums: &[Sums], sent: b
             "to_payee": yuan::text(sums.to_payee),
             "to_fund": yuan::text(sums.to_fund),
             "number": line.number,
-            "result": state.words(),
+            "result": state.label(),
         })).collect::<Vec<_>>(),
     })
 }
@@ -360,21 +361,21 @@ mod tests {
         let other = v1::DisputeReason::Other;
         let marks = [Mark::Confirm, Mark::Pay, Mark::Dispute(reason), Mark::Dispute(other)];
         let states = |found: Option<v1::ClearingLine>| {
-            marks.map(|mark| compare(&line(mark), found.as_ref(), "32").words().to_owned())
+            marks.map(|mark| compare(&line(mark), found.as_ref(), "32").label().to_owned())
         };
-        let open = "can be sent";
+        let pending = "can be sent";
         let before = "done before";
-        assert_eq!(states(Some(found("980.00", "280.00"))), [open, open, before, open]);
-        assert_eq!(states(Some(found("980.00", "0.00"))), [open, before, before, open]);
+        assert_eq!(states(Some(found("980.00", "280.00"))), [pending, pending, before, pending]);
+        assert_eq!(states(Some(found("980.00", "0.00"))), [pending, before, before, pending]);
         let partly = "the outstanding amount is 280.00 in the workbook and 200.00 in the ledger";
-        assert_eq!(states(Some(found("980.00", "200.00"))), [open, partly, before, open]);
+        assert_eq!(states(Some(found("980.00", "200.00"))), [pending, partly, before, pending]);
         let changed = "the amount is 980.00 in the workbook and 1,980.00 in the ledger";
         assert_eq!(states(Some(found("1980.00", "280.00"))), [changed; 4]);
         assert_eq!(states(None), ["the ledger has no such line"; 4]);
         let part = |left: &str| compare(&line(Mark::PayPart), Some(&found("980.00", left)), "32");
-        assert_eq!([part("280.00"), part("200.00")], [MarkState::Open, MarkState::Before]);
+        assert_eq!([part("280.00"), part("200.00")], [MarkState::Pending, MarkState::DoneBefore]);
         assert!(matches!(part("0.00"), MarkState::Refused(_)));
         // Another province's dispute is its own.
-        assert_eq!(compare(&line(marks[2]), Some(&found("980.00", "280.00")), "41"), MarkState::Open);
+        assert_eq!(compare(&line(marks[2]), Some(&found("980.00", "280.00")), "41"), MarkState::Pending);
     }
 }

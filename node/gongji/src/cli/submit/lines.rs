@@ -1,8 +1,8 @@
 //! Reads the lines of the input as transactions.
 
-use super::ids::{LineKey, Names};
+use super::ids::{LineKey, LineKeys};
 use crate::json;
-use crate::text::{SavedText, decoded, is_blank};
+use crate::text::{TextReader, decode, is_blank};
 use client::v1::Transaction;
 use client::{Prepared, RequestId};
 use node::wire::json::Malformed;
@@ -10,7 +10,7 @@ use std::io::{self, BufRead, BufReader, Read};
 use tokio::sync::mpsc;
 
 /// The longest valid line. A transaction has a few hundred bytes.
-const LINE_BYTES_MAX: usize = 64 << 10;
+const MAX_LINE_BYTES: usize = 64 << 10;
 
 /// A line of the input.
 #[derive(Debug)]
@@ -20,7 +20,7 @@ pub struct InputLine {
     /// Its length. The encoded transaction is shorter.
     pub bytes: usize,
     /// Its transaction, or the problem.
-    pub read: Result<LineRequest, Malformed>,
+    pub request: Result<LineRequest, Malformed>,
 }
 
 /// A transaction to submit.
@@ -29,7 +29,7 @@ pub struct LineRequest {
     /// The transaction as in the line.
     pub transaction: Transaction,
     /// Identifies the transaction within the file. None if the line has a request id.
-    pub name: Option<LineKey>,
+    pub key: Option<LineKey>,
 }
 
 impl LineRequest {
@@ -48,73 +48,73 @@ impl LineRequest {
 
 /// The rule for lines without a request id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Unnamed {
+pub enum MissingIds {
     /// Each line is named, so that the file can be sent again.
-    Named,
+    Derive,
     /// Each line gets a new id, because nothing is done with it.
     Fresh,
     /// Each line gets a new id, but lines with an amount are refused. Ids cannot be stored for the
     /// standard input, so a line that is sent again would be booked twice.
-    Passing,
+    FreshUnlessAmount,
 }
 
 /// Reads all lines. Ends early if the receiver is gone.
-pub fn read(input: impl Read, unnamed: Unnamed, sender: &mpsc::Sender<InputLine>) -> io::Result<()> {
-    let mut names = Names::default();
-    let mut input = BufReader::with_capacity(1 << 20, SavedText::new(input)?);
+pub fn read(input: impl Read, missing_ids: MissingIds, sender: &mpsc::Sender<InputLine>) -> io::Result<()> {
+    let mut keys = LineKeys::default();
+    let mut input = BufReader::with_capacity(1 << 20, TextReader::new(input)?);
     let mut bytes = Vec::new();
     for number in 1.. {
         bytes.clear();
-        let most = LINE_BYTES_MAX as u64 + 1;
-        if (&mut input).take(most).read_until(b'\n', &mut bytes)? == 0 {
+        let limit = MAX_LINE_BYTES as u64 + 1;
+        if (&mut input).take(limit).read_until(b'\n', &mut bytes)? == 0 {
             break;
         }
-        let whole = bytes.ends_with(b"\n");
+        let is_complete = bytes.ends_with(b"\n");
         let malformed = |problem| Err(Malformed { field: String::new(), problem });
-        let read = match bytes.len() > LINE_BYTES_MAX {
+        let read = match bytes.len() > MAX_LINE_BYTES {
             true => {
-                if !whole {
+                if !is_complete {
                     input.skip_until(b'\n')?;
                 }
-                malformed(format!("the line is longer than {LINE_BYTES_MAX} bytes"))
+                malformed(format!("the line is longer than {MAX_LINE_BYTES} bytes"))
             }
-            false => match decoded(&bytes).trim_matches(is_blank) {
+            false => match decode(&bytes).trim_matches(is_blank) {
                 // Empty lines are skipped, but they count for the line numbers.
                 "" => continue,
                 text if text.contains(char::REPLACEMENT_CHARACTER) => {
                     malformed("the line is not UTF-8".into())
                 }
-                text => parse_line(text, unnamed, &mut names),
+                text => parse_line(text, missing_ids, &mut keys),
             },
         };
-        if sender.blocking_send(InputLine { number, bytes: bytes.len(), read }).is_err() {
+        if sender.blocking_send(InputLine { number, bytes: bytes.len(), request: read }).is_err() {
             break;
         }
     }
     Ok(())
 }
 
-fn parse_line(text: &str, unnamed: Unnamed, names: &mut Names) -> Result<LineRequest, Malformed> {
+fn parse_line(text: &str, missing_ids: MissingIds, keys: &mut LineKeys) -> Result<LineRequest, Malformed> {
     let mut transaction: Transaction = json::read(text)?;
-    let name = names.next(&transaction);
+    let key = keys.next(&transaction);
     if !transaction.request_id.is_empty() {
-        let request = LineRequest { transaction, name: None };
+        let request = LineRequest { transaction, key: None };
         return request.prepare(None).map(|_| request);
     }
-    if unnamed == Unnamed::Named {
-        return Ok(LineRequest { transaction, name: Some(name) });
+    if missing_ids == MissingIds::Derive {
+        return Ok(LineRequest { transaction, key: Some(key) });
     }
-    if unnamed == Unnamed::Passing && has_amount(&transaction) {
+    if missing_ids == MissingIds::FreshUnlessAmount && has_amount(&transaction) {
         let problem = "is missing. Standard input leaves no trace: sent again, the amount would be booked twice. Save \
                        the lines in a file and send that with --file, or give each amount a request_id";
         return Err(Malformed { field: "request_id".into(), problem: problem.into() });
     }
     transaction.request_id = RequestId::fresh().to_string();
-    Ok(LineRequest { transaction, name: None })
+    Ok(LineRequest { transaction, key: None })
 }
 
 fn has_amount(transaction: &Transaction) -> bool {
-    let call = json::short(transaction);
+    let call = json::without_defaults(transaction);
     call.as_object().is_some_and(|fields| fields.values().any(|field| field.get("amount").is_some()))
 }
 
@@ -125,25 +125,25 @@ mod tests {
 
     const CREDIT: &str = r#"{"credit_account":{"amount":"1.00"}}"#;
 
-    fn lines(text: &[u8], unnamed: Unnamed) -> Vec<InputLine> {
+    fn lines(text: &[u8], missing_ids: MissingIds) -> Vec<InputLine> {
         let (sender, mut lines) = mpsc::channel(100);
-        read(text, unnamed, &sender).expect("a text can be read");
+        read(text, missing_ids, &sender).expect("a text can be read");
         drop(sender);
         std::iter::from_fn(|| lines.try_recv().ok()).collect()
     }
 
     fn numbers(text: &[u8]) -> Vec<(usize, bool)> {
-        let lines = lines(text, Unnamed::Named);
-        lines.iter().map(|line| (line.number, line.read.is_ok())).collect()
+        let lines = lines(text, MissingIds::Derive);
+        lines.iter().map(|line| (line.number, line.request.is_ok())).collect()
     }
 
     #[test]
     fn a_bad_line_does_not_stop_the_others_and_keeps_its_number() {
         let mut text = b"{\"tick\":{}}\n\nnonsense\n\xff\xff\n".to_vec();
-        text.extend(vec![b'x'; 3 * LINE_BYTES_MAX]);
+        text.extend(vec![b'x'; 3 * MAX_LINE_BYTES]);
         text.extend(b"\n{\"request_id\":\"7\",\"tick\":{}}\n{\"tick\":{}}");
         assert_eq!(numbers(&text), [(1, true), (3, false), (4, false), (5, false), (6, false), (7, true)]);
-        assert_eq!(lines(&text, Unnamed::Named)[4].read.as_ref().unwrap_err().field, "request_id");
+        assert_eq!(lines(&text, MissingIds::Derive)[4].request.as_ref().unwrap_err().field, "request_id");
     }
 
     #[test]
@@ -163,8 +163,9 @@ mod tests {
     fn transactions_are_the_same_however_they_were_saved() {
         let text = "{\"credit_account\":{\"amount\":\"1.00\"}}\n{\"tick\":{}}\n{\"register_institution\":{\"code\":\"x\"}}\n";
         check_text("submit", text, &|bytes| {
-            let read =
-                lines(bytes, Unnamed::Named).into_iter().map(|line| line.read.map(|line| line.transaction));
+            let read = lines(bytes, MissingIds::Derive)
+                .into_iter()
+                .map(|line| line.request.map(|line| line.transaction));
             let read: Vec<_> = read.collect();
             if read.is_empty() { Err("there is no line".into()) } else { Ok(format!("{read:?}")) }
         });
@@ -172,12 +173,14 @@ mod tests {
 
     #[test]
     fn an_amount_from_standard_input_needs_its_own_id() {
-        let refused = &lines(CREDIT.as_bytes(), Unnamed::Passing)[0];
-        assert_eq!(refused.read.as_ref().unwrap_err().field, "request_id");
-        for (text, unnamed) in [("{\"tick\":{}}", Unnamed::Passing), (CREDIT, Unnamed::Fresh)] {
-            let lines = lines(format!("{text}\n{text}").as_bytes(), unnamed);
+        let refused = &lines(CREDIT.as_bytes(), MissingIds::FreshUnlessAmount)[0];
+        assert_eq!(refused.request.as_ref().unwrap_err().field, "request_id");
+        for (text, missing_ids) in
+            [("{\"tick\":{}}", MissingIds::FreshUnlessAmount), (CREDIT, MissingIds::Fresh)]
+        {
+            let lines = lines(format!("{text}\n{text}").as_bytes(), missing_ids);
             let id = |line: &InputLine| {
-                line.read.as_ref().expect("good").prepare(None).expect("an id").request_id()
+                line.request.as_ref().expect("good").prepare(None).expect("an id").request_id()
             };
             assert_ne!(id(&lines[0]), id(&lines[1]));
         }
@@ -186,13 +189,13 @@ mod tests {
     #[test]
     fn equal_lines_are_as_many_transactions() {
         let text = format!("{CREDIT}\n{CREDIT}\n");
-        let names = |text: &str| -> Vec<Option<LineKey>> {
-            let lines = lines(text.as_bytes(), Unnamed::Named);
-            lines.into_iter().map(|line| line.read.expect("good").name).collect()
+        let keys = |text: &str| -> Vec<Option<LineKey>> {
+            let lines = lines(text.as_bytes(), MissingIds::Derive);
+            lines.into_iter().map(|line| line.request.expect("good").key).collect()
         };
-        let found = names(&text);
+        let found = keys(&text);
         assert!(found[0].is_some() && found[0] != found[1]);
-        assert_eq!(names(&text.replace(':', " : ")), found, "spaces do not matter");
-        assert_eq!(names(&format!("\n{text}")), found, "nor does the line's number");
+        assert_eq!(keys(&text.replace(':', " : ")), found, "spaces do not matter");
+        assert_eq!(keys(&format!("\n{text}")), found, "nor does the line's number");
     }
 }

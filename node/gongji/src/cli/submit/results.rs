@@ -9,7 +9,7 @@ use client::{Error, Outcome, Refused, RequestId};
 use serde_json::{Map, Value, json};
 
 /// The most refused lines that are explained to people. The results have all of them.
-const EXPLAINED_MAX: usize = 100;
+const MAX_EXPLAINED_REFUSALS: usize = 100;
 
 /// The numbers of lines by their outcomes.
 #[derive(Debug, Default)]
@@ -64,7 +64,7 @@ impl OutcomeCounts {
             Ok(Outcome::Done(receipt)) => {
                 self.done += 1;
                 self.repeated += usize::from(receipt.repeated);
-                let events: Vec<Value> = receipt.events.iter().map(json::short).collect();
+                let events: Vec<Value> = receipt.events.iter().map(json::without_defaults).collect();
                 json!({
                     "outcome": "OUTCOME_DONE", "index": receipt.index.to_string(), "place": receipt.place,
                     "repeated": receipt.repeated, "events": events,
@@ -72,7 +72,7 @@ impl OutcomeCounts {
             }
             Ok(Outcome::Refused(refused)) => {
                 self.refused += 1;
-                if self.refused <= EXPLAINED_MAX {
+                if self.refused <= MAX_EXPLAINED_REFUSALS {
                     let reason = reason(refused.reason);
                     let hint = hint(refused.reason);
                     eprintln!("{}", tr!("line {number}: refused: {reason}. {hint}", number, reason, hint));
@@ -83,7 +83,7 @@ impl OutcomeCounts {
                     "place": refused.place, "repeated": refused.repeated, "text": text.en, "hint": text.hint_en,
                 });
                 if let Some(hint) = refused.hint.as_deref() {
-                    fields["possible"] = json::short(hint);
+                    fields["possible"] = json::without_defaults(hint);
                 }
                 if let Some(first) = refused.first.as_deref() {
                     fields["first"] = first_to_json(first);
@@ -110,7 +110,7 @@ impl OutcomeCounts {
                 json!({ "outcome": "NOT_SENT", "reason": reason.as_str_name(), "problem": error.to_string() })
             }
         };
-        shown(number, Some(request), fields)
+        result_object(number, Some(request), fields)
     }
 
     /// Counts a malformed line, tells people about it, and formats its result.
@@ -119,17 +119,17 @@ impl OutcomeCounts {
         number: usize,
         request: Option<RequestId>,
         field: &str,
-        problem: &str,
+        error: &str,
     ) -> Map<String, Value> {
         self.malformed += 1;
         let fields = json!({
             "outcome": "OUTCOME_MALFORMED", "reason": Reason::InvalidArgument.as_str_name(), "field": field,
-            "problem": problem,
+            "problem": error,
         });
-        let problem = FIELD.translate(problem);
-        let problem = if field.is_empty() { problem } else { tr!("{field}: {}", field, problem) };
+        let error = FIELD.translate(error);
+        let problem = if field.is_empty() { error } else { tr!("{field}: {}", field, error) };
         eprintln!("{}", tr!("line {number}: {problem}", number, problem));
-        shown(number, request, fields)
+        result_object(number, request, fields)
     }
 
     /// The exit code for the worst outcome.
@@ -166,11 +166,11 @@ impl std::fmt::Display for OutcomeCounts {
 }
 
 /// The result of a line: its number, its request id, and the fields of its outcome.
-fn shown(number: usize, request: Option<RequestId>, fields: Value) -> Map<String, Value> {
+fn result_object(number: usize, request: Option<RequestId>, fields: Value) -> Map<String, Value> {
     let request = request.map(|request| request.to_string()).unwrap_or_default();
-    let mut shown = Map::from_iter([("line".into(), json!(number)), ("request_id".into(), json!(request))]);
-    shown.extend(fields.as_object().cloned().unwrap_or_default());
-    shown
+    let mut object = Map::from_iter([("line".into(), json!(number)), ("request_id".into(), json!(request))]);
+    object.extend(fields.as_object().cloned().unwrap_or_default());
+    object
 }
 
 /// Describes the first transaction with a reused request id.
@@ -205,7 +205,7 @@ mod tests {
             let hint = Some(Box::default());
             Outcome::Refused(Refused { first, hint, ..refusal(request_id, Reason::RequestReused, 8, 0) })
         };
-        let mut tally = OutcomeCounts::default();
+        let mut counts = OutcomeCounts::default();
         let results = [
             Ok(refused(refused(reversed.clone()))),
             Ok(refused(reversed.clone())),
@@ -215,8 +215,8 @@ mod tests {
             Err(Error::Malformed { field: "amount".into(), problem: "is missing".into() }),
             Err(Error::NotSent { cause: "no network".into() }),
         ];
-        let results = results.map(|result| Value::Object(tally.count(1, request_id, result)));
-        published::check("results", crate::names::fields(results));
+        let results = results.map(|result| Value::Object(counts.count(1, request_id, result)));
+        published::check("results", crate::published_names::fields(results));
     }
 
     #[test]

@@ -8,10 +8,10 @@
 mod details;
 mod pairs;
 
-use super::facts::Owner;
+use super::data::Owner;
 use crate::cli_error::{CliError, Exit};
-use crate::files::failed;
-use crate::table::Records;
+use crate::files::io_error;
+use crate::table::TableReader;
 use crate::yuan;
 use ledger::state::Use;
 use ledger::{Area, Province};
@@ -22,19 +22,19 @@ use std::path::{Path, PathBuf};
 #[derive(Clone, Debug)]
 pub struct Diff {
     pub page: PageKind,
-    pub ours: Copy,
-    pub theirs: Copy,
+    pub ours: ComparedPage,
+    pub theirs: ComparedPage,
     /// The two owners, if the statements belong to different ones. Then only rows that concern
     /// both are compared.
     pub between: Option<(Owner, Owner)>,
     /// Rows that only we have.
-    pub only_ours: Count,
+    pub only_ours: RowCount,
     /// Rows that only they have.
-    pub only_theirs: Count,
+    pub only_theirs: RowCount,
     /// Rows that differ. The amount is ours minus theirs.
-    pub different: Count,
+    pub different: RowCount,
     /// The first differences, in the order of the rows.
-    pub lines: Vec<DiffLine>,
+    pub differences: Vec<Difference>,
 }
 
 /// The kind of a page.
@@ -48,7 +48,7 @@ pub enum PageKind {
 
 /// One of two pages.
 #[derive(Clone, Debug)]
-pub struct Copy {
+pub struct ComparedPage {
     pub path: PathBuf,
     /// Its month and province, if known.
     pub identity: StatementId,
@@ -57,7 +57,7 @@ pub struct Copy {
     /// Their sum in fen.
     pub fen: i128,
     /// The number of rows that do not concern the other province.
-    pub passed_over: u64,
+    pub skipped: u64,
 }
 
 /// The month and the province of a statement.
@@ -69,12 +69,12 @@ pub struct StatementId {
     /// The area, if it is the statement of one. Only the name of the file says so.
     pub area: Option<Area>,
     /// True if the month was still open.
-    pub preliminary: bool,
+    pub is_preliminary: bool,
 }
 
 /// A number of rows, and their sum in fen.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Count {
+pub struct RowCount {
     /// The number of rows.
     pub rows: u64,
     /// Their sum.
@@ -83,7 +83,7 @@ pub struct Count {
 
 /// One difference.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct DiffLine {
+pub struct Difference {
     /// The name of the row. Empty in a summary.
     pub row: String,
     /// The payer, according to our statement.
@@ -96,7 +96,7 @@ pub struct DiffLine {
     /// Their amount in fen. None if only we have the row.
     pub theirs: Option<i128>,
     /// Other columns that differ: the name, our value and their value.
-    pub also: Vec<(&'static str, String, String)>,
+    pub other_columns: Vec<(&'static str, String, String)>,
 }
 
 impl PageKind {
@@ -126,7 +126,7 @@ impl Diff {
         [self.only_ours, self.only_theirs, self.different].iter().all(|count| count.rows == 0)
     }
 
-    fn note(&mut self, line: DiffLine, most: usize) {
+    fn record(&mut self, line: Difference, max_listed: usize) {
         let (count, fen) = match (line.ours, line.theirs) {
             (Some(fen), None) => (&mut self.only_ours, fen),
             (None, theirs) => (&mut self.only_theirs, theirs.unwrap_or_default()),
@@ -134,8 +134,8 @@ impl Diff {
         };
         count.rows += 1;
         count.fen += fen;
-        if self.lines.len() < most {
-            self.lines.push(line);
+        if self.differences.len() < max_listed {
+            self.differences.push(line);
         }
     }
 }
@@ -144,43 +144,43 @@ impl Diff {
 ///
 /// # Errors
 /// A file is missing, is not a page of a statement, or belongs to another month.
-pub fn diff(ours: &Path, theirs: &Path, most: usize) -> Result<Vec<Diff>, CliError> {
+pub fn diff(ours: &Path, theirs: &Path, max_listed: usize) -> Result<Vec<Diff>, CliError> {
     let pages = match (ours.is_dir(), theirs.is_dir()) {
         (true, true) => {
             let page = |page: PageKind| {
-                let ending = format!("-{}.csv", page.name());
-                Ok((page, only(ours, &ending)?, only(theirs, &ending)?))
+                let suffix = format!("-{}.csv", page.name());
+                Ok((page, find_page(ours, &suffix)?, find_page(theirs, &suffix)?))
             };
             PageKind::ALL.map(page).into_iter().collect::<Result<Vec<_>, CliError>>()?
         }
         (false, false) => {
-            let kinds = common(ours, theirs)?;
+            let kinds = common_pages(ours, theirs)?;
             kinds.into_iter().map(|page| (page, ours.to_owned(), theirs.to_owned())).collect()
         }
         (_, is_folder) => {
             let folder = if is_folder { theirs } else { ours };
-            let problem = CliError::usage(tr!("{} is a folder, and the other is a file", folder.display()));
-            return Err(problem.next(tr!("give two files, or two folders with a statement each")));
+            let error = CliError::usage(tr!("{} is a folder, and the other is a file", folder.display()));
+            return Err(error.next(tr!("give two files, or two folders with a statement each")));
         }
     };
     let compare = |(page, ours, theirs): &(PageKind, PathBuf, PathBuf)| match page {
-        PageKind::Summary => pairs::diff(ours, theirs, most),
-        PageKind::Details => details::diff(ours, theirs, most),
+        PageKind::Summary => pairs::diff(ours, theirs, max_listed),
+        PageKind::Details => details::diff(ours, theirs, max_listed),
     };
     pages.iter().map(compare).collect()
 }
 
 /// Finds the only file in a folder whose name has this ending. Preliminary statements count only if
 /// there is no other.
-fn only(folder: &Path, ending: &str) -> Result<PathBuf, CliError> {
-    let listed = fs::read_dir(folder).map_err(|why| failed("read", folder, &why))?;
+fn find_page(folder: &Path, suffix: &str) -> Result<PathBuf, CliError> {
+    let listed = fs::read_dir(folder).map_err(|error| io_error("read", folder, &error))?;
     let is_page = |entry: &DirEntry| {
         let name = entry.file_name().to_string_lossy().into_owned();
-        name.starts_with("gongji-") && name.ends_with(ending)
+        name.starts_with("gongji-") && name.ends_with(suffix)
     };
     let mut found: Vec<PathBuf> = listed.flatten().filter(is_page).map(|entry| entry.path()).collect();
     found.sort();
-    let is_final = |path: &PathBuf| !path.to_string_lossy().ends_with(&format!("-open{ending}"));
+    let is_final = |path: &PathBuf| !path.to_string_lossy().ends_with(&format!("-open{suffix}"));
     if found.iter().any(is_final) {
         found.retain(is_final);
     }
@@ -189,41 +189,41 @@ fn only(folder: &Path, ending: &str) -> Result<PathBuf, CliError> {
         (Some(_), false) => Err(CliError::usage(tr!("{} holds several statements", folder.display()))
             .next(tr!("name the two files"))),
         (None, _) => {
-            Err(CliError::new(Exit::NotFound, tr!("{} holds no gongji-*{ending}", folder.display(), ending))
+            Err(CliError::new(Exit::NotFound, tr!("{} holds no gongji-*{ending}", folder.display(), suffix))
                 .next("gongji statement build MONTH --province NN --out DIR"))
         }
     }
 }
 
 /// The pages that both files have. A workbook has all of them.
-fn common(ours: &Path, theirs: &Path) -> Result<Vec<PageKind>, CliError> {
-    let first = pages(ours)?;
-    let second = pages(theirs)?;
+fn common_pages(ours: &Path, theirs: &Path) -> Result<Vec<PageKind>, CliError> {
+    let first = pages_in(ours)?;
+    let second = pages_in(theirs)?;
     let both: Vec<PageKind> = first.into_iter().filter(|page| second.contains(page)).collect();
     if both.is_empty() {
         let ours = ours.display();
         let theirs = theirs.display();
-        let problem =
+        let error =
             CliError::usage(tr!("{ours} and {theirs} are different pages of a statement", ours, theirs));
-        return Err(problem.next(tr!("compare details with details, or a summary with a summary")));
+        return Err(error.next(tr!("compare details with details, or a summary with a summary")));
     }
     Ok(both)
 }
 
 /// Finds the pages in a file by their headings.
-fn pages(path: &Path) -> Result<Vec<PageKind>, CliError> {
+fn pages_in(path: &Path) -> Result<Vec<PageKind>, CliError> {
     let open = |page: &PageKind| open(path, *page);
     let (found, missing): (Vec<_>, Vec<_>) =
         PageKind::ALL.iter().map(|page| (*page, open(page))).partition(|(_, open)| open.is_ok());
     match missing.into_iter().find_map(|(_, open)| open.err()) {
-        Some(problem) if found.is_empty() => Err(problem),
+        Some(error) if found.is_empty() => Err(error),
         _ => Ok(found.into_iter().map(|(page, _)| page).collect()),
     }
 }
 
-fn open(path: &Path, page: PageKind) -> Result<Records<File>, CliError> {
-    let file = File::open(path).map_err(|why| failed("read", path, &why))?;
-    Records::begin(file, &[page.columns()]).map_err(|why| {
+fn open(path: &Path, page: PageKind) -> Result<TableReader<File>, CliError> {
+    let file = File::open(path).map_err(|error| io_error("read", path, &error))?;
+    TableReader::open(file, &[page.columns()]).map_err(|error| {
         let details = PageKind::Details.columns().join(", ");
         let summary = PageKind::Summary.columns().join(", ");
         let next = tr!(
@@ -231,28 +231,28 @@ fn open(path: &Path, page: PageKind) -> Result<Records<File>, CliError> {
             details,
             summary
         );
-        CliError::usage(tr!("{} is not a page of a statement", path.display())).because(why).next(next)
+        CliError::usage(tr!("{} is not a page of a statement", path.display())).because(error).next(next)
     })
 }
 
-impl Copy {
-    fn new(path: &Path) -> Copy {
-        let identity = StatementId::of_name(path);
-        Copy { path: path.to_owned(), identity, rows: 0, fen: 0, passed_over: 0 }
+impl ComparedPage {
+    fn new(path: &Path) -> ComparedPage {
+        let identity = StatementId::from_file_name(path);
+        ComparedPage { path: path.to_owned(), identity, rows: 0, fen: 0, skipped: 0 }
     }
 }
 
 impl StatementId {
     /// Reads the month and the province from a file name such as `gongji-2026-10-44-details.csv`.
     /// An empty page has no other source for them.
-    fn of_name(path: &Path) -> StatementId {
+    fn from_file_name(path: &Path) -> StatementId {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         let Some(rest) = name.strip_prefix("gongji-") else { return StatementId::default() };
         let (month, rest) = rest.split_at_checked(7).unwrap_or_default();
-        let province = rest.strip_prefix('-').and_then(|rest| rest.get(..2)).and_then(province);
+        let province = rest.strip_prefix('-').and_then(|rest| rest.get(..2)).and_then(parse_province);
         let month = province.map(|_| month.to_owned());
-        let area = rest.get(1..7).and_then(area);
-        StatementId { month, province, area, preliminary: rest.contains("-open") }
+        let area = rest.get(1..7).and_then(parse_area);
+        StatementId { month, province, area, is_preliminary: rest.contains("-open") }
     }
 
     pub fn owner(&self) -> Option<Owner> {
@@ -260,14 +260,14 @@ impl StatementId {
     }
 
     /// Reads the month and the province from a row.
-    pub fn of_row<R: std::io::Read>(&mut self, records: &Records<R>) -> Result<(), String> {
-        if records.has("month") {
+    pub fn read_from_row<R: std::io::Read>(&mut self, reader: &TableReader<R>) -> Result<(), String> {
+        if reader.has("month") {
             // More text than a month says that it is preliminary.
-            self.preliminary = records.cell("month")?.len() > MONTH.len();
-            self.month = Some(records.read("month", &tr!("month such as 2026-10"), month)?);
+            self.is_preliminary = reader.cell("month")?.len() > MONTH_EXAMPLE.len();
+            self.month = Some(reader.read("month", &tr!("month such as 2026-10"), parse_month)?);
         }
-        if records.has("province") {
-            self.province = Some(records.read("province", &tr!("province such as 44"), province)?);
+        if reader.has("province") {
+            self.province = Some(reader.read("province", &tr!("province such as 44"), parse_province)?);
         }
         Ok(())
     }
@@ -278,25 +278,25 @@ pub fn expected_area() -> String {
     tr!("area such as 320500")
 }
 
-const MONTH: &str = "2026-10";
+const MONTH_EXAMPLE: &str = "2026-10";
 
 /// Reads the month from the beginning of `2026-10 未关账 PRELIMINARY`.
-fn month(text: &str) -> Option<String> {
-    let month = text.get(..MONTH.len())?;
+fn parse_month(text: &str) -> Option<String> {
+    let month = text.get(..MONTH_EXAMPLE.len())?;
     node::wire::month_from_proto("month", month).ok()?;
     Some(month.to_owned())
 }
 
-pub fn province(code: &str) -> Option<Province> {
+pub fn parse_province(code: &str) -> Option<Province> {
     code.parse().ok().and_then(Province::new)
 }
 
-pub fn area(code: &str) -> Option<Area> {
+pub fn parse_area(code: &str) -> Option<Area> {
     code.parse().ok().and_then(Area::new)
 }
 
 /// Starts the comparison of two pages. Refuses pages that do not belong together.
-fn begin(page: PageKind, ours: Copy, theirs: Copy) -> Result<Diff, CliError> {
+fn new_diff(page: PageKind, ours: ComparedPage, theirs: ComparedPage) -> Result<Diff, CliError> {
     if let (Some(one), Some(other)) = (&ours.identity.month, &theirs.identity.month)
         && one != other
     {
@@ -304,15 +304,17 @@ fn begin(page: PageKind, ours: Copy, theirs: Copy) -> Result<Diff, CliError> {
     }
     let between = ours.identity.owner().zip(theirs.identity.owner()).filter(|(one, other)| one != other);
     let (only_ours, only_theirs, different) = Default::default();
-    Ok(Diff { page, ours, theirs, between, only_ours, only_theirs, different, lines: Vec::new() })
+    Ok(Diff { page, ours, theirs, between, only_ours, only_theirs, different, differences: Vec::new() })
 }
 
 /// True if a row between these areas must be compared.
 fn concerns(between: Option<(Owner, Owner)>, payer: Area, payee: Area) -> bool {
-    between.is_none_or(|(one, other)| [one, other].iter().all(|owner| owner.has(payer) || owner.has(payee)))
+    between.is_none_or(|(one, other)| {
+        [one, other].iter().all(|owner| owner.contains(payer) || owner.contains(payee))
+    })
 }
 
 /// Formats an amount of a difference.
-pub fn amount(fen: Option<i128>) -> String {
-    fen.map_or_else(String::new, yuan::grouped)
+pub fn format_amount(fen: Option<i128>) -> String {
+    fen.map_or_else(String::new, yuan::format_grouped)
 }

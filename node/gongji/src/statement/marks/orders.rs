@@ -1,9 +1,9 @@
 //! Reads the marks in the payment order. Each one stands for the lines of one province and direction.
 
-use super::{Mark, ORDER_SHEET, SHEET, mark};
-use crate::statement::diff::{StatementId, province};
+use super::{LINES_SHEET, Mark, ORDER_SHEET, read_mark};
+use crate::statement::diff::{StatementId, parse_province};
 use crate::statement::words::{self, Direction};
-use crate::table::{Records, TableInput, sheet_names};
+use crate::table::{TableInput, TableReader, sheet_names};
 use crate::yuan;
 use ledger::{Area, Province};
 use std::io::Read;
@@ -19,7 +19,7 @@ pub struct Order {
     /// The amount in fen that is confirmed or paid, as the row has it.
     stated: i128,
     /// The same amount, as its lines have it.
-    found: i128,
+    summed: i128,
 }
 
 /// Reads the marked rows. A csv file and a statement of an earlier version have none.
@@ -27,22 +27,22 @@ pub fn read<R: TableInput>(open: impl Fn() -> Result<R, String>) -> Result<Vec<O
     let columns: &[&str] =
         &["mark", "number", "direction", "their code", "line", "to the payee", "to the fund"];
     let mut orders = Vec::new();
-    let mut records = match Records::begin(open()?, &[columns]) {
-        Ok(records) => records,
-        Err(why) => {
+    let mut reader = match TableReader::open(open()?, &[columns]) {
+        Ok(reader) => reader,
+        Err(error) => {
             let names = sheet_names(open()?).ok().flatten().unwrap_or_default();
-            return if names.iter().any(|name| name == ORDER_SHEET) { Err(why) } else { Ok(orders) };
+            return if names.iter().any(|name| name == ORDER_SHEET) { Err(error) } else { Ok(orders) };
         }
     };
-    while records.advance()? {
-        let Some((mark, number)) = mark(&records)? else { continue };
-        let row = records.line();
-        if records.cell("their code")?.is_empty() {
+    while reader.advance()? {
+        let Some((mark, number)) = read_mark(&reader)? else { continue };
+        let row = reader.line();
+        if reader.cell("their code")?.is_empty() {
             return Err(tr!("row {row} has a mark, but is a total: mark each province by itself", row));
         }
         let stated = match mark {
-            Mark::Confirm => records.fen("line")?,
-            Mark::Pay => records.fen("to the payee")? + records.fen("to the fund")?,
+            Mark::Confirm => reader.fen("line")?,
+            Mark::Pay => reader.fen("to the payee")? + reader.fen("to the fund")?,
             _ => {
                 return Err(tr!(
                     "row {row} can only be marked 确认 or 已付款: other marks belong to single lines",
@@ -57,31 +57,31 @@ pub fn read<R: TableInput>(open: impl Fn() -> Result<R, String>) -> Result<Vec<O
             ));
         }
         let mut identity = StatementId::default();
-        identity.of_row(&records)?;
-        let other = records.read("their code", &tr!("province such as 44"), province)?;
+        identity.read_from_row(&reader)?;
+        let other = reader.read("their code", &tr!("province such as 44"), parse_province)?;
         orders.push(Order {
             row,
             identity,
-            direction: direction(&records)?,
+            direction: direction(&reader)?,
             other,
             mark,
             number,
             stated,
-            found: 0,
+            summed: 0,
         });
     }
     Ok(orders)
 }
 
-fn direction(records: &Records<impl Read>) -> Result<Direction, String> {
-    let meant = |text: &str| words::meant(text.as_bytes(), &Direction::ALL, Direction::word);
-    records.read("direction", &tr!("direction such as 应付"), meant)
+fn direction(reader: &TableReader<impl Read>) -> Result<Direction, String> {
+    let parse_direction = |text: &str| words::parse(text.as_bytes(), &Direction::ALL, Direction::word);
+    reader.read("direction", &tr!("direction such as 应付"), parse_direction)
 }
 
 /// The mark and the number of the current row in the sheet of lines: its `own`, or else those of its order.
-pub fn cover(
+pub fn effective_mark(
     orders: &mut [Order],
-    line: &Records<impl Read>,
+    line: &TableReader<impl Read>,
     (payer, payee): (Area, Area),
     own: Option<(Mark, String)>,
 ) -> Result<Option<(Mark, String)>, String> {
@@ -89,12 +89,13 @@ pub fn cover(
         return Ok(own);
     }
     let direction = direction(line)?;
-    let fits =
-        |order: &&mut Order| (order.direction, order.other) == (direction, direction.other(payer, payee));
-    let Some(order) = orders.iter_mut().find(fits) else { return Ok(own) };
+    let covers_line = |order: &&mut Order| {
+        (order.direction, order.other) == (direction, direction.counterparty(payer, payee))
+    };
+    let Some(order) = orders.iter_mut().find(covers_line) else { return Ok(own) };
     let ordered = Some((order.mark, order.number.clone()));
     if order.mark == Mark::Confirm {
-        order.found += line.fen("line")?;
+        order.summed += line.fen("line")?;
         // A dispute is ended by somebody who has looked at it.
         let is_undisputed = line.cell("disputes")?.is_empty();
         return Ok(own.or(ordered.filter(|_| is_undisputed)));
@@ -113,25 +114,29 @@ pub fn cover(
             ORDER_SHEET
         ));
     }
-    order.found += outstanding;
+    order.summed += outstanding;
     Ok(ordered)
 }
 
 /// Refuses an order whose lines are not all there, or belong to another statement.
-pub fn check(orders: &[Order], of: Option<&StatementId>) -> Result<(), String> {
-    for Order { row, identity, stated, found, .. } in orders {
-        if of.is_some_and(|of| of != identity) {
-            return Err(tr!("row {row} belongs to another statement than the sheet {SHEET}", row, SHEET));
+pub fn check(orders: &[Order], statement: Option<&StatementId>) -> Result<(), String> {
+    for Order { row, identity, stated, summed, .. } in orders {
+        if statement.is_some_and(|statement| statement != identity) {
+            return Err(tr!(
+                "row {row} belongs to another statement than the sheet {SHEET}",
+                row,
+                LINES_SHEET
+            ));
         }
-        if stated != found {
-            let stated = yuan::grouped(*stated);
-            let found = yuan::grouped(*found);
+        if stated != summed {
+            let stated = yuan::format_grouped(*stated);
+            let summed = yuan::format_grouped(*summed);
             return Err(tr!(
                 "row {row} has {stated}, and its lines in the sheet {SHEET} have {found}",
                 row,
                 stated,
-                SHEET,
-                found
+                LINES_SHEET,
+                summed
             ));
         }
     }

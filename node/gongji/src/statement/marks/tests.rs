@@ -3,7 +3,7 @@ use crate::saved::check_table;
 use rust_xlsxwriter::{ExcelDateTime, Format, Workbook, Worksheet};
 
 fn marked(file: &[u8]) -> Result<MarkedLines, String> {
-    lines(|| Ok(file))
+    read_lines(|| Ok(file))
 }
 
 /// Somebody opened the workbook of the golden statement in LibreOffice, marked three lines, and saved it.
@@ -30,13 +30,13 @@ fn a_workbook_that_somebody_has_marked_is_read() {
     );
 }
 
-const HEADS: &str = "处理,异议案号或银行流水号,月份,省份,付方统筹区,收方统筹区,清算金额,未付金额\n";
+const HEADINGS: &str = "处理,异议案号或银行流水号,月份,省份,付方统筹区,收方统筹区,清算金额,未付金额\n";
 const ROWS: [&str; 2] =
     ["确认,,2026-10,32,320500,410100,980.00,280.00\n", "已付款,ICBC-7,2026-10,32,320500,340100,3.00,3.00\n"];
 
 #[test]
 fn marks_are_the_same_however_they_were_saved() {
-    check_table("statement submit", &format!("{HEADS}{}", ROWS.concat()), &|bytes| {
+    check_table("statement submit", &format!("{HEADINGS}{}", ROWS.concat()), &|bytes| {
         let marked = marked(bytes)?;
         let lines = marked.lines.iter().map(MarkedLine::content).collect::<Vec<_>>();
         Ok(format!("{} {lines:?}", marked.code()))
@@ -45,7 +45,7 @@ fn marks_are_the_same_however_they_were_saved() {
 
 #[test]
 fn the_code_changes_with_everything_but_the_order_of_rows() {
-    let code = |rows: &str| marked(format!("{HEADS}{rows}").as_bytes()).expect("marks").code();
+    let code = |rows: &str| marked(format!("{HEADINGS}{rows}").as_bytes()).expect("marks").code();
     let [one, other] = ROWS;
     let both = format!("{one}{other}");
     assert_eq!(code(&both).len(), "7f3a-91c2-55d0-9e1b".len());
@@ -64,10 +64,10 @@ fn the_code_changes_with_everything_but_the_order_of_rows() {
 
 #[test]
 fn incomplete_marks_are_refused_with_their_row() {
-    let problem = |rows: &str| marked(format!("{HEADS}{rows}").as_bytes()).expect_err(rows);
+    let error = |rows: &str| marked(format!("{HEADINGS}{rows}").as_bytes()).expect_err(rows);
     let [one, other] = ROWS;
     let foreign = other.replace(",32,", ",41,");
-    for (rows, why) in [
+    for (rows, cause) in [
         (other.replace("ICBC-7", ""), "row 2 needs the bank's reference of the payment"),
         (one.replace("确认", "有异议：其他"), "row 2 needs the case number of the dispute"),
         (other.replace("已付款", ""), "row 2 has the number \"ICBC-7\", but no mark"),
@@ -83,7 +83,7 @@ fn incomplete_marks_are_refused_with_their_row() {
             "line 2, column \"处理\": \"同意\" is not a valid mark from the list, such as 确认",
         ),
     ] {
-        assert_eq!(problem(&rows), why);
+        assert_eq!(error(&rows), cause);
     }
     assert!(marked(b"PK\x03\x04").expect_err("damaged").contains("damaged"));
 }
@@ -92,8 +92,8 @@ fn incomplete_marks_are_refused_with_their_row() {
 fn a_case_number_is_never_what_a_spreadsheet_made_of_it() {
     let marked_with = |write: &dyn Fn(&mut Worksheet)| {
         let mut book = Workbook::new();
-        let sheet = book.add_worksheet().set_name(SHEET).expect("a name");
-        sheet.write_row(0, 0, HEADS.trim_end().split(',')).expect("written");
+        let sheet = book.add_worksheet().set_name(LINES_SHEET).expect("a name");
+        sheet.write_row(0, 0, HEADINGS.trim_end().split(',')).expect("written");
         let row = ["有异议：其他", "", "2026-10", "32", "320500", "410100", "980.00", "280.00"];
         sheet.write_row(1, 0, row).expect("written");
         write(sheet);
@@ -110,11 +110,11 @@ fn a_case_number_is_never_what_a_spreadsheet_made_of_it() {
             "202612010000123000",
         ),
     ] {
-        let problem = wrong.expect_err("it cannot be known");
-        assert!(problem.starts_with("line 2") && problem.contains(shown), "{problem}");
-        assert!(problem.contains("Format the cell as text"), "{problem}");
+        let error = wrong.expect_err("it cannot be known");
+        assert!(error.starts_with("line 2") && error.contains(shown), "{error}");
+        assert!(error.contains("Format the cell as text"), "{error}");
     }
-    let csv = marked(format!("{HEADS}有异议：其他,2.02612E+17,2026-10,32,320500,410100,9,9\n").as_bytes());
+    let csv = marked(format!("{HEADINGS}有异议：其他,2.02612E+17,2026-10,32,320500,410100,9,9\n").as_bytes());
     assert!(csv.expect_err("shortened").contains("Format the cell as text"));
 
     let good = marked_with(&|sheet| drop(sheet.write_string(1, 1, "１２－3")));
@@ -124,7 +124,7 @@ fn a_case_number_is_never_what_a_spreadsheet_made_of_it() {
 #[test]
 fn an_official_case_number_is_read_with_any_brackets() {
     let number = |typed: &str| {
-        let row = format!("{HEADS}有异议：其他,{typed},2026-10,32,320500,410100,9,9\n");
+        let row = format!("{HEADINGS}有异议：其他,{typed},2026-10,32,320500,410100,9,9\n");
         marked(row.as_bytes()).map(|marked| marked.lines[0].number.clone())
     };
     for year in ["〔2026〕", "[2026]", "【2026】", "（２０２６）", "﹝2026﹞", " [2026] "] {
@@ -141,22 +141,22 @@ fn both_sheets(
     orders: &[&str],
     change: impl Fn(&mut Worksheet),
 ) -> Result<Vec<String>, String> {
-    let heads =
+    let headings =
         "处理,异议案号或银行流水号,部分付款金额,方向,付方统筹区,收方统筹区,清算金额,未付金额,确认情况,异议";
     let order = "处理,银行流水号,方向,对方省份代码,清算金额,付给收方,归还预付金";
     let mut book = Workbook::new();
-    for (name, heads, rows) in [(SHEET, heads, lines), (ORDER_SHEET, order, orders)] {
+    for (name, headings, rows) in [(LINES_SHEET, headings, lines), (ORDER_SHEET, order, orders)] {
         let sheet = book.add_worksheet().set_name(name).expect("a name");
-        sheet.write_row(0, 0, format!("{heads},月份,省份").split(',')).expect("written");
+        sheet.write_row(0, 0, format!("{headings},月份,省份").split(',')).expect("written");
         for (number, row) in (1..).zip(rows) {
             sheet.write_row(number, 0, format!("{row},2026-10,32").split(',')).expect("written");
         }
     }
     change(book.worksheet_from_index(0).expect("a sheet"));
     let marked = marked(&book.save_to_buffer().expect("a workbook"))?;
-    let told =
+    let describe =
         |line: &MarkedLine| format!("{} {} {} {}", line.payee, line.mark.word(), line.paid, line.number);
-    Ok(marked.lines.iter().map(told).collect())
+    Ok(marked.lines.iter().map(describe).collect())
 }
 
 const LINES: [&str; 4] = [
@@ -179,7 +179,7 @@ fn one_mark_stands_for_the_lines_of_a_province() {
     assert_eq!(read(&LINES, pay).expect("marks"), ["410100 已付款 60000 GH-7"], "what both have confirmed");
     let disputed = ["有异议：其他,Y-1,,应付,320500,410100,650,600,双方已确认,", LINES[1], LINES[2]];
     assert_eq!(read(&disputed, confirm).expect("marks"), ["410100 有异议：其他 0 Y-1", "410400 确认 0 "]);
-    for (lines, order, why) in [
+    for (lines, order, cause) in [
         (&disputed[..], pay, "row 2 has a mark of its own, and is paid by row 2 of the sheet 付款单"),
         (&LINES[1..], confirm, "row 2 has 1,000.00, and its lines in the sheet 清算 have 350.00"),
         (
@@ -191,8 +191,8 @@ fn one_mark_stands_for_the_lines_of_a_province() {
         (&LINES[..], "有异议：其他,Y-1,应付,41,1000,250,350", "row 2 can only be marked 确认 or 已付款"),
         (&LINES[..], "确认,,应付合计,,1000,250,350", "row 2 has a mark, but is a total"),
     ] {
-        let problem = read(lines, order).expect_err(why);
-        assert!(problem.contains(why), "{problem}");
+        let error = read(lines, order).expect_err(cause);
+        assert!(error.contains(cause), "{error}");
     }
 }
 
@@ -207,7 +207,7 @@ fn a_part_payment_has_its_amount() {
         assert!(read(wrong).expect_err(wrong).ends_with("but not the mark 部分付款"), "{wrong}");
     }
     let code = |part: &str| {
-        let file = format!("部分付款金额,{HEADS}{part},{}", ROWS[1].replace("已付款", "部分付款"));
+        let file = format!("部分付款金额,{HEADINGS}{part},{}", ROWS[1].replace("已付款", "部分付款"));
         marked(file.as_bytes()).expect("a mark").code()
     };
     assert_ne!(code("1"), code("2"));

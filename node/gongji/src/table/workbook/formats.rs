@@ -1,11 +1,11 @@
 //! Finds what the format of a cell makes of its number.
 
-use super::{NUMBER, shown_number, shown_time};
+use super::{NUMBER_MARKER, display_number, display_time};
 use calamine::{ExcelDateTime, ExcelDateTimeType};
 
 /// The way in which a number is shown.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Shown {
+pub enum NumberFormat {
     #[default]
     Number,
     /// With zeros before it, up to this many digits.
@@ -16,62 +16,67 @@ pub enum Shown {
     Duration,
 }
 
-impl Shown {
+impl NumberFormat {
     /// A format that spreadsheets know by its number. Those from 27 to 36 and from 50 on are East Asian.
-    pub fn built_in(number: u32) -> Shown {
+    pub fn built_in(number: u32) -> NumberFormat {
         match number {
-            14..=22 | 27..=36 | 45 | 47 | 50..=58 => Shown::Time,
-            46 => Shown::Duration,
-            _ => Shown::Number,
+            14..=22 | 27..=36 | 45 | 47 | 50..=58 => NumberFormat::Time,
+            46 => NumberFormat::Duration,
+            _ => NumberFormat::Number,
         }
     }
 
     /// A format by its code, such as `yyyy"年"m"月"`.
-    pub fn of(code: &str) -> Shown {
+    pub fn from_code(code: &str) -> NumberFormat {
         // The first part is for numbers above zero.
         let code = code.split(';').next().unwrap_or_default();
         if !code.is_empty() && code.bytes().all(|byte| byte == b'0') {
-            return Shown::Padded(code.len().min(64));
+            return NumberFormat::Padded(code.len().min(64));
         }
-        let mut signs = String::new();
-        let mut letters = code.chars();
-        while let Some(letter) = letters.next() {
-            match letter {
-                '"' => _ = letters.find(|letter| *letter == '"'),
-                '\\' | '!' | '_' | '*' => _ = letters.next(),
+        let mut symbols = String::new();
+        let mut characters = code.chars();
+        while let Some(character) = characters.next() {
+            match character {
+                '"' => _ = characters.find(|character| *character == '"'),
+                '\\' | '!' | '_' | '*' => _ = characters.next(),
                 '[' => {
-                    let inside: String = letters.by_ref().take_while(|letter| *letter != ']').collect();
-                    if !inside.is_empty() && inside.chars().all(|letter| "hmsHMS".contains(letter)) {
-                        return Shown::Duration;
+                    let inside: String =
+                        characters.by_ref().take_while(|character| *character != ']').collect();
+                    if !inside.is_empty() && inside.chars().all(|character| "hmsHMS".contains(character)) {
+                        return NumberFormat::Duration;
                     }
                 }
-                sign => signs.push(sign.to_ascii_lowercase()),
+                symbol => symbols.push(symbol.to_ascii_lowercase()),
             }
         }
-        if signs.contains(['y', 'm', 'd', 'h', 's']) && !signs.contains(['#', '?']) && !signs.contains("rmb")
+        if symbols.contains(['y', 'm', 'd', 'h', 's'])
+            && !symbols.contains(['#', '?'])
+            && !symbols.contains("rmb")
         {
-            return Shown::Time;
+            return NumberFormat::Time;
         }
         // `0!.0,"万"` shows yuan as ten thousands, by a point of its own or a comma behind the digits.
         let has_own_point = ["!.", "\\.", "\".\""].iter().any(|point| code.contains(point));
         let divides =
-            has_own_point || signs.rsplit(['0', '#']).next().is_some_and(|end| end.starts_with(','));
+            has_own_point || symbols.rsplit(['0', '#']).next().is_some_and(|end| end.starts_with(','));
         let unit = ["万", "亿", "千元", "百元"].into_iter().find(|unit| code.contains(unit));
-        unit.filter(|_| !divides).map_or(Shown::Number, Shown::Unit)
+        unit.filter(|_| !divides).map_or(NumberFormat::Number, NumberFormat::Unit)
     }
 
     /// The text of a cell with this number. `from_1904` is true if the days of the workbook count from that year.
-    pub fn text(self, number: f64, from_1904: bool) -> String {
-        let time = |kind| shown_time(ExcelDateTime::new(number, kind, from_1904));
+    pub fn display(self, number: f64, from_1904: bool) -> String {
+        let time = |kind| display_time(ExcelDateTime::new(number, kind, from_1904));
         match self {
             // The last day of the year 9999.
-            Shown::Time if (0.0..2_958_466.0).contains(&number) => time(ExcelDateTimeType::DateTime),
-            Shown::Time | Shown::Duration => time(ExcelDateTimeType::TimeDelta),
-            Shown::Padded(digits) if number >= 0.0 && number.fract() == 0.0 => {
-                format!("{NUMBER}{:0digits$}", shown_number(number))
+            NumberFormat::Time if (0.0..2_958_466.0).contains(&number) => time(ExcelDateTimeType::DateTime),
+            NumberFormat::Time | NumberFormat::Duration => time(ExcelDateTimeType::TimeDelta),
+            NumberFormat::Padded(digits) if number >= 0.0 && number.fract() == 0.0 => {
+                format!("{NUMBER_MARKER}{:0digits$}", display_number(number))
             }
-            Shown::Unit(unit) => format!("{}{unit}", shown_number(number)),
-            Shown::Number | Shown::Padded(_) => format!("{NUMBER}{}", shown_number(number)),
+            NumberFormat::Unit(unit) => format!("{}{unit}", display_number(number)),
+            NumberFormat::Number | NumberFormat::Padded(_) => {
+                format!("{NUMBER_MARKER}{}", display_number(number))
+            }
         }
     }
 }

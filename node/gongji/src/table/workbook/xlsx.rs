@@ -1,40 +1,40 @@
 //! Reads the cells of an xlsx file one by one. Only the texts that its sheets share are in memory.
 
-use super::formats::Shown;
-use super::parts::{self, Place, Step, Xml, ZipPart, attribute, path, unescaped};
-use super::{Filled, Merge, Tab, UNCALCULATED, damaged, shown_iso_time, shown_text};
+use super::archive::{self, FileCursor, XmlReader, XmlToken, ZipEntry, attribute, resolve_path, unescape};
+use super::formats::NumberFormat;
+use super::{FilledCell, MergedRange, Tab, UNCALCULATED, damaged, display_iso_time, display_text};
 use std::collections::HashMap;
 use std::io::{self, BufRead, Read};
 use std::sync::Arc;
 
 /// The most memory for shared texts. A million rows with five ids each need less than half of it.
-const TEXTS_MAX: usize = 256 << 20;
+const MAX_SHARED_STRING_BYTES: usize = 256 << 20;
 /// The most groups of merged cells in a sheet.
-const MERGES_MAX: usize = 4 << 20;
+const MAX_MERGES: usize = 4 << 20;
 /// The most rows of a sheet. Some programs write more than the million that a spreadsheet shows.
-const ROWS_MAX: u32 = 1 << 24;
+const MAX_ROWS: u32 = 1 << 24;
 
 pub struct Xlsx {
-    sheets: Vec<ZipPart>,
-    common: Arc<Common>,
+    sheets: Vec<ZipEntry>,
+    shared: Arc<SharedData>,
 }
 
 /// The things to which the cells of all sheets refer.
 #[derive(Default)]
-struct Common {
+struct SharedData {
     /// The shared texts, one behind the other.
-    texts: String,
+    strings: String,
     /// The end of each of them.
     ends: Vec<u32>,
     /// The format of each style.
-    styles: Vec<Shown>,
+    styles: Vec<NumberFormat>,
     from_1904: bool,
     /// True if the program that wrote the file has left the formulas to the spreadsheet. Their results are 0 then.
     is_uncalculated: bool,
 }
 
 /// A reference from one part to another.
-struct Link {
+struct Relationship {
     id: String,
     /// The last word of its type.
     kind: String,
@@ -42,36 +42,39 @@ struct Link {
 }
 
 /// The references of a part.
-fn links(parts: &HashMap<String, ZipPart>, from: &str) -> Result<Vec<Link>, String> {
+fn relationships(parts: &HashMap<String, ZipEntry>, from: &str) -> Result<Vec<Relationship>, String> {
     let (folder, name) = from.rsplit_once('/').unwrap_or(("", from));
-    let mut links = Vec::new();
-    let Some(part) = parts.get(&path(folder, &format!("_rels/{name}.rels"))) else { return Ok(links) };
-    part.xml().each(|_, tag| {
+    let mut relationships = Vec::new();
+    let Some(part) = parts.get(&resolve_path(folder, &format!("_rels/{name}.rels"))) else {
+        return Ok(relationships);
+    };
+    part.xml().for_each_element(|_, tag| {
         if let [Some(id), Some(kind), Some(target)] =
             ["Id", "Type", "Target"].map(|name| attribute(tag, name))
         {
             let kind = kind.rsplit('/').next().unwrap_or_default().to_owned();
-            links.push(Link { id, kind, path: path(folder, &target) });
+            relationships.push(Relationship { id, kind, path: resolve_path(folder, &target) });
         }
     })?;
-    Ok(links)
+    Ok(relationships)
 }
 
 impl Xlsx {
     /// Opens a workbook, and lists its sheets. None for a file of another format.
-    pub fn open(file: Place) -> Result<Option<(Vec<Tab>, Xlsx)>, String> {
-        let Some(parts) = parts::list(&file) else { return Ok(None) };
-        let main = links(&parts, "")?.into_iter().find(|link| link.kind == "officeDocument");
-        let main = main.map_or_else(|| "xl/workbook.xml".to_owned(), |link| link.path);
+    pub fn open(file: FileCursor) -> Result<Option<(Vec<Tab>, Xlsx)>, String> {
+        let Some(parts) = archive::entries(&file) else { return Ok(None) };
+        let main =
+            relationships(&parts, "")?.into_iter().find(|relationship| relationship.kind == "officeDocument");
+        let main = main.map_or_else(|| "xl/workbook.xml".to_owned(), |relationship| relationship.path);
         let Some(book) = parts.get(&main).filter(|_| main.ends_with(".xml")) else { return Ok(None) };
-        let links = links(&parts, &main)?;
-        let mut common = Common::default();
+        let relationships = relationships(&parts, &main)?;
+        let mut shared = SharedData::default();
         let mut listed = Vec::new();
-        book.xml().each(|name, tag| {
+        book.xml().for_each_element(|name, tag| {
             let is_set = |name| matches!(attribute(tag, name).as_deref(), Some("1" | "true"));
             match name {
-                "workbookPr" => common.from_1904 |= is_set("date1904"),
-                "calcPr" => common.is_uncalculated = is_set("fullCalcOnLoad"),
+                "workbookPr" => shared.from_1904 |= is_set("date1904"),
+                "calcPr" => shared.is_uncalculated = is_set("fullCalcOnLoad"),
                 "sheet" => {
                     listed.push(["id", "name", "state"].map(|name| attribute(tag, name).unwrap_or_default()))
                 }
@@ -82,50 +85,56 @@ impl Xlsx {
         let mut sheets = Vec::new();
         for [id, name, state] in listed {
             // Charts have no cells.
-            let Some(link) = links.iter().find(|link| link.id == id && link.kind == "worksheet") else {
+            let Some(relationship) = relationships
+                .iter()
+                .find(|relationship| relationship.id == id && relationship.kind == "worksheet")
+            else {
                 continue;
             };
-            sheets.push(parts.get(&link.path).ok_or_else(damaged)?.clone());
+            sheets.push(parts.get(&relationship.path).ok_or_else(damaged)?.clone());
             tabs.push(Tab { name, is_hidden: matches!(&*state, "hidden" | "veryHidden") });
         }
         if tabs.is_empty() {
             return Err(damaged());
         }
         let part = |kind: &str| {
-            let linked = links.iter().find(|link| link.kind == kind).and_then(|link| parts.get(&link.path));
-            linked.or_else(|| parts.get(&path("xl", &format!("{kind}.xml"))))
+            let linked = relationships
+                .iter()
+                .find(|relationship| relationship.kind == kind)
+                .and_then(|relationship| parts.get(&relationship.path));
+            linked.or_else(|| parts.get(&resolve_path("xl", &format!("{kind}.xml"))))
         };
-        part("styles").map_or(Ok(()), |part| common.read_styles(part))?;
-        part("sharedStrings").map_or(Ok(()), |part| common.read_texts(part))?;
-        Ok(Some((tabs, Xlsx { sheets, common: Arc::new(common) })))
+        part("styles").map_or(Ok(()), |part| shared.read_styles(part))?;
+        part("sharedStrings").map_or(Ok(()), |part| shared.read_strings(part))?;
+        Ok(Some((tabs, Xlsx { sheets, shared: Arc::new(shared) })))
     }
 
     pub(super) fn cells(&self, tab: usize) -> Result<SheetCells, String> {
         let mut xml = self.sheets[tab].xml();
         loop {
-            match xml.step()? {
-                Some(Step::Start(tag)) if tag.local_name().into_inner() == "sheetData" => break,
+            match xml.next_token()? {
+                Some(XmlToken::Start(tag)) if tag.local_name().into_inner() == "sheetData" => break,
                 Some(_) => {}
                 None => return Err(damaged()),
             }
         }
-        Ok(SheetCells { xml, common: self.common.clone(), depth: 1, next_row: 0, next: (0, 0) })
+        Ok(SheetCells { xml, shared: self.shared.clone(), depth: 1, next_row: 0, next: (0, 0) })
     }
 
     /// The merged cells of a sheet. They stand behind its rows, so this reads the whole part, and checks its bytes.
-    pub(super) fn merges(&self, tab: usize) -> Result<Vec<Merge>, String> {
+    pub(super) fn merges(&self, tab: usize) -> Result<Vec<MergedRange>, String> {
         let mut bytes = self.sheets[tab].read();
         let mut merges = Vec::new();
         if !skip_to_merges(&mut bytes).map_err(|_| damaged())? {
             return Ok(merges);
         }
-        Xml::new(b"<mergeCells".chain(bytes)).each(|name, tag| {
-            let cells = attribute(tag, "ref").filter(|_| name == "mergeCell" && merges.len() <= MERGES_MAX);
+        XmlReader::new(b"<mergeCells".chain(bytes)).for_each_element(|name, tag| {
+            let cells = attribute(tag, "ref").filter(|_| name == "mergeCell" && merges.len() <= MAX_MERGES);
             let ends = cells.as_deref().and_then(|cells| cells.split_once(':'));
-            let ends = ends.and_then(|(first, last)| position(first).zip(position(last)));
-            merges.extend(ends.map(|(first, last)| Merge { first, last }));
+            let ends = ends.and_then(|(first, last)| parse_cell_name(first).zip(parse_cell_name(last)));
+            merges.extend(ends.map(|(first, last)| MergedRange { first, last }));
         })?;
-        if merges.len() > MERGES_MAX { Err(too_large()) } else { Ok(merges) }
+        if merges.len() > MAX_MERGES { Err(too_large()) } else { Ok(merges) }
     }
 }
 
@@ -148,38 +157,41 @@ fn too_large() -> String {
     tr!("it has too many different texts or merged cells: save it as csv, which has no limit")
 }
 
-impl Common {
-    fn read_styles(&mut self, part: &ZipPart) -> Result<(), String> {
+impl SharedData {
+    fn read_styles(&mut self, part: &ZipEntry) -> Result<(), String> {
         let mut codes = HashMap::new();
         let mut in_cells = false;
-        part.xml().each(|name, tag| {
+        part.xml().for_each_element(|name, tag| {
             let number = attribute(tag, "numFmtId").and_then(|number| number.parse().ok()).unwrap_or(0);
             match name {
                 "numFmt" => {
-                    _ = codes.insert(number, Shown::of(&attribute(tag, "formatCode").unwrap_or_default()))
+                    _ = codes.insert(
+                        number,
+                        NumberFormat::from_code(&attribute(tag, "formatCode").unwrap_or_default()),
+                    )
                 }
                 "cellXfs" | "cellStyleXfs" => in_cells = name == "cellXfs",
                 "xf" if in_cells => {
-                    self.styles.push(codes.get(&number).copied().unwrap_or(Shown::built_in(number)))
+                    self.styles.push(codes.get(&number).copied().unwrap_or(NumberFormat::built_in(number)))
                 }
                 _ => {}
             }
         })
     }
 
-    fn read_texts(&mut self, part: &ZipPart) -> Result<(), String> {
+    fn read_strings(&mut self, part: &ZipEntry) -> Result<(), String> {
         // Room that is never used takes no memory. Texts that grow would be copied.
-        let most = part.bytes.min(TEXTS_MAX as u64) as usize;
-        self.texts.reserve_exact(most);
-        self.ends.reserve_exact(most / "<si><t></t></si>".len());
+        let capacity = part.bytes.min(MAX_SHARED_STRING_BYTES as u64) as usize;
+        self.strings.reserve_exact(capacity);
+        self.ends.reserve_exact(capacity / "<si><t></t></si>".len());
         let mut xml = part.xml();
-        while let Some(step) = xml.step()? {
-            if matches!(step, Step::Start(tag) if tag.local_name().into_inner() == "si") {
-                self.texts += &shown_text(&xml.rich_text()?);
-                if self.texts.len() + size_of_val(&self.ends[..]) > TEXTS_MAX {
+        while let Some(step) = xml.next_token()? {
+            if matches!(step, XmlToken::Start(tag) if tag.local_name().into_inner() == "si") {
+                self.strings += &display_text(&xml.read_rich_text()?);
+                if self.strings.len() + size_of_val(&self.ends[..]) > MAX_SHARED_STRING_BYTES {
                     return Err(too_large());
                 }
-                self.ends.push(self.texts.len() as u32); // below the limit
+                self.ends.push(self.strings.len() as u32); // below the limit
             }
         }
         Ok(())
@@ -188,12 +200,12 @@ impl Common {
     fn text(&self, number: usize) -> Option<&str> {
         let end = *self.ends.get(number)?;
         let start = number.checked_sub(1).map_or(0, |before| self.ends[before]);
-        self.texts.get(start as usize..end as usize)
+        self.strings.get(start as usize..end as usize)
     }
 }
 
 /// The row and the column of a cell such as `B7`, from 0.
-fn position(name: &str) -> Option<(u32, u32)> {
+fn parse_cell_name(name: &str) -> Option<(u32, u32)> {
     let (letters, digits) = name.split_at(name.find(|letter: char| !letter.is_ascii_alphabetic())?);
     let add = |sum: u32, letter: u8| sum.checked_mul(26)?.checked_add(u32::from(letter & 0x1f));
     Some((digits.parse::<u32>().ok()?.checked_sub(1)?, letters.bytes().try_fold(0, add)?.checked_sub(1)?))
@@ -201,8 +213,8 @@ fn position(name: &str) -> Option<(u32, u32)> {
 
 /// The cells of a sheet that are not empty.
 pub(super) struct SheetCells {
-    xml: Xml,
-    common: Arc<Common>,
+    xml: XmlReader,
+    shared: Arc<SharedData>,
     /// The number of open elements, from the list of rows on.
     depth: u32,
     /// The places of the next row and of the next cell, if they name none.
@@ -211,37 +223,37 @@ pub(super) struct SheetCells {
 }
 
 impl Iterator for SheetCells {
-    type Item = Result<Filled, String>;
+    type Item = Result<FilledCell, String>;
 
     fn next(&mut self) -> Option<Self::Item> {
-        self.filled().transpose()
+        self.next_cell().transpose()
     }
 }
 
 impl SheetCells {
-    fn filled(&mut self) -> Result<Option<Filled>, String> {
+    fn next_cell(&mut self) -> Result<Option<FilledCell>, String> {
         while self.depth > 0 {
-            match self.xml.step()?.ok_or_else(damaged)? {
-                Step::Start(tag) if tag.local_name().into_inner() == "c" => {
+            match self.xml.next_token()?.ok_or_else(damaged)? {
+                XmlToken::Start(tag) if tag.local_name().into_inner() == "c" => {
                     let mut place = Some(self.next);
                     let mut style = 0;
                     let mut kind = String::new();
                     for found in tag.attributes().with_checks(false).flatten() {
                         match found.key.into_inner() {
-                            "r" => place = position(&found.value),
+                            "r" => place = parse_cell_name(&found.value),
                             "s" => style = found.value.parse().unwrap_or(0),
                             "t" => kind = found.value.into_owned(),
                             _ => {}
                         }
                     }
-                    let (row, column) = place.filter(|(row, _)| *row < ROWS_MAX).ok_or_else(damaged)?;
+                    let (row, column) = place.filter(|(row, _)| *row < MAX_ROWS).ok_or_else(damaged)?;
                     self.next = (row, column.saturating_add(1));
                     let text = self.text(&kind, style)?;
                     if !text.is_empty() {
-                        return Ok(Some(Filled { row, column, text }));
+                        return Ok(Some(FilledCell { row, column, text }));
                     }
                 }
-                Step::Start(tag) => {
+                XmlToken::Start(tag) => {
                     self.depth += 1;
                     if tag.local_name().into_inner() == "row" {
                         let named =
@@ -250,8 +262,8 @@ impl SheetCells {
                         self.next_row = self.next.0.saturating_add(1);
                     }
                 }
-                Step::End => self.depth -= 1,
-                Step::Other => {}
+                XmlToken::End => self.depth -= 1,
+                XmlToken::Other => {}
             }
         }
         Ok(None)
@@ -263,39 +275,39 @@ impl SheetCells {
         let mut inline = None;
         let mut is_formula = false;
         loop {
-            match self.xml.step()?.ok_or_else(damaged)? {
-                Step::Start(tag) => match tag.local_name().into_inner() {
-                    "v" => self.xml.letters(&mut value)?,
-                    "is" => inline = Some(self.xml.rich_text()?),
+            match self.xml.next_token()?.ok_or_else(damaged)? {
+                XmlToken::Start(tag) => match tag.local_name().into_inner() {
+                    "v" => self.xml.read_text(&mut value)?,
+                    "is" => inline = Some(self.xml.read_rich_text()?),
                     other => {
                         is_formula |= other == "f";
-                        self.xml.letters(&mut String::new())?;
+                        self.xml.read_text(&mut String::new())?;
                     }
                 },
-                Step::End => break,
-                Step::Other => {}
+                XmlToken::End => break,
+                XmlToken::Other => {}
             }
         }
-        let common = &self.common;
+        let shared = &self.shared;
         let number = value.trim().parse::<f64>().ok();
         if let Some(text) = inline {
-            return Ok(shown_text(&text));
+            return Ok(display_text(&text));
         }
         // A formula may result in an empty text.
-        let is_placeholder = common.is_uncalculated && number == Some(0.0);
+        let is_placeholder = shared.is_uncalculated && number == Some(0.0);
         let has_result = (kind == "str" || !value.is_empty()) && !is_placeholder;
         Ok(match (kind, number) {
             _ if is_formula && !has_result => UNCALCULATED.to_owned(),
             _ if value.is_empty() => value,
             ("s", _) => {
-                value.trim().parse().ok().and_then(|at| common.text(at)).ok_or_else(damaged)?.to_owned()
+                value.trim().parse().ok().and_then(|at| shared.text(at)).ok_or_else(damaged)?.to_owned()
             }
             ("b", _) => matches!(&*value, "1" | "true").to_string(),
-            ("d", _) => shown_iso_time(&value),
+            ("d", _) => display_iso_time(&value),
             ("" | "n", Some(number)) => {
-                common.styles.get(style).copied().unwrap_or_default().text(number, common.from_1904)
+                shared.styles.get(style).copied().unwrap_or_default().display(number, shared.from_1904)
             }
-            _ => shown_text(&unescaped(value)),
+            _ => display_text(&unescape(value)),
         })
     }
 }

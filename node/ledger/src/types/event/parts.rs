@@ -79,7 +79,7 @@ pub enum CaseStep {
 
 impl CaseStep {
     /// The position in [`CaseRecord::overdue`](crate::state::CaseRecord::overdue).
-    pub(crate) fn place(self) -> usize {
+    pub(crate) fn index(self) -> usize {
         match self {
             CaseStep::Send => 0,
             CaseStep::Complete => 1,

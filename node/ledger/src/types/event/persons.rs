@@ -6,7 +6,7 @@ use crate::id::Person;
 
 impl Event {
     /// Replaces the id of each person that the event names, except a former one.
-    pub(crate) fn name_persons(&mut self, present: impl Fn(Person) -> Person) {
+    pub(crate) fn map_persons(&mut self, current_id: impl Fn(Person) -> Person) {
         match self {
             Event::PersonEnrolled { person, .. }
             | Event::AccountCredited { person, .. }
@@ -30,10 +30,10 @@ impl Event {
             | Event::CreditBooked { person, .. }
             | Event::AccountDebited { person, .. }
             | Event::ApplicationMade { donor: person, .. }
-            | Event::QuotaFunded { donor: person, .. } => *person = present(*person),
+            | Event::QuotaFunded { donor: person, .. } => *person = current_id(*person),
             Event::RelationProposed { donor, beneficiary, .. } => {
-                *donor = present(*donor);
-                *beneficiary = present(*beneficiary);
+                *donor = current_id(*donor);
+                *beneficiary = current_id(*beneficiary);
             }
             _ => {}
         }

@@ -2,10 +2,10 @@
 
 use crate::language::half;
 use crate::show;
-use crate::statement::facts::{ClearingLine, Owner};
+use crate::statement::data::{ClearingLine, Owner};
 use crate::statement::marks::{Mark, MarkedLine, MarkedLines};
 use crate::statement::words::{self, Direction};
-use crate::text::english;
+use crate::text::english_part;
 use crate::yuan;
 use comfy_table::Cell;
 use ledger::Province;
@@ -25,7 +25,8 @@ pub struct Sums {
 impl Sums {
     /// `advanced` is the part of the line that the payee has from the fund.
     pub fn of(line: &MarkedLine, advanced: i128) -> Sums {
-        let to_fund = ClearingLine::unreturned(advanced, line.amount - line.outstanding).min(line.paid);
+        let to_fund =
+            ClearingLine::unreturned_advance(advanced, line.amount - line.outstanding).min(line.paid);
         let amount = if line.mark.is_payment() { line.paid } else { line.amount };
         Sums { lines: 1, amount, to_payee: line.paid - to_fund, to_fund }
     }
@@ -39,8 +40,8 @@ impl Sums {
 
     /// The amount, and for a payment its two parts.
     pub fn cells(&self, mark: Mark) -> [Cell; 3] {
-        let part = |fen| if mark.is_payment() { yuan::grouped(fen) } else { String::new() };
-        [yuan::grouped(self.amount), part(self.to_payee), part(self.to_fund)].map(show::number)
+        let part = |fen| if mark.is_payment() { yuan::format_grouped(fen) } else { String::new() };
+        [yuan::format_grouped(self.amount), part(self.to_payee), part(self.to_fund)].map(show::number)
     }
 }
 
@@ -56,7 +57,7 @@ fn totals(marked: &MarkedLines, sums: &[Sums]) -> Vec<(Mark, Direction, Option<P
             if (line.mark, Owner::from(marked.province).direction(line.payer, line.payee))
                 == (mark, direction)
             {
-                provinces.entry(direction.other(line.payer, line.payee)).or_default().add(sums);
+                provinces.entry(direction.counterparty(line.payer, line.payee)).or_default().add(sums);
                 all.add(sums);
             }
         }
@@ -67,22 +68,22 @@ fn totals(marked: &MarkedLines, sums: &[Sums]) -> Vec<(Mark, Direction, Option<P
 }
 
 pub fn table(marked: &MarkedLines, sums: &[Sums]) -> String {
-    let heads =
+    let headings =
         ["mark", "direction", "other province", "marked lines", "amount", "to the payee", "to the fund"];
-    let mut table = show::table(&heads);
+    let mut table = show::table(&headings);
     for (mark, direction, other, sums) in totals(marked, sums) {
         let other = other.map_or_else(|| tr!("total of all"), words::full_province);
         let names = [mark.word(), half(direction.word()), &other].map(Cell::new);
         table.add_row(names.into_iter().chain([show::number(sums.lines)]).chain(sums.cells(mark)));
     }
-    show::text(&table)
+    show::render(&table)
 }
 
 pub fn json(marked: &MarkedLines, sums: &[Sums]) -> Vec<Value> {
     let total = |(mark, direction, other, sums): (Mark, Direction, Option<Province>, Sums)| {
         json!({
             "mark": mark.word(),
-            "direction": english(direction.word().as_bytes()),
+            "direction": english_part(direction.word().as_bytes()),
             "province": other.map(|other| other.to_string()),
             "lines": sums.lines,
             "amount": yuan::text(sums.amount),

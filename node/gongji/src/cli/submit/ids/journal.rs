@@ -1,7 +1,7 @@
 //! Finds the outcomes of a file's older request ids in the journal.
 
 use super::super::refusal;
-use super::Ids;
+use super::RequestIds;
 use crate::cli_error::{CliError, Exit};
 use client::{Caller, Client, Decision, Outcome, Reason, Receipt, Refused, RequestId};
 use std::fmt::Display;
@@ -9,81 +9,82 @@ use std::time::Duration;
 use tokio::time::timeout;
 
 /// The longest silence of the journal while entries are still missing.
-const SILENCE: Duration = Duration::from_secs(30);
+const JOURNAL_IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 
-impl Ids {
+impl RequestIds {
     pub(super) async fn read_journal(&mut self, client: &Client, until: u64) -> Result<(), CliError> {
-        if self.read >= until {
+        if self.journal_index >= until {
             return Ok(());
         }
-        let from = self.read + 1;
+        let from = self.journal_index + 1;
         let file = self.path.with_extension("");
-        let cannot = |why: &dyn Display| {
+        let journal_error = |cause: &dyn Display| {
             CliError::new(
                 Exit::Unknown,
                 tr!("cannot tell what was booked when {} was sent before", file.display()),
             )
-            .because(tr!("the journal cannot be read from index {from} on: {why}", from, why))
+            .because(tr!("the journal cannot be read from index {from} on: {why}", from, cause))
             .because(tr!("lines that may have been done were not sent again"))
             .next(tr!("the same with --addr of a node that keeps the journal from there"))
         };
         let mut watch = client.watch(from);
         loop {
-            let entry = timeout(SILENCE, watch.next_until(until)).await;
-            let entry = entry.map_err(|_| cannot(&tr!("nothing came for {} s", SILENCE.as_secs())))?;
+            let entry = timeout(JOURNAL_IDLE_TIMEOUT, watch.next_until(until)).await;
+            let entry = entry
+                .map_err(|_| journal_error(&tr!("nothing came for {} s", JOURNAL_IDLE_TIMEOUT.as_secs())))?;
             // Transactions that a restore has taken back are not booked, and may be sent again.
             if let Some(lost) = watch.lost() {
                 watch = client.watch(lost.end);
                 continue;
             }
-            let Some(entry) = entry.map_err(|error| cannot(&error))? else { break };
+            let Some(entry) = entry.map_err(|error| journal_error(&error))? else { break };
             for Decision { caller, outcome, .. } in entry.decisions {
-                self.note(Some(&caller), outcome);
+                self.record_outcome(Some(&caller), outcome);
             }
         }
-        self.read = until;
+        self.journal_index = until;
         Ok(())
     }
 
     /// Records a decision about one of the old ids, or its reversal.
-    pub(super) fn note(&mut self, caller: Option<&Caller>, outcome: Outcome) {
+    pub(super) fn record_outcome(&mut self, caller: Option<&Caller>, outcome: Outcome) {
         let key = |request| (request, caller.cloned());
         match outcome {
             Outcome::Done(receipt) | Outcome::Reversed { receipt, .. } => {
                 let reversed = receipt.reversed().and_then(|reversed| reversed.original.parse().ok());
-                if let Some(original) = reversed.filter(|request| self.is_old(*request)) {
-                    self.reverse(key(original), &receipt);
+                if let Some(original) = reversed.filter(|request| self.is_from_earlier_run(*request)) {
+                    self.record_reversal(key(original), &receipt);
                 }
-                if self.is_old(receipt.request_id) {
+                if self.is_from_earlier_run(receipt.request_id) {
                     let done = Outcome::Done(Receipt { repeated: true, ..receipt.clone() });
-                    self.ended.entry(key(receipt.request_id)).or_insert(done);
+                    self.outcomes.entry(key(receipt.request_id)).or_insert(done);
                 }
             }
             // If the id was reused for another transaction, the refusal says nothing about the first one.
             Outcome::Refused(refused)
                 if refused.is_final()
                     && refused.reason != Reason::RequestReused
-                    && self.is_old(refused.request_id) =>
+                    && self.is_from_earlier_run(refused.request_id) =>
             {
-                self.ended.entry(key(refused.request_id)).or_insert(Outcome::Refused(refused));
+                self.outcomes.entry(key(refused.request_id)).or_insert(Outcome::Refused(refused));
             }
             Outcome::Refused(_) | Outcome::Unknown(_) => {}
         }
     }
 
     /// Records that a caller has reversed a request, before or after it was decided.
-    fn reverse(&mut self, original: (RequestId, Option<Caller>), reversal: &Receipt) {
+    fn record_reversal(&mut self, original: (RequestId, Option<Caller>), reversal: &Receipt) {
         let by = format!("{}-{}", reversal.index, reversal.place);
-        let ended = match self.ended.remove(&original) {
+        let outcome = match self.outcomes.remove(&original) {
             Some(Outcome::Done(receipt)) => Outcome::Reversed { receipt, by },
             Some(Outcome::Refused(refused)) => Outcome::Refused(Refused { reversed_by: Some(by), ..refused }),
-            Some(ended) => ended,
+            Some(outcome) => outcome,
             None => {
                 let refused =
                     refusal(original.0, Reason::ReversedBeforeArrival, reversal.index, reversal.place);
                 Outcome::Refused(Refused { repeated: true, reversed_by: Some(by), ..refused })
             }
         };
-        self.ended.insert(original, ended);
+        self.outcomes.insert(original, outcome);
     }
 }

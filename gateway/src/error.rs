@@ -1,0 +1,90 @@
+//! The reasons why a transaction has no result.
+
+use client::{Error, NotDone, Outcome, Reason, Receipt, Refused};
+
+/// The most characters of `err_msg`.
+const MAX_MESSAGE_CHARS: usize = 200;
+
+/// The reason why a transaction has no result.
+#[derive(Clone, Debug, PartialEq)]
+pub enum GatewayError {
+    /// It was not done. The hospital gets `infcode` -1 with this text.
+    Refused {
+        /// The reason of the ledger. Unspecified if the gateway has refused it.
+        reason: Reason,
+        /// The explanation in Chinese.
+        text: String,
+    },
+    /// No node was reached, so it was certainly not done.
+    NotSent,
+    /// It may have been done. The hospital gets HTTP 504, so that it reverses the transaction. An answer
+    /// with `infcode` -1 would make it take cash.
+    Unknown,
+}
+
+impl GatewayError {
+    /// A refusal of the gateway.
+    pub fn refused(text: impl Into<String>) -> GatewayError {
+        GatewayError::Refused {
+            reason: Reason::Unspecified,
+            text: text.into().chars().take(MAX_MESSAGE_CHARS).collect(),
+        }
+    }
+
+    /// A field is missing or wrong.
+    pub fn invalid_field(field: &str, problem: &str) -> GatewayError {
+        GatewayError::refused(format!("报文不正确：{field} {problem}"))
+    }
+
+    /// The gateway does not speak for the institution, or the ledger does not know it.
+    pub fn not_served() -> GatewayError {
+        let text = "不是本网关服务的机构。测试环境请使用 H41010000001（医院）或 P41010000001（药店）";
+        GatewayError::invalid_field("fixmedins_code", text)
+    }
+
+    /// True if the ledger has refused it for this reason.
+    pub fn is(&self, wanted: Reason) -> bool {
+        matches!(self, GatewayError::Refused { reason, .. } if *reason == wanted)
+    }
+}
+
+impl From<&Refused> for GatewayError {
+    fn from(refused: &Refused) -> GatewayError {
+        let text = refused.text();
+        let text = format!("{}。{}[{}]", text.zh, text.hint_zh, refused.number);
+        let text = text.replace("请求编号", " msgid ");
+        GatewayError::Refused { reason: refused.reason, text: text.chars().take(MAX_MESSAGE_CHARS).collect() }
+    }
+}
+
+impl From<Error> for GatewayError {
+    /// Only errors that would come again are refusals. The server's own text is not shown, because it
+    /// may quote a field.
+    fn from(error: Error) -> GatewayError {
+        match error {
+            Error::Malformed { field, .. } => {
+                let name = match field.as_str() {
+                    "settle.reference" => "msgid",
+                    "settle.bill" => "setl_id",
+                    other => other.trim_start_matches("settle."),
+                };
+                GatewayError::invalid_field(name, "不正确")
+            }
+            Error::Rejected { reason: Some(Reason::CallerNotYours), .. } => GatewayError::not_served(),
+            Error::Rejected { reason: Some(reason), .. } => {
+                GatewayError::refused(format!("共济账本不受理本网关的请求[{}]", reason.as_str_name()))
+            }
+            Error::NotSent { .. } => GatewayError::NotSent,
+            _ => GatewayError::Unknown,
+        }
+    }
+}
+
+/// The receipt of a transaction that was done.
+pub fn into_receipt(result: Result<Outcome, Error>) -> Result<Receipt, GatewayError> {
+    result?.done().map_err(|not_done| match not_done {
+        NotDone::Refused(refused) => GatewayError::from(&refused),
+        NotDone::Reversed { .. } => GatewayError::refused("该交易已冲正，不能再次办理"),
+        NotDone::Unknown(_) => GatewayError::Unknown,
+    })
+}

@@ -1,0 +1,333 @@
+//! The door for hospitals: the settings in force, and the form of answers.
+
+use crate::clock;
+use crate::error::GatewayError;
+use crate::fields::Fields;
+use crate::front::Front;
+use crate::incidents::{Incident, report};
+use crate::members::{Members, Sender};
+use crate::message::{self, Charset, Output, Quirks, Request};
+use crate::monitor::Monitor;
+use crate::person::Persons;
+use crate::readiness::{PROBE_TIMEOUT, Probe};
+use crate::refusal::Refusal;
+use crate::sandbox::{Fault, Reply, Sandbox};
+use crate::settings::{BadSettings, Member, Settings};
+use crate::tls::{self, Certificate};
+use crate::upstream::Upstream;
+use axum::body::to_bytes;
+use axum::http::request::Parts;
+use axum::http::{StatusCode, header};
+use axum::response::{IntoResponse, Response};
+use bytes::Bytes;
+use client::Client;
+use parking_lot::RwLock;
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, Instant, SystemTime};
+use tokio_rustls::TlsConnector;
+
+/// The time that [`Fault::Slow`] takes.
+const SLOW_FAULT_DELAY: Duration = Duration::from_secs(60);
+
+/// The address from which a request has come.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Peer(pub IpAddr);
+
+/// The secrets and certificates, which can be replaced while the gateway runs.
+pub(crate) struct Credentials {
+    pub members: Members,
+    pub certificate: Option<Certificate>,
+    authorities: Option<TlsConnector>,
+}
+
+impl Credentials {
+    /// Checks the settings, and reads their files.
+    fn read(settings: &Settings) -> Result<Credentials, BadSettings> {
+        settings.check()?;
+        let pair = settings.tls_cert_file.as_ref().zip(settings.tls_key_file.as_ref());
+        Ok(Credentials {
+            members: Members::read(settings)?,
+            certificate: pair.map(|(chain, key)| Certificate::read(chain, key)).transpose()?,
+            authorities: settings.upstream_ca_file.as_deref().map(tls::authorities).transpose()?,
+        })
+    }
+}
+
+/// The platform behind the door.
+#[derive(Debug)]
+enum Platform {
+    Front(Box<Front>, Box<Upstream>),
+    Sandbox(Box<Sandbox>),
+}
+
+/// A gateway between hospitals and the ledger.
+pub struct Gateway {
+    /// The settings at the start.
+    pub(crate) settings: Settings,
+    /// False while the last reload has been refused.
+    pub(crate) has_current_settings: AtomicBool,
+    pub(crate) monitor: Arc<Monitor>,
+    credentials: RwLock<Arc<Credentials>>,
+    platform: Platform,
+    client: Client,
+    platform_probe: Probe,
+    ledger_probe: Probe,
+}
+
+impl Gateway {
+    /// Creates a gateway. `client` must be allowed to act as the institutions, and in a sandbox as everybody.
+    ///
+    /// # Errors
+    /// A setting is wrong, or a file with a secret cannot be read.
+    pub fn new(client: Client, settings: &Settings) -> Result<Gateway, BadSettings> {
+        let credentials = Credentials::read(settings)?;
+        let monitor = Arc::new(Monitor::new());
+        let platform = match &settings.upstream {
+            Some(address) => {
+                let persons = Persons::new(settings.person_key()?);
+                let upstream = Upstream::new(address, credentials.authorities.clone(), monitor.clone());
+                let front = Front::new(client.clone(), upstream.clone(), persons);
+                Platform::Front(Box::new(front), Box::new(upstream))
+            }
+            None => Platform::Sandbox(Box::new(Sandbox::new(client.clone()))),
+        };
+        Ok(Gateway {
+            settings: settings.clone(),
+            has_current_settings: AtomicBool::new(true),
+            monitor,
+            credentials: RwLock::new(Arc::new(credentials)),
+            platform,
+            client: client.within(PROBE_TIMEOUT),
+            platform_probe: Probe::new("platform"),
+            ledger_probe: Probe::new("ledger"),
+        })
+    }
+
+    /// Checks settings and their files.
+    ///
+    /// # Errors
+    /// Those of [`Gateway::new`].
+    pub fn check(settings: &Settings) -> Result<(), BadSettings> {
+        Credentials::read(settings)?;
+        settings.upstream.iter().try_for_each(|_| settings.person_key().map(drop))
+    }
+
+    /// Takes the institutions, secrets and certificates of new settings: all or none. Logs the result. `read` is an
+    /// error if the settings could not be read.
+    pub fn reload(&self, read: Result<Settings, String>) {
+        let credentials = read.and_then(|new| match self.settings.needs_restart(&new) {
+            Some(name) => Err(format!("a change of {name} needs a restart")),
+            None if new.institution.is_empty() && !self.credentials().members.listed.is_empty() => {
+                Err("without institutions, everybody would be let in".into())
+            }
+            None => Credentials::read(&new).map_err(|error| error.to_string()),
+        });
+        self.has_current_settings.store(credentials.is_ok(), Ordering::Relaxed);
+        let credentials = match credentials {
+            Ok(credentials) => credentials,
+            Err(error) => {
+                return tracing::error!(why = %error, "the settings are not reloaded; the former ones stay in force");
+            }
+        };
+        if let (Platform::Front(_, upstream), Some(authorities)) = (&self.platform, &credentials.authorities)
+        {
+            upstream.connector.trust(authorities.clone());
+        }
+        let institutions = credentials.members.listed.len();
+        *self.credentials.write() = Arc::new(credentials);
+        tracing::info!(institutions, "the settings are reloaded");
+    }
+
+    pub(crate) fn credentials(&self) -> Arc<Credentials> {
+        self.credentials.read().clone()
+    }
+
+    /// The fingerprint of the key for persons. A sandbox has none.
+    pub fn person_key(&self) -> Option<String> {
+        match &self.platform {
+            Platform::Front(front, _) => Some(front.person_key()),
+            Platform::Sandbox(_) => None,
+        }
+    }
+
+    /// True if the platform answers. A sandbox has none.
+    pub(crate) async fn platform_is_up(&self) -> Option<bool> {
+        let Platform::Front(_, upstream) = &self.platform else { return None };
+        Some(self.platform_probe.is_up(upstream.probe()).await)
+    }
+
+    /// True if the ledger answers a read that needs a quorum.
+    pub(crate) async fn ledger_is_up(&self) -> bool {
+        let check = async { self.client.policy().await.map(drop).map_err(|error| error.to_string()) };
+        self.ledger_probe.is_up(check).await
+    }
+
+    /// Warns of settings in the ledger that do not fit a gateway in front of a platform.
+    pub(crate) async fn warn(self: Arc<Self>) {
+        if let Platform::Front(front, _) = &self.platform {
+            front.warn_of_double_spending(self.settings.institution.keys()).await;
+        }
+    }
+
+    /// Answers one request. If the returned future is dropped, the outcome is unknown, and the hospital
+    /// reverses the transaction.
+    pub async fn answer(&self, head: &Parts, body: Bytes) -> Response {
+        let received = clock::now();
+        let started = Instant::now();
+        let credentials = self.credentials();
+        let peer = head.extensions.get::<Peer>().map(|peer| peer.0);
+        let text =
+            Charset::read(&body).ok_or_else(|| GatewayError::refused("报文不正确：既不是 UTF-8 也不是 GBK"));
+        let mut request = match text.and_then(|text| Request::read(&text)) {
+            Ok(request) => request,
+            Err(error) => {
+                self.monitor.refused(Refusal::Unreadable, peer, None, None);
+                return self.write_answer(None, "", received, Err(error));
+            }
+        };
+        let sender = match credentials.members.admit(&mut request, &head.headers, &body, received) {
+            Ok(sender) => sender,
+            Err(refusal) => {
+                self.monitor.refused(refusal, peer, Some(&request), None);
+                return refusal.into_response();
+            }
+        };
+        let answer = self.dispatch(&request, sender, head, body, received).await;
+        self.monitor.answered(&request, answer.status().as_u16(), started.elapsed());
+        answer
+    }
+
+    /// Answers a request that was let in.
+    async fn dispatch(
+        &self,
+        request: &Request,
+        sender: Sender<'_>,
+        head: &Parts,
+        body: Bytes,
+        received: SystemTime,
+    ) -> Response {
+        let member = if let Sender::Listed(member) = sender { Some(member) } else { None };
+        let answer = match (&self.platform, sender) {
+            (Platform::Front(_, upstream), Sender::Unlisted) => {
+                upstream.forward(head, body, Charset::Utf8).await
+            }
+            (Platform::Front(front, _), _) => front.answer(request, member, head, body).await,
+            (Platform::Sandbox(sandbox), _) => {
+                return self.answer_from_sandbox(sandbox, request, member, received).await;
+            }
+        };
+        match answer {
+            Ok(answer) => answer.into_response(),
+            Err(error) => self.write_answer(member, &request.area, received, Err(error)),
+        }
+    }
+
+    /// Answers a request in place of a platform.
+    async fn answer_from_sandbox(
+        &self,
+        sandbox: &Sandbox,
+        request: &Request,
+        member: Option<&Member>,
+        received: SystemTime,
+    ) -> Response {
+        let (result, fault) = match sandbox.answer(request, quirks(member), received).await {
+            Reply::Message(result, fault) => (result, fault),
+            Reply::File(bytes) => {
+                return ([(header::CONTENT_TYPE, "application/octet-stream")], bytes).into_response();
+            }
+            Reply::UnknownInfno => {
+                report(Incident::Refused, request, "the sandbox does not know the transaction", None);
+                return self.unknown_infno(member, received);
+            }
+        };
+        match &result {
+            Ok(_) => {}
+            Err(error @ GatewayError::Refused { .. }) => {
+                report(Incident::Refused, request, "a message is refused", Some(error))
+            }
+            Err(error) => {
+                report(Incident::OutcomeUnknown, request, "the hospital gets no outcome", Some(error))
+            }
+        }
+        let answer = self.write_answer(member, &request.area, received, result);
+        match fault {
+            Some(fault) => inject_fault(fault, answer).await,
+            None => answer,
+        }
+    }
+
+    fn write_answer(
+        &self,
+        member: Option<&Member>,
+        area: &str,
+        received: SystemTime,
+        result: Result<Output, GatewayError>,
+    ) -> Response {
+        let result = match &result {
+            Ok(done) => Ok(done.clone()),
+            Err(GatewayError::Refused { text, .. }) => Err(text.as_str()),
+            Err(GatewayError::Unknown | GatewayError::NotSent) => {
+                return StatusCode::GATEWAY_TIMEOUT.into_response();
+            }
+        };
+        json(member, &message::answer(result, quirks(member), area, received, clock::now()))
+    }
+
+    /// The platform answers an unknown transaction in a form of its own.
+    fn unknown_infno(&self, member: Option<&Member>, received: SystemTime) -> Response {
+        let number = clock::seconds(received);
+        let text = format!("FSI-FSI-交易报文不正确：未知交易编号！,异常流水号:{number}");
+        json(member, &Fields::default().with("type", "error").with("infcode", -1).with("err_msg", text))
+    }
+}
+
+/// A settlement of 120 yuan by a test person, as a hospital would send it now.
+pub fn example() -> String {
+    let timestamp = &clock::digits(clock::now())[..14];
+    let fee = Fields::default()
+        .with("psn_no", "410100TEST-ID-0001")
+        .with("mdtrt_cert_type", "02")
+        .with("mdtrt_cert_no", "TEST-ID-0001")
+        .with("medfee_sumamt", "120.00")
+        .with("mdtrt_id", timestamp)
+        .with("chrg_bchno", "1");
+    let message = Fields::default()
+        .with("infno", "2207")
+        .with("msgid", format!("H41010000001{timestamp}0001"))
+        .with("mdtrtarea_admvs", "410100")
+        .with("fixmedins_code", "H41010000001")
+        .with("input", Fields::default().with("data", fee));
+    message.to_string()
+}
+
+fn quirks(member: Option<&Member>) -> Quirks {
+    member.map(|member| member.quirks).unwrap_or_default()
+}
+
+fn json(member: Option<&Member>, message: &Fields) -> Response {
+    let charset = quirks(member).charset;
+    let kind = format!("application/json; charset={}", charset.name());
+    ([(header::CONTENT_TYPE, kind)], charset.write(message.to_string())).into_response()
+}
+
+/// Spoils an answer after the money has moved.
+async fn inject_fault(fault: Fault, answer: Response) -> Response {
+    match fault {
+        Fault::Slow => {
+            tokio::time::sleep(SLOW_FAULT_DELAY).await;
+            answer
+        }
+        Fault::Http500 => StatusCode::INTERNAL_SERVER_ERROR.into_response(),
+        Fault::BrokenJson => {
+            let (head, body) = answer.into_parts();
+            let body = to_bytes(body, usize::MAX).await.unwrap_or_default();
+            let mut half = Response::new(body.slice(..body.len() / 2).into());
+            half.headers_mut().extend(
+                head.headers.into_iter().filter(|(name, _)| name.as_ref() == Some(&header::CONTENT_TYPE)),
+            );
+            half
+        }
+    }
+}

@@ -1,0 +1,408 @@
+//! The counter of an institution: payments in the ledger, and their undoing.
+
+use crate::clock;
+use crate::error::{GatewayError, into_receipt};
+use crate::ids;
+use crate::message::{MoneyTransaction, SETTLEMENTS};
+use client::v1::{Original, Payment, ReconcileRow, Settle, Settled, TrackCancellation};
+use client::{Call, Caller, Client, Outcome, Payee, Reason, Receipt, RequestId, Yuan};
+use std::time::Duration;
+
+/// The most time for reading a day.
+const DAY_QUERY_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// A personal share to pay.
+#[derive(Clone, Debug)]
+pub struct Share {
+    /// The id of the message.
+    pub msgid: String,
+    /// The patient in the ledger.
+    pub person: String,
+    /// The amount.
+    pub amount: Yuan,
+    /// The whole fee, if it is known.
+    pub total: Option<Yuan>,
+    /// The part of the insurance fund, if it is known.
+    pub fund: Option<Yuan>,
+    /// True if the patient's own account may be used.
+    pub own_account: bool,
+    /// The kind of treatment.
+    pub med_type: Option<String>,
+    /// The number of the bill, which is paid once.
+    pub bill: Option<String>,
+    /// The platform's classes of the settlement. Empty in a sandbox.
+    pub booked_as: String,
+    /// The platform's day of the settlement, if it is known.
+    pub booked_on: Option<String>,
+}
+
+/// The parts of a payment, in fen.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Parts {
+    /// `acct_pay`.
+    pub own: i64,
+    /// `acct_mulaid_pay`.
+    pub aid: i64,
+    /// `psn_cash_pay`.
+    pub cash: i64,
+    /// The reason for which the first relative was passed over. Unspecified if nobody was.
+    pub skip_reason: Reason,
+}
+
+impl Parts {
+    /// Says to the patient why a relative has not paid.
+    pub fn notice(&self) -> Option<String> {
+        let reason = self.skip_reason;
+        (reason != Reason::Unspecified && self.cash > 0)
+            .then(|| format!("有亲属未代付：{}[{}]", client::explain(reason).zh, reason as i32))
+    }
+}
+
+/// An amount of the ledger in fen.
+pub fn fen(amount: &str) -> i64 {
+    amount.parse::<Yuan>().map_or(0, |amount| amount.fen().cast_signed())
+}
+
+/// True if something is left of a payment.
+pub fn is_outstanding(payment: &Payment) -> bool {
+    fen(&payment.refunded) < fen(&payment.amount)
+}
+
+/// True if a platform has cancelled the settlement of a payment, or may have.
+fn is_cancelled(payment: &Payment) -> bool {
+    !payment.reversed
+        && payment
+            .cancellations
+            .iter()
+            .any(|cancellation| cancellation.confirmed || cancellation.unanswered > 0)
+}
+
+/// True if the nodes do not take a transaction, because their rules are older than level 5.
+fn is_unsupported(result: &Result<Outcome, client::Error>) -> bool {
+    matches!(result, Err(client::Error::Malformed { field, .. }) if field.rsplit('.').next() == Some("call"))
+}
+
+impl From<&Settled> for Parts {
+    fn from(settled: &Settled) -> Parts {
+        let aid = settled.legs.iter().map(|leg| fen(&leg.amount)).sum();
+        let skip_reason = settled.skipped.first().map(|skipped| skipped.reason()).unwrap_or_default();
+        Parts { own: fen(&settled.own), aid, cash: fen(&settled.cash), skip_reason }
+    }
+}
+
+impl From<&Payment> for Parts {
+    fn from(payment: &Payment) -> Parts {
+        let aid = payment.legs.iter().map(|leg| fen(&leg.amount)).sum();
+        let own = payment.own.as_ref().map_or(0, |own| fen(&own.amount));
+        let skip_reason = payment.skipped.first().map(|skipped| skipped.reason()).unwrap_or_default();
+        Parts { own, aid, cash: fen(&payment.cash), skip_reason }
+    }
+}
+
+impl Share {
+    /// True if a payment is for the same settlement. A bill has one patient.
+    fn is_paid_by(&self, payment: &Payment) -> bool {
+        match &self.bill {
+            Some(bill) => *bill == payment.bill,
+            None => self.person == payment.beneficiary,
+        }
+    }
+}
+
+/// The counter of an institution.
+#[derive(Clone, Debug)]
+pub struct LedgerClient {
+    client: Client,
+    institution: String,
+    /// The `psn_no` of the patient. Empty if messages say nothing of it.
+    patient: String,
+    /// The most time for reading.
+    read_timeout: Option<Duration>,
+    /// True if the time in a message's id must be right.
+    is_strict: bool,
+}
+
+impl LedgerClient {
+    /// Creates a client that acts as the institution.
+    pub fn new(client: &Client, institution: &str) -> LedgerClient {
+        let caller = Caller::institution(institution);
+        LedgerClient {
+            client: client.acting_as(caller),
+            institution: institution.to_owned(),
+            patient: String::new(),
+            read_timeout: None,
+            is_strict: false,
+        }
+    }
+
+    /// Sets the most time for reading. A payment that was begun is waited for.
+    pub fn with_read_timeout(self, read_timeout: Duration) -> LedgerClient {
+        LedgerClient { read_timeout: Some(read_timeout), ..self }
+    }
+
+    fn reader(&self) -> Client {
+        self.read_timeout.map_or_else(|| self.client.clone(), |read_timeout| self.client.within(read_timeout))
+    }
+
+    /// Tells apart messages with the same `msgid` by their patients. Programs that count from 1 in each
+    /// window, or end in a constant number, use an id more than once in a second.
+    pub fn for_patient(self, patient: Option<String>) -> LedgerClient {
+        LedgerClient { patient: patient.unwrap_or_default(), ..self }
+    }
+
+    /// Lets the ledger refuse a message whose id has the national form and a wrong time, as a platform does.
+    pub fn strict(self) -> LedgerClient {
+        LedgerClient { is_strict: true, ..self }
+    }
+
+    /// The hash that tells a message from all others.
+    pub fn hash(&self, infno: &str, msgid: &str) -> [u8; 10] {
+        ids::hash(&self.institution, infno, msgid, &self.patient)
+    }
+
+    /// The request ids that a message may have. The first one is for sending it now.
+    fn request_ids(&self, infno: &str, msgid: &str) -> Vec<RequestId> {
+        let timestamps = match ids::timestamp(msgid) {
+            Some(own) if self.is_strict && msgid.contains(&self.institution) => vec![own],
+            _ => ids::timestamps(msgid, clock::now()),
+        };
+        let hash = self.hash(infno, msgid);
+        timestamps.into_iter().map(|at| ids::request(&hash, at)).collect()
+    }
+
+    /// The request id of a message that is sent now.
+    pub fn request(&self, infno: &str, msgid: &str) -> RequestId {
+        self.request_ids(infno, msgid)[0]
+    }
+
+    /// The request id with which a message has paid before, or else that for now. They differ if it has the gateway's
+    /// time.
+    pub async fn first_request_id(&self, infno: &str, msgid: &str) -> Result<RequestId, GatewayError> {
+        let request_ids = self.request_ids(infno, msgid);
+        if request_ids.len() == 1 {
+            return Ok(request_ids[0]);
+        }
+        let hash = self.hash(infno, msgid);
+        let paid = self.find(&ids::reference(msgid)).await?;
+        let first = paid.iter().find(|payment| ids::has_hash(&payment.request_id, &hash));
+        Ok(first.and_then(|payment| payment.request_id.parse().ok()).unwrap_or(request_ids[0]))
+    }
+
+    fn call(&self, request: RequestId, share: &Share) -> Call<Settle> {
+        let call = self.client.settle(&share.person, &self.institution, share.amount);
+        let mut call = call.with_request_id(request).reference(ids::reference(&share.msgid));
+        if let Some(total) = share.total {
+            call = call.total(total);
+        }
+        if let Some(fund) = share.fund {
+            call = call.fund(fund);
+        }
+        if let Some(bill) = &share.bill {
+            call = call.bill(bill);
+        }
+        if let Some(med_type) = &share.med_type {
+            call = call.med_type(med_type);
+        }
+        if share.own_account { call } else { call.without_own_account() }
+    }
+
+    /// Pays a share. Returns the payment and its parts.
+    pub async fn settle(&self, request: RequestId, share: &Share) -> Result<(String, Parts), GatewayError> {
+        let booked = self.call(request, share).with(|settle| {
+            settle.booked_as.clone_from(&share.booked_as);
+            settle.booked_on.clone_from(&share.booked_on);
+        });
+        let mut result = booked.send().await;
+        if is_unsupported(&result) {
+            result = self.call(request, share).send().await;
+        }
+        let receipt = into_receipt(result)?;
+        let settled = receipt.settled().ok_or(GatewayError::Unknown)?;
+        Ok((settled.payment.clone(), settled.into()))
+    }
+
+    /// Returns the payment that an earlier message has made for the same settlement. `refusal` is what the
+    /// ledger has said to this one, and comes back if there is none.
+    pub async fn earlier_payment(
+        &self,
+        share: &Share,
+        refusal: GatewayError,
+    ) -> Result<Payment, GatewayError> {
+        let reference = match (&refusal, &share.bill) {
+            (refusal, Some(bill)) if refusal.is(Reason::BillPaid) => bill.clone(),
+            (refusal, _) if refusal.is(Reason::RequestExpired) || refusal.is(Reason::RequestReused) => {
+                ids::reference(&share.msgid)
+            }
+            _ => return Err(refusal),
+        };
+        let mut found = self.find(&reference).await?.into_iter();
+        found
+            .find(|payment| (is_outstanding(payment) || is_cancelled(payment)) && share.is_paid_by(payment))
+            .ok_or(refusal)
+    }
+
+    /// Returns the parts that a payment would have now. Nothing is done, whatever happens.
+    pub async fn forecast(&self, request: RequestId, share: &Share) -> Result<Parts, GatewayError> {
+        let call = self.call(request, share);
+        let call = self.read_timeout.map_or(call.clone(), |read_timeout| call.within(read_timeout));
+        let result = into_receipt(call.forecast().await.map(|read| read.value));
+        let receipt = result.map_err(|error| match error {
+            GatewayError::Unknown => GatewayError::NotSent,
+            error => error,
+        })?;
+        receipt.settled().map(Parts::from).ok_or(GatewayError::NotSent)
+    }
+
+    /// A payment of this institution.
+    pub async fn payment(&self, payment: &str) -> Result<Option<Payment>, GatewayError> {
+        match self.reader().payment(payment).await {
+            Ok(read) => Ok(Some(read.value).filter(|payment| payment.institution == self.institution)),
+            Err(client::Error::Absent { .. }) => Ok(None),
+            Err(error) => Err(error.into()),
+        }
+    }
+
+    /// The payments and refunds of a day ("2026-10-03").
+    pub async fn day(&self, day: String) -> Result<Vec<ReconcileRow>, GatewayError> {
+        let client = self.client.within(DAY_QUERY_TIMEOUT);
+        match client.reconcile(Payee::Institution(self.institution.clone()), day).await {
+            Ok(read) => Ok(read.value.rows),
+            // The day has not begun, or the ledger does not know the institution.
+            Err(client::Error::Malformed { field, .. }) if field == "day" => Ok(Vec::new()),
+            Err(client::Error::Absent { .. }) => Ok(Vec::new()),
+            Err(error) => Err(error.into()),
+        }
+    }
+
+    /// The payments with this reference or bill, the newest first.
+    pub async fn find(&self, reference: &str) -> Result<Vec<Payment>, GatewayError> {
+        match self.reader().find_payment(&self.institution, reference).await {
+            Ok(read) => Ok(read.value),
+            // The ledger does not know the institution, or has none with such a code.
+            Err(client::Error::Absent { .. } | client::Error::Malformed { .. }) => Ok(Vec::new()),
+            Err(error) => Err(error.into()),
+        }
+    }
+
+    /// Refunds all that is left of a payment.
+    pub async fn refund(&self, request: RequestId, payment: &str) -> Result<Receipt, GatewayError> {
+        match self.client.refund(payment).with_request_id(request).send().await {
+            Ok(Outcome::Reversed { .. }) => {
+                Err(GatewayError::refused("上次撤销未成功或已冲正，结算仍有效。如需撤销，请使用新的 msgid"))
+            }
+            result => into_receipt(result),
+        }
+    }
+
+    /// Notes a step of a cancellation. Returns none if the rules in force are older than level 5.
+    pub async fn track(
+        &self,
+        request: RequestId,
+        step: TrackCancellation,
+    ) -> Result<Option<Receipt>, GatewayError> {
+        let result = self.client.call(step).with_request_id(request).send().await;
+        if is_unsupported(&result) { Ok(None) } else { into_receipt(result).map(Some) }
+    }
+
+    /// The payments of a message, the newest first. Another patient's message may have the same id.
+    pub async fn payments_of_message(&self, msgid: &str) -> Result<Vec<Payment>, GatewayError> {
+        // Programs may leave out `psn_no` in one of two messages, or name another kind of settlement.
+        let hashes = [self, &self.clone().for_patient(None)]
+            .map(|ledger| SETTLEMENTS.map(|infno| ledger.hash(infno, msgid)));
+        let reference = ids::reference(msgid);
+        let is_ours = |payment: &Payment| {
+            let is_of = |hash| ids::has_hash(&payment.request_id, hash);
+            // Nodes may be older than the gateway, and not tell the request.
+            payment.reference == reference
+                && (self.patient.is_empty()
+                    || payment.request_id.is_empty()
+                    || hashes.iter().flatten().any(is_of))
+        };
+        Ok(self.find(&reference).await?.into_iter().filter(is_ours).collect())
+    }
+
+    /// Makes the refund of a payment final below rule level 5, so that a reversal of the message that has refunded it takes no
+    /// money. The request cannot be reversed. A message that has refunded the payment itself changes nothing,
+    /// because its id has been used.
+    pub async fn make_refund_final(&self, request: RequestId, payment: &Payment) -> Result<(), GatewayError> {
+        let result = match payment.request_id.parse() {
+            Ok(paid) if !self.has_unique_reference(payment).await? => {
+                into_receipt(self.client.reverse(paid).with_request_id(request).send().await)
+            }
+            _ => into_receipt(
+                self.client.reverse_payment(&payment.reference).with_request_id(request).send().await,
+            ),
+        };
+        match result {
+            // The platform has cancelled the settlement, so a refusal changes nothing.
+            Err(GatewayError::Refused { .. }) => Ok(()),
+            result => result.map(drop),
+        }
+    }
+
+    /// True if no other payment has the reference.
+    async fn has_unique_reference(&self, payment: &Payment) -> Result<bool, GatewayError> {
+        Ok(self.find(&payment.reference).await?.iter().all(|other| other.payment == payment.payment))
+    }
+
+    /// Reverses a message, whatever has become of it. If it has not arrived yet, it will be refused. After
+    /// the request id of a payment has expired, the payment is found by its reference.
+    ///
+    /// A reversal may be done twice. So its own request id is a new one, and does not depend on the clock of
+    /// the hospital.
+    pub async fn reverse(&self, infno: &str, original: &str) -> Result<(), GatewayError> {
+        let has_paid = MoneyTransaction::of(infno) == Some(MoneyTransaction::Settle);
+        let mut too_old = None;
+        for request in self.request_ids(infno, original) {
+            match into_receipt(self.reverse_request(request).await) {
+                Ok(receipt)
+                    if receipt.reversed().is_some_and(|reversal| reversal.found() == Original::Undone) =>
+                {
+                    return Ok(());
+                }
+                Ok(_) => {}
+                Err(error) if error.is(Reason::OriginalOutOfWindow) => too_old = Some(error),
+                // See `make_refund_final`.
+                Err(error) if error.is(Reason::NotReversible) => {
+                    let text = "该结算已撤销，共济支付已退回，不能恢复。如仍需收费，请重新结算".to_owned();
+                    return Err(GatewayError::Refused { reason: Reason::NotReversible, text });
+                }
+                Err(error) => return Err(error),
+            }
+        }
+        match too_old {
+            _ if has_paid => self.refund_message(original).await,
+            Some(error) => Err(error),
+            None => Ok(()),
+        }
+    }
+
+    /// Refunds what a message has paid under another request id.
+    async fn refund_message(&self, original: &str) -> Result<(), GatewayError> {
+        let mut paid = self.payments_of_message(original).await?;
+        paid.retain(is_outstanding);
+        match &paid[..] {
+            [] => Ok(()),
+            [payment] if self.has_unique_reference(payment).await? => {
+                into_receipt(self.client.reverse_payment(&payment.reference).send().await).map(drop)
+            }
+            [payment] => {
+                let reversed = match payment.request_id.parse() {
+                    Ok(request) => into_receipt(self.reverse_request(request).await).is_ok(),
+                    Err(_) => false,
+                };
+                if reversed {
+                    Ok(())
+                } else {
+                    into_receipt(self.client.refund(&payment.payment).send().await).map(drop)
+                }
+            }
+            _ => Err(GatewayError::invalid_field("psn_no", "不能为空：不止一名患者的结算使用了该 msgid")),
+        }
+    }
+
+    /// Reverses a request.
+    pub async fn reverse_request(&self, request: RequestId) -> Result<Outcome, client::Error> {
+        self.client.reverse(request).send().await
+    }
+}

@@ -1,0 +1,473 @@
+//! Reads the other side's records, and compares them with the ledger's.
+
+use crate::table::{TableInput, TableReader};
+use crate::text::parse_day;
+use crate::yuan;
+
+/// The columns with amounts, in the order of [`Parts`].
+pub const AMOUNT_COLUMNS: [&str; 4] = ["psn_part_amt", "acct_pay", "acct_mulaid_pay", "psn_cash_pay"];
+
+/// A personal share and its parts in fen: own account, mutual aid and cash.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Parts(pub [i128; 4]);
+
+impl Parts {
+    /// The parts in a file of a hospital. In the national interface, the account's part contains the mutual aid.
+    fn from_hospital(parts: [i128; 4]) -> Parts {
+        let [amount, account, aid, cash] = parts;
+        let contains_aid = amount == account + cash;
+        Parts([amount, if contains_aid { account - aid } else { account }, aid, cash])
+    }
+
+    /// The aid alone, as if it were the whole share. None if there is no aid.
+    fn aid(self) -> Option<Parts> {
+        let [_, _, aid, _] = self.0;
+        (aid != 0).then_some(Parts([aid, 0, aid, 0]))
+    }
+
+    pub fn plus(mut self, other: Parts) -> Parts {
+        self.0.iter_mut().zip(other.0).for_each(|(one, other)| *one += other);
+        self
+    }
+}
+
+/// The columns that may name a row, the best one first.
+const ID_COLUMNS: [&str; 5] = ["setl_id", "medins_setl_id", "msgid", "reference", "bill"];
+
+/// The column that marks refunds, in files that have them above zero.
+const REFUND_COLUMN: &str = "refd_setl_flag";
+
+/// Identifies a row of the day.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct DayRow {
+    /// The id of the settlement, of the refund, or of its reversal: `1311-0`.
+    pub id: String,
+    /// The id of the settlement that the row belongs to.
+    pub payment: String,
+    /// The institution's own ids of the payment: its reference and the bill.
+    pub own_ids: [String; 2],
+    /// The ids of the payment's cancellations at a platform. Only for a refund.
+    pub cancellations: Vec<String>,
+    /// True for a refund.
+    pub is_refund: bool,
+    /// True for the reversal of a refund.
+    pub is_undone: bool,
+}
+
+impl DayRow {
+    /// The kind of the row. Empty for a settlement.
+    pub fn kind(&self) -> String {
+        match (self.is_refund, self.is_undone) {
+            (true, _) => format!(" {}", tr!("refund")),
+            (false, true) => format!(" {}", tr!("undone refund")),
+            (false, false) => String::new(),
+        }
+    }
+}
+
+/// The result of comparing a row (stmt_rslt).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RowResult {
+    /// Both sides have the same amounts.
+    Balanced = 0,
+    /// Only the ledger has the row.
+    CentreMore = 1,
+    /// Only the other side has the row.
+    InstitutionMore = 2,
+    /// Both sides have the row, with different amounts.
+    Differ = 3,
+}
+
+impl RowResult {
+    /// All results, in the order of their codes.
+    const ALL: [RowResult; 4] =
+        [RowResult::Balanced, RowResult::CentreMore, RowResult::InstitutionMore, RowResult::Differ];
+
+    /// The official code.
+    pub fn code(self) -> u8 {
+        self as u8
+    }
+
+    /// A description of the result, in both languages.
+    pub fn label(self) -> &'static str {
+        match self {
+            RowResult::Balanced => "平 balanced",
+            RowResult::CentreMore => "中心多 centre has more",
+            RowResult::InstitutionMore => "机构多 institution has more",
+            RowResult::Differ => "数据不一致 data differ",
+        }
+    }
+}
+
+/// A row that differs between the sides.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Difference {
+    pub row: DayRow,
+    /// The ledger's amounts.
+    pub centre: Option<Parts>,
+    /// The other side's amounts.
+    pub theirs: Option<Parts>,
+}
+
+impl Difference {
+    pub fn result(&self) -> RowResult {
+        match (self.centre, self.theirs) {
+            (Some(_), None) => RowResult::CentreMore,
+            (None, _) => RowResult::InstitutionMore,
+            (Some(centre), Some(theirs)) if centre == theirs => RowResult::Balanced,
+            (Some(_), Some(_)) => RowResult::Differ,
+        }
+    }
+}
+
+/// The other side's rows, in the order of their ids. A refund may have the id of its payment. An id may have several rows:
+/// a payment is refunded in parts, or a bill is paid again after its refund.
+#[derive(Clone, Debug, Default)]
+pub struct TheirRows(Vec<TheirRow>);
+
+/// A row of the other side. It is small, because a month may have a million.
+#[derive(Clone, Debug)]
+struct TheirRow {
+    id: Box<str>,
+    parts: [i64; 4],
+    line: u32,
+    /// True once it was compared with a row of the ledger.
+    is_matched: bool,
+}
+
+impl TheirRow {
+    /// The id, and true for an amount below zero.
+    fn key(&self) -> (&str, bool) {
+        (&self.id, self.parts[0] < 0)
+    }
+
+    fn parts(&self) -> Parts {
+        Parts(self.parts.map(i128::from))
+    }
+
+    /// Reads the current row, whose id is in the column `named`.
+    fn read(reader: &TableReader<impl TableInput>, id_column: &str) -> Result<TheirRow, String> {
+        let id = reader.id(id_column)?;
+        let mut parts = [0; 4];
+        for (part, column) in parts.iter_mut().zip(AMOUNT_COLUMNS) {
+            *part = reader.fen(column)?;
+            if part.abs() > yuan::MAX_NUMERIC_FEN {
+                reader.read(column, &tr!("amount such as 1,234.50"), |_| None::<()>)?;
+            }
+        }
+        if !is_id(id_column, &id) {
+            reader.read(id_column, &tr!("id such as 1311-0: keep the column as text"), |_| None::<()>)?;
+        }
+        let flag = |text: &str| match text {
+            "" | "0" | "否" => Some(false),
+            "1" | "是" => Some(true),
+            _ => None,
+        };
+        let is_refund =
+            reader.has(REFUND_COLUMN) && reader.read(REFUND_COLUMN, &tr!("1 for a refund, or 0"), flag)?;
+        let sign = if is_refund && parts[0] > 0 { -1 } else { 1 };
+        let parts = Parts::from_hospital(parts).0.map(|fen| sign * fen as i64); // checked above
+        Ok(TheirRow {
+            id: gateway::sandbox_position(&id).map_or_else(|| id.into(), Into::into),
+            parts,
+            line: reader.line().try_into().unwrap_or(u32::MAX),
+            is_matched: false,
+        })
+    }
+}
+
+impl TheirRows {
+    /// Reads a table. An error describes the problem.
+    pub fn from_reader(file: impl TableInput) -> Result<TheirRows, String> {
+        let mut layouts = ID_COLUMNS.map(|name| [&[name], &AMOUNT_COLUMNS[..]].concat()).to_vec();
+        // A Chinese heading is known only if one of the tables has its column.
+        layouts.push([&layouts[0][..], &[REFUND_COLUMN]].concat());
+        let mut reader = TableReader::open(file, &layouts.iter().map(Vec::as_slice).collect::<Vec<_>>())?;
+        let id_column = ID_COLUMNS.into_iter().find(|name| reader.has(name)).unwrap_or(ID_COLUMNS[0]);
+        let mut rows = Vec::new();
+        while reader.advance_past_totals(id_column)? {
+            rows.push(TheirRow::read(&reader, id_column)?);
+        }
+        if rows.is_empty() {
+            return Err(tr!("it has the headings, but no row below them"));
+        }
+        rows.sort_unstable_by(|one, other| (one.key(), one.line).cmp(&(other.key(), other.line)));
+        let duplicates = rows.windows(2).filter(|pair| pair[0].key() == pair[1].key()).map(|pair| &pair[1]);
+        let duplicates = duplicates
+            .filter(|row| row.parts[0] >= 0 && id_column == ID_COLUMNS[0] && log_position(&row.id).is_some());
+        match duplicates.min_by_key(|row| row.line) {
+            Some(TheirRow { id, line, .. }) => Err(tr!("line {}: {id} appears twice", line, id)),
+            None => Ok(TheirRows(rows)),
+        }
+    }
+
+    /// Starts a comparison of the aid alone. Rows without aid count on neither side.
+    pub fn compare_aid(mut self, max_listed: usize) -> Comparison {
+        self.0.retain_mut(|row| {
+            let aid = row.parts().aid();
+            row.parts = aid.unwrap_or_default().0.map(|fen| fen as i64); // as it was before
+            aid.is_some()
+        });
+        self.0.sort_unstable_by(|one, other| (one.key(), one.line).cmp(&(other.key(), other.line)));
+        Comparison { aid_only: true, ..self.compare(max_listed) }
+    }
+
+    /// Starts a comparison that lists at most `max_listed` differences.
+    pub fn compare(self, max_listed: usize) -> Comparison {
+        let sum = self.0.iter().fold(Parts::default(), |sum, row| sum.plus(row.parts()));
+        let compared = ComparisonResult {
+            centre: (0, Parts::default()),
+            theirs: (self.0.len() as u64, sum),
+            counts: RowResult::ALL.map(|result| (result, 0)),
+            differences: Vec::new(),
+        };
+        Comparison { rows: self.0, max_listed, aid_only: false, compared }
+    }
+}
+
+/// A running comparison.
+pub struct Comparison {
+    rows: Vec<TheirRow>,
+    max_listed: usize,
+    aid_only: bool,
+    compared: ComparisonResult,
+}
+
+/// The result of a comparison.
+#[derive(Clone, Debug)]
+pub struct ComparisonResult {
+    /// The number of the ledger's rows, and their sums.
+    pub centre: (u64, Parts),
+    /// The number of the other side's rows, and their sums.
+    pub theirs: (u64, Parts),
+    /// The number of rows for each result.
+    pub counts: [(RowResult, u64); 4],
+    /// The first differences: the ledger's rows in the order of the log, then the other side's.
+    pub differences: Vec<Difference>,
+}
+
+impl Comparison {
+    /// The place of the other side's row for a row of the ledger, if it has one left.
+    pub fn find(&self, row: &DayRow, parts: Parts) -> Option<usize> {
+        let names = [&row.id, &row.own_ids[0], &row.own_ids[1], &row.payment].into_iter();
+        names.chain(&row.cancellations).filter(|name| !name.is_empty()).find_map(|name| {
+            // A sandbox may stand in for the platform.
+            let position = gateway::sandbox_position(name);
+            let name = (position.as_deref().unwrap_or(name), parts.0[0] < 0);
+            let first = self.rows.partition_point(|row| row.key() < name);
+            let same = self.rows[first..].iter().zip(first..).take_while(|(row, _)| row.key() == name);
+            let best = same.filter(|(row, _)| !row.is_matched).min_by_key(|(row, _)| row.parts() != parts);
+            best.map(|(_, place)| place)
+        })
+    }
+
+    /// Compares a row of the ledger.
+    pub fn add_row(&mut self, add_row: DayRow, parts: Parts) {
+        let Some(parts) = (if self.aid_only { parts.aid() } else { Some(parts) }) else { return };
+        self.compared.centre.0 += 1;
+        self.compared.centre.1 = self.compared.centre.1.plus(parts);
+        let theirs = self.find(&add_row, parts).map(|place| {
+            self.rows[place].is_matched = true;
+            self.rows[place].parts()
+        });
+        self.record(Difference { row: add_row, centre: Some(parts), theirs });
+    }
+
+    /// Ends the comparison after the last row of the ledger.
+    pub fn finish(mut self) -> ComparisonResult {
+        let mut unmatched = std::mem::take(&mut self.rows);
+        unmatched.retain(|row| !row.is_matched);
+        unmatched.sort_unstable_by(|one, other| {
+            (log_position(&one.id), &one.id, one.line).cmp(&(log_position(&other.id), &other.id, other.line))
+        });
+        for theirs in unmatched {
+            let row = DayRow { id: theirs.id.to_string(), ..DayRow::default() };
+            self.record(Difference { row, centre: None, theirs: Some(theirs.parts()) });
+        }
+        self.compared
+    }
+
+    fn record(&mut self, difference: Difference) {
+        let result = difference.result();
+        self.compared.counts[usize::from(result.code())].1 += 1;
+        if result != RowResult::Balanced && self.compared.differences.len() < self.max_listed {
+            self.compared.differences.push(difference);
+        }
+    }
+}
+
+impl ComparisonResult {
+    /// True if no row differs.
+    pub fn is_balanced(&self) -> bool {
+        self.differing() == 0
+    }
+
+    /// The number of rows that differ.
+    pub fn differing(&self) -> u64 {
+        self.counts.iter().filter(|(result, _)| *result != RowResult::Balanced).map(|(_, rows)| rows).sum()
+    }
+}
+
+/// The fewest letters of an id that a platform gives to a settlement.
+const MIN_PLATFORM_ID_LENGTH: usize = 8;
+
+/// True for an id of the ledger or of an institution, and false for a date that a spreadsheet has made from one.
+fn is_id(column: &str, text: &str) -> bool {
+    let letters =
+        |text: &str| text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_./:".contains(&byte));
+    let min_length = if column == ID_COLUMNS[0] { MIN_PLATFORM_ID_LENGTH } else { 1 };
+    log_position(text).is_some() || text.len() >= min_length && letters(text) && parse_day(text).is_none()
+}
+
+/// The log position in an id of the ledger.
+fn log_position(id: &str) -> Option<(u64, u32)> {
+    let (index, place) = id.split_once('-')?;
+    let is_plain = |number: &str| number == "0" || !number.starts_with(['0', '+']);
+    Some((index.parse().ok()?, place.parse().ok()?)).filter(|_| is_plain(index) && is_plain(place))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::golden::fuzz_reader;
+    use crate::saved::check_table;
+
+    fn row(id: &str) -> DayRow {
+        DayRow { id: id.into(), ..DayRow::default() }
+    }
+
+    #[test]
+    fn fuzz_theirs() {
+        let list = "setl_id,psn_part_amt,acct_pay,acct_mulaid_pay,psn_cash_pay\n\
+                    24-0,1000.00,0.00,1000.00,0.00\n27-0,\"1,045.10\",45.10,0.00,0.00\n";
+        let label: &[&[u8]] =
+            &[b"\"", b",", b"\n", b"-", b"24-0", b"9999999999999999999999999999999999999.99"];
+        fuzz_reader("theirs", "--bin gongji fuzz_theirs", &[list], label, 10_000, 0, |bytes| {
+            TheirRows::from_reader(bytes).map(|theirs| drop(theirs.compare(5)))
+        });
+    }
+
+    #[test]
+    fn each_row_comes_to_one_of_four() {
+        let file = "\u{feff}结算号 setl_id,acct_pay,acct_mulaid_pay,psn_cash_pay,个人负担 psn_part_amt\r\n\
+                    \"1-0\t\",1.00,2.00,3.00,6.00\r\n\"9-0\t\",0,0,1,1\r\n2-0,0,1,0,1\r\n10-0,0,0,1,1\r\n";
+        let mut comparison = TheirRows::from_reader(file.as_bytes()).expect("rows").compare(3);
+        comparison.add_row(row("1-0"), Parts([600, 100, 200, 300]));
+        comparison.add_row(row("2-0"), Parts([100, 100, 0, 0]));
+        comparison.add_row(row("3-0"), Parts([5, 0, 5, 0]));
+        let compared = comparison.finish();
+        let results = compared.differences.iter().map(|one| (one.row.id.as_str(), one.result().code()));
+        assert_eq!(results.collect::<Vec<_>>(), [("2-0", 3), ("3-0", 1), ("9-0", 2)]);
+        assert_eq!(compared.counts.map(|(_, rows)| rows), [1, 1, 2, 1]);
+        assert_eq!((compared.differing(), compared.is_balanced()), (4, false));
+        assert_eq!((compared.centre.1.0[0], compared.theirs.1.0[0]), (705, 900));
+    }
+
+    #[test]
+    fn the_account_may_contain_the_aid() {
+        let file = "setl_id,psn_part_amt,acct_pay,acct_mulaid_pay,psn_cash_pay\n\
+                    1-0,6,3,2,3\n2-0,6,1,2,3\n3-0,-6,-3,-2,-3\n4-0,2,0,2,2\n";
+        let mut comparison = TheirRows::from_reader(file.as_bytes()).expect("rows").compare(9);
+        comparison.add_row(row("1-0"), Parts([600, 100, 200, 300]));
+        comparison.add_row(row("2-0"), Parts([600, 100, 200, 300]));
+        comparison.add_row(row("3-0"), Parts([-600, -100, -200, -300]));
+        // The aid was charged again in cash.
+        comparison.add_row(row("4-0"), Parts([200, 0, 200, 0]));
+        let compared = comparison.finish();
+        let differing: Vec<&str> = compared.differences.iter().map(|one| one.row.id.as_str()).collect();
+        assert_eq!(differing, ["4-0"]);
+    }
+
+    #[test]
+    fn a_file_that_is_not_understood_says_where() {
+        let error = |file: &str| TheirRows::from_reader(file.as_bytes()).expect_err("no");
+        assert!(error("setl_id,acct_pay\n1-0,1").contains("no column psn_part_amt"));
+        let head = "setl_id,psn_part_amt,acct_pay,acct_mulaid_pay,psn_cash_pay\n";
+        assert!(error(&format!("{head}1-0,1,1,0,0\n1-0,1,1,0,0")).contains("line 3: 1-0 appears twice"));
+        assert!(error(&format!("{head}1-0,1.001,1,0,0")).contains("\"1.001\" is not a valid amount"));
+        for lost in ["", "1月22日", "2026-10-01", "2026/10/1", "Jan-22", "4.1E+10", "01-0", "-1-0", "1-0-0"]
+        {
+            let error = error(&format!("{head}1-0,1,1,0,0\n{lost},1,1,0,0"));
+            assert!(error.starts_with("line 3, column \"setl_id\""), "{error}");
+            assert!(error.contains("as text"), "{error}");
+        }
+        assert!(error(head).contains("no row below"));
+    }
+
+    #[test]
+    fn rows_are_found_by_the_ids_of_the_institution() {
+        let paid = |id: &str, own: [&str; 2], fen| {
+            let row = DayRow { own_ids: own.map(str::to_owned), is_refund: fen < 0, ..row(id) };
+            (row, Parts([fen, 0, fen, 0]))
+        };
+        let bill = "410000202610030007";
+        let message = "H41010000001202610030915000007";
+        for (heading, id) in [
+            ("结算ID", bill),
+            ("msgid", message),
+            ("医药机构结算 ID", message),
+            ("单据号", bill),
+            ("setl_id", "14-7"),
+        ] {
+            let file = format!(
+                "{heading},个人负担总金额,个人账户支出,账户共济支付金额,现金支付金额（元）\n\
+                 {id},34.74,0.00,34.74,0.00\n"
+            );
+            let refunded = format!("{file}{id},-34.74,0.00,-34.74,0.00\n");
+            let refund_id = if id == "14-7" { "14-9" } else { id };
+            let refunded = refunded.replace(&format!("{id},-"), &format!("{refund_id},-"));
+            let mut comparison = TheirRows::from_reader(refunded.as_bytes()).expect("rows").compare(9);
+            for (row, parts) in [paid("14-7", [message, bill], 3_474), paid("14-9", [message, bill], -3_474)]
+            {
+                comparison.add_row(row, parts);
+            }
+            let compared = comparison.finish();
+            assert!(compared.is_balanced(), "{heading}: {compared:?}");
+        }
+    }
+
+    #[test]
+    fn rows_are_the_same_however_they_were_saved() {
+        let file = "日期,msgid,psn_part_amt,acct_pay,acct_mulaid_pay,psn_cash_pay\n\
+                    2026-10-03,H41010000001-0007,1034.74,1000.00,34.74,0.00\n\
+                    2026-10-03,H41010000001-0008,98.60,8.60,80.00,10.00\n\
+                    2026-10-04,H41010000001-0009,-8.60,0.00,-8.60,0.00\n";
+        check_table("reconcile --theirs", file, &|bytes| {
+            let rows = TheirRows::from_reader(bytes)?.0;
+            Ok(format!("{:?}", rows.iter().map(|row| (&row.id, row.parts)).collect::<Vec<_>>()))
+        });
+    }
+
+    #[test]
+    fn a_flag_makes_a_refund_of_an_amount_above_zero() {
+        let head = "单据号,个人负担总金额,个人账户支出,共济支付,现金支付,退费结算标志\n";
+        let file = format!("{head}B-1,9,0,9,0,0\nB-1,2,0,2,0,1\nB-1,-1,0,-1,0,1\n");
+        let mut comparison = TheirRows::from_reader(file.as_bytes()).expect("rows").compare(9);
+        for fen in [900, -200, -100] {
+            comparison.add_row(
+                DayRow { own_ids: [String::new(), "B-1".into()], ..row("1-0") },
+                Parts([fen, 0, fen, 0]),
+            );
+        }
+        assert!(comparison.finish().is_balanced());
+        let error = TheirRows::from_reader(format!("{head}B-1,9,0,9,0,2\n").as_bytes()).expect_err("no flag");
+        assert!(error.starts_with("line 2, column \"退费结算标志\""), "{error}");
+    }
+
+    #[test]
+    fn refunds_in_parts_may_have_the_id_of_their_payment() {
+        for id in ["14-7", "B-2026-17"] {
+            let rows = [9, -2, -1, -1].map(|yuan| format!("{id},{yuan},0,0,{yuan}\n")).concat();
+            let file = format!("setl_id,{}\n{rows}", AMOUNT_COLUMNS.join(","));
+            let mut comparison = TheirRows::from_reader(file.as_bytes()).expect("rows").compare(9);
+            for (id, fen) in [("14-7", 900), ("15-0", -100), ("16-0", -200)] {
+                let own_ids = [String::new(), "B-2026-17".to_owned()];
+                comparison
+                    .add_row(DayRow { payment: "14-7".into(), own_ids, ..row(id) }, Parts([fen, 0, 0, fen]));
+            }
+            let compared = comparison.finish();
+            assert_eq!(compared.counts.map(|(_, rows)| rows), [3, 0, 1, 0], "{id}: one row is too many");
+            assert_eq!(compared.theirs.0, 4);
+        }
+    }
+}

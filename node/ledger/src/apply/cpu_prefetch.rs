@@ -1,0 +1,105 @@
+//! Brings the records of the next few transactions into the processor's cache. This decides nothing.
+//!
+//! A payment looks at a dozen places in memory, and each tells where the next one is. So a rule waits for memory most of
+//! its time. Here, each step is taken for all transactions before the next one, and the processor waits for them at once.
+//! Records that are not in memory are passed over.
+
+use super::prefetch::own_account_covers;
+use crate::id::Area;
+use crate::rules::{AuthoriseSpend, Call, Settle, Transaction, usage};
+use crate::state::{PersonNo, PrefetchVec, RelationNo, Scope, State, Use};
+
+/// Money that a donor will probably pay, or get back.
+struct Aid {
+    relation: RelationNo,
+    /// The beneficiary's area.
+    home: Area,
+    payee: Area,
+    usage: Use,
+}
+
+pub(super) fn prefetch_into_cache(state: &mut State, transactions: &[Transaction]) {
+    let mut spends = PrefetchVec::new();
+    let mut refunds = PrefetchVec::new();
+    let mut quotas = PrefetchVec::new();
+    for transaction in transactions {
+        match &transaction.call {
+            Call::Settle(Settle(spend)) | Call::AuthoriseSpend(AuthoriseSpend(spend)) => spends.push(spend),
+            Call::Refund(refund) => refunds.push(refund.payment),
+            Call::SetQuota(quota) => quotas.push(quota.relation),
+            _ => {}
+        }
+    }
+    state.requests.prefetch(transactions.iter().map(|transaction| transaction.request));
+    let institutions = state.institutions.probe(spends.iter().map(|spend| spend.institution));
+    let patients = state.persons.probe(spends.iter().map(|spend| spend.beneficiary));
+    let payments = state.payments.probe(refunds.into_iter());
+    let quotas = state.relations.probe(quotas.into_iter());
+    state.payments.set_hints(&payments);
+    state.relations.set_hints(&quotas);
+    let state = &*state;
+    state
+        .institutions
+        .prefetch_into_cpu_cache(institutions.iter().flatten().copied(), |institution| institution.area);
+    persons(state, patients.iter().flatten().copied());
+    state.payments.prefetch_into_cpu_cache(payments.iter().flatten().copied(), |paid| {
+        (paid.own, paid.legs.len(), paid.cash, paid.home, paid.usage)
+    });
+
+    let paid = spends.iter().zip(institutions.iter().zip(&patients)).filter_map(
+        |(spend, (institution, patient))| {
+            let institution = state.institutions.peek((*institution)?)?;
+            let patient = state.persons.peek((*patient)?)?;
+            let relation = *patient.donors.first().filter(|_| !own_account_covers(state, patient, spend))?;
+            Some(Aid {
+                relation,
+                home: patient.area,
+                payee: institution.area,
+                usage: usage(institution.kind, spend.med_type),
+            })
+        },
+    );
+    let refunded = || payments.iter().filter_map(|payment| state.payments.peek((*payment)?));
+    let refunded_aid = refunded().filter_map(|paid| {
+        Some(Aid {
+            relation: paid.legs.last()?.relation,
+            home: paid.home,
+            payee: paid.area,
+            usage: paid.usage,
+        })
+    });
+    let aids: PrefetchVec<Aid> = paid.chain(refunded_aid).collect();
+    let relations = || aids.iter().map(|aid| aid.relation).chain(quotas.iter().flatten().copied());
+    state.relations.prefetch_into_cpu_cache(relations(), |record| {
+        (record.donor, record.expires, record.returned, record.unused, record.state)
+    });
+    let donors: PrefetchVec<PersonNo> =
+        relations().filter_map(|relation| Some(state.relations.peek(relation)?.donor)).collect();
+    persons(state, donors.iter().copied().chain(refunded().map(|paid| paid.beneficiary)));
+    prefetch_sums(state, &aids);
+}
+
+/// Records are longer than a line of the cache, so several fields of each are read.
+fn persons(state: &State, persons: impl Iterator<Item = PersonNo>) {
+    state.persons.prefetch_into_cpu_cache(persons, |person| {
+        (person.account, person.donors.len(), person.last, person.status)
+    });
+}
+
+/// The debts between areas, and the statistics.
+fn prefetch_sums(state: &State, aids: &[Aid]) {
+    let mut debts = PrefetchVec::new();
+    let mut tallies = PrefetchVec::new();
+    for &Aid { relation, home, payee, usage } in aids {
+        let donor = state.relations.peek(relation).and_then(|relation| state.persons.peek(relation.donor));
+        let Some(payer) = donor.map(|donor| donor.paying_area()) else { continue };
+        debts.push((state.month, payer, payee));
+        tallies.push((state.month, payer.province(), home.province(), Scope::between(payer, home), usage));
+    }
+    let debts = state.obligations.probe(debts.into_iter());
+    let tallies = state.tallies.probe(tallies.into_iter());
+    state.obligations.prefetch_into_cpu_cache(debts.into_iter().flatten(), |[first, _, middle, _, last]| {
+        [*first, *middle, *last]
+    });
+    state.tallies.prefetch_into_cpu_cache(tallies.into_iter().flatten(), |tally| tally.paid);
+}

@@ -1,0 +1,80 @@
+//! Checks what concerns the books of provinces: bookings, applications, and the areas that persons have left.
+
+use super::sums::PersonSum;
+use super::{Auditor, Invariant, signed};
+use crate::state::{ApplicationState, Booked};
+use alloc::vec::Vec;
+use core::ops::Range;
+
+impl Auditor<'_, '_> {
+    /// Checks invariants 8 and 19 for some bookings, and adds them up for their accounts.
+    pub(super) fn check_bookings(&mut self, range: Range<usize>) {
+        let state = self.state;
+        let bookings = state.bookings.within(range);
+        state
+            .persons
+            .prefetch_numbers(&bookings.clone().map(|(.., record)| record.person).collect::<Vec<_>>());
+        for (booking, key, record) in bookings {
+            let area = key.0;
+            let id = &record.position;
+            let is_first = state.bookings.find(*key) == Some(booking);
+            self.audit.check(
+                Invariant::OneEffect,
+                id,
+                is_first,
+                "the reference does not lead to its booking",
+            );
+            let is_possible = self.is_possible_time(record.at) && !record.amount.is_zero();
+            self.audit.check(
+                Invariant::Attributable,
+                id,
+                is_possible,
+                "the time of the booking is impossible, or its amount is zero",
+            );
+            let keeper = state.areas_before(record.person, record.position).account;
+            let is_keeper = state.effective_area_in(keeper, record.at.month()) == area;
+            self.audit.expect(
+                Invariant::Attributable,
+                id,
+                is_keeper,
+                "the area of the booking did not keep the account",
+            );
+            let sum = match record.booked {
+                Booked::Credit(_) | Booked::Funding => PersonSum::Booked,
+                Booked::Debit(_) => PersonSum::Debited,
+            };
+            self.sums.add(sum.of(record.person), signed(record.amount));
+        }
+    }
+
+    /// Checks invariants 8 and 19 for some applications.
+    pub(super) fn check_applications(&mut self, range: Range<usize>) {
+        for (_, id, record) in self.state.applications.within(range) {
+            let is_live =
+                record.state != ApplicationState::Open || self.state.relations[record.relation].is_active();
+            self.audit.check(
+                Invariant::OneEffect,
+                id,
+                is_live,
+                "the application is open, but its relation has ended",
+            );
+            let is_possible =
+                self.is_possible_time(record.made) && record.made < record.lapses && !record.amount.is_zero();
+            self.audit.check(
+                Invariant::Attributable,
+                id,
+                is_possible,
+                "the time of the application is impossible, or its amount is zero",
+            );
+        }
+    }
+
+    /// Checks invariant 8 for the next changes of areas.
+    pub(super) fn check_moves(&mut self, range: Range<usize>) {
+        for (number, id, record) in self.state.moves.within(range) {
+            let follows =
+                self.append_to_history(PersonSum::LastMove.of(record.person), record.previous, number);
+            self.audit.check(Invariant::OneEffect, id, follows, "a move is missing in its person's history");
+        }
+    }
+}

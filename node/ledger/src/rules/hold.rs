@@ -1,0 +1,137 @@
+//! Ends a hold: the first parts are paid, and the rest is released.
+
+use super::{RuleResult, ensure, pay};
+use crate::decision::{Event, Events, LegPaid, LegRefunded, Legs, Refusal};
+use crate::id::HoldId;
+use crate::limits::HOLDS_PER_TICK;
+use crate::money::Fen;
+use crate::state::{HoldNo, HoldState, Leg, PersonNo, RecordNo, State};
+use alloc::vec::Vec;
+
+/// The number of a hold that can still be confirmed or voided.
+pub(super) fn require_open(state: &State, hold: HoldId) -> RuleResult<HoldNo> {
+    let hold = state.holds.find(hold).ok_or(Refusal::HoldUnknown)?;
+    ensure(state.holds[hold].is_open(state.now), Refusal::HoldNotOpen)?;
+    Ok(hold)
+}
+
+/// Refuses if the person is party to an open hold. Returns those that are past their time and that no tick
+/// has released yet: [`release_expired`] must do so before the rule changes anything (rule 5e.3).
+pub(super) fn ensure_no_open_hold(state: &State, person: PersonNo) -> RuleResult<Vec<HoldNo>> {
+    let mut open = state.persons[person].holds;
+    let mut expired_holds = Vec::new();
+    if open > 0 && state.rule_level() >= 3 {
+        let expired = state.holds_by_expiry.range(..(state.now.plus_ms(1), RecordNo::MIN));
+        for (_, hold) in expired {
+            let record = &state.holds[hold];
+            let donors = record.legs.iter().map(|leg| state.relations[leg.relation].donor);
+            let parts = donors.chain([record.beneficiary]).filter(|party| *party == person).count();
+            if parts > 0 {
+                open -= parts as u32;
+                expired_holds.push(hold);
+            }
+            // Ticks release the rest soon.
+            if open == 0 || expired_holds.len() >= HOLDS_PER_TICK {
+                break;
+            }
+        }
+    }
+    ensure(open == 0, Refusal::HoldOpen)?;
+    Ok(expired_holds)
+}
+
+/// Releases holds that are past their time.
+pub(super) fn release_expired(state: &mut State, expired_holds: Vec<HoldNo>) -> Events {
+    expired_holds
+        .into_iter()
+        .filter_map(|hold| resolve(state, hold, Fen::ZERO, HoldState::TimedOut).released)
+        .collect()
+}
+
+/// The parts of a hold that has ended.
+pub(super) struct Resolved {
+    /// The part that the own account paid.
+    pub own: Fen,
+    /// The parts that donors paid.
+    pub legs: Vec<Leg>,
+    /// The part that is left for cash.
+    pub cash: Fen,
+    /// The donors' parts, for the event.
+    pub paid: Legs<LegPaid>,
+    /// The event for the parts that were released, if there are any.
+    pub released: Option<Event>,
+}
+
+/// Pays the first parts of a hold, in the order of deduction, and releases the rest. Released money
+/// returns to the quota if it can take it, and otherwise to the donor's account (rule 4.10).
+pub(super) fn resolve(state: &mut State, hold: HoldNo, amount: Fen, final_state: HoldState) -> Resolved {
+    let record = state.holds[hold].clone();
+    let mut remaining = amount;
+    let mut own = Fen::ZERO;
+    if record.own_first {
+        own = pay::take(&mut remaining, record.own);
+    }
+    let mut legs = Vec::new();
+    let mut paid = Legs::new();
+    let mut released_legs = Legs::new();
+    for leg in &record.legs {
+        let amount = pay::take(&mut remaining, leg.amount);
+        let freed = less(leg.amount, amount);
+        let relation = state.relations.key(leg.relation);
+        let now = state.now;
+        let quota = &state.relations[leg.relation];
+        let donor = quota.donor;
+        let to_quota = quota.accepts_refunds(&state.persons[donor], &state.persons[record.beneficiary], now);
+        let quota = &mut state.relations[leg.relation];
+        quota.spend_held(amount);
+        match to_quota {
+            true => quota.release_held(freed),
+            false => {
+                quota.drop_held(freed);
+                quota.uncount_direct_use(freed, record.at.month());
+            }
+        }
+        let unused = quota.unused;
+        let area = state.account_area(donor);
+        let donor = &mut state.persons[donor];
+        donor.hold_resolved();
+        let account = donor.account_mut();
+        account.spend_frozen(amount);
+        if !to_quota {
+            account.unfreeze(freed);
+        }
+        if !amount.is_zero() {
+            legs.push(Leg::new(leg.relation, area, amount));
+            paid.push(LegPaid { relation, amount, unused });
+        }
+        if !freed.is_zero() {
+            released_legs.push(LegRefunded { relation, amount: freed, to_quota });
+        }
+    }
+    if !record.own_first {
+        own = pay::take(&mut remaining, record.own);
+    }
+    let own_freed = less(record.own, own);
+    let beneficiary = &mut state.persons[record.beneficiary];
+    beneficiary.hold_resolved();
+    if !record.own.is_zero() {
+        let account = beneficiary.account_mut();
+        account.spend_held(own);
+        account.release_held(own_freed);
+    }
+    let freed = less(record.amount, amount);
+    let id = state.holds.key(hold);
+    let released = (!freed.is_zero()).then_some(Event::HoldReleased {
+        hold: id,
+        amount: freed,
+        own: own_freed,
+        legs: released_legs,
+    });
+    state.holds_by_expiry.remove((record.expires, hold));
+    state.holds[hold].state = final_state;
+    Resolved { own, legs, cash: remaining, paid, released }
+}
+
+fn less(whole: Fen, part: Fen) -> Fen {
+    whole.checked_sub(part).expect("a part is within the whole")
+}

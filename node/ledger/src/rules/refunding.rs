@@ -1,0 +1,184 @@
+//! Refunds a payment, in part or in full. Cash returns first, then the part that was deducted last
+//! (rule 5b.11). So a smaller payment remains, with the same order of deduction.
+
+use super::{RuleResult, ensure, post, tally, transfer};
+use crate::decision::{Event, LegRefunded, Refusal};
+use crate::id::{Area, RefundId};
+use crate::money::Fen;
+use crate::stamp::DAY_MS;
+use crate::state::{
+    Destination, Leg, Payee, PaymentNo, PaymentRecord, PersonNo, RefundNo, RefundPart, RefundRecord, State,
+    Use,
+};
+use alloc::vec::Vec;
+use smallvec::SmallVec;
+
+/// The policy's time limit for refunds. It does not apply to reversals of requests (rule 5b.5).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum RefundWindow {
+    Enforced,
+    Ignored,
+}
+
+/// Refunds this amount of the personal share. None refunds all that is left.
+pub(super) fn refund_payment(
+    state: &mut State,
+    payment: PaymentNo,
+    amount: Option<Fen>,
+    window: RefundWindow,
+) -> RuleResult<Event> {
+    let record = &state.payments[payment];
+    let days = u64::from(state.policy.refund_days);
+    let is_too_late = days > 0 && state.now > record.at.plus_ms(days * DAY_MS);
+    ensure(window == RefundWindow::Ignored || !is_too_late, Refusal::RefundTooLate)?;
+    let left = record.unrefunded();
+    let amount = amount.unwrap_or(left);
+    ensure(!amount.is_zero() && amount <= left, Refusal::RefundExceedsPayment)?;
+    let late = state.now >= record.at.plus_years(1);
+
+    // From here on the refund must succeed.
+    let (record, split) = (record.clone(), split(record, amount));
+    let mut legs = Vec::with_capacity(split.legs.len());
+    for &(index, amount) in &split.legs {
+        let leg = &record.legs[index];
+        let to = refund_leg(state, &record, leg, amount);
+        post_refund(state, &record, leg.area, amount, to);
+        legs.push(RefundPart { place: index as u16, amount, to }); // a payment has at most 256 legs
+    }
+    let mut own = None;
+    if !split.own.is_zero() {
+        let to = refund_to_account(state, record.usage, record.own.area, record.beneficiary, split.own);
+        post_refund(state, &record, record.own.area, split.own, to);
+        own = Some(RefundPart { place: 0, amount: split.own, to });
+    }
+    let refund = RefundId(state.position);
+    let event = Event::Refunded {
+        refund,
+        payment: state.payments.key(payment),
+        amount,
+        cash: split.cash,
+        legs: legs.iter().map(|part| leg_refunded(state, &record, part)).collect(),
+        own: split.own,
+        late,
+    };
+    let after = &mut state.payments[payment];
+    after.cash_refunded = after.cash_refunded.checked_add(split.cash).expect("within the cash paid");
+    after.own.refunded = after.own.refunded.checked_add(split.own).expect("within the own part");
+    for &(index, amount) in &split.legs {
+        let leg = &mut after.legs[index];
+        leg.refunded = leg.refunded.checked_add(amount).expect("within the leg");
+    }
+    let after = after.clone();
+    if let (Payee::Premium(premium, year), true) = (after.payee, after.unrefunded().is_zero()) {
+        // The premium can be paid again (rule 5b.21).
+        state.premiums.remove((after.beneficiary, premium, year));
+    }
+    if !split.legs.is_empty() {
+        tally::count_refund(state, &after, &split.legs);
+    }
+    let at = state.now;
+    let cash = split.cash;
+    let previous = link_next_refund(state, payment);
+    let undoes = None;
+    let undone = false;
+    let recovery = None;
+    state.refunds.add(
+        refund,
+        RefundRecord { payment, at, amount, cash, own, legs, undoes, undone, recovery, previous },
+    );
+    Ok(event)
+}
+
+/// Makes the next record of a refund the last one of its payment. Returns the one before it.
+pub(super) fn link_next_refund(state: &mut State, payment: PaymentNo) -> Option<RefundNo> {
+    let next = state.refunds.next_number();
+    if state.rule_level() >= 5 { state.payments[payment].last_refund.replace(next) } else { None }
+}
+
+/// A donor's part of a refund, for the event.
+pub(super) fn leg_refunded(state: &State, record: &PaymentRecord, part: &RefundPart) -> LegRefunded {
+    let leg = &record.legs[usize::from(part.place)];
+    let to_quota = matches!(part.to, Destination::Quota(_));
+    LegRefunded { relation: state.relations.key(leg.relation), amount: part.amount, to_quota }
+}
+
+/// The parts of a refund. Legs come by their place in the payment, and the one deducted last comes
+/// first.
+struct Split {
+    cash: Fen,
+    legs: SmallVec<[(usize, Fen); 2]>,
+    own: Fen,
+}
+
+fn split(record: &PaymentRecord, amount: Fen) -> Split {
+    let mut rest = amount;
+    let mut take_from = |paid: Fen, refunded: Fen| {
+        let part = rest.min(paid.checked_sub(refunded).expect("no more given back than was paid"));
+        rest = rest.checked_sub(part).expect("a part is within the rest");
+        part
+    };
+    let cash = take_from(record.cash, record.cash_refunded);
+    let mut own = Fen::ZERO;
+    if !record.own_first {
+        own = take_from(record.own.amount, record.own.refunded);
+    }
+    let mut legs = SmallVec::new();
+    for (index, leg) in record.legs.iter().enumerate().rev() {
+        let part = take_from(leg.amount, leg.refunded);
+        if !part.is_zero() {
+            legs.push((index, part));
+        }
+    }
+    if record.own_first {
+        own = take_from(record.own.amount, record.own.refunded);
+    }
+    Split { cash, legs, own }
+}
+
+/// Returns money to the quota if it can take it, and otherwise to the donor's account. In that
+/// case, the relation's figures stay as they were (rule 5b.12).
+fn refund_leg(state: &mut State, record: &PaymentRecord, leg: &Leg, amount: Fen) -> Destination {
+    let quota = &state.relations[leg.relation];
+    let donor = quota.donor;
+    // A leg that was paid again from the account is not a part of the used quota (rule 5g.15).
+    if !quota.accepts_refunds(&state.persons[donor], &state.persons[record.beneficiary], state.now)
+        || quota.used < amount
+    {
+        state.relations[leg.relation].uncount_direct_use(amount, record.authorised.month());
+        return refund_to_account(state, record.usage, leg.area, donor, amount);
+    }
+    state.relations[leg.relation].restore(amount);
+    state.persons[donor].account_mut().restore_frozen(amount);
+    Destination::Quota(state.account_area(donor))
+}
+
+/// Returns money to an account, whatever the status of its owner. If the account is moving to
+/// another province, the balance of that case gets the money. The case then posts the line for the
+/// area that had `paid` (rules 5b.13 and 5b.14).
+fn refund_to_account(
+    state: &mut State,
+    usage: Use,
+    paid: Area,
+    person: PersonNo,
+    amount: Fen,
+) -> Destination {
+    let person = state.owner(person);
+    if let Some(case) = transfer::in_transit(state, person) {
+        transfer::add_in_transit(state, case, amount, Some((paid, usage)));
+        return Destination::Transit(case);
+    }
+    state.persons[person].account_mut().restore(amount);
+    Destination::Account(state.account_area(person))
+}
+
+/// Corrects the debts between areas. The payee's area owes the area that had `paid`. If another
+/// area keeps the account now, the area that had `paid` owes that one (rules 4.7 and 5b.1).
+fn post_refund(state: &mut State, record: &PaymentRecord, paid: Area, amount: Fen, to: Destination) {
+    post::refund(state, paid, record.area, record.usage, amount);
+    match to {
+        Destination::Quota(keeper) | Destination::Account(keeper) => {
+            post::charge(state, paid, keeper, record.usage, amount);
+        }
+        Destination::Transit(_) => {}
+    }
+}

@@ -1,0 +1,81 @@
+//! The ids of a person, and records of persons that were joined (rule 5g.8).
+//!
+//! A record keeps its first id as its key. If two records are joined, one of them stays, and the other one leads to
+//! it. Old payments and relations still name the record that they had, so their money goes to its
+//! [owner](State::owner).
+
+use super::{PaymentNo, PersonNo, State};
+use crate::command::Premium;
+use crate::id::{Person, Position};
+use core::iter::{once, successors};
+use serde::{Deserialize, Serialize};
+
+/// A position behind all transactions.
+const END: Position = Position { index: u64::MAX, offset: u16::MAX };
+
+/// An id that a person got after the first one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AliasRecord {
+    /// The record that got the id.
+    pub person: PersonNo,
+}
+
+impl State {
+    /// The person who has or had this id.
+    pub fn find_person(&self, id: Person) -> Option<PersonNo> {
+        self.person_before(id, END)
+    }
+
+    /// The record to which an id led before the transaction at this position.
+    pub(crate) fn person_before(&self, id: Person, position: Position) -> Option<PersonNo> {
+        let record = self.persons.find(id).or_else(|| Some(self.aliases.get(id)?.person))?;
+        Some(self.owner_before(record, position))
+    }
+
+    /// True if two ids are the same, or lead to the same person.
+    pub fn is_same_person(&self, one: Person, other: Person) -> bool {
+        one == other || self.find_person(one).is_some_and(|person| self.find_person(other) == Some(person))
+    }
+
+    /// The record itself, or the one to which it was joined.
+    pub fn owner(&self, record: PersonNo) -> PersonNo {
+        self.owner_before(record, END)
+    }
+
+    /// The same before the transaction at this position. The audit asks this of damaged states, too, so it follows
+    /// later joins only.
+    pub(crate) fn owner_before(&self, record: PersonNo, position: Position) -> PersonNo {
+        let joined = |record: PersonNo| self.persons[record].life().joined_to;
+        let joins = successors(joined(record), |(at, to)| joined(*to).filter(|(later, _)| later > at));
+        joins.take_while(|(at, _)| *at < position).last().map_or(record, |(_, owner)| owner)
+    }
+
+    /// The present id of a record's owner.
+    pub fn current_id(&self, record: PersonNo) -> Person {
+        self.id_before(record, END)
+    }
+
+    /// The same before the transaction at this position.
+    pub(crate) fn id_before(&self, record: PersonNo, position: Position) -> Person {
+        let owner = self.owner_before(record, position);
+        let changed = self.persons[owner].life().ids.iter().rfind(|(at, _)| *at < position);
+        changed.map_or_else(|| self.persons.key(owner), |(_, id)| *id)
+    }
+
+    /// A person's own record, and then those that were joined to it.
+    pub fn records_of(&self, person: PersonNo) -> impl Iterator<Item = PersonNo> + Clone {
+        once(person).chain(self.persons[person].life().joined.iter().copied())
+    }
+
+    /// All ids that lead to a person. Some may come twice.
+    pub fn ids_of(&self, person: PersonNo) -> impl Iterator<Item = Person> {
+        self.records_of(person).flat_map(|record| {
+            once(self.persons.key(record)).chain(self.persons[record].life().ids.iter().map(|(_, id)| *id))
+        })
+    }
+
+    /// The payment of a premium for the owner of a record, under any id.
+    pub(crate) fn premium_paid(&self, record: PersonNo, premium: Premium, year: u16) -> Option<PaymentNo> {
+        self.records_of(self.owner(record)).find_map(|record| self.premiums.get((record, premium, year)))
+    }
+}

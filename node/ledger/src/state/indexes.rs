@@ -1,0 +1,142 @@
+//! The indexes of the state follow from its records: they are built from them, and compared with them.
+
+use super::schema::{self, INDEX_SPECS};
+use super::{ApplicationState, HoldState, OfferState, PersonNo, RecordNo, RelationState, State};
+use crate::codec::DecodeError;
+use alloc::vec::Vec;
+use core::cmp::Reverse;
+use core::ops::Range;
+use tables::{CHUNK_LEN, StoredKey, checksum, stored_key};
+
+/// Places in the tables whose records are in indexes.
+#[derive(Default)]
+pub(crate) struct IndexedRanges {
+    pub(crate) obligations: Range<usize>,
+    pub(crate) persons: Range<usize>,
+    pub(crate) relations: Range<usize>,
+    pub(crate) offers: Range<usize>,
+    pub(crate) holds: Range<usize>,
+    pub(crate) cases: Range<usize>,
+    pub(crate) bookings: Range<usize>,
+    pub(crate) applications: Range<usize>,
+}
+
+impl State {
+    /// The places of the records that were added behind these.
+    pub(super) fn added_since(&self, known: &IndexedRanges) -> IndexedRanges {
+        IndexedRanges {
+            obligations: known.obligations.end..self.obligations.len(),
+            persons: known.persons.end..self.persons.len(),
+            relations: known.relations.end..self.relations.len(),
+            offers: known.offers.end..self.offers.len(),
+            holds: known.holds.end..self.holds.len(),
+            cases: known.cases.end..self.cases.len(),
+            bookings: known.bookings.end..self.bookings.len(),
+            applications: known.applications.end..self.applications.len(),
+        }
+    }
+
+    /// The places of the records in a chunk of one table.
+    pub(super) fn in_chunk(&self, table: u8, chunk: usize) -> IndexedRanges {
+        let ranges = |number: u8, len: usize| match number == table {
+            true => len.min(chunk * CHUNK_LEN)..len.min((chunk + 1) * CHUNK_LEN),
+            false => 0..0,
+        };
+        IndexedRanges {
+            obligations: ranges(schema::OBLIGATIONS, self.obligations.len()),
+            persons: ranges(schema::PERSONS, self.persons.len()),
+            relations: ranges(schema::RELATIONS, self.relations.len()),
+            offers: ranges(schema::OFFERS, self.offers.len()),
+            holds: ranges(schema::HOLDS, self.holds.len()),
+            cases: ranges(schema::CASES, self.cases.len()),
+            bookings: ranges(schema::BOOKINGS, self.bookings.len()),
+            applications: ranges(schema::APPLICATIONS, self.applications.len()),
+        }
+    }
+
+    /// The keys that the indexes must have for these records.
+    ///
+    /// # Errors
+    /// An offer or an application refers to a relation that does not exist.
+    pub(super) fn derive_index_keys(&self, ranges: IndexedRanges) -> Result<Vec<StoredKey>, DecodeError> {
+        let mut keys = Vec::new();
+        let pairs = self.obligations.within(ranges.obligations);
+        keys.extend(pairs.map(|(_, pair, _)| stored_key(schema::OBLIGATIONS_BY_PAIR, *pair)));
+        let releasing = self.persons.within(ranges.persons).filter(|(.., record)| record.releasing.is_some());
+        keys.extend(releasing.map(|(_, person, _)| stored_key(schema::PERSONS_RELEASING, *person)));
+        for (relation, _, record) in self.relations.within(ranges.relations) {
+            if matches!(record.state, RelationState::Proposed { .. } | RelationState::Active) {
+                keys.push(stored_key(schema::RELATIONS_BY_DONOR, (record.donor, relation)));
+            }
+            if let RelationState::Proposed { lapses, .. } = record.state {
+                keys.push(stored_key(schema::PROPOSALS_BY_BENEFICIARY, (record.beneficiary, relation)));
+                keys.push(stored_key(schema::PROPOSALS_BY_DEADLINE, (lapses, relation)));
+            }
+            if let Some(expires) = record.expires.filter(|_| record.is_active() && !record.swept) {
+                keys.push(stored_key(schema::QUOTAS_BY_EXPIRY, (expires, relation)));
+            }
+            if record.end.is_some() {
+                keys.push(stored_key(schema::ENDED_BY_DONOR, (record.donor, Reverse(relation))));
+                keys.push(stored_key(schema::ENDED_BY_BENEFICIARY, (record.beneficiary, Reverse(relation))));
+            }
+        }
+        for (offer, _, record) in self.offers.within(ranges.offers) {
+            if record.state == OfferState::Open {
+                if record.relation >= self.relations.next_number() {
+                    return Err(DecodeError::Layout);
+                }
+                let donor = self.relations[record.relation].donor;
+                keys.push(stored_key(schema::OFFERS_BY_RETURN, (record.returns, offer)));
+                keys.push(stored_key(schema::OFFERS_BY_DONOR, (donor, record.returns, offer)));
+            }
+        }
+        let open = self.holds.within(ranges.holds).filter(|(.., record)| record.state == HoldState::Held);
+        keys.extend(
+            open.map(|(hold, _, record)| stored_key(schema::HOLDS_BY_EXPIRY, (record.expires, hold))),
+        );
+        for (booking, _, record) in self.bookings.within(ranges.bookings) {
+            keys.push(stored_key(schema::BOOKINGS_BY_PERSON, (record.person, Reverse(booking))));
+        }
+        for (application, _, record) in self.applications.within(ranges.applications) {
+            if record.relation >= self.relations.next_number() {
+                return Err(DecodeError::Layout);
+            }
+            let donor = self.relations[record.relation].donor;
+            keys.push(stored_key(schema::APPLICATIONS_BY_DONOR, (donor, Reverse(application))));
+            if record.state == ApplicationState::Open {
+                keys.push(stored_key(schema::APPLICATIONS_BY_DEADLINE, (record.lapses, application)));
+                keys.push(stored_key(schema::APPLICATIONS_BY_RELATION, (record.relation, application)));
+            }
+        }
+        let mut deadlines = Vec::new();
+        for (case, _, record) in self.cases.within(ranges.cases) {
+            deadlines.extend(record.pending_deadlines().map(|(at, _)| (at, case)));
+        }
+        // Two steps of a transfer may have the same deadline.
+        deadlines.sort_unstable();
+        deadlines.dedup();
+        keys.extend(deadlines.into_iter().map(|key| stored_key(schema::TRANSFERS_BY_DEADLINE, key)));
+        Ok(keys)
+    }
+
+    /// For each index, the checksum of the keys that it must have for these records.
+    pub(crate) fn derived_checksums(&self, ranges: IndexedRanges) -> Vec<u128> {
+        let keys = self.derive_index_keys(ranges).expect("offers and applications name their relations");
+        let keys_of = |index: u8| keys.iter().copied().filter(move |key| key[0] == index);
+        INDEX_SPECS.iter().map(|index| checksum(keys_of(index.number))).collect()
+    }
+
+    /// The name of each index, and the checksum of its keys.
+    pub(crate) fn index_checksums(&self) -> Vec<(&'static str, u128)> {
+        INDEX_SPECS.iter().map(|index| (index.name, (index.get)(self).checksum(index.number))).collect()
+    }
+
+    /// True if the person has an active relation or a pending proposal.
+    pub(crate) fn has_relations(&self, person: PersonNo) -> bool {
+        let range = (person, RecordNo::MIN)..=(person, RecordNo::MAX);
+        let gives = self.relations_by_donor.range(range.clone()).next().is_some();
+        gives
+            || !self.persons[person].donors.is_empty()
+            || self.proposals_by_beneficiary.range(range).next().is_some()
+    }
+}

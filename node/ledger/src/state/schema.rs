@@ -1,0 +1,253 @@
+//! The list of all tables and indexes. Everything that is done to all of them goes by this list.
+//!
+//! A number is never reused, and the order never changes: it is the order of the tables in the digest.
+
+#[cfg(test)]
+mod tests;
+
+use super::State;
+use crate::codec::DecodeError;
+use alloc::vec::Vec;
+use tables::{Collection, KeyChange, Persistent, SecondaryIndex};
+
+/// A table of the state.
+pub(super) struct TableSpec {
+    /// The first byte of the names of its parts, on every disk.
+    pub(super) number: u8,
+    /// The level of the rules from which it counts in the digest. No rule may change it below that level. A table of level
+    /// 0 counts even before genesis.
+    pub(super) since: u16,
+    pub(super) field: &'static dyn AnyField,
+}
+
+/// All tables.
+pub(super) const TABLE_SPECS: &[TableSpec] = &[
+    TableSpec { number: 3, since: 0, field: &Field(|s| &s.provinces, |s| &mut s.provinces) },
+    TableSpec { number: 4, since: 0, field: &Field(|s| &s.areas, |s| &mut s.areas) },
+    TableSpec { number: 5, since: 0, field: &Field(|s| &s.institutions, |s| &mut s.institutions) },
+    TableSpec { number: PERSONS, since: 0, field: &Field(|s| &s.persons, |s| &mut s.persons) },
+    TableSpec { number: RELATIONS, since: 0, field: &Field(|s| &s.relations, |s| &mut s.relations) },
+    TableSpec { number: 11, since: 0, field: &Field(|s| &s.payments, |s| &mut s.payments) },
+    TableSpec { number: OBLIGATIONS, since: 0, field: &Field(|s| &s.obligations, |s| &mut s.obligations) },
+    TableSpec { number: 13, since: 0, field: &Field(|s| &s.requests, |s| &mut s.requests) },
+    TableSpec { number: OFFERS, since: 0, field: &Field(|s| &s.offers, |s| &mut s.offers) },
+    TableSpec { number: HOLDS, since: 0, field: &Field(|s| &s.holds, |s| &mut s.holds) },
+    TableSpec { number: 20, since: 0, field: &Field(|s| &s.premiums, |s| &mut s.premiums) },
+    TableSpec { number: 21, since: 0, field: &Field(|s| &s.refunds, |s| &mut s.refunds) },
+    TableSpec { number: CASES, since: 0, field: &Field(|s| &s.cases, |s| &mut s.cases) },
+    TableSpec { number: 25, since: 0, field: &Field(|s| &s.calendars, |s| &mut s.calendars) },
+    TableSpec { number: 26, since: 0, field: &Field(|s| &s.tariffs, |s| &mut s.tariffs) },
+    TableSpec { number: 27, since: 0, field: &Field(|s| &s.periods, |s| &mut s.periods) },
+    TableSpec { number: 28, since: 0, field: &Field(|s| &s.lines, |s| &mut s.lines) },
+    TableSpec { number: 29, since: 0, field: &Field(|s| &s.funds, |s| &mut s.funds) },
+    TableSpec { number: 30, since: 0, field: &Field(|s| &s.tallies, |s| &mut s.tallies) },
+    TableSpec { number: 31, since: 0, field: &Field(|s| &s.usages, |s| &mut s.usages) },
+    TableSpec { number: 32, since: 0, field: &Field(|s| &s.days, |s| &mut s.days) },
+    TableSpec { number: 34, since: 0, field: &Field(|s| &s.portability, |s| &mut s.portability) },
+    TableSpec { number: 35, since: 0, field: &Field(|s| &s.returns, |s| &mut s.returns) },
+    TableSpec { number: 36, since: 0, field: &Field(|s| &s.invoices, |s| &mut s.invoices) },
+    TableSpec { number: 37, since: 0, field: &Field(|s| &s.grants, |s| &mut s.grants) },
+    TableSpec { number: BOOKINGS, since: 5, field: &Field(|s| &s.bookings, |s| &mut s.bookings) },
+    TableSpec { number: APPLICATIONS, since: 5, field: &Field(|s| &s.applications, |s| &mut s.applications) },
+    TableSpec { number: 40, since: 5, field: &Field(|s| &s.moves, |s| &mut s.moves) },
+    TableSpec { number: 41, since: 5, field: &Field(|s| &s.aliases, |s| &mut s.aliases) },
+    TableSpec { number: 42, since: 5, field: &Field(|s| &s.mergers, |s| &mut s.mergers) },
+];
+
+// The numbers of the tables whose records are in indexes.
+pub(super) const PERSONS: u8 = 6;
+pub(super) const RELATIONS: u8 = 7;
+pub(super) const OBLIGATIONS: u8 = 12;
+pub(super) const OFFERS: u8 = 16;
+pub(super) const HOLDS: u8 = 18;
+pub(super) const CASES: u8 = 23;
+pub(super) const BOOKINGS: u8 = 38;
+pub(super) const APPLICATIONS: u8 = 39;
+
+// The numbers of the indexes.
+pub(super) const OBLIGATIONS_BY_PAIR: u8 = 64;
+pub(super) const RELATIONS_BY_DONOR: u8 = 65;
+pub(super) const PROPOSALS_BY_BENEFICIARY: u8 = 66;
+pub(super) const PROPOSALS_BY_DEADLINE: u8 = 67;
+pub(super) const QUOTAS_BY_EXPIRY: u8 = 68;
+pub(super) const OFFERS_BY_RETURN: u8 = 69;
+pub(super) const OFFERS_BY_DONOR: u8 = 70;
+pub(super) const HOLDS_BY_EXPIRY: u8 = 71;
+pub(super) const TRANSFERS_BY_DEADLINE: u8 = 72;
+pub(super) const PERSONS_RELEASING: u8 = 73;
+pub(super) const APPLICATIONS_BY_DEADLINE: u8 = 74;
+pub(super) const APPLICATIONS_BY_RELATION: u8 = 75;
+pub(super) const ENDED_BY_DONOR: u8 = 76;
+pub(super) const ENDED_BY_BENEFICIARY: u8 = 77;
+pub(super) const BOOKINGS_BY_PERSON: u8 = 78;
+pub(super) const APPLICATIONS_BY_DONOR: u8 = 79;
+
+/// An index of the state.
+pub(super) struct IndexSpec {
+    /// The first byte of its stored keys.
+    pub(super) number: u8,
+    /// Its name in the findings of an audit.
+    pub(super) name: &'static str,
+    pub(super) get: fn(&State) -> &dyn SecondaryIndex,
+    pub(super) get_mut: fn(&mut State) -> &mut dyn SecondaryIndex,
+}
+
+/// All indexes.
+pub(super) const INDEX_SPECS: &[IndexSpec] = &[
+    IndexSpec {
+        number: OBLIGATIONS_BY_PAIR,
+        name: "obligations_by_pair",
+        get: |s| &s.obligations_by_pair,
+        get_mut: |s| &mut s.obligations_by_pair,
+    },
+    IndexSpec {
+        number: RELATIONS_BY_DONOR,
+        name: "relations_by_donor",
+        get: |s| &s.relations_by_donor,
+        get_mut: |s| &mut s.relations_by_donor,
+    },
+    IndexSpec {
+        number: PROPOSALS_BY_BENEFICIARY,
+        name: "proposals_by_beneficiary",
+        get: |s| &s.proposals_by_beneficiary,
+        get_mut: |s| &mut s.proposals_by_beneficiary,
+    },
+    IndexSpec {
+        number: PROPOSALS_BY_DEADLINE,
+        name: "proposals_by_deadline",
+        get: |s| &s.proposals_by_deadline,
+        get_mut: |s| &mut s.proposals_by_deadline,
+    },
+    IndexSpec {
+        number: QUOTAS_BY_EXPIRY,
+        name: "quotas_by_expiry",
+        get: |s| &s.quotas_by_expiry,
+        get_mut: |s| &mut s.quotas_by_expiry,
+    },
+    IndexSpec {
+        number: OFFERS_BY_RETURN,
+        name: "offers_by_return",
+        get: |s| &s.offers_by_return,
+        get_mut: |s| &mut s.offers_by_return,
+    },
+    IndexSpec {
+        number: OFFERS_BY_DONOR,
+        name: "offers_by_donor",
+        get: |s| &s.offers_by_donor,
+        get_mut: |s| &mut s.offers_by_donor,
+    },
+    IndexSpec {
+        number: HOLDS_BY_EXPIRY,
+        name: "holds_by_expiry",
+        get: |s| &s.holds_by_expiry,
+        get_mut: |s| &mut s.holds_by_expiry,
+    },
+    IndexSpec {
+        number: TRANSFERS_BY_DEADLINE,
+        name: "transfers_by_deadline",
+        get: |s| &s.transfers_by_deadline,
+        get_mut: |s| &mut s.transfers_by_deadline,
+    },
+    IndexSpec {
+        number: PERSONS_RELEASING,
+        name: "persons_releasing",
+        get: |s| &s.persons_releasing,
+        get_mut: |s| &mut s.persons_releasing,
+    },
+    IndexSpec {
+        number: APPLICATIONS_BY_DEADLINE,
+        name: "applications_by_deadline",
+        get: |s| &s.applications_by_deadline,
+        get_mut: |s| &mut s.applications_by_deadline,
+    },
+    IndexSpec {
+        number: APPLICATIONS_BY_RELATION,
+        name: "applications_by_relation",
+        get: |s| &s.applications_by_relation,
+        get_mut: |s| &mut s.applications_by_relation,
+    },
+    IndexSpec {
+        number: ENDED_BY_DONOR,
+        name: "ended_by_donor",
+        get: |s| &s.ended_by_donor,
+        get_mut: |s| &mut s.ended_by_donor,
+    },
+    IndexSpec {
+        number: ENDED_BY_BENEFICIARY,
+        name: "ended_by_beneficiary",
+        get: |s| &s.ended_by_beneficiary,
+        get_mut: |s| &mut s.ended_by_beneficiary,
+    },
+    IndexSpec {
+        number: BOOKINGS_BY_PERSON,
+        name: "bookings_by_person",
+        get: |s| &s.bookings_by_person,
+        get_mut: |s| &mut s.bookings_by_person,
+    },
+    IndexSpec {
+        number: APPLICATIONS_BY_DONOR,
+        name: "applications_by_donor",
+        get: |s| &s.applications_by_donor,
+        get_mut: |s| &mut s.applications_by_donor,
+    },
+];
+
+/// The table with this number.
+pub(super) fn field(number: u8) -> Option<&'static dyn AnyField> {
+    TABLE_SPECS.iter().find(|table| table.number == number).map(|table| table.field)
+}
+
+impl State {
+    /// Does something to each table, and then to each index. It gets their numbers.
+    pub(super) fn for_each_collection(&mut self, mut visit: impl FnMut(u8, &mut dyn Collection)) {
+        TABLE_SPECS.iter().for_each(|table| visit(table.number, table.field.get_mut(self)));
+        INDEX_SPECS.iter().for_each(|index| visit(index.number, (index.get_mut)(self)));
+    }
+}
+
+/// The field of a table in the state, for reading and for a change.
+struct Field<T>(fn(&State) -> &T, fn(&mut State) -> &mut T);
+
+/// A [`Field`] of any type. It also has those functions of the table that `dyn Kept` cannot have.
+pub(super) trait AnyField {
+    fn get<'a>(&self, state: &'a State) -> &'a dyn Persistent;
+    fn get_mut<'a>(&self, state: &'a mut State) -> &'a mut dyn Persistent;
+    fn loads_lazily(&self) -> bool;
+    fn check(&self, name: &[u8], value: &[u8]) -> Result<(), DecodeError>;
+    fn keys_added_since(
+        &self,
+        state: &State,
+        older: &State,
+        table: u8,
+        chunk: usize,
+    ) -> Option<Vec<KeyChange>>;
+}
+
+impl<T: Persistent + 'static> AnyField for Field<T> {
+    fn get<'a>(&self, state: &'a State) -> &'a dyn Persistent {
+        self.0(state)
+    }
+
+    fn get_mut<'a>(&self, state: &'a mut State) -> &'a mut dyn Persistent {
+        self.1(state)
+    }
+
+    fn loads_lazily(&self) -> bool {
+        T::loads_lazily()
+    }
+
+    fn check(&self, name: &[u8], value: &[u8]) -> Result<(), DecodeError> {
+        T::check(name, value)
+    }
+
+    fn keys_added_since(
+        &self,
+        state: &State,
+        older: &State,
+        table: u8,
+        chunk: usize,
+    ) -> Option<Vec<KeyChange>> {
+        let mut keys = Vec::new();
+        self.0(state).keys_added_since(self.0(older), table, chunk, &mut keys).map(|()| keys)
+    }
+}

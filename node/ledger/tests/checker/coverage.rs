@@ -1,0 +1,217 @@
+//! Counts everything that has happened in all histories, to show what they do not cover.
+
+use super::pairs::{RARE, equivalent_verb, is_possible, touched_relations};
+use crate::model::{Model, is_counter_verb};
+use crate::random::Verb;
+use crate::variants::{name_of, variant_names};
+use ledger::state::Payee;
+use ledger::{Answer, Caller, Event, Outcome, Refusal, RelationId, Transaction};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Cases of level 5 that no event, verb or refusal shows by itself. Each is an event with the verb that brings it.
+const CASES: [(Verb, &str); 20] = [
+    (Verb::EnrolPerson, "AccountDebited"),
+    (Verb::SendTransfer, "AccountDebited"),
+    (Verb::Tick, "ApplicationLapsed"),
+    (Verb::SetQuota, "ApplicationLapsed"),
+    (Verb::ReleaseRelation, "ApplicationLapsed"),
+    (Verb::FundApplication, "OfferMade"),
+    (Verb::FundQuota, "QuotaImported"),
+    (Verb::Settle, OWN_SKIPPED),
+    (Verb::ConfirmSpend, OWN_SKIPPED),
+    (Verb::Settle, "skipped AccountOutside"),
+    (Verb::EnrolPerson, "by the nation"),
+    (Verb::SetAccountKeeping, "back inside"),
+    (Verb::ReplaceId, "joined"),
+    (Verb::MergeArea, "withdrawn"),
+    (Verb::Settle, "last bill"),
+    (Verb::Refund, "by a successor"),
+    (Verb::Refund, "after a merger"),
+    (Verb::Refund, "of a joined person"),
+    (Verb::TrackCancellation, "Refunded"),
+    (Verb::TrackCancellation, "RefundUndone"),
+];
+const OWN_SKIPPED: &str = "own account skipped";
+
+/// The number of verbs that agencies take at their counters.
+const COUNTER_VERB_COUNT: usize = 12;
+
+#[derive(Default)]
+pub struct Coverage {
+    done: BTreeMap<Verb, u64>,
+    refused: BTreeMap<(Verb, usize), u64>,
+    repeated: u64,
+    events: BTreeMap<String, u64>,
+    /// Verbs with their events, and with the other cases of [`CASES`].
+    cases: BTreeSet<(Verb, String)>,
+    /// Verbs of persons that an agency has done.
+    at_counter: BTreeSet<Verb>,
+    /// Reasons for which donors were passed over.
+    skipped: BTreeSet<Refusal>,
+    /// Pairs of verbs that came one after the other on the same relation.
+    pairs: BTreeMap<(Verb, Verb), u64>,
+    last: BTreeMap<RelationId, Verb>,
+}
+
+impl Coverage {
+    pub fn new() -> Coverage {
+        Coverage::default()
+    }
+
+    /// Begins another history.
+    pub fn begin_history(&mut self) {
+        self.last.clear();
+    }
+
+    pub fn note(&mut self, model: &Model, transaction: &Transaction, answer: &Answer) {
+        let verb = Verb::of(&transaction.call);
+        let reversed_before_arrival =
+            matches!(answer.outcome, Outcome::Refused(Refusal::ReversedBeforeArrival, _));
+        if answer.repeated && !reversed_before_arrival {
+            self.repeated += 1;
+            return;
+        }
+        match &answer.outcome {
+            Outcome::Refused(refusal, _) => {
+                *self.refused.entry((verb, refusal.precedence())).or_default() += 1
+            }
+            Outcome::Done(events) => {
+                *self.done.entry(verb).or_default() += 1;
+                for event in events {
+                    *self.events.entry(name_of(event)).or_default() += 1;
+                    self.note_cases(model, verb, &transaction.caller, event);
+                }
+                if is_counter_verb(&transaction.call) && !matches!(transaction.caller, Caller::Person(_)) {
+                    self.at_counter.insert(verb);
+                }
+                let verb = equivalent_verb(&transaction.call);
+                if verb == Verb::Plain {
+                    return;
+                }
+                for relation in touched_relations(model, &transaction.call, events) {
+                    if let Some(before) = self.last.insert(relation, verb) {
+                        *self.pairs.entry((before, verb)).or_default() += 1;
+                    }
+                }
+            }
+        }
+    }
+
+    fn note_cases(&mut self, model: &Model, verb: Verb, caller: &Caller, event: &Event) {
+        let mut cases = vec![name_of(event)];
+        match event {
+            Event::IdReplaced { joined: true, .. } => cases.push("joined".to_owned()),
+            Event::AreaMergerSet { area, pool, .. } if area == pool => cases.push("withdrawn".to_owned()),
+            Event::Refunded { payment, .. } => {
+                let record = &model.payments[payment];
+                let found = [
+                    (
+                        matches!(record.payee, Payee::Institution(institution, _) if *caller != Caller::Institution(institution)),
+                        "by a successor",
+                    ),
+                    (model.counts_as(record.area) != record.area, "after a merger"),
+                    (model.first_id(record.beneficiary) != record.beneficiary, "of a joined person"),
+                ];
+                cases.extend(
+                    found.into_iter().filter(|(applies, _)| *applies).map(|(_, case)| case.to_owned()),
+                );
+            }
+            Event::Settled { payment, skipped, own_skipped, .. } => {
+                cases.extend(
+                    model
+                        .insured(model.payments[payment].beneficiary)
+                        .life
+                        .death
+                        .map(|_| "last bill".to_owned()),
+                );
+                self.skipped.extend(skipped.iter().map(|one| one.reason));
+                cases.extend(skipped.iter().map(|one| format!("skipped {}", one.reason.name())));
+                cases.extend(own_skipped.map(|_| OWN_SKIPPED.to_owned()));
+            }
+            Event::PersonEnrolled { .. } if *caller == Caller::National => {
+                cases.push("by the nation".to_owned())
+            }
+            Event::AccountKeepingSet { outside: false, .. } => cases.push("back inside".to_owned()),
+            _ => {}
+        }
+        self.cases.extend(cases.into_iter().map(|case| (verb, case)));
+    }
+
+    fn done(&self, verb: Verb) -> u64 {
+        self.done.get(&verb).copied().unwrap_or(0)
+    }
+
+    fn refused(&self, refusal: Refusal) -> u64 {
+        let precedence = refusal.precedence();
+        self.refused.iter().filter(|((_, one), _)| *one == precedence).map(|(_, times)| times).sum()
+    }
+
+    /// Verbs that were never done, refusals that were never given, and events that never happened.
+    pub fn missed(&self) -> Vec<String> {
+        let verbs = Verb::ALL.iter().filter(|(verb, frequency)| *frequency > 0 && self.done(*verb) == 0);
+        // Nothing is refused for these reasons.
+        let only_skips = [Refusal::QuotaClosed, Refusal::DirectLimitReached, Refusal::QuotaUsedUp];
+        let given = |refusal| {
+            self.refused(refusal) > 0 || only_skips.contains(&refusal) && self.skipped.contains(&refusal)
+        };
+        let refusals = Refusal::ALL.iter().filter(|refusal| !given(**refusal));
+        // These months have so few debts that they close at once.
+        let events = variant_names::<Event>().iter().filter(|event| **event != "PeriodClosing");
+        let events = events.filter(|event| !self.events.contains_key(**event));
+        let mut missed: Vec<String> = verbs.map(|(verb, _)| format!("{verb:?}")).collect();
+        missed.extend(refusals.map(|refusal| refusal.name().to_string()));
+        missed.extend(events.map(|event| event.to_string()));
+        let cases = CASES.iter().filter(|(verb, case)| !self.cases.contains(&(*verb, case.to_string())));
+        missed.extend(cases.map(|(verb, case)| format!("{verb:?}: {case}")));
+        if self.at_counter.len() < COUNTER_VERB_COUNT {
+            missed.push(format!("other verbs at a counter than {:?}", self.at_counter));
+        }
+        if self.repeated == 0 {
+            missed.push("a repeated request".to_string());
+        }
+        missed
+    }
+
+    /// Pairs of verbs that are possible, but have never come.
+    pub fn missed_pairs(&self) -> Vec<String> {
+        let all = || Verb::ALL.iter().map(|(verb, _)| *verb);
+        let pairs = all().flat_map(|first| all().map(move |second| (first, second)));
+        let expected = pairs.filter(|pair| is_possible(pair.0, pair.1) && !RARE.contains(pair));
+        let missing = expected.filter(|pair| !self.pairs.contains_key(pair));
+        missing.map(|(first, second)| format!("{first:?} {second:?}")).collect()
+    }
+
+    /// Pairs of verbs that should be impossible, but have come.
+    pub fn unexpected_pairs(&self) -> Vec<String> {
+        let met = self.pairs.keys().filter(|(first, second)| !is_possible(*first, *second));
+        met.map(|(first, second)| format!("{first:?} {second:?}")).collect()
+    }
+
+    pub fn print(&self) {
+        println!("{:<20} {:>9}  refused", "verb", "done");
+        for (verb, _) in Verb::ALL {
+            let given = self.refused.iter().filter(|((of, _), _)| of == verb);
+            let mut given: Vec<(u64, &str)> =
+                given.map(|((_, precedence), times)| (*times, Refusal::ALL[*precedence].name())).collect();
+            given.sort_by(|one, other| other.cmp(one));
+            let given: Vec<String> = given.iter().map(|(times, name)| format!("{name} {times}")).collect();
+            println!("{:<20} {:>9}  {}", format!("{verb:?}"), self.done(*verb), given.join(", "));
+        }
+        let refusals: Vec<String> =
+            Refusal::ALL.iter().map(|one| format!("{} {}", one.name(), self.refused(*one))).collect();
+        println!("refusals: {}", refusals.join(", "));
+        println!("events: {:?}", self.events);
+        println!("repeated: {}", self.repeated);
+        let missing = self.missed_pairs();
+        println!(
+            "pairs on one relation: {} met, {} could have met and did not",
+            self.pairs.len(),
+            missing.len()
+        );
+        let mut rare: Vec<_> = self.pairs.iter().map(|(pair, times)| (*times, *pair)).collect();
+        rare.sort();
+        let rare: Vec<String> =
+            rare.iter().take(20).map(|(times, (one, two))| format!("{one:?} {two:?} {times}")).collect();
+        println!("rarest: {}", rare.join(", "));
+    }
+}

@@ -1,0 +1,440 @@
+//! Refunds, undone refunds, and reversals.
+
+use super::cancellations::may_be_done;
+use super::invoices::payee;
+use super::obligations::{Side, is_aid_refunded};
+use super::records::{Destination, RefundPart, RefundRecord};
+use super::{
+    HoldState, Model, PaymentRecord, Pocket, Reasons, RelationPhase, RememberedRequest, RuleResult, fen,
+};
+use ledger::command::InsuranceStatus;
+use ledger::decision::{First, LegRefunded, Original};
+use ledger::stamp::{DAY_MS, Day};
+use ledger::state::Payee;
+use ledger::{
+    Area, Caller, Event, HoldId, Outcome, PaymentId, Person, Position, RefundId, Refusal, RelationId,
+    RequestId, Stamp,
+};
+use std::collections::BTreeMap;
+
+/// The same date and time a year later.
+fn one_year_later(at: Stamp) -> Stamp {
+    let day = at.day();
+    let (year, month, date) = day.civil();
+    let then = Day::new(year + 1, month, date).or(Day::new(year + 1, 3, 1)).expect("a date");
+    Stamp(then.start().0 + (at.0 - day.start().0))
+}
+
+pub(super) fn refundable(payment: &PaymentRecord) -> u64 {
+    let legs: u64 = payment.legs.iter().map(|leg| leg.amount.get() - leg.refunded.get()).sum();
+    let own = payment.own.amount.get() - payment.own.refunded.get();
+    own + legs + payment.cash.get() - payment.cash_refunded.get()
+}
+
+/// A part of a payment: cash, the own account, or a leg by its place.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Part {
+    Cash,
+    Own,
+    Leg(usize),
+}
+
+impl Model {
+    pub(super) fn refund(&mut self, at: Position, id: PaymentId, requested: Option<u64>) -> RuleResult {
+        let mut reasons = Reasons::new();
+        reasons.add_if(requested == Some(0), Refusal::AmountZero);
+        let Some(payment) = self.payments.get(&id) else { return reasons.refuse(Refusal::PaymentUnknown) };
+        reasons.add_if(self.is_past_refund_deadline(payment), Refusal::RefundTooLate);
+        if let (Payee::Premium(_, year), true) = (payment.payee, self.rule_level >= 5) {
+            let status = self.insured(self.first_id(payment.beneficiary)).status;
+            reasons.add_if(status == InsuranceStatus::Deceased, Refusal::PersonDeceased);
+            reasons.add_if(year <= self.now.month().year, Refusal::RefundTooLate);
+        }
+        let left = refundable(payment);
+        reasons.add_if(
+            left == 0 || requested.is_some_and(|requested| requested > left),
+            Refusal::RefundExceedsPayment,
+        );
+        reasons.check()?;
+        Ok(vec![self.post_refund(at, id, requested.unwrap_or(left))])
+    }
+
+    /// True if the policy allows no refund of the payment any more.
+    pub(super) fn is_past_refund_deadline(&self, payment: &PaymentRecord) -> bool {
+        let days = u64::from(self.policy().refund_days);
+        days > 0 && self.now.0 > payment.at.0 + days * DAY_MS
+    }
+
+    /// Refunds cash first, then the part that was deducted last.
+    pub(super) fn post_refund(&mut self, at: Position, id: PaymentId, amount: u64) -> Event {
+        let payment = self.payments[&id].clone();
+        let mut order: Vec<Part> = (0..payment.legs.len()).map(Part::Leg).collect();
+        order.insert(if payment.own_first { 0 } else { order.len() }, Part::Own);
+        order.push(Part::Cash);
+        let mut rest = amount;
+        let mut cash = 0;
+        let mut own = None;
+        let mut parts = vec![];
+        let mut event_legs = vec![];
+        for part in order.into_iter().rev() {
+            let payment = &self.payments[&id];
+            let (paid, refunded) = match part {
+                Part::Cash => (payment.cash, payment.cash_refunded),
+                Part::Own => (payment.own.amount, payment.own.refunded),
+                Part::Leg(leg_index) => (payment.legs[leg_index].amount, payment.legs[leg_index].refunded),
+            };
+            let share = rest.min(paid.get() - refunded.get());
+            rest -= share;
+            if share == 0 {
+                continue;
+            }
+            match part {
+                Part::Cash => cash = share,
+                Part::Own => {
+                    let area = payment.own.area;
+                    let pocket = Pocket::Spent(id, None);
+                    let to =
+                        self.refund_to_account(payment.beneficiary, area, &payment.clone(), share, pocket);
+                    own = Some(RefundPart { leg_index: 0, amount: fen(share), to });
+                }
+                Part::Leg(leg_index) => {
+                    let to = self.refund_leg(id, leg_index, share);
+                    let relation = self.payments[&id].legs[leg_index].relation;
+                    let to_quota = matches!(to, Destination::Quota(_));
+                    parts.push(RefundPart { leg_index: leg_index as u16, amount: fen(share), to });
+                    event_legs.push(LegRefunded { relation, amount: fen(share), to_quota });
+                }
+            }
+            self.add_refunded(id, part, share as i128);
+        }
+        let refund = RefundId(at);
+        let own_sum = own.map_or(fen(0), |part| part.amount);
+        let record = RefundRecord {
+            payment: id,
+            at: self.now,
+            amount: fen(amount),
+            cash: fen(cash),
+            own,
+            legs: parts.clone(),
+            undoes: None,
+            anew: false,
+            undone: false,
+            recovery: None,
+        };
+        self.refunds.insert(refund, record);
+        let payment = self.payments[&id].clone();
+        let legs: Vec<(usize, u64)> =
+            parts.iter().map(|part| (usize::from(part.leg_index), part.amount.get())).collect();
+        self.tally_legs(&payment, &legs, 1);
+        if !legs.is_empty() && is_aid_refunded(&payment) {
+            self.tally_count(&payment, 3);
+        }
+        if let (0, Payee::Premium(premium, year)) = (refundable(&payment), payment.payee) {
+            self.premiums.remove(&(payment.beneficiary, premium, year));
+        }
+        let late = self.now >= one_year_later(payment.at);
+        let cash = fen(cash);
+        Event::Refunded {
+            refund,
+            payment: id,
+            amount: fen(amount),
+            cash,
+            legs: event_legs.into(),
+            own: own_sum,
+            late,
+        }
+    }
+
+    /// Changes the refunded amount of a part.
+    fn add_refunded(&mut self, id: PaymentId, part: Part, more: i128) {
+        let payment = self.payments.get_mut(&id).expect("known");
+        let refunded = match part {
+            Part::Cash => &mut payment.cash_refunded,
+            Part::Own => &mut payment.own.refunded,
+            Part::Leg(leg_index) => &mut payment.legs[leg_index].refunded,
+        };
+        *refunded = fen((i128::from(refunded.get()) + more) as u64);
+    }
+
+    /// Returns money to the quota if it can take it, and otherwise to the donor's account.
+    fn refund_leg(&mut self, id: PaymentId, leg_index: usize, share: u64) -> Destination {
+        let payment = self.payments[&id].clone();
+        let leg = payment.legs[leg_index];
+        let pocket = Pocket::Spent(id, Some(leg.relation));
+        if !self.quota_takes_refunds(leg.relation) || share > self.relations[&leg.relation].used {
+            return self.refund_to_account(leg.donor, leg.area, &payment, share, pocket);
+        }
+        self.move_money(share, pocket, Pocket::Quota(leg.relation));
+        self.relation_mut(leg.relation).used -= share;
+        self.cap_imported_quota(leg.relation);
+        let keeper = self.insured(leg.donor).account.expect("a donor has an account");
+        self.post_obligation(Side::Refunded, leg.area, payment.area, payment.usage, share);
+        self.post_obligation(Side::Charged, leg.area, keeper, payment.usage, share);
+        Destination::Quota(keeper)
+    }
+
+    /// True if money can return to the quota.
+    pub(super) fn quota_takes_refunds(&self, relation: RelationId) -> bool {
+        let record = &self.relations[&relation];
+        record.direct.is_none() && self.is_active(record) && !self.is_expired(record)
+    }
+
+    fn refund_to_account(
+        &mut self,
+        owner: Person,
+        paid: Area,
+        payment: &PaymentRecord,
+        share: u64,
+        pocket: Pocket,
+    ) -> Destination {
+        let owner = self.first_id(owner);
+        self.post_obligation(Side::Refunded, paid, payment.area, payment.usage, share);
+        self.move_money(share, pocket, self.credit_pocket(owner));
+        if let Some(id) = self.transfer_in_transit(owner) {
+            // The debt waits for the end of the transfer. Debts of the same area and
+            // use are added up.
+            let waiting = &mut self.cases.get_mut(&id).expect("known").waiting;
+            match waiting.iter_mut().find(|(area, usage, _)| (*area, *usage) == (paid, payment.usage)) {
+                Some((_, _, sum)) => *sum = fen(sum.get() + share),
+                None => waiting.push((paid, payment.usage, fen(share))),
+            }
+            waiting.sort();
+            return Destination::Transit(id);
+        }
+        let keeper = self.insured(owner).account.expect("who paid has an account");
+        self.post_obligation(Side::Charged, paid, keeper, payment.usage, share);
+        Destination::Account(keeper)
+    }
+
+    /// True if every part of a refund is still where it went.
+    pub(super) fn can_be_debited_again(&self, record: &RefundRecord) -> bool {
+        let payment = &self.payments[&record.payment];
+        // Two parts may come from one account, if its owner had two ids.
+        let mut taken: BTreeMap<Person, u64> = BTreeMap::new();
+        let mut in_account = |owner: Person, amount: u64, freed: u64| {
+            let owner = self.first_id(owner);
+            let taken = taken.entry(owner).or_default();
+            *taken += amount;
+            self.transfer_in_transit(owner).is_none() && self.available(owner) + freed >= *taken
+        };
+        let legs = record.legs.iter().all(|part| {
+            let leg = payment.legs[usize::from(part.leg_index)];
+            let relation = &self.relations[&leg.relation];
+            if relation.direct.is_some() && self.rule_level < 3 {
+                // This was like another payment from the donor's account.
+                let donor = self.insured(relation.donor);
+                let beneficiary = self.insured(relation.beneficiary);
+                let gives =
+                    self.check_donor(donor, true).is_ok() && self.allows_direct_aid(donor, beneficiary);
+                return self.is_active(relation)
+                    && gives
+                    && part.amount.get() <= self.max_payable(leg.relation);
+            }
+            match part.to {
+                Destination::Quota(_) if self.rule_level < 5 || self.quota_takes_refunds(leg.relation) => {
+                    self.quota_takes_refunds(leg.relation) && self.unused(leg.relation) >= part.amount.get()
+                }
+                Destination::Quota(_) if self.is_expired(relation) => {
+                    in_account(leg.donor, part.amount.get(), self.unused(leg.relation))
+                }
+                _ => in_account(leg.donor, part.amount.get(), 0),
+            }
+        });
+        legs && record.own.is_none_or(|part| in_account(payment.beneficiary, part.amount.get(), 0))
+    }
+
+    pub(super) fn undo_refund(&mut self, at: Position, caller: &Caller, id: RefundId) -> RuleResult {
+        let first = self.refunds[&id].clone();
+        if first.undone {
+            return Ok(vec![]);
+        }
+        let payment = self.payments[&first.payment].clone();
+        if payment.reversed {
+            return Ok(vec![]);
+        }
+        let calling_institution =
+            if let Caller::Institution(institution) = caller { Some(*institution) } else { None };
+        if payee(&payment)
+            .into_iter()
+            .chain(calling_institution)
+            .any(|institution| self.is_barred_from_payment(institution))
+        {
+            return Err(Refusal::InstitutionSuspended);
+        }
+        let slot = match payment.payee {
+            Payee::Premium(premium, year) if refundable(&payment) == 0 => {
+                Some((payment.beneficiary, premium, year))
+            }
+            _ => None,
+        };
+        let taken = slot
+            .is_some_and(|(person, premium, year)| self.premium_paid(person, premium, year).is_some())
+            || refundable(&payment) == 0
+                && payee(&payment).is_some_and(|institution| {
+                    !self.bill_claims(institution, payment.invoice.as_deref()).is_empty()
+                });
+        if taken || !self.can_be_debited_again(&first) {
+            return Err(Refusal::ReversalImpossible);
+        }
+        let was_refunded = is_aid_refunded(&payment);
+        let mut legs = vec![];
+        let mut event_legs = vec![];
+        let mut events = vec![];
+        for part in &first.legs {
+            let leg_index = usize::from(part.leg_index);
+            let leg = payment.legs[leg_index];
+            let share = part.amount.get();
+            let donor = self.first_id(leg.donor);
+            let keeper = self.insured(donor).account.expect("a donor has an account");
+            let relation = &self.relations[&leg.relation];
+            let was_quota = matches!(part.to, Destination::Quota(_));
+            let to_quota = was_quota && self.quota_takes_refunds(leg.relation);
+            if was_quota
+                && relation.phase == RelationPhase::Active
+                && self.is_expired(relation)
+                && !relation.swept
+            {
+                events.push(self.expire(leg.relation));
+            }
+            let spent = Pocket::Spent(first.payment, Some(leg.relation));
+            let to = if to_quota {
+                self.draw(leg.relation, share, spent);
+                self.relation_mut(leg.relation).used += share;
+                Destination::Quota(keeper)
+            } else {
+                match self.relations[&leg.relation].direct {
+                    Some(_) if self.rule_level < 3 => self.draw(leg.relation, share, spent),
+                    _ => self.move_money(share, Pocket::Available(donor), spent),
+                }
+                Destination::Account(keeper)
+            };
+            self.post_obligation(Side::Charged, leg.area, payment.area, payment.usage, share);
+            self.post_obligation(Side::Refunded, leg.area, keeper, payment.usage, share);
+            self.add_refunded(first.payment, Part::Leg(leg_index), -(share as i128));
+            legs.push(RefundPart { to, ..*part });
+            event_legs.push(LegRefunded { relation: leg.relation, amount: part.amount, to_quota });
+        }
+        let own = first.own.map(|part| {
+            let share = part.amount.get();
+            let owner = self.first_id(payment.beneficiary);
+            let keeper = self.insured(owner).account.expect("who paid has an account");
+            self.move_money(share, Pocket::Available(owner), Pocket::Spent(first.payment, None));
+            self.post_obligation(Side::Charged, payment.own.area, payment.area, payment.usage, share);
+            self.post_obligation(Side::Refunded, payment.own.area, keeper, payment.usage, share);
+            self.add_refunded(first.payment, Part::Own, -(share as i128));
+            RefundPart { to: Destination::Account(keeper), ..part }
+        });
+        self.add_refunded(first.payment, Part::Cash, -i128::from(first.cash.get()));
+        self.payments.get_mut(&first.payment).expect("known").reinstated = true;
+        self.refunds.get_mut(&id).expect("known").undone = true;
+        if let Some(slot) = slot {
+            self.premiums.insert(slot, first.payment);
+        }
+        let payment = self.payments[&first.payment].clone();
+        if let Some(institution) = payee(&payment) {
+            self.claim_bill(institution, payment.invoice.as_deref(), first.payment.0);
+        }
+        let again: Vec<(usize, u64)> =
+            legs.iter().map(|part| (usize::from(part.leg_index), part.amount.get())).collect();
+        self.tally_legs(&payment, &again, 0);
+        if !again.is_empty() && was_refunded {
+            self.tally_count(&payment, 2);
+        }
+        let anew = self.rule_level < 3;
+        let record = RefundRecord {
+            at: self.now,
+            own,
+            legs,
+            undoes: Some(id),
+            anew,
+            undone: false,
+            recovery: None,
+            ..first.clone()
+        };
+        let refund = RefundId(at);
+        self.refunds.insert(refund, record);
+        events.push(Event::RefundUndone {
+            refund,
+            undoes: id,
+            payment: first.payment,
+            amount: first.amount,
+            cash: first.cash,
+            legs: event_legs.into(),
+            own: own.map_or(fen(0), |part| part.amount),
+        });
+        Ok(events)
+    }
+
+    pub(super) fn reverse(
+        &mut self,
+        at: Position,
+        caller: &Caller,
+        request: RequestId,
+        original: RequestId,
+    ) -> RuleResult {
+        if original == request {
+            return Err(Refusal::NotReversible);
+        }
+        let id = (original, *caller);
+        if !self.remembers(&id) {
+            let latest = self.now.0 + self.policy().request_ahead_ms;
+            let mut reasons = Reasons::new();
+            reasons.add_if(original.time_ms() < self.request_cutoff_ms, Refusal::OriginalOutOfWindow);
+            reasons.add_if(original.time_ms() > latest, Refusal::OriginalOutOfWindow);
+            reasons.check()?;
+            let outcome = Outcome::Refused(Refusal::ReversedBeforeArrival, None);
+            let first = First { position: at, outcome, reversed_by: Some(at) };
+            self.remembered.insert(id, RememberedRequest { sent: None, first, at: self.now });
+            return Ok(vec![Event::Reversed { original, found: Original::NotArrived }]);
+        }
+        let first = self.remembered[&id].first.clone();
+        let mut refund_stays = false;
+        let mut undone: Vec<Event> = vec![];
+        if let Outcome::Done(events) = &first.outcome {
+            // The last event is the effect that can be reversed, or says that the
+            // request was a reversal itself.
+            undone = match events
+                .iter()
+                .rfind(|event| !matches!(event, Event::Recovered { .. }))
+                .ok_or(Refusal::NotReversible)?
+            {
+                Event::Settled { payment, .. } => self.reverse_settlement(at, *payment),
+                Event::SpendAuthorised { hold, .. } => self.reverse_hold(*hold)?,
+                Event::Refunded { refund, payment, .. } => {
+                    let is_cancelled = self.payments[payment].cancellations.iter().any(may_be_done);
+                    let undone = if is_cancelled { vec![] } else { self.undo_refund(at, caller, *refund)? };
+                    refund_stays = undone.is_empty();
+                    undone
+                }
+                _ => return Err(Refusal::NotReversible),
+            };
+        }
+        if !refund_stays && first.reversed_by.is_none() {
+            self.remembered.get_mut(&id).expect("remembered").first.reversed_by = Some(at);
+        }
+        let found = if undone.is_empty() { Original::NoEffect } else { Original::Undone };
+        undone.push(Event::Reversed { original, found });
+        Ok(undone)
+    }
+
+    pub(super) fn reverse_settlement(&mut self, at: Position, payment: PaymentId) -> Vec<Event> {
+        let events = match refundable(&self.payments[&payment]) {
+            0 => vec![],
+            left => vec![self.post_refund(at, payment, left)],
+        };
+        self.payments.get_mut(&payment).expect("known").reversed = true;
+        events
+    }
+
+    fn reverse_hold(&mut self, hold: HoldId) -> Result<Vec<Event>, Refusal> {
+        let record = &self.holds[&hold];
+        match record.state {
+            HoldState::Confirmed(_) => Err(Refusal::NotReversible),
+            HoldState::Held if self.now < record.expires => {
+                let amount = record.amount.get();
+                Ok(self.release_hold(hold, amount, HoldState::Voided))
+            }
+            _ => Ok(vec![]),
+        }
+    }
+}

@@ -1,0 +1,382 @@
+//! Relations: proposals, answers, priorities, and their end.
+
+use super::rights::as_agency;
+use super::terms::account_area;
+use super::{DirectAid, Insured, Model, Pocket, Reasons, Relation, RelationPhase, RuleResult, fen, in_force};
+use ledger::command::{Insurance, Kinship, KinshipScope};
+use ledger::decision::ReleaseCause;
+use ledger::rules::{ImportRelation, ProposeRelation};
+use ledger::stamp::DAY_MS;
+use ledger::state::{Counter, OfferState};
+use ledger::{Caller, Event, Person, Position, Refusal, RelationId, Stamp};
+
+/// Relations and proposals that end in one step.
+pub const MAX_RELEASES_PER_STEP: usize = 256;
+
+/// The most proposals that wait for one beneficiary.
+const MAX_PROPOSALS: usize = 256;
+
+/// Pairs of kinships that are the same relationship seen from both sides.
+const INVERSE_KINSHIPS: [(Kinship, Kinship); 5] = [
+    (Kinship::Spouse, Kinship::Spouse),
+    (Kinship::Sibling, Kinship::Sibling),
+    (Kinship::Parent, Kinship::Child),
+    (Kinship::PaternalGrandparent, Kinship::SonsChild),
+    (Kinship::MaternalGrandparent, Kinship::DaughtersChild),
+];
+
+fn are_inverse(one: Kinship, other: Kinship) -> bool {
+    INVERSE_KINSHIPS.contains(&(one, other)) || INVERSE_KINSHIPS.contains(&(other, one))
+}
+
+/// The ways in which two persons agree to a relation.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Consent {
+    /// One proposes, and the other accepts.
+    Both,
+    /// The donor binds alone.
+    Donor,
+    /// Both have agreed before, in the books of a province.
+    Earlier,
+}
+
+impl Model {
+    pub(super) fn is_pending(&self, relation: &Relation) -> bool {
+        relation.phase == RelationPhase::Proposed && self.now < relation.lapses
+    }
+
+    /// True if the relation is active. While the relations of a party are being released, it
+    /// counts as ended.
+    pub fn is_active(&self, relation: &Relation) -> bool {
+        let ending = |id: Person| self.insured(id).releasing.is_some();
+        relation.phase == RelationPhase::Active && !ending(relation.donor) && !ending(relation.beneficiary)
+    }
+
+    fn out_of_scope(&self, donor_record: &Insured, beneficiary_record: &Insured, kinship: Kinship) -> bool {
+        let province = donor_record.area.province();
+        if province != beneficiary_record.area.province() {
+            return false;
+        }
+        let scopes = self.provinces.get(&province);
+        let wide = scopes.and_then(|scopes| in_force(scopes, self.now)) == Some(&KinshipScope::Wide);
+        !wide && ![Kinship::Spouse, Kinship::Parent, Kinship::Child].contains(&kinship)
+    }
+
+    /// Notes all reasons against a relation. `itself` is the proposal that is being accepted.
+    fn check_relation(
+        &self,
+        reasons: &mut Reasons,
+        params: &ProposeRelation,
+        consent: Consent,
+        itself: Option<RelationId>,
+    ) -> Result<(), Refusal> {
+        let ProposeRelation { donor, beneficiary, kinship: kinship, direct } = *params;
+        let (Some(donor_record), Some(beneficiary_record)) =
+            (self.persons.get(&donor), self.persons.get(&beneficiary))
+        else {
+            return reasons.refuse(Refusal::PersonUnknown);
+        };
+        if consent == Consent::Earlier {
+            reasons.check_insured(donor_record);
+            reasons.check_insured(beneficiary_record);
+        } else if consent == Consent::Donor {
+            // The wallets open by themselves, but the donor must be able to give. Nobody opens what
+            // somebody else has closed.
+            reasons.add_if(beneficiary_record.wallet_closed, Refusal::WalletInactive);
+            reasons.check_unrestricted(donor_record);
+            reasons.check_unrestricted(beneficiary_record);
+            reasons.check_may_give(donor_record, &self.policy());
+        } else {
+            reasons.check_may_act(donor_record);
+            reasons.check_may_act(beneficiary_record);
+            if self.rule_level >= 5 {
+                reasons.check_may_give(donor_record, &self.policy());
+            }
+        }
+        let barred = direct.is_some() && !self.allows_direct_aid(donor_record, beneficiary_record);
+        reasons.add_if(barred, Refusal::DirectNotAllowed);
+        reasons.add_if(donor == beneficiary, Refusal::SamePerson);
+        reasons.add_if(donor_record.insurance != Insurance::Employee, Refusal::DonorNotEligible);
+        reasons
+            .add_if(self.out_of_scope(donor_record, beneficiary_record, kinship), Refusal::KinshipOutOfScope);
+        for (id, relation) in &self.relations {
+            if relation.phase != RelationPhase::Active && !self.is_pending(relation) {
+                continue;
+            }
+            if relation.donor == beneficiary && relation.beneficiary == donor {
+                reasons.add_if(!are_inverse(relation.kinship, kinship), Refusal::KinshipContradicts);
+            }
+            if relation.donor == donor && relation.beneficiary == beneficiary && Some(*id) != itself {
+                reasons.add_if(true, Refusal::RelationExists);
+            }
+        }
+        let full = self.donors(beneficiary).len() >= usize::from(self.policy().donors_max);
+        reasons.add_if(full, Refusal::DonorsFull);
+        Ok(())
+    }
+
+    pub(super) fn propose_relation(
+        &mut self,
+        at: Position,
+        caller: &Caller,
+        params: &ProposeRelation,
+    ) -> RuleResult {
+        let ProposeRelation { donor, beneficiary, .. } = *params;
+        let binds_alone = self.policy().donor_binds_alone && self.speaks_for(caller, donor);
+        let mut reasons = Reasons::new();
+        self.check_relation(
+            &mut reasons,
+            params,
+            if binds_alone { Consent::Donor } else { Consent::Both },
+            None,
+        )?;
+        let waiting = self
+            .relations
+            .values()
+            .filter(|relation| relation.beneficiary == beneficiary && self.is_pending(relation));
+        reasons.add_if(!binds_alone && waiting.count() >= MAX_PROPOSALS, Refusal::DonorsFull);
+        reasons.check()?;
+        let mut events = self.add_proposal(at, caller, params);
+        if binds_alone {
+            self.insured_mut(donor).wallet_closed = false;
+            events.extend(self.open_wallets([donor, beneficiary]));
+            events.push(self.activate_relation(RelationId(at)));
+        }
+        Ok(events)
+    }
+
+    pub(super) fn import_relation(
+        &mut self,
+        at: Position,
+        caller: &Caller,
+        params: &ImportRelation,
+    ) -> RuleResult {
+        let ImportRelation { donor, beneficiary, kinship, since, direct } = *params;
+        let params = ProposeRelation { donor, beneficiary, kinship, direct };
+        let relation = RelationId(at);
+        let mut reasons = Reasons::new();
+        reasons.add_if(since > self.now.day(), Refusal::DateInFuture);
+        self.check_relation(&mut reasons, &params, Consent::Earlier, None)?;
+        reasons.check()?;
+        let mut events = self.add_proposal(at, caller, &params);
+        self.relation_mut(relation).counter.since = Some(since);
+        events.extend(self.open_wallets([donor, beneficiary]));
+        events.extend([self.activate_relation(relation), Event::RelationImported { relation, since }]);
+        Ok(events)
+    }
+
+    /// Opens wallets, except those that their owners have closed.
+    fn open_wallets(&mut self, owners: [Person; 2]) -> Vec<Event> {
+        let mut events = vec![];
+        for person in owners {
+            let insured = self.insured_mut(person);
+            if !insured.wallet_active && !insured.wallet_closed {
+                insured.wallet_active = true;
+                events.push(Event::WalletActivated { person });
+            }
+        }
+        events
+    }
+
+    /// Adds a proposal in the place of one that has lapsed.
+    fn add_proposal(&mut self, at: Position, caller: &Caller, params: &ProposeRelation) -> Vec<Event> {
+        let ProposeRelation { donor, beneficiary, kinship: kinship, direct } = *params;
+        let mut events = vec![];
+        for (id, relation) in &mut self.relations {
+            if relation.donor == donor
+                && relation.beneficiary == beneficiary
+                && relation.phase == RelationPhase::Proposed
+            {
+                relation.phase = RelationPhase::Closed;
+                events.push(Event::ProposalLapsed { relation: *id });
+            }
+        }
+        let relation = RelationId(at);
+        let record = Relation {
+            donor,
+            beneficiary,
+            kinship,
+            proposer: if self.speaks_for(caller, donor) { donor } else { beneficiary },
+            lapses: self.now.plus_ms(u64::from(self.policy().proposal_days) * DAY_MS),
+            phase: RelationPhase::Proposed,
+            number: 0,
+            expires: None,
+            swept: false,
+            raised: None,
+            imported: None,
+            historic_until: 0,
+            used: 0,
+            direct: direct.map(|limits| DirectAid { limits, month: self.now.month() }),
+            counter: Counter { proposed: as_agency(caller), ..Counter::default() },
+            months: vec![],
+        };
+        self.relations.insert(relation, record);
+        events.push(Event::RelationProposed { relation, donor, beneficiary });
+        events
+    }
+
+    pub(super) fn accept_relation(&mut self, caller: &Caller, id: RelationId) -> RuleResult {
+        let mut reasons = Reasons::new();
+        let Some(relation) = self.relations.get(&id) else { return reasons.refuse(Refusal::RelationUnknown) };
+        reasons.add_if(!self.is_pending(relation), Refusal::RelationNotPending);
+        let donor = self.first_id(relation.donor);
+        let beneficiary = self.first_id(relation.beneficiary);
+        let direct = relation.direct.map(|aid| aid.limits);
+        let params = ProposeRelation { donor, beneficiary, kinship: relation.kinship, direct };
+        self.check_relation(&mut reasons, &params, Consent::Both, Some(id))?;
+        reasons.check()?;
+        self.relation_mut(id).counter.accepted = as_agency(caller);
+        Ok(vec![self.activate_relation(id)])
+    }
+
+    fn activate_relation(&mut self, id: RelationId) -> Event {
+        self.accepted_count += 1;
+        let number = self.accepted_count;
+        let relation = self.relation_mut(id);
+        relation.phase = RelationPhase::Active;
+        relation.number = number;
+        Event::RelationAccepted { relation: id, sequence: number }
+    }
+
+    pub(super) fn decline_relation(&mut self, caller: &Caller, id: RelationId) -> RuleResult {
+        let mut reasons = Reasons::new();
+        let Some(relation) = self.relations.get(&id) else { return reasons.refuse(Refusal::RelationUnknown) };
+        reasons.add_if(!self.is_pending(relation), Refusal::RelationNotPending);
+        reasons.check()?;
+        self.relation_mut(id).phase = RelationPhase::Closed;
+        self.relation_mut(id).counter.ended = as_agency(caller);
+        Ok(vec![Event::RelationDeclined { relation: id }])
+    }
+
+    pub(super) fn set_priority(&mut self, beneficiary: Person, order: Vec<RelationId>) -> RuleResult {
+        let mut reasons = Reasons::new();
+        if !self.persons.contains_key(&beneficiary) {
+            return reasons.refuse(Refusal::PersonUnknown);
+        }
+        let active = self.donors(beneficiary);
+        for (place, id) in order.iter().enumerate() {
+            let alive = active.contains(id) && self.is_active(&self.relations[id]);
+            reasons.add_if(!alive || order[..place].contains(id), Refusal::OrderInvalid);
+        }
+        reasons.check()?;
+        self.insured_mut(beneficiary).donor_order = order;
+        Ok(vec![Event::PrioritySet { beneficiary }])
+    }
+
+    pub(super) fn release_relation(&mut self, caller: &Caller, id: RelationId) -> RuleResult {
+        let mut reasons = Reasons::new();
+        let Some(relation) = self.relations.get(&id) else { return reasons.refuse(Refusal::RelationUnknown) };
+        reasons.add_if(!self.is_active(relation), Refusal::RelationNotActive);
+        reasons.check()?;
+        let by_donor = self.speaks_for(caller, relation.donor);
+        self.relation_mut(id).counter.ended = as_agency(caller);
+        let cause = if by_donor { ReleaseCause::Donor } else { ReleaseCause::Beneficiary };
+        Ok(self.end_relation(id, cause, None))
+    }
+
+    /// Ends a relation. Unused quota and open offers return to the donor, and held parts stay. The
+    /// quota may wait until the end of the next month, unless the donor's insurance ends or moves.
+    fn end_relation(&mut self, id: RelationId, cause: ReleaseCause, leaver: Option<Person>) -> Vec<Event> {
+        let donor = self.relations[&id].donor;
+        let account = Pocket::Available(donor);
+        let insured = self.insured(donor);
+        let stays = leaver != Some(donor)
+            && insured.is_insured()
+            && insured.transfer.is_none()
+            && insured.releasing.is_none();
+        let mut returned = 0;
+        let mut late = None;
+        // An expired quota belongs to the donor already.
+        let waits = stays && !self.is_expired(&self.relations[&id]);
+        if waits && self.area_terms_in_force(account_area(self.insured(donor))).returns_late {
+            let returns = self.now.month().next().next().start();
+            late = Some((returns, self.move_unused_quota(id, Pocket::Returning(returns, donor))));
+        } else {
+            returned = self.move_unused_quota(id, account);
+        }
+        for offer in self.open_offers(id) {
+            returned += self.move_all(Pocket::Offer(offer), account);
+            self.offers.get_mut(&offer).expect("known").state = OfferState::Released;
+        }
+        self.relation_mut(id).phase = RelationPhase::Released(cause);
+        let mut events = vec![Event::RelationReleased { relation: id, returned: fen(returned), cause }];
+        if let Some((returns, amount)) = late.filter(|(_, amount)| *amount > 0) {
+            events.push(Event::ReturnDelayed { relation: id, amount: fen(amount), returns });
+        }
+        events.extend(self.lapse(|application| application.relation == id));
+        events
+    }
+
+    /// Returns money that has waited, in the order of time and of enrolment.
+    pub(super) fn return_delayed(&mut self, due: impl Fn(Stamp, Person) -> bool) -> Vec<Event> {
+        let waiting = self.returning().filter(|(at, donor, _)| due(*at, *donor));
+        let mut waiting: Vec<(Stamp, Person, u64)> = waiting.collect();
+        waiting.sort_by_key(|(at, donor, _)| (*at, self.insured(*donor).number));
+        let mut events = vec![];
+        for (at, donor, amount) in waiting {
+            self.move_all(Pocket::Returning(at, donor), Pocket::Available(donor));
+            events.push(Event::QuotaReturned { donor, amount: fen(amount) });
+        }
+        events
+    }
+
+    /// The relations and proposals of a person. Those as beneficiary come first.
+    pub(super) fn open_relations(&self, person: Person) -> Vec<RelationId> {
+        let is_open =
+            |relation: &Relation| matches!(relation.phase, RelationPhase::Active | RelationPhase::Proposed);
+        let standing: Vec<(RelationId, Person)> = self
+            .relations
+            .iter()
+            .filter(|(_, relation)| is_open(relation))
+            .map(|(id, relation)| (*id, relation.beneficiary))
+            .collect();
+        let received = standing.iter().filter(|(_, beneficiary)| *beneficiary == person);
+        let given = standing.iter().filter(|(id, _)| self.relations[id].donor == person);
+        received.chain(given).map(|(id, _)| *id).collect()
+    }
+
+    /// Ends the first relations and proposals of a person.
+    fn release_some(&mut self, person: Person, cause: ReleaseCause) -> (Vec<Event>, bool) {
+        let all = self.open_relations(person);
+        let mut events = vec![];
+        for id in all.iter().take(MAX_RELEASES_PER_STEP) {
+            if self.relations[id].phase == RelationPhase::Active {
+                events.extend(self.end_relation(*id, cause, Some(person)));
+            } else {
+                self.relation_mut(*id).phase = RelationPhase::Closed;
+                events.push(Event::ProposalLapsed { relation: *id });
+            }
+        }
+        (events, all.len() > MAX_RELEASES_PER_STEP)
+    }
+
+    pub(super) fn release_all(&mut self, person: Person, cause: ReleaseCause) -> Vec<Event> {
+        let mut events = self.return_delayed(|_, donor| donor == person);
+        let (ended, more) = self.release_some(person, cause);
+        events.extend(ended);
+        self.insured_mut(person).releasing = more.then_some(cause);
+        if more {
+            events.push(Event::ReleasesUnderWay { person });
+        }
+        events
+    }
+
+    /// Continues to release relations, in a tick.
+    pub(super) fn sweep_releases(&mut self) -> Vec<Event> {
+        let mut events = vec![];
+        let mut ended = 0;
+        let people = self.persons.iter();
+        let under_way: Vec<(Person, ReleaseCause)> =
+            people.filter_map(|(id, insured)| Some((*id, insured.releasing?))).collect();
+        for (person, cause) in under_way {
+            if ended >= MAX_RELEASES_PER_STEP {
+                break;
+            }
+            ended += self.open_relations(person).len();
+            let (some, more) = self.release_some(person, cause);
+            self.insured_mut(person).releasing = more.then_some(cause);
+            events.extend(some);
+        }
+        events
+    }
+}

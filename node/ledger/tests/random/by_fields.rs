@@ -1,0 +1,124 @@
+//! Random calls of verbs that need no preparation, from the names of their fields.
+
+use super::world::{amount, area, institution, province};
+use super::{RequestPlan, Sender, Verb};
+use crate::fields::{self, Result, Source};
+use crate::model::Model;
+use ledger::{Call, Caller, MedType};
+use serde::Deserialize;
+
+/// Random values that often fit the present ledger.
+struct Picks<'a> {
+    sender: &'a Sender,
+    model: &'a Model,
+    /// The number of the verb, for a call.
+    verb: usize,
+    picks: std::iter::Cycle<std::array::IntoIter<u8, 8>>,
+    /// The parties that the fields name.
+    parties: Vec<Caller>,
+}
+
+impl Sender {
+    pub(super) fn by_fields(&mut self, model: &Model, plan: &RequestPlan) -> (Caller, Call) {
+        let [.., other, by, _] = plan.picks;
+        let others: Vec<usize> =
+            (0..Call::NAMES.len()).filter(|verb| Verb::numbered(*verb) == Verb::Plain).collect();
+        let verb = match plan.verb {
+            Verb::Plain => others[usize::from(other) % others.len()],
+            verb => Call::NAMES.iter().position(|name| *name == format!("{verb:?}")).expect("a verb"),
+        };
+        let picks = plan.picks.into_iter().cycle();
+        let mut picks = Picks { sender: self, model, verb, picks, parties: vec![] };
+        let call: Call = fields::build(&mut picks).expect("a value for every field");
+        let others = [
+            Caller::National,
+            Caller::Node,
+            Caller::Province(province(by)),
+            Caller::Institution(institution(by)),
+        ];
+        let mut permitted = picks.parties;
+        permitted.extend(others);
+        permitted.retain(|caller| model.may_send(caller, &call));
+        let caller = permitted.get(usize::from(by) % permitted.len().max(1)).copied();
+        (caller.unwrap_or(Caller::Agency(area(by))), call)
+    }
+}
+
+impl Sender {
+    /// Any value of a type.
+    pub(super) fn any<T: for<'de> Deserialize<'de>>(&self, model: &Model, pick: u8) -> T {
+        let mut picks =
+            Picks { sender: self, model, verb: 0, picks: [pick; 8].into_iter().cycle(), parties: vec![] };
+        fields::build(&mut picks).expect("a value for every field")
+    }
+}
+
+impl Picks<'_> {
+    fn pick(&mut self) -> u8 {
+        self.picks.next().expect("there is no end")
+    }
+}
+
+impl Source for Picks<'_> {
+    fn number(&mut self, field: &str, kind: &str) -> Result<u128> {
+        let pick = self.pick();
+        let agencies =
+            |home_area: ledger::Area| [Caller::Agency(home_area), Caller::Province(home_area.province())];
+        Ok(match (kind, field) {
+            ("bool", _) => (pick % 2).into(),
+            ("Person", _) => {
+                let person = self.sender.pick_person(self.model, pick);
+                self.parties.push(Caller::Person(person));
+                self.parties.extend(
+                    self.model.persons.get(&person).into_iter().flat_map(|insured| agencies(insured.area)),
+                );
+                u128::from_le_bytes(person.0)
+            }
+            ("RequestId", _) => pick.into(),
+            ("Stamp", _) => self.sender.pick_moment(pick).0.into(),
+            ("Day", _) => u128::from(self.model.now.day().0) + u128::from(pick % 30),
+            ("Month", _) => {
+                let month = self.model.now.month();
+                u128::from(month.year) * 12 + u128::from(month.month) - 1 - u128::from(pick % 2)
+            }
+            ("Position", _) => {
+                let relation = self.sender.pick_relation(self.model, pick);
+                if let Some(record) = self.model.relations.get(&relation) {
+                    self.parties.extend([record.donor, record.beneficiary].map(Caller::Person));
+                }
+                u128::from(relation.0.index) << 16 | u128::from(relation.0.offset)
+            }
+            ("u8", "province") => province(pick).code().into(),
+            ("u32", _) => {
+                self.parties.extend(agencies(area(pick)));
+                area(pick).code().into()
+            }
+            ("u64", "med_type") => u64::from(MedType::OUTPATIENT).into(),
+            ("u64" | "Sum", _) => amount(pick).get().into(),
+            ("u16", "year") => 2026,
+            _ => pick.into(),
+        })
+    }
+
+    fn text(&mut self, _: &str, kind: &str) -> Result<String> {
+        let pick = self.pick();
+        Ok(if kind == "Institution" {
+            institution(pick).as_str().to_owned()
+        } else {
+            format!("A-{}", pick % 4)
+        })
+    }
+
+    fn choice(&mut self, _: &str, variants: &'static [&'static str]) -> Result<usize> {
+        let verb = self.verb;
+        Ok(if variants == Call::NAMES { verb } else { usize::from(self.pick()) % variants.len() })
+    }
+
+    fn length(&mut self, _: &str) -> usize {
+        usize::from(self.pick() % 3)
+    }
+
+    fn has(&mut self, _: &str) -> bool {
+        self.pick().is_multiple_of(2)
+    }
+}

@@ -1,0 +1,207 @@
+//! Random calls about insured persons.
+
+use super::world::{PERSON_COUNT, amount, area, person};
+use super::{RequestPlan, Sender, Verb};
+use crate::model::{Insured, Model};
+use ledger::command::{Insurance, InsuranceStatus, PayoutReason};
+use ledger::rules::*;
+use ledger::state::CaseState;
+use ledger::{Area, Call, Caller, CaseId, Person, Position, Stamp};
+
+/// Another area of the same province. Such areas are neighbours in the list.
+pub(super) fn area_in_same_province(home_area: Area, pick: u8) -> Area {
+    let found: Vec<u8> = (0..10).filter(|number| area(*number).province() == home_area.province()).collect();
+    if found.is_empty() { area(pick) } else { area(found[usize::from(pick) % found.len()]) }
+}
+
+impl Sender {
+    pub(super) fn insurance_call(&mut self, model: &Model, plan: &RequestPlan) -> (Caller, Call) {
+        let [a, b, c, d, ..] = plan.picks;
+        match plan.verb {
+            Verb::EnrolPerson => return self.enrol(model, plan),
+            Verb::AcceptTransfer => return self.transfer_step(model, plan, CaseState::Applied),
+            Verb::SendTransfer => return self.transfer_step(model, plan, CaseState::Accepted),
+            Verb::ReceiveTransfer => return self.transfer_step(model, plan, CaseState::Sent),
+            Verb::CompleteTransfer => return self.transfer_step(model, plan, CaseState::Received),
+            Verb::AbandonTransfer => return self.transfer_step(model, plan, CaseState::Applied),
+            Verb::FailTransfer => return self.transfer_step(model, plan, CaseState::Sent),
+            _ => {}
+        }
+        let mut person = self.pick_person(model, a);
+        let mut prefer = |pick: u8, condition: &dyn Fn(&Insured) -> bool| {
+            if let (0..190, Some(found)) =
+                (pick, self.pick_person_where(model, a, |model, id| condition(model.insured(id))))
+            {
+                person = found;
+            }
+        };
+        match plan.verb {
+            Verb::ActivateWallet => prefer(b, &|insured| !insured.wallet_active),
+            Verb::SetInsuranceStatus => prefer(b, &|insured| {
+                let waits = [InsuranceStatus::Stopped, InsuranceStatus::Arrears, InsuranceStatus::Frozen];
+                waits.contains(&insured.status) && insured.transfer.is_none()
+                    || b > 100 && insured.is_insured()
+            }),
+            Verb::ApplyTransfer => prefer(b, &|insured| {
+                insured.status == InsuranceStatus::Stopped
+                    && insured.insurance == Insurance::Employee
+                    && insured.transfer.is_none()
+                    && !insured.retired
+            }),
+            Verb::Payout => prefer(b, &|insured| {
+                insured.retired
+                    || insured.failed_transfer.is_some()
+                    || matches!(insured.status, InsuranceStatus::Terminated | InsuranceStatus::Deceased)
+            }),
+            _ => {}
+        }
+        let insured = model.persons.get(&person);
+        let home_area = insured.map_or(area(0), |insured| insured.area);
+        let agency = match d {
+            0..40 => Caller::Province(home_area.province()),
+            _ => Caller::Agency(home_area),
+        };
+        let call = match plan.verb {
+            Verb::CreditAccount => Call::CreditAccount(CreditAccount {
+                person,
+                amount: amount(b),
+                period: Stamp(self.stamp).month(),
+            }),
+            Verb::ActivateWallet => {
+                return (Caller::Person(person), Call::ActivateWallet(ActivateWallet { person }));
+            }
+            Verb::DeactivateWallet => {
+                return (Caller::Person(person), Call::DeactivateWallet(DeactivateWallet { person }));
+            }
+            Verb::SetInsuranceStatus => {
+                let status = match c {
+                    0..90 => InsuranceStatus::Normal,
+                    90..180 => InsuranceStatus::Stopped,
+                    180..210 => InsuranceStatus::Arrears,
+                    210..248 => InsuranceStatus::Frozen,
+                    248..252 => InsuranceStatus::Terminated,
+                    252.. => InsuranceStatus::Deceased,
+                };
+                Call::SetInsuranceStatus(SetInsuranceStatus { person, status })
+            }
+            Verb::Payout => self.payout(model, person, plan),
+            Verb::MoveWithinProvince => {
+                let to = if b < 200 { area_in_same_province(home_area, c) } else { area(c) };
+                Call::MoveWithinProvince(MoveWithinProvince { person, to })
+            }
+            Verb::ApplyTransfer => {
+                let to = if c < 235 { area(c % 8) } else { area(c) };
+                let by = if d < 128 { Caller::Person(person) } else { agency };
+                return (by, Call::ApplyTransfer(ApplyTransfer { person, to }));
+            }
+            other => panic!("{other:?} is no verb of persons"),
+        };
+        (agency, call)
+    }
+
+    fn enrol(&mut self, model: &Model, plan: &RequestPlan) -> (Caller, Call) {
+        let [a, b, c, d, e, ..] = plan.picks;
+        let strangers: Vec<Person> =
+            (0..PERSON_COUNT).map(person).filter(|id| !model.persons.contains_key(id)).collect();
+        let may_enrol_again = |model: &Model, id: Person| {
+            let insured = model.insured(id);
+            matches!(insured.status, InsuranceStatus::Terminated | InsuranceStatus::Stopped)
+                || insured.insurance == Insurance::Resident
+        };
+        let person = match d {
+            0..60 if !strangers.is_empty() => strangers[usize::from(a) % strangers.len()],
+            60..170 => self.pick_person_where(model, a, may_enrol_again).unwrap_or(person(a)),
+            _ => self.pick_person(model, a),
+        };
+        let known = model.persons.get(&person);
+        let home_area = match known {
+            Some(insured) if c < 140 => insured.area,
+            _ if e < 245 => area(c % 8),
+            _ => area(c),
+        };
+        let insurance = if b < 150 { Insurance::Employee } else { Insurance::Resident };
+        // A resident who is employed in the same area may keep the relations, if the policy
+        // says so.
+        let employed = |model: &Model, id: Person| {
+            let insured = model.insured(id);
+            insured.insurance == Insurance::Resident && !model.donors(id).is_empty()
+        };
+        if let (200.., Some(person)) = (d, self.pick_person_where(model, a, employed)) {
+            let area = model.insured(person).area;
+            let insurance = Insurance::Employee;
+            return (
+                Caller::Agency(area),
+                Call::EnrolPerson(EnrolPerson { person, insurance, area, retired: false }),
+            );
+        }
+        (
+            Caller::Agency(home_area),
+            Call::EnrolPerson(EnrolPerson {
+                person,
+                insurance,
+                area: home_area,
+                retired: e.is_multiple_of(6),
+            }),
+        )
+    }
+
+    fn payout(&self, model: &Model, person: Person, plan: &RequestPlan) -> Call {
+        let [_, _, c, _, e, f, ..] = plan.picks;
+        let status =
+            model.persons.get(&person).map(|insured| (insured.status, insured.failed_transfer.is_some()));
+        let fitting = match status {
+            Some((InsuranceStatus::Deceased, _)) => PayoutReason::Estate,
+            Some((InsuranceStatus::Terminated, _)) => PayoutReason::Emigration,
+            Some((_, true)) => PayoutReason::TransferImpossible,
+            Some(_) | None => PayoutReason::Resettled,
+        };
+        let any = [
+            PayoutReason::Estate,
+            PayoutReason::Emigration,
+            PayoutReason::Resettled,
+            PayoutReason::TransferImpossible,
+        ];
+        let reason = if c < 190 { fitting } else { any[usize::from(c) % 4] };
+        let amount = (e > 100).then(|| self.pick_part(model.available(person), f));
+        Call::Payout(Payout { person, reason, amount })
+    }
+
+    /// A step of a transfer, usually of one that is ready for it.
+    fn transfer_step(&mut self, model: &Model, plan: &RequestPlan, state: CaseState) -> (Caller, Call) {
+        let [a, b, c, ..] = plan.picks;
+        let states = match plan.verb {
+            Verb::AbandonTransfer => [CaseState::Applied, CaseState::Accepted],
+            _ => [state, state],
+        };
+        let waiting = model.cases.iter().filter(|(_, case)| states.contains(&case.state));
+        let waiting: Vec<CaseId> = waiting.map(|(id, _)| *id).collect();
+        let recent: Vec<CaseId> = model.cases.keys().rev().take(6).copied().collect();
+        let case = match a {
+            0..215 if !waiting.is_empty() => waiting[usize::from(b) % waiting.len()],
+            0..248 if !recent.is_empty() => recent[usize::from(b) % recent.len()],
+            0..252 => CaseId(Position { index: u64::MAX, offset: 0 }),
+            252.. => CaseId(Position { index: 0, offset: 0 }),
+        };
+        let known = model.cases.get(&case);
+        let (from, to) = known.map_or((area(0), area(4)), |case| (case.from, case.to));
+        let who = known.map_or(person(0), |case| case.person);
+        let agency_of = |home_area: Area| match c {
+            0..60 => Caller::Province(home_area.province()),
+            _ => Caller::Agency(home_area),
+        };
+        match plan.verb {
+            Verb::AcceptTransfer => (agency_of(to), Call::AcceptTransfer(AcceptTransfer { case })),
+            Verb::SendTransfer => (agency_of(from), Call::SendTransfer(SendTransfer { case })),
+            Verb::ReceiveTransfer => (agency_of(to), Call::ReceiveTransfer(ReceiveTransfer { case })),
+            Verb::CompleteTransfer => (agency_of(to), Call::CompleteTransfer(CompleteTransfer { case })),
+            Verb::AbandonTransfer if c > 150 => {
+                (Caller::Person(who), Call::AbandonTransfer(AbandonTransfer { case }))
+            }
+            Verb::AbandonTransfer => (agency_of(from), Call::AbandonTransfer(AbandonTransfer { case })),
+            Verb::FailTransfer => {
+                (agency_of(if c > 150 { from } else { to }), Call::FailTransfer(FailTransfer { case }))
+            }
+            other => panic!("{other:?} is no step of a case"),
+        }
+    }
+}

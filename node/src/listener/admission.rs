@@ -1,0 +1,424 @@
+//! Limits the number of open calls and the size of unfinished messages, and records administrative calls.
+
+use super::{Budget, ConnectionInfo, LogThrottle, Origin, Permit};
+use crate::health::admin_log::AdminLog;
+use crate::health::durations::CallTimes;
+use crate::raft::NodeId;
+use crate::trust::identity::is_administration;
+use bytes::Bytes;
+use futures::future::BoxFuture;
+use http_body::{Body as _, Frame};
+use http_body_util::{BodyExt, StreamBody};
+use parking_lot::Mutex;
+use proto::status;
+use proto::v1::Reason;
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::task::{Context, Poll};
+use std::time::Duration;
+use tokio::sync::watch;
+use tokio::time::{Instant, timeout_at};
+use tonic::body::Body;
+use tonic::codegen::{Service, http};
+use tonic::service::Routes;
+use tonic::{Code, Status};
+
+/// The most open calls at a port.
+const MAX_OPEN_CALLS: usize = 16_384;
+/// The longest time for receiving one message.
+const MESSAGE_TIMEOUT: Duration = Duration::from_secs(30);
+/// The most bytes of a body that is too large, before its connection is closed.
+const MAX_DISCARDED_BYTES: usize = 64 << 20;
+/// The header of a gRPC message: one byte for compression, and four for the length.
+const FRAME_HEADER_BYTES: usize = 5;
+
+/// gRPC services with limits for their callers.
+#[derive(Clone)]
+pub(crate) struct LimitedRoutes {
+    routes: Routes,
+    calls: Budget,
+    buffers: Budget,
+    max_message_bytes: usize,
+    call_times: CallTimes,
+    /// This node, if methods are restricted by identity. None at the port for nodes, whose service
+    /// checks every message itself.
+    node: Option<NodeId>,
+    /// True once this node was removed from the cluster. Then it answers nothing else.
+    removed: Option<watch::Receiver<bool>>,
+    /// Records administrative calls.
+    admin_log: Option<Arc<AdminLog>>,
+    refusal_throttle: Arc<Mutex<LogThrottle>>,
+}
+
+impl LimitedRoutes {
+    /// Limits the size of one message and of all unfinished messages, in bytes. Adds the duration of each
+    /// call to `call_times`.
+    pub(crate) fn new(
+        routes: Routes,
+        max_message_bytes: usize,
+        max_buffered_bytes: usize,
+        call_times: CallTimes,
+    ) -> LimitedRoutes {
+        LimitedRoutes {
+            routes: routes.prepare(),
+            calls: Budget::new(MAX_OPEN_CALLS),
+            buffers: Budget::new(max_buffered_bytes),
+            max_message_bytes,
+            call_times,
+            node: None,
+            removed: None,
+            admin_log: None,
+            refusal_throttle: Arc::default(),
+        }
+    }
+
+    /// Reads the body of a request that is not gRPC, within the same limits as a gRPC message.
+    ///
+    /// A body that is too large is read, too, because many clients lose an answer that comes before they
+    /// have sent everything.
+    pub(crate) async fn read_body(&self, origin: Origin, mut body: Body) -> Result<Vec<u8>, Status> {
+        let max_bytes = self.max_message_bytes;
+        let read = async {
+            let mut bytes = Vec::new();
+            let mut length = 0;
+            let mut _permit = None;
+            while let Some(frame) = body.frame().await {
+                let Ok(chunk) = frame?.into_data() else { continue };
+                length += chunk.len();
+                if length > MAX_DISCARDED_BYTES {
+                    break;
+                }
+                _permit = None;
+                if length > max_bytes {
+                    bytes = Vec::new();
+                    continue;
+                }
+                bytes.extend_from_slice(&chunk);
+                if !body.is_end_stream() {
+                    _permit = Some(self.buffers.try_acquire(origin, length).ok_or_else(buffers_full)?);
+                }
+            }
+            let message = format!("the body has more than {max_bytes} bytes");
+            if length > max_bytes {
+                Err(status::status(Reason::MessageTooLarge, &message))
+            } else {
+                Ok(bytes)
+            }
+        };
+        tokio::time::timeout(MESSAGE_TIMEOUT, read).await.map_err(|_| message_timed_out())?
+    }
+
+    /// Restricts methods by identity, and records administrative calls. Once `removed` is true, all calls are
+    /// refused.
+    pub(crate) fn with_authorization(
+        self,
+        node: NodeId,
+        removed: watch::Receiver<bool>,
+        admin_log: Option<Arc<AdminLog>>,
+    ) -> LimitedRoutes {
+        LimitedRoutes { node: Some(node), removed: Some(removed), admin_log, ..self }
+    }
+}
+
+impl Service<http::Request<Body>> for LimitedRoutes {
+    type Response = http::Response<Body>;
+    type Error = Infallible;
+    type Future = BoxFuture<'static, Result<http::Response<Body>, Infallible>>;
+
+    fn poll_ready(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), Infallible>> {
+        Service::<http::Request<Body>>::poll_ready(&mut self.routes, cx)
+    }
+
+    fn call(&mut self, mut request: http::Request<Body>) -> Self::Future {
+        let origin = Origin::of(request.extensions());
+        let identity =
+            request.extensions().get::<ConnectionInfo>().map(|connection| connection.identity.clone());
+        let authorized = match (&identity, self.node) {
+            (Some(identity), Some(node)) => identity.authorize_method(request.uri().path(), node),
+            (Some(_), None) => Ok(()),
+            (None, _) => Err(Status::unauthenticated("nobody is known to ask")),
+        };
+        let is_removed = self.removed.as_ref().is_some_and(|removed| *removed.borrow());
+        let authorized = if is_removed { Err(status::status(Reason::NodeRemoved, "")) } else { authorized };
+        let administration = self
+            .admin_log
+            .as_ref()
+            .zip(identity.as_ref())
+            .filter(|_| is_administration(request.uri().path()));
+        let mut admin_call = administration.map(|(admin_log, identity)| AdminCall {
+            admin_log: admin_log.clone(),
+            caller: format!("{identity} at {}", origin.address),
+            method: request.uri().path().to_owned(),
+            outcome: Some("the caller went away".into()),
+        });
+        if let Err(refused) = authorized {
+            // Refused calls are counted, because anybody with a certificate could make them without end.
+            if let Some(admin_call) = &mut admin_call {
+                admin_call.outcome =
+                    self.refusal_throttle.lock().record().map(|times| format!("refused {times} times"));
+            }
+            return Box::pin(std::future::ready(Ok(refused.into_http())));
+        }
+        if let Some(identity) = identity {
+            request.extensions_mut().insert(identity);
+        }
+        let Some(permit) = self.calls.try_acquire(origin, 1) else {
+            let refused = status::status(Reason::Overloaded, "too many calls are open").into_http();
+            return Box::pin(std::future::ready(Ok(refused)));
+        };
+        let buffers = self.buffers.clone();
+        let max_message_bytes = self.max_message_bytes;
+        let times = self.call_times.clone();
+        let method = request.uri().clone();
+        let started = Instant::now();
+        let body = |body| RequestBody::new(body, origin, buffers, max_message_bytes).limited();
+        let inner_call = self.routes.call(request.map(body));
+        Box::pin(async move {
+            let response = inner_call.await?;
+            // A status in the headers means that the call has already failed.
+            let failure =
+                Status::from_header_map(response.headers()).filter(|status| status.code() != Code::Ok);
+            let code = failure.as_ref().map_or(Code::Ok, Status::code);
+            times.add(method.path(), code, started.elapsed());
+            if let Some(admin_call) = &mut admin_call {
+                admin_call.outcome =
+                    Some(failure.map_or_else(|| "done".into(), |status| status.message().to_owned()));
+            }
+            // The call counts as open until its response is dropped.
+            let hold_permit = move |error| {
+                let _permit = &permit;
+                error
+            };
+            Ok(response.map(|body| Body::new(body.map_err(hold_permit))))
+        })
+    }
+}
+
+/// An administrative call. It is recorded when it ends, in whatever way.
+struct AdminCall {
+    admin_log: Arc<AdminLog>,
+    caller: String,
+    method: String,
+    /// None if the call needs no record, because similar ones were recorded a moment ago.
+    outcome: Option<String>,
+}
+
+impl Drop for AdminCall {
+    fn drop(&mut self) {
+        if let Some(outcome) = &self.outcome {
+            self.admin_log.record(&self.caller, &self.method, outcome);
+        }
+    }
+}
+
+/// The position in a stream of gRPC messages.
+#[derive(Debug, Default, PartialEq, Eq)]
+struct FramePosition {
+    header: [u8; FRAME_HEADER_BYTES],
+    /// The number of header bytes received.
+    header_received: usize,
+    /// The length of the current message.
+    length: usize,
+    /// The number of missing bytes of the current message.
+    remaining: usize,
+}
+
+impl FramePosition {
+    /// Moves the position forward. Returns true if a message ended within these bytes.
+    fn advance(&mut self, mut bytes: &[u8]) -> bool {
+        let mut has_ended = false;
+        while !bytes.is_empty() {
+            let consumed = if self.remaining == 0 {
+                let consumed = bytes.len().min(FRAME_HEADER_BYTES - self.header_received);
+                self.header[self.header_received..self.header_received + consumed]
+                    .copy_from_slice(&bytes[..consumed]);
+                self.header_received += consumed;
+                if self.header_received == FRAME_HEADER_BYTES {
+                    let [_, length @ ..] = self.header;
+                    self.length = u32::from_be_bytes(length) as usize;
+                    self.remaining = self.length;
+                    self.header_received = 0;
+                    has_ended |= self.length == 0;
+                }
+                consumed
+            } else {
+                let consumed = bytes.len().min(self.remaining);
+                self.remaining -= consumed;
+                has_ended |= self.remaining == 0;
+                consumed
+            };
+            bytes = &bytes[consumed..];
+        }
+        has_ended
+    }
+
+    fn is_between_messages(&self) -> bool {
+        self.remaining == 0 && self.header_received == 0
+    }
+}
+
+/// The error if messages of all clients already take up all room.
+fn buffers_full() -> Status {
+    status::status(Reason::Overloaded, "too many messages are arriving at the same time")
+}
+
+/// The error of a message that has taken too long.
+fn message_timed_out() -> Status {
+    let seconds = MESSAGE_TIMEOUT.as_secs();
+    let message = format!("a message was begun and not finished within {seconds} seconds");
+    status::status(Reason::Overloaded, &message)
+}
+
+/// The body of a request, which reserves memory for unfinished messages.
+///
+/// If a message arrives in several pieces, its length is taken from the budget until it is complete. If the
+/// budget is used up, the call fails. Waiting instead would block all other calls of the connection.
+struct RequestBody {
+    body: Body,
+    origin: Origin,
+    buffers: Budget,
+    max_message_bytes: usize,
+    position: FramePosition,
+    /// The memory for the current message.
+    permit: Option<Permit>,
+    /// The time until which the current message must be complete.
+    deadline: Option<Instant>,
+}
+
+impl RequestBody {
+    fn new(body: Body, origin: Origin, buffers: Budget, max_message_bytes: usize) -> RequestBody {
+        let position = FramePosition::default();
+        RequestBody { body, origin, buffers, max_message_bytes, position, permit: None, deadline: None }
+    }
+
+    fn limited(self) -> Body {
+        let next = async |mut body: RequestBody| Some((body.next().await?, body));
+        Body::new(StreamBody::new(futures::stream::unfold(self, next)))
+    }
+
+    /// The next frame. Fails if its message is too large, takes too long, or finds no room.
+    async fn next(&mut self) -> Option<Result<Frame<Bytes>, Status>> {
+        let frame = self.body.frame();
+        let frame = match self.deadline {
+            Some(deadline) => {
+                timeout_at(deadline, frame).await.unwrap_or_else(|_| Some(Err(message_timed_out())))?
+            }
+            None => frame.await?,
+        };
+        let frame = frame.and_then(|frame| {
+            frame.data_ref().map_or(Ok(()), |bytes| self.advance(bytes))?;
+            Ok(frame)
+        });
+        if frame.is_err() {
+            self.permit = None;
+            self.deadline = None;
+        }
+        Some(frame)
+    }
+
+    fn advance(&mut self, bytes: &[u8]) -> Result<(), Status> {
+        if self.position.advance(bytes) {
+            self.permit = None;
+            self.deadline = None;
+        }
+        if self.position.is_between_messages() {
+            return Ok(());
+        }
+        if self.position.remaining > 0 && self.permit.is_none() {
+            let length = self.position.length;
+            let max_bytes = self.max_message_bytes;
+            if length > max_bytes {
+                let message = format!("the message is too large: {length} bytes, at most {max_bytes}");
+                return Err(status::status(Reason::MessageTooLarge, &message));
+            }
+            self.permit = Some(self.buffers.try_acquire(self.origin, length).ok_or_else(buffers_full)?);
+        }
+        self.deadline.get_or_insert_with(|| Instant::now() + MESSAGE_TIMEOUT);
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use futures::StreamExt;
+    use tokio::sync::mpsc;
+
+    fn message(length: u32) -> Vec<u8> {
+        let mut bytes = vec![0];
+        bytes.extend(length.to_be_bytes());
+        bytes.resize(FRAME_HEADER_BYTES + length as usize, 7);
+        bytes
+    }
+
+    #[test]
+    fn a_place_is_the_same_however_the_bytes_are_cut() {
+        let bytes = [message(0), message(3), message(1), message(300)].concat();
+        for piece in 1..bytes.len() {
+            let mut position = FramePosition::default();
+            for bytes in bytes[..bytes.len() - 1].chunks(piece) {
+                position.advance(bytes);
+            }
+            assert_eq!(
+                (position.length, position.remaining, position.header_received),
+                (300, 1, 0),
+                "pieces of {piece}"
+            );
+            assert!(position.advance(&[7]) && position.is_between_messages());
+        }
+    }
+
+    /// Creates a body whose pieces are sent one by one.
+    fn arriving(buffers: &Budget, connection: u64) -> (mpsc::UnboundedSender<Vec<u8>>, RequestBody) {
+        let (sender, pieces) = mpsc::unbounded_channel();
+        let pieces = tokio_stream::wrappers::UnboundedReceiverStream::new(pieces);
+        let frames = pieces.map(|piece: Vec<u8>| Ok::<_, Status>(Frame::data(Bytes::from(piece))));
+        let body = Body::new(StreamBody::new(frames));
+        let origin = Origin::new([192, 0, 2, 1].into(), connection);
+        (sender, RequestBody::new(body, origin, buffers.clone(), 1_000))
+    }
+
+    #[tokio::test]
+    async fn what_has_begun_takes_room_until_it_is_whole() {
+        let buffers = Budget::new(4_000);
+        let (sender, mut first) = arriving(&buffers, 1);
+        let (other, mut second) = arriving(&buffers, 1);
+        let bytes = message(600);
+        // The header comes in two pieces.
+        for piece in [&bytes[..2], &bytes[2..100]] {
+            sender.send(piece.to_vec()).expect("it is read");
+            first.next().await.expect("a frame").expect("there is room");
+        }
+        other.send(message(600)).expect("it is read");
+        second.next().await.expect("a frame").expect("a message in one piece takes no room");
+        other.send(message(600)[..100].to_vec()).expect("it is read");
+        let refused = second.next().await.expect("an end").expect_err("the connection has its quarter");
+        assert_eq!(status::reason_of(&refused), Some(Reason::Overloaded));
+        sender.send(bytes[100..].to_vec()).expect("it is read");
+        first.next().await.expect("a frame").expect("the rest");
+        assert!(first.permit.is_none() && first.deadline.is_none());
+        let (again, mut third) = arriving(&buffers, 1);
+        again.send(message(1_000)[..100].to_vec()).expect("it is read");
+        third.next().await.expect("a frame").expect("there is room again");
+        let (large, mut fourth) = arriving(&buffers, 2);
+        large.send(message(1_001)[..100].to_vec()).expect("it is read");
+        let refused = fourth.next().await.expect("an end").expect_err("it is too large");
+        assert_eq!(status::reason_of(&refused), Some(Reason::MessageTooLarge));
+    }
+
+    #[tokio::test]
+    async fn a_message_that_is_not_finished_in_time_ends_the_call() {
+        let buffers = Budget::new(4_000);
+        let (sender, mut arriving) = arriving(&buffers, 1);
+        sender.send(message(600)[..100].to_vec()).expect("it is read");
+        arriving.next().await.expect("a frame").expect("there is room");
+        assert!(arriving.deadline.is_some());
+        arriving.deadline = Some(Instant::now());
+        let ended = arriving.next().await.expect("an end").expect_err("it was too slow");
+        assert!(ended.message().contains("not finished within 30 seconds"), "{ended}");
+        assert!(
+            buffers.try_acquire(Origin::new([192, 0, 2, 1].into(), 1), 1_000).is_some(),
+            "its room is free"
+        );
+    }
+}

@@ -1,0 +1,136 @@
+//! Changes the members of the cluster, and hands over leadership.
+
+use super::consensus::{Consensus, RaftStatus, Role};
+use super::types::{InvalidData, Member, MembershipRecord, NodeId, TypeConfig};
+use openraft::ChangeMembers;
+use openraft::async_runtime::WatchReceiver;
+use openraft::errors::{InitializeError, RaftError};
+use openraft::raft::Precondition;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+/// The most entries that a member may lack to count as up to date.
+const MAX_CAUGHT_UP_LAG: u64 = 1_000;
+
+/// The ids of removed members, from the membership in the state.
+pub fn removed_nodes(membership: &[u8]) -> Result<BTreeSet<NodeId>, InvalidData> {
+    MembershipRecord::decode(membership).map(|register| register.removed().clone())
+}
+
+impl RaftStatus {
+    /// On the leader: true if a member answers and has nearly all of the log.
+    pub fn is_caught_up(&self, node: NodeId) -> bool {
+        let matched = self.matched.get(&node).copied().unwrap_or(0);
+        node == self.node
+            || self.responsive.contains(&node) && self.last_log.saturating_sub(matched) <= MAX_CAUGHT_UP_LAG
+    }
+}
+
+impl Consensus {
+    /// Forms a new cluster of these voters. This node must be one of them.
+    pub async fn initialize(&self, voters: BTreeMap<NodeId, Member>) -> Result<(), String> {
+        match self.raft.initialize(voters).await {
+            Ok(()) => Ok(()),
+            Err(RaftError::APIError(InitializeError::NotAllowed(_))) => {
+                Err("this node is part of a cluster already".into())
+            }
+            Err(error) => Err(error.to_string()),
+        }
+    }
+
+    /// Adds a learner. Returns the index of the new membership once it is committed. The learner
+    /// catches up later.
+    pub async fn add_learner(
+        &self,
+        node: NodeId,
+        member: Member,
+        observed: &RaftStatus,
+    ) -> Result<u64, String> {
+        self.change_membership(ChangeMembers::AddNodes(BTreeMap::from([(node, member)])), observed).await
+    }
+
+    /// Changes the addresses of a member.
+    pub async fn set_member(
+        &self,
+        node: NodeId,
+        member: Member,
+        observed: &RaftStatus,
+    ) -> Result<u64, String> {
+        self.change_membership(ChangeMembers::SetNodes(BTreeMap::from([(node, member)])), observed).await
+    }
+
+    /// Turns a learner into a voter.
+    pub async fn promote(&self, node: NodeId, observed: &RaftStatus) -> Result<u64, String> {
+        self.change_membership(ChangeMembers::AddVoterIds(BTreeSet::from([node])), observed).await
+    }
+
+    /// Turns a voter into a learner.
+    pub async fn demote(&self, node: NodeId, observed: &RaftStatus) -> Result<u64, String> {
+        self.change_membership(ChangeMembers::RemoveVoters(BTreeSet::from([node])), observed).await
+    }
+
+    /// Removes a learner from the cluster.
+    pub async fn remove(&self, node: NodeId, observed: &RaftStatus) -> Result<u64, String> {
+        self.change_membership(ChangeMembers::RemoveNodes(BTreeSet::from([node])), observed).await
+    }
+
+    /// Changes the membership, unless it has changed since `since`. Returns the index of the last step.
+    async fn change_membership(
+        &self,
+        change_membership: ChangeMembers<NodeId, Member>,
+        observed: &RaftStatus,
+    ) -> Result<u64, String> {
+        let raft = self.raft.clone();
+        let unchanged =
+            Precondition::<TypeConfig>::LastMembershipLogId { last_membership_log_id: observed.membership };
+        // The change has a task of its own. If the caller goes away between two steps, the cluster
+        // must not stay between two memberships.
+        let changed =
+            platform::spawn(
+                async move { raft.change_membership_if(change_membership, true, [unchanged]).await },
+            )
+            .await;
+        match changed {
+            Ok(Ok(written)) => Ok(written.log_id.index),
+            Ok(Err(error)) => Err(error.to_string()),
+            Err(error) => Err(error.to_string()),
+        }
+    }
+
+    /// Hands leadership over to a voter, or to the most up-to-date one, so that no election is
+    /// needed. Returns the new leader.
+    ///
+    /// Fails if there is no new leader after `timeout`. Then an election follows.
+    pub async fn transfer_leadership(&self, to: Option<NodeId>, timeout: Duration) -> Result<NodeId, String> {
+        let raft_status = self.status();
+        if raft_status.role != Role::Leader {
+            return raft_status.leader.ok_or_else(|| "nobody leads".into());
+        }
+        // A leader stops serving as soon as it begins to hand over, so the other node must be ready.
+        let others = raft_status.voters.iter().copied().filter(|voter| *voter != self.node);
+        let candidates = others.filter(|voter| raft_status.is_caught_up(*voter));
+        let next = match to {
+            None => candidates.max_by_key(|voter| raft_status.matched.get(voter).copied()),
+            Some(to) => candidates.into_iter().find(|voter| *voter == to),
+        };
+        let next = next.ok_or("the voter that should lead does not answer, or is far behind")?;
+        self.raft.trigger().transfer_leader(next).await.map_err(|fatal| fatal.to_string())?;
+        let elected = tokio::time::timeout(timeout, self.wait_for_other_leader(self.node)).await;
+        elected.map_err(|_| format!("node {next} has not taken over yet; an election follows"))
+    }
+
+    /// Returns when this node knows another leader than `leader`.
+    pub async fn wait_for_other_leader(&self, leader: NodeId) -> NodeId {
+        let mut receiver = self.raft.server_metrics();
+        loop {
+            let known = receiver.borrow_watched().current_leader;
+            if let Some(other) = known.filter(|known| *known != leader) {
+                return other;
+            }
+            if WatchReceiver::changed(&mut receiver).await.is_err() {
+                // Consensus has stopped, so there will be no other leader.
+                std::future::pending::<()>().await;
+            }
+        }
+    }
+}

@@ -1,0 +1,87 @@
+//! Stores a second copy of the vote, in a file beside the log.
+//!
+//! raft-log removes a record that was cut off at the end of the log. A flipped bit in the last
+//! record can look the same, and so can a missing last file. Lost log entries do no harm if a
+//! majority has them. But a node that has lost its vote could vote twice in a term.
+//!
+//! So the vote is also written here, after it is synced in the log and before it counts. If the log
+//! has an older vote than this file, the log is damaged. The copy is not written again when the candidate wins.
+
+use super::types::VoteBytes;
+use ledger::codec;
+use parking_lot::Mutex;
+use platform::fault::Fault;
+use state::files;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+/// The file with the copy.
+#[derive(Clone, Debug)]
+pub(super) struct VoteCopy {
+    path: PathBuf,
+    /// The vote in it. It is locked while the file is written.
+    written: Arc<Mutex<Option<VoteBytes>>>,
+}
+
+impl VoteCopy {
+    /// Returns the copy that belongs to the log in a folder.
+    pub(super) fn next_to(log: &Path) -> VoteCopy {
+        VoteCopy { path: log.with_file_name("VOTE"), written: Arc::default() }
+    }
+
+    /// Compares the log's vote with the copy, and updates the copy.
+    pub(super) fn reconcile(&self, log: &Path, in_log: Option<VoteBytes>) -> Result<(), Fault> {
+        let in_copy = self.read()?;
+        // None is less than any vote.
+        if in_copy > in_log {
+            let place = log.display();
+            let copy = self.path.display();
+            let what = format!(
+                "the vote in the Raft log is older than the one in {copy}: the end of the log is lost"
+            );
+            let hint = format!(
+                "mount or restore {place}; if it is lost, replace this node under a new node id: it may have voted"
+            );
+            return Err(Fault::corrupt(place, what, hint));
+        }
+        match in_log {
+            Some(in_log) if in_copy != Some(in_log) => self.write(in_log),
+            _ => {
+                *self.written.lock() = in_log;
+                Ok(())
+            }
+        }
+    }
+
+    /// Writes a vote, durably.
+    pub(super) fn write(&self, vote: VoteBytes) -> Result<(), Fault> {
+        let mut written = self.written.lock();
+        files::replace(&self.path, &encode(vote)).map(|()| *written = Some(vote))
+    }
+
+    /// Writes the file again if it is damaged. Returns that damage.
+    pub(super) fn repair(&self) -> Result<Option<Fault>, Fault> {
+        let written = self.written.lock();
+        let (Some(vote), Err(damage)) = (*written, self.read()) else { return Ok(None) };
+        files::replace(&self.path, &encode(vote)).map(|()| Some(damage))
+    }
+
+    pub(super) fn read(&self) -> Result<Option<VoteBytes>, Fault> {
+        let Some(bytes) = files::read(&self.path)? else { return Ok(None) };
+        decode(&bytes).map(Some).map_err(|what| {
+            let place = self.path.display();
+            let quarantine = self.path.with_file_name("quarantine");
+            let hint =
+                format!("mv {place} {}/; start again: the log has the vote, too", quarantine.display());
+            Fault::corrupt(place, what, hint)
+        })
+    }
+}
+
+pub(super) fn encode(vote: VoteBytes) -> Vec<u8> {
+    files::with_checksum(codec::encode(&vote))
+}
+
+pub(super) fn decode(bytes: &[u8]) -> Result<VoteBytes, &'static str> {
+    codec::decode(files::strip_checksum(bytes)?).map_err(|_| "it is not a vote")
+}

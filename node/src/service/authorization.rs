@@ -1,0 +1,284 @@
+//! Decides for whom a client may send transactions, and which records it may see. Forbidden and
+//! missing records get the same answer.
+
+use crate::shared::Shared;
+use crate::trust::identity::Identity;
+use ::ledger::state::{
+    ApplicationNo, CaseNo, HoldNo, InstitutionRecord, OfferNo, Payee, PaymentNo, PersonNo, RecordNo,
+    RefundNo, RelationNo, State,
+};
+use ::ledger::{Area, Caller, Institution, Person, Province};
+use proto::status;
+use proto::v1::Reason;
+use tonic::{Request, Status};
+
+/// The metadata key for the person on whose behalf the platform asks.
+const PERSON_METADATA: &str = proto::PERSON;
+
+/// The sender of a query, and the person on whose behalf the platform asks.
+#[derive(Clone, Debug)]
+pub(super) struct Viewer {
+    identity: Identity,
+    person: Option<Person>,
+}
+
+/// The persons, institutions and areas that a record is about.
+#[derive(Debug, Default)]
+pub(super) struct Parties {
+    persons: Vec<PersonNo>,
+    institutions: Vec<Institution>,
+    areas: Vec<Area>,
+}
+
+impl Parties {
+    pub(super) fn institution(institution: Institution) -> Parties {
+        Parties { institutions: vec![institution], ..Parties::default() }
+    }
+
+    pub(super) fn area(area: Area) -> Parties {
+        Parties { areas: vec![area], ..Parties::default() }
+    }
+
+    pub(super) fn persons(&self) -> impl Iterator<Item = PersonNo> {
+        self.persons.iter().copied()
+    }
+}
+
+impl Viewer {
+    pub(super) fn of<T>(request: &Request<T>) -> Result<Viewer, Status> {
+        let identity = Identity::of(request.extensions())?;
+        let person =
+            request.metadata().get(PERSON_METADATA).map(|message| message.to_str().unwrap_or_default());
+        let person = person.map(|message| wire::person_from_proto(PERSON_METADATA, message)).transpose()?;
+        Ok(Viewer { identity, person })
+    }
+
+    pub(super) fn identity(&self) -> &Identity {
+        &self.identity
+    }
+
+    /// Notes for the trail whose records the viewer reads. The app only shows persons their own ones.
+    pub(super) fn note_access(&self, shared: &Shared, subject: &str) {
+        if let Some(log) = shared.admin_log.get().filter(|_| !self.identity.is_app()) {
+            log.note_access(&self.identity.with_serial(), subject);
+        }
+    }
+
+    /// Writes a look into the trail at once. The ledger must not be locked.
+    pub(super) fn record_access(&self, shared: &Shared, subject: &str) {
+        self.note_access(shared, subject);
+        if let Some(log) = shared.admin_log.get() {
+            log.write_accesses();
+        }
+    }
+
+    /// True if the viewer may send transactions for a caller.
+    fn speaks_for(&self, state: &State, caller: &Caller) -> bool {
+        self.identity.speaks_for(caller, || area_of(state, caller))
+    }
+
+    /// True if the viewer may watch the decisions about a caller's transactions.
+    pub(super) fn may_watch(&self, state: &State, caller: &Caller) -> bool {
+        let is_own = match caller {
+            Caller::Person(person) => {
+                self.person.is_some_and(|represented| state.is_same_person(represented, *person))
+            }
+            _ => true,
+        };
+        self.identity.reads_everything() || (is_own && self.speaks_for(state, caller))
+    }
+
+    /// True if the viewer may read what concerns a caller. The app reads for the person for whom it asks, and
+    /// otherwise for all persons.
+    pub(super) fn reads_for(&self, state: &State, caller: &Caller) -> bool {
+        self.identity.reads_everything()
+            || match caller {
+                Caller::Person(person) => self.is_app_for(state, *person),
+                _ => self.speaks_for(state, caller),
+            }
+    }
+
+    /// True for the app, unless it asks for somebody else.
+    pub(super) fn is_app_for(&self, state: &State, person: Person) -> bool {
+        self.person.is_none_or(|represented| state.is_same_person(represented, person))
+            && self.identity.speaks_for(&Caller::Person(person), || None)
+    }
+
+    /// True if the viewer may see this record.
+    pub(super) fn may_see(&self, state: &State, record: impl Visible) -> bool {
+        record.parties(state).is_none_or(|parties| self.is_party(state, &parties))
+    }
+
+    /// True if the viewer speaks for one of these parties.
+    pub(super) fn is_party(&self, state: &State, parties: &Parties) -> bool {
+        let speaks = |caller| self.speaks_for(state, &caller);
+        let is_named_party = |id| {
+            state
+                .find_person(id)
+                .is_some_and(|person| parties.persons.iter().any(|party| state.owner(*party) == person))
+        };
+        self.identity.reads_everything()
+            || self.person.is_some_and(|person| is_named_party(person) && speaks(Caller::Person(person)))
+            || parties
+                .institutions
+                .iter()
+                .flat_map(|code| state.succession(*code))
+                .any(|heir| speaks(Caller::Institution(heir)))
+            || parties
+                .areas
+                .iter()
+                .flat_map(|area| [*area, state.effective_area(*area)])
+                .any(|area| speaks(Caller::Agency(area)))
+            || parties
+                .persons
+                .iter()
+                .any(|person| areas_of(state, *person).into_iter().any(|area| speaks(Caller::Agency(area))))
+    }
+
+    /// Refuses a list of payments between provinces, unless it is limited to the viewer's own province.
+    pub(super) fn authorize_provinces(
+        &self,
+        state: &State,
+        limited_to: &[Option<Province>],
+    ) -> Result<(), Status> {
+        let is_own = |province: &Province| self.speaks_for(state, &Caller::Province(*province));
+        if self.identity.reads_everything() || limited_to.iter().flatten().any(is_own) {
+            return Ok(());
+        }
+        let message = "payments between provinces are shown to the nation, to auditors, and to a province that names itself";
+        Err(status::status(Reason::CallerNotYours, message))
+    }
+
+    /// Allows sums between areas only to provinces, the nation and auditors. Every province may see
+    /// all of them, because it checks the digest of the month.
+    pub(super) fn authorize_area_sums(&self) -> Result<(), Status> {
+        if self.identity.reads_everything() || self.identity.is_province() {
+            return Ok(());
+        }
+        let message = "sums between areas are shown to the nation, to auditors and to provinces";
+        Err(status::status(Reason::CallerNotYours, message))
+    }
+}
+
+/// The area of a caller in the register, if it is an institution.
+fn area_of(state: &State, caller: &Caller) -> Option<Area> {
+    let Caller::Institution(institution) = *caller else { return None };
+    state.institutions.get(institution).map(|record| state.effective_area(record.area))
+}
+
+/// Checks for each caller if the sender speaks for it.
+pub(super) async fn authorize_callers<'a>(
+    shared: &Shared,
+    identity: &Identity,
+    callers: impl Iterator<Item = &'a Caller> + Clone,
+) -> Result<Vec<bool>, Status> {
+    // The state is only read if the register is needed.
+    let area = |caller: &Caller| area_of(&*shared.state.reader().ok()?, caller);
+    let speaks = |caller: &Caller| identity.speaks_for(caller, || area(caller));
+    // The institution may have been registered a moment ago, and this node may be behind.
+    let may_be_stale = |caller: &Caller| matches!(caller, Caller::Institution(_)) && !speaks(caller);
+    if identity.is_agency() && callers.clone().any(may_be_stale) {
+        shared.wait_until_fresh(None).await?;
+    }
+    Ok(callers.map(speaks).collect())
+}
+
+/// Refuses a caller for which the sender does not speak.
+pub(super) async fn authorize_caller(
+    shared: &Shared,
+    identity: &Identity,
+    caller: &Caller,
+) -> Result<(), Status> {
+    if authorize_callers(shared, identity, std::iter::once(caller)).await? == [true] {
+        return Ok(());
+    }
+    Err(unauthorized_caller(identity))
+}
+
+/// The error of a sender that does not speak for a caller.
+pub(super) fn unauthorized_caller(identity: &Identity) -> Status {
+    status::status(Reason::CallerNotYours, &format!("{identity} does not speak for this caller"))
+}
+
+/// The areas that insure a person and keep the account.
+fn areas_of(state: &State, person: PersonNo) -> [Area; 2] {
+    let person = state.owner(person);
+    [state.account_area(person), state.home_area(person)]
+}
+
+/// A record that queries can return.
+pub(super) trait Visible: Copy {
+    /// The parties of the record, who may see it. None if everybody may.
+    fn parties(self, state: &State) -> Option<Parties>;
+}
+
+impl Visible for RecordNo<InstitutionRecord> {
+    fn parties(self, _state: &State) -> Option<Parties> {
+        None
+    }
+}
+
+impl Visible for PersonNo {
+    fn parties(self, _state: &State) -> Option<Parties> {
+        Some(Parties { persons: vec![self], ..Parties::default() })
+    }
+}
+
+impl Visible for RelationNo {
+    fn parties(self, state: &State) -> Option<Parties> {
+        let record = &state.relations[self];
+        Some(Parties { persons: vec![record.donor, record.beneficiary], ..Parties::default() })
+    }
+}
+
+impl Visible for OfferNo {
+    fn parties(self, state: &State) -> Option<Parties> {
+        state.offers[self].relation.parties(state)
+    }
+}
+
+impl Visible for ApplicationNo {
+    /// An application is between the donor and the province. Its answer may tell of the donor's balance.
+    fn parties(self, state: &State) -> Option<Parties> {
+        state.relations[state.applications[self].relation].donor.parties(state)
+    }
+}
+
+impl Visible for PaymentNo {
+    fn parties(self, state: &State) -> Option<Parties> {
+        let record = &state.payments[self];
+        let institutions = match record.payee {
+            Payee::Institution(institution, _) => vec![institution],
+            Payee::Premium(..) => Vec::new(),
+        };
+        let donors = record.legs.iter().map(|leg| state.relations[leg.relation].donor);
+        let areas = record.legs.iter().map(|leg| leg.area).chain([record.home, record.area]).collect();
+        Some(Parties { persons: donors.chain([record.beneficiary]).collect(), institutions, areas })
+    }
+}
+
+impl Visible for HoldNo {
+    fn parties(self, state: &State) -> Option<Parties> {
+        let record = &state.holds[self];
+        let donors = record.legs.iter().map(|leg| state.relations[leg.relation].donor);
+        Some(Parties {
+            persons: donors.chain([record.beneficiary]).collect(),
+            institutions: vec![record.institution],
+            areas: vec![record.area],
+        })
+    }
+}
+
+impl Visible for RefundNo {
+    fn parties(self, state: &State) -> Option<Parties> {
+        state.refunds[self].payment.parties(state)
+    }
+}
+
+impl Visible for CaseNo {
+    fn parties(self, state: &State) -> Option<Parties> {
+        let record = &state.cases[self];
+        let areas = vec![record.from, record.to];
+        Some(Parties { persons: vec![record.person], areas, ..Parties::default() })
+    }
+}

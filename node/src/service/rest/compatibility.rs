@@ -1,0 +1,123 @@
+//! The two forms of answers.
+//!
+//! Many generated clients fail at a field or an enum value that they do not know, even if their payment is done.
+//! So usual answers have only what the first release had. An enum value that is newer becomes `…_UNSPECIFIED`.
+//! A client that asks for [`OPEN_MEDIA_TYPE`] gets everything, and ignores what it does not know. `docs/openapi.json` names
+//! these answers first, so most clients that are made from it ask for them.
+
+use serde_json::Value;
+use std::sync::LazyLock;
+use tonic::codegen::http::HeaderMap;
+
+/// The media type of answers with everything.
+pub(super) const OPEN_MEDIA_TYPE: &str = "application/vnd.gongji+json";
+
+/// The answers of the first release. It has the fields of each message, with the name of their message or enum,
+/// and the values of each enum. It never changes.
+static RELEASED: LazyLock<Value> =
+    LazyLock::new(|| serde_json::from_str(include_str!("released.json")).expect("a test reads it, too"));
+
+/// True if each node since the first release knows this field of an answer.
+#[cfg(test)]
+pub(super) fn was_released(message: &str, field: &str) -> bool {
+    RELEASED[message].get(field).is_some()
+}
+
+/// The form of an answer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum ResponseForm {
+    /// That of the first release.
+    Closed,
+    /// Everything that this version knows.
+    Open,
+}
+
+impl ResponseForm {
+    /// The form that a request asks for.
+    pub(super) fn of(headers: &HeaderMap) -> ResponseForm {
+        let mut accepted = headers.get_all("accept").iter().filter_map(|accepted| accepted.to_str().ok());
+        if accepted.any(|accepted| accepted.contains(OPEN_MEDIA_TYPE)) {
+            ResponseForm::Open
+        } else {
+            ResponseForm::Closed
+        }
+    }
+
+    pub(super) fn media_type(self) -> &'static str {
+        match self {
+            ResponseForm::Closed => "application/json",
+            ResponseForm::Open => OPEN_MEDIA_TYPE,
+        }
+    }
+
+    /// Leaves out what this form of a message does not have.
+    pub(super) fn restrict(self, message: &str, body: &mut Value) {
+        if self == ResponseForm::Closed {
+            restrict(&RELEASED[message], body);
+        }
+    }
+}
+
+fn restrict(released: &Value, value: &mut Value) {
+    match (released, value) {
+        (_, Value::Array(values)) => values.iter_mut().for_each(|value| restrict(released, value)),
+        (Value::Object(known), Value::Object(fields)) => {
+            fields.retain(|name, _| known.contains_key(name));
+            fields.iter_mut().for_each(|(name, value)| {
+                restrict(&RELEASED[known[name].as_str().unwrap_or_default()], value);
+            });
+        }
+        // The first word of each enum says that there is none.
+        (Value::Array(variants), value) if !variants.contains(&*value) => *value = variants[0].clone(),
+        _ => {}
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn old_programs_see_nothing_new() {
+        let settled =
+            json!({"payment": "365-0", "cash": "98.60", "premium": "PREMIUM_NEXT", "waived": "1.00"});
+        let later = json!({"price": "9", "result": {
+            "outcome": "OUTCOME_DONE", "decided_by": "3", "first": {"outcome": "OUTCOME_PARTLY", "next": [{}]},
+            "events": [{"settled": settled}, {"aid_noted": {"relation": "1-0"}}], "reason": 12,
+        }});
+        let mut body = later.clone();
+        ResponseForm::Open.restrict("SubmitResponse", &mut body);
+        assert_eq!(body, later);
+        ResponseForm::Closed.restrict("SubmitResponse", &mut body);
+        let settled = json!({"payment": "365-0", "cash": "98.60", "premium": "PREMIUM_UNSPECIFIED"});
+        let old = json!({"result": {
+            "outcome": "OUTCOME_DONE", "first": {"outcome": "OUTCOME_UNSPECIFIED"},
+            "events": [{"settled": settled}, {}], "reason": "REASON_UNSPECIFIED",
+        }});
+        assert_eq!(body, old);
+    }
+
+    #[test]
+    fn new_reasons_of_errors_keep_their_texts() {
+        let texts = json!({"zh": "新", "en": "new", "hint_zh": "新", "hint_en": "new"});
+        let details = json!([{"@type": "x", "reason": "REASON_NEXT", "domain": "gongji.v1"}]);
+        let error = |reason: &str| json!({"code": 409, "status": "ABORTED", "message": "m", "reason": reason, "reason_text": texts, "details": details});
+        let mut body = json!({"error": error("REASON_NEXT"), "retry_after": 7});
+        ResponseForm::Closed.restrict("ErrorAnswer", &mut body);
+        assert_eq!(body, json!({"error": error("REASON_UNSPECIFIED")}));
+    }
+
+    #[test]
+    fn a_client_that_asks_for_everything_gets_it() {
+        let form = |accepted: &str| {
+            ResponseForm::of(&HeaderMap::from_iter([(
+                "accept".parse().expect("a name"),
+                accepted.parse().expect("a value"),
+            )]))
+        };
+        assert_eq!(form("text/event-stream, application/vnd.gongji+json"), ResponseForm::Open);
+        assert_eq!(form("application/json, */*"), ResponseForm::Closed);
+        assert_eq!(ResponseForm::of(&HeaderMap::new()), ResponseForm::Closed);
+    }
+}

@@ -1,0 +1,195 @@
+//! Follows the journal for a client, in the order of the log and without gaps. Watches and feeds differ only in the
+//! messages that they make of it.
+
+use super::fault_status;
+use crate::health::fitness::CUT_OFF_ELECTION_TIMEOUTS;
+use crate::listener::Origin;
+use crate::offline::backup::Restore;
+use crate::shared::Shared;
+use futures::StreamExt;
+use futures::stream::BoxStream;
+use proto::status;
+use proto::v1::Reason;
+use state::batch::SealedTransactions;
+use state::{JournalPage, JournalRecord, State};
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::sync::mpsc;
+use tokio::time::{Instant, timeout};
+use tokio_stream::wrappers::ReceiverStream;
+use tonic::Status;
+
+/// The approximate size of the journal pages, in bytes. A stream whose client does not read keeps one page in memory.
+const PAGE_BYTES: usize = 64 << 10;
+/// The longest time between two messages.
+const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(2);
+
+/// The messages that a client gets.
+pub(super) trait StreamEncoder: Send + Sync + 'static {
+    /// A message of the stream.
+    type Message: Send + 'static;
+
+    /// True if the messages of a page say how far the stream has come, so that no heartbeat must follow them.
+    const PAGES_REPORT_PROGRESS: bool;
+
+    /// The message that says that everything before `next` has been sent.
+    fn heartbeat(committed: u64, next: u64) -> Self::Message;
+
+    /// The messages for a page of the journal. This may read from the disk.
+    fn encode_page(&self, state: &State, encode_page: &JournalPage) -> Result<Vec<Self::Message>, Status>;
+}
+
+type Subscriber<T> = mpsc::Sender<Result<<T as StreamEncoder>::Message, Status>>;
+
+/// Opens a stream from an index on, or with the next entry. A node that is cut off refuses it, unless it has entries to send:
+/// an export saves what there is.
+pub(super) fn open<T: StreamEncoder>(
+    shared: &Arc<Shared>,
+    origin: Origin,
+    from: Option<u64>,
+    encoder: T,
+) -> Result<BoxStream<'static, Result<T::Message, Status>>, Status> {
+    let applied = *shared.applied.borrow();
+    let from = from.unwrap_or(applied + 1);
+    if from > applied && shared.is_cut_off() {
+        return Err(status::status(Reason::NoLeader, ""));
+    }
+    check_not_rolled_back(shared, from)?;
+    let permit = shared.admit_subscription(origin)?;
+    let (subscriber, messages) = mpsc::channel(1);
+    let shared = shared.clone();
+    platform::spawn(async move {
+        let _permit = permit;
+        let result = tokio::select! {
+            biased;
+            result = stream_entries(&shared, Arc::new(encoder), from, &subscriber) => result,
+            status = fail_if_in_future(&shared, from) => Err(status),
+        };
+        if let Err(status) = result {
+            // The client may have gone.
+            subscriber.send(Err(status)).await.ok();
+        }
+    });
+    Ok(ReceiverStream::new(messages).boxed())
+}
+
+/// Refuses a client that has been past entries that a restore has taken back.
+fn check_not_rolled_back(shared: &Shared, from: u64) -> Result<(), Status> {
+    let latest = Restore::of(&shared.cluster_text());
+    let Some(latest) = latest.filter(|latest| from < latest.begins) else { return Ok(()) };
+    let earlier = match shared.data_dir.lock().as_ref().filter(|_| from <= latest.to) {
+        Some(data_dir) => Restore::read_earlier(&data_dir.path).map_err(fault_status)?,
+        None => Vec::new(),
+    };
+    let lost = earlier.into_iter().chain([latest]).find(|restore| restore.has_rolled_back(from));
+    let Some(Restore { to, begins }) = lost else { return Ok(()) };
+    let message = format!(
+        "the ledger was restored to index {to}: forget what came after it, and go on from {}",
+        to + 1
+    );
+    let to = to.to_string();
+    let begins = begins.to_string();
+    let metadata = [("newest", to.as_str()), ("restored", to.as_str()), ("begins", begins.as_str())];
+    Err(status::with_metadata(Reason::IndexInFuture, &message, &metadata))
+}
+
+/// The transactions of a journal record, with the seals of their senders.
+pub(super) fn transactions_of(record: &JournalRecord) -> Result<&SealedTransactions, Status> {
+    let decoded = record.batch.sealed().map(|(_, sealed)| sealed);
+    decoded.map_err(|error| Status::data_loss(format!("entry {}: {error}", record.index)))
+}
+
+/// Returns an error if the cluster has not reached an index yet. Never returns if only this node is behind.
+async fn fail_if_in_future(shared: &Shared, from: u64) -> Status {
+    while *shared.applied.borrow() + 1 < from {
+        // Without a leader, nobody knows the newest index. Each attempt takes seconds then.
+        let Ok(newest) = shared.reads.read_index().await else { continue };
+        if newest + 1 >= from {
+            break;
+        }
+        let message = format!("entry {from} does not exist yet: the newest is {newest}");
+        return status::with_metadata(Reason::IndexInFuture, &message, &[("newest", &newest.to_string())]);
+    }
+    std::future::pending().await
+}
+
+/// Returns an error once this node has been cut off for long. Its silence would pass for that of the ledger.
+async fn fail_when_partitioned(shared: &Shared) -> Status {
+    let mut applied = shared.applied.clone();
+    let election = shared.consensus.election_timeout();
+    let mut last_contact = Instant::now();
+    while !shared.is_cut_off() {
+        // A node remembers a leader that it has lost, so only new entries and the leader's answer count.
+        let has_applied = matches!(timeout(election, applied.changed()).await, Ok(Ok(())));
+        if has_applied || shared.reads.read_index().await.is_ok() {
+            last_contact = Instant::now();
+        } else if last_contact.elapsed() >= election * CUT_OFF_ELECTION_TIMEOUTS {
+            break;
+        }
+    }
+    status::status(Reason::NoLeader, "")
+}
+
+/// Sends every committed entry from `next` on.
+async fn stream_entries<T: StreamEncoder>(
+    shared: &Shared,
+    encoder: Arc<T>,
+    mut next: u64,
+    subscriber: &Subscriber<T>,
+) -> Result<(), Status> {
+    let mut applied = shared.applied.clone();
+    let mut partitioned = pin!(fail_when_partitioned(shared));
+    // The first message is a heartbeat, so that the client knows at once that the stream works.
+    let applied_index = *applied.borrow();
+    send(subscriber, T::heartbeat(applied_index, next)).await?;
+    loop {
+        let applied_index = *applied.borrow_and_update();
+        let has_reported_progress = T::PAGES_REPORT_PROGRESS && next <= applied_index;
+        while next <= applied_index {
+            let (messages, next_page) = read_page(shared, encoder.clone(), next).await?;
+            let is_empty = messages.is_empty();
+            for message in messages {
+                send(subscriber, message).await?;
+            }
+            if next_page <= next {
+                break;
+            }
+            next = next_page;
+            if is_empty {
+                send(subscriber, T::heartbeat(applied_index, next)).await?;
+            }
+        }
+        if !has_reported_progress {
+            send(subscriber, T::heartbeat(applied_index, next)).await?;
+        }
+        // A node that is cut off still sends all that it has.
+        let changed = tokio::select! {
+            biased;
+            changed = timeout(HEARTBEAT_INTERVAL, applied.changed()) => changed,
+            status = &mut partitioned => return Err(status),
+        };
+        if *shared.consensus.removed.borrow() {
+            return Err(status::status(Reason::NodeRemoved, ""));
+        }
+        if matches!(changed, Ok(Err(_))) || *shared.stopping.borrow() {
+            return Err(status::status(Reason::NodeStopping, ""));
+        }
+    }
+}
+
+async fn send<M>(subscriber: &mpsc::Sender<Result<M, Status>>, message: M) -> Result<(), Status> {
+    subscriber.send(Ok(message)).await.map_err(|_| Status::cancelled("the client has gone"))
+}
+
+/// Reads a page of the journal. Returns its messages, and the first index of the next page. Only one stream reads at
+/// a time, so that many that catch up slow down only one another.
+async fn read_page<T: StreamEncoder>(
+    shared: &Shared,
+    encoder: Arc<T>,
+    from: u64,
+) -> Result<(Vec<T::Message>, u64), Status> {
+    let _guard = shared.journal_lock.lock().await;
+    let convert = move |state: &State, page: JournalPage| Ok((encoder.encode_page(state, &page)?, page.next));
+    shared.read_journal(from, PAGE_BYTES, convert).await
+}

@@ -1,0 +1,106 @@
+//! The rows that older programs need.
+//!
+//! They know no pages: sled has the place of every part for them, and no part is compressed. Until the rules have level
+//! 4, a node may go back to such a program. So the store writes these rows, too, and makes its pages from them if an older
+//! program has written a checkpoint. From level 4 on, only the row of the ledger's own record stays. It tells an older
+//! program that it is too old.
+
+use super::{HEAD_KEY, Manifest, PAGES, REBUILD_HINT, ROWS_PER_BATCH, Store, StoreHead, page_row};
+use crate::Steps;
+use crate::blocks::BlockReader;
+use crate::parts::{self, END_NAME, PartLocation, Parts, Row, RowChange, decompress_part};
+use ledger::codec;
+use ledger::digest::Digest;
+use ledger::state::LEDGER_TABLE;
+use platform::KvChange;
+use platform::fault::Fault;
+
+/// The first level of the rules that no older program knows.
+const PAGES_ONLY_LEVEL: u16 = 4;
+
+/// True if the ledger's own record says that no older program can open the store.
+pub(super) fn is_pages_only(own: &[u8]) -> bool {
+    let mut ledger = ledger::State::new();
+    ledger.load_part(&[LEDGER_TABLE], own).is_ok() && ledger.rule_level() >= PAGES_ONLY_LEVEL
+}
+
+/// The row of a part.
+pub(super) fn row(name: &[u8], location: Option<PartLocation>) -> KvChange {
+    (name.to_vec(), location.map(|location| codec::encode(&location)))
+}
+
+impl Store {
+    /// The manifest that older programs read and write.
+    pub(super) fn legacy_manifest(&self) -> Result<Manifest, Fault> {
+        self.read_checked_row(END_NAME, "manifest")?.ok_or_else(|| self.corrupt("it has no manifest".into()))
+    }
+
+    /// Enters the rows of a file of parts, and then its manifest.
+    pub(super) fn replay_rows(&self, number: u64, steps: &Steps) -> Result<(), Fault> {
+        let mut reader =
+            BlockReader::open(&self.path("parts", number), parts::PARTS_MAGIC, false, REBUILD_HINT.into())?;
+        let mut rows = Vec::new();
+        let mut manifest = None;
+        while let Some(block) = reader.next_block()? {
+            for (name, stored) in block.records() {
+                if name == END_NAME {
+                    manifest = stored.map(<[u8]>::to_vec);
+                    continue;
+                }
+                let location = stored.map(|stored| PartLocation {
+                    file: number,
+                    offset: block.offset_of(stored),
+                    length: stored.len() as u32, // a block is much smaller than 4 GiB
+                    // If it cannot be decompressed, the digests do not add up.
+                    digest: Digest::of(name, &decompress_part(stored.to_vec()).unwrap_or_default()),
+                });
+                rows.push(row(name, location));
+            }
+        }
+        self.commit(rows.into_iter(), vec![(END_NAME.to_vec(), manifest)], steps)
+    }
+
+    /// Makes the pages from the rows.
+    pub(super) fn pages_from_rows(&self, manifest: &Manifest, steps: &Steps) -> Result<Parts, Fault> {
+        let mut rows: Vec<RowChange> = Vec::new();
+        let mut sum = Digest::default();
+        self.index.scan(&[], END_NAME, &mut |name, row| {
+            steps.at("row read");
+            let location: PartLocation = self.decode(row, "a row of its index")?;
+            sum = sum.plus(location.digest);
+            rows.push((name.to_vec(), Some(Row { location, changed_at: manifest.applied.index() })));
+            Ok(())
+        })?;
+        if sum != manifest.digest {
+            let index = manifest.applied.index();
+            return Err(self.corrupt(format!("its parts do not have the digest of index {index}")));
+        }
+        self.keys.discard_unowned()?;
+        // Without a head, the old pages do not count, whatever a crash leaves of them.
+        self.index.write_batch(vec![(HEAD_KEY.to_vec(), None)])?;
+        self.index.sync()?;
+        self.remove_rows(&PAGES.0, &PAGES.1)?;
+        let parts = Parts::empty(&self.dir, REBUILD_HINT).with_rows(manifest.file, &rows, steps)?;
+        let head = StoreHead { manifest: manifest.clone(), summary: parts.summary(), is_pages_only: false };
+        self.commit(parts.pages().iter().map(page_row), vec![head.row()], steps)?;
+        Ok(parts)
+    }
+
+    /// Removes the rows of all parts but the ledger's own record.
+    pub(super) fn remove_legacy_rows(&self) -> Result<(), Fault> {
+        self.remove_rows(&[LEDGER_TABLE + 1], END_NAME)
+    }
+
+    fn remove_rows(&self, from: &[u8], until: &[u8]) -> Result<(), Fault> {
+        let mut removals = Vec::new();
+        self.index.scan(from, until, &mut |name, _| {
+            removals.push((name.to_vec(), None));
+            if removals.len() < ROWS_PER_BATCH {
+                Ok(())
+            } else {
+                self.index.write_batch(std::mem::take(&mut removals))
+            }
+        })?;
+        if removals.is_empty() { Ok(()) } else { self.index.write_batch(removals) }
+    }
+}

@@ -1,0 +1,228 @@
+//! Records leave memory once they are stored, and are read again when somebody needs them.
+//!
+//! A reader fetches a whole chunk. Before the next entry, [`Chunks::trim_fetched`] keeps the records that were used, and drops
+//! the others. An eviction goes round all chunks, and removes the records that were not used since its last visit.
+
+use super::group::{CHUNKS_PER_GROUP, FetchedChunk, UsedBits};
+use super::{ALL_RECORDS, CHUNK_LEN, Chunks, RecordMask, Records};
+use crate::codec::{self, DecodeError};
+use crate::{EVICTION_STEPS, Part, PartName, Storage};
+use alloc::boxed::Box;
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+use core::fmt;
+use once_cell::race::OnceBox;
+use serde::de::DeserializeOwned;
+
+/// Reads chunks of a table from storage.
+pub(super) struct ChunkReader<T> {
+    storage: Arc<dyn Storage>,
+    table: u8,
+    decode: fn(&[u8]) -> Result<Vec<T>, DecodeError>,
+}
+
+impl<T> Clone for ChunkReader<T> {
+    fn clone(&self) -> ChunkReader<T> {
+        ChunkReader { storage: self.storage.clone(), table: self.table, decode: self.decode }
+    }
+}
+
+impl<T> fmt::Debug for ChunkReader<T> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "Stored({})", self.table)
+    }
+}
+
+impl<T> ChunkReader<T> {
+    fn name(&self, number: usize) -> PartName {
+        Part::chunk_name(self.table, number)
+    }
+
+    fn decode_stored(&self, bytes: &[u8]) -> Vec<T> {
+        (self.decode)(bytes).expect("storage gives what was stored")
+    }
+
+    pub(super) fn read(&self, number: usize) -> Vec<T> {
+        let parts = self.storage.read_parts(&[self.name(number)]);
+        self.decode_stored(&parts[0])
+    }
+}
+
+impl<T> Chunks<T> {
+    /// The storage, if records may leave memory, and the number of the table there.
+    pub(crate) fn storage(&self) -> Option<(&dyn Storage, u8)> {
+        self.storage.as_ref().map(|stored| (&*stored.storage, stored.table))
+    }
+
+    /// True if a record is in memory.
+    pub(crate) fn is_resident(&self, row_id: usize) -> bool {
+        let number = row_id / CHUNK_LEN;
+        number >= self.full_chunks
+            || self.chunk(number).is_some_and(|chunk| chunk.position_of(row_id % CHUNK_LEN).is_some())
+    }
+
+    /// True if all records are in memory.
+    pub(crate) fn is_fully_resident(&self) -> bool {
+        self.resident_records == self.full_chunks * CHUNK_LEN
+    }
+
+    fn fetched(&self, number: usize) -> Option<&FetchedChunk<T>> {
+        self.groups[number / CHUNKS_PER_GROUP].fetched.get()?[number % CHUNKS_PER_GROUP].get()
+    }
+
+    /// A full chunk as it is stored. `read_parts` gives its records, unless it was fetched already.
+    fn fetch_with(&self, number: usize, read: impl FnOnce(&ChunkReader<T>) -> Vec<T>) -> &FetchedChunk<T> {
+        let slots = self.groups[number / CHUNKS_PER_GROUP].fetched.get_or_init(Box::default);
+        slots[number % CHUNKS_PER_GROUP].get_or_init(|| {
+            let records = read(self.storage.as_ref().expect("records leave memory for storage"));
+            self.fetched.insert(number);
+            Box::new(FetchedChunk { records, used: UsedBits::default() })
+        })
+    }
+
+    /// A full chunk as it is stored.
+    #[cold]
+    pub(super) fn fetch(&self, number: usize) -> &FetchedChunk<T> {
+        self.fetch_with(number, |reader| reader.read(number))
+    }
+
+    /// Reads the chunks of these records that are not in memory, side by side.
+    pub fn prefetch(&self, row_ids: impl Iterator<Item = usize>) {
+        let Some(reader) = self.storage.as_ref().filter(|_| !self.is_fully_resident()) else { return };
+        let is_absent =
+            |row_id: &usize| !self.is_resident(*row_id) && self.fetched(row_id / CHUNK_LEN).is_none();
+        let mut absent: Vec<usize> = row_ids.filter(is_absent).map(|row_id| row_id / CHUNK_LEN).collect();
+        absent.sort_unstable();
+        absent.dedup();
+        let names: Vec<PartName> = absent.iter().map(|number| reader.name(*number)).collect();
+        for (number, bytes) in absent.into_iter().zip(reader.storage.read_parts(&names)) {
+            self.fetch_with(number, |reader| reader.decode_stored(&bytes));
+        }
+    }
+
+    /// The number of chunks that were fetched since the last [`Chunks::trim_fetched`].
+    pub fn fetched_count(&self) -> usize {
+        self.fetched.len()
+    }
+
+    /// Says if there is room for whole chunks.
+    pub fn keep_whole_chunks(&mut self, enabled: bool) {
+        self.keeps_whole_chunks = enabled;
+    }
+}
+
+impl<T: Clone> Chunks<T> {
+    /// Keeps exactly these records of a chunk in memory.
+    pub(super) fn set_resident(&mut self, number: usize, wanted: RecordMask) {
+        let resident = self.chunk(number).map_or(0, |chunk| chunk.resident);
+        if wanted == resident {
+            return;
+        }
+        let mut remaining = wanted;
+        let record = |_| {
+            let offset = remaining.trailing_zeros() as usize;
+            remaining &= remaining - 1;
+            let cached = self.chunk(number).and_then(|chunk| chunk.get(offset));
+            cached.unwrap_or_else(|| &self.fetch(number).records[offset]).clone()
+        };
+        let records = Records::Owned((0..wanted.count_ones()).map(record).collect());
+        self.resident_records =
+            self.resident_records + wanted.count_ones() as usize - resident.count_ones() as usize;
+        let chunk = self.chunk_mut(number);
+        chunk.records = records;
+        chunk.resident = wanted;
+    }
+
+    /// Keeps these records in memory, too, and those that readers have fetched and used.
+    pub(super) fn make_resident(&mut self, number: usize, extra: RecordMask) {
+        let used = self.fetched(number).map_or(0, |fetched| fetched.used.get());
+        let chunk = self.chunk_mut(number);
+        *chunk.used.0.get_mut() |= used;
+        let wanted = chunk.resident | used | extra;
+        self.set_resident(number, wanted);
+    }
+
+    /// Keeps the records that were used of the chunks that were fetched, and drops the others.
+    pub fn trim_fetched(&mut self) {
+        let mut numbers = Vec::new();
+        while self.fetched.len() > 0
+            && let Some(number) = self.fetched.first_from(numbers.last().map_or(0, |last| last + 1))
+        {
+            self.fetched.remove(number);
+            // A copy of the table has not fetched anything.
+            if self.fetched(number).is_some() {
+                self.make_resident(number, if self.keeps_whole_chunks { ALL_RECORDS } else { 0 });
+            }
+            numbers.push(number);
+        }
+        for number in numbers {
+            self.groups[number / CHUNKS_PER_GROUP].fetched = OnceBox::new();
+        }
+    }
+
+    /// Removes records from memory that were not used since the last visit. Looks at the next
+    /// [`EVICTION_STEPS`]th of all chunks. The last image must be stored, and records that have
+    /// changed since then stay.
+    pub fn evict(&mut self) {
+        self.keeps_whole_chunks = false;
+        // A fetched chunk may be older than the records that are about to leave.
+        self.trim_fetched();
+        for _ in 0..self.groups.len().div_ceil(EVICTION_STEPS) {
+            self.clock_hand = (self.clock_hand + 1) % self.groups.len();
+            if self.groups[self.clock_hand].chunks.is_none() {
+                continue;
+            }
+            for number in self.clock_hand * CHUNKS_PER_GROUP
+                ..self.full_chunks.min((self.clock_hand + 1) * CHUNKS_PER_GROUP)
+            {
+                let chunk = self.chunk_mut(number);
+                let used = core::mem::take(chunk.used.0.get_mut());
+                let wanted = used | chunk.marks.dirty;
+                let resident = chunk.resident;
+                self.set_resident(number, wanted & resident);
+            }
+            if self.groups[self.clock_hand].is_unused() {
+                self.groups[self.clock_hand].chunks = None;
+                self.resident_groups -= 1;
+            }
+        }
+    }
+}
+
+impl<T: DeserializeOwned> Chunks<T> {
+    /// Decodes the records of a stored chunk.
+    ///
+    /// # Errors
+    /// The bytes are damaged, or have no record or more than a chunk.
+    pub fn decode(bytes: &[u8]) -> Result<Vec<T>, DecodeError> {
+        let records = codec::decode_all(bytes, CHUNK_LEN)?;
+        if records.is_empty() { Err(DecodeError::Layout) } else { Ok(records) }
+    }
+
+    /// Allows records to leave memory. The storage must have the last image.
+    pub fn attach_storage(&mut self, storage: Arc<dyn Storage>, table: u8) {
+        self.storage = Some(ChunkReader { storage, table, decode: Self::decode });
+    }
+
+    /// Takes over stored chunks without reading them. The last one is given.
+    pub(crate) fn open(&mut self, tail_name: &[u8], records: &[u8]) -> Result<(), DecodeError> {
+        let number = u32::from_be_bytes(tail_name.try_into().map_err(|_| DecodeError::Layout)?) as usize;
+        self.grow(number);
+        self.imaged_chunks = number;
+        self.load(tail_name, records).map(drop)
+    }
+
+    /// Loads the next stored chunk.
+    pub fn load(&mut self, number: &[u8], records: &[u8]) -> Result<usize, DecodeError> {
+        let next = self.full_chunks as u32; // a table has room for as many chunks
+        let records = Self::decode(records)?;
+        let loaded = records.len();
+        if !self.tail.is_empty() || number != next.to_be_bytes() {
+            return Err(DecodeError::Layout);
+        }
+        self.tail = records;
+        self.close_full_tail();
+        self.imaged_chunks += 1;
+        Ok(loaded)
+    }
+}
