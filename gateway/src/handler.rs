@@ -12,7 +12,7 @@ use crate::person::Persons;
 use crate::readiness::{PROBE_TIMEOUT, Probe};
 use crate::refusal::Refusal;
 use crate::sandbox::{Fault, Reply, Sandbox};
-use crate::settings::{BadSettings, Member, Settings};
+use crate::settings::{Member, Settings};
 use crate::tls::{self, Certificate};
 use crate::upstream::Upstream;
 use axum::body::to_bytes;
@@ -22,6 +22,7 @@ use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use client::Client;
 use parking_lot::RwLock;
+use program::CliError;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -44,7 +45,7 @@ pub(crate) struct Credentials {
 
 impl Credentials {
     /// Checks the settings, and reads their files.
-    fn read(settings: &Settings) -> Result<Credentials, BadSettings> {
+    fn read(settings: &Settings) -> Result<Credentials, CliError> {
         settings.check()?;
         let pair = settings.tls_cert_file.as_ref().zip(settings.tls_key_file.as_ref());
         Ok(Credentials {
@@ -81,7 +82,7 @@ impl Gateway {
     ///
     /// # Errors
     /// A setting is wrong, or a file with a secret cannot be read.
-    pub fn new(client: Client, settings: &Settings) -> Result<Gateway, BadSettings> {
+    pub fn new(client: Client, settings: &Settings) -> Result<Gateway, CliError> {
         let credentials = Credentials::read(settings)?;
         let monitor = Arc::new(Monitor::new());
         let platform = match &settings.upstream {
@@ -109,28 +110,23 @@ impl Gateway {
     ///
     /// # Errors
     /// Those of [`Gateway::new`].
-    pub fn check(settings: &Settings) -> Result<(), BadSettings> {
+    pub fn check(settings: &Settings) -> Result<(), CliError> {
         Credentials::read(settings)?;
         settings.upstream.iter().try_for_each(|_| settings.person_key().map(drop))
     }
 
-    /// Takes the institutions, secrets and certificates of new settings: all or none. Logs the result. `read` is an
-    /// error if the settings could not be read.
-    pub fn reload(&self, read: Result<Settings, String>) {
-        let credentials = read.and_then(|new| match self.settings.needs_restart(&new) {
-            Some(name) => Err(format!("a change of {name} needs a restart")),
-            None if new.institution.is_empty() && !self.credentials().members.listed.is_empty() => {
-                Err("without institutions, everybody would be let in".into())
-            }
-            None => Credentials::read(&new).map_err(|error| error.to_string()),
-        });
-        self.has_current_settings.store(credentials.is_ok(), Ordering::Relaxed);
-        let credentials = match credentials {
+    /// Takes the institutions, secrets and certificates of the settings that `read` returns: all or none. Logs the result.
+    pub fn reload(&self, read: impl FnOnce() -> Result<Settings, CliError>) {
+        let result = language::in_english(|| self.new_credentials(&read()?));
+        self.has_current_settings.store(result.is_ok(), Ordering::Relaxed);
+        let credentials = match result {
             Ok(credentials) => credentials,
             Err(error) => {
-                return tracing::error!(why = %error, "the settings are not reloaded; the former ones stay in force");
+                tracing::error!(why = %error.summary(), "the settings are not reloaded; the former ones stay in force");
+                return;
             }
         };
+
         if let (Platform::Front(_, upstream), Some(authorities)) = (&self.platform, &credentials.authorities)
         {
             upstream.connector.trust(authorities.clone());
@@ -138,6 +134,19 @@ impl Gateway {
         let institutions = credentials.members.listed.len();
         *self.credentials.write() = Arc::new(credentials);
         tracing::info!(institutions, "the settings are reloaded");
+    }
+
+    /// Reads the credentials of new settings, unless these differ in something that a reload cannot change.
+    fn new_credentials(&self, new: &Settings) -> Result<Credentials, CliError> {
+        // These errors go only to the log, so they have no Chinese.
+        let refusal = |what: String| CliError::new(program::Exit::Usage, what);
+        if let Some(name) = self.settings.needs_restart(new) {
+            return Err(refusal(format!("a change of {name} needs a restart")));
+        }
+        if new.institution.is_empty() && !self.credentials().members.listed.is_empty() {
+            return Err(refusal("without institutions, everybody would be let in".into()));
+        }
+        Credentials::read(new)
     }
 
     pub(crate) fn credentials(&self) -> Arc<Credentials> {

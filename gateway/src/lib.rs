@@ -41,4 +41,4 @@ pub use handler::{Gateway, example};
 pub use ids::position as sandbox_position;
 pub use incidents::counts as incident_counts;
 pub use person::PersonKey;
-pub use settings::{BadSettings, Settings};
+pub use settings::{MonitorSettings, Settings};

@@ -2,9 +2,10 @@
 
 use crate::message::Request;
 use crate::refusal::Refusal;
-use crate::settings::{BadSettings, Member, Settings};
+use crate::settings::{Member, Settings, Signing};
 use crate::signature::{FAMILIES, Family};
 use axum::http::HeaderMap;
+use program::CliError;
 use std::collections::BTreeMap;
 use std::time::SystemTime;
 
@@ -32,7 +33,7 @@ pub struct Members {
 
 impl Members {
     /// Reads the secrets.
-    pub fn read(settings: &Settings) -> Result<Members, BadSettings> {
+    pub fn read(settings: &Settings) -> Result<Members, CliError> {
         let pass_unlisted = settings.pass_unlisted;
         let is_sandbox = settings.upstream.is_none();
         Ok(Members { listed: settings.members()?, pass_unlisted, is_sandbox })
@@ -47,7 +48,10 @@ impl Members {
         now: SystemTime,
     ) -> Result<Sender<'_>, Refusal> {
         let has_key = |member: &Member| {
-            member.signing.as_ref().is_some_and(|(family, key)| family.key(headers) == Some(key.id.as_str()))
+            member
+                .signing
+                .as_ref()
+                .is_some_and(|Signing { family, key }| family.key(headers) == Some(key.id.as_str()))
         };
         if request.institution.is_empty() {
             let mut key_holders = self.listed.iter().filter(|(_, members)| members.iter().any(has_key));
@@ -80,7 +84,7 @@ impl Members {
         let mut refusal = Refusal::Signature;
         for member in members {
             let checked = match &member.signing {
-                Some((family, key)) if has_key(member) => check(*family, &key.secret),
+                Some(Signing { family, key }) if has_key(member) => check(*family, &key.secret),
                 Some(_) => Err(Refusal::Signature),
                 None => Ok(()),
             };

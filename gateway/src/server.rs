@@ -2,6 +2,7 @@
 
 use crate::handler::{Gateway, Peer};
 use crate::refusal::Refusal;
+use crate::settings::MIB;
 use crate::tls::Stream;
 use axum::Router;
 use axum::body::Body;
@@ -222,7 +223,8 @@ impl Server {
         }
         let mut answer = match refusal {
             Refusal::TooLarge => {
-                let text = format!("报文超过 {} MiB，本次未办理\n", self.gateway.settings.max_request_mib);
+                let thousandths = self.gateway.settings.max_request_bytes().saturating_mul(1_000) / MIB;
+                let text = format!("报文超过 {} MiB，本次未办理\n", thousandths as f64 / 1_000.0);
                 (StatusCode::PAYLOAD_TOO_LARGE, text).into_response()
             }
             refusal => refusal.into_response(),
@@ -234,7 +236,7 @@ impl Server {
     /// Reads a body. Returns it with its places among the requests in progress.
     async fn read(&self, body: &mut Body) -> Result<(Bytes, Vec<OwnedSemaphorePermit>), Refusal> {
         let take = |permits: &Arc<Semaphore>| permits.clone().try_acquire_owned().map_err(|_| Refusal::Busy);
-        let max_bytes = (self.gateway.settings.max_request_mib as usize) << 20;
+        let max_bytes = usize::try_from(self.gateway.settings.max_request_bytes()).unwrap_or(usize::MAX);
         let announced = usize::try_from(body.size_hint().lower()).unwrap_or(usize::MAX);
         let mut bytes = BytesMut::new();
         let mut permits = vec![take(&self.requests)?];
@@ -255,7 +257,7 @@ impl Server {
     async fn page(&self, address: &Uri, shows_metrics: bool) -> Option<Response> {
         let gateway = &self.gateway;
         match address.path() {
-            "/healthz" => Some("ok\n".into_response()),
+            "/livez" | "/healthz" => Some("ok\n".into_response()),
             "/readyz" => {
                 let needs_ledger = address.query() != Some("exclude=ledger");
                 let ledger = async { if needs_ledger { Some(gateway.ledger_is_up().await) } else { None } };

@@ -4,11 +4,19 @@ use crate::message::{Charset, Quirks};
 use crate::person::PersonKey;
 use crate::signature::{FAMILIES, Family, Key};
 use axum::http::Uri;
+use language::tr;
+use program::CliError;
+use program::log::LogSettings;
+use program::settings::{SettingsFile, given_twice, value};
 use serde::Deserialize;
 use std::collections::BTreeMap;
 use std::fs;
-use std::net::{IpAddr, SocketAddr};
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
+
+const CHECK_COMMAND: &str = "gongji gateway --check --config";
+pub(crate) const MIB: u64 = 1 << 20;
+const DEFAULT_MAX_REQUEST_BYTES: u64 = 64 * MIB;
 
 /// The settings of the gateway.
 #[derive(Clone, Debug, Deserialize)]
@@ -24,20 +32,35 @@ pub struct Settings {
     pub tls_cert_file: Option<PathBuf>,
     /// The key of this certificate.
     pub tls_key_file: Option<PathBuf>,
-    /// `address:port` for monitoring. Without it, the port for hospitals shows the metrics.
-    pub monitor_listen: Option<SocketAddr>,
     /// True if messages of institutions without a section go to the platform, without aid.
     pub pass_unlisted: bool,
-    /// The most MiB of a request. Files with the payments of a month are the largest.
-    pub max_request_mib: u32,
-    /// The most requests in progress.
+    /// The limit of a request's size in bytes. Files with the payments of a month are the largest requests.
+    #[serde(deserialize_with = "value::deserialize_size")]
+    pub max_request_size: Option<u64>,
+    /// The older spelling of `max_request_size`, in MiB.
+    pub max_request_mib: Option<u32>,
+    /// The limit of requests in progress.
     pub max_requests: u32,
-    /// The most connections of hospitals.
+    /// The limit of connections of hospitals.
     pub max_connections: u32,
     /// The file with the national key of persons.
     pub person_key_file: Option<PathBuf>,
     /// The institutions by their codes. Without any, the gateway listens on this machine only.
     pub institution: BTreeMap<String, InstitutionSettings>,
+    /// The section `[monitor]`.
+    pub monitor: MonitorSettings,
+    /// The older spelling of `monitor.listen`.
+    pub monitor_listen: Option<SocketAddr>,
+    /// The section `[log]`.
+    pub log: LogSettings,
+}
+
+/// The settings of the port for monitoring.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub struct MonitorSettings {
+    /// `address:port` for monitoring. Without it, the port for hospitals shows the metrics.
+    pub listen: Option<SocketAddr>,
 }
 
 impl Default for Settings {
@@ -48,13 +71,16 @@ impl Default for Settings {
             upstream_ca_file: None,
             tls_cert_file: None,
             tls_key_file: None,
-            monitor_listen: None,
             pass_unlisted: false,
-            max_request_mib: 64,
+            max_request_size: None,
+            max_request_mib: None,
             max_requests: 2_000,
             max_connections: 20_000,
             person_key_file: None,
             institution: BTreeMap::new(),
+            monitor: MonitorSettings::default(),
+            monitor_listen: None,
+            log: LogSettings::default(),
         }
     }
 }
@@ -85,153 +111,183 @@ pub struct InstitutionSettings {
     stmt_rslt_as_digit: bool,
 }
 
-/// The error of settings that cannot be used.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{}{}", text.replace("{}", place), cause.as_ref().map(|cause| format!(": {cause}")).unwrap_or_default())]
-pub struct BadSettings {
-    /// The problem, as a template that can be translated. `{}` stands for the place.
-    pub text: &'static str,
-    /// The section or the file. May be empty.
-    pub place: String,
-    /// The error of the operating system.
-    pub cause: Option<String>,
-}
-
-impl BadSettings {
-    pub(crate) fn new(text: &'static str, place: impl ToString) -> BadSettings {
-        BadSettings { text, place: place.to_string(), cause: None }
-    }
-}
-
-/// An institution that may send requests.
+/// An institution that may send requests, with one of its secrets.
 #[derive(Clone)]
 pub(crate) struct Member {
     /// None if its requests are not signed.
-    pub signing: Option<(&'static dyn Family, Key)>,
+    pub signing: Option<Signing>,
     pub quirks: Quirks,
 }
 
+/// The way in which an institution signs its requests.
+#[derive(Clone)]
+pub(crate) struct Signing {
+    pub family: &'static dyn Family,
+    pub key: Key,
+}
+
 impl Settings {
-    /// Reads the text of a settings file.
+    /// Reads a settings file. Relative paths in it count from the working directory.
     ///
     /// # Errors
-    /// It is not TOML, or has a wrong setting. The error names the line.
-    pub fn parse(text: &str) -> Result<Settings, BadSettings> {
-        toml::from_str(text).map_err(|problem| BadSettings::new("{}", problem.to_string().trim_end()))
+    /// It cannot be read, is not TOML, or has a wrong key or value. The error names the line.
+    pub fn read(path: &Path) -> Result<Settings, CliError> {
+        SettingsFile::read(path, CHECK_COMMAND)?.parse()
+    }
+
+    /// Parses the text of a settings file.
+    ///
+    /// # Errors
+    /// Those of [`Settings::read`].
+    pub fn parse(text: &str) -> Result<Settings, CliError> {
+        SettingsFile { name: "gateway.toml".into(), text: text.into(), check_command: CHECK_COMMAND }.parse()
+    }
+
+    /// The address of the port for monitoring, if there is one.
+    pub fn monitor_address(&self) -> Option<SocketAddr> {
+        self.monitor.listen.or(self.monitor_listen)
+    }
+
+    pub(crate) fn max_request_bytes(&self) -> u64 {
+        let older = self.max_request_mib.map(|mib| u64::from(mib) * MIB);
+        self.max_request_size.or(older).unwrap_or(DEFAULT_MAX_REQUEST_BYTES)
     }
 
     /// Checks that the settings fit each other.
-    pub(crate) fn check(&self) -> Result<(), BadSettings> {
-        let address = self.upstream.as_ref().map(|address| address.parse::<Uri>().unwrap_or_default());
-        match (address.as_ref().map(Uri::scheme_str), &self.upstream_ca_file) {
-            (None | Some(Some("http")), None) | (Some(Some("https")), Some(_)) => {}
-            (Some(Some("https")), None) => {
-                return Err(BadSettings::new("{} needs upstream_ca_file", "https://"));
-            }
-            (None | Some(Some("http")), Some(_)) => {
-                return Err(BadSettings::new("upstream_ca_file needs an upstream with https://", ""));
-            }
-            _ => return Err(BadSettings::new("upstream must begin with http:// or https://", "")),
-        }
+    pub(crate) fn check(&self) -> Result<(), CliError> {
+        self.check_upstream()?;
         if self.tls_cert_file.is_some() != self.tls_key_file.is_some() {
-            return Err(BadSettings::new("set both tls_cert_file and tls_key_file, or neither", ""));
+            return Err(invalid(tr!("set both tls_cert_file and tls_key_file, or neither")));
         }
-        if self.pass_unlisted && self.upstream.is_none() {
-            return Err(BadSettings::new("pass_unlisted needs upstream", ""));
+        if self.monitor.listen.is_some() && self.monitor_listen.is_some() {
+            return Err(given_twice("monitor.listen", "monitor_listen"));
         }
-        match self.limits().into_iter().find(|(_, most)| *most == 0) {
-            Some((name, _)) => Err(BadSettings::new("{} must be at least 1", name)),
+        if self.max_request_size.is_some() && self.max_request_mib.is_some() {
+            return Err(given_twice("max_request_size", "max_request_mib"));
+        }
+        match self.limits().into_iter().find(|(_, limit)| *limit == 0) {
+            Some((name, _)) => Err(invalid(tr!("{} must be at least 1", name))),
             None => Ok(()),
         }
     }
 
-    fn limits(&self) -> [(&'static str, u32); 3] {
+    fn check_upstream(&self) -> Result<(), CliError> {
+        let is_https = match &self.upstream {
+            None if self.pass_unlisted => return Err(invalid(tr!("pass_unlisted needs upstream"))),
+            None => false,
+            Some(address) => match address.parse::<Uri>().unwrap_or_default().scheme_str() {
+                Some("http") => false,
+                Some("https") => true,
+                _ => return Err(invalid(tr!("upstream must begin with http:// or https://"))),
+            },
+        };
+        match (is_https, &self.upstream_ca_file) {
+            (true, None) => Err(invalid(tr!("{} needs upstream_ca_file", "https://"))),
+            (false, Some(_)) => Err(invalid(tr!("upstream_ca_file needs an upstream with https://"))),
+            _ => Ok(()),
+        }
+    }
+
+    /// The limits with the names under which they are set.
+    fn limits(&self) -> [(&'static str, u64); 3] {
+        let size_name = if self.max_request_mib.is_some() { "max_request_mib" } else { "max_request_size" };
         [
-            ("max_request_mib", self.max_request_mib),
-            ("max_requests", self.max_requests),
-            ("max_connections", self.max_connections),
+            (size_name, self.max_request_bytes()),
+            ("max_requests", self.max_requests.into()),
+            ("max_connections", self.max_connections.into()),
         ]
     }
 
     /// The name of a change that a running gateway cannot make.
     pub(crate) fn needs_restart(&self, new: &Settings) -> Option<&'static str> {
-        let limits = self.limits().into_iter().zip(new.limits()).map(|(old, new)| (old.0, old != new));
-        let changes = [
+        let mut changes = vec![
             ("listen", self.listen != new.listen),
             ("upstream", self.upstream != new.upstream),
-            ("monitor_listen", self.monitor_listen != new.monitor_listen),
+            ("monitor.listen", self.monitor_address() != new.monitor_address()),
             ("person_key_file", self.person_key_file != new.person_key_file),
             ("TLS on or off", self.tls_cert_file.is_some() != new.tls_cert_file.is_some()),
+            ("[log]", self.log != new.log),
         ];
-        changes.into_iter().chain(limits).find_map(|(name, has_changed)| has_changed.then_some(name))
-    }
-
-    /// Reads the key of persons. A sandbox needs none.
-    pub(crate) fn person_key(&self) -> Result<PersonKey, BadSettings> {
-        let Some(path) = &self.person_key_file else {
-            return Err(BadSettings::new("upstream needs person_key_file", ""));
-        };
-        secret(path).map(PersonKey::new)
-    }
-
-    /// Reads the keys of the institutions. Each one is there once for each of its secrets.
-    pub(crate) fn members(&self) -> Result<BTreeMap<String, Vec<Member>>, BadSettings> {
-        let is_local = match self.listen.ip() {
-            IpAddr::V4(address) => address.is_loopback(),
-            IpAddr::V6(address) => address.is_loopback(),
-        };
-        if self.institution.is_empty() && !is_local {
-            let text = "a gateway without [institution.CODE] sections accepts everybody, so it listens on 127.0.0.1 only";
-            return Err(BadSettings::new(text, ""));
+        for ((_, old_limit), (name, new_limit)) in self.limits().into_iter().zip(new.limits()) {
+            changes.push((name, old_limit != new_limit));
         }
-        let member = |(code, settings): (&String, &InstitutionSettings)| {
-            let place = format!("institution.{code}");
-            let family = FAMILIES.into_iter().find(|family| family.name() == settings.signature);
-            let signing = match (family, &settings.secret_file) {
-                (Some(family), Some(path)) => {
-                    let id = settings.key.clone().unwrap_or_else(|| code.clone());
-                    Some((family, Key { id, secret: secret(path)? }))
-                }
-                (Some(_), None) => return Err(BadSettings::new("{} needs secret_file", place)),
-                (None, _) if settings.signature != "none" => {
-                    return Err(BadSettings::new("{}.signature is not tif, csb, x-ca or none", place));
-                }
-                (None, _) if !is_local => {
-                    let text = "{}.signature can only be none if the gateway listens on 127.0.0.1";
-                    return Err(BadSettings::new(text, place));
-                }
-                (None, _) => None,
-            };
-            let quirks = Quirks {
-                infcode_as_text: settings.infcode_as_text,
-                charset: if settings.gbk { Charset::Gbk } else { Charset::Utf8 },
-                aid_beside_account: settings.aid_beside_account,
-                stmt_rslt_as_digit: settings.stmt_rslt_as_digit,
-            };
-            let mut members = vec![Member { signing: signing.clone(), quirks }];
-            if let Some(((family, key), path)) = signing.zip(settings.old_secret_file.as_ref()) {
-                members
-                    .push(Member { signing: Some((family, Key { secret: secret(path)?, ..key })), quirks });
-            }
-            Ok((code.clone(), members))
-        };
-        self.institution.iter().map(member).collect()
+        changes.into_iter().find(|(_, has_changed)| *has_changed).map(|(name, _)| name)
     }
+
+    /// Reads the key for persons. A sandbox needs none.
+    pub(crate) fn person_key(&self) -> Result<PersonKey, CliError> {
+        let Some(path) = &self.person_key_file else {
+            return Err(invalid(tr!("upstream needs person_key_file")));
+        };
+        read_secret(path).map(PersonKey::new)
+    }
+
+    /// Reads the keys of the institutions. Each institution is there once for each of its secrets.
+    pub(crate) fn members(&self) -> Result<BTreeMap<String, Vec<Member>>, CliError> {
+        let is_local = self.listen.ip().is_loopback();
+        if self.institution.is_empty() && !is_local {
+            return Err(invalid(tr!(
+                "a gateway without [institution.CODE] sections accepts everybody, so it listens on 127.0.0.1 only"
+            )));
+        }
+        let mut members = BTreeMap::new();
+        for (code, institution) in &self.institution {
+            members.insert(code.clone(), institution.members(code, is_local)?);
+        }
+        Ok(members)
+    }
+}
+
+impl InstitutionSettings {
+    /// Reads the secrets, and returns a member for each. `is_local` is true if the gateway listens on this machine only.
+    fn members(&self, code: &str, is_local: bool) -> Result<Vec<Member>, CliError> {
+        let section = format!("institution.{code}");
+        let quirks = Quirks {
+            infcode_as_text: self.infcode_as_text,
+            charset: if self.gbk { Charset::Gbk } else { Charset::Utf8 },
+            aid_beside_account: self.aid_beside_account,
+            stmt_rslt_as_digit: self.stmt_rslt_as_digit,
+        };
+        if self.signature == "none" {
+            if !is_local {
+                return Err(invalid(tr!(
+                    "{}.signature can only be none if the gateway listens on 127.0.0.1",
+                    section
+                )));
+            }
+            return Ok(vec![Member { signing: None, quirks }]);
+        }
+
+        let Some(family) = FAMILIES.into_iter().find(|family| family.name() == self.signature) else {
+            return Err(invalid(tr!("{}.signature is not tif, csb, x-ca or none", section)));
+        };
+        if self.secret_file.is_none() {
+            return Err(invalid(tr!("{} needs secret_file", section)));
+        }
+        let mut members = Vec::new();
+        for path in self.secret_file.iter().chain(&self.old_secret_file) {
+            let key = Key { id: self.key.as_deref().unwrap_or(code).to_owned(), secret: read_secret(path)? };
+            members.push(Member { signing: Some(Signing { family, key }), quirks });
+        }
+        Ok(members)
+    }
+}
+
+/// The error for settings that cannot be used.
+pub(crate) fn invalid(what: String) -> CliError {
+    CliError::usage(what).next(tr!("docs/gateway-operation.md explains each setting"))
 }
 
 /// Reads a file that the settings name.
-pub(crate) fn read(path: &Path) -> Result<String, BadSettings> {
-    fs::read_to_string(path).map_err(|problem| BadSettings {
-        cause: Some(problem.to_string()),
-        ..BadSettings::new("cannot read {}", path.display())
-    })
+pub(crate) fn read_file(path: &Path) -> Result<String, CliError> {
+    fs::read_to_string(path).map_err(|error| invalid(tr!("cannot read {}", path.display())).because(error))
 }
 
-fn secret(path: &Path) -> Result<String, BadSettings> {
-    let text = read(path)?;
+fn read_secret(path: &Path) -> Result<String, CliError> {
+    let text = read_file(path)?;
     // Windows saves texts with a byte order mark, which is no part of the secret.
     match text.trim_start_matches('\u{feff}').trim() {
-        "" => Err(BadSettings::new("{} is empty", path.display())),
+        "" => Err(invalid(tr!("{} is empty", path.display()))),
         text => Ok(text.to_owned()),
     }
 }
@@ -260,7 +316,7 @@ mod tests {
 
     #[test]
     fn settings_must_fit_each_other() {
-        for (text, problem) in [
+        for (text, error) in [
             ("upstream = 'https://a'", "needs upstream_ca_file"),
             ("upstream = 'http://a'\nupstream_ca_file = 'a'", "with https://"),
             ("upstream = 'a:80'", "must begin"),
@@ -268,10 +324,28 @@ mod tests {
             ("tls_key_file = 'a'", "or neither"),
             ("pass_unlisted = true", "needs upstream"),
             ("max_requests = 0", "max_requests must be"),
+            ("max_request_mib = 0", "max_request_mib must be"),
+            ("max_request_size = '0B'", "max_request_size must be"),
+            ("max_request_mib = 1\nmax_request_size = '1MiB'", "remove max_request_mib"),
+            ("monitor_listen = '127.0.0.1:1'\nmonitor.listen = '127.0.0.1:1'", "remove monitor_listen"),
         ] {
             let found = Settings::parse(text).expect("settings").check().expect_err(text).to_string();
-            assert!(found.contains(problem), "{text}: {found}");
+            assert!(found.contains(error), "{text}: {found}");
         }
+    }
+
+    #[test]
+    fn older_spellings_mean_the_same() {
+        let older = Settings::parse("max_request_mib = 2\nmonitor_listen = '127.0.0.1:1'").expect("settings");
+        let newer = Settings::parse("max_request_size = '2MiB'\n[monitor]\nlisten = '127.0.0.1:1'")
+            .expect("settings");
+        for settings in [&older, &newer] {
+            assert_eq!(settings.max_request_bytes(), 2 << 20);
+            assert_eq!(settings.monitor_address(), "127.0.0.1:1".parse().ok());
+        }
+        assert_eq!(older.needs_restart(&newer), None);
+        let verbose = Settings::parse("log.level = 'debug'").expect("settings");
+        assert_eq!(Settings::default().needs_restart(&verbose), Some("[log]"));
     }
 
     #[test]
@@ -280,19 +354,19 @@ mod tests {
         let path = file.path().to_path_buf();
         for text in ["made-up-key", "\u{feff}made-up-key", "\u{feff}made-up-key\r\n", " made-up-key\n"] {
             fs::write(&path, text).expect("written");
-            assert_eq!(secret(&path).as_deref(), Ok("made-up-key"), "{text:?}");
+            assert_eq!(read_secret(&path).as_deref(), Ok("made-up-key"), "{text:?}");
         }
         for text in ["", "\u{feff}\r\n"] {
             fs::write(&path, text).expect("written");
-            assert!(secret(&path).is_err(), "{text:?}");
+            assert!(read_secret(&path).is_err(), "{text:?}");
         }
     }
 
     #[test]
-    fn strangers_are_heard_on_this_machine_only() {
+    fn unsigned_requests_are_accepted_on_this_machine_only() {
         let members = |text: &str| {
             let settings = Settings::parse(text).expect("settings");
-            settings.members().map(|members| members.len()).map_err(|problem| problem.to_string())
+            settings.members().map(|members| members.len()).map_err(|error| error.to_string())
         };
         assert_eq!(members(""), Ok(0));
         assert!(members("listen = '0.0.0.0:7704'").is_err());

@@ -1,11 +1,13 @@
 //! TLS towards hospitals and towards the platform.
 
-use crate::settings::{BadSettings, read};
+use crate::settings::{invalid, read_file};
 use axum::http::Uri;
 use futures::future::BoxFuture;
 use hyper_util::client::legacy::connect::{Connected, Connection, HttpConnector};
 use hyper_util::rt::TokioIo;
+use language::tr;
 use parking_lot::RwLock;
+use program::CliError;
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
@@ -49,24 +51,24 @@ pub struct Certificate {
 
 impl Certificate {
     /// Reads a chain of certificates, the gateway's own first, and its key.
-    pub fn read(chain_file: &Path, key_file: &Path) -> Result<Certificate, BadSettings> {
+    pub fn read(chain_file: &Path, key_file: &Path) -> Result<Certificate, CliError> {
         let chain = certificates(chain_file)?;
         let (_, own) =
             x509_parser::parse_x509_certificate(&chain[0]).map_err(|_| no_certificate(chain_file))?;
         let expires = own.validity().not_after.timestamp();
-        let key = PrivateKeyDer::from_pem_slice(read(key_file)?.as_bytes())
-            .map_err(|_| BadSettings::new("{} has no key in PEM without a password", key_file.display()))?;
+        let key = PrivateKeyDer::from_pem_slice(read_file(key_file)?.as_bytes())
+            .map_err(|_| invalid(tr!("{} has no key in PEM without a password", key_file.display())))?;
         let config = ServerConfig::builder_with_provider(provider());
         let config = config.with_safe_default_protocol_versions().expect("ring has both versions");
         let config = config.with_no_client_auth().with_single_cert(chain.clone(), key).map_err(|_| {
-            BadSettings::new("{} is not the RSA, ECDSA or Ed25519 key of tls_cert_file", key_file.display())
+            invalid(tr!("{} is not the RSA, ECDSA or Ed25519 key of tls_cert_file", key_file.display()))
         })?;
         Ok(Certificate { acceptor: Arc::new(config).into(), expires })
     }
 }
 
 /// Reads the authorities that may have signed the platform's certificate.
-pub fn authorities(file: &Path) -> Result<TlsConnector, BadSettings> {
+pub fn authorities(file: &Path) -> Result<TlsConnector, CliError> {
     let mut roots = RootCertStore::empty();
     roots.add_parsable_certificates(certificates(file)?);
     if roots.is_empty() {
@@ -78,14 +80,14 @@ pub fn authorities(file: &Path) -> Result<TlsConnector, BadSettings> {
 }
 
 /// The certificates in a file. There is at least one.
-fn certificates(file: &Path) -> Result<Vec<CertificateDer<'static>>, BadSettings> {
-    let text = read(file)?;
+fn certificates(file: &Path) -> Result<Vec<CertificateDer<'static>>, CliError> {
+    let text = read_file(file)?;
     let all: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(text.as_bytes()).collect();
     all.ok().filter(|all| !all.is_empty()).ok_or_else(|| no_certificate(file))
 }
 
-fn no_certificate(file: &Path) -> BadSettings {
-    BadSettings::new("{} has no certificate in PEM", file.display())
+fn no_certificate(file: &Path) -> CliError {
+    invalid(tr!("{} has no certificate in PEM", file.display()))
 }
 
 /// Connects to the platform: with TLS if it has authorities.

@@ -24,7 +24,7 @@ use crate::ledger::LedgerClient;
 use crate::message::{Charset, MoneyTransaction, Quirks, Request};
 use crate::patient_locks::PatientLocks;
 use crate::person::Persons;
-use crate::settings::Member;
+use crate::settings::{Member, Signing};
 use crate::signature::FAMILIES;
 use crate::upstream::{Answer, Upstream};
 use axum::http::HeaderValue;
@@ -81,7 +81,7 @@ impl Exchange<'_> {
         let mut head = self.head.clone();
         let body = charset.write(message.to_string());
         if FAMILIES.iter().any(|family| family.signs_body() && family.key(&head.headers).is_some()) {
-            let Some((family, key)) = self.member.and_then(|member| member.signing.as_ref()) else {
+            let Some(Signing { family, key }) = self.member.and_then(|member| member.signing.as_ref()) else {
                 return Ok(None);
             };
             for (name, value) in family.sign(key, &body, clock::now(), &self.request.msgid) {

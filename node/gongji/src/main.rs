@@ -2,14 +2,15 @@
 
 /// Writes a line to stderr.
 ///
-/// The standard library's macro of this name panics if the reader of stderr has exited, and waits
+/// The standard library's macro of this name panics if the reader of stderr has exited, and blocks
 /// if the reader hangs. Neither may stop a node, or a command that has done its work.
 macro_rules! eprintln {
-    ($($text:tt)*) => { $crate::log::line(&format!($($text)*)) };
+    ($($text:tt)*) => { ::program::log::write_line(&format!($($text)*)) };
 }
 
+// Every module uses `tr!`.
 #[macro_use]
-mod language;
+extern crate language;
 
 mod bench;
 mod book;
@@ -21,7 +22,7 @@ mod files;
 #[cfg(test)]
 mod golden;
 mod json;
-mod log;
+mod log_filter;
 mod person_key;
 mod provinces;
 #[cfg(test)]
@@ -41,6 +42,7 @@ mod version;
 mod yuan;
 
 use cli_error::{CliError, Exit};
+use program::log;
 use std::io;
 use std::panic::{self, AssertUnwindSafe, PanicHookInfo};
 use std::process::ExitCode;
@@ -67,7 +69,7 @@ fn main() -> ExitCode {
     panic::set_hook(Box::new(move |panic| match stdout_error(panic) {
         Some(cause) => _ = STDOUT_ERROR.set(cause),
         None if files::is_workbook_write_panic(panic) => {}
-        None if log::is_on() => log::panicked(panic),
+        None if log::is_initialized() => log::log_panic(panic),
         None => default_hook(panic),
     }));
     // Child processes and temporary directories are removed while the stack unwinds.
@@ -80,17 +82,17 @@ fn main() -> ExitCode {
             None => Exit::Bug.code(),
         },
     };
-    log::finish();
+    log::flush();
     ExitCode::from(code)
 }
 
 /// Reports the error of a command. Returns the exit code.
 fn report(error: &anyhow::Error) -> u8 {
-    if let Some(problem) = error.downcast_ref::<CliError>() {
-        eprintln!("{problem}");
-        return problem.exit;
+    if let Some(error) = error.downcast_ref::<CliError>() {
+        eprintln!("{error}");
+        return error.exit;
     }
-    // Only output fails in this way. Network errors come as a `CliError` that names the place.
+    // Only writing the output fails with a bare I/O error. Network errors come as a `CliError` that names the address.
     if let Some(cause) = error.downcast_ref::<io::Error>()
         && matches!(cause.kind(), io::ErrorKind::BrokenPipe | io::ErrorKind::StorageFull)
     {

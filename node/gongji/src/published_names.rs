@@ -34,14 +34,20 @@ fn commands_and_exit_codes_are_published() {
 /// The keys of a table in the gateway's settings: the error about an unknown one names them.
 fn gateway_keys(table: &str, prefix: &str) -> Vec<String> {
     let text = format!("{table}\nno_such_key = 0");
-    let error = gateway::Settings::parse(&text).expect_err("no such key").to_string();
+    let error = toml::from_str::<gateway::Settings>(&text).expect_err("no such key").to_string();
     let keys = error.split(", expected").nth(1).unwrap_or_else(|| panic!("{error}"));
     keys.split('`').skip(1).step_by(2).map(|key| format!("gateway {prefix}{key}")).collect()
 }
 
 #[test]
 fn settings_are_published() {
-    let mut names = [gateway_keys("", ""), gateway_keys("[institution.CODE]", "institution.CODE.")].concat();
+    let mut names = [
+        gateway_keys("", ""),
+        gateway_keys("[monitor]", "monitor."),
+        gateway_keys("[log]", "log."),
+        gateway_keys("[institution.CODE]", "institution.CODE."),
+    ]
+    .concat();
     for key in KEYS {
         names.push(format!("node {} {}", key.name, key.kind.placeholder()));
         names.push(format!("variable {}", key.variable()));

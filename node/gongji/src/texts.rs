@@ -1,16 +1,16 @@
-//! Tests that every text of the program has its Chinese, and that the catalogue has no other.
+//! Tests that every text of `gongji` and `gongji-bridge` has its Chinese, and that the catalogue has no other.
 
 use crate::cli;
 use crate::config::keys::KEYS;
-use crate::language::relayed::{self, CONNECTION, FAULT, FIELD, NOTE, STATUS};
-use crate::language::{self, PARTS, literals, placeholders};
 use clap::Command;
+use language::relayed::{self, CONNECTION, FAULT, FIELD, NOTE, STATUS};
+use language::{PARTS, literals, placeholders};
 use node::wire::json::POOL;
 use prost_reflect::{Kind, MessageDescriptor};
 use proto::v1::Reason;
 use std::collections::BTreeSet;
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 /// The messages that `query`, `verify`, `reconcile` and `feed` print field by field.
 const RECORDS: &str = "Person Balances Relation Payment Grant Institution Policy PolicyVersion Province Area TariffVersion Calendar \
@@ -21,6 +21,30 @@ const FOREIGN: [&str; 6] = ["clap", "system", "time", "voters", "issue", "values
 /// Programs whose names begin a command. A command stays as it is.
 const PROGRAMS: &str = "gongji systemctl sudo openssl chronyc getent mkdir fuser chmod ping dmesg iostat df ls ss cp cat head ulimit";
 
+fn workspace() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
+}
+
+/// The sources of the crates of the workspace whose manifest passes a test, apart from those of tests.
+fn sources_of_crates(is_wanted: impl Fn(&str) -> bool) -> Vec<String> {
+    let manifest =
+        |folder: &str| fs::read_to_string(workspace().join(folder).join("Cargo.toml")).expect("a manifest");
+    let root: toml::Table = toml::from_str(&manifest("")).expect("TOML");
+    let members =
+        root["workspace"]["members"].as_array().expect("a list").iter().filter_map(toml::Value::as_str);
+    let members = members.filter(|member| !member.starts_with("tests") && is_wanted(&manifest(member)));
+    members.flat_map(|member| sources(&format!("{member}/src"))).collect()
+}
+
+/// The sources of all crates that write texts for people.
+fn translated_sources() -> Vec<String> {
+    sources_of_crates(uses_language)
+}
+
+fn uses_language(manifest: &str) -> bool {
+    manifest.contains("\nlanguage = ")
+}
+
 /// All Rust files of a folder of the workspace, without their tests.
 fn sources(folder: &str) -> Vec<String> {
     sources_without(folder, &["tests", "texts"])
@@ -28,7 +52,7 @@ fn sources(folder: &str) -> Vec<String> {
 
 /// All Rust files of a folder, without the files and folders that have one of these names.
 fn sources_without(folder: &str, names: &[&str]) -> Vec<String> {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
+    let root = workspace();
     let mut texts = Vec::new();
     let mut folders = vec![root.join(folder)];
     while let Some(folder) = folders.pop() {
@@ -89,19 +113,22 @@ fn values(call: &str) -> Vec<&str> {
     found.into_iter().skip(1).filter(|value| !value.is_empty()).collect()
 }
 
-/// The templates in `tr!` of the whole program. Each must have its values, in its order.
-fn marked() -> BTreeSet<String> {
+/// The templates in all calls of `tr!` and `message!`. Each must have its values, in its order.
+fn templates() -> BTreeSet<String> {
     let mut found = BTreeSet::new();
-    for text in sources("node/gongji/src") {
-        let marks = text.match_indices("tr!(").filter(|(at, _)| !text[..*at].ends_with(char::is_alphabetic));
-        for call in marks.map(|(at, mark)| &text[at + mark.len()..]) {
+    for text in translated_sources() {
+        let marks = text.match_indices("tr!(").chain(text.match_indices("message!("));
+        let marks = marks.filter(|(offset, _)| !text[..*offset].ends_with(char::is_alphabetic));
+        for call in marks.map(|(offset, mark)| &text[offset + mark.len()..]) {
             let Some(template) = string(call) else { continue };
-            let (names, forms): (Vec<&str>, Vec<&str>) = placeholders(&template).unzip();
+            let names: Vec<&str> = placeholders(&template).map(|placeholder| placeholder.name).collect();
             let values = values(call);
             let is_in_place = |(name, value): (&&str, &&str)| name == value || !names.contains(value);
             let fit = names.len() == values.len() && names.iter().zip(&values).all(is_in_place);
             assert!(fit, "{template:?} needs one value for each pair of braces, in their order: {values:?}");
-            assert!(forms.iter().all(|form| ["", "?", ".1"].contains(form)), "{template:?}: no such form");
+            let has_known_formats =
+                placeholders(&template).all(|placeholder| ["", "?", ".1"].contains(&placeholder.format));
+            assert!(has_known_formats, "{template:?}: no such format");
             found.insert(template);
         }
     }
@@ -111,7 +138,7 @@ fn marked() -> BTreeSet<String> {
 /// The headings of tables, which are arrays of strings.
 fn headings() -> BTreeSet<String> {
     let mut found = BTreeSet::new();
-    for text in sources("node/gongji/src/cli") {
+    for text in translated_sources() {
         for mark in ["show::table(&[", "heads = [", "AMOUNTS: [&str; 4] = ["] {
             for list in text.split(mark).skip(1).filter_map(|rest| rest.split(']').next()) {
                 found.extend(
@@ -170,7 +197,7 @@ fn bare(text: &str) -> String {
 
 #[test]
 fn every_text_has_its_chinese_and_the_catalogue_has_no_other() {
-    let mut wanted = marked();
+    let mut wanted = templates();
     help(&cli::command(), &mut wanted);
     wanted.extend(KEYS.iter().map(|key| key.help.to_owned()));
     wanted.extend(headings());
@@ -184,26 +211,13 @@ fn every_text_has_its_chinese_and_the_catalogue_has_no_other() {
         .collect();
     assert!(
         missing.is_empty(),
-        "language/zh.toml lacks these, and the protos those that are names of fields:\n{}",
+        "language/src/zh.toml lacks these, and the protos those that are names of fields:\n{}",
         missing.join("\n")
     );
 
     // Texts of libraries are found in the source, too.
-    let libraries = [
-        "client/src",
-        "gateway/src",
-        "node/src",
-        "node/platform/src",
-        "node/state/src",
-        "node/wire/src",
-        "node/ledger/src",
-        "node/tables/src",
-        "node/testbed/src",
-        "node/gongji/src",
-    ];
-    let libraries: BTreeSet<String> = libraries
+    let libraries: BTreeSet<String> = sources_of_crates(|_| true)
         .into_iter()
-        .flat_map(sources)
         .flat_map(|text| {
             let strings = text.match_indices('"').filter_map(|(at, _)| string(&text[at..]));
             strings.flat_map(|text| text.split("; next: ").map(bare).collect::<Vec<_>>()).collect::<Vec<_>>()
@@ -212,7 +226,7 @@ fn every_text_has_its_chinese_and_the_catalogue_has_no_other() {
     let ours = PARTS.iter().filter(|(part, _)| !FOREIGN.contains(&part.as_str()));
     let mut unused: Vec<String> = ours.flat_map(|(_, texts)| texts.keys().cloned()).collect();
     unused.retain(|english| !wanted.contains(english) && !libraries.contains(&bare(english)));
-    assert!(unused.is_empty(), "language/zh.toml has texts that nobody says:\n{}", unused.join("\n"));
+    assert!(unused.is_empty(), "language/src/zh.toml has texts that nobody says:\n{}", unused.join("\n"));
 }
 
 /// Fills the values of a template in, as the program might.
@@ -268,12 +282,13 @@ fn terms(handbook: &str) -> Vec<(&str, Vec<&str>)> {
 
 #[test]
 fn one_thing_has_one_word() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
+    let root = workspace();
     let read = |path: &Path| fs::read_to_string(root.join(path)).expect("a text");
     let handbook = read(Path::new("docs/zh/README.md"));
     let (_, list) = handbook.split_once("## 用语").expect("the list of terms");
     let mut texts = vec![read(Path::new("README.zh.md"))];
-    let folders = "docs docs/zh proto/gongji/v1 node/console node/src/console node/gongji/src/demo/page node/gongji/src/language";
+    let folders =
+        "docs docs/zh proto/gongji/v1 node/console node/src/console node/gongji/src/demo/page language/src";
     for folder in folders.split(' ') {
         let files =
             fs::read_dir(root.join(folder)).expect("a folder").map(|file| file.expect("a file").path());
@@ -282,7 +297,10 @@ fn one_thing_has_one_word() {
         texts.extend(files.map(|file| read(&file).replace(list, "")));
     }
     // Headings in files of others are read, not written.
-    texts.extend(sources("node/gongji/src").iter().map(|text| match text.split_once("pub const HEADINGS") {
+    // The answers of the gateway have the words of the national interface.
+    let sources =
+        sources_of_crates(|manifest| uses_language(manifest) && !manifest.contains("name = \"gateway\""));
+    texts.extend(sources.iter().map(|text| match text.split_once("pub const HEADINGS") {
         Some((before, rest)) => format!("{before}{}", rest.split_once("\n];").expect("their end").1),
         None => text.clone(),
     }));
@@ -312,7 +330,7 @@ fn every_error_can_be_said_in_chinese() {
         "MarkState::Refused(",
     ];
     let mut english = BTreeSet::new();
-    for text in sources("node/gongji/src") {
+    for text in translated_sources() {
         let behind = marks.iter().flat_map(|mark| text.split(mark).skip(1));
         let behind = behind.map(|rest| rest.trim_start().strip_prefix("format!(").unwrap_or(rest));
         english.extend(behind.filter_map(string).map(|text| filled(&text)).filter(|text| is_english(text)));
@@ -321,7 +339,7 @@ fn every_error_can_be_said_in_chinese() {
 }
 
 #[test]
-fn every_problem_of_a_field_or_a_setting_can_be_said_in_chinese() {
+fn every_problem_of_a_field_can_be_said_in_chinese() {
     // The problem of a field goes on where its name ends.
     let verbs = ["is ", "has ", "does ", "looks ", "must ", "names ", "needs "];
     let mut problems = BTreeSet::new();
@@ -329,17 +347,13 @@ fn every_problem_of_a_field_or_a_setting_can_be_said_in_chinese() {
         let strings = text.match_indices('"').filter_map(|(at, _)| string(&text[at..]));
         problems.extend(strings.filter(|text| verbs.iter().any(|verb| text.starts_with(verb))));
     }
-    for text in sources("gateway/src") {
-        let behind = text.split("BadSettings::new(").skip(1);
-        problems.extend(behind.filter_map(string).filter(|text| text != "{}"));
-    }
     assert!(problems.len() > 30, "{problems:?}");
     problems.retain(|text| {
         language::in_chinese(|| {
             language::chinese(text).is_none() && !FIELD.translate(&filled(text)).contains(is_chinese)
         })
     });
-    assert!(problems.is_empty(), "language/zh.toml lacks these: {problems:#?}");
+    assert!(problems.is_empty(), "language/src/zh.toml lacks these: {problems:#?}");
 }
 
 #[test]
@@ -354,7 +368,7 @@ fn every_message_of_a_node_can_be_said_in_chinese() {
     }
     assert!(messages.len() > 15, "{messages:?}");
     messages.retain(|text| language::in_chinese(|| STATUS.within(text)).is_none());
-    assert!(messages.is_empty(), "the part [message] of language/zh.toml lacks these: {messages:#?}");
+    assert!(messages.is_empty(), "the part [message] of language/src/zh.toml lacks these: {messages:#?}");
 }
 
 #[test]
@@ -363,14 +377,14 @@ fn chinese_has_the_values_of_its_english() {
     for (english, chinese) in PARTS.values().flatten() {
         assert!(seen.insert(english), "{english:?} stands twice");
         let names = |text| {
-            let mut names: Vec<&str> = placeholders(text).map(|(name, _)| name).collect();
+            let mut names: Vec<&str> = placeholders(text).map(|placeholder| placeholder.name).collect();
             names.sort_unstable();
             names
         };
         // A single brace is a letter of a fixed text.
         assert!(!english.contains('{') || names(english) == names(chinese), "{english:?}: {chinese:?}");
         assert!(!chinese.is_empty(), "{english:?}");
-        let mut parts = placeholders(chinese).flat_map(|(_, source)| source.split_whitespace());
+        let mut parts = placeholders(chinese).flat_map(|placeholder| placeholder.format.split_whitespace());
         assert!(parts.all(|part| PARTS.contains_key(part)), "{chinese:?}: no such part of the catalogue");
     }
 }

@@ -6,7 +6,7 @@ mod report;
 mod run;
 mod schedule;
 
-use crate::cli_error::{CliError, Exit};
+use crate::cli_error::{CliError, Exit, from_testbed};
 use crate::language::is_chinese;
 use crate::provinces::{PROVINCES, Province};
 use crate::remote::connect::{Nodes, connect, host_and_port, status_error};
@@ -181,8 +181,8 @@ async fn measure(args: BenchArgs) -> Result<Exit> {
         seed,
     };
     let started = Instant::now();
-    register(&client, None, &plan.areas).await.map_err(CliError::from)?;
-    let families = create_families(&client, None, &plan).await.map_err(CliError::from)?;
+    register(&client, None, &plan.areas).await.map_err(from_testbed)?;
+    let families = create_families(&client, None, &plan).await.map_err(from_testbed)?;
     let text = tr!(
         "{} couples enrolled, credited and bound: {} transactions in {:.1} s",
         plan.families,
@@ -230,15 +230,15 @@ async fn measure(args: BenchArgs) -> Result<Exit> {
 
 /// Starts a cluster. With a delay, its nodes reach one another through relays.
 async fn start(settings: Settings, delay: Option<Duration>, relays: &mut Relays) -> Result<Cluster> {
-    let mut cluster = Cluster::create(settings).map_err(CliError::from)?;
-    cluster.start_all().await.map_err(CliError::from)?;
+    let mut cluster = Cluster::create(settings).map_err(from_testbed)?;
+    cluster.start_all().await.map_err(from_testbed)?;
     if let Some(delay) = delay {
         for node in &mut cluster.nodes {
             let relay = relays.listen_for(node.peers.parse()?, delay).await?;
             node.proxy_addresses = Some((relay.to_string(), node.clients.clone()));
         }
     }
-    cluster.form().await.map_err(CliError::from)?;
+    cluster.form().await.map_err(from_testbed)?;
     Ok(cluster)
 }
 

@@ -1,7 +1,7 @@
 //! `gongji audit`: checks all sums of the ledger, in a running or a stopped node.
 
 use super::block_on;
-use crate::cli_error::{CliError, Exit};
+use crate::cli_error::{CliError, Exit, from_fault};
 use crate::files::other_owner;
 use crate::remote::audit::{audit_running, render};
 use crate::remote::connect::Nodes;
@@ -55,9 +55,9 @@ fn audit_stopped(dir: &Path, bar: &ProgressBar) -> Result<v1::AuditReport, CliEr
     result.map_err(|result| match result {
         AuditError::Fault(fault @ Fault::InUse { .. }) => CliError {
             next: tr!("gongji audit --addr 127.0.0.1:7701 for the node that runs there, or stop it first"),
-            ..fault.into()
+            ..from_fault(fault)
         },
-        AuditError::Fault(fault) => fault.into(),
+        AuditError::Fault(fault) => from_fault(fault),
         // Nothing can stop this audit.
         AuditError::Stopped => CliError::new(Exit::Bug, result.to_string()),
     })

@@ -7,7 +7,7 @@ mod nodes;
 use super::block_on;
 use super::export::file::Target;
 use super::export::line::format_stamp;
-use crate::cli_error::{CliError, Exit};
+use crate::cli_error::{CliError, Exit, from_fault};
 use crate::files::{folder_of, with_suffix};
 use crate::provinces;
 use crate::remote::audit;
@@ -105,7 +105,7 @@ impl Choice {
         let in_folder = self.from.is_dir();
         let mut folder = BackupFolder::default();
         for place in self.log.iter().chain(in_folder.then_some(&self.from)) {
-            let read = BackupFolder::read(place)?;
+            let read = BackupFolder::read(place).map_err(from_fault)?;
             folder.backups.extend(read.backups);
             folder.archives.extend(read.archives);
             folder.damaged.extend(read.damaged);
@@ -119,7 +119,11 @@ impl Choice {
             }
             folder.plan_restore(self.until)
         } else {
-            folder.plan_from_backup(&self.from, &backup::backup_head(&self.from)?, self.until)
+            folder.plan_from_backup(
+                &self.from,
+                &backup::backup_head(&self.from).map_err(from_fault)?,
+                self.until,
+            )
         };
         let Some(source) = source else {
             let until = self.until.unwrap_or_default();
@@ -196,7 +200,7 @@ async fn save(nodes: &Nodes, out: &Path, changes: bool) -> Result<Exit, CliError
 /// The file and the log index of the newest whole backup of a node's cluster in a folder.
 async fn newest_whole(node: &Connection, folder: &Path) -> Result<Option<(PathBuf, u64)>, CliError> {
     let cluster = server_info(node, "backup").await?.cluster;
-    let mut backups = BackupFolder::list(folder)?.backups.into_iter();
+    let mut backups = BackupFolder::list(folder).map_err(from_fault)?.backups.into_iter();
     let newest = backups.rfind(|(_, head)| head.cluster == cluster && head.base.is_none());
     Ok(newest.map(|(path, head)| (path, head.index)))
 }
@@ -216,7 +220,7 @@ async fn save_changes(
             if let Err(damage) = backup::verify_backup(base) {
                 let whole = save_from(node, target, None).await?;
                 if whole.0 != base {
-                    quarantine(base, &damage.into())?;
+                    quarantine(base, &from_fault(damage))?;
                 }
                 return Ok(whole);
             }
@@ -287,9 +291,9 @@ async fn save_from(
     file.part.sync()?;
     bar.finish_and_clear();
     // The backup only counts after it was read back. Changes are read together with their whole backup.
-    let head = backup::verify_backup(&file.part.path)?;
+    let head = backup::verify_backup(&file.part.path).map_err(from_fault)?;
     if let Some(damage) = damage {
-        quarantine(&path, &damage.into())?;
+        quarantine(&path, &from_fault(damage))?;
     }
     file.part.rename(&path)?;
     Ok((path, head, true))
@@ -297,7 +301,7 @@ async fn save_from(
 
 fn inspect(from: &Path, output: Output) -> Result<Exit, CliError> {
     if !from.is_dir() {
-        let head = backup::backup_head(from)?;
+        let head = backup::backup_head(from).map_err(from_fault)?;
         match output {
             Output::Json => show::line(json!(head)),
             Output::Table => {
@@ -307,7 +311,7 @@ fn inspect(from: &Path, output: Output) -> Result<Exit, CliError> {
         }
         return Ok(Exit::Done);
     }
-    let folder = BackupFolder::read(from)?;
+    let folder = BackupFolder::read(from).map_err(from_fault)?;
     folder.damaged.iter().for_each(show::warning);
     for (path, head) in &folder.backups {
         let last_index = folder.plan_from_backup(path, head, None).map_or(head.index, |source| source.until);
@@ -336,7 +340,7 @@ fn verify(choice: &Choice, scratch: Option<PathBuf>) -> Result<Exit, CliError> {
     let parents = scratch.map_or_else(|| scratch_parents(&source.path), |place| vec![place]);
     let scratch = TempDir::new("gongji-verify", &parents)
         .map_err(|error| error.next(tr!("--scratch with a folder on a disk")))?;
-    let state = rebuild(&source, scratch.path())?;
+    let state = rebuild(&source, scratch.path()).map_err(from_fault)?;
     let report = node::offline::audit::audit(&state, source.backup.node, &AuditProgress::default());
     state.close();
     let report = report.map_err(|ended| CliError::new(Exit::InputOutput, ended.to_string()).next("df -h"))?;

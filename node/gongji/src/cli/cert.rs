@@ -1,6 +1,6 @@
 //! `gongji cert`: issues, revokes and shows certificates.
 
-use crate::cli_error::{CliError, Exit};
+use crate::cli_error::{CliError, Exit, from_issue};
 use crate::files;
 use crate::language::relayed::CONNECTION;
 use crate::remote::connect::unusable_certificates;
@@ -83,9 +83,10 @@ pub fn run(command: CertCommand) -> Result<Exit, CliError> {
         CertCommand::Ca { out, ledger } => ca(&out, &ledger)?,
         CertCommand::Request { name, out } => request(&name, &out.unwrap_or_else(Keyring::usual_folder))?,
         CertCommand::Sign { request, names, ca, days, hosts } => {
-            let authority = Authority::open(&ca)?;
-            let key = issue::read_request_key(&request)?;
-            let certificate = authority.issue(&names, &hosts, &key, from_now(days * DAY))?;
+            let authority = Authority::open(&ca).map_err(from_issue)?;
+            let key = issue::read_request_key(&request).map_err(from_issue)?;
+            let certificate =
+                authority.issue(&names, &hosts, &key, from_now(days * DAY)).map_err(from_issue)?;
             let path = request.with_extension("crt");
             files::write(&path, &certificate)?;
             show::line(path.display());
@@ -96,13 +97,15 @@ pub fn run(command: CertCommand) -> Result<Exit, CliError> {
         }
         CertCommand::Revoke { name, serial, ca } => revoke(&name, serial.as_deref(), &ca)?,
         CertCommand::Show { folder } => return show_folder(&folder.unwrap_or_else(Keyring::usual_folder)),
-        CertCommand::Local { folder, nodes } => issue::for_this_machine(&folder, &nodes, &[])?,
+        CertCommand::Local { folder, nodes } => {
+            issue::for_this_machine(&folder, &nodes, &[]).map_err(from_issue)?
+        }
     }
     Ok(Exit::Done)
 }
 
 fn ca(out: &Path, ledger: &str) -> Result<(), CliError> {
-    let authority = Authority::create(out, ledger, from_now(AUTHORITY_DAYS * DAY))?;
+    let authority = Authority::create(out, ledger, from_now(AUTHORITY_DAYS * DAY)).map_err(from_issue)?;
     let folder = out.display();
     show::line(tr!(
         "{folder}/ca.crt is the authority of the ledger {:?}: copy it to every node and client",
@@ -125,7 +128,7 @@ fn request(name: &Name, folder: &Path) -> Result<(), CliError> {
     let file = file_stem(name);
     let fingerprint = issue::request(folder, &file, name).map_err(|why| {
         let key = folder.join(format!("{file}.key"));
-        let error = CliError::from(why);
+        let error = from_issue(why);
         let next =
             tr!("to renew, sign {file}.csr again; for a new key, move {} away first", file, key.display());
         if key.exists() { error.next(next) } else { error }
@@ -138,7 +141,7 @@ fn request(name: &Name, folder: &Path) -> Result<(), CliError> {
 }
 
 fn revoke(name: &Name, serial: Option<&str>, ca: &Path) -> Result<(), CliError> {
-    let count = Authority::open(ca)?.revoke(name, serial)?;
+    let count = Authority::open(ca).map_err(from_issue)?.revoke(name, serial).map_err(from_issue)?;
     let folder = ca.display();
     if count == 0 {
         let message = tr!("{} has issued no certificate for {} that is still valid", folder, name);

@@ -28,7 +28,7 @@ pub fn run(command: ConfigCommand) -> Result<Exit> {
     match command {
         ConfigCommand::Check { file } => {
             let config = Config::gather(&[], |_| None, Some(&file))?;
-            if ["node", "province"].iter().all(|name| config.get(name).is_none()) {
+            if !config.has_id() {
                 let next = tr!("province = 32, or your own code, in {}", file.display());
                 return Err(CliError::usage(tr!("the node has no id: give its province")).next(next).into());
             }

@@ -4,7 +4,7 @@
 use super::backup::Choice;
 use super::cluster::member;
 use super::export::line::format_stamp;
-use crate::cli_error::{CliError, Exit};
+use crate::cli_error::{CliError, Exit, from_fault};
 use crate::files::other_owner;
 use crate::show;
 use node::offline::backup::{Founder, NewCluster, RecoveryReport, restore};
@@ -54,7 +54,7 @@ pub fn run(args: &RestoreArgs) -> Result<Exit, CliError> {
     bar.enable_steady_tick(Duration::from_millis(200));
     let founded = restore(&source, &args.first.founder());
     bar.finish_and_clear();
-    let founded = founded?;
+    let founded = founded.map_err(from_fault)?;
     show::line(tr!(
         "restored the ledger of cluster {} up to log index {}",
         source.backup.cluster,
@@ -67,7 +67,8 @@ pub fn run(args: &RestoreArgs) -> Result<Exit, CliError> {
 pub fn recover(args: &Recover) -> Result<Exit, CliError> {
     check_owner(&args.first.data_dir)?;
     let founder = args.first.founder();
-    let (remains, founded) = node::offline::backup::recover(&args.from, &founder, !args.accept_loss)?;
+    let (remains, founded) =
+        node::offline::backup::recover(&args.from, &founder, !args.accept_loss).map_err(from_fault)?;
     show::line(describe_remains(&remains));
     let Some(founded) = founded else {
         let message = tr!("nothing was done: the loss was not accepted");

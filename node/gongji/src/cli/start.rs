@@ -4,22 +4,23 @@ mod restart;
 
 use super::cluster;
 use super::runtime::block_on_node;
-use crate::cli_error::{CliError, Exit};
+use crate::cli_error::{CliError, Exit, from_fault};
 use crate::config::keys::{KEYS, Key};
-use crate::config::{Config, memory, misspelt_variables, render};
-use crate::language::chinese;
-use crate::log;
+use crate::config::{Config, IDS_PER_PROVINCE, Misspelling, memory, misspelt_variables, render};
+use crate::log_filter;
 use crate::provinces;
 use crate::remote::connect::unusable_certificates;
 use crate::show;
 use anyhow::Result;
 use clap::{Arg, ArgMatches, Command};
 use client::Keyring;
+use language::chinese;
 use node::console::ConsoleSettings;
 use node::offline::data_dir::Expected;
 use node::platform::clock::Clock;
 use node::raft::Member;
 use node::{Node, Settings};
+use program::log;
 use restart::Restart;
 use rustix::fs::Mode;
 use rustix::process::umask;
@@ -31,8 +32,13 @@ use std::time::Duration;
 use tokio::io::AsyncReadExt;
 use tokio::signal::unix::{SignalKind, signal};
 
-/// The longest wait for the cluster. A node must also start while the others are down.
+/// The timeout for catching up with the cluster before systemd hears of the start. A node must also start while the
+/// others are down.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(60);
+/// The interval at which the file of `--clock-ahead` is read.
+const CLOCK_OFFSET_POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// The bit of SIGHUP in the kernel's masks of signals.
+const SIGHUP_BIT: u64 = 1;
 
 #[derive(Debug, clap::Args)]
 pub struct StartArgs {
@@ -86,11 +92,13 @@ fn help(key: &Key) -> String {
 
 impl clap::FromArgMatches for Flags {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Flags, clap::Error> {
-        let given = KEYS
-            .iter()
-            .zip(FLAGS.iter())
-            .filter_map(|(key, flag)| matches.get_one::<String>(flag).map(|text| (key.name, text.clone())));
-        Ok(Flags(given.collect()))
+        let mut flags = Vec::new();
+        for (key, flag) in KEYS.iter().zip(FLAGS.iter()) {
+            if let Some(text) = matches.get_one::<String>(flag) {
+                flags.push((key.name, text.clone()));
+            }
+        }
+        Ok(Flags(flags))
     }
 
     fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
@@ -116,9 +124,8 @@ impl clap::Args for Flags {
 impl StartArgs {
     /// Combines the flags with the other sources of settings.
     pub fn gather(&self) -> Result<Config, CliError> {
-        for (name, right) in
-            misspelt_variables(std::env::vars_os().filter_map(|(name, _)| name.into_string().ok()))
-        {
+        let variables = std::env::vars_os().filter_map(|(name, _)| name.into_string().ok());
+        for Misspelling { name, right } in misspelt_variables(variables) {
             show::warning(tr!("{name} is not a setting and is ignored; did you mean {right}?", name, right));
         }
         Config::gather(&self.flags.0, |name| std::env::var(name).ok(), self.config.as_deref())
@@ -129,8 +136,9 @@ pub fn run(args: StartArgs) -> Result<Exit> {
     // Only the node's user may read its files.
     umask(Mode::RWXG | Mode::RWXO);
     // The log starts first, so that the reader of stderr can never block the node.
-    log::start();
+    log::start_with_observer(node::health::process::record_log);
     let config = args.gather()?;
+
     let expected = match (args.copied, args.new) {
         (true, _) => Expected::Copied,
         (false, true) => Expected::New,
@@ -145,10 +153,8 @@ pub fn run(args: StartArgs) -> Result<Exit> {
     let keyring = if args.insecure { None } else { Some(keyring(&config)?) };
     let console = ConsoleSettings { files: args.console_files, drill: args.drill, ..settings.console };
     let settings = Settings { expected, moved: moved.collect(), keyring, console, ..settings };
-    log::to_stderr(config.text("log.level"), config.text("log.format") == "json").map_err(|problem| {
-        CliError::usage(tr!("log.level = {}: {problem}", config.text("log.level"), problem))
-            .next("--log-level info")
-    })?;
+
+    log::init(log_filter::parse(config.text("log.level"))?, config.log_format());
     node::health::process::record_settings(render(&config, true));
     let version = env!("CARGO_PKG_VERSION");
     let rule_level = ledger::rules::ActivateRules::KNOWN;
@@ -182,9 +188,9 @@ pub fn settings(config: &Config) -> Result<Settings, CliError> {
         },
         state: node::state::StateSettings {
             store_cache_bytes: config.size("state.store_cache"),
-            memory_bytes: config.get("state.memory").map(|_| addressable(config.size("state.memory"))),
+            memory_bytes: config.optional_size("state.memory").map(addressable),
             checkpoint_transactions: config.count("state.checkpoint_transactions"),
-            journal_keep_bytes: config.get("state.journal_keep").map(|_| config.size("state.journal_keep")),
+            journal_keep_bytes: config.optional_size("state.journal_keep"),
             snapshots_kept: addressable(config.count("state.snapshots_kept")),
             scrub_interval: config.duration("state.scrub"),
             ..node::state::StateSettings::default()
@@ -195,38 +201,37 @@ pub fn settings(config: &Config) -> Result<Settings, CliError> {
         moved: Vec::new(),
         keyring: None,
         commit: crate::version::COMMIT,
-        seals_from: config.get("seals.from").map(|_| config.count("seals.from")),
+        seals_from: config.optional_count("seals.from"),
     })
 }
 
-/// The node's certificates.
+/// Reads the node's certificates.
 fn keyring(config: &Config) -> Result<Keyring, CliError> {
-    Keyring::open(config.text("certs")).map_err(|error| {
-        let problem = unusable_certificates(&error).because(tr!(
+    let folder = Path::new(config.text("certs"));
+    Keyring::open(folder).map_err(|cause| {
+        let error = unusable_certificates(&cause).because(tr!(
             "every connection needs certificates, so that only members of the ledger can connect"
         ));
-        let has_certificate = Path::new(config.text("certs")).join("node.crt").exists();
-        let node = config.node().unwrap_or_default();
-        match has_certificate {
-            true => problem,
-            false => problem
-                .next(tr!("gongji cert request node/{node}; or --insecure, for tests on this machine", node)),
+        if folder.join("node.crt").exists() {
+            return error;
         }
+        let node = config.node().unwrap_or_default();
+        error.next(tr!("gongji cert request node/{node}; or --insecure, for tests on this machine", node))
     })
 }
 
-/// A number of things in memory. If this machine cannot address so many, the largest possible number.
+/// Converts a size or a count to `usize`, and saturates if this machine cannot address so much.
 fn addressable(number: u64) -> usize {
     usize::try_from(number).unwrap_or(usize::MAX)
 }
 
-/// Runs the node until it is told to stop, or until it fails.
+/// Runs the node until a signal stops it, or until it fails.
 async fn serve(
     mut settings: Settings,
     stop_with_stdin: bool,
     clock_offset_file: Option<PathBuf>,
 ) -> Result<Exit> {
-    let again = Restart::of_this_process(&mut settings);
+    let restart = Restart::of_this_process(&mut settings);
     if let Some(file) = clock_offset_file {
         tokio::spawn(follow_clock_offset(settings.clock.clone(), file));
     }
@@ -242,19 +247,21 @@ async fn serve(
             Some(_) = async { hang_up.as_mut()?.recv().await } => "SIGHUP",
         }
     });
+
     let data_dir = settings.data_dir.clone();
     let insecure = if settings.keyring.is_none() { " INSECURE" } else { "" };
     let node = tokio::select! {
         biased;
-        started = Node::start(settings) => started.map_err(|fault| CliError::from(again.restart(fault, None)))?,
+        started = Node::start(settings) => started.map_err(|fault| from_fault(restart.try_after(fault, None)))?,
         why = &mut signalled => {
-            // Building indexes can take hours. Like after a crash, the next start does again what is unfinished.
+            // Building indexes can take hours. As after a crash, the next start repeats the unfinished work.
             tracing::info!(why, "stopped before the node was ready");
             return Ok(Exit::Done);
         }
     };
-    again.report(&node);
-    let province = provinces::province(node.id() / 1_000_000).map_or("", |province| province.zh);
+    restart.report(&node);
+
+    let province = provinces::province(node.id() / IDS_PER_PROVINCE).map_or("", |province| province.zh);
     // This line tells people and scripts that the node listens.
     let ready = format!(
         "ready node={} province={province} peers={} clients={} console={} data={}{insecure}",
@@ -275,7 +282,7 @@ async fn serve(
             // The node must write nothing more, because its data may be wrong.
             let addresses = [node.peer_address(), node.api_address(), node.console_address()];
             node.kill().await;
-            return Err(CliError::from(again.restart(fault, Some(addresses))).into());
+            return Err(from_fault(restart.try_after(fault, Some(addresses))).into());
         }
     };
     tracing::info!(why, "stopping");
@@ -298,18 +305,20 @@ async fn report_start(node: &Node) -> std::convert::Infallible {
 fn ignores_hang_up() -> bool {
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
     let ignored = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
-    ignored.and_then(|mask| u64::from_str_radix(mask.trim(), 16).ok()).is_some_and(|mask| mask & 1 == 1)
+    ignored
+        .and_then(|mask| u64::from_str_radix(mask.trim(), 16).ok())
+        .is_some_and(|mask| mask & SIGHUP_BIT != 0)
 }
 
-/// Follows a file with the clock's lead.
+/// Keeps the clock's offset at the number of milliseconds in a file.
 async fn follow_clock_offset(clock: Clock, file: PathBuf) {
     loop {
-        if let Some(ms) =
-            tokio::fs::read_to_string(&file).await.ok().and_then(|text| text.trim().parse().ok())
+        if let Ok(text) = tokio::fs::read_to_string(&file).await
+            && let Ok(ms) = text.trim().parse()
         {
             clock.set_offset_ms(ms);
         }
-        tokio::time::sleep(Duration::from_millis(50)).await;
+        tokio::time::sleep(CLOCK_OFFSET_POLL_INTERVAL).await;
     }
 }
 
@@ -327,8 +336,8 @@ mod tests {
     fn the_defaults_of_the_table_are_those_of_the_node() {
         let flags = [("province", "32".to_owned()), ("data_dir", "/d".to_owned())];
         let config = Config::gather(&flags, |_| None, None).expect("good settings");
-        let ours = settings(&config).expect("good settings");
-        assert_eq!((ours.node, ours.listen_api.as_str()), (32_000_001, "0.0.0.0:7701"));
-        assert_eq!(format!("{:?}", ours.state), format!("{:?}", node::state::StateSettings::default()));
+        let settings = settings(&config).expect("good settings");
+        assert_eq!((settings.node, settings.listen_api.as_str()), (32_000_001, "0.0.0.0:7701"));
+        assert_eq!(format!("{:?}", settings.state), format!("{:?}", node::state::StateSettings::default()));
     }
 }

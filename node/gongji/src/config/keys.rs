@@ -4,8 +4,6 @@
 /// The format of a setting's value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ValueKind {
-    /// Any text.
-    Text,
     /// A path in the file system.
     Path,
     /// `host:port`.
@@ -16,6 +14,8 @@ pub enum ValueKind {
     Duration,
     /// A size such as `64MiB`.
     Size,
+    /// A level of the log, or levels by module.
+    LogFilter,
     /// One of several words.
     Choice(&'static [&'static str]),
 }
@@ -24,7 +24,7 @@ impl ValueKind {
     /// The placeholder for the value in `--help`.
     pub fn placeholder(self) -> &'static str {
         match self {
-            ValueKind::Text => "TEXT",
+            ValueKind::LogFilter => "TEXT",
             ValueKind::Path => "PATH",
             ValueKind::Address => "HOST:PORT",
             ValueKind::Count => "N",
@@ -82,6 +82,8 @@ pub const KEYS: &[Key] = keys! {
     "listen.api": ValueKind::Address, Some("0.0.0.0:7701");
     /// Address for browsers and monitoring; port 0 takes a free port
     "listen.console": ValueKind::Address, Some("127.0.0.1:7703");
+    /// The same as listen.console, under the name that the gateway and the bridge have for it
+    "monitor.listen": ValueKind::Address, None;
     /// Folder with the node's certificate and the authorities that it trusts; see `gongji cert`
     "certs": ValueKind::Path, Some("/etc/gongji/certs");
     /// Log index from which on every transaction must be signed by its sender; not needed if not set
@@ -112,7 +114,7 @@ pub const KEYS: &[Key] = keys! {
     /// Time in which the node reads all its files once, to find and mend damage
     "state.scrub": ValueKind::Duration, Some("7d");
     /// Log level: error, warn, info, debug, trace; or per module: info,node::raft=debug,openraft=info
-    "log.level": ValueKind::Text, Some("info");
+    "log.level": ValueKind::LogFilter, Some("info");
     /// Format of the log lines on stderr
     "log.format": ValueKind::Choice(&["text", "json"]), Some("text");
 };

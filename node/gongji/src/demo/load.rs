@@ -1,7 +1,7 @@
 //! Many people pay at once, and the leader is killed in the middle. Later, some of them go on paying.
 
 use super::narrator::{Narrator, Progress};
-use crate::cli_error::{CliError, Exit};
+use crate::cli_error::{CliError, Exit, from_testbed};
 use crate::provinces::node_label;
 use client::v1::Transaction;
 use client::{Client, Outcome, Prepared, Reason, Submitter};
@@ -55,18 +55,22 @@ pub async fn run(
     let load_started = Instant::now();
     run_for(&mut progress, load_started, BEFORE_KILL, history).await;
 
-    let killed = leader(cluster).await?;
+    let killed = leader(cluster).await.map_err(from_testbed)?;
     let label = |cluster: &Cluster, node_index: usize| node_label(cluster.nodes[node_index].id);
     cluster.kill(killed);
     let died = Instant::now();
     progress.line(&tr!("{} leads and is killed (SIGKILL)", label(cluster, killed)));
-    let new_leader = leader(cluster).await?;
+    let new_leader = leader(cluster).await.map_err(from_testbed)?;
     progress.line(&tr!("{} leads after {} ms", label(cluster, new_leader), died.elapsed().as_millis()));
     run_for(&mut progress, load_started, WHILE_DOWN, history).await;
 
     let started = Instant::now();
     let node = cluster.nodes[killed].id;
-    cluster.restart(killed).await.map_err(|exit| testbed::Error::NotStarted { node, exit })?;
+    cluster
+        .restart(killed)
+        .await
+        .map_err(|exit| testbed::Error::NotStarted { node, exit })
+        .map_err(from_testbed)?;
     progress.line(&tr!(
         "{} is started again on its directory ({} ms) and catches up",
         label(cluster, killed),
@@ -79,7 +83,7 @@ pub async fn run(
     }
     progress.finish();
     let unknown = history.unknown();
-    history.resolve(&client, &unknown).await?;
+    history.resolve(&client, &unknown).await.map_err(from_testbed)?;
     narrator.line(tr!(
         "{} requests in {:.1} s, {} of them unknown at first because the leader died",
         history.sent(),

@@ -9,7 +9,7 @@ mod story;
 mod sums;
 
 use crate::bench::{self, mix};
-use crate::cli_error::{CliError, Exit};
+use crate::cli_error::{CliError, Exit, from_testbed};
 use crate::provinces::{self, PROVINCES, Province, node_label};
 use crate::remote::connect::Nodes;
 use crate::remote::{audit, statement, status, witnesses};
@@ -134,7 +134,7 @@ async fn run_demo(args: DemoArgs) -> Result<Exit> {
     let history = History::new();
     let last_month = LastMonth::begin(scratch.path(), &mut settings.flags, &history)?;
     let month = &last_month.name;
-    let mut cluster = Cluster::start(settings).await.map_err(CliError::from)?;
+    let mut cluster = Cluster::start(settings).await.map_err(from_testbed)?;
     let formed = started.elapsed();
     let names: Vec<String> =
         provinces.iter().map(|province| format!("{} {}", province.code, province.zh)).collect();
@@ -151,10 +151,10 @@ async fn run_demo(args: DemoArgs) -> Result<Exit> {
     let client = cluster.client(0);
     let past_history = Some(&last_month.history);
     let areas: Vec<&str> = provinces.iter().map(|province| province.area).collect();
-    register(&client, past_history, &areas).await.map_err(CliError::from)?;
+    register(&client, past_history, &areas).await.map_err(from_testbed)?;
     let plan =
         Plan { areas, families: COUPLES, credit: CREDIT_FEN, quota: QUOTA_FEN, account_ratio: 0.0, seed };
-    let families = create_families(&client, past_history, &plan).await.map_err(CliError::from)?;
+    let families = create_families(&client, past_history, &plan).await.map_err(from_testbed)?;
     let mix = mix::parse("settle=70,refund=20,set_quota=10").map_err(CliError::usage)?;
     let profile =
         TrafficProfile { mix, max_amount: MAX_PAYMENT_FEN, all_or_nothing_ratio: 0.2, unusual_ratio: 0.0 };
@@ -263,7 +263,7 @@ async fn verify(
 
     // The node that was killed is asked: it has the whole journal again.
     let restarted = cluster.client_of(killed);
-    let entries = EntryStream::read(&restarted, last_index).await?.entries;
+    let entries = EntryStream::read(&restarted, last_index).await.map_err(from_testbed)?.entries;
     let ops = history.ops();
     let refused = ops.iter().filter(|op| matches!(op.answers().last(), Some(Outcome::Refused(_)))).count();
     let acknowledged = ops.iter().filter(|op| op.answers().next().is_some()).count();

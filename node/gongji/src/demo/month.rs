@@ -1,7 +1,7 @@
 //! The demo's ledger begins in the last month, because only a month that is over can be closed.
 
 use super::narrator::Narrator;
-use crate::cli_error::CliError;
+use crate::cli_error::{CliError, from_fault, from_testbed};
 use client::Caller;
 use client::v1::transaction::Call;
 use client::v1::{ClosePeriod, SetPolicy};
@@ -34,7 +34,7 @@ impl LastMonth {
         let lag = clock_lag(time_of_day());
         let clock_file = folder.join("clock");
         let written = std::fs::write(&clock_file, format!("-{}", lag.as_millis()));
-        written.map_err(|error| Fault::io("write file", &clock_file, error))?;
+        written.map_err(|error| Fault::io("write file", &clock_file, error)).map_err(from_fault)?;
         flags.extend(["--clock-ahead".to_owned(), clock_file.display().to_string()]);
         let history = history.with_clock_lag(lag);
         Ok(LastMonth { name: month_of(history.now()), history, clock_file })
@@ -50,7 +50,9 @@ impl LastMonth {
     ) -> Result<(), CliError> {
         let mut traffic = Traffic::new(families.clone(), profile.clone(), !seed);
         let requests = families.iter().map(|_| traffic.next_request(self.history.now())).collect();
-        submit(&cluster.client(0), Some(&self.history), requests, super::load::ALLOWED_REFUSALS).await?;
+        submit(&cluster.client(0), Some(&self.history), requests, super::load::ALLOWED_REFUSALS)
+            .await
+            .map_err(from_testbed)?;
         Ok(())
     }
 
@@ -59,7 +61,7 @@ impl LastMonth {
         let effective = Some((self.history.now() + DAY).into());
         let policy = Some(node::wire::policy_to_proto(&Policy::OCTOBER_2026));
         let set = (Caller::National, Call::SetPolicy(SetPolicy { effective, policy }));
-        submit(&cluster.client(0), Some(&self.history), vec![set], &[]).await?;
+        submit(&cluster.client(0), Some(&self.history), vec![set], &[]).await.map_err(from_testbed)?;
         Ok(())
     }
 
@@ -73,11 +75,12 @@ impl LastMonth {
         // Running nodes would see their clocks jump one after the other, and take the first ones for wrong.
         cluster.kill_all();
         std::fs::remove_file(&self.clock_file)
-            .map_err(|error| Fault::io("remove file", &self.clock_file, error))?;
-        cluster.start_all().await?;
+            .map_err(|error| Fault::io("remove file", &self.clock_file, error))
+            .map_err(from_fault)?;
+        cluster.start_all().await.map_err(from_testbed)?;
         let month = &self.name;
         let close = (Caller::National, Call::ClosePeriod(ClosePeriod { month: month.clone() }));
-        submit(&cluster.client(0), Some(history), vec![close], &[]).await?;
+        submit(&cluster.client(0), Some(history), vec![close], &[]).await.map_err(from_testbed)?;
         narrator.line(tr!(
             "all nodes start again with today's date, and the national agency closes {month}",
             month

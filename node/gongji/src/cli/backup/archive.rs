@@ -3,7 +3,7 @@
 use super::folder::LockedFile;
 use super::nodes::try_each_node;
 use super::{backup_error, next_message, no_answer, server_info};
-use crate::cli_error::{CliError, Exit};
+use crate::cli_error::{CliError, Exit, from_fault};
 use crate::remote::connect::{Connection, Nodes};
 use crate::show;
 use node::offline::backup::{BackupFolder, archive_name};
@@ -65,7 +65,7 @@ async fn log_from(
     gap: &mut Option<Gap>,
 ) -> Result<Option<(PathBuf, ArchiveHead)>, CliError> {
     let info = server_info(node, "backup log").await?;
-    let folder = BackupFolder::list(out)?;
+    let folder = BackupFolder::list(out).map_err(from_fault)?;
     let cluster = info.cluster.clone();
     let archived = folder.archived_until(&cluster).ok_or_else(|| {
         let place = out.display();
@@ -101,15 +101,15 @@ async fn archive(
         return Ok(None);
     }
     let file = LockedFile::create(out.join("log.part"))?;
-    let mut writer = ArchiveWriter::create(&file.part.path, &head)?;
+    let mut writer = ArchiveWriter::create(&file.part.path, &head).map_err(from_fault)?;
     while let Some(response) = next_message(&mut responses, node).await? {
         for entry in response.entries {
-            writer.append(entry.index, &entry.bytes)?;
+            writer.append(entry.index, &entry.bytes).map_err(from_fault)?;
         }
     }
-    writer.finish()?;
+    writer.finish().map_err(from_fault)?;
     // The archive only counts after it was read back.
-    backup::read_archive(&file.part.path, |_, _| Ok(()))?;
+    backup::read_archive(&file.part.path, |_, _| Ok(())).map_err(from_fault)?;
     let path = out.join(archive_name(&head));
     file.part.rename(&path)?;
     Ok(Some((path, head)))

@@ -6,7 +6,7 @@
 use super::chain::{self, ChainedExport};
 use super::line::{ExportLine, LineError, malformed, read};
 use crate::cli::restore::{FirstNode, check_owner};
-use crate::cli_error::{CliError, Exit};
+use crate::cli_error::{CliError, Exit, OfflineError, from_fault};
 use crate::json;
 use crate::show;
 use ledger::{Answer, Outcome, RequestId, Stamp, Transaction};
@@ -34,7 +34,7 @@ pub fn run(files: &[PathBuf], first: &FirstNode) -> Result<Exit, CliError> {
             kept
         ));
     }
-    let founded = create(&first.founder(), |state| -> Result<LogId, CliError> {
+    let founded = create(&first.founder(), |state| -> Result<LogId, OfflineError> {
         let mut import = Import::new(state);
         for export in &exports {
             read(export.file, |line| import.add_line(line, export.valid_until))?;
@@ -42,7 +42,7 @@ pub fn run(files: &[PathBuf], first: &FirstNode) -> Result<Exit, CliError> {
         import.decide()?;
         let mut earlier: Vec<Restore> = exports.iter().filter_map(|export| export.restore).collect();
         earlier.dedup();
-        Restore::write_earlier(&earlier, &first.data_dir)?;
+        Restore::write_earlier(&earlier, &first.data_dir).map_err(from_fault)?;
         // The last entries of an export may have no lines.
         Ok(LogId { index: last.until, ..import.log() })
     })?;
@@ -118,7 +118,8 @@ impl Import<'_> {
             return Ok(());
         }
         let batch = Some(Batch::new(self.stamp, std::mem::take(&mut self.transactions)));
-        let answers = self.state.apply(Entry { log: self.log(), membership: None, batch })?;
+        let answers =
+            self.state.apply(Entry { log: self.log(), membership: None, batch }).map_err(from_fault)?;
         for line in std::mem::take(&mut self.lines) {
             let actual = outcome(&answers[line.place as usize]);
             let expected = json!({ "outcome": line.outcome, "events": line.events.unwrap_or_default() });

@@ -1,7 +1,13 @@
-//! The names of modules in `log.level`. Those of every release keep their meaning.
+//! Turns the setting `log.level` into the filter of a node or a gateway. The names of modules in every release keep their
+//! meaning there.
+
+use program::CliError;
+use program::log::{Targets, parse_filter};
+use program::settings::invalid_value;
 
 /// The modules that log under another path than their name in the settings.
-const MOVED: [(&str, &str); 10] = [
+const MOVED: &[(&str, &str)] = &[
+    ("gongji::log", "program::log"),
     ("node::admin_log", "node::health::admin_log"),
     ("node::certificate", "node::trust::certificate"),
     ("node::data_dir", "node::offline::data_dir"),
@@ -14,18 +20,26 @@ const MOVED: [(&str, &str); 10] = [
     ("node::state", "state"),
 ];
 
-/// Adds the paths of the modules that a filter names. So `node=debug` includes the crates below the node.
-pub fn with_moved(filter: &str) -> String {
+/// Parses `log.level`. Chatty libraries stay quiet unless it names them.
+pub fn parse(level: &str) -> Result<Targets, CliError> {
+    parse_filter(&node::raft::with_quiet_libraries(&with_moved(level)))
+        .map_err(|what| invalid_value("log.level", level, what).next("--log-level info"))
+}
+
+/// Adds the present paths of the modules that a filter names. This way, `node=debug` includes the crates below the node.
+fn with_moved(filter: &str) -> String {
     let mut directives: Vec<(&str, &str)> =
-        filter.split(',').filter_map(|it| it.trim().split_once('=')).collect();
+        filter.split(',').filter_map(|directive| directive.trim().split_once('=')).collect();
     // Of two levels for one path, the later one counts. That must be the one with the longer name.
     directives.sort_by_key(|(name, _)| name.len());
     let mut added = String::new();
     for (name, level) in directives {
         for (old, new) in MOVED {
-            let is_covered = old.starts_with(name) && !new.starts_with(name);
-            if let Some(rest) = name.strip_prefix(old).or(is_covered.then_some("")) {
-                added += &format!("{new}{rest}={level},");
+            if let Some(submodule) = name.strip_prefix(old) {
+                added += &format!("{new}{submodule}={level},");
+            } else if old.starts_with(name) && !new.starts_with(name) {
+                // The module has moved out of the one that the filter names.
+                added += &format!("{new}={level},");
             }
         }
     }
@@ -36,7 +50,6 @@ pub fn with_moved(filter: &str) -> String {
 mod tests {
     use super::*;
     use tracing::Level;
-    use tracing_subscriber::filter::Targets;
 
     #[test]
     fn a_name_of_an_earlier_release_selects_the_same_lines() {
@@ -52,7 +65,7 @@ mod tests {
             ("node=debug,node::tasks=warn", "node::tasks::heads", false),
             ("info,node::raft=debug", "state::recover", false),
         ] {
-            let targets: Targets = with_moved(filter).parse().expect("a filter");
+            let targets = parse(filter).expect("a filter");
             assert_eq!(targets.would_enable(path, &Level::DEBUG), is_logged, "{filter}: {path}");
         }
     }

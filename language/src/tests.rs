@@ -1,55 +1,51 @@
-//! Tests of the language, and how other tests speak Chinese.
+//! Tests of templates, of the choice of the language, and of relayed texts.
 
 use super::relayed::{CLAP, CONNECTION, FAULT, FIELD, NOTE, STATUS};
 use super::*;
-use std::cell::Cell;
 
-thread_local! {
-    /// True while a test speaks Chinese.
-    pub static IN_CHINESE: Cell<bool> = const { Cell::new(false) };
-}
-
-/// Runs a part of a test in Chinese.
-pub fn in_chinese<T>(run: impl FnOnce() -> T) -> T {
-    IN_CHINESE.set(true);
-    let result = run();
-    IN_CHINESE.set(false);
-    result
+#[test]
+fn a_message_keeps_its_english_for_the_log() {
+    in_chinese(|| {
+        let inner = message!("cannot write the output");
+        let outer = message!("error: {}", inner);
+        assert_eq!(outer.to_string(), "错误：无法写出结果");
+        assert_eq!(outer.english(), "error: cannot write the output");
+    });
 }
 
 #[test]
 fn a_template_is_filled_with_its_values_as_they_are() {
-    let said = || tr!("{count} of {} revoked", 2, "{count} of no leader");
-    assert_eq!(said(), "2 of {count} of no leader revoked");
-    assert_eq!(in_chinese(said), "已吊销 {count} of no leader 的 2 张证书");
+    let text = || tr!("{count} of {} revoked", 2, "{count} of no leader");
+    assert_eq!(text(), "2 of {count} of no leader revoked");
+    assert_eq!(in_chinese(text), "已吊销 {count} of no leader 的 2 张证书");
     assert_eq!(tr!("{name:?} in {:.1} s", "a\"b", 1.26), format!("{:?} in 1.3 s", "a\"b"));
     assert_eq!(in_chinese(|| ["refund", "USE_PHARMACY"].map(chinese_value)), [None, Some("药店")]);
 }
 
 #[test]
 fn the_first_place_that_names_a_language_counts() {
-    let speaks = |arguments: &[&str], variables: &[(&str, &str)]| {
+    let is_zh = |arguments: &[&str], variables: &[(&str, &str)]| {
         let arguments: Vec<String> = arguments.iter().map(|text| (*text).to_owned()).collect();
-        let found = |name: &str| {
+        let variable = |name: &str| {
             variables.iter().find(|(found, _)| *found == name).map(|(_, value)| (*value).to_owned())
         };
-        is_zh(&arguments, found)
+        detect(&arguments, variable) == Language::Zh
     };
-    assert!(!speaks(&[], &[]));
-    assert!(speaks(&[], &[("LANG", "zh_CN.UTF-8")]));
-    assert!(!speaks(&[], &[("LANG", "zh_CN.UTF-8"), ("LC_ALL", "C.UTF-8")]));
-    assert!(speaks(&[], &[("LC_ALL", ""), ("LC_MESSAGES", "zh_CN.utf8"), ("LANG", "en_US.UTF-8")]));
+    assert!(!is_zh(&[], &[]));
+    assert!(is_zh(&[], &[("LANG", "zh_CN.UTF-8")]));
+    assert!(!is_zh(&[], &[("LANG", "zh_CN.UTF-8"), ("LC_ALL", "C.UTF-8")]));
+    assert!(is_zh(&[], &[("LC_ALL", ""), ("LC_MESSAGES", "zh_CN.utf8"), ("LANG", "en_US.UTF-8")]));
     for other in ["zh_CN.GB18030", "zh_CN.GBK", "zh_CN"] {
-        assert!(!speaks(&[], &[("LC_ALL", other)]), "{other} cannot show UTF-8");
-        assert!(speaks(&[], &[("LC_ALL", other), ("GONGJI_LANG", "zh")]), "somebody asked for it");
+        assert!(!is_zh(&[], &[("LC_ALL", other)]), "{other} cannot show UTF-8");
+        assert!(is_zh(&[], &[("LC_ALL", other), ("GONGJI_LANG", "zh")]), "somebody asked for it");
     }
-    assert!(speaks(&[], &[("GONGJI_LANG", "zh"), ("LC_ALL", "en_US.UTF-8")]));
-    assert!(!speaks(&["status", "--lang", "en"], &[("GONGJI_LANG", "zh")]));
-    assert!(speaks(&["--lang=zh", "status"], &[]));
+    assert!(is_zh(&[], &[("GONGJI_LANG", "zh"), ("LC_ALL", "en_US.UTF-8")]));
+    assert!(!is_zh(&["status", "--lang", "en"], &[("GONGJI_LANG", "zh")]));
+    assert!(is_zh(&["--lang=zh", "status"], &[]));
 }
 
 #[test]
-fn a_finished_text_is_matched_with_the_templates_of_its_source() {
+fn a_relayed_text_is_matched_with_the_templates_of_its_source() {
     for (source, english, chinese) in [
         (CONNECTION, "a.crt: it holds no certificate", "a.crt：其中没有证书"),
         (CONNECTION, "a.key: it holds no private key, or one with a password", "a.key：其中没有"),
@@ -66,8 +62,8 @@ fn a_finished_text_is_matched_with_the_templates_of_its_source() {
         (FAULT, "ls -la no leader; give an empty directory", "ls -la no leader；请"),
         (CLAP, "error: unexpected argument 'it is empty' found", "没有 it is empty 这个参数"),
     ] {
-        let said = in_chinese(|| source.translate(english));
-        assert!(said.contains(chinese), "{said}");
+        let text = in_chinese(|| source.translate(english));
+        assert!(text.contains(chinese), "{text}");
         assert_eq!(source.translate(english), english);
     }
     for other in ["node 5 answers there", "a.crt: something new went wrong"] {

@@ -1,0 +1,18 @@
+//! The parts of a program that the node, the gateway and the bridge share, so that an operator learns them once.
+//!
+//! * [`CliError`] says what has failed, why, and what to try next. [`Exit`] is its exit code.
+//! * [`settings`] reads settings files, with their durations and sizes, and explains mistakes in them.
+//! * [`log`] writes the log, and [`mask`] takes ids of persons and keys out of texts.
+//! * [`help`] parses the command line, with help and errors in the language of the user.
+//! * [`text`] decodes the files that people have saved.
+//!
+//! This crate knows neither the node nor the contract, so the bridge is built without them.
+
+mod error;
+pub mod help;
+pub mod log;
+pub mod mask;
+pub mod settings;
+pub mod text;
+
+pub use error::{CliError, Exit, describe_client_error, exit_of};
