@@ -17,7 +17,7 @@ fn a_donor_has_no_more_offers_than_the_account_counts() {
         "insure B resident zhengzhou 0",
         "relate R A B parent 0",
     ];
-    let out = stage.run(&commands).expect("the story is told");
+    let out = stage.run(&commands).expect("valid commands");
     assert!(!out.contains("refused"), "{out}");
 
     let donor = stage.state.persons.find(person("A")).expect("enrolled");

@@ -93,9 +93,10 @@ fn fuzz_events() {
     fuzz::run(&format("event", "--test ledger fuzz::fuzz_events", samples), round_trip::<Event>);
 }
 
-/// An empty place among the answers is stored as one byte, so a part of zeros has very many records.
+/// An empty slot among the remembered answers is stored as one byte, so a part of zeros has very many records.
 #[test]
 fn a_part_with_more_records_than_a_chunk_is_refused() {
+    // The first part of the table of remembered requests.
     let name = [13, 0, 0, 0, 0];
     for (places, is_chunk) in [(0, false), (1, true), (64, true), (65, false), (1 << 20, false)] {
         let value = [vec![VERSION], vec![0; places]].concat();
@@ -115,14 +116,15 @@ fn fuzz_parts() {
     };
     let samples: Vec<Vec<u8>> = state().parts().iter().map(joined).collect();
     // An application refers to a relation, whose table is loaded earlier.
-    let relations = 7;
-    let applications = 39;
-    let related: Vec<Vec<u8>> = samples.iter().filter(|sample| sample[1] == relations).cloned().collect();
+    const RELATIONS_TABLE: u8 = 7;
+    const APPLICATIONS_TABLE: u8 = 39;
+    let related: Vec<Vec<u8>> =
+        samples.iter().filter(|sample| sample[1] == RELATIONS_TABLE).cloned().collect();
     fuzz::run(&format("part", "--test ledger fuzz::fuzz_parts", samples), |bytes| {
         let split = bytes.split_first().and_then(|(length, rest)| rest.split_at_checked((*length).into()));
         let Some((name, value)) = split else { return Decoded::Refused("no name".into()) };
         let mut state = State::new();
-        for part in related.iter().filter(|_| name.first() == Some(&applications)) {
+        for part in related.iter().filter(|_| name.first() == Some(&APPLICATIONS_TABLE)) {
             let (name, value) = part[1..].split_at(part[0].into());
             state.load_part(name, value).expect("a sample");
         }

@@ -111,8 +111,8 @@ fn named(value: &(impl std::fmt::Debug + Serialize)) -> (String, Vec<u8>) {
     (name_of(value), encode(value))
 }
 
-/// Encoded records with fields that they got after a release, by the names of these fields. The samples above have
-/// none of them. Those of verbs and events are found by themselves.
+/// Encoded records with the fields that were added after a release, each named after its field. The other samples have
+/// none of these fields. Such fields of verbs and events need no entry here, because `full` sets them.
 fn later_fields() -> Vec<(String, Vec<u8>)> {
     let skipped = Some([Skipped { relation: RELATION, reason: Refusal::BelowFloor }].into());
     let state = state();
@@ -160,7 +160,7 @@ fn later_fields() -> Vec<(String, Vec<u8>)> {
     .collect()
 }
 
-/// The same for the fields that lead through the history of a person.
+/// Encoded records with the later fields that link a person's history.
 fn history_fields(state: &State) -> Vec<(String, Vec<u8>)> {
     let (_, relation) = state.relations.iter().next().expect("a relation");
     let (_, payment) = state.payments.iter().next().expect("a payment");
@@ -174,7 +174,7 @@ fn history_fields(state: &State) -> Vec<(String, Vec<u8>)> {
     ]
 }
 
-/// The same for the fields of corrections.
+/// Encoded records with the later fields of corrections.
 fn correction_fields(state: &State) -> Vec<(String, Vec<u8>)> {
     let number = state.persons.numbers().next().expect("a person");
     let month = Month { year: 2026, month: 2 };

@@ -1,9 +1,9 @@
 //! Runs random histories through the rules and through a second, simple ledger (`model`).
 //!
 //! All answers and records must be the same, and the state must pass the audit. Accounts that are kept
-//! outside must obey their law (`checker/outside.rs`). A history with a
-//! difference is shortened, and the failure prints the line that replays it. `LAWS_SEED` chooses
-//! the histories, or else `GONGJI_TEST_SEED`. `LAWS_CASES` sets their number.
+//! outside must keep their invariant (`checker/outside.rs`). A history with a difference is shrunk, and the failure
+//! prints the command that replays it. `LAWS_SEED` chooses the histories, or else `GONGJI_TEST_SEED`. `LAWS_CASES` sets
+//! their number.
 //!
 //! `long` uses a simple random generator, which is many times faster. `LAWS_TRANSACTIONS` sets its size:
 //! `LAWS_TRANSACTIONS=300000 cargo test --workspace --test ledger laws::long -- --nocapture`. Without a
@@ -268,7 +268,7 @@ fn a_damaged_part_is_refused() {
         for (name, part) in &checker.plain.stored() {
             let damaged =
                 [&part[..part.len() - 1], &[&part[..], &[0]].concat(), &[&[9], &part[1..]].concat()];
-            // One byte more or less may be the empty place of a forgotten answer.
+            // One byte more or less may be the empty slot of a forgotten answer.
             for damaged in damaged.into_iter().skip(if name[0] == REQUESTS_TABLE { 2 } else { 0 }) {
                 hold!(state.clone().load_part(name, damaged).is_err(), "{name:?} loads with other bytes");
             }

@@ -63,7 +63,7 @@ fn check(state: &State, months: &BTreeSet<Month>) -> Vec<Movement> {
         for transactions in [1, 2, 3, 7] {
             for rows in [1, 4, 1_000] {
                 assert!(
-                    movements(state, *month, None, PageLimits { transactions: transactions, rows }) == all,
+                    movements(state, *month, None, PageLimits { transactions, rows }) == all,
                     "{transactions} looked at, {rows} rows"
                 );
             }
@@ -110,7 +110,7 @@ fn initial_stage() -> Stage {
         relate R5 D1 C parent 9000
         relate R6 C D1 child 5000";
     let lines: Vec<&str> = commands.lines().map(str::trim).collect();
-    let out = stage.run(&lines).expect("the story begins");
+    let out = stage.run(&lines).expect("valid commands");
     assert!(!out.contains("refused"), "{out}");
     stage
 }
@@ -241,7 +241,7 @@ fn a_row_says_where_its_money_went() {
         refund as=F4 id=F4 payment=P amount=50
         reverse as=U original=F4";
     let lines: Vec<&str> = commands.lines().map(str::trim).collect();
-    let out = stage.run(&lines).expect("the story is told");
+    let out = stage.run(&lines).expect("valid commands");
     assert!(!out.contains("refused"), "{out}");
     let months: BTreeSet<Month> = (2..=7).map(|month| Month::new(2026, month).expect("a month")).collect();
     let rows = check(&stage.state, &months);

@@ -36,7 +36,7 @@ fn two_days() -> (Stage, Day) {
         confirm-spend as=P7 hold=H";
     let lines: Vec<&str> = commands.lines().map(str::trim).collect();
     // The hold has expired by then, so its confirmation is refused and appears on no day.
-    let out = stage.run(&lines).expect("the story is told");
+    let out = stage.run(&lines).expect("valid commands");
     assert_eq!(out.matches("refused").count(), 1, "{out}");
     (stage, Day::new(2026, 3, 2).expect("a day"))
 }

@@ -25,9 +25,22 @@ const OCTOBER: Amounts = [[3_000, 400], [200, 50], [2_551, 200], [40, 10]];
 /// The number of fen in 0.01 亿元.
 const FEN_PER_UNIT: u64 = 100_000_000;
 
-/// Provinces with their shares of the counts and of the amounts, in percent.
-const PROVINCES: [(u8, u64, u64); 7] =
-    [(33, 25, 25), (32, 20, 20), (44, 16, 16), (11, 12, 12), (31, 10, 9), (51, 9, 10), (37, 8, 8)];
+/// A province with its shares of the counts and of the amounts.
+struct ProvinceShare {
+    code: u8,
+    count_percent: u64,
+    amount_percent: u64,
+}
+
+const PROVINCES: [ProvinceShare; 7] = [
+    ProvinceShare { code: 33, count_percent: 25, amount_percent: 25 },
+    ProvinceShare { code: 32, count_percent: 20, amount_percent: 20 },
+    ProvinceShare { code: 44, count_percent: 16, amount_percent: 16 },
+    ProvinceShare { code: 11, count_percent: 12, amount_percent: 12 },
+    ProvinceShare { code: 31, count_percent: 10, amount_percent: 9 },
+    ProvinceShare { code: 51, count_percent: 9, amount_percent: 10 },
+    ProvinceShare { code: 37, count_percent: 8, amount_percent: 8 },
+];
 
 /// The published 人次 by scope, and the growth in October.
 const SAME_AREA: u64 = 263_000_000;
@@ -112,7 +125,7 @@ fn begin() -> Ledger {
         vec![national(Call::Genesis(Genesis { cluster: [1; 16], policy: Policy::default() }))],
     );
     let plenty = Fen::new(1_000_000_000_000).expect("an amount");
-    for (code, ..) in PROVINCES {
+    for ProvinceShare { code, .. } in PROVINCES {
         let province = Province::new(code).expect("a province");
         let donor = person(code, DONOR);
         let mut calls = vec![national(Call::RegisterProvince(RegisterProvince {
@@ -205,11 +218,11 @@ fn payment(province: u8, role: u8, usage: usize, amount: u64, october: bool) -> 
 fn payments(counts: [u64; 2], amounts: Amounts, factor: u64, october: bool) -> Vec<(Caller, Call)> {
     let mut calls = Vec::new();
     for role in [0, 1] {
-        let by_count = shares(counts[role], PROVINCES.iter().map(|(_, count, _)| *count));
+        let by_count = shares(counts[role], PROVINCES.iter().map(|share| share.count_percent));
         for (usage, by_scope) in amounts.iter().enumerate() {
             let amount = (by_scope[role] * FEN_PER_UNIT + factor / 2) / factor;
-            let by_amount = shares(amount, PROVINCES.iter().map(|(.., amount)| *amount));
-            for (index, (code, ..)) in PROVINCES.iter().enumerate() {
+            let by_amount = shares(amount, PROVINCES.iter().map(|share| share.amount_percent));
+            for (index, ProvinceShare { code, .. }) in PROVINCES.iter().enumerate() {
                 // One payment is a premium. Of the rest, a tenth are at pharmacies,
                 // and a hundredth are for other services.
                 let count = by_count[index] - 1;

@@ -1,4 +1,4 @@
-//! Counts everything that has happened in all histories, to show what they do not cover.
+//! Counts the verbs, refusals and events of all histories, to show which ones they do not cover.
 
 use super::pairs::{RARE, equivalent_verb, is_possible, touched_relations};
 use crate::model::{Model, is_counter_verb};
@@ -8,7 +8,8 @@ use ledger::state::Payee;
 use ledger::{Answer, Caller, Event, Outcome, Refusal, RelationId, Transaction};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Cases of level 5 that no event, verb or refusal shows by itself. Each is an event with the verb that brings it.
+/// Cases of level 5 that no event, verb or refusal shows by itself. Each is a verb with one of its events,
+/// or with a label from [`Coverage::note_cases`].
 const CASES: [(Verb, &str); 20] = [
     (Verb::EnrolPerson, "AccountDebited"),
     (Verb::SendTransfer, "AccountDebited"),
@@ -46,7 +47,7 @@ pub struct Coverage {
     cases: BTreeSet<(Verb, String)>,
     /// Verbs of persons that an agency has done.
     at_counter: BTreeSet<Verb>,
-    /// Reasons for which donors were passed over.
+    /// Reasons for which donors were skipped.
     skipped: BTreeSet<Refusal>,
     /// Pairs of verbs that came one after the other on the same relation.
     pairs: BTreeMap<(Verb, Verb), u64>,
@@ -149,7 +150,7 @@ impl Coverage {
     /// Verbs that were never done, refusals that were never given, and events that never happened.
     pub fn missed(&self) -> Vec<String> {
         let verbs = Verb::ALL.iter().filter(|(verb, frequency)| *frequency > 0 && self.done(*verb) == 0);
-        // Nothing is refused for these reasons.
+        // These reasons only skip a donor, and never refuse a transaction.
         let only_skips = [Refusal::QuotaClosed, Refusal::DirectLimitReached, Refusal::QuotaUsedUp];
         let given = |refusal| {
             self.refused(refusal) > 0 || only_skips.contains(&refusal) && self.skipped.contains(&refusal)
@@ -176,7 +177,8 @@ impl Coverage {
     pub fn missed_pairs(&self) -> Vec<String> {
         let all = || Verb::ALL.iter().map(|(verb, _)| *verb);
         let pairs = all().flat_map(|first| all().map(move |second| (first, second)));
-        let expected = pairs.filter(|pair| is_possible(pair.0, pair.1) && !RARE.contains(pair));
+        let expected =
+            pairs.filter(|&(first, second)| is_possible(first, second) && !RARE.contains(&(first, second)));
         let missing = expected.filter(|pair| !self.pairs.contains_key(pair));
         missing.map(|(first, second)| format!("{first:?} {second:?}")).collect()
     }

@@ -16,7 +16,7 @@ use ledger::rules::{DisputeClearing, LiftSuspension, Suspend};
 use ledger::{Answer, At, Call, Position, Stamp, Transaction, apply, audit, forecast};
 use std::io::Write;
 
-/// An error describes the difference.
+/// The result of a comparison. An error describes the difference.
 pub type CheckResult = Result<(), String>;
 
 /// The entries of a history, as they were in the log.
@@ -224,7 +224,7 @@ pub fn play_flood(kind: u8, report: &mut Coverage) -> Result<u64, String> {
     }
 }
 
-/// Shortens a history with a difference. It ends at the first difference, and no step can be left
+/// Shrinks a history with a difference. The result ends at the first difference, and none of its steps can be left
 /// out.
 fn shrink(start: Start, mut steps: Vec<Step>, mut difference: String) -> String {
     // Shortening takes minutes, and the test runner would hold back a printed line until then.

@@ -1,8 +1,8 @@
-//! The law of accounts that are kept outside (rules 5g.2 and 5g.4). It reads the real state and the real answers, and
-//! asks the model for no decision.
+//! The invariant of accounts that are kept outside (rules `outside-money-in` and `outside-spending`). It reads the
+//! real state and the real answers, and asks the model for no decision.
 //!
 //! Such an account grows only by fundings, refunds and transfers that arrive. Its available money falls only by debits
-//! and by undone refunds. So nothing else is spent than what the province has frozen for a quota.
+//! and by undone refunds. So only money that the province has frozen for a quota is spent.
 
 use super::CheckResult;
 use ledger::decision::LegRefunded;
@@ -90,12 +90,14 @@ fn share<'a>(
 fn a_credit_or_a_payment_from_the_balance_breaks_the_law() {
     for line in ["credit-account person=A amount=1", "settle beneficiary=A institution=clinic amount=1"] {
         let mut stage = crate::stage::Stage::new();
-        stage.run(&["world", "activate-rules level=5", "insure A employee suzhou 100"]).expect("it is told");
+        stage
+            .run(&["world", "activate-rules level=5", "insure A employee suzhou 100"])
+            .expect("valid commands");
         let before = accounts(&stage.state);
-        stage.run(&[line]).expect("it is asked");
+        stage.run(&[line]).expect("valid commands");
         let answer = Answer::new(stage.state.position, Outcome::Done(Default::default()));
         assert_eq!(check(&before, &answer, &stage.state), Ok(()), "the ledger keeps the account");
-        stage.run(&["set-account-keeping province=32 outside=yes"]).expect("it is asked");
+        stage.run(&["set-account-keeping province=32 outside=yes"]).expect("valid commands");
         assert!(check(&before, &answer, &stage.state).is_err(), "{line}");
     }
 }

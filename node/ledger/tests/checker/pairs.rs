@@ -28,7 +28,7 @@ pub fn equivalent_verb(call: &Call) -> Verb {
 pub fn touched_relations(model: &Model, call: &Call, events: &[Event]) -> Vec<RelationId> {
     let mut found: Vec<RelationId> = vec![];
     let moves = matches!(call, Call::EnrolPerson(_) | Call::MoveWithinProvince(_) | Call::ApplyTransfer(_));
-    // Whoever moves may end a hold to which other donors are party. That changes nothing for them.
+    // A move may release an expired hold that has other donors, too. That does not count for their relations.
     for event in events.iter().filter(|event| !(moves && matches!(event, Event::HoldReleased { .. }))) {
         collect_relations(event, &mut found);
     }
@@ -105,7 +105,7 @@ fn person(model: &Model, call: &Call) -> Option<Person> {
     }
 }
 
-/// The states of a relation.
+// The states of a relation, one bit each.
 const PROPOSED: u8 = 1;
 const FRESH: u8 = 2; // accepted, and never given a quota
 const FUNDED: u8 = 4;
@@ -115,20 +115,26 @@ const UNDRAWN: u8 = 32; // accepted for direct aid, and nothing was spent yet
 const DIRECT: u8 = 64;
 const ANY: u8 = 127;
 
-/// The states of a relation before and after a verb, or none if the verb touches no relation.
-fn transition(verb: Verb) -> Option<(u8, u8)> {
+/// The states that a relation can have before and after a verb, each as a set of the bits above.
+struct Transition {
+    before: u8,
+    after: u8,
+}
+
+/// The transition of a verb, or none if the verb touches no relation.
+fn transition(verb: Verb) -> Option<Transition> {
     use Verb::*;
     let over = RELEASED | CLOSED;
     let alive = FRESH | FUNDED | UNDRAWN | DIRECT;
     let spent = FUNDED | DIRECT | RELEASED;
-    Some(match verb {
+    let (before, after) = match verb {
         Genesis | RegisterProvince | RegisterArea | SetAreaOpen | SetPolicy | RegisterInstitution
         | SetTariff | SetCalendar | ClosePeriod | ConfirmClearing | DisputeClearing | PayClearing
         | FundPrepayment | AdjustPrepayment | SetTimeBack | SetAreaTerms | SetProvinceTerms
         | ActivateRules | SetAccountKeeping | Plain => return None,
         DateDeath | RevokeDeath | MoveInstitution | ReplaceInstitution | MergeArea | ReturnPayout
         | RecallClearing | ConfirmRecall | RecallPrepayment => return None,
-        // These count as their kin.
+        // These count as their equivalent verbs.
         BookCredit | DebitAccount | FundApplication | DeclineApplication | FundQuota | ImportRelation
         | ReplaceId | Recover | RecallImport | TrackCancellation => return None,
         // A lapsed proposal is closed when the new one comes. A donor may bind alone.
@@ -150,7 +156,8 @@ fn transition(verb: Verb) -> Option<(u8, u8)> {
         AcceptTransfer | AbandonTransfer => (over | PROPOSED, over | PROPOSED),
         SendTransfer => (over | PROPOSED, over),
         ReceiveTransfer | CompleteTransfer | FailTransfer => (over, over),
-    })
+    };
+    Some(Transition { before, after })
 }
 
 /// Possible pairs that a run may miss. A closed wallet opens by itself only under policies without
@@ -160,7 +167,8 @@ pub const RARE: [(Verb, Verb); 1] = [(Verb::DeactivateWallet, Verb::AcceptOffer)
 /// True if the second verb can be the next one on a relation after the first.
 pub fn is_possible(first: Verb, second: Verb) -> bool {
     use Verb::*;
-    let (Some((_, after)), Some((before, _))) = (transition(first), transition(second)) else { return false };
+    let Some(Transition { after, .. }) = transition(first) else { return false };
+    let Some(Transition { before, .. }) = transition(second) else { return false };
     let steps =
         [AcceptTransfer, SendTransfer, ReceiveTransfer, CompleteTransfer, AbandonTransfer, FailTransfer];
     let late = [ReceiveTransfer, CompleteTransfer, FailTransfer];
@@ -186,7 +194,7 @@ pub fn is_possible(first: Verb, second: Verb) -> bool {
         (Suspend, _) if by_free_parties.contains(&second) => true,
         (_, LiftSuspension | ActivateWallet) if by_free_parties.contains(&first) => true,
         (SetQuota, ActivateWallet) => true,
-        // That happens once.
+        // Quota is imported only once.
         (ImportQuota, ImportQuota) => true,
         _ => false,
     };

@@ -1,7 +1,7 @@
 //! Compares the answers of queries with the sums of the simple model.
 
 use super::{CheckResult, Checker};
-use crate::model::{PaymentRecord, Relation, RelationPhase, total_owed};
+use crate::model::{ObligationSums, Obligations, PaymentRecord, Relation, RelationPhase, Tally, total_owed};
 use ledger::query::clearing::{self, Obligation, ProvincePosition};
 use ledger::query::history;
 use ledger::query::movements::{self, PageLimits};
@@ -11,6 +11,9 @@ use ledger::query::statistics::{Figure, ReportLine, report};
 use ledger::state::{ObligationRecord, RelationNo, Scope, Use};
 use ledger::{Area, FundLevel, Month, PaymentId, Position, Province, Sum};
 use std::collections::BTreeMap;
+
+/// The number of months, up to the current one, whose queries are compared.
+const MONTHS_COMPARED: usize = 4;
 
 fn expect_equal<T: PartialEq + std::fmt::Debug>(what: &str, actual: T, expected: T) -> CheckResult {
     if actual == expected {
@@ -37,7 +40,7 @@ impl Checker {
     /// Checks all queries for the last months and for today.
     pub(super) fn compare_queries(&self) -> CheckResult {
         let mut month = self.model.now.month();
-        for _ in 0..4 {
+        for _ in 0..MONTHS_COMPARED {
             self.obligations(month)?;
             self.positions(month)?;
             self.movements(month)?;
@@ -58,7 +61,7 @@ impl Checker {
         let state = &self.plain.state;
         let model = &self.model;
         let of_month = model.obligations.iter().filter(|((of, ..), _)| *of == month);
-        let expected = of_month.map(|(&(_, payer, payee, usage), &(charged, refunded))| {
+        let expected = of_month.map(|(&(_, payer, payee, usage), &ObligationSums { charged, refunded })| {
             let record = ObligationRecord { charged: Sum::new(charged), refunded: Sum::new(refunded) };
             Obligation { payer, payee, usage, record }
         });
@@ -153,20 +156,21 @@ impl Checker {
             &rows,
             &read(PageLimits { transactions: usize::MAX, rows: usize::MAX }),
         )?;
-        let mut sums: BTreeMap<(Month, Area, Area, Use), (u128, u128)> = BTreeMap::new();
+        let mut sums = Obligations::new();
         for row in rows {
-            let (charged, refunded) = sums.entry((month, row.payer, row.payee, row.usage)).or_default();
+            let ObligationSums { charged, refunded } =
+                sums.entry((month, row.payer, row.payee, row.usage)).or_default();
             *(if row.fen > 0 { charged } else { refunded }) += u128::from(row.fen.unsigned_abs());
         }
-        let mut books = self.model.obligations.clone();
-        books.retain(|(of, ..), _| *of == month);
-        expect_equal("the sums of movements", sums, books)
+        let mut expected = self.model.obligations.clone();
+        expected.retain(|(of, ..), _| *of == month);
+        expect_equal("the sums of movements", sums, expected)
     }
 
     fn report(&self, until: Month) -> CheckResult {
         let sum = |counts: &dyn Fn(Province, Scope, Use) -> bool| {
             let mut line = ReportLine::default();
-            for (&(month, donor_province, _, scope, usage), &[paid, refunded, count, count_back]) in
+            for (&(month, donor_province, _, scope, usage), &Tally { paid, refunded, count, count_back }) in
                 &self.model.tallies
             {
                 if month.year == until.year && month <= until && counts(donor_province, scope, usage) {
@@ -218,8 +222,8 @@ impl Checker {
             let proposed =
                 |relation: &Relation| relation.beneficiary == id && relation.phase == RelationPhase::Proposed;
             let of = |counts: &dyn Fn(&Relation) -> bool| -> Vec<RelationNo> {
-                let bonds = model.relations.iter().filter(|(_, relation)| counts(relation));
-                bonds.filter_map(|(id, _)| state.relations.find(*id)).collect()
+                let matching = model.relations.iter().filter(|(_, relation)| counts(relation));
+                matching.filter_map(|(id, _)| state.relations.find(*id)).collect()
             };
             let given = of(&given);
             let proposed = of(&proposed);

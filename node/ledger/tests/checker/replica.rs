@@ -85,7 +85,7 @@ impl Replica {
         self.state.begin_image(false);
         let parts = self.state.take_image(usize::MAX);
         let keys = self.state.take_keys(usize::MAX);
-        // Parts read the old ones while they are written.
+        // Writing a part may read its stored version, so all parts are written before any is stored.
         let mut changes = Vec::new();
         for part in parts {
             let mut bytes = vec![];

@@ -1,5 +1,5 @@
-//! One value of every verb and event. Those that the golden bytes have are read from there, so their bytes can never
-//! change. New ones are made from the names of their fields.
+//! One value of every verb and event. A value that is in `bytes.txt` is read from there, so its bytes can never
+//! change. A new one is built from the names of its fields.
 
 use super::names::{AT, BENEFICIARY, REQUEST};
 use crate::fields::{self, Result, Source};

@@ -75,7 +75,7 @@ impl Model {
         events
     }
 
-    /// Lets late applications lapse in the order of their times, in a tick.
+    /// Lets expired applications lapse in the order of their deadlines. Ticks call this.
     pub(super) fn sweep_applications(&mut self) -> Vec<Event> {
         let open =
             self.applications.values().filter(|application| application.state == ApplicationState::Open);
@@ -99,7 +99,7 @@ impl Model {
         Ok(vec![Event::ApplicationDeclined { application: id, relation, reason }])
     }
 
-    /// The donor has asked within the hours, so they do not count again.
+    /// Funds an application. The closed hours were checked when the donor applied, and are not checked again.
     pub(super) fn fund_application(
         &mut self,
         at: Position,

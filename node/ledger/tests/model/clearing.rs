@@ -1,7 +1,7 @@
 //! Closed months, their lines, and the funds of provinces.
 
 use super::verbs::LineKey;
-use super::{Model, Reasons, RuleResult, fen};
+use super::{Model, ObligationSums, Reasons, RuleResult, fen};
 use ledger::command::{Caller, DisputeReason};
 use ledger::digest::Digest;
 use ledger::stamp::Month;
@@ -11,6 +11,17 @@ use std::collections::BTreeMap;
 
 /// The most disputes of a line.
 const MAX_DISPUTES: usize = 16;
+
+/// The first bytes of the key and of the value with which an obligation enters the digest of its month.
+const DIGEST_KEY_TAG: u8 = 12;
+const DIGEST_VALUE_TAG: u8 = 3;
+
+/// The debts between one province and all others.
+#[derive(Default)]
+struct ProvinceDebts {
+    owes: u128,
+    owed: u128,
+}
 
 fn minus(sum: Sum, part: Sum) -> Sum {
     Sum::new(sum.get() - part.get())
@@ -43,17 +54,13 @@ impl Model {
         Ok(self.finish_closing(month))
     }
 
-    pub(super) fn continue_closing(&mut self) -> Vec<Event> {
-        vec![]
-    }
-
     /// Closes a month at once. All debts of one area to another are one line, and a negative
     /// sum is added to the opposite line.
     fn finish_closing(&mut self, month: Month) -> Vec<Event> {
         let mut nets: BTreeMap<(Area, Area), i128> = BTreeMap::new();
         let mut digest = Digest::default();
         let mut obligations = 0;
-        for ((of, payer, payee, usage), (charged, refunded)) in &self.obligations {
+        for ((of, payer, payee, usage), ObligationSums { charged, refunded }) in &self.obligations {
             if *of != month {
                 continue;
             }
@@ -62,8 +69,8 @@ impl Model {
             let year = of.year.to_be_bytes();
             let payer = payer.code().to_be_bytes();
             let payee = payee.code().to_be_bytes();
-            let key = [&[12], &year[..], &[of.month], &payer, &payee, &[*usage as u8]].concat();
-            let value = [&[3], &charged.to_le_bytes()[..], &refunded.to_le_bytes()].concat();
+            let key = [&[DIGEST_KEY_TAG], &year[..], &[of.month], &payer, &payee, &[*usage as u8]].concat();
+            let value = [&[DIGEST_VALUE_TAG], &charged.to_le_bytes()[..], &refunded.to_le_bytes()].concat();
             digest = digest.plus(Digest::of(&key, &value));
         }
         let mut amounts: BTreeMap<(Area, Area), u128> = BTreeMap::new();
@@ -74,7 +81,7 @@ impl Model {
         amounts.retain(|_, amount| *amount > 0);
 
         let mut events = vec![];
-        let mut positions: BTreeMap<Province, (u128, u128)> = BTreeMap::new();
+        let mut positions: BTreeMap<Province, ProvinceDebts> = BTreeMap::new();
         let mut advances: BTreeMap<Province, u64> = BTreeMap::new();
         let mut total = 0;
         for ((payer, payee), amount) in &amounts {
@@ -83,8 +90,8 @@ impl Model {
             let owing = payer.province();
             let owed = payee.province();
             if owing != owed {
-                positions.entry(owing).or_default().0 += amount;
-                positions.entry(owed).or_default().1 += amount;
+                positions.entry(owing).or_default().owes += amount;
+                positions.entry(owed).or_default().owed += amount;
                 if let Some(fund) = self.funds.get_mut(&owing) {
                     let part = u64::try_from(*amount).unwrap_or(u64::MAX).min(fund.balance.get());
                     fund.balance = fen(fund.balance.get() - part);
@@ -103,7 +110,7 @@ impl Model {
         let total = Sum::new(total);
         events.push(Event::PeriodClosed { month, lines, total, digest });
         let policy = self.policy();
-        for (province, (owes, _)) in &positions {
+        for (province, ProvinceDebts { owes, .. }) in &positions {
             let size = self.funds.get(province).map_or(0, |fund| fund.size.get());
             if size == 0 {
                 continue;
@@ -124,7 +131,7 @@ impl Model {
         period.lines = lines;
         period.total = total;
         period.digest = digest;
-        for (province, (owes, owed)) in positions {
+        for (province, ProvinceDebts { owes, owed }) in positions {
             period.provinces.push((province, Sum::new(owes), Sum::new(owed)));
         }
         self.first_open_month = month.next();
@@ -132,7 +139,8 @@ impl Model {
     }
 
     pub(super) fn line(&self, reasons: &mut Reasons, line: LineKey) -> Result<ClearingRecord, Refusal> {
-        let closed = self.periods.get(&line.0).is_some_and(|period| period.closed.is_some());
+        let (month, ..) = line;
+        let closed = self.periods.get(&month).is_some_and(|period| period.closed.is_some());
         if !closed {
             return reasons.refuse(Refusal::PeriodOpen);
         }

@@ -4,8 +4,8 @@ use super::applications::Application;
 use super::keeping::Booking;
 use super::records::{Destination, HeldLeg, RefundPart};
 use super::{
-    DirectAid, HoldState, Insured, Leg, Model, PaymentRecord, Pocket, Relation, RelationPhase, by_date, fen,
-    total_owed,
+    DirectAid, HoldState, Insured, Leg, Model, ObligationSums, PaymentRecord, Pocket, Relation,
+    RelationPhase, Tally, by_date, fen, total_owed,
 };
 use ledger::stamp::{Day, Month};
 use ledger::state::{
@@ -153,7 +153,7 @@ impl Model {
             self.obligations.keys().map(|(month, payer, payee, _)| (month, payer, payee)).collect();
         same!(obligations, pairs.len(), |(month, payer, payee)| {
             let debts = Use::ALL.map(|usage| self.obligations.get(&(month, payer, payee, usage)));
-            let record = |&(charged, refunded): &(u128, u128)| ObligationRecord {
+            let record = |&ObligationSums { charged, refunded }: &ObligationSums| ObligationRecord {
                 charged: Sum::new(charged),
                 refunded: Sum::new(refunded),
             };
@@ -169,10 +169,10 @@ impl Model {
             (owed > 0).then(|| Sum::new(owed))
         });
         same!(tallies, self.tallies.len(), |key| {
-            let [paid, refunded, count, count_back] = *self.tallies.get(&key)?;
+            let Tally { paid, refunded, count, count_back } = *self.tallies.get(&key)?;
             let paid = Sum::new(paid);
             let refunded = Sum::new(refunded);
-            Some(TallyRecord { paid, refunded, count: count as u64, count_back: count_back as u64 })
+            Some(TallyRecord { paid, refunded, count, count_back })
         });
         same!(periods, self.periods.len(), |month| self.periods.get(&month).cloned());
         same_on_shelf!(lines, self.lines.len(), |line| self.lines.get(&line).cloned());
@@ -218,7 +218,7 @@ impl Model {
         };
         let offers = self.offers.values().filter(|offer| offer.state == OfferState::Open);
         let offers = offers.filter(|offer| self.relations[&offer.relation].donor == id).count() as u16;
-        let account = insured.recorded_areas.1.map(|area| Account {
+        let account = insured.recorded_areas.account.map(|area| Account {
             area,
             available: fen(self.available(id)),
             reserved: fen(self.reserved(id)),
@@ -233,7 +233,7 @@ impl Model {
         let moved = self.move_before(Position { index: u64::MAX, offset: 0 }, id);
         PersonRecord {
             insurance: insured.insurance,
-            area: insured.recorded_areas.0,
+            area: insured.recorded_areas.insurance,
             status: insured.status,
             retired: insured.retired,
             wallet_active: insured.wallet_active,

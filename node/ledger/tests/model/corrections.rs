@@ -1,4 +1,4 @@
-//! Entries that put earlier ones right: deaths, recoveries, payouts, payments of clearing, funds and imports.
+//! Corrections of deaths, payments, payouts, payments of clearing, funds and imports.
 
 use super::refunds::refundable;
 use super::verbs::LineKey;
@@ -8,11 +8,14 @@ use ledger::rules::*;
 use ledger::state::{Death, Recall, Recovery};
 use ledger::{Call, Caller, Event, Fen, Person, Position, RefundId, Refusal, RelationId, Sum};
 
+/// The days after a death in which its last bills are paid, unless the policy names another number.
+const DEFAULT_LAST_BILL_DAYS: u16 = 30;
+
 impl Model {
     /// Notes the reasons against a patient, and against the day of the treatment.
     pub(super) fn check_patient(&self, reasons: &mut Reasons, insured: &Insured, spend: &Spend) {
         let treated = spend.invoice.as_ref().and_then(|invoice| invoice.treated_on);
-        let days = u32::from(self.policy().last_bill_days.unwrap_or(30));
+        let days = u32::from(self.policy().last_bill_days.unwrap_or(DEFAULT_LAST_BILL_DAYS));
         match (insured.life.death, treated) {
             (Some(Death { day, before }), Some(treated)) if treated <= day => {
                 reasons.add_if(self.now.day().0 > day.0 + days, Refusal::PersonDeceased);
@@ -69,7 +72,9 @@ impl Model {
         let in_fund = |province| self.funds.get(&province).map_or(0, |fund| fund.balance.get());
         let of_line = |line: LineKey| {
             let Some(record) = self.lines.get(&line) else { return 0 };
-            let gone = record.refilled.get().saturating_sub(in_fund(line.1.province()).into());
+            let (_, payer, _) = line;
+            // The fund may have advanced the refilled money again.
+            let gone = record.refilled.get().saturating_sub(in_fund(payer.province()).into());
             (record.paid.get() - gone).min(Fen::MAX.get().into()) as u64
         };
         match call {

@@ -1,7 +1,7 @@
 //! Direct aid: the beneficiary draws on the donor's account, and there is no quota.
 
 use super::terms::account_area;
-use super::{Insured, Model, PaymentRecord, Pocket, Reasons, RuleResult};
+use super::{Insured, Model, PaymentRecord, Pocket, Reasons, RuleResult, level};
 use ledger::command::DirectLimits;
 use ledger::stamp::Month;
 use ledger::{Event, Fen, Refusal, RelationId};
@@ -14,12 +14,15 @@ pub struct DirectAid {
     pub month: Month,
 }
 
-/// Notes the month or the day that is left for another. The ledger keeps the use of twelve that are not closed.
+/// The most earlier months or days whose use of a limit the ledger keeps, in case time is set back.
+const MAX_PERIODS_KEPT: usize = 12;
+
+/// Records that the current month or day of a limit changes from `left` to `to`. Periods in closed months are dropped.
 pub(super) fn rotate_period<P: Copy + Eq>(periods: &mut Vec<P>, left: P, to: P, is_open: impl Fn(P) -> bool) {
     if left != to {
         periods.push(left);
         periods.retain(|period| *period != to && is_open(*period));
-        periods.drain(..periods.len().saturating_sub(12));
+        periods.drain(..periods.len().saturating_sub(MAX_PERIODS_KEPT));
     }
 }
 
@@ -34,7 +37,7 @@ impl Model {
     }
 
     /// Money that was taken from the donor in a month, or is held. Refunds count in the month of their
-    /// payment, and so does who undoes them. Before level 3, that took the money anew.
+    /// payment, and so do their reversals. Below level 3, a reversal counted as a new payment.
     pub(super) fn drawn_in_month(&self, id: RelationId, month: Month) -> u64 {
         let paid = |payment: &PaymentRecord| payment.authorised.month() == month;
         let legs = self.payments.values().filter(|payment| paid(payment)).flat_map(|payment| &payment.legs);
@@ -106,7 +109,7 @@ impl Model {
         let donor = self.relations[&id].donor;
         let month = self.now.month();
         let open = self.first_open_month;
-        let keeps = self.rule_level >= 5;
+        let keeps = self.rule_level >= level::LIMIT_USAGE_HISTORY;
         let relation = self.relation_mut(id);
         if let Some(aid) = &mut relation.direct {
             if keeps {
@@ -126,7 +129,7 @@ impl Model {
         let max_of = |limits: DirectLimits| {
             [limits.payment_max, limits.month_max].map(|max_of| max_of.map_or(u64::MAX, Fen::get))
         };
-        if self.rule_level >= 5
+        if self.rule_level >= level::DONOR_STATUS_CHECKS
             && max_of(limits).into_iter().zip(max_of(aid.limits)).any(|(new, old)| new > old)
         {
             reasons.check_may_give(self.insured(relation.donor), &self.policy());

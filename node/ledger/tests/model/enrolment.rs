@@ -1,7 +1,7 @@
 //! The beginning, the status and the end of an insurance.
 
 use super::relations::MAX_RELEASES_PER_STEP;
-use super::{Insured, LifeFacts, Model, Reasons, RuleResult};
+use super::{Insured, LifeFacts, Model, Reasons, RecordedAreas, RuleResult, level};
 use ledger::command::{Insurance, InsuranceStatus, Termination};
 use ledger::decision::ReleaseCause;
 use ledger::state::Death;
@@ -42,7 +42,7 @@ impl Model {
                 account: new_account,
                 raises: vec![],
                 donor_order: vec![],
-                recorded_areas: (area, new_account),
+                recorded_areas: RecordedAreas { insurance: area, account: new_account },
                 life: LifeFacts::default(),
             };
             self.persons.insert(person, fresh);
@@ -85,13 +85,14 @@ impl Model {
         insured.failed_transfer = None;
         insured.retired = retired;
         insured.account = new_account.or(insured.account);
-        insured.recorded_areas = (area, new_account.or(insured.recorded_areas.1));
+        insured.recorded_areas.insurance = area;
+        insured.recorded_areas.account = new_account.or(insured.recorded_areas.account);
         insured.life.termination = None;
         events.push(enrolled);
         Ok(events)
     }
 
-    /// The person, with all reasons against a change of the insurance.
+    /// Returns the person, and the reasons for which the insurance cannot be changed.
     fn check_still_insured(&self, person: Person) -> Result<(Reasons, Insured), Refusal> {
         let mut reasons = Reasons::new();
         let Some(insured) = self.persons.get(&person).cloned() else {
@@ -128,7 +129,8 @@ impl Model {
         reasons.check()?;
         let mut events = self.release_all(person, ReleaseCause::Termination);
         self.insured_mut(person).status = InsuranceStatus::Terminated;
-        self.insured_mut(person).life.termination = (self.rule_level >= 5).then_some(reason);
+        self.insured_mut(person).life.termination =
+            (self.rule_level >= level::TERMINATION_REASONS).then_some(reason);
         events.push(Event::InsuranceTerminated { person });
         Ok(events)
     }
@@ -144,7 +146,7 @@ impl Model {
         }
         events.extend(self.release_all(person, ReleaseCause::Death));
         let death = Death { day: self.now.day(), before: self.insured(person).status };
-        self.insured_mut(person).life.death = (self.rule_level >= 5).then_some(death);
+        self.insured_mut(person).life.death = (self.rule_level >= level::DEATH_DATES).then_some(death);
         self.insured_mut(person).status = InsuranceStatus::Deceased;
         events.push(Event::DeathRegistered { person });
         Ok(events)

@@ -76,8 +76,8 @@ impl Model {
                 | Call::ImportRelation(ImportRelation { donor, beneficiary, .. }),
                 Refusal::RelationExists,
             ) => {
-                let mut bonds = self.relations.iter();
-                let standing = bonds.find(|(_, relation)| {
+                let mut relations = self.relations.iter();
+                let standing = relations.find(|(_, relation)| {
                     let between = (relation.donor, relation.beneficiary) == (*donor, *beneficiary);
                     between && (relation.phase == RelationPhase::Active || self.is_pending(relation))
                 });

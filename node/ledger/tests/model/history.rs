@@ -1,7 +1,7 @@
 //! The history of each person: the newest grants and payments, found by looking at all of them.
 
 use super::rights::as_agency;
-use super::{Model, PaymentRecord, RelationPhase};
+use super::{Model, PaymentRecord, RelationPhase, level};
 use ledger::state::{End, GrantRecord, Last, RefundNo, State};
 use ledger::{Caller, Event, Fen, PaymentId, Person, Position, RefundId, RelationId, Stamp};
 
@@ -15,20 +15,20 @@ pub struct Grant {
 }
 
 impl Model {
-    /// Notes the grant that an event tells, if it tells one.
+    /// Records a grant if the event adds money to a quota.
     pub(super) fn note_grant(&mut self, at: Position, caller: &Caller, event: &Event) {
         if let Event::QuotaSet { relation, amount, .. }
         | Event::OfferAccepted { relation, amount, .. }
         | Event::QuotaImported { relation, amount, .. } = *event
         {
-            let agency = if self.rule_level >= 5 { as_agency(caller) } else { None };
+            let agency = if self.rule_level >= level::AGENCY_COUNTERS { as_agency(caller) } else { None };
             self.grants.insert(at, Grant { relation, amount, at: self.now, agency });
         }
     }
 
     /// Notes the relations that a transaction has ended, and its refund.
     pub(super) fn note_ends_and_refund(&mut self, position: Position) {
-        let is_recorded = self.rule_level >= 5;
+        let is_recorded = self.rule_level >= level::RELATION_AND_REFUND_HISTORY;
         for (id, _) in self.relations.iter().filter(|(_, relation)| {
             matches!(relation.phase, RelationPhase::Closed | RelationPhase::Released(_))
         }) {
@@ -39,7 +39,7 @@ impl Model {
         }
     }
 
-    /// The last refund of a payment that it names, before this one if there is one.
+    /// The last linked refund of a payment. With `before`, the last one before that refund.
     pub fn refund_before(
         &self,
         state: &State,

@@ -1,6 +1,6 @@
 //! Holds that end without a payment.
 
-use super::{HoldState, Model, Pocket, fen};
+use super::{HoldState, Model, Pocket, fen, level};
 use ledger::decision::LegRefunded;
 use ledger::{Event, HoldId, Person, Stamp};
 
@@ -31,10 +31,12 @@ impl Model {
         vec![Event::HoldReleased { hold, amount: fen(amount), own, legs: legs.into() }]
     }
 
-    /// True if the person is party to a hold that stands in the way of a move. Before level 3, one past its time
-    /// did so until a tick came.
+    /// True if the person is party to a hold that prevents a move. Below level 3, an expired hold did so, too, until a
+    /// tick released it.
     pub(super) fn has_open_hold(&self, person: Person) -> bool {
-        let open = |hold: &HoldId| self.rule_level < 3 || self.now < self.holds[hold].expires;
+        let open = |hold: &HoldId| {
+            self.rule_level < level::EXPIRED_HOLDS_RELEASED_FIRST || self.now < self.holds[hold].expires
+        };
         self.open_holds().any(|hold| open(&hold) && self.is_party(hold, person))
     }
 

@@ -12,7 +12,7 @@ use ledger::{Call, Caller, Day, Event, Fen, Person, Position, Refusal, Transacti
 /// The most changes of id and joined records of one person.
 const MAX_ID_CHANGES: usize = 32;
 
-/// The rare facts of a person.
+/// The facts that few persons have, such as former ids and a death.
 #[derive(Clone, Default)]
 pub struct LifeFacts {
     pub ids: Vec<(Position, Person)>,
@@ -24,7 +24,7 @@ pub struct LifeFacts {
     pub days: Vec<Day>,
 }
 
-/// Replaces each person that a caller and a call name. A new id stays.
+/// Replaces each person that a caller and a call name, except for the new id in `ReplaceId`.
 pub fn map_persons(caller: &mut Caller, call: &mut Call, replace: impl Fn(Person) -> Person) {
     let mut named: Vec<&mut Person> = match call {
         Call::EnrolPerson(EnrolPerson { person, .. })
@@ -122,12 +122,12 @@ impl Model {
     /// True if nothing would be lost if this record ended.
     pub fn is_idle(&self, id: Person) -> bool {
         let insured = self.insured(id);
-        let bonds = self.open_relations(id);
-        let has_open_relation = bonds.iter().any(|id| {
+        let relations = self.open_relations(id);
+        let has_open_relation = relations.iter().any(|id| {
             self.relations[id].phase == RelationPhase::Active || self.is_pending(&self.relations[id])
         });
         let is_busy = insured.transfer.is_some() || insured.releasing.is_some() || self.has_open_hold(id);
-        !self.has_money(id) && !is_busy && !has_open_relation && bonds.len() <= MAX_RELEASES_PER_STEP
+        !self.has_money(id) && !is_busy && !has_open_relation && relations.len() <= MAX_RELEASES_PER_STEP
     }
 
     pub(super) fn replace_id(&mut self, at: Position, caller: &Caller, params: &ReplaceId) -> RuleResult {
@@ -188,7 +188,7 @@ impl Model {
         insured.life.joined.push(absorbed);
         insured.life.joined.extend(ended.life.joined);
         insured.account = insured.account.or(ended.account);
-        insured.recorded_areas.1 = insured.recorded_areas.1.or(ended.recorded_areas.1);
+        insured.recorded_areas.account = insured.recorded_areas.account.or(ended.recorded_areas.account);
         events
     }
 }

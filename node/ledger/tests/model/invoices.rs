@@ -24,9 +24,9 @@ impl Model {
         let named = |payment: &PaymentRecord| {
             payment.invoice.as_ref().and_then(|facts| facts.reference) == Some(name)
         };
-        let bills =
+        let payments =
             self.payments.iter().filter(|(_, payment)| payee(payment) == Some(institution) && named(payment));
-        let found: Vec<PaymentId> = bills.map(|(id, _)| *id).collect();
+        let found: Vec<PaymentId> = payments.map(|(id, _)| *id).collect();
         found[found.len().saturating_sub(MAX_PAYMENTS_PER_REFERENCE)..].to_vec()
     }
 
@@ -45,7 +45,7 @@ impl Model {
         names
     }
 
-    /// Notes that this payment or hold takes its bill.
+    /// Records that this payment or hold is the one that pays its bill.
     pub(super) fn claim_bill(&mut self, institution: Institution, facts: Option<&Invoice>, at: Position) {
         if let Some(name) = facts.and_then(|facts| facts.bill) {
             self.billed.insert((institution, name), at);
@@ -88,7 +88,7 @@ impl Model {
         let Some(last) = found.last().copied() else { return reasons.refuse(Refusal::ReferenceUnknown) };
         let open = self.reversible(institution, name);
         reasons.add_if(open.len() > 1, Refusal::ReferenceAmbiguous);
-        // Nobody knows what became of payments that are not found any more.
+        // A full list may lack older payments with the same reference.
         reasons.add_if(found.len() == MAX_PAYMENTS_PER_REFERENCE, Refusal::ReferenceAmbiguous);
         // The caller may be asking again for an earlier reversal.
         let was_reversed = found.iter().any(|id| self.payments[id].reversed);
@@ -101,7 +101,8 @@ impl Model {
         let payment = open.first().copied().unwrap_or(last);
         let mut events = self.reverse_settlement(at, payment);
         let paid = |(id, remembered): &(&(RequestId, Caller), &mut RememberedRequest)| {
-            id.1 == *caller && remembered.first.position == payment.0 && remembered.sent.is_some()
+            let (_, sender) = id;
+            sender == caller && remembered.first.position == payment.0 && remembered.sent.is_some()
         };
         if let Some((_, remembered)) = self.remembered.iter_mut().find(paid) {
             remembered.first.reversed_by.get_or_insert(at);

@@ -1,14 +1,17 @@
-//! The keepers of accounts, the entries that have a reference, and the areas in which persons have lived.
+//! Accounts that are kept outside, bookings with a reference, and the areas that persons have left.
 
 use super::terms::{MAX_VERSIONS, account_area};
-use super::{Model, Pocket, Reasons, RuleResult, fen, in_force};
+use super::{Model, Pocket, Reasons, RecordedAreas, RuleResult, fen, in_force, level};
 use ledger::command::{DebitReason, Keeping};
 use ledger::rules::{BookCredit, DebitAccount, SetAccountKeeping};
 use ledger::state::{Areas, Booked};
 use ledger::{Area, Event, Person, Position, Reference, Refusal, Stamp};
 
-/// The last moves of a person through which references are followed.
+/// The number of a person's last moves whose areas are searched for a used reference.
 const MAX_MOVES_FOLLOWED: usize = 16;
+
+const DEFAULT_APPLICATION_SECONDS: u32 = 10 * 60;
+const MAX_APPLICATION_SECONDS: u32 = 24 * 3_600;
 
 /// A debit, a funding, or a credit with a reference.
 #[derive(Clone, Copy)]
@@ -24,11 +27,13 @@ pub struct Booking {
 impl Model {
     pub(super) fn set_keeping(&mut self, set: Position, params: &SetAccountKeeping) -> RuleResult {
         let &SetAccountKeeping { province, effective, outside, application_seconds } = params;
-        let application_seconds = application_seconds.unwrap_or(10 * 60);
+        let application_seconds = application_seconds.unwrap_or(DEFAULT_APPLICATION_SECONDS);
         let mut reasons = Reasons::new();
         reasons.add_if(effective < self.now, Refusal::EffectiveInPast);
-        reasons
-            .add_if(application_seconds == 0 || application_seconds > 24 * 3_600, Refusal::PolicyOutOfRange);
+        reasons.add_if(
+            application_seconds == 0 || application_seconds > MAX_APPLICATION_SECONDS,
+            Refusal::PolicyOutOfRange,
+        );
         reasons.add_if(!self.provinces.contains_key(&province), Refusal::ProvinceUnknown);
         reasons.add_if(
             self.account_keeping.get(&province).map_or(0, Vec::len) >= MAX_VERSIONS,
@@ -139,17 +144,17 @@ impl Model {
     }
 
     fn areas_of(&self, person: Person) -> Areas {
-        let (insurance, account) = self.insured(person).recorded_areas;
+        let RecordedAreas { insurance, account } = self.insured(person).recorded_areas;
         Areas { insurance, account: account.unwrap_or(insurance) }
     }
 
     /// The areas of all persons, if the rules in force remember them.
     pub(super) fn areas_of_everybody(&self) -> Vec<(Person, Areas)> {
-        let people = self.persons.keys().filter(|_| self.rule_level >= 5);
+        let people = self.persons.keys().filter(|_| self.rule_level >= level::MOVE_HISTORY);
         people.map(|person| (*person, self.areas_of(*person))).collect()
     }
 
-    /// Notes everybody whose areas differ from those of the census.
+    /// Records a move for everybody whose areas differ from those before the transaction.
     pub(super) fn note_moves(&mut self, at: Position, areas_of_everybody: Vec<(Person, Areas)>) {
         for (person, left) in areas_of_everybody {
             if self.areas_of(person) != left {

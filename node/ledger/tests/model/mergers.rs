@@ -23,8 +23,9 @@ impl Model {
             return;
         }
         for id in self.persons.keys().copied().collect::<Vec<_>>() {
-            let (area, account) = self.insured(id).recorded_areas;
-            let (area, account) = (self.counts_as(area), account.map(|area| self.counts_as(area)));
+            let recorded = self.insured(id).recorded_areas;
+            let area = self.counts_as(recorded.insurance);
+            let account = recorded.account.map(|area| self.counts_as(area));
             let insured = self.insured_mut(id);
             insured.area = area;
             insured.account = account;

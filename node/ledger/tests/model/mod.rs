@@ -1,5 +1,5 @@
-//! A second, simple ledger to compare the real one with. It was written from the list of rules,
-//! independently.
+//! The naive model: a second, simple ledger to compare the real one with. It follows the rule book, and not the code of
+//! the real rules.
 //!
 //! It has plain maps, and moves money from pocket to pocket. It stores no sums that can be
 //! calculated. From the real ledger, it uses only the types (ids, calls, events, records), and no
@@ -21,6 +21,7 @@ mod holds;
 mod ids;
 mod invoices;
 mod keeping;
+mod level;
 mod mergers;
 mod obligations;
 mod persons;
@@ -59,7 +60,7 @@ use std::collections::BTreeMap;
 
 pub use direct::DirectAid;
 pub use ids::{LifeFacts, map_persons};
-pub use obligations::{Obligations, Tallies, total_owed};
+pub use obligations::{ObligationSums, Obligations, Tallies, Tally, total_owed};
 pub use pockets::Pocket;
 pub use reasons::Reasons;
 pub use records::{HoldRecord, HoldState, Leg, PaymentRecord};
@@ -81,7 +82,7 @@ pub struct Insured {
     pub status: InsuranceStatus,
     pub retired: bool,
     pub wallet_active: bool,
-    /// True if the last thing that the owner did with the wallet was to close it.
+    /// True if the owner has closed the wallet, and has not opened it since.
     pub wallet_closed: bool,
     pub suspended: Option<Suspension>,
     pub transfer: Option<CaseId>,
@@ -94,8 +95,15 @@ pub struct Insured {
     /// The last order of donors that the person has set.
     pub donor_order: Vec<RelationId>,
     /// The areas of the insurance and of the account as they were last set. After a merger, they count as others.
-    pub recorded_areas: (Area, Option<Area>),
+    pub recorded_areas: RecordedAreas,
     pub life: LifeFacts,
+}
+
+/// The areas of a person as the ledger stores them, without regard to mergers.
+#[derive(Clone, Copy)]
+pub struct RecordedAreas {
+    pub insurance: Area,
+    pub account: Option<Area>,
 }
 
 impl Insured {
@@ -126,7 +134,7 @@ pub struct Relation {
     /// True once a tick has released the expired quota, until the expiry is set again.
     pub swept: bool,
     pub raised: Option<Stamp>,
-    /// True if quota of the first wallet ever came into this relation.
+    /// The quota of the first wallet that was imported into this relation, if any was.
     pub imported: Option<u64>,
     /// Quota of the first wallet pays until so much is used or held.
     pub historic_until: u64,
@@ -140,7 +148,7 @@ pub struct Relation {
     pub months: Vec<Month>,
 }
 
-/// Openings from and until, in the order in which they were set.
+/// The start and the end of each opening of an area, in the order in which they were set.
 pub type Openings = Vec<(Stamp, Option<Stamp>)>;
 
 /// A remembered request.
@@ -205,9 +213,9 @@ pub struct Model {
     pub pockets: BTreeMap<Pocket, u64>,
     pub accepted_count: u64,
     pub grants: BTreeMap<Position, history::Grant>,
-    /// The relations that have ended, with the moment if it is kept.
+    /// The relations that have ended. The moment of the end is recorded from level 5 on.
     pub ends: BTreeMap<RelationId, Option<ledger::state::End>>,
-    /// The refunds that their payments name.
+    /// The refunds that are linked to their payments, which they are from level 5 on.
     pub listed_refunds: Vec<RefundId>,
     /// The ids of all requests that were done.
     pub requests: BTreeMap<Position, RequestId>,
@@ -223,7 +231,7 @@ impl Model {
             stamp: Stamp(0),
             past: PastRecord::default(),
             request_cutoff_ms: 0,
-            rule_level: 1,
+            rule_level: level::GENESIS,
             day: Day(0),
             days: BTreeMap::new(),
             first_open_month: Month { year: 1970, month: 1 },
@@ -293,8 +301,11 @@ impl Model {
 
     pub fn policy(&self) -> Policy {
         // Time may have been set back to before the first policy.
-        let first =
-            || &self.policies.iter().min_by_key(|(from, _)| *from).expect("there is a first policy").1;
+        let first = || {
+            let (_, policy) =
+                self.policies.iter().min_by_key(|(from, _)| *from).expect("there is a first policy");
+            policy
+        };
         *in_force(&self.policies, self.now).unwrap_or_else(first)
     }
 
@@ -304,13 +315,13 @@ impl Model {
         let id = (transaction.request, transaction.caller);
         let known = self.remembered.get(&id);
         let refused_with_first = |reason| Answer {
-            first: known.map(|remembered_request| Box::new(remembered_request.first.clone())),
+            first: known.map(|earlier| Box::new(earlier.first.clone())),
             ..refused(reason)
         };
-        if let Some(remembered_request) = known.filter(|_| self.remembers(&id)) {
-            let differs = remembered_request.sent.as_ref().is_some_and(|sent| {
+        if let Some(earlier) = known.filter(|_| self.remembers(&id)) {
+            let differs = earlier.sent.as_ref().is_some_and(|sent| {
                 // From level 2 on, a signature counts only if the answer was remembered with it.
-                let signed = self.rule_level < 2 || !sent.signature.is_empty();
+                let signed = self.rule_level < level::IGNORED_SIGNATURES || !sent.signature.is_empty();
                 let signature = if signed { &transaction.signature } else { &sent.signature };
                 (&sent.call, &sent.not_after, &sent.signature)
                     != (&transaction.call, &transaction.not_after, signature)
@@ -318,7 +329,7 @@ impl Model {
             return if differs {
                 refused_with_first(Refusal::RequestReused)
             } else {
-                remembered_request.first.clone().into()
+                earlier.first.clone().into()
             };
         }
         if self.begun.is_some() {
@@ -350,7 +361,7 @@ impl Model {
         if self.begun.is_some() {
             let first = First { position, outcome: answer.outcome.clone(), reversed_by: None };
             let mut sent = transaction.clone();
-            if self.rule_level >= 2 {
+            if self.rule_level >= level::IGNORED_SIGNATURES {
                 sent.signature.clear();
             }
             self.remembered.insert(id, RememberedRequest { sent: Some(sent), first, at: self.now });
@@ -362,9 +373,7 @@ impl Model {
     /// window ago.
     pub fn remembers(&self, id: &(RequestId, Caller)) -> bool {
         let in_window = |time| time >= self.request_cutoff_ms;
-        self.remembered
-            .get(id)
-            .is_some_and(|remembered_request| in_window(remembered_request.at.0) || in_window(id.0.time_ms()))
+        self.remembered.get(id).is_some_and(|earlier| in_window(earlier.at.0) || in_window(id.0.time_ms()))
     }
 
     pub fn insured(&self, id: Person) -> &Insured {

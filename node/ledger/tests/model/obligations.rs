@@ -6,13 +6,29 @@ use ledger::state::{Scope, Use};
 use ledger::{Area, Province};
 use std::collections::BTreeMap;
 
-/// Charged and refunded sums, by month, payer, payee and use.
-pub type Obligations = BTreeMap<(Month, Area, Area, Use), (u128, u128)>;
+/// The sums by month, payer, payee and use.
+pub type Obligations = BTreeMap<(Month, Area, Area, Use), ObligationSums>;
 
-/// Sums and counts of payments and refunds, by month, donor's province, beneficiary's province,
-/// scope and use.
-pub type Tallies = BTreeMap<(Month, Province, Province, Scope, Use), [u128; 4]>;
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub struct ObligationSums {
+    pub charged: u128,
+    pub refunded: u128,
+}
 
+/// The statistics by month, donor's province, beneficiary's province, scope and use.
+pub type Tallies = BTreeMap<(Month, Province, Province, Scope, Use), Tally>;
+
+#[derive(Clone, Copy, Default)]
+pub struct Tally {
+    pub paid: u128,
+    pub refunded: u128,
+    /// The number of payments.
+    pub count: u64,
+    /// The number of payments whose aid was refunded in full.
+    pub count_back: u64,
+}
+
+/// The side of an obligation or a tally to which an amount is added.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Side {
     Charged,
@@ -41,8 +57,8 @@ impl Model {
         }
         let sums = self.obligations.entry((self.now.month(), payer, payee, usage)).or_default();
         match side {
-            Side::Charged => sums.0 += u128::from(amount),
-            Side::Refunded => sums.1 += u128::from(amount),
+            Side::Charged => sums.charged += u128::from(amount),
+            Side::Refunded => sums.refunded += u128::from(amount),
         }
     }
 
@@ -50,7 +66,7 @@ impl Model {
     /// payments.
     pub fn debts(&self, month: Month, more: &[(Area, Area, u64)]) -> BTreeMap<(Province, Province), u128> {
         let mut nets: BTreeMap<(Area, Area), i128> = BTreeMap::new();
-        for ((at, payer, payee, _), (charged, refunded)) in &self.obligations {
+        for ((at, payer, payee, _), ObligationSums { charged, refunded }) in &self.obligations {
             if *at == month {
                 *nets.entry((*payer, *payee)).or_default() += *charged as i128 - *refunded as i128;
             }
@@ -68,21 +84,25 @@ impl Model {
         debts
     }
 
-    fn tally(&mut self, donor: Province, payment: &PaymentRecord, scope: Scope, line: usize, amount: u128) {
+    fn tally_mut(&mut self, donor: Province, payment: &PaymentRecord, scope: Scope) -> &mut Tally {
         let key = (self.now.month(), donor, payment.home.province(), scope, payment.usage);
-        self.tallies.entry(key).or_default()[line] += amount;
+        self.tallies.entry(key).or_default()
     }
 
-    /// Adds legs, by place and amount, to the payments (line 0) or to the refunds (line 1).
-    pub(super) fn tally_legs(&mut self, payment: &PaymentRecord, legs: &[(usize, u64)], line: usize) {
-        for (place, amount) in legs {
-            let donor = payment.legs[*place].area;
-            self.tally(donor.province(), payment, scope(donor, payment.home), line, u128::from(*amount));
+    /// Adds the amounts of legs, each given with its index in the payment, to the statistics.
+    pub(super) fn tally_legs(&mut self, payment: &PaymentRecord, legs: &[(usize, u64)], side: Side) {
+        for &(leg_index, amount) in legs {
+            let donor = payment.legs[leg_index].area;
+            let tally = self.tally_mut(donor.province(), payment, scope(donor, payment.home));
+            match side {
+                Side::Charged => tally.paid += u128::from(amount),
+                Side::Refunded => tally.refunded += u128::from(amount),
+            }
         }
     }
 
-    /// Adds one to the count of payments (line 2) or of refunds (line 3).
-    pub(super) fn tally_count(&mut self, payment: &PaymentRecord, line: usize) {
+    /// Counts a payment, or takes its count back (rule `report-scope`).
+    pub(super) fn tally_count(&mut self, payment: &PaymentRecord, side: Side) {
         let mut largest: Option<(u64, Area)> = None;
         let mut widest = Scope::SameArea;
         for leg in &payment.legs {
@@ -92,7 +112,11 @@ impl Model {
             widest = widest.max(scope(leg.area, payment.home));
         }
         if let Some((_, donor)) = largest {
-            self.tally(donor.province(), payment, widest, line, 1);
+            let tally = self.tally_mut(donor.province(), payment, widest);
+            match side {
+                Side::Charged => tally.count += 1,
+                Side::Refunded => tally.count_back += 1,
+            }
         }
     }
 }

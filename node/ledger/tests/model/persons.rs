@@ -1,6 +1,6 @@
 //! Persons and their accounts: credits, wallets, payouts, moves and suspensions.
 
-use super::{Model, Pocket, Reasons, RuleResult, fen};
+use super::{Model, Pocket, Reasons, RuleResult, fen, level};
 use ledger::command::{Insurance, InsuranceStatus, Party, PayoutReason, SuspensionReason, Termination};
 use ledger::state::{CaseState, Suspension};
 use ledger::{Area, Caller, CaseId, Event, FileNumber, Institution, Person, Reference, Refusal};
@@ -85,7 +85,10 @@ impl Model {
             PayoutReason::TransferImpossible => insured.failed_transfer.is_some() && !dead,
         };
         reasons.add_if(!fits, Refusal::PayoutNotAllowed);
-        reasons.add_if(self.rule_level >= 5 && insured.suspended.is_some(), Refusal::PersonSuspended);
+        reasons.add_if(
+            self.rule_level >= level::SUSPENSION_BLOCKS_MONEY && insured.suspended.is_some(),
+            Refusal::PersonSuspended,
+        );
         let available = self.available(person);
         let amount = requested.unwrap_or(available);
         reasons.add_if(available == 0 || amount > available, Refusal::PayoutExceedsBalance);
@@ -109,9 +112,11 @@ impl Model {
         events.extend(self.return_delayed(|_, donor| donor == person));
         let insured = self.insured_mut(person);
         insured.area = to;
-        insured.recorded_areas =
-            (to, if insured.account == Some(from) { Some(to) } else { insured.recorded_areas.1 });
-        insured.account = insured.account.map(|kept| if kept == from { to } else { kept });
+        insured.recorded_areas.insurance = to;
+        if insured.account == Some(from) {
+            insured.account = Some(to);
+            insured.recorded_areas.account = Some(to);
+        }
         events.push(Event::PersonMoved { person, from, to });
         Ok(events)
     }
@@ -126,7 +131,7 @@ impl Model {
 
     /// True if an institution is suspended, and gets no money under the rules in force.
     pub(super) fn is_barred_from_payment(&self, institution: Institution) -> bool {
-        self.rule_level >= 5
+        self.rule_level >= level::SUSPENSION_BLOCKS_MONEY
             && self.institutions.get(&institution).is_some_and(|institution| institution.suspended.is_some())
     }
 
@@ -148,7 +153,7 @@ impl Model {
 
     /// True if the rules in force have this form of a case number. Only plain ones are older than level 4.
     pub fn accepts_file_number(&self, file: FileNumber) -> bool {
-        self.rule_level >= 4 || !file.as_str().ends_with('号')
+        self.rule_level >= level::OFFICIAL_FILE_NUMBERS || !file.as_str().ends_with('号')
     }
 
     pub(super) fn suspend(
@@ -159,7 +164,7 @@ impl Model {
         file: FileNumber,
     ) -> RuleResult {
         let since = self.now;
-        let by = (self.rule_level >= 5).then_some(*caller);
+        let by = (self.rule_level >= level::SUSPENSION_BLOCKS_MONEY).then_some(*caller);
         let slot = self.suspension(party)?;
         if slot.is_some() {
             return Err(Refusal::AlreadySuspended);

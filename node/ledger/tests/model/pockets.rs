@@ -1,4 +1,5 @@
-//! The places of money. It only moves from one pocket to another, so no fen comes from nowhere.
+//! The places in which money can be. It only moves from one pocket to another, as in double-entry bookkeeping, so the
+//! total never changes.
 
 use super::{HoldState, Model, RelationPhase};
 use ledger::state::OfferState;
@@ -60,7 +61,7 @@ impl Model {
         amount
     }
 
-    /// Quota of the first wallet is never more than what was taken over, and than all that is unused.
+    /// Caps the unused quota of the first wallet at the imported amount, and at the whole unused quota.
     pub(super) fn cap_imported_quota(&mut self, id: RelationId) {
         let relation = &self.relations[&id];
         let cap = self.unused(id).min(relation.imported.unwrap_or(0)) + relation.used + self.held(id);
@@ -116,7 +117,7 @@ impl Model {
         sum
     }
 
-    /// The open holds. The search begins at the end, because they are recent.
+    /// The holds that have not ended. Expired ones count until a tick releases them.
     pub fn open_holds(&self) -> impl Iterator<Item = HoldId> {
         self.holds.iter().filter(|(_, hold)| hold.state == HoldState::Held).map(|(id, _)| *id)
     }

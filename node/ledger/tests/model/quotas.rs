@@ -2,7 +2,7 @@
 
 use super::direct::rotate_period;
 use super::records::OfferRecord;
-use super::{Model, Pocket, Reasons, Relation, RuleResult, fen};
+use super::{Model, Pocket, Reasons, Relation, RuleResult, fen, level};
 use ledger::command::{Expiry, Policy};
 use ledger::rules::SetQuota;
 use ledger::stamp::{DAY_MS, HOUR_MS, MINUTE_MS};
@@ -62,7 +62,7 @@ impl Model {
         reasons.add_if(here >= MAX_OPEN_OFFERS, Refusal::OffersFull);
     }
 
-    /// Notes all reasons against more quota that hold whenever it is frozen, and whoever keeps the account.
+    /// Notes the reasons against more quota that apply both to a request and to its later funding.
     pub(super) fn check_raise(&self, reasons: &mut Reasons, id: RelationId, amount: u64, expiry: Expiry) {
         let policy = self.policy();
         let now = self.now;
@@ -135,7 +135,7 @@ impl Model {
             .raises_per_day
             .unwrap_or(policy.raises_per_day);
         let open = self.first_open_month;
-        let keeps = self.rule_level >= 5 && times > 0;
+        let keeps = self.rule_level >= level::LIMIT_USAGE_HISTORY && times > 0;
         let insured = self.insured_mut(donor);
         if let Some(last) = insured.raises.last().filter(|_| keeps || !insured.life.days.is_empty()) {
             rotate_period(&mut insured.life.days, *last, now.day(), |day| day.month() >= open);
@@ -165,8 +165,11 @@ impl Model {
         relation.raised = Some(now);
         match expiry {
             Expiry::Keep => {}
-            Expiry::Never => (relation.expires, relation.swept) = (None, false),
-            Expiry::At(at) => (relation.expires, relation.swept) = (Some(at), false),
+            Expiry::Never => relation.expires = None,
+            Expiry::At(at) => relation.expires = Some(at),
+        }
+        if expiry != Expiry::Keep {
+            relation.swept = false;
         }
         relation.expires
     }
@@ -198,7 +201,7 @@ impl Model {
         reasons.add_if(!self.is_active(relation), Refusal::RelationNotActive);
         reasons.add_if(relation.direct.is_some(), Refusal::RelationKindDiffers);
         let is_closed = !self.are_open_between(parties[0].area, parties[1].area);
-        reasons.add_if(is_closed && self.rule_level < 3, Refusal::AreaClosed);
+        reasons.add_if(is_closed && self.rule_level < level::IMPORT_WITHOUT_OPENING, Refusal::AreaClosed);
         reasons.add_if(self.is_expired(relation), Refusal::QuotaExpired);
         reasons.add_if(relation.imported.is_some(), Refusal::QuotaImported);
         Ok(reasons)
@@ -223,7 +226,7 @@ impl Model {
         self.move_money(amount, Pocket::Available(donor), Pocket::Quota(id));
         let raised = self.relations[&id].raised;
         self.raise(id, Expiry::Keep);
-        if self.rule_level >= 3 {
+        if self.rule_level >= level::IMPORT_WITHOUT_OPENING {
             self.relation_mut(id).raised = raised;
         }
         let unused = fen(self.unused(id));

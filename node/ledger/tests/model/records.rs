@@ -34,7 +34,7 @@ pub struct HoldRecord {
     pub own_first: bool,
     pub state: HoldState,
     pub invoice: Option<Box<Invoice>>,
-    /// The donors who were passed over, from level 3 on.
+    /// The donors who were skipped, from level 3 on.
     pub skipped: Vec<Skipped>,
     pub own_skipped: Option<Refusal>,
 }
@@ -73,7 +73,7 @@ pub struct PaymentRecord {
     pub reinstated: bool,
     pub reversed: bool,
     pub invoice: Option<Box<Invoice>>,
-    /// The donors who were passed over, from level 3 on.
+    /// The donors who were skipped, from level 3 on.
     pub skipped: Vec<Skipped>,
     pub own_skipped: Option<Refusal>,
     pub cancellations: Vec<ledger::state::Cancellation>,

@@ -6,6 +6,7 @@ use super::obligations::{Side, is_aid_refunded};
 use super::records::{Destination, RefundPart, RefundRecord};
 use super::{
     HoldState, Model, PaymentRecord, Pocket, Reasons, RelationPhase, RememberedRequest, RuleResult, fen,
+    level,
 };
 use ledger::command::InsuranceStatus;
 use ledger::decision::{First, LegRefunded, Original};
@@ -45,7 +46,9 @@ impl Model {
         reasons.add_if(requested == Some(0), Refusal::AmountZero);
         let Some(payment) = self.payments.get(&id) else { return reasons.refuse(Refusal::PaymentUnknown) };
         reasons.add_if(self.is_past_refund_deadline(payment), Refusal::RefundTooLate);
-        if let (Payee::Premium(_, year), true) = (payment.payee, self.rule_level >= 5) {
+        if let Payee::Premium(_, year) = payment.payee
+            && self.rule_level >= level::PREMIUM_YEARS
+        {
             let status = self.insured(self.first_id(payment.beneficiary)).status;
             reasons.add_if(status == InsuranceStatus::Deceased, Refusal::PersonDeceased);
             reasons.add_if(year <= self.now.month().year, Refusal::RefundTooLate);
@@ -125,11 +128,13 @@ impl Model {
         let payment = self.payments[&id].clone();
         let legs: Vec<(usize, u64)> =
             parts.iter().map(|part| (usize::from(part.leg_index), part.amount.get())).collect();
-        self.tally_legs(&payment, &legs, 1);
+        self.tally_legs(&payment, &legs, Side::Refunded);
         if !legs.is_empty() && is_aid_refunded(&payment) {
-            self.tally_count(&payment, 3);
+            self.tally_count(&payment, Side::Refunded);
         }
-        if let (0, Payee::Premium(premium, year)) = (refundable(&payment), payment.payee) {
+        if let Payee::Premium(premium, year) = payment.payee
+            && refundable(&payment) == 0
+        {
             self.premiums.remove(&(payment.beneficiary, premium, year));
         }
         let late = self.now >= one_year_later(payment.at);
@@ -206,7 +211,7 @@ impl Model {
         Destination::Account(keeper)
     }
 
-    /// True if every part of a refund is still where it went.
+    /// True if every part of a refund can be debited again from the quota or the account that received it.
     pub(super) fn can_be_debited_again(&self, record: &RefundRecord) -> bool {
         let payment = &self.payments[&record.payment];
         // Two parts may come from one account, if its owner had two ids.
@@ -220,8 +225,8 @@ impl Model {
         let legs = record.legs.iter().all(|part| {
             let leg = payment.legs[usize::from(part.leg_index)];
             let relation = &self.relations[&leg.relation];
-            if relation.direct.is_some() && self.rule_level < 3 {
-                // This was like another payment from the donor's account.
+            if relation.direct.is_some() && self.rule_level < level::UNCONDITIONAL_DIRECT_UNDO {
+                // Below level 3, this counts as a new payment from the donor's account.
                 let donor = self.insured(relation.donor);
                 let beneficiary = self.insured(relation.beneficiary);
                 let gives =
@@ -231,7 +236,10 @@ impl Model {
                     && part.amount.get() <= self.max_payable(leg.relation);
             }
             match part.to {
-                Destination::Quota(_) if self.rule_level < 5 || self.quota_takes_refunds(leg.relation) => {
+                Destination::Quota(_)
+                    if self.rule_level < level::UNDO_AFTER_QUOTA_ENDED
+                        || self.quota_takes_refunds(leg.relation) =>
+                {
                     self.quota_takes_refunds(leg.relation) && self.unused(leg.relation) >= part.amount.get()
                 }
                 Destination::Quota(_) if self.is_expired(relation) => {
@@ -303,7 +311,9 @@ impl Model {
                 Destination::Quota(keeper)
             } else {
                 match self.relations[&leg.relation].direct {
-                    Some(_) if self.rule_level < 3 => self.draw(leg.relation, share, spent),
+                    Some(_) if self.rule_level < level::UNCONDITIONAL_DIRECT_UNDO => {
+                        self.draw(leg.relation, share, spent)
+                    }
                     _ => self.move_money(share, Pocket::Available(donor), spent),
                 }
                 Destination::Account(keeper)
@@ -336,11 +346,11 @@ impl Model {
         }
         let again: Vec<(usize, u64)> =
             legs.iter().map(|part| (usize::from(part.leg_index), part.amount.get())).collect();
-        self.tally_legs(&payment, &again, 0);
+        self.tally_legs(&payment, &again, Side::Charged);
         if !again.is_empty() && was_refunded {
-            self.tally_count(&payment, 2);
+            self.tally_count(&payment, Side::Charged);
         }
-        let anew = self.rule_level < 3;
+        let anew = self.rule_level < level::UNCONDITIONAL_DIRECT_UNDO;
         let record = RefundRecord {
             at: self.now,
             own,

@@ -2,7 +2,9 @@
 
 use super::rights::as_agency;
 use super::terms::account_area;
-use super::{DirectAid, Insured, Model, Pocket, Reasons, Relation, RelationPhase, RuleResult, fen, in_force};
+use super::{
+    DirectAid, Insured, Model, Pocket, Reasons, Relation, RelationPhase, RuleResult, fen, in_force, level,
+};
 use ledger::command::{Insurance, Kinship, KinshipScope};
 use ledger::decision::ReleaseCause;
 use ledger::rules::{ImportRelation, ProposeRelation};
@@ -70,7 +72,7 @@ impl Model {
         consent: Consent,
         itself: Option<RelationId>,
     ) -> Result<(), Refusal> {
-        let ProposeRelation { donor, beneficiary, kinship: kinship, direct } = *params;
+        let ProposeRelation { donor, beneficiary, kinship, direct } = *params;
         let (Some(donor_record), Some(beneficiary_record)) =
             (self.persons.get(&donor), self.persons.get(&beneficiary))
         else {
@@ -80,8 +82,8 @@ impl Model {
             reasons.check_insured(donor_record);
             reasons.check_insured(beneficiary_record);
         } else if consent == Consent::Donor {
-            // The wallets open by themselves, but the donor must be able to give. Nobody opens what
-            // somebody else has closed.
+            // The wallets open by themselves, but the donor must be able to give. A wallet that the
+            // beneficiary has closed stays closed.
             reasons.add_if(beneficiary_record.wallet_closed, Refusal::WalletInactive);
             reasons.check_unrestricted(donor_record);
             reasons.check_unrestricted(beneficiary_record);
@@ -89,7 +91,7 @@ impl Model {
         } else {
             reasons.check_may_act(donor_record);
             reasons.check_may_act(beneficiary_record);
-            if self.rule_level >= 5 {
+            if self.rule_level >= level::DONOR_STATUS_CHECKS {
                 reasons.check_may_give(donor_record, &self.policy());
             }
         }
@@ -180,7 +182,7 @@ impl Model {
 
     /// Adds a proposal in the place of one that has lapsed.
     fn add_proposal(&mut self, at: Position, caller: &Caller, params: &ProposeRelation) -> Vec<Event> {
-        let ProposeRelation { donor, beneficiary, kinship: kinship, direct } = *params;
+        let ProposeRelation { donor, beneficiary, kinship, direct } = *params;
         let mut events = vec![];
         for (id, relation) in &mut self.relations {
             if relation.donor == donor
@@ -307,7 +309,7 @@ impl Model {
         events
     }
 
-    /// Returns money that has waited, in the order of time and of enrolment.
+    /// Returns delayed quota to its donors, in the order of time and of enrolment.
     pub(super) fn return_delayed(&mut self, due: impl Fn(Stamp, Person) -> bool) -> Vec<Event> {
         let waiting = self.returning().filter(|(at, donor, _)| due(*at, *donor));
         let mut waiting: Vec<(Stamp, Person, u64)> = waiting.collect();

@@ -1,4 +1,4 @@
-//! The callers who may send each verb (rule 5b.26).
+//! The callers who may send each verb (rule `rights-table`).
 
 use super::terms::account_area;
 use super::{Model, Relation, RelationPhase};
@@ -6,6 +6,13 @@ use ledger::command::{InsuranceStatus, Party};
 use ledger::rules::*;
 use ledger::state::Payee;
 use ledger::{Area, Call, Caller, CaseId, HoldId, OfferId, PaymentId, Person, Position, RelationId};
+
+/// A party to a transfer.
+enum CaseParty {
+    OldArea,
+    NewArea,
+    Person,
+}
 
 /// An agency acts for its area, a province for its areas.
 fn acts_for(caller: &Caller, area: Area) -> bool {
@@ -180,17 +187,20 @@ impl Model {
             Call::AcceptTransfer(AcceptTransfer { case })
             | Call::ReceiveTransfer(ReceiveTransfer { case })
             | Call::CompleteTransfer(CompleteTransfer { case }) => {
-                self.acts_in_case(at, *case, caller, false, true, false)
+                self.acts_in_case(at, *case, caller, &[CaseParty::NewArea])
             }
             Call::SendTransfer(SendTransfer { case }) => {
-                self.acts_in_case(at, *case, caller, true, false, false)
+                self.acts_in_case(at, *case, caller, &[CaseParty::OldArea])
             }
             Call::FailTransfer(FailTransfer { case }) => {
-                self.acts_in_case(at, *case, caller, true, true, false)
+                self.acts_in_case(at, *case, caller, &[CaseParty::OldArea, CaseParty::NewArea])
             }
-            Call::AbandonTransfer(AbandonTransfer { case }) => {
-                self.acts_in_case(at, *case, caller, true, true, true)
-            }
+            Call::AbandonTransfer(AbandonTransfer { case }) => self.acts_in_case(
+                at,
+                *case,
+                caller,
+                &[CaseParty::OldArea, CaseParty::NewArea, CaseParty::Person],
+            ),
             Call::EnrolPerson(EnrolPerson { area, .. }) => {
                 *caller == Caller::National || acts_for(caller, self.counts_as(*area))
             }
@@ -285,19 +295,14 @@ impl Model {
         })
     }
 
-    fn acts_in_case(
-        &self,
-        at: Position,
-        id: CaseId,
-        caller: &Caller,
-        old: bool,
-        new: bool,
-        own: bool,
-    ) -> bool {
+    /// True if the caller is one of these parties to the transfer.
+    fn acts_in_case(&self, at: Position, id: CaseId, caller: &Caller, parties: &[CaseParty]) -> bool {
         let Some(case) = self.cases.get(&id) else { return id.0 >= at };
-        old && acts_for(caller, self.counts_as(case.from))
-            || new && acts_for(caller, self.counts_as(case.to))
-            || own && *caller == Caller::Person(self.first_id(case.person))
+        parties.iter().any(|party| match party {
+            CaseParty::OldArea => acts_for(caller, self.counts_as(case.from)),
+            CaseParty::NewArea => acts_for(caller, self.counts_as(case.to)),
+            CaseParty::Person => *caller == Caller::Person(self.first_id(case.person)),
+        })
     }
 
     fn acts_in_relation(

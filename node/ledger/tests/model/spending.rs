@@ -5,6 +5,7 @@ use super::records::HeldLeg;
 use super::terms::account_area;
 use super::{
     HoldRecord, HoldState, Insured, Leg, Model, PaymentRecord, Pocket, Reasons, RuleResult, fen, in_force,
+    level,
 };
 use ledger::command::{InstitutionKind, Insurance, InsuranceStatus, Premium, Spend, Tariff};
 use ledger::decision::{LegPaid, Skipped};
@@ -51,10 +52,18 @@ impl Demand {
 pub struct Split {
     own: u64,
     own_first: bool,
-    legs: Vec<(RelationId, Person, u64)>,
+    legs: Vec<PlannedLeg>,
     pub cash: u64,
     pub skipped: Vec<Skipped>,
     own_skipped: Option<Refusal>,
+}
+
+/// A donor's part of a [`Split`].
+#[derive(Clone, Copy)]
+struct PlannedLeg {
+    relation: RelationId,
+    donor: Person,
+    amount: u64,
 }
 
 fn usage(kind: InstitutionKind, med: &MedType) -> Use {
@@ -74,10 +83,11 @@ fn usage(kind: InstitutionKind, med: &MedType) -> Use {
 }
 
 impl Model {
-    /// Refuses if the person cannot pay for others now. Who cannot set a quota cannot give `direct` aid.
+    /// Refuses if the person cannot pay for others now. Below level 3, `direct` aid also needs a donor who
+    /// could set a quota.
     pub(super) fn check_donor(&self, donor: &Insured, direct: bool) -> Result<(), Refusal> {
         let mut reasons = Reasons::new();
-        if direct && self.rule_level < 3 {
+        if direct && self.rule_level < level::DIRECT_AID_WHILE_STOPPED {
             reasons.check_may_give(donor, &self.policy());
         }
         reasons.check_may_act(donor);
@@ -86,7 +96,7 @@ impl Model {
         reasons.check()
     }
 
-    /// True if the fund of the donor's province can bear another part, or need not.
+    /// True if the fund of the donor's province covers another part, or if no hard stop applies.
     fn fund_covers(&self, from: Area, payee: Area, part: u64, taken: &[(Area, u64)]) -> bool {
         let province = from.province();
         let size = self.funds.get(&province).map_or(0, |fund| fund.size.get());
@@ -100,7 +110,7 @@ impl Model {
         total_owed(&self.debts(self.now.month(), &more), province) <= u128::from(size)
     }
 
-    /// The first reason for which a donor is passed over. Reasons of the donor come first, then those of
+    /// The first reason for which a donor is skipped. Reasons of the donor come first, then those of
     /// the areas, then those of the fund.
     fn skip_reason(
         &self,
@@ -129,6 +139,7 @@ impl Model {
         self.check_donor(donor, direct).err().or(first)
     }
 
+    /// Divides an amount among the own account, the donors and cash (rule `payment-order`).
     pub(super) fn split(&self, demand: &Demand) -> Split {
         let insured = self.insured(demand.person);
         let own_first = self.policy().own_account_first && !demand.quota_first;
@@ -142,16 +153,18 @@ impl Model {
             own = own_available.min(remaining);
             remaining -= own;
         }
+
         let mut legs = vec![];
         let mut skipped = vec![];
         let mut short = vec![];
         // The own part counts against the fund of its province, too.
         let mut taken = vec![(account_area(insured), own)];
-        for id in self.donors(demand.person).into_iter().filter(|_| insured.is_insured()) {
+        let donors = if insured.is_insured() { self.donors(demand.person) } else { vec![] };
+        for id in donors {
             let part = if remaining > 0 { self.max_payable(id).min(remaining) } else { 0 };
             if part == 0 {
-                let names = remaining > 0 && self.rule_level >= 3;
-                let reason = if names { self.exhaustion_reason(id) } else { None };
+                let is_named = remaining > 0 && self.rule_level >= level::SKIPPED_DONORS;
+                let reason = if is_named { self.exhaustion_reason(id) } else { None };
                 skipped.extend(reason.map(|reason| Skipped { relation: id, reason }));
                 short.push((id, 0));
                 continue;
@@ -163,18 +176,27 @@ impl Model {
             remaining -= part;
             short.push((id, part));
             let donor = self.relations[&id].donor;
-            legs.push((id, donor, part));
+            legs.push(PlannedLeg { relation: id, donor, amount: part });
             taken.push((account_area(self.insured(donor)), part));
         }
         if !own_first {
             own = own_available.min(remaining);
             remaining -= own;
         }
-        for (relation, part) in short.into_iter().filter(|_| remaining > 0 && self.rule_level >= 5) {
-            skipped.extend(self.shortfall_reason(relation, part).map(|reason| Skipped { relation, reason }));
+
+        // If cash is left, donors who gave too little are named, too.
+        if remaining > 0 && self.rule_level >= level::SHORTFALL_REASONS {
+            for (relation, part) in short {
+                skipped
+                    .extend(self.shortfall_reason(relation, part).map(|reason| Skipped { relation, reason }));
+            }
         }
+
         // The own account had its turn if it comes first, or if the quotas have left something.
-        let is_frozen = demand.use_own && insured.account.is_some() && !usable && self.rule_level >= 5;
+        let is_frozen = demand.use_own
+            && insured.account.is_some()
+            && !usable
+            && self.rule_level >= level::SHORTFALL_REASONS;
         let reason = if is_outside { Refusal::AccountOutside } else { Refusal::AccountFrozen };
         let own_skipped = ((is_outside || is_frozen) && (own_first || remaining > 0)).then_some(reason);
         Split { own, own_first, legs, cash: remaining, skipped, own_skipped }
@@ -244,42 +266,38 @@ impl Model {
     fn pay(
         &mut self,
         id: PaymentId,
-        payment: PaymentRecord,
+        mut payment: PaymentRecord,
         split: &Split,
         hold: Option<HoldId>,
     ) -> Vec<LegPaid> {
-        let mut payment = payment;
         let beneficiary = payment.beneficiary;
         payment.own.amount = fen(split.own);
         payment.cash = fen(split.cash);
         payment.own_first = split.own_first;
         payment.own_skipped = split.own_skipped;
-        if self.rule_level >= 3 {
+        if self.rule_level >= level::SKIPPED_DONORS {
             payment.skipped = split.skipped.clone();
         }
         let pocket = hold.map_or(Pocket::Available(beneficiary), Pocket::HeldOwn);
         self.move_money(split.own, pocket, Pocket::Spent(id, None));
         self.post_obligation(Side::Charged, payment.own.area, payment.area, payment.usage, split.own);
         let mut paid = vec![];
-        for (relation, donor, amount) in &split.legs {
-            let relation = *relation;
-            let donor = *donor;
+        for &PlannedLeg { relation, donor, amount } in &split.legs {
             let spent = Pocket::Spent(id, Some(relation));
             match hold {
-                Some(hold) => self.move_money(*amount, Pocket::HeldLeg(hold, relation), spent),
-                None => self.draw(relation, *amount, spent),
+                Some(hold) => self.move_money(amount, Pocket::HeldLeg(hold, relation), spent),
+                None => self.draw(relation, amount, spent),
             }
             self.relation_mut(relation).used += amount;
             let area = account_area(self.insured(donor));
-            self.post_obligation(Side::Charged, area, payment.area, payment.usage, *amount);
-            payment.legs.push(Leg { relation, donor, area, amount: fen(*amount), refunded: fen(0) });
-            paid.push(LegPaid { relation, amount: fen(*amount), unused: fen(self.unused(relation)) });
+            self.post_obligation(Side::Charged, area, payment.area, payment.usage, amount);
+            payment.legs.push(Leg { relation, donor, area, amount: fen(amount), refunded: fen(0) });
+            paid.push(LegPaid { relation, amount: fen(amount), unused: fen(self.unused(relation)) });
         }
-        let legs: Vec<(usize, u64)> =
-            split.legs.iter().enumerate().map(|(leg_index, (_, _, amount))| (leg_index, *amount)).collect();
-        self.tally_legs(&payment, &legs, 0);
+        let legs: Vec<(usize, u64)> = split.legs.iter().map(|leg| leg.amount).enumerate().collect();
+        self.tally_legs(&payment, &legs, Side::Charged);
         if !legs.is_empty() {
-            self.tally_count(&payment, 2);
+            self.tally_count(&payment, Side::Charged);
         }
         if let Payee::Institution(institution, _) = payment.payee {
             self.claim_bill(institution, payment.invoice.as_deref(), id.0);
@@ -316,7 +334,7 @@ impl Model {
         let priced =
             self.tariffs.get(&(insured.area, premium, year)).and_then(|prices| in_force(prices, self.now));
         let is_far = ![0, 1].map(|ahead| self.now.month().year + ahead).contains(&year) && priced.is_none();
-        reasons.add_if(is_far && self.rule_level >= 5, Refusal::PremiumYearNotOpen);
+        reasons.add_if(is_far && self.rule_level >= level::PREMIUM_YEARS, Refusal::PremiumYearNotOpen);
         let area = insured.area;
         let split = self.split(&Demand::premium(params, area));
         reasons.add_if(params.all_or_nothing && split.cash > 0, Refusal::NotCovered);
@@ -339,11 +357,11 @@ impl Model {
         self.move_money(split.own, Pocket::Available(spend.beneficiary), Pocket::HeldOwn(hold));
         let mut legs = vec![];
         let mut held = vec![];
-        for (relation, donor, amount) in &split.legs {
-            self.draw(*relation, *amount, Pocket::HeldLeg(hold, *relation));
-            legs.push(HeldLeg { relation: *relation, donor: *donor, amount: fen(*amount) });
-            let unused = fen(self.unused(*relation));
-            held.push(LegPaid { relation: *relation, amount: fen(*amount), unused });
+        for &PlannedLeg { relation, donor, amount } in &split.legs {
+            self.draw(relation, amount, Pocket::HeldLeg(hold, relation));
+            legs.push(HeldLeg { relation, donor, amount: fen(amount) });
+            let unused = fen(self.unused(relation));
+            held.push(LegPaid { relation, amount: fen(amount), unused });
         }
         let record = HoldRecord {
             beneficiary: spend.beneficiary,
@@ -360,7 +378,7 @@ impl Model {
             own_first: split.own_first,
             state: HoldState::Held,
             invoice: spend.invoice.clone(),
-            skipped: if self.rule_level >= 3 { split.skipped.clone() } else { vec![] },
+            skipped: if self.rule_level >= level::SKIPPED_DONORS { split.skipped.clone() } else { vec![] },
             own_skipped: split.own_skipped,
         };
         self.claim_bill(spend.institution, spend.invoice.as_deref(), at);
@@ -406,8 +424,13 @@ impl Model {
             kept
         };
         let mut own = if record.own_first { keep(record.own.get()) } else { 0 };
-        let legs = record.legs.iter().map(|leg| (leg.relation, leg.donor, keep(leg.amount.get())));
-        let legs: Vec<_> = legs.filter(|(_, _, amount)| *amount > 0).collect();
+        let mut legs = vec![];
+        for &HeldLeg { relation, donor, amount } in &record.legs {
+            let amount = keep(amount.get());
+            if amount > 0 {
+                legs.push(PlannedLeg { relation, donor, amount });
+            }
+        }
         own += if record.own_first { 0 } else { keep(record.own.get()) };
         let cash = keep(record.cash.get());
         let skipped = if cash > 0 { record.skipped.clone() } else { vec![] };

@@ -2,7 +2,7 @@
 
 use super::obligations::Side;
 use super::records::{CaseRecord, PortabilityRecord};
-use super::{Model, Pocket, Reasons, RuleResult, fen};
+use super::{Model, Pocket, Reasons, RecordedAreas, RuleResult, fen, level};
 use ledger::command::{Insurance, InsuranceStatus};
 use ledger::decision::{CaseStep, ReleaseCause};
 use ledger::stamp::Day;
@@ -29,7 +29,10 @@ impl Model {
         reasons.add_if(insured.area.province() == to.province(), Refusal::SameProvince);
         let account = insured.account.filter(|_| insured.insurance == Insurance::Employee);
         reasons.add_if(account.is_none(), Refusal::AccountMissing);
-        reasons.add_if(self.rule_level >= 5 && insured.suspended.is_some(), Refusal::PersonSuspended);
+        reasons.add_if(
+            self.rule_level >= level::SUSPENSION_BLOCKS_MONEY && insured.suspended.is_some(),
+            Refusal::PersonSuspended,
+        );
         reasons.check()?;
         let case = CaseId(at);
         let from = insured.area;
@@ -94,7 +97,8 @@ impl Model {
         let record = self.case_in_state(&mut reasons, case, &[CaseState::Accepted])?;
         reasons.add_if(self.insured(record.person).releasing.is_some(), Refusal::ReleaseUnderWay);
         reasons.add_if(
-            self.rule_level >= 5 && self.insured(record.person).suspended.is_some(),
+            self.rule_level >= level::SUSPENSION_BLOCKS_MONEY
+                && self.insured(record.person).suspended.is_some(),
             Refusal::PersonSuspended,
         );
         reasons.check()?;
@@ -114,7 +118,7 @@ impl Model {
         let insured = self.insured_mut(person);
         insured.area = to;
         insured.account = Some(to);
-        insured.recorded_areas = (to, Some(to));
+        insured.recorded_areas = RecordedAreas { insurance: to, account: Some(to) };
         Ok(vec![Event::TransferReceived { case, amount: fen(amount) }])
     }
 
@@ -199,12 +203,17 @@ impl Model {
         let record = &self.cases[&case];
         let mut steps = vec![];
         let running = [CaseState::Accepted, CaseState::Sent, CaseState::Received].contains(&record.state);
-        if let (CaseState::Accepted, [false, _], Some(day)) =
-            (record.state, record.overdue, record.source_due)
+        let [send_reported, completion_reported] = record.overdue;
+        if let Some(day) = record.source_due
+            && record.state == CaseState::Accepted
+            && !send_reported
         {
             steps.push((end_of_day(day), CaseStep::Send));
         }
-        if let (true, [_, false], Some(day)) = (running, record.overdue, record.due) {
+        if let Some(day) = record.due
+            && running
+            && !completion_reported
+        {
             steps.push((end_of_day(day), CaseStep::Complete));
         }
         steps

@@ -1,7 +1,7 @@
 //! Each verb, with the function that decides it. `rights` says who may send it.
 
 use super::rights::{is_agency, is_counter_verb, kind_may_send};
-use super::{Model, RuleResult};
+use super::{Model, RuleResult, level};
 use ledger::rules::*;
 use ledger::stamp::Month;
 use ledger::{Area, Call, Caller, Event, Fen, Position, Refusal, Transaction};
@@ -15,11 +15,13 @@ impl Model {
         self.admits(caller, call) && self.owns_subject(Position { index: u64::MAX, offset: 0 }, caller, call)
     }
 
-    /// True if this kind of caller may send the call under the rules in force (rules 5g.5 and 5g.6).
+    /// True if this kind of caller may send the call at the current level (rules `rights-counter` and
+    /// `person-enrolment`).
     fn admits(&self, caller: &Caller, call: &Call) -> bool {
         let enrols = *caller == Caller::National && matches!(call, Call::EnrolPerson(_));
         kind_may_send(caller, call)
-            || self.rule_level >= 5 && (enrols || is_agency(caller) && is_counter_verb(call))
+            || self.rule_level >= level::AGENCY_COUNTERS
+                && (enrols || is_agency(caller) && is_counter_verb(call))
     }
 
     pub(super) fn decide(&mut self, at: Position, transaction: &Transaction) -> RuleResult {

@@ -45,7 +45,7 @@ impl Sender {
 }
 
 impl Sender {
-    /// Any value of a type.
+    /// An arbitrary value of a type.
     pub(super) fn any<T: for<'de> Deserialize<'de>>(&self, model: &Model, pick: u8) -> T {
         let mut picks =
             Picks { sender: self, model, verb: 0, picks: [pick; 8].into_iter().cycle(), parties: vec![] };

@@ -86,7 +86,8 @@ impl Sender {
         any: u8,
         fits: impl Fn(&ClearingRecord) -> bool,
     ) -> (Month, Area, Area) {
-        let across = |line: &(Month, Area, Area)| any > 150 || line.1.province() != line.2.province();
+        let across =
+            |(_, payer, payee): &(Month, Area, Area)| any > 150 || payer.province() != payee.province();
         let lines = model.lines.iter().rev().filter(|(line, record)| across(line) && fits(record)).take(12);
         let lines: Vec<_> = lines.map(|(line, _)| *line).collect();
         match any {

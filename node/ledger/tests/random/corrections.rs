@@ -1,4 +1,4 @@
-//! Random calls that put something right.
+//! Random corrections.
 
 use super::insurance::area_in_same_province;
 use super::world::{area, file, institution, person, province};
@@ -70,8 +70,8 @@ impl Sender {
                 (by, ReplaceInstitution { institution, successor, file }.into())
             }
             Verb::MergeArea => {
-                let (area, pool) =
-                    (area(a), if b < 230 { area_in_same_province(area(a), c) } else { area(c) });
+                let pool = if b < 230 { area_in_same_province(area(a), c) } else { area(c) };
+                let area = area(a);
                 let month = if d < 230 { model.now.month().next() } else { model.now.month() };
                 let by = if e < 128 { Caller::National } else { Caller::Province(area.province()) };
                 (by, MergeArea { area, pool, month, file }.into())

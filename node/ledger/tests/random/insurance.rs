@@ -126,7 +126,9 @@ impl Sender {
             let insured = model.insured(id);
             insured.insurance == Insurance::Resident && !model.donors(id).is_empty()
         };
-        if let (200.., Some(person)) = (d, self.pick_person_where(model, a, employed)) {
+        if d >= 200
+            && let Some(person) = self.pick_person_where(model, a, employed)
+        {
             let area = model.insured(person).area;
             let insurance = Insurance::Employee;
             return (

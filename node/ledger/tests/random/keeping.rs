@@ -1,4 +1,4 @@
-//! Random calls of provinces that have books of their own.
+//! Random calls about bookings, and about accounts that are kept outside.
 
 use super::world::{amount, area, person, province};
 use super::{RequestPlan, Sender, Verb};

@@ -33,7 +33,7 @@ macro_rules! verbs {
         }
 
         impl Verb {
-            pub const ALL: &[(Verb, u16)] = &[$((Verb::$name, $weight),)* (Verb::Plain, PLAIN)];
+            pub const ALL: &[(Verb, u16)] = &[$((Verb::$name, $weight),)* (Verb::Plain, PLAIN_FREQUENCY)];
 
             /// The verb with this number in the log.
             pub fn numbered(number: usize) -> Verb {
@@ -53,7 +53,7 @@ macro_rules! verbs {
         }
 
         /// The frequency of all verbs together that have none of their own.
-        const PLAIN: u16 = 8 * (Call::NAMES.len() - [$($weight),*].len()) as u16;
+        const PLAIN_FREQUENCY: u16 = 8 * (Call::NAMES.len() - [$($weight),*].len()) as u16;
     };
 }
 
@@ -158,9 +158,12 @@ pub enum Step {
     Flood(u8),
 }
 
+/// The random choices for one transaction. [`Sender`] turns them into a call that fits the state of the ledger.
 #[derive(Clone, Debug)]
 pub struct RequestPlan {
     pub verb: Verb,
+    /// Independent random bytes, which the generators name `a`, `b`, `c` and so on. Each makes one choice, so a test
+    /// such as `a < 200` is true in 200 of 256 cases.
     pub picks: [u8; 8],
     /// The usual caller or its agency if this is below 238, and otherwise anyone.
     pub caller: u8,
@@ -205,7 +208,7 @@ const WAITS_MS: [i64; 32] = [
     31 * DAY_MS as i64,
 ];
 
-/// The verb at this place, if each stands in a row as often as its frequency says.
+/// The verb at this offset in a list that repeats each verb as often as its frequency says.
 fn verb_at(verbs: &[(Verb, u16)], offset: u16) -> Verb {
     let mut rest = offset;
     for (verb, frequency) in verbs {
@@ -244,7 +247,7 @@ pub fn history() -> impl Strategy<Value = (Start, Vec<Step>)> {
     (start, prop::collection::vec(step, 1..80))
 }
 
-/// A simple random generator. The same seed gives the same numbers.
+/// A simple random generator (SplitMix64). The same seed gives the same numbers.
 pub struct Rng {
     state: u64,
     /// The verbs with their frequencies.

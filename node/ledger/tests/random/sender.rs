@@ -68,7 +68,9 @@ impl Sender {
 
     /// Usually a living person, and often the one in focus. Sometimes an unknown one.
     pub(super) fn pick_person(&self, model: &Model, pick: u8) -> Person {
-        if let (0..70, Some(focus)) = (pick, self.focus) {
+        if let Some(focus) = self.focus
+            && pick < 70
+        {
             return focus;
         }
         if pick >= 240 || model.persons.is_empty() {
@@ -172,7 +174,7 @@ impl Sender {
         let recent = self.sent.iter().rev().take(120);
         let found: Vec<&Transaction> =
             if a < 200 { recent.filter(undoable).take(20).collect() } else { recent.take(20).collect() };
-        if let (0..244, false) = (a, found.is_empty()) {
+        if a < 244 && !found.is_empty() {
             let sent = found[usize::from(b) % found.len()];
             let caller = if c < 245 { sent.caller } else { self.any_caller(c, b) };
             return (caller, sent.request);
@@ -193,7 +195,9 @@ impl Sender {
             let back = usize::from(plan.picks[7]) % self.sent.len().min(40);
             self.sent[self.sent.len() - 1 - back].clone()
         });
-        if let (1..=10, Some(old)) = (anomaly, &old) {
+        if let Some(old) = &old
+            && (1..=10).contains(&anomaly)
+        {
             return old.clone();
         }
         let (usual, mut call) = self.call(model, plan);
@@ -216,7 +220,9 @@ impl Sender {
             (30.., _, Some(tombstone)) => tombstone,
             _ => (self.new_request_id(self.stamp), caller),
         };
-        if let (Call::Reverse(Reverse { original }), 250..) = (&mut call, plan.picks[3]) {
+        if let Call::Reverse(Reverse { original }) = &mut call
+            && plan.picks[3] >= 250
+        {
             *original = request; // itself
         }
         let not_after = match plan.deadline {

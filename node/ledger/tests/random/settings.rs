@@ -1,6 +1,6 @@
 //! Random calls of the nation and the provinces.
 
-use super::world::{AREAS, INSTITUTIONS, amount, area, institution, kind, province};
+use super::world::{AREAS, amount, area, institution, institution_area, kind, province};
 use super::{RequestPlan, Sender, Verb};
 use crate::model::Model;
 use ledger::command::{
@@ -43,7 +43,7 @@ impl Sender {
             }
             Verb::RegisterInstitution => {
                 let institution = institution(a);
-                let mut home_area = area(INSTITUTIONS[usize::from(a) % INSTITUTIONS.len()].1);
+                let mut home_area = institution_area(a);
                 let mut kind = kind(institution);
                 match b {
                     0..200 => {}

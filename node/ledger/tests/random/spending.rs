@@ -76,12 +76,12 @@ impl Sender {
     fn paid_by_transferring_persons(&self, model: &Model) -> Vec<PaymentId> {
         let cases = model.cases.values().rev().take(4);
         let who: Vec<Person> = cases.map(|case| case.person).collect();
-        let bills = model.payments.iter().rev().filter(|(_, payment)| {
+        let payments = model.payments.iter().rev().filter(|(_, payment)| {
             let leg = |leg: &Leg| leg.refunded < leg.amount && who.contains(&leg.donor);
             let own = payment.own.refunded < payment.own.amount && who.contains(&payment.beneficiary);
             own || payment.legs.iter().any(leg)
         });
-        bills.take(6).map(|(id, _)| *id).collect()
+        payments.take(6).map(|(id, _)| *id).collect()
     }
 
     /// Usually a beneficiary with donors, and often with quotas that have money.
@@ -192,7 +192,7 @@ impl Sender {
     }
 
     fn invoice(&self, model: &Model, pick: u8) -> Option<Box<Invoice>> {
-        // Facts that came later have any values.
+        // Fields that this function does not set get arbitrary values.
         let mut invoice: Invoice = self.any(model, pick);
         invoice.reference = pick.is_multiple_of(2).then(|| bill_number(pick / 16));
         invoice.bill = pick.is_multiple_of(3).then(|| bill_number(pick / 6));
@@ -211,7 +211,7 @@ fn cancellation(model: &Model, plan: &RequestPlan) -> (Caller, Call) {
     let [a, b, c, d, e, ..] = plan.picks;
     let newest = || model.payments.iter().rev();
     let begun = newest().find(|(_, payment)| !payment.cancellations.is_empty()).filter(|_| a < 170);
-    // Chance alone seldom withdraws a cancellation whose money is gone.
+    // Without this preference, a cancellation whose money has been spent again would seldom be withdrawn.
     let stuck = newest().find(|(_, payment)| a.is_multiple_of(2) && model.stays_cancelled(payment));
     let found = stuck.or(begun).or_else(|| newest().nth(usize::from(b) % 6));
     let steps = [Sent, Sent, Failed, Confirmed, Confirmed, Withdrawn, Reversed];

@@ -19,7 +19,7 @@ pub const AREAS: [u32; 10] = [320500, 320700, 340100, 340200, 410100, 410300, 37
 /// The numbers of areas that are registered and opened in the prelude.
 const REGISTERED_AREAS: u8 = 8;
 const OPENED_AREAS: u8 = 6;
-/// The institutions. The last one is not designated in the prelude.
+/// The codes of the institutions, with the numbers of their areas. The last one is not designated in the prelude.
 pub const INSTITUTIONS: [(&str, u8); 7] = [
     ("H32050000001", 0),
     ("P32070000002", 1),
@@ -77,7 +77,14 @@ pub fn province(number: u8) -> Province {
 }
 
 pub fn institution(number: u8) -> Institution {
-    Institution::new(INSTITUTIONS[usize::from(number) % INSTITUTIONS.len()].0).expect("an institution")
+    let (code, _) = INSTITUTIONS[usize::from(number) % INSTITUTIONS.len()];
+    Institution::new(code).expect("an institution")
+}
+
+/// The area in which the institution with this number is first registered.
+pub fn institution_area(number: u8) -> Area {
+    let (_, area_number) = INSTITUTIONS[usize::from(number) % INSTITUTIONS.len()];
+    area(area_number)
 }
 
 pub fn amount(number: u8) -> Fen {
@@ -160,7 +167,7 @@ pub fn prelude(now: Stamp, first_policy: u8, index: u64) -> Vec<(Caller, Call)> 
     }
     for number in 0..DESIGNATED_INSTITUTIONS {
         let institution = institution(number);
-        let area = area(INSTITUTIONS[usize::from(number)].1);
+        let area = institution_area(number);
         let kind = kind(institution);
         let call = Call::RegisterInstitution(RegisterInstitution {
             institution,

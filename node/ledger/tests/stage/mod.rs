@@ -183,12 +183,12 @@ impl Stage {
 
     fn submit(&mut self, line: &str, out: &mut String) -> Result<()> {
         let pending = self.parse_transaction(line)?;
-        // A node keeps such a request out of the log.
-        match pending.transaction.call.level() {
-            level if level > self.state.rule_level().max(1) => {
-                writeln!(out, "refused before level {level}").expect("strings take text");
-            }
-            _ => self.apply_entry(vec![pending], out),
+        // A node keeps a request of a later level out of the log. Before genesis, the level is 0.
+        let level = pending.transaction.call.level();
+        if level > self.state.rule_level().max(1) {
+            writeln!(out, "refused before level {level}").expect("strings take text");
+        } else {
+            self.apply_entry(vec![pending], out);
         }
         Ok(())
     }
@@ -201,14 +201,17 @@ impl Stage {
             pending.into_iter().map(|pending| (pending.transaction, pending.name)).unzip();
         let answers = apply(&mut self.state, at, &transactions);
         for ((answer, name), transaction) in answers.iter().zip(names).zip(&transactions) {
-            if let (Some(name), Outcome::Done(events), false) = (name, &answer.outcome, answer.repeated) {
+            if let Some(name) = name
+                && let Outcome::Done(events) = &answer.outcome
+                && !answer.repeated
+            {
                 self.named.insert(name, answer.position);
-                let occasion = EventContext {
+                let context = EventContext {
                     position: answer.position,
                     at: self.state.time(),
                     caller: transaction.caller,
                 };
-                self.done.insert(answer.position, (occasion, events.clone()));
+                self.done.insert(answer.position, (context, events.clone()));
             }
             self.write_answer(answer, out);
         }
@@ -318,8 +321,8 @@ impl Stage {
 
     pub fn parse_stamp(&self, text: &str) -> Result<Stamp> {
         Ok(match text.split_at_checked(1) {
-            Some(("+", span_text)) => self.now.plus_ms(duration_ms(span_text)?),
-            Some(("-", span_text)) => Stamp(self.now.0 - duration_ms(span_text)?),
+            Some(("+", duration)) => self.now.plus_ms(duration_ms(duration)?),
+            Some(("-", duration)) => Stamp(self.now.0 - duration_ms(duration)?),
             _ if text == "now" => self.now,
             _ if text.contains('T') => {
                 let (date, time) = text.split_once('T').ok_or("just seen")?;

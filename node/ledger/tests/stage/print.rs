@@ -138,7 +138,7 @@ fn premium_and_year(premium: &Option<(Premium, u16)>) -> String {
     premium.map_or(String::new(), |(premium, year)| format!(" {} of {year}", premium as u16))
 }
 
-/// Describes a clearing line: `suzhou owes zhengzhou for 2026-03`.
+/// Describes a clearing line: `suzhou to zhengzhou for 2026-03`.
 fn clearing_line(month: Month, payer: Area, payee: Area) -> String {
     format!("{} to {} for {}", area_name(payer), area_name(payee), month_name(month))
 }

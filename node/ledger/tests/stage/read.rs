@@ -21,7 +21,7 @@ struct CommandReader<'a, 'b> {
     args: &'a mut BTreeMap<&'b str, &'b str>,
     /// The items of a list that are still to be read, the last one first.
     items: Vec<String>,
-    /// The values of a policy or of terms where the command says nothing else.
+    /// The values of a policy or of terms for the fields that the command leaves out.
     base: serde_json::Value,
     beneficiary: Option<String>,
     /// The parties that the fields name.
@@ -52,7 +52,7 @@ pub fn read<'b>(
     Ok((default_caller(stage, parties, &call), call))
 }
 
-/// The first caller that may send the request: a party that its fields name, or else an office.
+/// The first caller that may send the request: a party that its fields name, or else one of a few usual callers.
 fn default_caller(stage: &mut Stage, parties: Vec<Caller>, call: &Call) -> Caller {
     let agencies = ["suzhou", "32", "hospital"].map(|name| stage.parse_caller(name).expect("a caller"));
     let nobody = Caller::Person(person("nobody"));

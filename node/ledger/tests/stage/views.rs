@@ -79,9 +79,8 @@ pub fn view(stage: &Stage, words: &[&str], out: &mut String) -> Result<()> {
 
 /// The parties and the postings of each event of a transaction.
 fn feed(stage: &Stage, of: &str, out: &mut String) -> Result<()> {
-    let (occasion, events) =
-        stage.done.get(&stage.position(of)?).ok_or("nothing was done under this name")?;
-    for event in concerned(&stage.state, *occasion, events).ok_or("a record is missing")? {
+    let (context, events) = stage.done.get(&stage.position(of)?).ok_or("nothing was done under this name")?;
+    for event in concerned(&stage.state, *context, events).ok_or("a record is missing")? {
         let parties = event
             .parties
             .iter()
@@ -154,7 +153,7 @@ fn statistics_report(stage: &Stage, until: &str, out: &mut String) -> Result<()>
     Ok(())
 }
 
-/// Everything in a person's history. Each item is asked for with the one before it.
+/// Prints a person's whole history. It reads one item at a time, which tests the paging.
 fn history(stage: &Stage, who: &str, out: &mut String) -> Result<()> {
     let state = &stage.state;
     let person = state.find_person(person(who)).ok_or("nobody has this name")?;

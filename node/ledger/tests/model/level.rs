@@ -1,0 +1,26 @@
+//! The rule levels from which the model decides differently. It has its own copy of them, so that a rule which the
+//! ledger moves to another level shows as a difference. `docs/rules-earlier.md` describes the levels.
+
+pub const GENESIS: u16 = 1;
+
+pub const IGNORED_SIGNATURES: u16 = 2;
+
+pub const DIRECT_AID_WHILE_STOPPED: u16 = 3;
+pub const EXPIRED_HOLDS_RELEASED_FIRST: u16 = 3;
+pub const IMPORT_WITHOUT_OPENING: u16 = 3;
+pub const SKIPPED_DONORS: u16 = 3;
+pub const UNCONDITIONAL_DIRECT_UNDO: u16 = 3;
+
+pub const OFFICIAL_FILE_NUMBERS: u16 = 4;
+
+pub const AGENCY_COUNTERS: u16 = 5;
+pub const DEATH_DATES: u16 = 5;
+pub const DONOR_STATUS_CHECKS: u16 = 5;
+pub const LIMIT_USAGE_HISTORY: u16 = 5;
+pub const MOVE_HISTORY: u16 = 5;
+pub const PREMIUM_YEARS: u16 = 5;
+pub const RELATION_AND_REFUND_HISTORY: u16 = 5;
+pub const SHORTFALL_REASONS: u16 = 5;
+pub const SUSPENSION_BLOCKS_MONEY: u16 = 5;
+pub const TERMINATION_REASONS: u16 = 5;
+pub const UNDO_AFTER_QUOTA_ENDED: u16 = 5;
