@@ -191,7 +191,8 @@ fn a_damaged_booking_or_debit_is_found() {
     assert_detected(Conservation, |state| debited(state).debited = None);
     // The account still adds up, but no booking shows the debit.
     assert_detected(Conservation, |state| {
-        (debited(state).debited, debited(state).available) = (Some(fen(201)), fen(699))
+        debited(state).debited = Some(fen(201));
+        debited(state).available = fen(699);
     });
     assert_detected(Conservation, |state| booking(state, "K3").amount = fen(199));
     assert_detected(Conservation, |state| booking(state, "K3").booked = Booked::Funding);
@@ -337,7 +338,8 @@ fn areas_that_owe_something_else_are_found() {
     assert_detected(Obligations, |state| debt(state, 3).charged = Sum::ZERO);
     assert_detected(Obligations, |state| debt(state, 3).refunded = Sum::new(1));
     assert_detected(Obligations, |state| {
-        state.portability.get_mut(posted).expect("posted").lines[0].2 = fen(61)
+        let (_, _, amount) = &mut state.portability.get_mut(posted).expect("posted").lines[0];
+        *amount = fen(61);
     });
     assert_detected(Obligations, |state| state.portability.get_mut(posted).expect("posted").lines.clear());
     assert_detected(Obligations, |state| state.portability.get_mut(posted).expect("posted").at = Stamp(9));
@@ -400,7 +402,7 @@ fn a_request_with_two_effects_is_found() {
         state.requests.set(before[1], first);
     });
     // This is the answer to a payment that this state does not have.
-    later.run(&["settle beneficiary=B institution=pharmacy amount=1"]).expect("it is asked");
+    later.run(&["settle beneficiary=B institution=pharmacy amount=1"]).expect("valid commands");
     let (id, settled) =
         later.state.requests.iter().find(|(id, _)| !before.contains(id)).expect("the new one");
     assert_detected(OneEffect, |state| state.requests.set(*id, settled.clone()));
@@ -443,6 +445,7 @@ fn damage_to_corrections_is_found() {
     });
 }
 
+/// Findings show no whole id (rule `person-privacy`).
 #[test]
 fn persons_print_masked() {
     let found = audit_after(|state| account(state).available = fen(1));

@@ -12,6 +12,7 @@ mod laws;
 mod movements;
 mod reconcile;
 mod report;
+mod rules;
 mod scripts;
 mod signatures;
 mod stamp;
@@ -21,7 +22,6 @@ mod statistics;
 mod checker;
 mod model;
 mod random;
-mod rules;
 mod stage;
 #[path = "fields/variants.rs"]
 mod variants;

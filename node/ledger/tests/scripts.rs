@@ -1,20 +1,26 @@
 //! Runs all files of `tests/scripts`, and compares their output.
 //!
-//! A script begins with a comment. Its first line names the rules that the script covers, and says
-//! so in a sentence. `docs/rules.md` is written from these lines. Then come blocks: commands, `---`, and
+//! A script begins with a comment. Its first line cites the rules of `docs/rules.md` that the script
+//! tests, and says in a sentence what it shows. Then come blocks: commands, `---`, and
 //! their output, up to an empty line. `stage/mod.rs` describes the commands.
 //!
 //! The state is audited after every transaction. `UPDATE_GOLDENFILES=1` writes the present output
 //! into the scripts. `SCRIPT=part-of-a-name` runs only scripts with that name.
+//!
+//! A script begins at rule level 1 and under the policy of January 2026. It reaches today's rules with
+//! `activate-rules level=5` and `set-policy base=october`.
 
-use crate::rules;
 use crate::stage::Stage;
 use ledger::Refusal;
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-fn script_paths() -> Vec<PathBuf> {
+/// The number of differing lines that a failure prints for each script.
+const SHOWN_DIFFERENCES: usize = 3;
+
+/// The paths of all scripts, in the order of their names.
+pub fn script_paths() -> Vec<PathBuf> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/scripts");
     let mut found: Vec<PathBuf> = fs::read_dir(folder)
         .expect("the folder is there")
@@ -76,37 +82,14 @@ fn every_script_has_its_expected_output() {
             fs::write(&path, &actual).expect("writable");
             continue;
         }
-        for (number, (expected, current)) in
-            text.lines().zip(actual.lines()).enumerate().filter(|(_, (a, b))| a != b).take(3)
-        {
-            println!("{name}:{}\n  script: {expected}\n  now:    {current}", number + 1);
+        let lines = (1..).zip(text.lines().zip(actual.lines()));
+        let differences = lines.filter(|(_, (expected, actual))| expected != actual);
+        for (number, (expected, actual)) in differences.take(SHOWN_DIFFERENCES) {
+            println!("{name}:{number}\n  expected: {expected}\n  actual:   {actual}");
         }
         differing.push(name);
     }
-    assert!(differing.is_empty(), "scripts that say something else: {differing:?}");
-}
-
-#[test]
-fn every_rule_is_fixed_and_the_rule_book_is_up_to_date() {
-    let mut fixed = rules::Fixed::new();
-    for path in script_paths() {
-        let text = fs::read_to_string(&path).expect("readable");
-        let name = path.file_stem().expect("a file").to_string_lossy().to_string();
-        let (marks, sentence) =
-            rules::marks(&text).unwrap_or_else(|| panic!("{name}: no `# [rule] sentence` first"));
-        for mark in marks {
-            let fixed = fixed.entry(mark.to_string()).or_insert_with(|| (vec![], sentence.to_string()));
-            fixed.0.push(name.clone());
-        }
-    }
-    let actual = rules::book(fixed);
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/rules.md");
-    if std::env::var_os("UPDATE_GOLDENFILES").is_some() {
-        fs::write(&path, &actual).expect("writable");
-    }
-    let output = fs::read_to_string(&path).expect("readable");
-    let differing = output.lines().zip(actual.lines()).find(|(output, actual)| output != actual);
-    assert!(output == actual, "docs/rules.md is not up to date: {differing:?}");
+    assert!(differing.is_empty(), "scripts with another output: {differing:?}");
 }
 
 #[test]

@@ -20,6 +20,7 @@ fn send_call(stage: &mut Stage, request: &str, signature: &[u8], call: Call) -> 
     (answer.into_iter().next().expect("an answer"), transaction)
 }
 
+/// Compares levels 1 and 2 (rule `earlier-signature`).
 #[test]
 fn a_request_gets_its_answer_again_with_or_without_its_signature() {
     let mut stage = Stage::new();

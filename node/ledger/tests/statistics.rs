@@ -7,7 +7,7 @@ use ledger::state::{Scope, TallyRecord, Use};
 use ledger::{Fen, Month, Province, State, Sum};
 
 /// A beneficiary B with donors from three areas: in another province, in the same province, and in
-/// B's own area. Then plays a story.
+/// B's own area. Then runs the commands.
 fn play(commands: &str) -> Stage {
     let mut stage = Stage::new();
     let beginning = "world
@@ -25,55 +25,58 @@ fn play(commands: &str) -> Stage {
 
 fn run(stage: &mut Stage, commands: &str) -> String {
     let lines: Vec<&str> = commands.lines().map(str::trim).collect();
-    let out = stage.run(&lines).expect("the story is told");
+    let out = stage.run(&lines).expect("valid commands");
     assert!(!out.contains("refused"), "{out}");
     out
 }
 
-/// A row of the statistics: month, donor's and beneficiary's province, scope and use; paid,
-/// refunded, count and refunded count.
-type Tally = (u8, u8, u8, Scope, Use, u128, u128, u64, u64);
-
-fn tallies(state: &State) -> Vec<Tally> {
-    let all =
-        state.tallies.iter().map(|(&(month, donor_province, beneficiary_province, scope, usage), record)| {
-            let paid = record.paid.get();
-            let refunded = record.refunded.get();
-            let donor_province = donor_province.code();
-            let beneficiary_province = beneficiary_province.code();
-            (
-                month.month,
-                donor_province,
-                beneficiary_province,
-                scope,
-                usage,
-                paid,
-                refunded,
-                record.count,
-                record.count_back,
-            )
-        });
-    let mut all: Vec<Tally> = all.collect();
-    all.sort();
-    all
+/// The provinces and the scope of a row of the statistics.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Group {
+    donor_province: u8,
+    beneficiary_province: u8,
+    scope: Scope,
 }
 
-const FAR: (u8, u8, Scope) = (32, 41, Scope::CrossProvince);
-const NEAR: (u8, u8, Scope) = (41, 41, Scope::InProvince);
-const HOME: (u8, u8, Scope) = (41, 41, Scope::SameArea);
-/// The row that counts a payment with legs from all three. It has the largest leg's province and
+const FAR: Group = Group { donor_province: 32, beneficiary_province: 41, scope: Scope::CrossProvince };
+const NEAR: Group = Group { donor_province: 41, beneficiary_province: 41, scope: Scope::InProvince };
+const HOME: Group = Group { donor_province: 41, beneficiary_province: 41, scope: Scope::SameArea };
+/// The group that counts a payment with legs from all three. It has the largest leg's province and
 /// the widest scope.
-const WIDEST: (u8, u8, Scope) = (41, 41, Scope::CrossProvince);
+const WIDEST: Group = Group { donor_province: 41, beneficiary_province: 41, scope: Scope::CrossProvince };
 
-fn row(
+/// A row of the statistics.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Tally {
     month: u8,
-    (donor_province, beneficiary_province, scope): (u8, u8, Scope),
+    group: Group,
+    usage: Use,
     paid: u128,
     refunded: u128,
     count: u64,
     count_back: u64,
-) -> Tally {
-    (month, donor_province, beneficiary_province, scope, Use::Pharmacy, paid, refunded, count, count_back)
+}
+
+fn tallies(state: &State) -> Vec<Tally> {
+    let mut all = Vec::new();
+    for (&(month, donor, beneficiary, scope, usage), record) in state.tallies.iter() {
+        all.push(Tally {
+            month: month.month,
+            group: Group { donor_province: donor.code(), beneficiary_province: beneficiary.code(), scope },
+            usage,
+            paid: record.paid.get(),
+            refunded: record.refunded.get(),
+            count: record.count,
+            count_back: record.count_back,
+        });
+    }
+    all.sort();
+    all
+}
+
+/// An expected row for payments at pharmacies.
+fn row(month: u8, group: Group, paid: u128, refunded: u128, count: u64, count_back: u64) -> Tally {
+    Tally { month, group, usage: Use::Pharmacy, paid, refunded, count, count_back }
 }
 
 #[test]
@@ -131,18 +134,19 @@ fn the_count_is_taken_back_when_all_aid_is_and_again_when_that_is_undone() {
 fn cash_alone_takes_no_count_back() {
     let mut stage = play("settle as=P beneficiary=B institution=pharmacy amount=6000");
     run(&mut stage, "refund payment=P amount=750");
-    assert_eq!(net(&stage.state, 3, (41, 41, Scope::CrossProvince)).count, 1);
+    assert_eq!(net(&stage.state, 3, WIDEST).count, 1);
     run(&mut stage, "refund payment=P");
-    assert_eq!(net(&stage.state, 3, (41, 41, Scope::CrossProvince)).count, 0);
+    assert_eq!(net(&stage.state, 3, WIDEST).count, 0);
 }
 
-fn net(state: &State, month: u8, key: (u8, u8, Scope)) -> Figure {
-    let rows = tallies(state).into_iter().filter(|row| (row.0, (row.1, row.2, row.3)) == (month, key));
-    let each = rows.map(|(.., paid, refunded, count, count_back)| Figure {
-        count: i128::from(count) - i128::from(count_back),
-        fen: paid as i128 - refunded as i128,
-    });
-    each.fold(Figure::default(), |sum, figure| sum + figure)
+/// The count and the amount of a group in a month, net of refunds.
+fn net(state: &State, month: u8, group: Group) -> Figure {
+    let mut sum = Figure::default();
+    for row in tallies(state).into_iter().filter(|row| row.month == month && row.group == group) {
+        sum.count += i128::from(row.count) - i128::from(row.count_back);
+        sum.fen += row.paid as i128 - row.refunded as i128;
+    }
+    sum
 }
 
 fn month(month: u8) -> Month {
@@ -215,6 +219,7 @@ fn a_report_is_cumulative_from_january() {
     assert_eq!(codes(&whole.top_by_count), [11, 12, 13, 14, 15]);
 }
 
+/// Only printed figures are rounded (rule `report-lines`).
 #[test]
 fn figures_are_rounded_half_up_to_two_decimals() {
     let figure = |count, fen| Figure { count, fen };

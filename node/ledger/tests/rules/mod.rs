@@ -1,61 +1,159 @@
-//! The list of rules as a table, with the scripts that cover each rule. `docs/rules.md` is written from
-//! it.
+//! Checks the rule book, which is written by hand in English and Chinese.
+//!
+//! A rule is an item of the form ``* **Title** (`refund-order`). Text``. A script cites the rules that it tests in its
+//! first line, as in `# [refund-order, refund-month] A sentence.` A comment cites one by the word "rule" and the id in
+//! backticks, as in "rule `refund-order`".
 
-mod list;
 mod rights;
 
-use ledger::Call;
-use list::{CALLS, DEFAULTS, ELSEWHERE, RULINGS};
-use std::collections::BTreeMap;
-use std::fmt::Write;
+use crate::scripts::script_paths;
+use std::collections::BTreeSet;
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-/// The scripts that cover each rule, and the sentence of the first one. Their first lines name the rules:
-/// `# [4.16, 5b.4] A sentence.`
-pub type Fixed = BTreeMap<String, (Vec<String>, String)>;
+/// The pages of the rule book. Each is in `docs/`, and in Chinese in `docs/zh/`.
+const PAGES: [&str; 2] = ["rules.md", "rules-earlier.md"];
 
-/// The rules in a script's first line and its sentence, or none if it has no such line.
-pub fn marks(text: &str) -> Option<(Vec<&str>, &str)> {
-    let (marks, sentence) = text.lines().next()?.strip_prefix("# [")?.split_once("] ")?;
-    (sentence.len() > 10).then(|| (marks.split(", ").collect(), sentence))
+/// The folders whose Rust files may cite rules.
+const SOURCE_FOLDERS: [&str; 5] = ["bridge", "client", "gateway", "node", "tests"];
+
+fn in_workspace(path: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(path)
 }
 
-/// The text of `docs/rules.md`.
-pub fn book(mut fixed: Fixed) -> String {
-    for (rule, file, test) in ELSEWHERE {
-        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests").join(file);
-        let text = fs::read_to_string(path).expect("readable");
-        assert!(text.contains(&format!("fn {test}()")), "{file} has no test {test}");
-        fixed.entry(rule.to_string()).or_default().0.push(format!("`{test}` in tests/{file}"));
-    }
-    let mut out = String::from(INTRODUCTION);
-    for (title, rules) in [("Defaults", DEFAULTS), ("Rulings", RULINGS), ("Calls", CALLS)] {
-        write!(out, "\n## {title}\n\n| Rule | What it says | Fixed by |\n|---|---|---|\n").expect("text");
-        for (rule, sentence) in rules {
-            let (by, _) = fixed.remove(*rule).unwrap_or_else(|| panic!("nothing fixes {rule}: {sentence}"));
-            writeln!(out, "| {rule} | {sentence} | {} |", by.join(", ")).expect("strings take text");
+fn read(path: &Path) -> String {
+    fs::read_to_string(path).unwrap_or_else(|error| panic!("read {}: {error}", path.display()))
+}
+
+/// The ids of all rules in the pages of this folder, in their order.
+fn rule_ids(folder: &str) -> Vec<String> {
+    let mut ids = Vec::new();
+    for page in PAGES {
+        let text = read(&in_workspace(folder).join(page));
+        for line in text.lines().filter(|line| line.starts_with("* **")) {
+            let id = line.split('`').nth(1).unwrap_or_else(|| panic!("{folder}/{page}: no id in {line}"));
+            ids.push(id.to_owned());
         }
     }
-    // The script of a new verb says what the verb does.
-    for (rule, (by, sentence)) in fixed {
-        let is_verb = rule.strip_prefix("5.").is_some_and(|name| Call::NAMES.contains(&name));
-        assert!(is_verb, "{by:?} mark {rule}, which is no rule");
-        writeln!(out, "| {rule} | {sentence} | {} |", by.join(", ")).expect("strings take text");
-    }
-    write!(out, "\n## Rights\n\n{RIGHTS}\n{}", rights::table()).expect("strings take text");
-    out
+    ids
 }
 
-const INTRODUCTION: &str = "# Rules of the ledger
+/// The ids in the first line of a script.
+fn cited_by_script(path: &Path) -> Vec<String> {
+    let text = read(path);
+    let first_line = text.lines().next().unwrap_or_default();
+    let Some((ids, _sentence)) = first_line.strip_prefix("# [").and_then(|rest| rest.split_once("] ")) else {
+        panic!("{} must begin with `# [rule-id] A sentence.`", path.display());
+    };
+    ids.split(", ").map(str::to_owned).collect()
+}
 
-This page states every rule of the ledger, and names the [scripts](../node/ledger/tests/scripts) that test it. A script lists
-commands and the ledger's exact answers. The page is generated from the first lines of the scripts by `scripts/golden.sh`.
-";
+/// The ids that the comments of a Rust file cite. A citation may list several, and may continue on the next line.
+fn cited_by_comments(path: &Path) -> Vec<String> {
+    let text = read(path);
+    let comments = text.lines().filter_map(|line| line.split_once("//").map(|(_code, comment)| comment));
+    let words = comments.flat_map(|comment| comment.trim_start_matches(['/', '!']).split_whitespace());
 
-const RIGHTS: &str = "Who may ask what, found out by asking: every call by every kind of caller, on a stage where all that is \
-meant exists. A word says which one of its kind; an empty cell is refused as not permitted. A province may do what the \
-agencies of its areas may; a reversal is of the caller's own requests. The table is that of level 5. Below it, the \
-nation enrols nobody, and no agency acts for a person in wallets, relations and quotas, except by `ImportQuota`. A successor \
-refunds the payments of the codes that it has replaced. A suspension is lifted by who imposed it, or by the nation.
-";
+    let mut ids = Vec::new();
+    let mut is_in_citation = false;
+    for word in words {
+        match as_rule_id(word) {
+            Some(id) if is_in_citation => ids.push(id.to_owned()),
+            _ if word == "and" => {}
+            _ => is_in_citation = matches!(word.trim_start_matches('('), "rule" | "rules" | "Rule" | "Rules"),
+        }
+    }
+    ids
+}
+
+/// The id at the start of a word, if it has the form of one: lowercase words with hyphens, in backticks.
+fn as_rule_id(word: &str) -> Option<&str> {
+    let (id, _punctuation) = word.strip_prefix('`')?.split_once('`')?;
+    let is_id = id.contains('-') && id.chars().all(|letter| letter.is_ascii_lowercase() || letter == '-');
+    is_id.then_some(id)
+}
+
+/// All Rust files in a folder and below it.
+fn rust_files(folder: &Path) -> Vec<PathBuf> {
+    let mut files = Vec::new();
+    for entry in fs::read_dir(folder).expect("a folder") {
+        let path = entry.expect("an entry of the folder").path();
+        if path.is_dir() && !path.ends_with("target") && !path.ends_with("node_modules") {
+            files.extend(rust_files(&path));
+        } else if path.extension().is_some_and(|extension| extension == "rs") {
+            files.push(path);
+        }
+    }
+    files
+}
+
+#[test]
+fn the_chinese_pages_have_the_same_rules() {
+    let english = rule_ids("docs");
+    let chinese = rule_ids("docs/zh");
+    for (english, chinese) in english.iter().zip(&chinese) {
+        assert_eq!(english, chinese, "the first rule that differs");
+    }
+    assert_eq!(english.last(), chinese.last(), "the last rule");
+
+    let mut seen = BTreeSet::new();
+    for id in &english {
+        assert!(seen.insert(id), "two rules have the id {id}");
+    }
+}
+
+#[test]
+fn every_cited_rule_exists() {
+    let ids = rule_ids("docs");
+    let mut unknown = Vec::new();
+    let mut check = |path: &Path, cited: Vec<String>| {
+        for id in cited.iter().filter(|id| !ids.contains(id)) {
+            unknown.push(format!("{}: {id}", path.display()));
+        }
+    };
+    for path in script_paths() {
+        check(&path, cited_by_script(&path));
+    }
+    for folder in SOURCE_FOLDERS {
+        for path in rust_files(&in_workspace(folder)) {
+            check(&path, cited_by_comments(&path));
+        }
+    }
+    assert!(unknown.is_empty(), "the rule book has no such rules: {unknown:#?}");
+}
+
+/// A rule that no script can show is cited in the comment of its test.
+#[test]
+fn every_rule_has_a_test() {
+    let mut tested = BTreeSet::new();
+    for path in script_paths() {
+        tested.extend(cited_by_script(&path));
+    }
+    for path in rust_files(&in_workspace("node/ledger/tests")) {
+        if read(&path).contains("#[test]") && !path.ends_with("rules/mod.rs") {
+            tested.extend(cited_by_comments(&path));
+        }
+    }
+    let mut untested = rule_ids("docs");
+    untested.retain(|id| !tested.contains(id));
+    assert!(untested.is_empty(), "no script or test cites these rules: {untested:?}");
+}
+
+/// The table of rights ends the page in both languages. `UPDATE_GOLDENFILES=1` writes it.
+#[test]
+fn the_table_of_rights_is_up_to_date() {
+    const MARKER: &str = "<!-- scripts/golden.sh writes the rest of this page. -->\n";
+
+    let rights = rights::Rights::find();
+    for (page, table) in [("docs/rules.md", rights.in_english()), ("docs/zh/rules.md", rights.in_chinese())] {
+        let path = in_workspace(page);
+        let text = read(&path);
+        let (by_hand, generated) = text.split_once(MARKER).expect("the marker before the table");
+        if std::env::var_os("UPDATE_GOLDENFILES").is_some() {
+            fs::write(&path, format!("{by_hand}{MARKER}\n{table}")).expect("the page can be written");
+            continue;
+        }
+        let first_difference = generated.trim().lines().zip(table.lines()).find(|(old, new)| old != new);
+        assert!(generated.trim() == table.trim(), "{page}: run scripts/golden.sh: {first_difference:?}");
+    }
+}

@@ -1,14 +1,14 @@
-//! The table of permissions. It is found by sending every call as every kind of caller, in a ledger
-//! in which all records exist.
+//! The table of rights in the rule book. It is found by sending every verb as every kind of caller, to a ledger in
+//! which all records exist.
 
+use super::{in_workspace, read};
 use crate::stage::{Stage, read::kebab_case};
 use ledger::Call;
 use std::collections::BTreeMap;
-use std::fmt::Write;
 
 /// The son is a donor in Suzhou (32). The mother and the father are beneficiaries in Zhengzhou
 /// (41). The mover goes from Suzhou to Jinan (37).
-const STAGE: &[&str] = &[
+const SETUP: &[&str] = &[
     "world",
     "insure son employee suzhou 50000",
     "insure mover employee suzhou 50000",
@@ -29,40 +29,86 @@ const STAGE: &[&str] = &[
     "set-quota as=A relation=R amount=10",
 ];
 
-/// All callers, by kind.
-const CALLERS: &[(&str, &[&str])] = &[
-    ("nation", &["national"]),
-    ("province", &["32", "41", "37", "34"]),
-    ("agency", &["suzhou", "lianyungang", "zhengzhou", "jinan", "hefei"]),
-    ("institution", &["hospital", "pharmacy"]),
-    ("person", &["son", "mother", "father", "mover", "stranger"]),
-    ("auditor", &["auditor"]),
-    ("node", &["node"]),
+/// A text of the table in both languages.
+#[derive(Clone, Copy, PartialEq)]
+struct Label {
+    english: &'static str,
+    chinese: &'static str,
+}
+
+const fn label(english: &'static str, chinese: &'static str) -> Label {
+    Label { english, chinese }
+}
+
+/// A column of the table.
+struct CallerKind {
+    heading: Label,
+    /// The names of such callers on the stage.
+    callers: &'static [&'static str],
+}
+
+const KINDS: [CallerKind; 7] = [
+    CallerKind { heading: label("nation", "国家"), callers: &["national"] },
+    CallerKind { heading: label("province", "省"), callers: &["32", "41", "37", "34"] },
+    CallerKind {
+        heading: label("agency", "统筹区"),
+        callers: &["suzhou", "lianyungang", "zhengzhou", "jinan", "hefei"],
+    },
+    CallerKind { heading: label("institution", "机构"), callers: &["hospital", "pharmacy"] },
+    CallerKind {
+        heading: label("person", "参保人"),
+        callers: &["son", "mother", "father", "mover", "stranger"],
+    },
+    CallerKind { heading: label("auditor", "审计"), callers: &["auditor"] },
+    CallerKind { heading: label("node", "节点"), callers: &["node"] },
 ];
 
-/// The roles of callers in a call.
-type Roles = &'static [(&'static str, &'static str)];
+// The roles in the cells. Each says which callers of its kind are permitted.
+const ANY: Label = label("yes", "可以");
+const ITS_OWN: Label = label("for its own", "限本辖区");
+const THE_INSURED: Label = label("the insured", "本人");
+const OF_THE_INSURED: Label = label("of the insured", "参保地");
+const OF_THE_ACCOUNT: Label = label("of the account", "账户所在地");
+const THE_DONOR: Label = label("donor", "共济人");
+const OF_THE_DONOR: Label = label("of the donor", "共济人所在地");
+const THE_BENEFICIARY: Label = label("beneficiary", "被共济人");
+const OF_THE_BENEFICIARY: Label = label("of the beneficiary", "被共济人所在地");
+const THE_OTHER_PARTY: Label = label("the party that did not propose", "被申请人");
+const OF_THE_OTHER_PARTY: Label = label("of the party that did not propose", "被申请人所在地");
+const OF_THE_PARTY: Label = label("of the person or institution", "人员或机构所在地");
+const OF_OLD_AREA: Label = label("old area", "转出地");
+const OF_NEW_AREA: Label = label("new area", "转入地");
+const THE_PAYER: Label = label("payer", "付款方");
+const THE_PAYEE: Label = label("payee", "收款方");
+const OF_THE_PAYEE: Label = label("of the payee", "收款方所在地");
+const PAYER_OF_A_PREMIUM: Label = label("the insured, for a premium", "本人（限保费）");
 
-const INSURED: Roles = &[("32", "of the insured"), ("suzhou", "of the insured")];
-const OWNER: Roles = &[("32", "of the insured"), ("suzhou", "of the insured"), ("son", "the insured")];
-const KEEPER: Roles = &[("32", "of the donor"), ("suzhou", "of the donor")];
-const DONOR: Roles = &[("32", "of the donor"), ("suzhou", "of the donor"), ("son", "donor")];
-const BENEFICIARY: Roles =
-    &[("41", "of the beneficiary"), ("zhengzhou", "of the beneficiary"), ("mother", "beneficiary")];
-const PARTY: Roles = &[
-    ("32", "of the donor"),
-    ("suzhou", "of the donor"),
-    ("son", "donor"),
-    ("41", "of the beneficiary"),
-    ("zhengzhou", "of the beneficiary"),
-    ("mother", "beneficiary"),
-    ("father", "beneficiary"),
+/// Callers by name, with the roles that they have in a command.
+type Roles = &'static [(&'static str, Label)];
+
+const INSURER: Roles = &[("32", OF_THE_INSURED), ("suzhou", OF_THE_INSURED)];
+const KEEPER: Roles = &[("32", OF_THE_ACCOUNT), ("suzhou", OF_THE_ACCOUNT)];
+const INSURED_OR_INSURER: Roles = &[("32", OF_THE_INSURED), ("suzhou", OF_THE_INSURED), ("son", THE_INSURED)];
+const DONORS_AGENCY: Roles = &[("32", OF_THE_DONOR), ("suzhou", OF_THE_DONOR)];
+const DONORS_SIDE: Roles = &[("32", OF_THE_DONOR), ("suzhou", OF_THE_DONOR), ("son", THE_DONOR)];
+const BENEFICIARYS_SIDE: Roles =
+    &[("41", OF_THE_BENEFICIARY), ("zhengzhou", OF_THE_BENEFICIARY), ("mother", THE_BENEFICIARY)];
+const EITHER_SIDE: Roles = &[
+    ("32", OF_THE_DONOR),
+    ("suzhou", OF_THE_DONOR),
+    ("son", THE_DONOR),
+    ("41", OF_THE_BENEFICIARY),
+    ("zhengzhou", OF_THE_BENEFICIARY),
+    ("mother", THE_BENEFICIARY),
+    ("father", THE_BENEFICIARY),
 ];
-const LINE: &str = "month=2026-03 payer=suzhou payee=zhengzhou";
 
-/// The commands to send, with the roles of callers that may send them. Other callers have no role.
-fn rows() -> Vec<(String, Roles)> {
-    let line = |verb: &str, rest: &str| format!("{verb} {LINE} {rest}");
+const CLEARING_LINE: &str = "month=2026-03 payer=suzhou payee=zhengzhou";
+
+/// The commands to send, each with the roles of its permitted callers. A verb needs a command here only if
+/// [`default_command`] cannot build one, or if [`default_roles`] gives it the wrong roles.
+fn commands() -> Vec<(String, Roles)> {
+    let line = |verb: &str, rest: &str| format!("{verb} {CLEARING_LINE} {rest}");
     let case = |verb: &str| format!("{verb} case=C");
     let of = |verb: &str, rest: &str| format!("{verb} person=son {rest}");
     vec![
@@ -73,104 +119,118 @@ fn rows() -> Vec<(String, Roles)> {
         ("set-calendar year=2027".into(), &[]),
         (
             "register-institution institution=H32050000009 kind=hospital area=suzhou wallet-open=yes".into(),
-            &[("32", "its own")],
+            &[("32", ITS_OWN)],
         ),
         (
             "enrol-person person=new insurance=resident area=suzhou".into(),
-            &[("32", "into its own"), ("suzhou", "into its own")],
+            &[("32", ITS_OWN), ("suzhou", ITS_OWN)],
         ),
-        (of("credit-account", "amount=1"), INSURED),
-        (of("set-insurance-status", "status=stopped"), INSURED),
-        (of("set-retired", "retired=yes"), INSURED),
-        (of("terminate-insurance", ""), INSURED),
-        (of("register-death", ""), INSURED),
-        (of("payout", "reason=estate"), INSURED),
-        (of("move-within-province", "to=lianyungang"), INSURED),
-        (of("apply-transfer", "to=jinan"), OWNER),
-        (case("accept-transfer"), &[("37", "new"), ("jinan", "new")]),
-        (case("send-transfer"), &[("32", "old"), ("suzhou", "old")]),
-        (case("receive-transfer"), &[("37", "new"), ("jinan", "new")]),
-        (case("complete-transfer"), &[("37", "new"), ("jinan", "new")]),
+        (of("credit-account", "amount=1"), KEEPER),
+        (of("set-insurance-status", "status=stopped"), INSURER),
+        (of("set-retired", "retired=yes"), INSURER),
+        (of("terminate-insurance", ""), INSURER),
+        (of("register-death", ""), INSURER),
+        (of("payout", "reason=estate"), KEEPER),
+        (of("move-within-province", "to=lianyungang"), INSURER),
+        (of("apply-transfer", "to=jinan"), INSURED_OR_INSURER),
+        (case("accept-transfer"), &[("37", OF_NEW_AREA), ("jinan", OF_NEW_AREA)]),
+        (case("send-transfer"), &[("32", OF_OLD_AREA), ("suzhou", OF_OLD_AREA)]),
+        (case("receive-transfer"), &[("37", OF_NEW_AREA), ("jinan", OF_NEW_AREA)]),
+        (case("complete-transfer"), &[("37", OF_NEW_AREA), ("jinan", OF_NEW_AREA)]),
         (
             case("abandon-transfer"),
-            &[("32", "old"), ("suzhou", "old"), ("37", "new"), ("jinan", "new"), ("mover", "the insured")],
-        ),
-        (case("fail-transfer"), &[("32", "old"), ("suzhou", "old"), ("37", "new"), ("jinan", "new")]),
-        ("suspend party=son reason=impersonation".into(), &[("32", "of the party")]),
-        ("suspend party=hospital reason=impersonation".into(), &[("41", "of the party")]),
-        ("lift-suspension party=son".into(), &[("32", "of the party")]),
-        ("lift-suspension party=hospital".into(), &[("41", "of the party")]),
-        ("activate-wallet person=son".into(), OWNER),
-        ("deactivate-wallet person=son".into(), OWNER),
-        ("propose-relation donor=son beneficiary=mother kinship=parent".into(), PARTY),
-        (
-            "accept-relation relation=Q".into(),
             &[
-                ("41", "of who did not propose"),
-                ("zhengzhou", "of who did not propose"),
-                ("father", "who did not propose"),
+                ("32", OF_OLD_AREA),
+                ("suzhou", OF_OLD_AREA),
+                ("37", OF_NEW_AREA),
+                ("jinan", OF_NEW_AREA),
+                ("mover", THE_INSURED),
             ],
         ),
-        ("decline-relation relation=Q".into(), PARTY),
-        ("set-quota relation=R amount=1".into(), DONOR),
-        ("accept-offer offer=O".into(), BENEFICIARY),
-        ("decline-offer offer=O".into(), PARTY),
-        ("reduce-quota relation=R amount=1".into(), DONOR),
-        ("set-priority beneficiary=mother order=R".into(), BENEFICIARY),
-        ("release-relation relation=R".into(), PARTY),
-        ("settle beneficiary=mother institution=hospital amount=1".into(), &[("hospital", "payee")]),
-        ("authorise-spend beneficiary=mother institution=hospital amount=1".into(), &[("hospital", "payee")]),
-        ("confirm-spend hold=H".into(), &[("hospital", "payee")]),
-        ("void-spend hold=H".into(), &[("hospital", "payee")]),
+        (
+            case("fail-transfer"),
+            &[("32", OF_OLD_AREA), ("suzhou", OF_OLD_AREA), ("37", OF_NEW_AREA), ("jinan", OF_NEW_AREA)],
+        ),
+        ("suspend party=son reason=impersonation".into(), &[("32", OF_THE_PARTY)]),
+        ("suspend party=hospital reason=impersonation".into(), &[("41", OF_THE_PARTY)]),
+        ("lift-suspension party=son".into(), &[("32", OF_THE_PARTY)]),
+        ("lift-suspension party=hospital".into(), &[("41", OF_THE_PARTY)]),
+        ("activate-wallet person=son".into(), INSURED_OR_INSURER),
+        ("deactivate-wallet person=son".into(), INSURED_OR_INSURER),
+        ("propose-relation donor=son beneficiary=mother kinship=parent".into(), EITHER_SIDE),
+        (
+            "accept-relation relation=Q".into(),
+            &[("41", OF_THE_OTHER_PARTY), ("zhengzhou", OF_THE_OTHER_PARTY), ("father", THE_OTHER_PARTY)],
+        ),
+        ("decline-relation relation=Q".into(), EITHER_SIDE),
+        ("set-quota relation=R amount=1".into(), DONORS_SIDE),
+        ("accept-offer offer=O".into(), BENEFICIARYS_SIDE),
+        ("decline-offer offer=O".into(), EITHER_SIDE),
+        ("reduce-quota relation=R amount=1".into(), DONORS_SIDE),
+        ("set-priority beneficiary=mother order=R".into(), BENEFICIARYS_SIDE),
+        ("release-relation relation=R".into(), EITHER_SIDE),
+        ("settle beneficiary=mother institution=hospital amount=1".into(), &[("hospital", THE_PAYEE)]),
+        (
+            "authorise-spend beneficiary=mother institution=hospital amount=1".into(),
+            &[("hospital", THE_PAYEE)],
+        ),
+        ("confirm-spend hold=H".into(), &[("hospital", THE_PAYEE)]),
+        ("void-spend hold=H".into(), &[("hospital", THE_PAYEE)]),
         (
             "pay-premium beneficiary=mother premium=resident year=2027 amount=1".into(),
-            &[("mother", "beneficiary")],
+            &[("mother", THE_INSURED)],
         ),
-        ("refund payment=P".into(), &[("hospital", "payee")]),
-        ("refund payment=M".into(), &[("mother", "beneficiary of a premium")]),
-        (line("confirm-clearing", "amount=1"), &[("32", "payer"), ("41", "payee")]),
-        (line("dispute-clearing", "reason=other"), &[("32", "payer"), ("41", "payee")]),
-        (line("pay-clearing", "amount=1"), &[("32", "payer")]),
-        ("fund-prepayment province=32 amount=1".into(), &[("32", "its own")]),
-        ("set-area-terms area=suzhou".into(), &[("32", "its own")]),
-        ("set-province-terms province=32".into(), &[("32", "its own")]),
-        ("import-quota relation=R amount=1".into(), KEEPER),
-        ("set-direct-limits relation=R".into(), DONOR),
-        (of("book-credit", "amount=1 kind=interest reference=F"), INSURED),
-        (of("debit-account", "reason=correction reference=F"), INSURED),
-        ("set-account-keeping province=32".into(), &[("32", "its own")]),
-        ("fund-application application=A reference=F".into(), KEEPER),
-        ("decline-application application=A".into(), KEEPER),
-        ("fund-quota relation=R amount=1 reference=F".into(), KEEPER),
-        (of("replace-id", "new-id=new"), INSURED),
-        (of("date-death", "day=2026-03-01"), INSURED),
-        (of("revoke-death", ""), INSURED),
-        ("track-cancellation payment=P reference=C1 step=sent".into(), &[("hospital", "payee")]),
-        ("recover payment=P".into(), &[("41", "of the payee"), ("zhengzhou", "of the payee")]),
-        ("move-institution institution=hospital area=luoyang".into(), &[("41", "its own")]),
-        ("replace-institution institution=pharmacy successor=kiosk".into(), &[("41", "its own")]),
-        ("merge-area area=suzhou pool=lianyungang month=2026-04".into(), &[("32", "its own")]),
-        (of("return-payout", "amount=1"), INSURED),
-        (line("recall-clearing", "amount=1"), &[("32", "payer")]),
-        (line("confirm-recall", "amount=1"), &[("41", "payee")]),
-        ("recall-prepayment province=32 amount=1".into(), &[("32", "its own")]),
-        ("recall-import relation=R".into(), KEEPER),
-        ("import-relation donor=son beneficiary=father kinship=parent since=2025-01-01".into(), KEEPER),
+        ("refund payment=P".into(), &[("hospital", THE_PAYEE)]),
+        ("refund payment=M".into(), &[("mother", PAYER_OF_A_PREMIUM)]),
+        (line("confirm-clearing", "amount=1"), &[("32", THE_PAYER), ("41", THE_PAYEE)]),
+        (line("dispute-clearing", "reason=other"), &[("32", THE_PAYER), ("41", THE_PAYEE)]),
+        (line("pay-clearing", "amount=1"), &[("32", THE_PAYER)]),
+        ("fund-prepayment province=32 amount=1".into(), &[("32", ITS_OWN)]),
+        ("set-area-terms area=suzhou".into(), &[("32", ITS_OWN)]),
+        ("set-province-terms province=32".into(), &[("32", ITS_OWN)]),
+        ("import-quota relation=R amount=1".into(), DONORS_AGENCY),
+        ("set-direct-limits relation=R".into(), DONORS_SIDE),
+        (of("book-credit", "amount=1 kind=interest reference=F"), KEEPER),
+        (of("debit-account", "reason=correction reference=F"), KEEPER),
+        ("set-account-keeping province=32".into(), &[("32", ITS_OWN)]),
+        ("fund-application application=A reference=F".into(), DONORS_AGENCY),
+        ("decline-application application=A".into(), DONORS_AGENCY),
+        ("fund-quota relation=R amount=1 reference=F".into(), DONORS_AGENCY),
+        (of("replace-id", "new-id=new"), INSURER),
+        (of("date-death", "day=2026-03-01"), INSURER),
+        (of("revoke-death", ""), INSURER),
+        ("track-cancellation payment=P reference=C1 step=sent".into(), &[("hospital", THE_PAYEE)]),
+        ("recover payment=P".into(), &[("41", OF_THE_PAYEE), ("zhengzhou", OF_THE_PAYEE)]),
+        ("move-institution institution=hospital area=luoyang".into(), &[("41", ITS_OWN)]),
+        ("replace-institution institution=pharmacy successor=kiosk".into(), &[("41", ITS_OWN)]),
+        ("merge-area area=suzhou pool=lianyungang month=2026-04".into(), &[("32", ITS_OWN)]),
+        (of("return-payout", "amount=1"), KEEPER),
+        (line("recall-clearing", "amount=1"), &[("32", THE_PAYER)]),
+        (line("confirm-recall", "amount=1"), &[("41", THE_PAYEE)]),
+        ("recall-prepayment province=32 amount=1".into(), &[("32", ITS_OWN)]),
+        ("recall-import relation=R".into(), DONORS_AGENCY),
+        (
+            "import-relation donor=son beneficiary=father kinship=parent since=2025-01-01".into(),
+            DONORS_AGENCY,
+        ),
     ]
 }
 
-/// The role of a caller whom the command names, from the name of the field.
-fn named<'a>(line: &'a str, asker: &'a str) -> &'a str {
-    let field = line.split(' ').find_map(|word| word.strip_suffix(asker)?.strip_suffix('='));
-    match field {
-        Some("person") => "the insured",
-        field => field.unwrap_or(asker),
+/// The roles in a command that names none. They follow from its fields.
+fn default_roles(command: &str) -> Roles {
+    let has = |field: &str| command.contains(&format!(" {field}="));
+    if ["relation", "offer", "donor", "beneficiary"].into_iter().any(has) {
+        EITHER_SIDE
+    } else if has("person") {
+        INSURED_OR_INSURER
+    } else {
+        &[("32", ITS_OWN), ("suzhou", ITS_OWN), ("hospital", THE_PAYEE)]
     }
 }
 
-/// A command for a verb without a line above, with the records of the stage.
-fn usual(stage: &Stage, verb: &str) -> String {
-    const WORDS: &[(&str, &str)] = &[
+/// Builds a command for a verb that [`commands`] does not list, from the records of the stage.
+fn default_command(stage: &Stage, verb: &str) -> String {
+    const VALUES: &[(&str, &str)] = &[
         ("person", "son"),
         ("donor", "son"),
         ("beneficiary", "mother"),
@@ -186,60 +246,120 @@ fn usual(stage: &Stage, verb: &str) -> String {
         ("institution", "hospital"),
         ("month", "2026-03"),
     ];
-    let mut line = kebab_case(verb);
-    // The stage says which field is missing.
-    while let Err(why) = stage.clone().run(&[&line]) {
-        let missing = why.rsplit_once("=` is missing").and_then(|(before, _)| before.rsplit_once('`'));
-        let (_, field) = missing.unwrap_or_else(|| panic!("{why}"));
-        let word = WORDS.iter().find(|(name, _)| *name == field).map_or("1", |(_, word)| word);
-        line += &format!(" {field}={word}");
+    let mut command = kebab_case(verb);
+    // Each error of the stage names the next field that is missing.
+    while let Err(error) = stage.clone().run(&[&command]) {
+        let missing = error.rsplit_once("=` is missing").and_then(|(before, _)| before.rsplit_once('`'));
+        let (_, field) = missing.unwrap_or_else(|| panic!("{error}"));
+        let value = VALUES.iter().find(|(name, _)| *name == field).map_or("1", |(_, value)| value);
+        command += &format!(" {field}={value}");
     }
-    line
+    command
 }
 
-/// The table in Markdown. Commands of the same call share a row.
-pub fn table() -> String {
-    let mut stage = Stage::new();
-    for line in STAGE {
-        let said = stage.run(&[line]).expect("the stage is set");
-        assert!(!said.contains("refused"), "`{line}`: {said}");
+/// True if this caller may send the command. It may still be refused for another reason.
+fn is_permitted(stage: &Stage, command: &str, caller: &str) -> bool {
+    let output = stage.clone().run(&[&format!("{command} by={caller}")]);
+    output.unwrap_or_else(|error| panic!("`{command}`: {error}")) != "refused NotPermitted\n"
+}
+
+/// The roles of the callers of one kind who may send a command.
+fn permitted_roles(stage: &Stage, command: &str, roles: Roles, kind: &CallerKind) -> Vec<Label> {
+    let mut permitted = kind.callers.to_vec();
+    permitted.retain(|caller| is_permitted(stage, command, caller));
+    if permitted.len() == kind.callers.len() {
+        return vec![ANY];
     }
-    let mut cells: BTreeMap<(&str, &str), Vec<String>> = BTreeMap::new();
-    let mut rows = rows();
-    let known: Vec<&str> = rows.iter().map(|(line, _)| line.split(' ').next().expect("a word")).collect();
-    let others = Call::NAMES.iter().filter(|verb| !known.contains(&kebab_case(verb).as_str()));
-    let others: Vec<_> = others.map(|verb| (usual(&stage, verb), &[][..])).collect();
-    rows.extend(others);
-    for (line, roles) in rows {
-        for (kind, askers) in CALLERS {
-            let answers: Vec<(&str, bool)> = askers.iter().map(|asker| ask(&stage, &line, asker)).collect();
-            let (call, _) = answers[0];
-            let cell = cells.entry((call, *kind)).or_default();
-            let all = answers.iter().all(|(_, may)| *may);
-            for (asker, _) in askers.iter().zip(&answers).filter(|(_, (_, may))| *may) {
-                let role = roles.iter().find(|(known, _)| known == asker).map(|(_, role)| *role);
-                let role = role.or_else(|| all.then_some("yes")).unwrap_or_else(|| named(&line, asker));
-                if !cell.iter().any(|known| known == role) {
-                    cell.push(role.to_owned());
-                }
-            }
+    let role_of = |caller: &str| match roles.iter().find(|(name, _)| *name == caller) {
+        Some((_, role)) => *role,
+        None => panic!("{caller} may send `{command}`: add that role to `commands` in rules/rights.rs"),
+    };
+    permitted.into_iter().map(role_of).collect()
+}
+
+/// The roles that may send each verb.
+pub struct Rights {
+    /// The cells of each verb, in the order of [`KINDS`].
+    rows: BTreeMap<&'static str, [Vec<Label>; KINDS.len()]>,
+}
+
+impl Rights {
+    /// Sends every verb as every caller. Commands of the same verb share a row.
+    pub fn find() -> Rights {
+        let mut stage = Stage::new();
+        for command in SETUP {
+            let output = stage.run(&[command]).expect("a valid command");
+            assert!(!output.contains("refused"), "`{command}`: {output}");
         }
+
+        let mut rows = BTreeMap::new();
+        for verb in Call::NAMES {
+            let mut commands = commands();
+            commands.retain(|(command, _)| command.split(' ').next() == Some(&kebab_case(verb)));
+            if commands.is_empty() {
+                let command = default_command(&stage, verb);
+                let roles = default_roles(&command);
+                commands.push((command, roles));
+            }
+            let cells = KINDS.map(|kind| {
+                let mut cell = Vec::new();
+                for (command, roles) in &commands {
+                    for role in permitted_roles(&stage, command, roles, &kind) {
+                        if !cell.contains(&role) {
+                            cell.push(role);
+                        }
+                    }
+                }
+                cell
+            });
+            rows.insert(*verb, cells);
+        }
+        Rights { rows }
     }
-    let kinds: Vec<&str> = CALLERS.iter().map(|(kind, _)| *kind).collect();
-    let mut out = format!("| Call | {} |\n|---|{}\n", kinds.join(" | "), "---|".repeat(kinds.len()));
-    for call in Call::NAMES {
-        let row =
-            kinds.iter().map(|kind| cells.get(&(*call, *kind)).expect("every call has a line").join(", "));
-        writeln!(out, "| {call} | {} |", row.collect::<Vec<_>>().join(" | ")).expect("strings take text");
+
+    /// The table in English Markdown.
+    pub fn in_english(&self) -> String {
+        self.markdown("transaction", |verb| format!("`{}`", api_name(verb)), |label| label.english, ", ")
     }
-    out
+
+    /// The table in Chinese Markdown. The names of the verbs are those of the API.
+    pub fn in_chinese(&self) -> String {
+        let api = read(&in_workspace("proto/gongji/v1/transaction.proto"));
+        let name = |verb: &str| format!("{} `{}`", chinese_name(&api, verb), api_name(verb));
+        self.markdown("交易", name, |label| label.chinese, "、")
+    }
+
+    fn markdown(
+        &self,
+        first_heading: &str,
+        name: impl Fn(&str) -> String,
+        text: fn(&Label) -> &'static str,
+        comma: &str,
+    ) -> String {
+        let headings = KINDS.map(|kind| text(&kind.heading));
+        let mut table = format!("| {first_heading} | {} |\n", headings.join(" | "));
+        table += &format!("|---|{}\n", "---|".repeat(KINDS.len()));
+        for (verb, cells) in &self.rows {
+            let cells = cells.each_ref().map(|roles| roles.iter().map(text).collect::<Vec<_>>().join(comma));
+            table += &format!("| {} | {} |\n", name(verb), cells.join(" | "));
+        }
+        table
+    }
 }
 
-/// The call of a command, and true if this caller may send it.
-fn ask(stage: &Stage, line: &str, asker: &str) -> (&'static str, bool) {
-    let mut trial = stage.clone();
-    let said = trial.run(&[&format!("{line} by={asker}")]).unwrap_or_else(|why| panic!("`{line}`: {why}"));
-    let asked = trial.sent.iter().find(|(id, _)| !stage.sent.contains_key(*id));
-    let (_, transaction) = asked.expect("something was asked");
-    (transaction.call.name(), said != "refused NotPermitted\n")
+/// The name of a verb in JSON: `set_quota` for `SetQuota`.
+fn api_name(verb: &str) -> String {
+    kebab_case(verb).replace('-', "_")
+}
+
+/// The Chinese name that the list of calls in the API gives a verb.
+fn chinese_name<'a>(api: &'a str, verb: &str) -> &'a str {
+    // The API has no name for this one.
+    if verb == "Refund" {
+        return "退费";
+    }
+    let field = format!("{verb} {} = ", api_name(verb));
+    let line = api.lines().find(|line| line.trim_start().starts_with(&field));
+    let name = line.and_then(|line| line.split('"').nth(1));
+    name.unwrap_or_else(|| panic!("{verb} needs the option `zh` in transaction.proto"))
 }
